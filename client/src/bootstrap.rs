@@ -117,7 +117,8 @@ fn url(text: &str) -> Result<(Option<Protocol>, Option<Login>, &str)> {
 
 /// Replaces `%40` by `@`, and likewise others.
 fn decoded(text: &str) -> Option<String> {
-    let (mut plain, mut bytes) = (Vec::new(), text.bytes());
+    let mut plain = Vec::new();
+    let mut bytes = text.bytes();
     while let Some(byte) = bytes.next() {
         plain.push(if byte == b'%' {
             let mut digit = || char::from(bytes.next()?).to_digit(16);

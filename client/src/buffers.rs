@@ -35,7 +35,8 @@ impl Buffers {
         }
         let capacity = bytes.next_power_of_two();
         // The newest one is most likely in the processor's cache.
-        let free = self.lent.iter_mut().rposition(|one| one.capacity == capacity && one.handle.try_reclaim(capacity));
+        let free =
+            self.lent.iter_mut().rposition(|lent| lent.capacity == capacity && lent.handle.try_reclaim(capacity));
         let free = free.and_then(|at| self.lent.remove(at));
         let mut handle = free.map_or_else(|| BytesMut::with_capacity(capacity), |free| free.handle);
         let buffer = handle.split_off(0);

@@ -266,10 +266,12 @@ impl Client {
     /// others for long.
     async fn check_addresses(&self) -> Result<()> {
         let mut silent: BTreeSet<i32> = self.shared.metadata.lock().brokers.iter().map(|broker| broker.id).collect();
-        let (mut connecting, mut reached, mut failed) = (self.connect_to_all(), false, Vec::new());
+        let mut connecting = self.connect_to_all();
+        let mut reached = false;
+        let mut failed = Vec::new();
         loop {
-            let patience = if reached { SILENT_BROKER } else { Duration::MAX };
-            let Ok(Some(attempt)) = tokio::time::timeout(patience, connecting.join_next()).await else { break };
+            let time_limit = if reached { SILENT_BROKER } else { Duration::MAX };
+            let Ok(Some(attempt)) = tokio::time::timeout(time_limit, connecting.join_next()).await else { break };
             let Ok((broker, connection)) = attempt else { continue };
             silent.remove(&broker.id);
             match connection {
@@ -352,7 +354,7 @@ impl Client {
         let Metadata { brokers, topics, .. } = &mut *metadata;
         let topic = topics.get_mut(topic).filter(|topic| id.is_nil() || topic.id == id);
         let known = topic.and_then(|topic| {
-            let at = topic.partitions.binary_search_by_key(&partition, |one| one.index).ok()?;
+            let at = topic.partitions.binary_search_by_key(&partition, |known| known.index).ok()?;
             topic.partitions.get_mut(at)
         });
         let is_newer =
@@ -362,7 +364,8 @@ impl Client {
             brokers.retain(|broker| broker.id != leader);
             brokers.push(reported.clone());
         }
-        (known.leader, known.leader_epoch) = (leader, epoch);
+        known.leader = leader;
+        known.leader_epoch = epoch;
         true
     }
 
@@ -453,7 +456,8 @@ impl Client {
         metadata.controller = -1;
         // The epochs of the brokers that come next may be lower.
         for partition in metadata.topics.values_mut().flat_map(|topic| &mut topic.partitions) {
-            (partition.leader, partition.leader_epoch) = (-1, -1);
+            partition.leader = -1;
+            partition.leader_epoch = -1;
         }
     }
 
@@ -480,15 +484,17 @@ impl Client {
                 result => return result,
             }
         }
-        let (mut left, mut connecting) = (self.shared.bootstrap.iter(), JoinSet::new());
+        let mut left = self.shared.bootstrap.iter();
+        let mut connecting = JoinSet::new();
         while left.len() > 0 || !connecting.is_empty() {
             if let Some(address) = left.next() {
-                let (address, settings) = (address.clone(), self.shared.settings.clone());
+                let address = address.clone();
+                let settings = self.shared.settings.clone();
                 connecting.spawn(async move { Connection::connect(&address, &settings).await });
             }
             // A silent address does not hold up the next one for long.
-            let patience = if left.len() > 0 { SILENT_BROKER } else { Duration::MAX };
-            let Ok(Some(Ok(connected))) = tokio::time::timeout(patience, connecting.join_next()).await else {
+            let time_limit = if left.len() > 0 { SILENT_BROKER } else { Duration::MAX };
+            let Ok(Some(Ok(connected))) = tokio::time::timeout(time_limit, connecting.join_next()).await else {
                 continue;
             };
             let result = match connected {
@@ -516,7 +522,8 @@ impl Client {
         let mut brokers: Vec<i32> = self.shared.metadata.lock().brokers.iter().map(|broker| broker.id).collect();
         let turn = self.shared.next_broker.fetch_add(1, Ordering::Relaxed) % brokers.len().max(1);
         brokers.rotate_left(turn);
-        let (silent, now) = (self.shared.silent.lock(), Instant::now());
+        let silent = self.shared.silent.lock();
+        let now = Instant::now();
         brokers.sort_by_key(|broker| silent.get(broker).is_some_and(|until| now < *until));
         brokers
     }

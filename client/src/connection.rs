@@ -190,11 +190,13 @@ impl Connection {
 
     /// Connects to the first address that responds. Starts with each address a little later than with the one before.
     async fn connect_first(name: &str, addresses: &[SocketAddr], settings: &Settings) -> Result<Self> {
-        let (mut left, mut tries) = (addresses.iter().copied(), JoinSet::new());
+        let mut left = addresses.iter().copied();
+        let mut tries = JoinSet::new();
         let mut failures: Vec<Error> = Vec::new();
         loop {
             if let Some(address) = left.next() {
-                let (name, settings) = (name.to_owned(), settings.clone());
+                let name = name.to_owned();
+                let settings = settings.clone();
                 tries.spawn(async move { Self::connect_to(&name, address, &settings).await });
             } else if tries.is_empty() {
                 let why: Vec<String> = failures.iter().map(Error::to_string).collect();
@@ -306,7 +308,8 @@ impl Connection {
     ) -> Result<impl Future<Output = Result<R::Response>> + Send + use<R>> {
         let frame = |correlation_id, client_id: &str| frame::request(correlation_id, client_id, request, version);
         let response = self.send_frame(R::KEY, &frame, within)?;
-        let (address, throttle) = (self.address.clone(), self.throttle());
+        let address = self.address.clone();
+        let throttle = self.throttle();
         Ok(async move {
             let frame = response.await?;
             throttle.note_frame(R::KEY, version, &frame);
@@ -325,7 +328,8 @@ impl Connection {
         let sent =
             self.queue(key, frame, |correlation_id| Completion::Response(PendingResponse { correlation_id, reply }))?;
         let within = within.unwrap_or(self.settings.request_timeout);
-        let (close, throttle) = (self.close.clone(), self.throttle());
+        let close = self.close.clone();
+        let throttle = self.throttle();
         Ok(async move {
             let deadline = || throttle.end_after(sent.start) + within;
             let answered = loop {
@@ -373,7 +377,8 @@ impl Connection {
     fn queue(&self, key: ApiKey, frame: &Encode<'_>, then: impl FnOnce(i32) -> Completion) -> Result<SentRequest> {
         let correlation_id = self.next_correlation_id.fetch_add(1, Ordering::Relaxed) & i32::MAX;
         let chunks = frame(correlation_id, &self.settings.client_id).map_err(|error| self.encode_error(key, &error))?;
-        let (bytes, start) = (chunks.iter().map(Chunk::len).sum(), Instant::now());
+        let bytes = chunks.iter().map(Chunk::len).sum();
+        let start = Instant::now();
         self.outgoing
             .send(Outgoing { chunks, completion: then(correlation_id) })
             .map_err(|_| disconnected(&self.address, "closed"))?;

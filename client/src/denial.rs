@@ -53,7 +53,8 @@ impl Denial {
             _ => (format!("topic {name}"), format!("topic:{name}")),
         };
         let (who, user) = user.as_ref().map_or(("this client", "USER"), |user| (user, user));
-        let (user, resource) = (quoted(user), quoted(&resource));
+        let user = quoted(user);
+        let resource = quoted(&resource);
         // A broker does not tell a client why, and no ACL that allows wins over one that denies.
         let access = format!("{user} {word} {resource}");
         format!(

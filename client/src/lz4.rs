@@ -62,7 +62,8 @@ pub(crate) fn decompress(frame: &[u8], limit: usize, buffers: &mut Buffers) -> O
 
 /// Returns the blocks of a frame, and for each whether it is stored without compression.
 fn blocks(frame: &[u8]) -> Option<Vec<(&[u8], bool)>> {
-    let (mut left, mut blocks) = (frame.strip_prefix(&HEADER)?, Vec::new());
+    let mut left = frame.strip_prefix(&HEADER)?;
+    let mut blocks = Vec::new();
     while left != END {
         let (length, rest) = left.split_first_chunk()?;
         let length = u32::from_le_bytes(*length);

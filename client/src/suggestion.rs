@@ -9,13 +9,16 @@ pub fn nearest<'a>(name: &str, known: impl Iterator<Item = &'a str> + Clone) -> 
     let close = known.clone().map(with_distance).min().filter(|(distance, _)| *distance <= name.len() / 3 + 1);
     let is_same = close.is_some_and(|(distance, _)| distance <= 1);
     let end = known.clone().filter(is_end).min_by_key(|known| known.len());
-    close.filter(|_| is_same || end.is_none()).map(|(_, known)| known).or(end).map(str::to_owned)
+    match close {
+        Some((_, known)) if is_same || end.is_none() => Some(known.to_owned()),
+        _ => end.map(str::to_owned),
+    }
 }
 
 /// Returns how many letters must be added, removed, replaced or swapped with their neighbour to turn one name into the
 /// other.
-pub fn distance(one: &str, other: &str) -> usize {
-    strsim::damerau_levenshtein(one, other)
+pub fn distance(name: &str, other: &str) -> usize {
+    strsim::damerau_levenshtein(name, other)
 }
 
 #[cfg(test)]

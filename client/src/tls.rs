@@ -57,7 +57,8 @@ impl Tls {
     /// Takes everything from a directory as `highwater certificates` makes it: `ca.crt`, and `tls.crt` and `tls.key` if they exist.
     pub fn directory(path: impl AsRef<Path>) -> Self {
         let path = path.as_ref();
-        let (certificate, key) = (path.join("tls.crt"), path.join("tls.key"));
+        let certificate = path.join("tls.crt");
+        let key = path.join("tls.key");
         let tls = Self::ca(path.join("ca.crt"));
         if certificate.exists() || key.exists() { tls.certificate(certificate, key) } else { tls }
     }
@@ -69,7 +70,8 @@ impl Tls {
     /// let tls = Tls::ca("tls/ca.crt").certificate("tls/orders.crt", "tls/orders.key");
     /// ```
     pub fn certificate(mut self, certificate: impl Into<PathBuf>, key: impl Into<PathBuf>) -> Self {
-        (self.certificate, self.key) = (Some(Source::File(certificate.into())), Some(Source::File(key.into())));
+        self.certificate = Some(Source::File(certificate.into()));
+        self.key = Some(Source::File(key.into()));
         self
     }
 
@@ -116,8 +118,8 @@ impl Tls {
 
     /// Sets a property by the name of librdkafka or of Kafka's Java client.
     pub(crate) fn set(&mut self, key: &str, value: &str) -> Result<()> {
-        let file = Some(Source::File(PathBuf::from(value))).filter(|_| !value.is_empty());
-        let text = Some(Source::Text(value.to_owned())).filter(|_| !value.is_empty());
+        let file = if value.is_empty() { None } else { Some(Source::File(PathBuf::from(value))) };
+        let text = if value.is_empty() { None } else { Some(Source::Text(value.to_owned())) };
         match key {
             "ssl.ca.location" | "ssl.truststore.location" => self.ca = file,
             "ssl.ca.pem" | "ssl.truststore.certificates" => self.ca = text,

@@ -32,13 +32,13 @@ macro_rules! numbered {
 
             /// Finds one by its number.
             pub fn from_number(number: i8) -> Option<Self> {
-                Self::ALL.iter().copied().find(|one| one.number() == number)
+                Self::ALL.iter().copied().find(|variant| variant.number() == number)
             }
 
             /// Finds one by its name, in upper or lower case, with or without separators.
             pub fn from_name(name: &str) -> Option<Self> {
                 let bare = |text: &str| text.replace(['_', '-', ' '], "").to_ascii_uppercase();
-                Self::ALL.iter().copied().find(|one| bare(one.name()) == bare(name))
+                Self::ALL.iter().copied().find(|variant| bare(variant.name()) == bare(name))
             }
         }
 

@@ -32,7 +32,9 @@ pub fn checked_length(length: i32, limit: usize) -> Result<usize, DecodeError> {
 impl RequestHeader {
     /// Reads a request header. Leaves the body unread, because its key or version may be unknown.
     pub fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
-        let (key, version, correlation_id) = (reader.i16()?, reader.i16()?, reader.i32()?);
+        let key = reader.i16()?;
+        let version = reader.i16()?;
+        let correlation_id = reader.i32()?;
         // The client id has a two-byte length in every version, so that any broker can read it.
         let client_id = reader.nullable_string(false)?;
         if ApiKey::from_number(key).is_some_and(|key| key.is_flexible(version)) {

@@ -46,7 +46,9 @@ impl ImportOutcome {
 
     /// Finds an outcome by its number.
     pub fn from_number(number: i8) -> Option<Self> {
-        [Self::Created, Self::Unchanged, Self::Replaced, Self::Kept].into_iter().find(|one| one.number() == number)
+        [Self::Created, Self::Unchanged, Self::Replaced, Self::Kept]
+            .into_iter()
+            .find(|outcome| outcome.number() == number)
     }
 
     /// Returns its name, as the command line prints it.

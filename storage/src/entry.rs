@@ -132,7 +132,8 @@ impl CommonHeader {
         let mut header = bytes.get(..COMMON_HEADER).ok_or_else(short)?;
         let offset = header.get_i64();
         let behind = usize::try_from(header.get_i32()).map_err(|_| FrameError::Internal("a negative length"))?;
-        let (term, magic) = (header.get_i32(), header.get_i8());
+        let term = header.get_i32();
+        let magic = header.get_i8();
         let least = match magic {
             MAGIC => HEADER_BYTES,
             INTERNAL_MAGIC => INTERNAL_HEADER,

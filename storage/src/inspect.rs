@@ -191,7 +191,8 @@ pub struct RecoveredLog {
 
 /// Reads all files of a journal directory. Unreadable files are listed and otherwise ignored.
 pub fn journal(disk: &Arc<dyn Disk>, dir: &Path) -> Result<JournalReport, StorageError> {
-    let (mut read, mut failed) = (Vec::new(), Vec::new());
+    let mut read = Vec::new();
+    let mut failed = Vec::new();
     for entry in disk.list(dir).context("list", dir)? {
         if crate::journal::number_of(&entry.name).is_some() {
             match read_journal_file(disk, &dir.join(&entry.name)) {
@@ -284,7 +285,9 @@ pub fn segment(
     let files = OpenFiles::new(Arc::clone(disk), 1, 1);
     let segment = Segment::new(files, path.to_owned(), base_offset, first_index, None);
     let term = after.and_then(|after| after.terms.last()).map_or(LeaderEpoch(i32::MIN), |term| term.0);
-    let (mut batches, mut records, mut own_frames) = (0, 0, 0);
+    let mut batches = 0;
+    let mut records = 0;
+    let mut own_frames = 0;
     let mut index = IndexCheck::new(disk.as_ref(), &index_path(path));
     let walked = segment.walk(Cursor { term, ..segment.start() }, length, 0, &mut |found, bytes| {
         let newest = max_timestamp_of(&found.frame, found.total);
@@ -402,10 +405,10 @@ fn compare(index: &WholeIndex, content: &crate::segment::SegmentContent) -> Inde
     // Timestamps after this position are only claimed by headers.
     let timed_upto = index.summary.timestamps.read_to;
     let times = if timed_upto == index.summary.bytes { index.summary.timestamps } else { summary.timestamps };
-    let is_same = |(one, other): (&Row, &Row)| {
+    let is_same = |(row, other): (&Row, &Row)| {
         let newest_before =
-            if one.position <= timed_upto { one.max_timestamp_before } else { other.max_timestamp_before };
-        Row { max_timestamp_before: newest_before, ..*one } == *other
+            if row.position <= timed_upto { row.max_timestamp_before } else { other.max_timestamp_before };
+        Row { max_timestamp_before: newest_before, ..*row } == *other
     };
     let indexed = &index.rows.rows;
     let other = [

@@ -120,7 +120,7 @@ impl Log {
     /// Appends entries to the page cache. Each frame already carries its offset and term.
     pub fn append(&mut self, entries: &[LogEntry]) -> Result<(), StorageError> {
         // Neighbouring batches share one write. An internal entry may open a segment, and is written alone.
-        for run in entries.chunk_by(|one, next| is_batch(&one.frame) && is_batch(&next.frame)) {
+        for run in entries.chunk_by(|entry, next| is_batch(&entry.frame) && is_batch(&next.frame)) {
             self.shared.check_usable()?;
             let done = self.append_run(run);
             self.shared.note_failure(done)?;

@@ -132,7 +132,7 @@ fn write_all_aside(disk: &dyn Disk, logs: &Path, new: &[NewLogDir<'_>]) -> Resul
     // This file is open before any other is written, so its sync reports every failed write-back.
     let (temporary, [witness, _]) = write(first)?;
     // Close all other files at once.
-    let others = map_in_parallel(disk.parallel_syncs(), others, |one| write(one).map(|(temporary, _)| temporary));
+    let others = map_in_parallel(disk.parallel_syncs(), others, |log| write(log).map(|(temporary, _)| temporary));
     let all = std::iter::once(Ok(temporary)).chain(others).collect::<Result<Vec<PathBuf>, _>>()?;
     if planted!(RenamedBeforeSync) {
         return Ok(all);
@@ -179,7 +179,8 @@ pub(crate) fn delete(disk: &dyn Disk, logs: &Path, name: &str) -> Result<(), Sto
 /// both.
 pub(crate) fn rename_received(disk: &dyn Disk, logs: &Path, name: &str) -> Result<(), StorageError> {
     let before = rename_aside(disk, logs, name)?;
-    let (received, dir) = (received_path(logs, name), logs.join(name));
+    let received = received_path(logs, name);
+    let dir = logs.join(name);
     disk.rename(&received, &dir).context("rename", &received)?;
     disk.sync_dir(logs).context("sync the directory", logs)?;
     before.map_or(Ok(()), |before| remove_tree(disk, &before))
@@ -187,7 +188,8 @@ pub(crate) fn rename_received(disk: &dyn Disk, logs: &Path, name: &str) -> Resul
 
 /// Renames a log's directory to its temporary name and returns the new path; `None` if it does not exist.
 fn rename_aside(disk: &dyn Disk, logs: &Path, name: &str) -> Result<Option<PathBuf>, StorageError> {
-    let (dir, temporary) = (logs.join(name), logs.join(format!("{name}{DELETED}")));
+    let dir = logs.join(name);
+    let temporary = logs.join(format!("{name}{DELETED}"));
     match disk.rename(&dir, &temporary) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
         renamed => renamed.context("rename", &dir)?,

@@ -113,7 +113,8 @@ impl<'a> Opening<'a> {
 
         let mut opening =
             Self { files, logs_dir, unsynced, replay, logs: Vec::new(), unknown_dirs, states: BTreeMap::new() };
-        let (mut named, mut unnamed) = (Vec::new(), Vec::new());
+        let mut named = Vec::new();
+        let mut unnamed = Vec::new();
         for entry in dirs {
             match log_dir::id(disk, &logs_dir.join(&entry.name)) {
                 Ok(id) => named.push((entry.name, id)),
@@ -139,7 +140,8 @@ impl<'a> Opening<'a> {
     fn open(&mut self, dirs: Vec<(String, LogId)>) -> Result<Vec<(String, StorageError)>, StorageError> {
         let disk = self.files.disk().as_ref();
         let mut known = BTreeMap::new();
-        let (mut kept, mut copies) = (Vec::new(), Vec::new());
+        let mut kept = Vec::new();
+        let mut copies = Vec::new();
         for (name, id) in dirs {
             self.replay.highest_log = self.replay.highest_log.max(id.0);
             if self.replay.logs.get(&id).is_some_and(|replayed| replayed.is_dropped) {
@@ -157,16 +159,19 @@ impl<'a> Opening<'a> {
             }
         }
 
-        let (replay, nothing) = (&*self.replay, ReplayedLog::default());
+        let replay = &*self.replay;
+        let nothing = ReplayedLog::default();
         let recover = |(name, id): &(String, LogId)| {
             let replayed = replay.logs.get(id).unwrap_or(&nothing);
             let dir = self.logs_dir.join(name);
             recovery::recover_unsynced(self.files, &dir, *id, name, replayed, replay.all_damaged, self.unsynced)
         };
         // Opened before anything is written, so that its sync reports every later write-back failure.
-        let witness = match kept.first().filter(|_| kept.len() >= disk.min_files_for_bulk_sync()) {
-            Some((name, _)) => disk.open(&self.logs_dir.join(name).join(log_dir::META), OpenMode::Read).ok(),
-            None => None,
+        let witness = match kept.first() {
+            Some((name, _)) if kept.len() >= disk.min_files_for_bulk_sync() => {
+                disk.open(&self.logs_dir.join(name).join(log_dir::META), OpenMode::Read).ok()
+            }
+            _ => None,
         };
         let recovered = map_in_parallel(disk.parallel_syncs(), &kept, recover);
         let recovered = make_all_durable(disk, recovered, witness.as_deref());

@@ -159,7 +159,8 @@ impl LogReader {
 
     /// Returns the first record with the highest timestamp.
     pub fn max_timestamp(&self, from: Offset, below: Offset) -> Result<Option<TimedRecord>, StorageError> {
-        let (mut newest, mut left) = (None, TIMESTAMP_READ_BYTES);
+        let mut newest = None;
+        let mut left = TIMESTAMP_READ_BYTES;
         for segment in self.segments_from(from) {
             newest = newest.max(max_timestamp_in(&segment, from, below, &mut left)?);
         }
@@ -256,14 +257,16 @@ fn read_with(
     let FirstBatch { segment, start, .. } = first;
     let skipped_bytes: u64 = skipped.iter().map(|frame| u64::from(frame.length)).sum();
     let length = usize::try_from((end - start.position).saturating_sub(skipped_bytes)).unwrap_or(usize::MAX);
-    let (file, position) = (segment.file()?, start.position);
+    let file = segment.file()?;
+    let position = start.position;
     Ok(Some(Slice { segment, file, skipped, first: start.offset, position, end, length, next, aborted: Vec::new() }))
 }
 
 /// Returns the position up to which a read may go, and the internal frames before it. They do not count for `limit`.
 fn skip_internal(first: &FirstBatch, limit: u64) -> Result<(u64, Vec<InternalFrame>), StorageError> {
     let content = first.segment.content.read();
-    let (mut bound, mut skipped) = (limit.max(first.end), Vec::new());
+    let mut bound = limit.max(first.end);
+    let mut skipped = Vec::new();
     first.segment.visit_internal(&content, first.end, &mut |frame| {
         let is_reached = frame.position <= bound;
         if is_reached {
@@ -478,19 +481,24 @@ fn first_record(
 
 /// Same, for a batch in memory.
 pub(crate) fn first_record_in(batch: &Batch, at_or_after: Timestamp, from: Offset) -> Option<TimedRecord> {
-    let (epoch, mut found) = (LeaderEpoch(batch.header.leader_epoch), None);
+    let epoch = LeaderEpoch(batch.header.leader_epoch);
+    let mut found = None;
     let read = outlines(batch, INFLATED_BYTES, |record| {
         if record.timestamp >= at_or_after.0 && record.offset >= from.0 {
             found = Some(TimedRecord { offset: Offset(record.offset), timestamp: Timestamp(record.timestamp), epoch });
         }
         found.is_none()
     });
-    // Unreadable records are the producer's affair: treat the batch as one record.
-    found.or_else(|| claimed_record(&batch.header, at_or_after, from).filter(|_| read.is_err()))
+    if found.is_none() && read.is_err() {
+        // Unreadable records are the producer's affair: treat the batch as one record.
+        return claimed_record(&batch.header, at_or_after, from);
+    }
+    found
 }
 
 /// Same, by the header alone.
 fn claimed_record(batch: &BatchHeader, at_or_after: Timestamp, from: Offset) -> Option<TimedRecord> {
-    let (offset, timestamp) = (Offset(batch.base_offset.max(from.0)), Timestamp(batch.claimed_timestamp()));
+    let offset = Offset(batch.base_offset.max(from.0));
+    let timestamp = Timestamp(batch.claimed_timestamp());
     (timestamp >= at_or_after).then_some(TimedRecord { offset, timestamp, epoch: LeaderEpoch(batch.leader_epoch) })
 }

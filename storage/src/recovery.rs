@@ -428,7 +428,8 @@ impl LogFiles<'_> {
             Some(active) => active.reopen()?,
             None => {
                 if let Some(first) = snapshots::load(self.disk, self.dir, Index(u64::MAX))? {
-                    (state.last, state.next_offset) = (first.id, first.next_offset);
+                    state.last = first.id;
+                    state.next_offset = first.next_offset;
                 }
             }
         }

@@ -119,7 +119,8 @@ impl Segment {
         if let Some(file) = file {
             files.put_file(&slot, file);
         }
-        let (index, checksum) = (Arc::default(), Arc::default());
+        let index = Arc::default();
+        let checksum = Arc::default();
         let trust = Arc::default();
         Self { base_offset, first_index, path, files, slot, index, checksum, content: RwLock::new(content), trust }
     }
@@ -466,7 +467,8 @@ impl SegmentContent {
         self.terms.add(id, self.next_offset);
         if self.index.recent.rows.last().is_none_or(|row| position >= row.position + ROW_EVERY) {
             let newest_before = self.timestamps.highest().unwrap_or(i64::MIN);
-            let (offset, index) = (self.next_offset, id.index);
+            let offset = self.next_offset;
+            let index = id.index;
             self.index.add_row(Row { position, offset, index, max_timestamp_before: newest_before });
         }
         self.add_aborted(frame);
@@ -523,7 +525,8 @@ fn follow(next: &Cursor, common: &CommonHeader, frame: &Frame<'_>) -> Result<Cur
         return if id.index >= next.index && *next_offset >= next.offset {
             Ok(Cursor { position, index: id.index.next(), offset: *next_offset, term })
         } else {
-            let (index, offset) = (id.index.0, next_offset.0);
+            let index = id.index.0;
+            let offset = next_offset.0;
             Err(format!(
                 "a gap that ends at index {index} and offset {offset}, but {} and {} come next",
                 next.index.0, next.offset.0

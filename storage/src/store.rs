@@ -184,7 +184,8 @@ impl Store {
         let unsynced = Arc::new(AtomicU64::new(0));
         let mut opening = Opening::recover_all(&files, &logs_dir, options.is_log, &unsynced, &mut replay)?;
         let carried = opening.initial_journal_state()?;
-        let (logs, unknown_dirs) = (opening.logs, opening.unknown_dirs);
+        let logs = opening.logs;
+        let unknown_dirs = opening.unknown_dirs;
 
         let (journal, place) = start_journal(&disk, place, &options, &replay, &carried, random)?;
 
@@ -304,7 +305,9 @@ impl Store {
         incoming: IncomingTransfer,
         hard_state: HardState,
     ) -> Result<OpenedLog, StorageError> {
-        let (id, name, logs) = (incoming.id, incoming.name.as_str(), self.root.join("logs"));
+        let id = incoming.id;
+        let name = incoming.name.as_str();
+        let logs = self.root.join("logs");
         let before = self.find_by_name(name);
         let unsynced_since = before.as_ref().and_then(|before| self.journal_state(before.id())?.unsynced_since);
         let state = LogState { hard_state, unsynced_since, ..incoming.state() };
@@ -564,7 +567,8 @@ fn create_dirs(disk: &dyn Disk, root: &Path, dirs: [&Path; 3]) -> Result<(), Sto
 
 /// Generates the lap ids of journal files. They only have to be distinct and impossible for a client to guess.
 fn lap_ids(random: &mut dyn FnMut() -> u64) -> Box<dyn FnMut() -> u64 + Send> {
-    let (mut seed, key) = (random(), random());
+    let mut seed = random();
+    let key = random();
     Box::new(move || {
         seed = seed.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(0x1405_7b7e_f767_814f);
         (seed ^ key).rotate_left(29).wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ key

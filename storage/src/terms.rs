@@ -62,7 +62,8 @@ impl Terms {
         let gone = self.0.partition_point(|term| term.from_index <= index).saturating_sub(1);
         self.0.drain(..gone);
         if let Some(first) = self.0.first_mut().filter(|first| first.from_index < index) {
-            (first.from_index, first.from_offset) = (index, offset);
+            first.from_index = index;
+            first.from_offset = offset;
         }
     }
 

@@ -35,9 +35,9 @@ impl Admin {
         )?;
         let mut acls = Vec::new();
         for resource in response.resources {
-            for one in resource.acls {
-                let numbers = [resource.resource_type, resource.pattern_type, one.operation, one.permission_type];
-                acls.push(acl(numbers, resource.resource_name.clone(), one.principal, one.host)?);
+            for entry in resource.acls {
+                let numbers = [resource.resource_type, resource.pattern_type, entry.operation, entry.permission_type];
+                acls.push(acl(numbers, resource.resource_name.clone(), entry.principal, entry.host)?);
             }
         }
         acls.sort_unstable();
@@ -134,10 +134,10 @@ impl Admin {
             "",
         )?;
         let mut deleted = Vec::new();
-        for one in result.matching_acls {
-            check_code(one.error_code, what, one.error_message.as_deref())?;
-            let numbers = [one.resource_type, one.pattern_type, one.operation, one.permission_type];
-            deleted.push(acl(numbers, one.resource_name, one.principal, one.host)?);
+        for entry in result.matching_acls {
+            check_code(entry.error_code, what, entry.error_message.as_deref())?;
+            let numbers = [entry.resource_type, entry.pattern_type, entry.operation, entry.permission_type];
+            deleted.push(acl(numbers, entry.resource_name, entry.principal, entry.host)?);
         }
         deleted.sort_unstable();
         Ok(deleted)

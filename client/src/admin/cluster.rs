@@ -89,11 +89,11 @@ impl Admin {
             response => response?,
         };
         check_code(response.error_code, || "describing the cluster".to_owned(), response.error_message.as_deref())?;
-        let fenced = response.brokers.iter().filter(|one| one.is_fenced).map(|one| one.broker_id).collect();
+        let fenced = response.brokers.iter().filter(|broker| broker.is_fenced).map(|broker| broker.broker_id).collect();
         let mut brokers: Vec<Broker> = response
             .brokers
             .into_iter()
-            .map(|one| Broker { id: one.broker_id, host: one.host, port: one.port, rack: one.rack })
+            .map(|broker| Broker { id: broker.broker_id, host: broker.host, port: broker.port, rack: broker.rack })
             .collect();
         brokers.sort_by_key(|broker| broker.id);
         Ok(ClusterDescription { cluster_id: response.cluster_id, controller: response.controller_id, brokers, fenced })
@@ -145,7 +145,8 @@ impl Admin {
 
     /// Sets the level of a feature for the whole cluster. Lowering it needs `lower`.
     pub async fn set_feature(&self, name: &str, level: i16, lower: bool) -> Result<()> {
-        let (upgrade, downgrade) = (1, 2);
+        let upgrade = 1;
+        let downgrade = 2;
         let request = |version| {
             let has_types = version >= 1;
             let update = FeatureUpdateKey {
@@ -182,7 +183,7 @@ fn features(response: ApiVersionsResponse) -> Result<BTreeMap<String, Feature>> 
     let supported = response
         .supported_features
         .into_iter()
-        .map(|one| (one.name, Feature { level: 0, lowest: one.min_version, highest: one.max_version }));
+        .map(|feature| (feature.name, Feature { level: 0, lowest: feature.min_version, highest: feature.max_version }));
     let mut features: BTreeMap<String, Feature> = supported.collect();
     for finalized in response.finalized_features {
         let unknown = Feature { level: 0, lowest: 0, highest: 0 };

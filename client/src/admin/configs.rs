@@ -151,7 +151,8 @@ impl Admin {
             resources: resources.iter().map(ConfigResource::parts).map(wanted).collect(),
             ..DescribeConfigsRequest::default()
         };
-        let results = in_order(topics, self.client.call_any(&request).await?.results, |one| one.resource_name.clone());
+        let results =
+            in_order(topics, self.client.call_any(&request).await?.results, |result| result.resource_name.clone());
         Ok(results.into_iter().zip(&resources).map(|(result, resource)| self.entries(resource, result?)).collect())
     }
 
@@ -231,7 +232,8 @@ impl Admin {
         let names: Vec<String> = topics.iter().map(|(name, _)| (*name).to_owned()).collect();
         let request = IncrementalAlterConfigsRequest { resources: topics.iter().map(wanted).collect(), validate_only };
         let response = self.client.call_controller(&request).await?;
-        let results = in_order(&names, response.responses, |one| one.resource_name.clone()).into_iter().zip(names);
+        let results =
+            in_order(&names, response.responses, |result| result.resource_name.clone()).into_iter().zip(names);
         Ok(results.map(|(result, name)| self.altered(&ConfigResource::Topic(name), &result?)).collect())
     }
 
@@ -256,7 +258,8 @@ impl Admin {
             Some(level) => ConfigChange::Set(root, level.to_uppercase()),
             None => ConfigChange::Unset(root),
         };
-        let (resource_name, configs) = (broker.to_string(), vec![change.alterable()]);
+        let resource_name = broker.to_string();
+        let configs = vec![change.alterable()];
         let resources = vec![AlterConfigsResource { resource_type: BROKER_LOGGER, resource_name, configs }];
         let response = self.client.call(broker, &IncrementalAlterConfigsRequest { resources, validate_only }).await?;
         let result = response.responses.into_iter().next().ok_or_else(missing_result)?;

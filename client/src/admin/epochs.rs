@@ -17,7 +17,7 @@ impl Admin {
         let mut leaders: BTreeMap<i32, Vec<OffsetForLeaderPartition>> = BTreeMap::new();
         for &(partition, leader_epoch) in epochs {
             // With it, a leader that was replaced rejects the request.
-            let current_leader_epoch = topic.partition(partition).map_or(-1, |one| one.leader_epoch);
+            let current_leader_epoch = topic.partition(partition).map_or(-1, |known| known.leader_epoch);
             let wanted = OffsetForLeaderPartition { partition, current_leader_epoch, leader_epoch };
             leaders.entry(topic.leader_of(partition)?).or_default().push(wanted);
         }
@@ -26,10 +26,10 @@ impl Admin {
         for (leader, partitions) in leaders {
             let topics = vec![OffsetForLeaderTopic { topic: topic.name.clone(), partitions }];
             let response = self.client.call(leader, &OffsetForLeaderEpochRequest { replica_id: -1, topics }).await?;
-            for one in response.topics.into_iter().flat_map(|topic| topic.partitions) {
-                let what = || format!("looking up a leader epoch of {}-{}", topic.name, one.partition);
-                check_code(one.error_code, what, None).needs(&self.client, Operation::Describe, &topic.name)?;
-                ends.insert(one.partition, one.end_offset);
+            for end in response.topics.into_iter().flat_map(|topic| topic.partitions) {
+                let what = || format!("looking up a leader epoch of {}-{}", topic.name, end.partition);
+                check_code(end.error_code, what, None).needs(&self.client, Operation::Describe, &topic.name)?;
+                ends.insert(end.partition, end.end_offset);
             }
         }
         Ok(ends)

@@ -17,7 +17,7 @@ use crate::connection::Connection;
 use crate::error::{Error, Kind, Result, check_code};
 
 /// How long a node may take to answer.
-const PATIENCE: Duration = Duration::from_secs(3);
+const NODE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Equal events of different nodes within this time are one event.
 const SAME_EVENT_MS: u64 = 5000;
 
@@ -108,10 +108,10 @@ impl EventQuery {
 
     fn request(&self, node: i32) -> DescribeEventsRequest {
         // Nodes do not select by level. To them, 0 is no limit.
-        let limit = self.limit.filter(|_| self.level == EventLevel::Info);
+        let limit = if self.level == EventLevel::Info { self.limit } else { None };
         let cursor = self.cursors.get(&node).copied();
         DescribeEventsRequest {
-            since_ms: self.begin_ms.filter(|_| cursor.is_none()).unwrap_or(self.since_ms),
+            since_ms: if cursor.is_none() { self.begin_ms.unwrap_or(self.since_ms) } else { self.since_ms },
             after_sequence: cursor.unwrap_or(-1),
             max_events: limit.map_or(0, |limit| i32::try_from(limit.max(1)).unwrap_or(0)),
         }
@@ -153,28 +153,35 @@ impl Admin {
     /// ```
     pub async fn events(&self, query: &EventQuery) -> Result<Events> {
         let cluster = self.find_nodes().await?;
-        if let Some(unknown) = query.nodes.iter().find(|id| cluster.brokers.iter().all(|one| one.id != **id)) {
-            let all: Vec<String> = cluster.brokers.iter().map(|one| one.id.to_string()).collect();
+        if let Some(unknown) = query.nodes.iter().find(|id| cluster.brokers.iter().all(|broker| broker.id != **id)) {
+            let all: Vec<String> = cluster.brokers.iter().map(|broker| broker.id.to_string()).collect();
             let message = format!("node {unknown} does not exist: the ids in the cluster are {}", all.join(","));
             return Err(Error::new(Kind::Config, message));
         }
         let mut answers = JoinSet::new();
-        for node in cluster.brokers.into_iter().filter(|one| query.nodes.is_empty() || query.nodes.contains(&one.id)) {
-            let (admin, request, is_fenced) = (self.clone(), query.request(node.id), cluster.fenced.contains(&node.id));
+        for node in
+            cluster.brokers.into_iter().filter(|broker| query.nodes.is_empty() || query.nodes.contains(&broker.id))
+        {
+            let admin = self.clone();
+            let request = query.request(node.id);
+            let is_fenced = cluster.fenced.contains(&node.id);
             answers.spawn(async move {
-                let answer = timeout(PATIENCE, admin.events_of(&node, is_fenced, &request)).await;
-                let silent = |_| Err(Error::new(Kind::TimedOut, format!("no answer within {PATIENCE:?}")));
+                let answer = timeout(NODE_TIMEOUT, admin.events_of(&node, is_fenced, &request)).await;
+                let silent = |_| Err(Error::new(Kind::TimedOut, format!("no answer within {NODE_TIMEOUT:?}")));
                 (node.id, answer.unwrap_or_else(silent))
             });
         }
-        let (mut all, mut unanswered, mut cursors) = (Vec::new(), BTreeMap::new(), query.cursors.clone());
+        let mut all = Vec::new();
+        let mut unanswered = BTreeMap::new();
+        let mut cursors = query.cursors.clone();
         let mut answered = Vec::new();
         for (node, answer) in BTreeMap::from_iter(answers.join_all().await) {
             match answer {
                 Ok(events) => {
                     answered.push(node);
                     cursors.extend(events.last().map(|last| (node, last.sequence)));
-                    all.extend(events.into_iter().map(|one| event(node, one)).filter(|one| one.level >= query.level));
+                    let events = events.into_iter().map(|reported| event(node, reported));
+                    all.extend(events.filter(|event| event.level >= query.level));
                 }
                 Err(error) if matches!(error.kind(), Kind::Denied | Kind::Login) => return Err(error),
                 Err(error) => drop(unanswered.insert(node, error)),
@@ -184,7 +191,8 @@ impl Admin {
         let new = &returned[query.returned.len()..];
         let events = new[new.len().saturating_sub(query.limit.unwrap_or(usize::MAX))..].to_vec();
         let is_cut = query.limit.is_some_and(|limit| limit <= new.len());
-        let begin_ms = if is_cut { events.first().or(new.last()).map(|one| one.timestamp_ms) } else { query.begin_ms };
+        let begin_ms =
+            if is_cut { events.first().or(new.last()).map(|event| event.timestamp_ms) } else { query.begin_ms };
         let newest_ms = returned.iter().map(|event| event.timestamp_ms).max().unwrap_or_default();
         returned.retain(|event| event.timestamp_ms.abs_diff(newest_ms) <= SAME_EVENT_MS);
         Ok(Events {
@@ -199,10 +207,10 @@ impl Admin {
     async fn find_nodes(&self) -> Result<ClusterDescription> {
         // Each request goes to the next node.
         let refresh = || self.client.refresh_metadata(Some(&[]), false);
-        if timeout(PATIENCE, refresh()).await.is_err() {
+        if timeout(NODE_TIMEOUT, refresh()).await.is_err() {
             refresh().await?;
         }
-        match timeout(PATIENCE, self.describe_cluster()).await {
+        match timeout(NODE_TIMEOUT, self.describe_cluster()).await {
             Ok(cluster) => cluster,
             Err(_) => self.describe_cluster().await,
         }
@@ -244,7 +252,8 @@ fn merged(mut events: Vec<Event>, mut new: Vec<Event>) -> Vec<Event> {
     let mut by_text: HashMap<_, Vec<usize>> = HashMap::new();
     events.iter().enumerate().for_each(|(at, event)| by_text.entry(text(event)).or_default().push(at));
     for event in new {
-        let (equal, node) = (by_text.entry(text(&event)).or_default(), event.nodes[0]);
+        let equal = by_text.entry(text(&event)).or_default();
+        let node = event.nodes[0];
         let is_close = |at: &usize| events[*at].timestamp_ms.abs_diff(event.timestamp_ms) <= SAME_EVENT_MS;
         equal.retain(is_close);
         match equal.iter().find(|at| !events[**at].nodes.contains(&node)) {

@@ -46,7 +46,8 @@ impl Admin {
         let response = self.client.call_any(&ListConfigResourcesRequest { resource_types: vec![GROUP] }).await?;
         let checked = check_code(response.error_code, || "listing the groups that have settings".to_owned(), None);
         checked.needs(&self.client, Operation::DescribeConfigs, "")?;
-        let mut groups: Vec<String> = response.config_resources.into_iter().map(|one| one.resource_name).collect();
+        let mut groups: Vec<String> =
+            response.config_resources.into_iter().map(|resource| resource.resource_name).collect();
         groups.sort();
         groups.dedup();
         Ok(groups)

@@ -131,7 +131,7 @@ impl Admin {
             ConsumerGroupDescribeRequest { group_ids: vec![group.to_owned()], include_authorized_operations: false };
         let what = || format!("describing group {group}");
         let (coordinator, mut response) = self
-            .call_coordinator(group, &request, |response| response.groups.first().map(|one| one.error_code))
+            .call_coordinator(group, &request, |response| response.groups.first().map(|described| described.error_code))
             .await?;
         let found = response
             .groups
@@ -170,7 +170,7 @@ impl Admin {
         let request = DescribeGroupsRequest { groups: vec![group.to_owned()], ..DescribeGroupsRequest::default() };
         let what = || format!("describing group {group}");
         let (coordinator, mut response) = self
-            .call_coordinator(group, &request, |response| response.groups.first().map(|one| one.error_code))
+            .call_coordinator(group, &request, |response| response.groups.first().map(|described| described.error_code))
             .await?;
         let found = response
             .groups
@@ -220,13 +220,13 @@ impl Admin {
         )?;
         let mut offsets = Vec::new();
         for topic in found.topics {
-            offsets.extend(topic.partitions.iter().filter(|one| one.committed_offset >= 0).map(|one| {
-                CommittedOffset {
+            offsets.extend(topic.partitions.iter().filter(|partition| partition.committed_offset >= 0).map(
+                |partition| CommittedOffset {
                     topic: topic.name.clone(),
-                    partition: one.partition_index,
-                    offset: one.committed_offset,
-                }
-            }));
+                    partition: partition.partition_index,
+                    offset: partition.committed_offset,
+                },
+            ));
         }
         offsets.sort();
         Ok(offsets)
@@ -264,11 +264,13 @@ impl Admin {
             ..OffsetCommitRequest::default()
         };
         let first = |response: &highwater_protocol::message::OffsetCommitResponse| {
-            response.topics.first().and_then(|topic| topic.partitions.first()).map(|one| one.error_code)
+            response.topics.first().and_then(|topic| topic.partitions.first()).map(|partition| partition.error_code)
         };
         let (_, response) = self.call_coordinator(group, &request, first).await?;
-        for (topic, partition) in
-            response.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |one| (&topic.name, one)))
+        for (topic, partition) in response
+            .topics
+            .iter()
+            .flat_map(|topic| topic.partitions.iter().map(move |partition| (&topic.name, partition)))
         {
             let detail = (partition.error_code == ErrorCode::UnknownMemberId.number())
                 .then_some("the group has members: stop them first");
@@ -285,9 +287,9 @@ impl Admin {
     pub async fn delete_group(&self, group: &str) -> Result<()> {
         let request = DeleteGroupsRequest { groups_names: vec![group.to_owned()] };
         let (_, response) = self
-            .call_coordinator(group, &request, |response| response.results.first().map(|one| one.error_code))
+            .call_coordinator(group, &request, |response| response.results.first().map(|result| result.error_code))
             .await?;
-        let code = response.results.first().map_or(0, |one| one.error_code);
+        let code = response.results.first().map_or(0, |result| result.error_code);
         let detail = (code == ErrorCode::NonEmptyGroup.number())
             .then_some("the group has members: stop them first; if it is a subscription, delete that");
         check_code(code, || format!("deleting group {group}"), detail).needs(&self.client, Operation::Delete, group)
@@ -345,8 +347,8 @@ impl Admin {
 /// Reads a consumer's assignment. Returns nothing if it cannot be read: other protocol types use their own format.
 fn assigned_partitions(bytes: &Bytes) -> Vec<(String, Vec<i32>)> {
     let mut topics: BTreeMap<String, Vec<i32>> = BTreeMap::new();
-    for one in decode_assignment(bytes).unwrap_or_default() {
-        topics.entry(one.topic).or_default().push(one.partition);
+    for assigned in decode_assignment(bytes).unwrap_or_default() {
+        topics.entry(assigned.topic).or_default().push(assigned.partition);
     }
     topics.into_iter().collect()
 }

@@ -25,7 +25,7 @@ impl Admin {
         if offsets.is_empty() {
             return Ok(Vec::new());
         }
-        let topics: BTreeSet<&str> = offsets.iter().map(|one| one.topic.as_str()).collect();
+        let topics: BTreeSet<&str> = offsets.iter().map(|offset| offset.topic.as_str()).collect();
         self.client.refresh_metadata(Some(&Vec::from_iter(topics)), false).await?;
         let mut by_leader: BTreeMap<i32, Vec<(usize, &CommittedOffset)>> = BTreeMap::new();
         for (at, committed) in offsets.iter().enumerate() {

@@ -41,10 +41,10 @@ impl Admin {
         for dir in response.results {
             check_code(dir.error_code, what, Some(&dir.log_dir))?;
             let sizes = dir.topics.iter().flat_map(|topic| {
-                topic.partitions.iter().map(|one| ReplicaSize {
+                topic.partitions.iter().map(|replica| ReplicaSize {
                     topic: topic.name.clone(),
-                    partition: one.partition_index,
-                    bytes: one.partition_size,
+                    partition: replica.partition_index,
+                    bytes: replica.partition_size,
                 })
             });
             let told = |bytes: i64| (bytes >= 0).then_some(bytes);

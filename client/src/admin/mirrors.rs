@@ -15,7 +15,7 @@ use crate::cluster::Needs;
 use crate::error::{Error, Kind, Result, check_code};
 
 /// How long a node may take to report its partitions.
-const PATIENCE: Duration = Duration::from_secs(3);
+const NODE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A mirror.
 #[derive(Clone, Debug, Default)]
@@ -170,8 +170,8 @@ impl Admin {
             let client = self.client.clone();
             let request = DescribeMirrorsRequest { include_partitions: true, ..request.clone() };
             answers.spawn(async move {
-                let silent = |_| Err(Error::new(Kind::TimedOut, format!("no answer within {PATIENCE:?}")));
-                (node, timeout(PATIENCE, client.call(node, &request)).await.unwrap_or_else(silent))
+                let silent = |_| Err(Error::new(Kind::TimedOut, format!("no answer within {NODE_TIMEOUT:?}")));
+                (node, timeout(NODE_TIMEOUT, client.call(node, &request)).await.unwrap_or_else(silent))
             });
         }
         for (node, answer) in answers.join_all().await {

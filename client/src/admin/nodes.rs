@@ -212,12 +212,12 @@ impl Admin {
             Operation::Alter,
             "",
         )?;
-        let planned = response.moves.into_iter().map(|one| PartitionMove {
-            partition: TopicPartition::new(one.topic, one.partition),
-            from: one.source_nodes,
-            to: one.target_nodes,
-            bytes: one.bytes,
-            bytes_left: one.bytes,
+        let planned = response.moves.into_iter().map(|planned| PartitionMove {
+            partition: TopicPartition::new(planned.topic, planned.partition),
+            from: planned.source_nodes,
+            to: planned.target_nodes,
+            bytes: planned.bytes,
+            bytes_left: planned.bytes,
             is_running: false,
             obstacle: None,
         });
@@ -249,14 +249,14 @@ fn node_status(node: DescribedNode) -> NodeStatus {
     }
 }
 
-fn partition_move(one: DescribedMove) -> PartitionMove {
+fn partition_move(described: DescribedMove) -> PartitionMove {
     PartitionMove {
-        partition: TopicPartition::new(one.topic, one.partition),
-        from: one.source_nodes,
-        to: one.target_nodes,
-        bytes: one.bytes,
-        bytes_left: one.bytes_left,
-        is_running: one.is_running,
-        obstacle: one.obstacle,
+        partition: TopicPartition::new(described.topic, described.partition),
+        from: described.source_nodes,
+        to: described.target_nodes,
+        bytes: described.bytes,
+        bytes_left: described.bytes_left,
+        is_running: described.is_running,
+        obstacle: described.obstacle,
     }
 }

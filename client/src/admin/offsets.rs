@@ -68,13 +68,13 @@ impl Admin {
         loop {
             let listed = self.list_offsets_once(wanted).await;
             let is_worth_a_try = match &listed {
-                Ok(listed) => listed.iter().filter_map(|one| one.as_ref().err()).any(may_pass),
+                Ok(listed) => listed.iter().filter_map(|offset| offset.as_ref().err()).any(may_pass),
                 Err(error) => may_pass(error),
             };
             if !is_worth_a_try || Instant::now() >= deadline {
-                for ((topic, partition, _), one) in wanted.iter().zip(listed.iter().flatten()) {
+                for ((topic, partition, _), offset) in wanted.iter().zip(listed.iter().flatten()) {
                     // For all this time, the leader has said that it does not lead.
-                    if one.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::NotLeaderOrFollower))
+                    if offset.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::NotLeaderOrFollower))
                         && let Some((leader, _)) = self.client.leader(topic, *partition)
                     {
                         self.client.distrust_connection(leader);
@@ -149,8 +149,8 @@ impl Admin {
             let mut topics: BTreeMap<String, BTreeMap<i32, (usize, i64)>> = BTreeMap::new();
             let mut later = Vec::new();
             for (at, timestamp) in left {
-                let Some(Ok(one)) = found.get(at) else { continue };
-                match topics.entry(one.topic.clone()).or_default().entry(one.partition) {
+                let Some(Ok(listed)) = found.get(at) else { continue };
+                match topics.entry(listed.topic.clone()).or_default().entry(listed.partition) {
                     Entry::Vacant(vacant) => {
                         vacant.insert((at, timestamp));
                     }
@@ -196,9 +196,11 @@ impl Admin {
                 )
                 .needs(&self.client, Operation::Describe, &topic.name);
                 let at = lookups.get(&topic.name).and_then(|partitions| partitions.get(&index)).map(|(at, _)| *at);
-                if let Some(one) = at.and_then(|at| found.get_mut(at)) {
-                    let (topic, offset, timestamp) = (topic.name.clone(), answer.offset, answer.timestamp);
-                    *one = result.map(|()| ListedOffset { topic, partition: index, offset, timestamp });
+                if let Some(slot) = at.and_then(|at| found.get_mut(at)) {
+                    let topic = topic.name.clone();
+                    let offset = answer.offset;
+                    let timestamp = answer.timestamp;
+                    *slot = result.map(|()| ListedOffset { topic, partition: index, offset, timestamp });
                 }
             }
         }
@@ -208,8 +210,8 @@ impl Admin {
     /// Returns the offsets at which to start reading. If no record is late enough, that is the end of the log.
     pub(crate) async fn start_offsets(&self, wanted: &[(String, i32, StartFrom)]) -> Result<Vec<i64>> {
         let mut listed = self.list_offsets(wanted).await?;
-        let late = |(one, (_, _, start)): (&ListedOffset, &(String, i32, StartFrom))| {
-            one.offset < 0 && !matches!(start, StartFrom::Offset(_))
+        let late = |(listed_offset, (_, _, start)): (&ListedOffset, &(String, i32, StartFrom))| {
+            listed_offset.offset < 0 && !matches!(start, StartFrom::Offset(_))
         };
         let too_late: Vec<usize> =
             listed.iter().zip(wanted).enumerate().filter(|(_, pair)| late(*pair)).map(|(at, _)| at).collect();
@@ -217,20 +219,20 @@ impl Admin {
             let ends: Vec<(String, i32, StartFrom)> = too_late
                 .iter()
                 .filter_map(|at| listed.get(*at))
-                .map(|one| (one.topic.clone(), one.partition, StartFrom::Latest))
+                .map(|late| (late.topic.clone(), late.partition, StartFrom::Latest))
                 .collect();
             for (at, end) in too_late.iter().zip(self.list_offsets(&ends).await?) {
-                if let Some(one) = listed.get_mut(*at) {
-                    one.offset = end.offset;
+                if let Some(late) = listed.get_mut(*at) {
+                    late.offset = end.offset;
                 }
             }
         }
-        Ok(listed.into_iter().map(|one| one.offset).collect())
+        Ok(listed.into_iter().map(|listed| listed.offset).collect())
     }
 }
 
 fn set_error(found: &mut [Result<ListedOffset>], at: usize, error: Error) {
-    if let Some(one) = found.get_mut(at) {
-        *one = Err(error);
+    if let Some(slot) = found.get_mut(at) {
+        *slot = Err(error);
     }
 }

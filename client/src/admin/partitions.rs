@@ -83,11 +83,11 @@ impl Admin {
         )?;
         let mut found = Vec::new();
         for topic in response.topics {
-            found.extend(topic.partitions.into_iter().map(|one| Reassignment {
-                partition: TopicPartition { topic: topic.name.clone(), partition: one.partition_index },
-                replicas: one.replicas,
-                adding: one.adding_replicas,
-                removing: one.removing_replicas,
+            found.extend(topic.partitions.into_iter().map(|moving| Reassignment {
+                partition: TopicPartition { topic: topic.name.clone(), partition: moving.partition_index },
+                replicas: moving.replicas,
+                adding: moving.adding_replicas,
+                removing: moving.removing_replicas,
             }));
         }
         found.sort();
@@ -138,8 +138,8 @@ impl Admin {
 
     async fn elect(&self, partitions: &[TopicPartition], election_type: i8) -> Result<()> {
         let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
-        for one in partitions {
-            topics.entry(&one.topic).or_default().push(one.partition);
+        for partition in partitions {
+            topics.entry(&partition.topic).or_default().push(partition.partition);
         }
         let topics =
             topics.into_iter().map(|(topic, partitions)| TopicPartitions { topic: topic.to_owned(), partitions });
@@ -152,10 +152,10 @@ impl Admin {
             "",
         )?;
         for topic in response.replica_election_results {
-            for one in topic.partition_result {
-                if one.error_code != ErrorCode::ElectionNotNeeded.number() {
-                    let what = || format!("electing a leader of {}-{}", topic.topic, one.partition_id);
-                    check_code(one.error_code, what, one.error_message.as_deref())?;
+            for result in topic.partition_result {
+                if result.error_code != ErrorCode::ElectionNotNeeded.number() {
+                    let what = || format!("electing a leader of {}-{}", topic.topic, result.partition_id);
+                    check_code(result.error_code, what, result.error_message.as_deref())?;
                 }
             }
         }

@@ -238,8 +238,10 @@ impl Admin {
 
     /// Returns those of the partitions that do not answer clients right now, for example because they are being restored.
     pub async fn unserved_partitions(&self, partitions: &[TopicPartition]) -> Result<Vec<TopicPartition>> {
-        let wanted: Vec<_> =
-            partitions.iter().map(|one| (one.topic.clone(), one.partition, StartFrom::Latest)).collect();
+        let wanted: Vec<_> = partitions
+            .iter()
+            .map(|partition| (partition.topic.clone(), partition.partition, StartFrom::Latest))
+            .collect();
         let mut unserved = Vec::new();
         for (partition, listed) in partitions.iter().zip(self.list_offsets_once(&wanted).await?) {
             match listed {
@@ -299,24 +301,24 @@ fn left_history(KeptHistory { number, saved_at_ms, topics }: KeptHistory) -> Opt
 }
 
 fn report(response: RestoreBackupResponse) -> BackupReport {
-    let clusters = response.backups.into_iter().map(|one| ClusterBackup {
-        cluster_id: one.cluster_id.to_string(),
-        state: one.state,
-        saved_at_ms: known(one.saved_at_ms),
-        taken_over_by: (!one.taken_over_by.is_nil()).then(|| one.taken_over_by.to_string()),
-        topics: one.topics,
-        groups: one.groups,
-        earliest_ms: known(one.earliest_ms),
-        histories: one.histories.into_iter().filter_map(left_history).collect(),
-        pinned_by: one.pinned_by.iter().map(Uuid::to_string).collect(),
+    let clusters = response.backups.into_iter().map(|cluster| ClusterBackup {
+        cluster_id: cluster.cluster_id.to_string(),
+        state: cluster.state,
+        saved_at_ms: known(cluster.saved_at_ms),
+        taken_over_by: (!cluster.taken_over_by.is_nil()).then(|| cluster.taken_over_by.to_string()),
+        topics: cluster.topics,
+        groups: cluster.groups,
+        earliest_ms: known(cluster.earliest_ms),
+        histories: cluster.histories.into_iter().filter_map(left_history).collect(),
+        pinned_by: cluster.pinned_by.iter().map(Uuid::to_string).collect(),
     });
-    let topics = response.topics.into_iter().map(|one| TopicBackup {
-        name: one.name,
-        id: one.topic_id.to_string(),
-        partitions: one.partitions,
-        bytes: known(one.bytes),
-        earliest_ms: known(one.earliest_ms),
-        saved_at_ms: known(one.saved_at_ms),
+    let topics = response.topics.into_iter().map(|topic| TopicBackup {
+        name: topic.name,
+        id: topic.topic_id.to_string(),
+        partitions: topic.partitions,
+        bytes: known(topic.bytes),
+        earliest_ms: known(topic.earliest_ms),
+        saved_at_ms: known(topic.saved_at_ms),
     });
     let warnings = response.warnings.into_iter();
     BackupReport {
@@ -324,7 +326,7 @@ fn report(response: RestoreBackupResponse) -> BackupReport {
         clusters: clusters.collect(),
         topics: topics.collect(),
         warnings: warnings
-            .map(|one| RestoreWarning { kind: one.kind, message: one.message, subjects: one.subjects })
+            .map(|warning| RestoreWarning { kind: warning.kind, message: warning.message, subjects: warning.subjects })
             .collect(),
     }
 }

@@ -61,7 +61,8 @@ impl Admin {
     pub async fn describe_share_group(&self, group: &str) -> Result<GroupDescription> {
         let request =
             ShareGroupDescribeRequest { group_ids: vec![group.to_owned()], include_authorized_operations: false };
-        let code = |response: &ShareGroupDescribeResponse| response.groups.first().map(|one| one.error_code);
+        let code =
+            |response: &ShareGroupDescribeResponse| response.groups.first().map(|described| described.error_code);
         let (coordinator, mut response) = self.call_coordinator(group, &request, code).await?;
         let found = response.groups.pop().ok_or_else(missing_result)?;
         let result = (found.error_code, found.error_message.as_deref());
@@ -82,7 +83,9 @@ impl Admin {
     /// Returns start and lag of a share group in each partition, ordered by topic and partition.
     pub async fn share_group_offsets(&self, group: &str) -> Result<Vec<ShareGroupOffset>> {
         let groups = vec![DescribeShareGroupOffsetsRequestGroup { group_id: group.to_owned(), topics: None }];
-        let code = |response: &DescribeShareGroupOffsetsResponse| response.groups.first().map(|one| one.error_code);
+        let code = |response: &DescribeShareGroupOffsetsResponse| {
+            response.groups.first().map(|described| described.error_code)
+        };
         let (_, mut response) =
             self.call_coordinator(group, &DescribeShareGroupOffsetsRequest { groups }, code).await?;
         let found = response.groups.pop().ok_or_else(missing_result)?;
@@ -92,16 +95,16 @@ impl Admin {
 
         let mut offsets = Vec::new();
         for topic in found.topics {
-            for one in topic.partitions {
-                let result = (one.error_code, one.error_message.as_deref());
+            for partition in topic.partitions {
+                let result = (partition.error_code, partition.error_message.as_deref());
                 match self.check_share_code(result, action, group, &topic.topic_name, Operation::Describe) {
                     // One partition without a leader does not hide the others.
                     Err(error) if !error.is_retriable() => return Err(error),
                     _ => offsets.push(ShareGroupOffset {
                         topic: topic.topic_name.clone(),
-                        partition: one.partition_index,
-                        start: (one.start_offset >= 0).then_some(one.start_offset),
-                        lag: (one.lag >= 0 && one.error_code == 0).then_some(one.lag),
+                        partition: partition.partition_index,
+                        start: (partition.start_offset >= 0).then_some(partition.start_offset),
+                        lag: (partition.lag >= 0 && partition.error_code == 0).then_some(partition.lag),
                     }),
                 }
             }
@@ -118,17 +121,19 @@ impl Admin {
         let (_, response) = self.call_coordinator(group, &request, code).await?;
         let result = (response.error_code, response.error_message.as_deref());
         self.check_share_code(result, "counting the delayed records of", group, "", Operation::Describe)?;
-        Ok(response.delayed.into_iter().map(|one| ((one.topic, one.partition), one.records)).collect())
+        Ok(response.delayed.into_iter().map(|delayed| ((delayed.topic, delayed.partition), delayed.records)).collect())
     }
 
     /// Lets a share group start again at these offsets, and creates it if necessary. The group must have no members. It
     /// forgets which records of these partitions are done, and how often the others were delivered.
     pub async fn alter_share_group_offsets(&self, group: &str, offsets: &[CommittedOffset]) -> Result<()> {
         let mut topics: BTreeMap<&str, Vec<AlterShareGroupOffsetsRequestPartition>> = BTreeMap::new();
-        for one in offsets {
-            let start =
-                AlterShareGroupOffsetsRequestPartition { partition_index: one.partition, start_offset: one.offset };
-            topics.entry(&one.topic).or_default().push(start);
+        for offset in offsets {
+            let start = AlterShareGroupOffsetsRequestPartition {
+                partition_index: offset.partition,
+                start_offset: offset.offset,
+            };
+            topics.entry(&offset.topic).or_default().push(start);
         }
         let topics = topics
             .into_iter()
@@ -141,8 +146,8 @@ impl Admin {
         let result = (response.error_code, response.error_message.as_deref());
         self.check_share_code(result, action, group, "", Operation::Read)?;
         for topic in &response.responses {
-            for one in &topic.partitions {
-                let result = (one.error_code, one.error_message.as_deref());
+            for partition in &topic.partitions {
+                let result = (partition.error_code, partition.error_message.as_deref());
                 self.check_share_code(result, action, group, &topic.topic_name, Operation::Read)?;
             }
         }

@@ -19,7 +19,7 @@ use super::Admin;
 use crate::error::{Error, Kind, Result, check_code};
 
 /// How long a node may take to describe its partitions.
-const PATIENCE: Duration = Duration::from_secs(3);
+const NODE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A push subscription. Its name is also the id of a share group, which has its offsets and its lag.
 #[derive(Clone, Debug)]
@@ -177,8 +177,8 @@ impl Admin {
             let client = self.client.clone();
             let request = DescribeSubscriptionsRequest { include_partitions: true, ..request.clone() };
             answers.spawn(async move {
-                let silent = |_| Err(Error::new(Kind::TimedOut, format!("no answer within {PATIENCE:?}")));
-                (node, timeout(PATIENCE, client.call(node, &request)).await.unwrap_or_else(silent))
+                let silent = |_| Err(Error::new(Kind::TimedOut, format!("no answer within {NODE_TIMEOUT:?}")));
+                (node, timeout(NODE_TIMEOUT, client.call(node, &request)).await.unwrap_or_else(silent))
             });
         }
         for (node, answer) in answers.join_all().await {

@@ -95,13 +95,13 @@ impl Admin {
         let response = loop {
             let response = self.client.call_controller(&request).await?;
             if !quota
-                .has_waited(response.topics.iter().map(|one| one.error_code).collect(), response.throttle_time_ms)
+                .has_waited(response.topics.iter().map(|result| result.error_code).collect(), response.throttle_time_ms)
                 .await
             {
                 break response;
             }
         };
-        let results = response.topics.into_iter().map(|one| (one.name, one.error_code, one.error_message));
+        let results = response.topics.into_iter().map(|result| (result.name, result.error_code, result.error_message));
         Ok(self.topic_results(&names, results.collect(), "creating topic", Operation::Create))
     }
 
@@ -141,14 +141,17 @@ impl Admin {
         let response = loop {
             let response = self.client.call_controller_versioned(request).await?;
             if !quota
-                .has_waited(response.responses.iter().map(|one| one.error_code).collect(), response.throttle_time_ms)
+                .has_waited(
+                    response.responses.iter().map(|result| result.error_code).collect(),
+                    response.throttle_time_ms,
+                )
                 .await
             {
                 break response;
             }
         };
         let results = response.responses.into_iter();
-        let results = results.map(|one| (one.name.unwrap_or_default(), one.error_code, one.error_message));
+        let results = results.map(|result| (result.name.unwrap_or_default(), result.error_code, result.error_message));
         Ok(self.topic_results(names, results.collect(), "deleting topic", Operation::Delete))
     }
 
@@ -156,7 +159,7 @@ impl Admin {
     pub async fn list_topics(&self) -> Result<Vec<Topic>> {
         let (metadata, _) = self.client.refresh_metadata(None, false).await?;
         let mut topics: Vec<Topic> = metadata.topics.into_values().collect();
-        topics.sort_by(|one, other| one.name.cmp(&other.name));
+        topics.sort_by(|topic, other| topic.name.cmp(&other.name));
         Ok(topics)
     }
 
@@ -186,13 +189,16 @@ impl Admin {
         let response = loop {
             let response = self.client.call_controller(&request).await?;
             if !quota
-                .has_waited(response.results.iter().map(|one| one.error_code).collect(), response.throttle_time_ms)
+                .has_waited(
+                    response.results.iter().map(|result| result.error_code).collect(),
+                    response.throttle_time_ms,
+                )
                 .await
             {
                 break response;
             }
         };
-        let results = response.results.into_iter().map(|one| (one.name, one.error_code, one.error_message));
+        let results = response.results.into_iter().map(|result| (result.name, result.error_code, result.error_message));
         Ok(self.topic_results(&names, results.collect(), "adding partitions to", Operation::Alter))
     }
 

@@ -94,15 +94,15 @@ impl Admin {
         for broker in self.client.metadata(Some(&[])).await?.brokers {
             let response = self.client.call(broker.id, &ListTransactionsRequest::default()).await?;
             check_code(response.error_code, || format!("listing the transactions of broker {}", broker.id), None)?;
-            found.extend(response.transaction_states.into_iter().map(|one| TransactionListing {
-                id: one.transactional_id,
-                state: one.transaction_state,
-                producer_id: one.producer_id,
+            found.extend(response.transaction_states.into_iter().map(|transaction| TransactionListing {
+                id: transaction.transactional_id,
+                state: transaction.transaction_state,
+                producer_id: transaction.producer_id,
                 coordinator: broker.id,
             }));
         }
-        found.sort_by(|one, other| one.id.cmp(&other.id));
-        found.dedup_by(|one, other| one.id == other.id);
+        found.sort_by(|listing, other| listing.id.cmp(&other.id));
+        found.dedup_by(|listing, other| listing.id == other.id);
         Ok(found)
     }
 
@@ -117,7 +117,7 @@ impl Admin {
         let is_unknown = found.error_code == ErrorCode::TransactionalIdNotFound.number();
         let advice = is_unknown.then_some("`highwater txn list` shows all ids");
         check_code(found.error_code, what, advice).needs(&self.client, Operation::Describe, id)?;
-        let mut partitions: Vec<_> = found.topics.into_iter().map(|one| (one.topic, one.partitions)).collect();
+        let mut partitions: Vec<_> = found.topics.into_iter().map(|topic| (topic.topic, topic.partitions)).collect();
         partitions.sort();
         partitions.iter_mut().for_each(|(_, numbers)| numbers.sort_unstable());
         Ok(TransactionDescription {
@@ -145,7 +145,8 @@ impl Admin {
             ..InitProducerIdRequest::default()
         };
         let key = (KeyType::TransactionalId, id);
-        let (_, response) = self.call_coordinator_versioned(i16::MAX, key, request, |one| Some(one.error_code)).await?;
+        let (_, response) =
+            self.call_coordinator_versioned(i16::MAX, key, request, |response| Some(response.error_code)).await?;
         let what = || format!("aborting the transaction of {id}");
         check_code(response.error_code, what, None).needs(&self.client, Operation::Write, id)?;
         Ok(true)
@@ -171,7 +172,8 @@ impl Admin {
 
     async fn describe_producers_once(&self, topic: &str) -> Result<Vec<Result<ActiveProducer>>> {
         let described = self.describe_topic(topic).await.map_err(|error| error.needing(Operation::Read))?;
-        let (mut found, mut missing) = (Vec::new(), Vec::new());
+        let mut found = Vec::new();
+        let mut missing = Vec::new();
         let mut leaders: BTreeMap<i32, Vec<i32>> = BTreeMap::new();
         for partition in &described.partitions {
             match described.leader_of(partition.index) {
@@ -187,7 +189,7 @@ impl Admin {
                 Err(error) => return Err(error),
             }
         }
-        found.sort_by_key(|one| (one.partition, one.producer_id));
+        found.sort_by_key(|producer| (producer.partition, producer.producer_id));
         Ok(found.into_iter().map(Ok).chain(missing.into_iter().map(Err)).collect())
     }
 
@@ -195,7 +197,7 @@ impl Admin {
         let topics = vec![TopicRequest { name: topic.to_owned(), partition_indexes: partitions }];
         let response = self.client.call(leader, &DescribeProducersRequest { topics }).await?;
         let mut found = Vec::new();
-        for answer in response.topics.into_iter().flat_map(|one| one.partitions) {
+        for answer in response.topics.into_iter().flat_map(|topic| topic.partitions) {
             let partition = answer.partition_index;
             let what = || format!("describing the producers of {topic}-{partition}");
             check_code(answer.error_code, what, answer.error_message.as_deref()).needs(
@@ -203,13 +205,13 @@ impl Admin {
                 Operation::Read,
                 topic,
             )?;
-            found.extend(answer.active_producers.into_iter().map(|one| ActiveProducer {
+            found.extend(answer.active_producers.into_iter().map(|producer| ActiveProducer {
                 partition,
-                producer_id: one.producer_id,
-                producer_epoch: one.producer_epoch,
-                last_sequence: one.last_sequence,
-                last_timestamp: one.last_timestamp,
-                transaction_start: Some(one.current_txn_start_offset).filter(|offset| *offset >= 0),
+                producer_id: producer.producer_id,
+                producer_epoch: producer.producer_epoch,
+                last_sequence: producer.last_sequence,
+                last_timestamp: producer.last_timestamp,
+                transaction_start: Some(producer.current_txn_start_offset).filter(|offset| *offset >= 0),
             }));
         }
         Ok(found)

@@ -53,12 +53,13 @@ impl Admin {
         for found in response.results {
             check_code(found.error_code, || format!("user {}", found.user), found.error_message.as_deref())?;
             let known = found.credential_infos.iter().filter_map(|info| {
-                let mechanism = ScramMechanism::ALL.into_iter().find(|one| one.number() == info.mechanism)?;
+                let mechanism =
+                    ScramMechanism::ALL.into_iter().find(|mechanism| mechanism.number() == info.mechanism)?;
                 Some((mechanism, info.iterations))
             });
             users.push(User { mechanisms: known.collect(), name: found.user });
         }
-        users.sort_by(|one, other| one.name.cmp(&other.name));
+        users.sort_by(|user, other| user.name.cmp(&other.name));
         Ok(users)
     }
 
@@ -148,7 +149,8 @@ async fn derive(user: &str, password: String, mechanism: ScramMechanism) -> Scra
     let mut random = [0; scram::SALT_BYTES];
     crate::sasl::fill_random(&mut random);
     let salt = scram::salt(random).into_bytes();
-    let (name, salted_with) = (user.to_owned(), salt.clone());
+    let name = user.to_owned();
+    let salted_with = salt.clone();
     let deriving = tokio::task::spawn_blocking(move || mechanism.salted_password(&password, &salted_with, ITERATIONS));
     let salted_password = deriving.await.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()));
     ScramCredentialUpsertion {

@@ -224,7 +224,9 @@ impl ClientBuilder {
             &mut self.wait,
         ]);
         let Bootstrap { addresses, protocol, login } = Bootstrap::parse(&self.bootstrap)?;
-        if let Some((user, password)) = login.filter(|_| !self.settings.sasl.is_enabled()) {
+        if let Some((user, password)) = login
+            && !self.settings.sasl.is_enabled()
+        {
             self.settings.sasl = Arc::new(Sasl::password(user, password));
         }
         self.add_protocol(protocol);
@@ -251,7 +253,7 @@ impl ClientBuilder {
         while let Err(mut error) = client.connect_to_brokers().await {
             // Where a broker has answered, others are at fault, or their advertised addresses.
             let is_silent = error.is_unanswered() && client.shared.metadata.lock().brokers.is_empty();
-            if let Some(first) = client.shared.bootstrap.first().filter(|_| is_silent) {
+            if is_silent && let Some(first) = client.shared.bootstrap.first() {
                 let asking = Connection::explain_missing_login(first, &client.shared.settings);
                 error = tokio::time::timeout(SILENT_BROKER, asking).await.ok().flatten().unwrap_or(error);
             }

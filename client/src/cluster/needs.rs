@@ -14,9 +14,11 @@ pub(crate) trait Needs {
 
 impl Needs for Error {
     fn needs(self, client: &Client, operation: Operation, name: &str) -> Self {
-        let Some(resource_type) = self.code().and_then(denied_type).filter(|_| self.kind() == Kind::Denied) else {
+        if self.kind() != Kind::Denied {
             return self;
-        };
+        }
+        let Some(resource_type) = self.code().and_then(denied_type) else { return self };
+
         let denial = Denial { user: client.user().map(str::to_owned), resource_type, name: name.to_owned() };
         self.with_denial(denial).needing(operation)
     }

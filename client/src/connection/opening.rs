@@ -130,23 +130,23 @@ impl<'a> Opening<'a> {
     async fn start(name: &'a str, address: SocketAddr, settings: &'a Settings) -> Result<Self> {
         let shown = if address.to_string() == name { name.to_owned() } else { format!("{name} ({address})") };
         let cannot = |why: String| Error::new(Kind::Connect, format!("cannot connect to {shown}: {why}"));
-        let patience = settings.connect_timeout;
-        let stream = match timeout(patience, TcpStream::connect(address)).await {
+        let time_limit = settings.connect_timeout;
+        let stream = match timeout(time_limit, TcpStream::connect(address)).await {
             Ok(Ok(stream)) => stream,
             Ok(Err(error)) => return Err(cannot(error.to_string())),
-            Err(_) => return Err(cannot(format!("no response within {patience:?}"))),
+            Err(_) => return Err(cannot(format!("no response within {time_limit:?}"))),
         };
         stream.set_nodelay(true).map_err(|error| cannot(error.to_string()))?;
         let stream = if settings.tls.is_enabled() {
-            match timeout(patience, settings.tls.connect(name, stream)).await {
+            match timeout(time_limit, settings.tls.connect(name, stream)).await {
                 Ok(made) => Stream::Tls(Box::new(made.map_err(cannot)?)),
-                Err(_) => return Err(cannot(format!("no TLS handshake within {patience:?}"))),
+                Err(_) => return Err(cannot(format!("no TLS handshake within {time_limit:?}"))),
             }
         } else {
             Stream::Plain(stream)
         };
         let mut opening = Self { name, settings, stream, versions: Versions::default(), correlation_id: 0 };
-        let within = patience.min(settings.request_timeout);
+        let within = time_limit.min(settings.request_timeout);
         let silent = |_| Error::new(Kind::TimedOut, format!("{name} did not respond to ApiVersions in time"));
         opening.versions = timeout(within, opening.fetch_versions(address)).await.map_err(silent)??;
         Ok(opening)

@@ -27,7 +27,9 @@ impl Throttle {
             (0, [_, _, _, _, body @ ..]) | (1.., [_, _, _, _, 0, body @ ..]) => body,
             _ => return,
         };
-        if let Some(field) = body.first_chunk().filter(|_| key != ApiKey::Produce) {
+        if key != ApiKey::Produce
+            && let Some(field) = body.first_chunk()
+        {
             self.note(key, version, i32::from_be_bytes(*field));
         }
     }

@@ -17,7 +17,7 @@ pub struct AbortedTransactions {
 
 impl AbortedTransactions {
     pub fn new(mut ahead: Vec<AbortedTransaction>) -> Self {
-        ahead.sort_unstable_by_key(|one| Reverse(one.first_offset));
+        ahead.sort_unstable_by_key(|transaction| Reverse(transaction.first_offset));
         Self { ahead, producers: BTreeSet::new() }
     }
 

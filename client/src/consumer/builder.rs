@@ -289,7 +289,8 @@ impl ConsumerBuilder {
             return self.build_member();
         }
         let partitions = self.start_positions().await?;
-        let (client, fetch) = (self.client, self.fetch);
+        let client = self.client;
+        let fetch = self.fetch;
         let shared = Arc::new(Shared::new(partitions));
         let (sender, found) = mpsc::unbounded_channel();
         let task = tokio::spawn(Fetcher::new(client, Arc::clone(&shared), fetch, self.isolation, sender).run());

@@ -33,7 +33,12 @@ impl Consumer {
     /// Returns each partition with its next offset and the epoch of the batch before that.
     #[doc(hidden)]
     pub fn exact_positions(&self) -> Vec<(i32, i64, i32)> {
-        self.shared.partitions.lock().iter().map(|one| (one.partition, one.delivered, one.delivered_epoch)).collect()
+        self.shared
+            .partitions
+            .lock()
+            .iter()
+            .map(|state| (state.partition, state.delivered, state.delivered_epoch))
+            .collect()
     }
 
     /// Returns whether the group has accepted this consumer, with or without partitions.

@@ -52,17 +52,17 @@ struct PartitionFetch {
 }
 
 impl PartitionFetch {
-    fn new(slot: usize, one: &PartitionState, id: Uuid) -> Self {
+    fn new(slot: usize, state: &PartitionState, id: Uuid) -> Self {
         Self {
             slot,
-            topic: Arc::clone(&one.topic),
+            topic: Arc::clone(&state.topic),
             id,
-            partition: one.partition,
-            position: one.position,
-            leader_epoch: one.position_epoch,
-            position_version: one.position_version,
-            is_recreated: !one.topic_id.is_nil() && one.topic_id != id,
-            last_turn: one.last_turn,
+            partition: state.partition,
+            position: state.position,
+            leader_epoch: state.position_epoch,
+            position_version: state.position_version,
+            is_recreated: !state.topic_id.is_nil() && state.topic_id != id,
+            last_turn: state.last_turn,
         }
     }
 }
@@ -180,32 +180,34 @@ impl Fetcher {
         let mut lookups: BTreeMap<TopicOnBroker, Vec<(PartitionFetch, StartFrom)>> = BTreeMap::new();
         let is_full = self.room() == 0 || !self.undecoded.is_empty();
         let mut partitions = self.shared.partitions.lock();
-        for (at, one) in partitions.iter_mut().enumerate() {
-            if let Some(moment) = one.retry_at.filter(|moment| *moment > now) {
+        for (at, state) in partitions.iter_mut().enumerate() {
+            if let Some(moment) = state.retry_at.filter(|moment| *moment > now) {
                 next_try = next_try.min(moment);
                 continue;
             }
-            let waits_for_seek = one.position < 0 && one.start.is_none();
-            if is_full || one.is_paused || one.is_fetching || !one.is_active || waits_for_seek {
+            let waits_for_seek = state.position < 0 && state.start.is_none();
+            if is_full || state.is_paused || state.is_fetching || !state.is_active || waits_for_seek {
                 continue;
             }
-            let Some((leader, _)) = self.client.leader(&one.topic, one.partition) else {
-                self.stale_topics.insert(one.topic.to_string());
+            let Some((leader, _)) = self.client.leader(&state.topic, state.partition) else {
+                self.stale_topics.insert(state.topic.to_string());
                 next_try = next_try.min(now + RETRY_BACKOFF);
                 continue;
             };
-            if let Some(start) = one.start.filter(|_| one.position < 0) {
-                one.is_fetching = true;
-                let key = (Arc::clone(&one.topic), leader);
-                lookups.entry(key).or_default().push((PartitionFetch::new(at, one, Uuid::nil()), start));
+            if state.position < 0
+                && let Some(start) = state.start
+            {
+                state.is_fetching = true;
+                let key = (Arc::clone(&state.topic), leader);
+                lookups.entry(key).or_default().push((PartitionFetch::new(at, state, Uuid::nil()), start));
                 continue;
             }
             if self.fetching_from.contains(&leader) {
                 continue;
             }
-            one.is_fetching = true;
-            let id = self.client.cached_topic_id(&one.topic);
-            fetches.entry(leader).or_default().push(PartitionFetch::new(at, one, id));
+            state.is_fetching = true;
+            let id = self.client.cached_topic_id(&state.topic);
+            fetches.entry(leader).or_default().push(PartitionFetch::new(at, state, id));
         }
         drop(partitions);
         for (leader, requested) in fetches {
@@ -231,20 +233,22 @@ impl Fetcher {
     fn set_start_offsets(&mut self, requested: Vec<PartitionFetch>, offsets: Result<Vec<i64>>) {
         match offsets {
             Ok(offsets) => {
-                for (one, offset) in requested.iter().zip(offsets) {
+                for (partition, offset) in requested.iter().zip(offsets) {
                     // Commits include this position, so the next owner starts here and not at what is the end by then.
-                    self.finish_fetch(one, |one| one.seek(offset));
+                    self.finish_fetch(partition, |state| state.seek(offset));
                 }
             }
-            Err(error) => requested.iter().for_each(|one| self.handle_error(one, error.clone())),
+            Err(error) => requested.iter().for_each(|partition| self.handle_error(partition, error.clone())),
         }
     }
 
     fn fetch_from(&mut self, leader: i32, mut requested: Vec<PartitionFetch>) {
         // A broker fills its response in this order, and exceeds a limit only for the first partition with records (KIP-74).
-        requested.sort_by_key(|one| one.last_turn);
+        requested.sort_by_key(|partition| partition.last_turn);
         self.fetching_from.insert(leader);
-        let (client, fetch, isolation) = (self.client.clone(), self.fetch, self.isolation);
+        let client = self.client.clone();
+        let fetch = self.fetch;
+        let isolation = self.isolation;
         let open = self.connections.remove(&leader).filter(|connection| client.is_current(connection));
         self.tasks.spawn(async move {
             let connection = match open {
@@ -291,15 +295,15 @@ impl Fetcher {
             }
             Err(error) => {
                 tracing::debug!(%error, "fetch failed");
-                for one in requested {
-                    self.handle_error(&one, error.clone());
+                for partition in requested {
+                    self.handle_error(&partition, error.clone());
                 }
                 return;
             }
         };
-        for one in requested {
-            let key = (one.topic.to_string(), one.partition);
-            let data = found.remove(&key).or_else(|| found.remove(&(one.id.to_string(), one.partition)));
+        for partition in requested {
+            let key = (partition.topic.to_string(), partition.partition);
+            let data = found.remove(&key).or_else(|| found.remove(&(partition.id.to_string(), partition.partition)));
             let is_rejected = |data: &&PartitionData| data.error_code == ErrorCode::NotLeaderOrFollower.number();
             if data.as_ref().filter(is_rejected).is_some_and(|data| data.current_leader.leader_id == leader) {
                 // A broker that sends us to itself is another one, which has its address.
@@ -307,13 +311,14 @@ impl Fetcher {
             }
             match data {
                 Some(data)
-                    if data.error_code != 0 && self.has_new_leader(&one, leader, &data.current_leader, &brokers) =>
+                    if data.error_code != 0
+                        && self.has_new_leader(&partition, leader, &data.current_leader, &brokers) =>
                 {
-                    self.finish_fetch(&one, |_| ());
+                    self.finish_fetch(&partition, |_| ());
                 }
-                Some(data) => self.handle_partition(&one, data),
+                Some(data) => self.handle_partition(&partition, data),
                 None => {
-                    self.finish_fetch(&one, |_| ());
+                    self.finish_fetch(&partition, |_| ());
                 }
             }
         }
@@ -365,9 +370,12 @@ impl Fetcher {
 
     /// Passes batches to the consumer until the buffer is full, and keeps the others for later.
     fn buffer_records(&mut self, mut part: Undecoded) {
-        let (set_bytes, room) = (part.set.len(), self.room());
+        let set_bytes = part.set.len();
+        let room = self.room();
         let decoded = decode_records(&mut part, room, self.fetch.max_decompressed_bytes, &mut self.buffers);
-        let (requested, wire_bytes, has_more) = (&part.requested, set_bytes - part.set.len(), !part.set.is_empty());
+        let requested = &part.requested;
+        let wire_bytes = set_bytes - part.set.len();
+        let has_more = !part.set.is_empty();
         let (batches, next, leader_epoch) = match decoded {
             Ok(decoded) => decoded,
             Err(error) => {
@@ -376,24 +384,31 @@ impl Fetcher {
             }
         };
         self.turns += 1;
-        let is_current = self.finish_fetch(requested, |one| {
+        let is_current = self.finish_fetch(requested, |state| {
             if next > requested.position {
-                one.last_turn = self.turns;
+                state.last_turn = self.turns;
             }
-            (one.end, one.is_fetching) = (Some(part.end), has_more);
-            (one.position, one.position_epoch, one.topic_id) = (next, leader_epoch, requested.id);
-            one.reported_error = None;
+            state.end = Some(part.end);
+            state.is_fetching = has_more;
+            state.position = next;
+            state.position_epoch = leader_epoch;
+            state.topic_id = requested.id;
+            state.reported_error = None;
         });
         if is_current && next > requested.position {
-            self.client.hooks().call(|hooks| batches.iter().for_each(|one| hooks.on_batch_fetched(&one.transferred())));
+            self.client
+                .hooks()
+                .call(|hooks| batches.iter().for_each(|batch| hooks.on_batch_fetched(&batch.transferred())));
             let bytes = batches.iter().map(ConsumerBatch::memory_bytes).sum::<usize>().max(wire_bytes);
             self.shared.buffered.fetch_add(bytes, Ordering::AcqRel);
-            let (slot, position_version) = (requested.slot, requested.position_version);
+            let slot = requested.slot;
+            let position_version = requested.position_version;
             let records = FetchedRecords { slot, position_version, next_offset: next, leader_epoch, bytes, batches };
             self.report(ConsumerEvent::Records(records));
         }
         if is_current && has_more {
-            (part.requested.position, part.requested.leader_epoch) = (next, leader_epoch);
+            part.requested.position = next;
+            part.requested.leader_epoch = leader_epoch;
             self.undecoded.push_back(part);
         }
     }
@@ -404,10 +419,11 @@ impl Fetcher {
         let Some(start) = self.reset_policy(requested) else { return };
         // A configured start offset belonged to the old topic. Other starts are looked up again.
         let begin = if matches!(start, StartFrom::Offset(_)) { 0 } else { -1 };
-        let start_over = |one: &mut PartitionState| {
-            one.seek(begin);
+        let start_over = |state: &mut PartitionState| {
+            state.seek(begin);
             // The offset was committed for the old topic.
-            (one.committed, one.first_uncommitted) = (-1, None);
+            state.committed = -1;
+            state.first_uncommitted = None;
         };
         if self.finish_fetch(requested, start_over) {
             let what = format!("{}-{}", requested.topic, requested.partition);
@@ -419,7 +435,8 @@ impl Fetcher {
     /// Continues at the nearest end of the log if the position no longer exists. Reports it.
     fn handle_out_of_range(&mut self, requested: &PartitionFetch) {
         let Some(start) = self.reset_policy(requested) else { return };
-        let (admin, requested) = (self.client.admin().isolation(self.isolation), requested.clone());
+        let admin = self.client.admin().isolation(self.isolation);
+        let requested = requested.clone();
         self.tasks.spawn(async move {
             let offset = find_reset_offset(&admin, &requested, start).await;
             Event::ResetOffset { requested, offset }
@@ -431,7 +448,7 @@ impl Fetcher {
         if from >= requested.position {
             // The broker no longer knows the epoch, because compaction removed all its records. What was read is still
             // valid.
-            self.finish_fetch(requested, |one| one.position_epoch = -1);
+            self.finish_fetch(requested, |state| state.position_epoch = -1);
         } else if self.reset_policy(requested).is_some() {
             self.continue_at(
                 requested,
@@ -444,10 +461,14 @@ impl Fetcher {
     /// Returns how to find a new position, or `None` if it is too early: the application first gets all records that
     /// were fetched, and without a configured start only a seek helps.
     fn reset_policy(&mut self, requested: &PartitionFetch) -> Option<StartFrom> {
-        let (start, is_behind) =
-            self.shared.partitions.lock().get(requested.slot).map(|one| (one.start, one.delivered < one.position))?;
+        let (start, is_behind) = self
+            .shared
+            .partitions
+            .lock()
+            .get(requested.slot)
+            .map(|state| (state.start, state.delivered < state.position))?;
         if is_behind {
-            self.finish_fetch(requested, |one| one.retry_at = Some(Instant::now() + RETRY_BACKOFF));
+            self.finish_fetch(requested, |state| state.retry_at = Some(Instant::now() + RETRY_BACKOFF));
             return None;
         }
         if start.is_none() {
@@ -463,13 +484,13 @@ impl Fetcher {
             Ok(offset) => self.continue_at(requested, offset, &format!("offset {} does not exist", requested.position)),
             Err(error) => {
                 tracing::debug!(%error, "failed to look up the offset to continue at");
-                self.finish_fetch(requested, |one| one.retry_at = Some(Instant::now() + RETRY_BACKOFF));
+                self.finish_fetch(requested, |state| state.retry_at = Some(Instant::now() + RETRY_BACKOFF));
             }
         }
     }
 
     fn continue_at(&self, requested: &PartitionFetch, offset: i64, why: &str) {
-        if self.finish_fetch(requested, |one| one.skip_to(offset)) {
+        if self.finish_fetch(requested, |state| state.skip_to(offset)) {
             let what = format!("{}-{}", requested.topic, requested.partition);
             let detail = format!("{why}; continuing at {offset}");
             self.report(ConsumerEvent::Failed(Error::broker(ErrorCode::OffsetOutOfRange, &what, Some(&detail))));
@@ -483,11 +504,11 @@ impl Fetcher {
         let is_permanent = !error.is_retriable()
             || matches!(code, Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId));
         let mut must_report = false;
-        self.finish_fetch(requested, |one| {
-            one.retry_at = Some(Instant::now() + self.retry_pause);
+        self.finish_fetch(requested, |state| {
+            state.retry_at = Some(Instant::now() + self.retry_pause);
             let as_code = code.unwrap_or(ErrorCode::UnknownServerError);
-            must_report = is_permanent && one.reported_error != Some(as_code);
-            one.reported_error = is_permanent.then_some(as_code);
+            must_report = is_permanent && state.reported_error != Some(as_code);
+            state.reported_error = is_permanent.then_some(as_code);
         });
         if must_report {
             self.report(ConsumerEvent::Failed(error));
@@ -497,12 +518,12 @@ impl Fetcher {
     /// Ends a partition's fetch. Applies `change`, and returns true, unless the position was moved meanwhile.
     fn finish_fetch(&self, requested: &PartitionFetch, change: impl FnOnce(&mut PartitionState)) -> bool {
         let mut partitions = self.shared.partitions.lock();
-        let Some(one) = partitions.get_mut(requested.slot) else { return false };
-        one.is_fetching = false;
-        one.retry_at = None;
-        let is_current = one.position_version == requested.position_version;
+        let Some(state) = partitions.get_mut(requested.slot) else { return false };
+        state.is_fetching = false;
+        state.retry_at = None;
+        let is_current = state.position_version == requested.position_version;
         if is_current {
-            change(one);
+            change(state);
         }
         is_current
     }
@@ -518,7 +539,8 @@ impl Fetcher {
         }
         self.is_refreshing = true;
         let topics: Vec<String> = std::mem::take(&mut self.stale_topics).into_iter().collect();
-        let (client, pause) = (self.client.clone(), self.retry_pause);
+        let client = self.client.clone();
+        let pause = self.retry_pause;
         self.tasks.spawn(async move {
             let names: Vec<&str> = topics.iter().map(String::as_str).collect();
             let refreshed = client.refresh_metadata(Some(&names), false).await;
@@ -541,19 +563,19 @@ async fn send_fetch(
     let by_id = version >= 13;
     // To keep the order, a topic may appear more than once.
     let mut topics: Vec<(&str, Uuid, Vec<FetchPartition>)> = Vec::new();
-    for one in requested {
-        let epoch = client.leader(&one.topic, one.partition).map_or(-1, |(_, epoch)| epoch);
+    for fetched in requested {
+        let epoch = client.leader(&fetched.topic, fetched.partition).map_or(-1, |(_, epoch)| epoch);
         let partition = FetchPartition {
-            partition: one.partition,
+            partition: fetched.partition,
             current_leader_epoch: epoch,
-            fetch_offset: one.position,
-            last_fetched_epoch: if version >= LAST_FETCHED_EPOCH_VERSION { one.leader_epoch } else { -1 },
+            fetch_offset: fetched.position,
+            last_fetched_epoch: if version >= LAST_FETCHED_EPOCH_VERSION { fetched.leader_epoch } else { -1 },
             partition_max_bytes: fetch.max_partition_bytes,
             ..FetchPartition::default()
         };
         match topics.last_mut() {
-            Some((name, _, partitions)) if *name == &*one.topic => partitions.push(partition),
-            _ => topics.push((&one.topic, one.id, vec![partition])),
+            Some((name, _, partitions)) if *name == &*fetched.topic => partitions.push(partition),
+            _ => topics.push((&fetched.topic, fetched.id, vec![partition])),
         }
     }
     let topics = topics
@@ -605,7 +627,8 @@ async fn find_reset_offset(admin: &Admin, requested: &PartitionFetch, start: Sta
         StartFrom::Latest => offset(StartFrom::Latest).await,
         StartFrom::Earliest => offset(StartFrom::Earliest).await,
         StartFrom::Offset(_) | StartFrom::Timestamp(_) => {
-            let (first, last) = (offset(StartFrom::Earliest).await?, offset(StartFrom::Latest).await?);
+            let first = offset(StartFrom::Earliest).await?;
+            let last = offset(StartFrom::Latest).await?;
             Ok(requested.position.clamp(first, last.max(first)))
         }
     }
@@ -623,7 +646,9 @@ fn decode_records(
         let place = format!("{}-{} from offset {} on", requested.topic, requested.partition, requested.position);
         Error::new(Kind::Corrupt, format!("{place}: {error}"))
     };
-    let (mut found, mut next, mut leader_epoch) = (VecDeque::new(), requested.position, requested.leader_epoch);
+    let mut found = VecDeque::new();
+    let mut next = requested.position;
+    let mut leader_epoch = requested.leader_epoch;
     while !set.is_empty() && room > 0 {
         let batch = match Batch::split_off(set) {
             Ok(batch) => batch,

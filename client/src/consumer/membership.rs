@@ -54,8 +54,9 @@ impl Consumer {
     /// known yet.
     pub fn position(&self, topic: &str, partition: i32) -> Option<i64> {
         let partitions = self.shared.partitions.lock();
-        let found = partitions.iter().find(|one| one.is_owned && &*one.topic == topic && one.partition == partition);
-        found.map(|one| one.delivered).filter(|offset| *offset >= 0)
+        let found =
+            partitions.iter().find(|state| state.is_owned && &*state.topic == topic && state.partition == partition);
+        found.map(|state| state.delivered).filter(|offset| *offset >= 0)
     }
 
     /// Commits the positions after all records that this consumer has returned, and waits for the result.

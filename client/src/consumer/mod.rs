@@ -209,17 +209,17 @@ impl Consumer {
     /// Returns topic, partition and next offset of each partition.
     pub fn positions(&self) -> Vec<(String, i32, i64)> {
         let partitions = self.shared.partitions.lock();
-        let known = partitions.iter().filter(|one| one.is_owned && one.delivered >= 0);
-        known.map(|one| (one.topic.to_string(), one.partition, one.delivered)).collect()
+        let known = partitions.iter().filter(|state| state.is_owned && state.delivered >= 0);
+        known.map(|state| (state.topic.to_string(), state.partition, state.delivered)).collect()
     }
 
     /// Returns topic, partition and lag of each partition: the records up to the end that the last fetch reported.
     /// Partitions whose lag is not known yet are left out.
     pub fn lag(&self) -> Vec<(String, i32, i64)> {
         let partitions = self.shared.partitions.lock();
-        let lag = |one: &PartitionState| one.end.map(|end| end.saturating_sub(one.delivered).max(0));
-        let known = partitions.iter().filter(|one| one.is_owned && one.delivered >= 0);
-        known.filter_map(|one| Some((one.topic.to_string(), one.partition, lag(one)?))).collect()
+        let lag = |state: &PartitionState| state.end.map(|end| end.saturating_sub(state.delivered).max(0));
+        let known = partitions.iter().filter(|state| state.is_owned && state.delivered >= 0);
+        known.filter_map(|state| Some((state.topic.to_string(), state.partition, lag(state)?))).collect()
     }
 
     /// Continues at another offset. A negative offset is an error.
@@ -240,15 +240,15 @@ impl Consumer {
     /// As in the Java client, the pause ends when the partition is revoked. An eager rebalance revokes all partitions,
     /// including those that this consumer gets again.
     pub fn pause(&mut self, topic: &str, partition: i32) -> Result<()> {
-        self.shared.update(topic, partition, |one| {
-            one.is_paused = true;
-            one.set_position(one.delivered);
+        self.shared.update(topic, partition, |state| {
+            state.is_paused = true;
+            state.set_position(state.delivered);
         })
     }
 
     /// Resumes a paused partition.
     pub fn resume(&mut self, topic: &str, partition: i32) -> Result<()> {
-        self.shared.update(topic, partition, |one| one.is_paused = false)
+        self.shared.update(topic, partition, |state| state.is_paused = false)
     }
 
     /// Returns what `take` takes from the fetched records, and tells the group that the application is alive.

@@ -103,7 +103,9 @@ impl ConsumerBatch {
         limit: usize,
         buffers: &mut Buffers,
     ) -> Result<Self, RecordsError> {
-        let (header, compression, payload) = (batch.header, batch.header.compression()?, batch.payload());
+        let header = batch.header;
+        let compression = batch.header.compression()?;
+        let payload = batch.payload();
         let usual = if compression == Compression::Lz4 { lz4::decompress(&payload, limit, buffers) } else { None };
         let bytes = usual.map_or_else(|| decompress(compression, &payload, limit), Ok)?;
         let topic = Arc::clone(topic);
@@ -118,11 +120,14 @@ impl ConsumerBatch {
             last_offset: -1,
             records: 0,
         };
-        let (mut left, mut records, mut last_offset) = (&batch.bytes[..], 0, -1);
+        let mut left = &batch.bytes[..];
+        let mut records = 0;
+        let mut last_offset = -1;
         for index in 0..header.count {
             let offset = batch.check(&mut left).map_err(|reason| RecordsError::BadRecord { index, reason })?;
             if offset >= first_offset {
-                (records, last_offset) = (records + 1, offset);
+                records += 1;
+                last_offset = offset;
             }
         }
         // Java rejects this too, so all clients read the same records.
@@ -174,8 +179,10 @@ impl ConsumerBatch {
     fn read<'a>(&'a self, left: &mut &'a [u8]) -> Result<(ConsumerRecordRef<'a>, usize), Invalid> {
         let body = field(left)?.ok_or("a record without a length")?;
         let (_attributes, mut body) = body.split_first().ok_or("an empty record")?;
-        let (timestamp_delta, offset_delta) = (varint(&mut body)?, varint(&mut body)?);
-        let (key, value) = (field(&mut body)?, field(&mut body)?);
+        let timestamp_delta = varint(&mut body)?;
+        let offset_delta = varint(&mut body)?;
+        let key = field(&mut body)?;
+        let value = field(&mut body)?;
         let count = length(&mut body)?.ok_or("a header count below zero")?;
         let offset = self.header.base_offset.saturating_add(offset_delta);
         let timestamp = if self.header.is_log_append_time() {
@@ -272,7 +279,8 @@ fn length(left: &mut &[u8]) -> Result<Option<usize>, Invalid> {
 
 #[inline(always)]
 fn varint(left: &mut &[u8]) -> Result<i64, Invalid> {
-    let (mut value, mut shift) = (0u64, 0);
+    let mut value = 0u64;
+    let mut shift = 0;
     loop {
         let byte = *left.split_off_first().ok_or("a number beyond the end")?;
         value |= u64::from(byte & 0x7f) << shift;

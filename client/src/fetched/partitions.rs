@@ -85,7 +85,9 @@ impl PartitionState {
     }
 
     pub(crate) fn set_position(&mut self, offset: i64) {
-        (self.position, self.delivered, self.position_epoch) = (offset, offset, self.delivered_epoch);
+        self.position = offset;
+        self.delivered = offset;
+        self.position_epoch = self.delivered_epoch;
         self.position_version = self.position_version.wrapping_add(1);
     }
 
@@ -93,7 +95,9 @@ impl PartitionState {
     pub(crate) fn seek(&mut self, offset: i64) {
         self.delivered_epoch = -1;
         self.set_position(offset);
-        (self.processed, self.retry_at, self.topic_id) = ((offset, -1), None, Uuid::nil());
+        self.processed = (offset, -1);
+        self.retry_at = None;
+        self.topic_id = Uuid::nil();
     }
 
     /// Moves to an offset because the log has changed. The record that the application is working on stays unprocessed.
@@ -168,8 +172,8 @@ impl Shared {
     /// Returns the partitions that belong to this consumer.
     pub(crate) fn owned(&self) -> Vec<TopicPartition> {
         let partitions = self.partitions.lock();
-        let ours = partitions.iter().filter(|one| one.is_owned);
-        ours.map(|one| TopicPartition::new(&*one.topic, one.partition)).collect()
+        let ours = partitions.iter().filter(|state| state.is_owned);
+        ours.map(|state| TopicPartition::new(&*state.topic, state.partition)).collect()
     }
 
     /// Returns the next record; `None` if there are no more, or if the position was moved meanwhile.
@@ -196,12 +200,12 @@ impl Shared {
     #[inline]
     fn deliver(&self, fetched: &FetchedRecords, taken: Option<(RangeInclusive<i64>, i32)>) -> bool {
         let mut partitions = self.partitions.lock();
-        let one = partitions.get_mut(fetched.slot).filter(|one| one.position_version == fetched.position_version);
-        let Some(one) = one else { return false };
-        one.first_uncommitted = one.first_uncommitted.or(taken.as_ref().map(|(offsets, _)| *offsets.start()));
-        (one.delivered, one.delivered_epoch) = match taken {
+        let state = partitions.get_mut(fetched.slot).filter(|state| state.position_version == fetched.position_version);
+        let Some(state) = state else { return false };
+        state.first_uncommitted = state.first_uncommitted.or(taken.as_ref().map(|(offsets, _)| *offsets.start()));
+        (state.delivered, state.delivered_epoch) = match taken {
             Some((offsets, epoch)) if !fetched.batches.is_empty() => (offsets.end().saturating_add(1), epoch),
-            _ => (one.delivered.max(fetched.next_offset), fetched.leader_epoch),
+            _ => (state.delivered.max(fetched.next_offset), fetched.leader_epoch),
         };
         true
     }
@@ -213,8 +217,8 @@ impl Shared {
         }
         let mut partitions = self.partitions.lock();
         for slot in slots.drain(..) {
-            if let Some(one) = partitions.get_mut(slot).filter(|one| one.is_active) {
-                one.processed = (one.delivered, one.delivered_epoch);
+            if let Some(state) = partitions.get_mut(slot).filter(|state| state.is_active) {
+                state.processed = (state.delivered, state.delivered_epoch);
             }
         }
     }
@@ -222,7 +226,8 @@ impl Shared {
     /// Changes the state of a partition of this consumer.
     pub(crate) fn update(&self, topic: &str, partition: i32, change: impl FnOnce(&mut PartitionState)) -> Result<()> {
         let mut partitions = self.partitions.lock();
-        let is_match = |one: &&mut PartitionState| &*one.topic == topic && one.partition == partition && one.is_owned;
+        let is_match =
+            |state: &&mut PartitionState| &*state.topic == topic && state.partition == partition && state.is_owned;
         let missing = || Error::new(Kind::Config, format!("{topic}-{partition} is not assigned to this consumer"));
         change(partitions.iter_mut().find(is_match).ok_or_else(missing)?);
         drop(partitions);
@@ -236,7 +241,7 @@ impl Shared {
             let message = format!("cannot seek to offset {offset} of {topic}-{partition}: offsets begin at 0");
             return Err(Error::new(Kind::Config, message));
         }
-        self.update(topic, partition, |one| one.seek(offset))
+        self.update(topic, partition, |state| state.seek(offset))
     }
 
     /// Frees the buffer space of these records.
@@ -248,7 +253,8 @@ impl Shared {
     /// Notes that the application requested a record, and whether it is waiting for one.
     pub(crate) fn note_poll(&self, now: Instant, is_waiting: bool) {
         let mut activity = self.poll_activity.lock();
-        (activity.last_poll, activity.is_waiting) = (now, is_waiting);
+        activity.last_poll = now;
+        activity.is_waiting = is_waiting;
         if std::mem::take(&mut activity.is_overdue) {
             self.user_returned.notify_one();
         }

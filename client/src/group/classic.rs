@@ -278,7 +278,8 @@ impl ClassicMember {
                 tracing::warn!(%error, group, id, "cannot read a member's subscription; it gets no partitions");
                 Subscription::none()
             });
-            let (id, instance) = (member.member_id.clone(), member.group_instance_id.clone());
+            let id = member.member_id.clone();
+            let instance = member.group_instance_id.clone();
             members.push(Subscriber { id, instance, subscription });
         }
         let counts = self.with_heartbeats(self.partition_counts_for(&members)).await?;
@@ -395,7 +396,7 @@ impl ClassicMember {
         check_code(heartbeat_response.error_code, || format!("heartbeat to group {}", self.group.settings.group), None)
     }
 
-    /// Sends heartbeats while `doing` runs. Ignores their errors, because the next heartbeat returns them again.
+    /// Sends heartbeats while `work` runs. Ignores their errors, because the next heartbeat returns them again.
     pub(super) async fn with_heartbeats<T>(&self, work: impl Future<Output = T>) -> T {
         tokio::pin!(work);
         loop {

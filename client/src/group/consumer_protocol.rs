@@ -103,7 +103,8 @@ impl ConsumerProtocolMember {
 
     async fn rejoin(&mut self) {
         *self.group.identity.lock() = Identity { member: self.id.clone(), epoch: 0 };
-        (self.target, self.needs_full_heartbeat) = (None, true);
+        self.target = None;
+        self.needs_full_heartbeat = true;
         self.reported_partitions.clear();
         self.group.lose_all().await;
     }
@@ -139,16 +140,18 @@ impl ConsumerProtocolMember {
         Ok(())
     }
 
-    /// Sends a heartbeat, with changes if `says_news`, and reads the response.
+    /// Sends a heartbeat, with changes if `with_changes`, and reads the response.
     async fn heartbeat(&mut self, with_changes: bool) -> Result<()> {
         let (request, reported) = self.request(with_changes);
         self.has_sent_heartbeat = true;
         let response = self.send(&request).await?;
         if let Some(reported) = reported {
-            (self.reported_partitions, self.must_report) = (reported, false);
+            self.reported_partitions = reported;
+            self.must_report = false;
         }
         if with_changes {
-            (self.needs_full_heartbeat, self.has_reported_conflict) = (false, false);
+            self.needs_full_heartbeat = false;
+            self.has_reported_conflict = false;
         }
         *self.group.identity.lock() = Identity { member: self.id.clone(), epoch: response.member_epoch };
         let interval = u64::try_from(response.heartbeat_interval_ms).unwrap_or(0);
@@ -165,28 +168,38 @@ impl ConsumerProtocolMember {
     /// Builds a heartbeat. Returns it with the owned partitions that it reports, if it does.
     fn request(&self, with_changes: bool) -> (ConsumerGroupHeartbeatRequest, Option<PartitionSet>) {
         let settings = &self.group.settings;
-        let (is_full, owned) = (with_changes && self.needs_full_heartbeat, self.group.owned());
+        let is_full = with_changes && self.needs_full_heartbeat;
+        let owned = self.group.owned();
         let reports_owned = is_full || with_changes && (self.must_report || owned != self.reported_partitions);
-        let names = if settings.pattern.is_some() { None } else { Some(settings.topics.clone()) };
-        let request = ConsumerGroupHeartbeatRequest {
+
+        let mut request = ConsumerGroupHeartbeatRequest {
             group_id: settings.group.clone(),
             member_id: self.id.clone(),
             member_epoch: self.group.identity.lock().epoch,
             instance_id: settings.instance.clone(),
-            rack_id: settings.rack.clone().filter(|_| is_full),
-            rebalance_timeout_ms: if is_full { milliseconds(settings.max_poll_interval) } else { -1 },
-            subscribed_topic_names: names.filter(|_| is_full),
-            subscribed_topic_regex: settings.pattern.clone().filter(|_| is_full),
-            server_assignor: settings.remote_assignor.clone().filter(|_| is_full),
+            rack_id: None,
+            rebalance_timeout_ms: -1,
+            subscribed_topic_names: None,
+            subscribed_topic_regex: None,
+            server_assignor: None,
             topic_partitions: reports_owned.then(|| self.by_id(&owned)),
         };
+        if is_full {
+            request.rack_id = settings.rack.clone();
+            request.rebalance_timeout_ms = milliseconds(settings.max_poll_interval);
+            request.server_assignor = settings.remote_assignor.clone();
+            match &settings.pattern {
+                Some(pattern) => request.subscribed_topic_regex = Some(pattern.clone()),
+                None => request.subscribed_topic_names = Some(settings.topics.clone()),
+            }
+        }
         (request, reports_owned.then_some(owned))
     }
 
     fn by_id(&self, owned: &PartitionSet) -> Vec<TopicPartitions> {
         let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
-        for one in owned {
-            topics.entry(&one.topic).or_default().push(one.partition);
+        for partition in owned {
+            topics.entry(&partition.topic).or_default().push(partition.partition);
         }
         let of = |(id, name): (&Uuid, &String)| {
             let partitions = topics.get(name.as_str())?.clone();
@@ -247,7 +260,7 @@ impl ConsumerProtocolMember {
         assigned
     }
 
-    /// Sends heartbeats while `doing` runs.
+    /// Sends heartbeats while `work` runs.
     pub(super) async fn with_heartbeats<T>(&mut self, work: impl Future<Output = T>) -> T {
         tokio::pin!(work);
         loop {

@@ -20,9 +20,12 @@ pub(super) struct Loss {
 
 impl Loss {
     /// Returns what the application loses with a partition, if anything.
-    pub(super) fn of(one: &PartitionState) -> Option<Self> {
-        let first = one.first_uncommitted.filter(|_| one.delivered > one.committed)?;
-        Some(Self { end: one.delivered, has_processed: one.processed.0 > first, at: Instant::now() })
+    pub(super) fn of(state: &PartitionState) -> Option<Self> {
+        if state.delivered <= state.committed {
+            return None;
+        }
+        let first = state.first_uncommitted?;
+        Some(Self { end: state.delivered, has_processed: state.processed.0 > first, at: Instant::now() })
     }
 }
 

@@ -94,7 +94,8 @@ impl Group {
         found: mpsc::UnboundedSender<ConsumerEvent>,
     ) -> Self {
         let coordinator = || Coordinator::new(client.clone(), KeyType::Group, &settings.group);
-        let (membership, offsets) = (coordinator(), coordinator());
+        let membership = coordinator();
+        let offsets = coordinator();
         let identity = Mutex::new(Identity::none());
         Self {
             client,
@@ -165,19 +166,21 @@ impl Group {
     fn set_start_offsets(&self, added: &[TopicPartition], committed: &BTreeMap<TopicPartition, OffsetAndMetadata>) {
         let mut partitions = self.shared.partitions.lock();
         let known =
-            partitions.iter().enumerate().map(|(at, one)| (TopicPartition::new(&*one.topic, one.partition), at));
+            partitions.iter().enumerate().map(|(at, state)| (TopicPartition::new(&*state.topic, state.partition), at));
         let known: HashMap<TopicPartition, usize> = known.collect();
-        for one in added {
-            let found = committed.get(one).map(|found| (found.offset, found.leader_epoch.unwrap_or(-1)));
+        for partition in added {
+            let found = committed.get(partition).map(|found| (found.offset, found.leader_epoch.unwrap_or(-1)));
             let (offset, epoch) = found.unwrap_or((-1, -1));
-            let mut new_state = PartitionState::new(&one.topic, one.partition, self.settings.start, offset);
-            (new_state.is_active, new_state.committed) = (false, offset);
-            (new_state.position_epoch, new_state.delivered_epoch, new_state.processed) =
-                (epoch, epoch, (offset, epoch));
-            match known.get(one).and_then(|at| partitions.get_mut(*at)) {
+            let mut new_state = PartitionState::new(&partition.topic, partition.partition, self.settings.start, offset);
+            new_state.is_active = false;
+            new_state.committed = offset;
+            new_state.position_epoch = epoch;
+            new_state.delivered_epoch = epoch;
+            new_state.processed = (offset, epoch);
+            match known.get(partition).and_then(|at| partitions.get_mut(*at)) {
                 Some(known) => {
-                    (new_state.position_version, new_state.is_fetching) =
-                        (known.position_version.wrapping_add(1), known.is_fetching);
+                    new_state.position_version = known.position_version.wrapping_add(1);
+                    new_state.is_fetching = known.is_fetching;
                     *known = new_state;
                 }
                 None => partitions.push(new_state),
@@ -245,21 +248,21 @@ impl Group {
     }
 
     fn release(&self, released: &PartitionSet) {
-        self.update_each(released, |one| {
-            one.is_owned = false;
-            if let Some(loss) = Loss::of(one) {
-                self.losses.lock().insert(TopicPartition::new(&*one.topic, one.partition), loss);
+        self.update_each(released, |state| {
+            state.is_owned = false;
+            if let Some(loss) = Loss::of(state) {
+                self.losses.lock().insert(TopicPartition::new(&*state.topic, state.partition), loss);
             }
-            if one.first_uncommitted.take().is_some() {
-                self.interrupted.lock().insert(TopicPartition::new(&*one.topic, one.partition), one.delivered);
+            if state.first_uncommitted.take().is_some() {
+                self.interrupted.lock().insert(TopicPartition::new(&*state.topic, state.partition), state.delivered);
             }
         });
     }
 
     fn update_each(&self, partitions: &PartitionSet, mut change: impl FnMut(&mut PartitionState)) {
-        for one in self.shared.partitions.lock().iter_mut().filter(|one| one.is_owned) {
-            if partitions.contains(&TopicPartition::new(&*one.topic, one.partition)) {
-                change(one);
+        for state in self.shared.partitions.lock().iter_mut().filter(|state| state.is_owned) {
+            if partitions.contains(&TopicPartition::new(&*state.topic, state.partition)) {
+                change(state);
             }
         }
     }

@@ -66,18 +66,19 @@ impl Group {
     /// Returns the offsets after the last returned records.
     pub(crate) fn delivered(&self) -> Offsets {
         let partitions = self.shared.partitions.lock();
-        let known = partitions.iter().filter(|one| one.is_owned && one.delivered >= 0);
-        let offset = |one: &super::PartitionState| OffsetAndMetadata::of((one.delivered, one.delivered_epoch));
-        known.map(|one| (TopicPartition::new(&*one.topic, one.partition), offset(one))).collect()
+        let known = partitions.iter().filter(|state| state.is_owned && state.delivered >= 0);
+        let offset = |state: &super::PartitionState| OffsetAndMetadata::of((state.delivered, state.delivered_epoch));
+        known.map(|state| (TopicPartition::new(&*state.topic, state.partition), offset(state))).collect()
     }
 
     /// Returns the offsets of processed records that are not committed.
     pub(super) fn uncommitted(&self, of: &PartitionSet) -> Offsets {
         let partitions = self.shared.partitions.lock();
-        let due =
-            partitions.iter().filter(|one| one.is_owned && one.processed.0 >= 0 && one.processed.0 != one.committed);
-        let due =
-            due.map(|one| (TopicPartition::new(&*one.topic, one.partition), OffsetAndMetadata::of(one.processed)));
+        let due = partitions
+            .iter()
+            .filter(|state| state.is_owned && state.processed.0 >= 0 && state.processed.0 != state.committed);
+        let due = due
+            .map(|state| (TopicPartition::new(&*state.topic, state.partition), OffsetAndMetadata::of(state.processed)));
         due.filter(|(partition, _)| of.contains(partition)).collect()
     }
 
@@ -118,7 +119,8 @@ impl Group {
 
     /// Starts a commit, after all commits that were started before.
     pub(crate) fn start_commit(self: &Arc<Self>, offsets: Offsets) -> JoinHandle<Result<()>> {
-        let (group, turn) = (Arc::clone(self), self.commit_turn());
+        let group = Arc::clone(self);
+        let turn = self.commit_turn();
         tokio::spawn(async move { group.commit_in_turn(turn, offsets, false, TIMEOUT).await })
     }
 
@@ -129,7 +131,8 @@ impl Group {
         lenient: bool,
         within: Duration,
     ) -> Result<()> {
-        let (deadline, mut backoff) = (Instant::now() + within, Backoff::new());
+        let deadline = Instant::now() + within;
+        let mut backoff = Backoff::new();
         let locked = tokio::time::timeout_at(deadline, turn).await;
         let timed_out =
             || format!("committing offsets of group {}: earlier commits have not finished", self.settings.group);
@@ -138,7 +141,7 @@ impl Group {
             // Read the identity first: if it changes before the commit arrives, the coordinator rejects the commit.
             let identity = self.identity.lock().clone();
             let owned = self.owned();
-            if let Some((revoked, _)) = offsets.iter().find(|(one, _)| !owned.contains(one))
+            if let Some((revoked, _)) = offsets.iter().find(|(partition, _)| !owned.contains(partition))
                 && !lenient
             {
                 let group = &self.settings.group;
@@ -147,7 +150,7 @@ impl Group {
                 );
                 return Err(Error::new(Kind::Lost, message));
             }
-            offsets.retain(|one, _| owned.contains(one));
+            offsets.retain(|partition, _| owned.contains(partition));
             if offsets.is_empty() {
                 return Ok(());
             }
@@ -182,9 +185,9 @@ impl Group {
             return Err(Error::broker(ErrorCode::UnknownMemberId, &what, None));
         }
         let mut topics: BTreeMap<&str, Vec<OffsetCommitRequestPartition>> = BTreeMap::new();
-        for (one, offset) in offsets {
-            topics.entry(&one.topic).or_default().push(OffsetCommitRequestPartition {
-                partition_index: one.partition,
+        for (partition, offset) in offsets {
+            topics.entry(&partition.topic).or_default().push(OffsetCommitRequestPartition {
+                partition_index: partition.partition,
                 committed_offset: offset.offset,
                 committed_leader_epoch: offset.leader_epoch.unwrap_or(-1),
                 committed_metadata: Some(offset.metadata.clone()),
@@ -205,15 +208,16 @@ impl Group {
             ..OffsetCommitRequest::default()
         };
         let first = |response: &highwater_protocol::message::OffsetCommitResponse| {
-            response.topics.first().and_then(|topic| topic.partitions.first()).map(|one| one.error_code)
+            response.topics.first().and_then(|topic| topic.partitions.first()).map(|partition| partition.error_code)
         };
         let response = self.offsets.call(&request, LAST_VERSION_WITH_NAMES, Some(within), first).await?;
         for topic in &response.topics {
-            for one in &topic.partitions {
-                let what =
-                    || format!("committing {}-{} of group {}", topic.name, one.partition_index, self.settings.group);
-                let name = denied_name(one.error_code, &self.settings.group, &topic.name);
-                check_code(one.error_code, what, None).needs(&self.client, Operation::Read, name)?;
+            for partition in &topic.partitions {
+                let what = || {
+                    format!("committing {}-{} of group {}", topic.name, partition.partition_index, self.settings.group)
+                };
+                let name = denied_name(partition.error_code, &self.settings.group, &topic.name);
+                check_code(partition.error_code, what, None).needs(&self.client, Operation::Read, name)?;
             }
         }
         self.mark_committed(offsets);
@@ -222,26 +226,29 @@ impl Group {
 
     /// Notes that offsets were committed, alone or with a transaction.
     pub(crate) fn mark_committed(&self, offsets: &Offsets) {
-        for one in self.shared.partitions.lock().iter_mut() {
-            let partition = TopicPartition::new(&*one.topic, one.partition);
+        for state in self.shared.partitions.lock().iter_mut() {
+            let partition = TopicPartition::new(&*state.topic, state.partition);
             let Some(offset) = offsets.get(&partition) else { continue };
-            if one.is_owned {
-                one.committed = offset.offset;
-                one.first_uncommitted =
-                    one.first_uncommitted.and(Some(offset.offset)).filter(|first| *first < one.delivered);
+            if state.is_owned {
+                state.committed = offset.offset;
+                state.first_uncommitted =
+                    state.first_uncommitted.and(Some(offset.offset)).filter(|first| *first < state.delivered);
             }
             // If the partition is back at an earlier position, its records come again in spite of the commit.
             let mut losses = self.losses.lock();
-            if losses.get(&partition).is_some_and(|loss| loss.end <= offset.offset.min(one.delivered)) {
+            if losses.get(&partition).is_some_and(|loss| loss.end <= offset.offset.min(state.delivered)) {
                 losses.remove(&partition);
             }
         }
-        self.interrupted.lock().retain(|one, end| offsets.get(one).is_none_or(|committed| committed.offset < *end));
+        self.interrupted
+            .lock()
+            .retain(|partition, end| offsets.get(partition).is_none_or(|committed| committed.offset < *end));
     }
 
     /// Returns the group's committed offsets of these partitions.
     pub(crate) async fn committed(&self, partitions: &[TopicPartition]) -> Result<Offsets> {
-        let (deadline, mut backoff) = (Instant::now() + TIMEOUT, Backoff::new());
+        let deadline = Instant::now() + TIMEOUT;
+        let mut backoff = Backoff::new();
         loop {
             let error = match self.committed_once(partitions).await {
                 Err(error) => error,
@@ -259,8 +266,8 @@ impl Group {
         let identity = self.identity.lock().clone();
         let is_reconciled = self.settings.protocol == GroupProtocol::Consumer && identity.epoch > 0;
         let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
-        for one in partitions {
-            topics.entry(&one.topic).or_default().push(one.partition);
+        for partition in partitions {
+            topics.entry(&partition.topic).or_default().push(partition.partition);
         }
         let topic = |(name, partition_indexes): (&str, _)| OffsetFetchRequestTopics {
             name: name.to_owned(),
@@ -280,12 +287,13 @@ impl Group {
         let group = offset_fetch_group(response);
         check_code(group.error_code, what, None).needs(&self.client, Operation::Read, &self.settings.group)?;
         for topic in group.topics {
-            for one in topic.partitions {
-                check_code(one.error_code, what, None).needs(&self.client, Operation::Read, &topic.name)?;
-                if one.committed_offset >= 0 {
-                    let mut offset = OffsetAndMetadata::of((one.committed_offset, one.committed_leader_epoch));
-                    offset.metadata = one.metadata.unwrap_or_default();
-                    found.insert(TopicPartition::new(topic.name.clone(), one.partition_index), offset);
+            for partition in topic.partitions {
+                check_code(partition.error_code, what, None).needs(&self.client, Operation::Read, &topic.name)?;
+                if partition.committed_offset >= 0 {
+                    let mut offset =
+                        OffsetAndMetadata::of((partition.committed_offset, partition.committed_leader_epoch));
+                    offset.metadata = partition.metadata.unwrap_or_default();
+                    found.insert(TopicPartition::new(topic.name.clone(), partition.partition_index), offset);
                 }
             }
         }
@@ -344,12 +352,12 @@ pub fn offset_fetch_group(mut response: OffsetFetchResponse) -> OffsetFetchRespo
         partitions: topic
             .partitions
             .into_iter()
-            .map(|one| OffsetFetchResponsePartitions {
-                partition_index: one.partition_index,
-                committed_offset: one.committed_offset,
-                committed_leader_epoch: one.committed_leader_epoch,
-                metadata: one.metadata,
-                error_code: one.error_code,
+            .map(|partition| OffsetFetchResponsePartitions {
+                partition_index: partition.partition_index,
+                committed_offset: partition.committed_offset,
+                committed_leader_epoch: partition.committed_leader_epoch,
+                metadata: partition.metadata,
+                error_code: partition.error_code,
             })
             .collect(),
         ..OffsetFetchResponseTopics::default()

@@ -98,8 +98,8 @@ fn user_data(writer: &mut Writer, data: Option<&Bytes>) -> Result<(), EncodeErro
 
 fn partitions(writer: &mut Writer, owned: &PartitionSet) -> Result<(), EncodeError> {
     let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
-    for one in owned {
-        topics.entry(&one.topic).or_default().push(one.partition);
+    for partition in owned {
+        topics.entry(&partition.topic).or_default().push(partition.partition);
     }
     writer.array_length(topics.len(), false)?;
     for (topic, partitions) in topics {

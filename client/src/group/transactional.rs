@@ -30,10 +30,10 @@ impl Group {
             return Err(self.revoked(partition));
         }
         let mut offsets = Offsets::new();
-        for one in partitions.iter().filter(|one| one.is_owned && one.delivered >= 0) {
-            if one.delivered != one.committed || one.first_uncommitted.is_some() {
-                let offset = OffsetAndMetadata::of((one.delivered, one.delivered_epoch));
-                offsets.insert(TopicPartition::new(&*one.topic, one.partition), offset);
+        for state in partitions.iter().filter(|state| state.is_owned && state.delivered >= 0) {
+            if state.delivered != state.committed || state.first_uncommitted.is_some() {
+                let offset = OffsetAndMetadata::of((state.delivered, state.delivered_epoch));
+                offsets.insert(TopicPartition::new(&*state.topic, state.partition), offset);
             }
         }
         // The coordinator does not check a commit without a generation.
@@ -45,9 +45,9 @@ impl Group {
 
     /// Goes back to the first records that were returned but not committed.
     pub(crate) fn rewind(&self) {
-        for one in self.shared.partitions.lock().iter_mut() {
-            if let Some(first) = one.first_uncommitted.take() {
-                one.seek(first);
+        for state in self.shared.partitions.lock().iter_mut() {
+            if let Some(first) = state.first_uncommitted.take() {
+                state.seek(first);
             }
         }
         self.interrupted.lock().clear();

@@ -205,7 +205,8 @@ impl Accumulator {
         };
         let partition = topic.choose_partition(record, partitions, has_leader)?;
         let queue = topic.queue(record.topic, partition);
-        let (size, batch_bytes) = (record.size(), self.settings.batch_bytes);
+        let size = record.size();
+        let batch_bytes = self.settings.batch_bytes;
         let must_wake = queue.close_if_full(size, batch_bytes) || queue.batches.is_empty();
         let batch = match queue.batches.back_mut().filter(|batch| !batch.is_closed) {
             Some(batch) => batch,
@@ -338,7 +339,9 @@ impl Accumulator {
             batch.sequence = Some(queue.next_sequence);
             queue.next_sequence = sequence_after(queue.next_sequence, i32::try_from(batch.records).unwrap_or(i32::MAX));
         }
-        (batch.is_closed, batch.state, queue.obstacle) = (true, State::InFlight, None);
+        batch.is_closed = true;
+        batch.state = State::InFlight;
+        queue.obstacle = None;
         let contents = std::mem::replace(&mut batch.contents, Contents::Sealed(Bytes::new()));
         Some(OutgoingBatch { number: batch.number, contents, producer: queue.identity.zip(batch.sequence) })
     }
@@ -352,7 +355,8 @@ impl Accumulator {
 
     /// Handles the result of sending a batch. Returns whether to look up the partition's leader.
     pub(crate) fn handle_outcome(&mut self, target: &PartitionId, number: u64, outcome: Outcome, now: Instant) -> bool {
-        let (backoff, delivery_timeout) = (self.settings.retry_backoff, self.settings.delivery_timeout);
+        let backoff = self.settings.retry_backoff;
+        let delivery_timeout = self.settings.delivery_timeout;
         let Some(queue) = self.queues.get_mut(target) else { return false };
         let is_first = queue.first_unfinished() == Some(number);
         let Some(batch) = queue.batch(number) else { return false };
@@ -498,7 +502,9 @@ impl Accumulator {
                 // All epochs of this producer id are used, so a new id is needed.
                 self.identity = None;
             }
-            (queue.next_sequence, queue.has_gap, queue.is_producer_known) = (0, false, false);
+            queue.next_sequence = 0;
+            queue.has_gap = false;
+            queue.is_producer_known = false;
             queue.batches.iter_mut().for_each(|batch| batch.sequence = None);
         }
     }
@@ -658,13 +664,8 @@ impl Queue {
 
     /// Returns when the next batch expires, when it has lingered, and when a failed one may be retried.
     fn deadlines(&self, settings: &BatchSettings) -> [Option<Instant>; 3] {
-        let batch = self.batches.iter().find(|batch| batch.state == State::Waiting);
-        let created = batch.map(|batch| batch.created);
-        [
-            created.map(|moment| moment + settings.delivery_timeout),
-            created.map(|moment| moment + settings.linger),
-            self.retry_at.filter(|_| batch.is_some()),
-        ]
+        let Some(batch) = self.batches.iter().find(|batch| batch.state == State::Waiting) else { return [None; 3] };
+        [Some(batch.created + settings.delivery_timeout), Some(batch.created + settings.linger), self.retry_at]
     }
 
     /// Replaces a batch by two halves with the same sequence numbers. If the batch cannot be decoded, it stays and will

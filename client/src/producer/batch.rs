@@ -123,7 +123,9 @@ impl Batch {
 
     /// Queues the batch to be sent again.
     pub(super) fn retry(&mut self, error: Error, possibly_written: bool) {
-        (self.state, self.possibly_written, self.last_error) = (State::Waiting, possibly_written, Some(error));
+        self.state = State::Waiting;
+        self.possibly_written = possibly_written;
+        self.last_error = Some(error);
     }
 
     /// Returns whether the batch may have been written with its sequence number, so that another number could create a

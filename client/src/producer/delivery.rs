@@ -102,7 +102,9 @@ impl Future for Delivery {
                 Some(BatchResult::Split { at, halves: [first, second] }) => {
                     let (half, index) =
                         this.index.checked_sub(*at).map_or((first, this.index), |index| (second, index));
-                    (this.receipt, this.index, this.waker) = (Arc::clone(half), index, None);
+                    this.receipt = Arc::clone(half);
+                    this.index = index;
+                    this.waker = None;
                 }
                 None => {
                     let mut wakers = this.receipt.wakers.lock();

@@ -61,7 +61,8 @@ impl Encoder {
         }
         self.max_timestamp = self.max_timestamp.max(timestamp);
         let timestamp_delta = zigzag(timestamp.saturating_sub(self.base_timestamp));
-        let (offset_delta, headers) = (zigzag(self.count.into()), 2 * record.headers.len() as u64);
+        let offset_delta = zigzag(self.count.into());
+        let headers = 2 * record.headers.len() as u64;
         let mut length = 1 + varint_bytes(timestamp_delta) + varint_bytes(offset_delta) + varint_bytes(headers);
         length += field_bytes(record.key) + field_bytes(record.value);
         for header in record.headers {
@@ -98,7 +99,9 @@ impl Encoder {
             }
         };
         let length = i32::try_from(bytes.len() - PREFIX_BYTES).unwrap_or(i32::MAX);
-        let (base_offset, leader_epoch, crc) = (0, -1, 0);
+        let base_offset = 0;
+        let leader_epoch = -1;
+        let crc = 0;
         let mut header = &mut bytes[..HEADER_BYTES];
         header.put_i64(base_offset);
         header.put_i32(length);

@@ -456,19 +456,23 @@ impl Producer {
     }
 
     fn checked_size(&self, record: &RecordRef<'_>) -> Result<u32> {
-        let (size, limit) = (record.size(), self.handle.max_record_bytes.min(self.handle.room_bytes));
-        u32::try_from(size).ok().filter(|_| size <= limit).ok_or_else(|| {
-            let setting = if limit < self.handle.max_record_bytes { "buffer.memory" } else { "max.request.size" };
-            Error::new(
-                Kind::Config,
-                format!("the record has {size} bytes, but {setting} allows {limit}: raise that setting"),
-            )
-        })
+        let size = record.size();
+        let limit = self.handle.max_record_bytes.min(self.handle.room_bytes);
+        if size <= limit
+            && let Ok(size) = u32::try_from(size)
+        {
+            return Ok(size);
+        }
+
+        let setting = if limit < self.handle.max_record_bytes { "buffer.memory" } else { "max.request.size" };
+        let message = format!("the record has {size} bytes, but {setting} allows {limit}: raise that setting");
+        Err(Error::new(Kind::Config, message))
     }
 
     fn try_push(&self, record: &RecordRef<'_>) -> Result<std::result::Result<Delivery, Obstacle>> {
         let Handle { client, shared, .. } = &*self.handle;
-        let (size, now_ms) = (self.checked_size(record)?, now_ms());
+        let size = self.checked_size(record)?;
+        let now_ms = now_ms();
         let mut accumulator = shared.accumulator.lock();
         let look_up = || client.cached_partition_count(record.topic);
         let Some(partitions) = accumulator.partition_count(record.topic, client.metadata_version(), look_up) else {

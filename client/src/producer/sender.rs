@@ -247,7 +247,8 @@ impl Sender {
             return;
         };
         while !targets.is_empty() && self.in_flight.get(&leader).copied().unwrap_or(0) < self.requests.max_in_flight {
-            let (mut batches, mut bytes) = (Vec::new(), 0usize);
+            let mut batches = Vec::new();
+            let mut bytes = 0usize;
             let mut left = targets.into_iter();
             while bytes < self.requests.max_bytes
                 && let Some(target) = left.next()
@@ -299,8 +300,8 @@ impl Sender {
                 self.tasks.spawn(wait_until_written(leader, sent().collect(), written));
             } else {
                 let ids = request.topics.iter().map(|(name, topic)| ((*name).to_owned(), topic.id)).collect();
-                let (response, address) =
-                    (connection.send_frame(ApiKey::Produce, &frame, None)?, connection.address().to_owned());
+                let response = connection.send_frame(ApiKey::Produce, &frame, None)?;
+                let address = connection.address().to_owned();
                 let throttle = connection.throttle();
                 let response = async move {
                     let response: ProduceResponse = decode(response.await?, version, &address)?;
@@ -488,7 +489,8 @@ async fn wait_for_response(
     ids: HashMap<String, Uuid>,
     response: impl Future<Output = Result<ProduceResponse>>,
 ) -> Event {
-    let (mut named, mut throttle_time_ms) = (NamedLeaders::default(), 0);
+    let mut named = NamedLeaders::default();
+    let mut throttle_time_ms = 0;
     let outcomes = match response.await {
         Ok(response) => {
             throttle_time_ms = response.throttle_time_ms;
@@ -538,7 +540,7 @@ fn partition_response<'a>(
     let id = ids.get(&target.0).copied().unwrap_or_default();
     let topic =
         response.responses.iter().find(|topic| topic.name == target.0 || (!id.is_nil() && topic.topic_id == id));
-    topic.and_then(|topic| topic.partition_responses.iter().find(|one| one.index == target.1))
+    topic.and_then(|topic| topic.partition_responses.iter().find(|partition| partition.index == target.1))
 }
 
 fn outcome(found: Option<&PartitionProduceResponse>, target: &PartitionId) -> Outcome {

@@ -107,7 +107,8 @@ impl Session {
         transaction_timeout: Duration,
     ) -> Result<Self> {
         let client = builder.client.clone();
-        let level = client.admin().describe_features().await?.get(TRANSACTION_VERSION).map_or(0, |one| one.level);
+        let level =
+            client.admin().describe_features().await?.get(TRANSACTION_VERSION).map_or(0, |feature| feature.level);
         let identity = ProducerIdentity { id: -1, epoch: -1 };
         let session = Self {
             coordinator: Coordinator::new(client.clone(), KeyType::TransactionalId, &id),
@@ -128,7 +129,8 @@ impl Session {
     pub(super) async fn begin(&self) -> Result<()> {
         self.renew_epoch().await?;
         let mut state = self.state.lock();
-        (state.phase, state.contents) = (Phase::Open, Contents::default());
+        state.phase = Phase::Open;
+        state.contents = Contents::default();
         self.shared.accumulator.lock().begin_transaction(state.identity);
         Ok(())
     }
@@ -217,7 +219,8 @@ impl Session {
             Err(error) => return Err(self.note_fence(error)),
         };
         let mut state = self.state.lock();
-        (state.phase, state.needs_epoch) = (Phase::Idle, needs_epoch);
+        state.phase = Phase::Idle;
+        state.needs_epoch = needs_epoch;
         Ok(())
     }
 
@@ -227,7 +230,8 @@ impl Session {
         }
         let ProducerIdentity { id: producer_id, epoch: producer_epoch } = self.state.lock().identity;
         let request = EndTxnRequest { transactional_id: self.id.clone(), producer_id, producer_epoch, committed };
-        let response = self.call(&self.coordinator, &request, self.protocol.end_txn, |one| one.error_code).await?;
+        let response =
+            self.call(&self.coordinator, &request, self.protocol.end_txn, |response| response.error_code).await?;
         self.check(response.error_code, if committed { "committing" } else { "aborting" }, None)?;
         if self.protocol.renews_epoch {
             self.state.lock().identity = ProducerIdentity { id: response.producer_id, epoch: response.producer_epoch };
@@ -248,7 +252,7 @@ impl Session {
             producer_id,
             producer_epoch,
         };
-        let response = self.call(&self.coordinator, &request, i16::MAX, |one| one.error_code).await?;
+        let response = self.call(&self.coordinator, &request, i16::MAX, |response| response.error_code).await?;
         let advice = (response.error_code == ErrorCode::InvalidTransactionTimeout.number())
             .then(|| format!("the timeout is {timeout:?}: use from 1 ms to the broker's transaction.max.timeout.ms"));
         self.check(response.error_code, "requesting an epoch", advice.as_deref())
@@ -267,7 +271,7 @@ impl Session {
         let mut state = self.state.lock();
         state.contents.is_started |= !ready.is_empty();
         let is_missing =
-            |one: &mut PartitionId| !self.protocol.renews_epoch && !state.contents.partitions.contains(one);
+            |partition: &mut PartitionId| !self.protocol.renews_epoch && !state.contents.partitions.contains(partition);
         let missing: Vec<PartitionId> = ready.extract_if(.., is_missing).collect();
         (!missing.is_empty()).then_some((state.identity, missing))
     }
@@ -286,10 +290,11 @@ impl Session {
     }
 
     async fn send_partitions(&self, identity: ProducerIdentity, partitions: &[PartitionId]) -> Result<()> {
-        let topics = partitions.chunk_by(|one, other| one.0 == other.0).map(|topic| AddPartitionsToTxnTopic {
-            name: topic[0].0.clone(),
-            partitions: topic.iter().map(|(_, partition)| *partition).collect(),
-        });
+        let topics =
+            partitions.chunk_by(|partition, other| partition.0 == other.0).map(|topic| AddPartitionsToTxnTopic {
+                name: topic[0].0.clone(),
+                partitions: topic.iter().map(|(_, partition)| *partition).collect(),
+            });
         let request = AddPartitionsToTxnRequest {
             v3_and_below_transactional_id: self.id.clone(),
             v3_and_below_producer_id: identity.id,
@@ -297,8 +302,9 @@ impl Session {
             v3_and_below_topics: topics.collect(),
             transactions: Vec::new(),
         };
-        let response =
-            self.call(&self.coordinator, &request, ADD_PARTITIONS_VERSION, |one| partition_error(one).0).await?;
+        let response = self
+            .call(&self.coordinator, &request, ADD_PARTITIONS_VERSION, |response| partition_error(response).0)
+            .await?;
         let (code, topic) = partition_error(&response);
         let added = self.check(code, &format!("adding topic {topic}"), None);
         added.map_err(|error| self.explain_denial(error, Operation::Write, topic))
@@ -328,7 +334,10 @@ impl Session {
                 producer_epoch,
                 group_id: name.clone(),
             };
-            check((self.call(&self.coordinator, &request, i16::MAX, |one| one.error_code).await?.error_code, ""))?;
+            check((
+                self.call(&self.coordinator, &request, i16::MAX, |response| response.error_code).await?.error_code,
+                "",
+            ))?;
         }
         let request = TxnOffsetCommitRequest {
             transactional_id: self.id.clone(),
@@ -340,8 +349,9 @@ impl Session {
             group_instance_id: group.settings.instance.clone(),
             topics: by_topic(&offsets),
         };
-        let response =
-            self.call(&group.offsets, &request, self.protocol.offset_commit, |one| offset_error(one).0).await?;
+        let response = self
+            .call(&group.offsets, &request, self.protocol.offset_commit, |response| offset_error(response).0)
+            .await?;
         check(offset_error(&response))?;
         let contents = &mut self.state.lock().contents;
         contents.unfinished_calls -= 1;
@@ -447,8 +457,8 @@ fn may_pass(error: &Error) -> bool {
 /// Returns the error code that failed the request, with its topic; 0 if there is none.
 fn partition_error(response: &AddPartitionsToTxnResponse) -> (i16, &str) {
     let topics = response.results_by_topic_v3_and_below.iter();
-    let codes =
-        topics.flat_map(|topic| topic.results_by_partition.iter().map(|one| (one.partition_error_code, &*topic.name)));
+    let codes = topics
+        .flat_map(|topic| topic.results_by_partition.iter().map(|result| (result.partition_error_code, &*topic.name)));
     let errors = codes.filter(|(code, _)| *code != 0);
     errors.min_by_key(|(code, _)| *code == ErrorCode::OperationNotAttempted.number()).unwrap_or_default()
 }
@@ -456,15 +466,16 @@ fn partition_error(response: &AddPartitionsToTxnResponse) -> (i16, &str) {
 /// Returns the first error code, with its topic; 0 if there is none.
 fn offset_error(response: &TxnOffsetCommitResponse) -> (i16, &str) {
     let topics = response.topics.iter();
-    let mut codes = topics.flat_map(|topic| topic.partitions.iter().map(|one| (one.error_code, &*topic.name)));
+    let mut codes =
+        topics.flat_map(|topic| topic.partitions.iter().map(|partition| (partition.error_code, &*topic.name)));
     codes.find(|(code, _)| *code != 0).unwrap_or_default()
 }
 
 fn by_topic(offsets: &Offsets) -> Vec<TxnOffsetCommitRequestTopic> {
     let mut topics: BTreeMap<&str, Vec<TxnOffsetCommitRequestPartition>> = BTreeMap::new();
-    for (one, offset) in offsets {
-        topics.entry(&one.topic).or_default().push(TxnOffsetCommitRequestPartition {
-            partition_index: one.partition,
+    for (partition, offset) in offsets {
+        topics.entry(&partition.topic).or_default().push(TxnOffsetCommitRequestPartition {
+            partition_index: partition.partition,
             committed_offset: offset.offset,
             committed_leader_epoch: offset.leader_epoch.unwrap_or(-1),
             committed_metadata: Some(offset.metadata.clone()),

@@ -302,12 +302,12 @@ impl Queue {
                 return;
             }
             // The locks of earlier leaders run while a later one is slow.
-            let patience = fill_until.map_or(Duration::MAX, |until| until.saturating_duration_since(Instant::now()));
+            let time_limit = fill_until.map_or(Duration::MAX, |until| until.saturating_duration_since(Instant::now()));
             let within = fill_until.map(|_| (round.received.lock / 2).min(LEADER_TIMEOUT));
-            if patience.is_zero() {
+            if time_limit.is_zero() {
                 return;
             }
-            let Ok(connection) = timeout(patience, self.connect(leader.id)).await else { return };
+            let Ok(connection) = timeout(time_limit, self.connect(leader.id)).await else { return };
 
             let request = ReceiveRecordsRequest {
                 max_records: number(records_left),
@@ -326,7 +326,8 @@ impl Queue {
 
     /// Returns a request that neither waits nor locks.
     fn request(&self, leader: &Leader) -> ReceiveRecordsRequest {
-        let (group_id, topics) = (self.group.to_string(), leader.partitions.clone());
+        let group_id = self.group.to_string();
+        let topics = leader.partitions.clone();
         ReceiveRecordsRequest { group_id, topics, max_bytes: 1, ..ReceiveRecordsRequest::default() }
     }
 

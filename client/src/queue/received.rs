@@ -112,7 +112,8 @@ impl Received {
 
 /// Returns receipt and attempt of each locked record.
 fn deliveries(group_tag: [u8; 4], received: &ReceivedPartition) -> impl Iterator<Item = (Receipt, i32)> + use<> {
-    let (topic_id, partition) = (received.topic_id, received.partition);
+    let topic_id = received.topic_id;
+    let partition = received.partition;
     // A copy, because a receipt would keep the whole response in memory.
     let lock = Bytes::copy_from_slice(&received.lock);
     let ranges = received.locked.clone().into_iter();
@@ -159,7 +160,8 @@ impl Batches {
 
     fn decode(&self, batch: &Batch) -> std::result::Result<HashMap<i64, ConsumerRecord>, RecordsError> {
         verify_crc(&batch.bytes)?;
-        let (header, compression) = (batch.header, batch.header.compression()?);
+        let header = batch.header;
+        let compression = batch.header.compression()?;
         let mut locked = HashMap::new();
         for record in records(batch, BATCH_BYTES)?.with_header_limit(BATCH_HEADERS) {
             let record = record?;

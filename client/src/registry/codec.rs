@@ -283,11 +283,16 @@ impl Registry {
             Add(String, String),
         }
         let tasks_of = |context: Option<&str>, references: &[Reference], depth| -> Vec<Task> {
-            let qualified = |one: &Reference| Reference { subject: in_context(context, &one.subject), ..one.clone() };
-            references.iter().rev().map(|one| Task::Fetch { reference: qualified(one), depth }).collect()
+            let qualified = |reference: &Reference| Reference {
+                subject: in_context(context, &reference.subject),
+                ..reference.clone()
+            };
+            references.iter().rev().map(|reference| Task::Fetch { reference: qualified(reference), depth }).collect()
         };
 
-        let (mut sources, mut seen, mut bytes) = (Vec::new(), HashSet::new(), 0);
+        let mut sources = Vec::new();
+        let mut seen = HashSet::new();
+        let mut bytes = 0;
         let mut tasks = tasks_of(context, references, 1);
         while let Some(task) = tasks.pop() {
             let (Reference { name, subject, version }, depth) = match task {

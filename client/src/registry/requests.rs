@@ -105,7 +105,9 @@ impl Registry {
         let prefix = in_context(context, "");
         let query = context.map(|_| format!("&subjectPrefix={}", escaped(&prefix))).unwrap_or_default();
 
-        let (mut names, mut offset, mut bytes) = (BTreeSet::new(), 0, 0);
+        let mut names = BTreeSet::new();
+        let mut offset = 0;
+        let mut bytes = 0;
         let is_repeated = loop {
             let route = format!("/subjects?deleted={with_deleted}&offset={offset}&limit={PAGE}{query}");
             let page: Vec<String> = self.get(&route).await?;
@@ -190,7 +192,10 @@ impl Registry {
             ids => ids?,
         };
         let preferred = preferred.map(str::to_owned).or_else(|| self.context()).unwrap_or_else(|| ".".to_owned());
-        let best = ids.into_iter().min_by_key(|one| one.context != preferred).map(|one| (one.context, one.id));
+        let best = ids
+            .into_iter()
+            .min_by_key(|candidate| candidate.context != preferred)
+            .map(|candidate| (candidate.context, candidate.id));
         best.ok_or_else(|| RegistryError::new(RegistryErrorKind::NotFound, format!("no schema has the GUID {guid}")))
     }
 

@@ -75,7 +75,8 @@ impl Transport {
 
     /// Returns the body of a successful answer. The request may arrive more than once.
     pub(super) async fn send(&self, method: &Method, route: &str, body: &Bytes, urgency: Urgency) -> Result<Bytes> {
-        let (mut retries, mut pause) = (self.settings.retries, FIRST_PAUSE);
+        let mut retries = self.settings.retries;
+        let mut pause = FIRST_PAUSE;
         loop {
             let first = self.preferred.load(Ordering::Relaxed);
             let mut failure: Option<RegistryError> = None;
@@ -115,7 +116,8 @@ impl Transport {
             }
             pause = pause.min(MAX_PAUSE);
             sleep(pause).await;
-            (retries, pause) = (retries - 1, pause * 2);
+            retries -= 1;
+            pause *= 2;
         }
     }
 }

@@ -25,10 +25,10 @@ impl<'a> Attempts<'a> {
     /// Chooses the next mechanism.
     pub(crate) fn choose(&mut self) -> Option<Mechanism> {
         let first = self.sasl.mechanism.or_else(|| *self.sasl.memory.worked.lock());
-        let others = FOR_PASSWORDS.into_iter().filter(|_| self.sasl.mechanism.is_none());
-        let others = others.filter(|one| self.is_encrypted || *one != Mechanism::Plain);
-        let mut untried = first.into_iter().chain(others).filter(|one| !self.tried.contains(one));
-        let chosen = untried.find(|one| self.offered.is_none() || self.offers(*one))?;
+        let others = if self.sasl.mechanism.is_none() { FOR_PASSWORDS.as_slice() } else { &[] };
+        let others = others.iter().copied().filter(|mechanism| self.is_encrypted || *mechanism != Mechanism::Plain);
+        let mut untried = first.into_iter().chain(others).filter(|mechanism| !self.tried.contains(mechanism));
+        let chosen = untried.find(|mechanism| self.offered.is_none() || self.offers(*mechanism))?;
         self.tried.push(chosen);
         Some(chosen)
     }
@@ -42,7 +42,7 @@ impl<'a> Attempts<'a> {
     /// Says why all attempts failed.
     pub(crate) fn failure(&self) -> String {
         let why = self.rejected.clone().unwrap_or_else(|| {
-            let tried: Vec<_> = self.tried.iter().map(|one| one.name()).collect();
+            let tried: Vec<_> = self.tried.iter().map(|mechanism| mechanism.name()).collect();
             let offered = self.offered.iter().flatten().map(String::as_str).collect::<Vec<_>>();
             format!("it does not offer {}, only {}", tried.join(" or "), offered.join(", "))
         });

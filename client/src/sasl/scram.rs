@@ -174,7 +174,9 @@ impl Login {
     fn parse<'a>(&self, answer: &'a str) -> Result<(&'a str, Challenge), &'static str> {
         let mut parts = answer.split(',');
         let mut part = |name| parts.next().and_then(|part| part.strip_prefix(name)).ok_or("a part is missing");
-        let (nonce, salt, iterations) = (part("r=")?, part("s=")?, part("i=")?);
+        let nonce = part("r=")?;
+        let salt = part("s=")?;
+        let iterations = part("i=")?;
         if !nonce.starts_with(&self.nonce) || nonce.len() == self.nonce.len() {
             return Err("its nonce does not continue this client's");
         }

@@ -58,7 +58,8 @@ pub(super) fn decode(
         read_to = read_to.max(next);
         for record in batch.iter().flatten() {
             let Some(range) = range_of(&ranges, record.offset) else { continue };
-            let (delivery_count, offset) = (range.delivery_count.unsigned_abs(), record.offset);
+            let delivery_count = range.delivery_count.unsigned_abs();
+            let offset = record.offset;
             acquired.records.push(ShareRecord { record: record.to_record(), delivery_count, node, partition, offset });
         }
     }

@@ -67,7 +67,8 @@ impl Membership {
     pub(super) async fn join(client: &Client, settings: &Settings, topics: Vec<String>) -> Result<Self> {
         let coordinator = Coordinator::new(client.clone(), KeyType::Group, &settings.group);
         let heartbeats = Arc::new(Heartbeats { client: client.clone(), coordinator, settings: settings.clone() });
-        let (topics, last_poll) = (watch::Sender::new(topics), watch::Sender::new(Instant::now()));
+        let topics = watch::Sender::new(topics);
+        let last_poll = watch::Sender::new(Instant::now());
         let (publisher, mut assignment) = watch::channel(Ok(BTreeSet::new()));
         let mut member = Member {
             heartbeats: Arc::clone(&heartbeats),
@@ -144,7 +145,7 @@ impl Heartbeats {
             group_id: group.clone(),
             member_id: self.settings.member.clone(),
             member_epoch,
-            rack_id: self.settings.rack.clone().filter(|_| topics.is_some()),
+            rack_id: if topics.is_some() { self.settings.rack.clone() } else { None },
             subscribed_topic_names: topics,
         };
         let code = |response: &ShareGroupHeartbeatResponse| Some(response.error_code);
@@ -216,7 +217,8 @@ impl Member {
         if let Err(error) = self.heartbeats.send(LEAVE, None).await {
             tracing::debug!(%error, "failed to leave the share group");
         }
-        (self.epoch, self.subscribed) = (JOIN, None);
+        self.epoch = JOIN;
+        self.subscribed = None;
         let _dropped = self.last_poll.changed().await;
     }
 
@@ -226,7 +228,8 @@ impl Member {
         let is_known = self.subscribed.take().is_some_and(|subscribed| subscribed == topics);
         let response = self.heartbeats.send(self.epoch, (!is_known).then(|| topics.clone())).await?;
 
-        (self.epoch, self.subscribed) = (response.member_epoch, Some(topics));
+        self.epoch = response.member_epoch;
+        self.subscribed = Some(topics);
         if let Ok(interval @ 1..) = u64::try_from(response.heartbeat_interval_ms) {
             self.interval = Duration::from_millis(interval);
         }

@@ -161,7 +161,11 @@ impl ShareConsumer {
         loop {
             self.catch_up();
             let records = if self.error.is_none() { self.take_buffered(limit) } else { Vec::new() };
-            let error = self.error.take().or_else(|| self.membership.failure().filter(|_| records.is_empty()));
+            let mut error = self.error.take();
+            if error.is_none() && records.is_empty() {
+                error = self.membership.failure();
+            }
+
             let now = Instant::now();
             let is_over = error.is_some() || !records.is_empty() || limit == 0 || (has_waited && now >= deadline);
             if !is_over {
@@ -342,7 +346,8 @@ impl ShareConsumer {
 
     /// Returns buffered records, without those whose locks have ended: another consumer may have them by now.
     fn take_buffered(&mut self, limit: usize) -> Vec<ShareRecord> {
-        let (mut records, now) = (Vec::new(), Instant::now());
+        let mut records = Vec::new();
+        let now = Instant::now();
         while records.len() < limit
             && let Some(record) = self.buffered.pop_front()
         {
@@ -379,9 +384,12 @@ impl ShareConsumer {
         if now > refresh.not_before + ERROR_PAUSE {
             refresh.backoff = Backoff::new();
         }
-        (refresh.is_needed, refresh.is_running, refresh.not_before) = (false, true, now + refresh.backoff.next());
+        refresh.is_needed = false;
+        refresh.is_running = true;
+        refresh.not_before = now + refresh.backoff.next();
 
-        let (client, topics) = (self.client.clone(), self.membership.topics());
+        let client = self.client.clone();
+        let topics = self.membership.topics();
         self.requests.spawn(async move {
             let names: Vec<&str> = topics.iter().map(String::as_str).collect();
             if let Ok(Err(error)) = timeout(REFRESH_TIMEOUT, client.refresh_metadata(Some(&names), false)).await {
@@ -400,7 +408,8 @@ impl ShareConsumer {
         });
         let mut ready = Vec::new();
         for (node, partitions) in &self.routes {
-            let wanted: BTreeSet<_> = partitions.iter().filter(|one| !self.paused.contains_key(one)).copied().collect();
+            let wanted: BTreeSet<_> =
+                partitions.iter().filter(|partition| !self.paused.contains_key(partition)).copied().collect();
             if self.sessions.entry(*node).or_insert_with(|| Session::new(now)).may_fetch(&wanted, now) {
                 ready.push((*node, wanted));
             }
@@ -419,10 +428,15 @@ impl ShareConsumer {
         let part = if is_divided { limit.div_ceil(self.routes.len()) } else { limit };
         for (node, wanted) in ready {
             let records = part.min(room);
-            let Some(session) = self.sessions.get_mut(&node).filter(|_| records > 0) else { break };
+            if records == 0 {
+                break;
+            }
+            let Some(session) = self.sessions.get_mut(&node) else { break };
+
             let request = session.fetch(&self.settings, wanted, records, wait, now);
             spawn_request(&mut self.requests, &self.client, node, request);
-            (room, self.last_turn) = (room - records, node);
+            room -= records;
+            self.last_turn = node;
         }
     }
 
@@ -478,7 +492,8 @@ impl ShareConsumer {
                 match self.check("fetching from", partition, data.error_code, data.error_message.as_deref()) {
                     Ok(()) if data.acquired_records.is_empty() => {}
                     Ok(()) => {
-                        let (name, limit) = (self.name(partition), self.settings.max_decompressed_bytes);
+                        let name = self.name(partition);
+                        let limit = self.settings.max_decompressed_bytes;
                         let acquired = acquired::decode(node, partition, &name, data, limit, &mut self.buffers);
                         self.buffer(node, partition, acquired, lock_end);
                     }
@@ -492,7 +507,8 @@ impl ShareConsumer {
         if code == 0 {
             return Ok(());
         }
-        let (group, topic) = (&self.settings.group, self.name(partition));
+        let group = &self.settings.group;
+        let topic = self.name(partition);
         let checked = check_code(code, || format!("{action} {topic}-{} in share group {group}", partition.1), message);
         checked.needs(&self.client, Operation::Read, denied_name(code, group, &topic))
     }

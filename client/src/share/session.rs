@@ -125,7 +125,10 @@ impl Session {
 
     /// Returns how many records may still arrive.
     pub(super) fn records_asked(&self, now: Instant) -> usize {
-        self.in_flight.as_ref().filter(|_| !self.is_overdue(now)).map_or(0, |request| request.records)
+        if self.is_overdue(now) {
+            return 0;
+        }
+        self.in_flight.as_ref().map_or(0, |request| request.records)
     }
 
     /// Returns when the lock of this delivery ends, if it still lasts.
@@ -179,7 +182,9 @@ impl Session {
         now: Instant,
     ) -> Request {
         let acknowledgements = std::mem::take(&mut self.unsent);
-        let named = wanted.iter().filter(|one| !self.partitions.contains(one) || acknowledgements.contains_key(one));
+        let named = wanted
+            .iter()
+            .filter(|partition| !self.partitions.contains(partition) || acknowledgements.contains_key(partition));
         let topics = by_topic(named, |partition| {
             let batches = acknowledgements.get(&partition).map(merged).unwrap_or_default().into_iter();
             let batches = batches.map(|(first_offset, last_offset, kind)| share_fetch_request::AcknowledgementBatch {

@@ -45,7 +45,8 @@ fn record(body: &[u8]) -> Option<BorrowedRecord<'_>> {
     varint(&mut left)?;
     varint(&mut left)?;
 
-    let (key, value) = (bytes(&mut left)?, bytes(&mut left)?);
+    let key = bytes(&mut left)?;
+    let value = bytes(&mut left)?;
     let count = u64::try_from(varint(&mut left)?).ok()?;
     let headers = left;
     for _ in 0..count {

@@ -45,7 +45,9 @@ impl BatchBuilder {
 
     /// Sets producer id, epoch and first sequence number of an idempotent producer.
     pub fn producer(mut self, id: i64, epoch: i16, base_sequence: i32) -> Self {
-        (self.header.producer_id, self.header.producer_epoch, self.header.base_sequence) = (id, epoch, base_sequence);
+        self.header.producer_id = id;
+        self.header.producer_epoch = epoch;
+        self.header.base_sequence = base_sequence;
         self
     }
 
@@ -90,7 +92,8 @@ impl BatchBuilder {
     }
 
     fn without_records(offsets: i32, base_sequence: i32) -> BytesMut {
-        let (header, last_offset_delta) = (Self::new(Compression::None).header, offsets.saturating_sub(1));
+        let header = Self::new(Compression::None).header;
+        let last_offset_delta = offsets.saturating_sub(1);
         assemble(BatchHeader { last_offset_delta, base_timestamp: -1, base_sequence, ..header }, &Bytes::new())
     }
 

@@ -62,7 +62,9 @@ fn read_outline(
     source.taken = 0;
     let _attributes = source.byte()?.ok_or_else(|| bad("an empty record"))?;
     let mut number = || source.varint()?.ok_or_else(|| bad("a number beyond the end"));
-    let (timestamp_delta, offset_delta, key) = (number()?, number()?, number()?);
+    let timestamp_delta = number()?;
+    let offset_delta = number()?;
+    let key = number()?;
     let left = length.checked_sub(source.taken).ok_or_else(|| bad("a length beyond the end"))?;
     if !source.skip(left)? {
         return Err(bad("a length beyond the end"));
@@ -99,7 +101,8 @@ impl ByteReader<'_> {
     /// Decompresses more bytes if necessary. Returns whether there are any.
     fn fill(&mut self) -> Result<bool, RecordsError> {
         if self.at == self.end {
-            (self.at, self.end) = (0, self.inflating.read(&mut self.step).map_err(records_error)?);
+            self.end = self.inflating.read(&mut self.step).map_err(records_error)?;
+            self.at = 0;
         }
         Ok(self.at < self.end)
     }

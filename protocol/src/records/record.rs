@@ -92,7 +92,8 @@ impl Iterator for Records {
         if read.is_ok() {
             self.index = self.index.saturating_add(1);
         } else {
-            (self.index, self.left) = (self.batch.count, Bytes::new());
+            self.index = self.batch.count;
+            self.left = Bytes::new();
         }
         Some(read)
     }

@@ -279,8 +279,8 @@ impl AbortedRecords {
         };
         let end = segment.content.read().next_offset;
         let mut by_producer: BTreeMap<i64, Vec<AbortedTransaction>> = BTreeMap::new();
-        visit_aborted(&later, segment.base_offset, end, &mut |one| {
-            by_producer.entry(one.producer_id).or_default().push(one);
+        visit_aborted(&later, segment.base_offset, end, &mut |transaction| {
+            by_producer.entry(transaction.producer_id).or_default().push(transaction);
         })?;
         Ok(Self(by_producer))
     }
@@ -293,7 +293,7 @@ impl AbortedRecords {
         let Some(aborted) = self.0.get(&header.producer_id) else { return false };
         // A producer has one transaction after the other, so its markers are in the same order.
         let offset = Offset(header.base_offset);
-        let next = aborted.partition_point(|one| one.marker < offset);
-        aborted.get(next).is_some_and(|one| one.contains(header.producer_id, offset))
+        let next = aborted.partition_point(|transaction| transaction.marker < offset);
+        aborted.get(next).is_some_and(|transaction| transaction.contains(header.producer_id, offset))
     }
 }

@@ -167,7 +167,8 @@ impl SegmentRewrite {
         for old in &self.old_segments {
             content.terms.join(&old.content.read().terms);
         }
-        (content.synced, content.is_sealed) = (bytes, true);
+        content.synced = bytes;
+        content.is_sealed = true;
         self.segment.trust(0, bytes);
         Ok(true)
     }

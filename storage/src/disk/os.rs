@@ -117,7 +117,7 @@ impl Disk for OsDisk {
             let name = entry.file_name().to_string_lossy().into_owned();
             entries.push(DirEntry { name, is_dir: entry.file_type()?.is_dir() });
         }
-        entries.sort_by(|one, other| one.name.cmp(&other.name));
+        entries.sort_by(|entry, other| entry.name.cmp(&other.name));
         Ok(entries)
     }
 

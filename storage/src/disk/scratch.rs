@@ -102,7 +102,7 @@ impl Disk for ScratchDisk {
                 entries.push(DirEntry { name, is_dir: false });
             }
         }
-        entries.sort_by(|one, other| one.name.cmp(&other.name));
+        entries.sort_by(|entry, other| entry.name.cmp(&other.name));
         Ok(entries)
     }
 

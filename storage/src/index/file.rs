@@ -228,7 +228,8 @@ impl IndexFile {
         if version == VERSION_WITH_CLAIMS {
             std::mem::swap(&mut summary.timestamps.max, &mut summary.timestamps.max_claimed);
         } else {
-            (summary.timestamps.read_to, summary.timestamps.max_claimed) = (header.get_u64(), header.get_i64());
+            summary.timestamps.read_to = header.get_u64();
+            summary.timestamps.max_claimed = header.get_i64();
             summary.aborted = header.get_u32() as usize;
         }
         let aborted = Section::new(terms.end_page(), summary.aborted);
@@ -244,8 +245,11 @@ impl IndexFile {
         section: &Section<T>,
         is_before: impl Fn(&T) -> bool,
     ) -> Result<Option<(usize, T)>, StorageError> {
-        let (mut low, mut high) = (0, section.count.div_ceil(T::PER_PAGE));
-        let (mut number, mut tried, mut found) = (section.searched.load(Ordering::Relaxed), 0, None);
+        let mut low = 0;
+        let mut high = section.count.div_ceil(T::PER_PAGE);
+        let mut number = section.searched.load(Ordering::Relaxed);
+        let mut tried = 0;
+        let mut found = None;
         while low < high {
             number = if tried < NEAR_PAGES { number.clamp(low, high - 1) } else { low + (high - low) / 2 };
             tried += 1;
@@ -413,7 +417,8 @@ fn put_section<T: Item>(pages: &mut BytesMut, items: &[T]) {
 
 /// Returns how many of the first items fulfil a condition that none of the others does.
 fn partition_point(count: usize, is_before: impl Fn(usize) -> bool) -> usize {
-    let (mut low, mut high) = (0, count);
+    let mut low = 0;
+    let mut high = count;
     while low < high {
         let middle = low + (high - low) / 2;
         if is_before(middle) { low = middle + 1 } else { high = middle }

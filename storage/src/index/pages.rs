@@ -26,7 +26,8 @@ pub(super) enum Pages {
 impl Pages {
     /// Reads a page and checks it.
     pub(super) fn read(&self, path: &Path, number: usize) -> Result<[u8; PAGE], StorageError> {
-        let (mut page, position) = ([0; PAGE], number * PAGE);
+        let mut page = [0; PAGE];
+        let position = number * PAGE;
         let read = match self {
             Self::Mapped(map) => map.copy(&mut page, position),
             Self::Open(file) => file.read_at(&mut page, position as u64),

@@ -253,8 +253,11 @@ fn put_change(body: &mut BytesMut, change: &Change, pieces: &mut Vec<Bytes>) {
 fn get_change(body: &mut Bytes) -> Option<Change> {
     Some(match get_u8(body)? {
         1 => {
-            let (start, first, last) = (get_place(body)?, Index(get_number(body)?), get_id(body)?);
-            let (next_offset, truncations) = (Offset(get_i64(body)?), get_number(body)?);
+            let start = get_place(body)?;
+            let first = Index(get_number(body)?);
+            let last = get_id(body)?;
+            let next_offset = Offset(get_i64(body)?);
+            let truncations = get_number(body)?;
             let length = get_count(body)?;
             let bytes = (body.len() >= length).then(|| body.split_to(length))?;
             Change::Append(Run { start, first, last, next_offset, truncations, bytes: vec![bytes] })
@@ -298,11 +301,11 @@ fn put_end(body: &mut BytesMut, end: &Checkpoint) {
     body.put_u64(end.truncations);
 }
 
-fn get_list<T>(body: &mut Bytes, mut one: impl FnMut(&mut Bytes) -> Option<T>) -> Option<Vec<T>> {
+fn get_list<T>(body: &mut Bytes, mut get_item: impl FnMut(&mut Bytes) -> Option<T>) -> Option<Vec<T>> {
     let count = get_count(body)?;
     let mut list = Vec::new();
     for _ in 0..count {
-        list.push(one(body)?);
+        list.push(get_item(body)?);
     }
     Some(list)
 }
@@ -334,12 +337,14 @@ fn get_id(body: &mut Bytes) -> Option<EntryId> {
 }
 
 fn get_place(body: &mut Bytes) -> Option<SegmentPosition> {
-    let (segment, base_offset) = (Index(get_number(body)?), Offset(get_i64(body)?));
+    let segment = Index(get_number(body)?);
+    let base_offset = Offset(get_i64(body)?);
     Some(SegmentPosition { segment, base_offset, position: Position(get_number(body)?) })
 }
 
 fn get_end(body: &mut Bytes) -> Option<Checkpoint> {
-    let (end, last) = (get_place(body)?, get_id(body)?);
+    let end = get_place(body)?;
+    let last = get_id(body)?;
     Some(Checkpoint { end, last, next_offset: Offset(get_i64(body)?), truncations: get_number(body)? })
 }
 

@@ -492,7 +492,10 @@ fn file_path(dir: &Path, number: u64) -> PathBuf {
 }
 
 pub(crate) fn number_of(name: &str) -> Option<u64> {
-    name.strip_suffix(".journal").filter(|_| name != place::GUARD).and_then(|number| number.parse().ok())
+    if name == place::GUARD {
+        return None;
+    }
+    name.strip_suffix(".journal")?.parse().ok()
 }
 
 fn open_existing(disk: &Arc<dyn Disk>, dir: &Path) -> Result<Vec<JournalFile>, StorageError> {

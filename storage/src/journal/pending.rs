@@ -94,7 +94,8 @@ impl PendingChanges {
             follows_append && span.truncations == truncations && span.last < last && (span.length as usize) < SPAN_BYTES
         };
         if !self.0.last().is_some_and(continues) {
-            let (file, position) = (Arc::clone(record.file), record.position + place.start as u64);
+            let file = Arc::clone(record.file);
+            let position = record.position + place.start as u64;
             self.0.push(Span { file, position, length: 0, crc: 0, truncations, last, covered: Index(0) });
         }
         let span = self.0.last_mut().expect("there is a span by now");

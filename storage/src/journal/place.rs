@@ -195,7 +195,9 @@ impl Place {
             }
         }
 
-        if let Some(old) = self.folder.as_ref().filter(|_| !self.has_other_owner) {
+        if let Some(old) = &self.folder
+            && !self.has_other_owner
+        {
             remove_if_there(disk, &old.join(OWNER))?;
             remove_journal_files(disk, old)?;
             // Other files in it do no harm.
@@ -216,7 +218,11 @@ impl Place {
 
     /// Notes on both disks that a record is durable. The link comes first, so that it is never behind the owner.
     pub(crate) fn note_reached(&mut self, disk: &dyn Disk, sequence: u64) -> Result<(), StorageError> {
-        let Some(folder) = self.folder.as_ref().filter(|_| sequence > self.reached) else { return Ok(()) };
+        let Some(folder) = &self.folder else { return Ok(()) };
+        if sequence <= self.reached {
+            return Ok(());
+        }
+
         Note { sequence, path: folder.clone() }.write(disk, &self.root.join(JOURNAL), LINK)?;
         Note { sequence, path: self.root.clone() }.write(disk, folder, OWNER)?;
         self.reached = sequence;

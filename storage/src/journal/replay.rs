@@ -196,7 +196,8 @@ impl Replay {
         place: &RecordPlace,
         one_is_missing: bool,
     ) -> Result<(), StorageError> {
-        let (file, position) = (window.file, place.position);
+        let file = window.file;
+        let position = place.position;
         let read = window.record(position, None)?.filter(|(record, _)| record.header.sequence == place.sequence);
         let (DecodedRecord { proven, logs, places, .. }, bytes) = read.ok_or_else(|| file.changed(position))?;
 

@@ -60,7 +60,9 @@ pub(crate) fn scan(
     let mut window = Window::new(&file);
     check_version(path, &window.read(0, BLOCK)?)?;
 
-    let (mut records, mut newest, mut laps) = (Vec::new(), None::<Header>, BTreeMap::<u64, Vec<u64>>::new());
+    let mut records = Vec::new();
+    let mut newest = None::<Header>;
+    let mut laps = BTreeMap::<u64, Vec<u64>>::new();
     let mut position = 0;
     while position < length {
         // Only the first record says which lap counts.

@@ -41,7 +41,8 @@ impl Block {
         let batches = bytes.split_to(info.batch_bytes as usize);
         let aborted = bytes.chunks_exact(ABORTED_BYTES).filter_map(AbortedTransaction::decode).collect();
 
-        let (mut ends, mut position) = (Vec::new(), 0);
+        let mut ends = Vec::new();
+        let mut position = 0;
         while position < batches.len() {
             let header = BatchHeader::decode(&batches[position..]).map_err(|_| damaged())?;
             position += header.total_bytes().max(1);
@@ -58,7 +59,8 @@ impl Block {
         let start = place.checked_sub(1).map_or(0, |before| self.ends[before].2 as usize);
         let ends = &self.ends[place..];
         let fitting = ends.partition_point(|(base, _, end)| *base < offsets.end && *end as usize - start <= max_bytes);
-        let (first, (_, next, end)) = (ends.first()?.0, ends[fitting.max(1) - 1]);
+        let first = ends.first()?.0;
+        let (_, next, end) = ends[fitting.max(1) - 1];
 
         let overlaps = |aborted: &&AbortedTransaction| aborted.marker >= first && aborted.first_offset < next;
         let aborted = match isolation {
@@ -82,11 +84,13 @@ impl Block {
     /// Returns the batches from an offset on that consumers of committed records get: no markers, and no aborted ones.
     pub fn committed_batches(&self, from: Offset) -> impl Iterator<Item = Batch> {
         let mut aborted: Vec<_> = self.aborted.iter().collect();
-        aborted.sort_unstable_by_key(|one| (one.producer_id, one.first_offset));
+        aborted.sort_unstable_by_key(|transaction| (transaction.producer_id, transaction.first_offset));
         self.batches_from(from).filter(move |Batch { header, .. }| {
             let own = (header.producer_id, Offset(header.base_offset));
-            let begun = &aborted[..aborted.partition_point(|one| (one.producer_id, one.first_offset) <= own)];
-            let is_aborted = header.is_transactional() && begun.last().is_some_and(|one| one.contains(own.0, own.1));
+            let begun = &aborted
+                [..aborted.partition_point(|transaction| (transaction.producer_id, transaction.first_offset) <= own)];
+            let is_aborted =
+                header.is_transactional() && begun.last().is_some_and(|transaction| transaction.contains(own.0, own.1));
             !header.is_control() && !is_aborted
         })
     }

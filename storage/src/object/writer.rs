@@ -60,11 +60,14 @@ impl ObjectWriter {
         let batches = read_past_cache(&slice)?;
         let aborted: Bytes = slice.aborted.iter().flat_map(|aborted| aborted.encode()).collect();
 
-        let (mut rest, mut next_offset, mut newest) = (batches.clone(), slice.first, Timestamp(-1));
+        let mut rest = batches.clone();
+        let mut next_offset = slice.first;
+        let mut newest = Timestamp(-1);
         while let Ok(Batch { header, bytes }) = Batch::split_off(&mut rest) {
             let of_batch = Timestamp(max_timestamp_of(&Frame::Batch(header, &bytes), bytes.len()).unwrap_or(-1));
             self.first.get_or_insert((slice.first, of_batch));
-            (next_offset, newest) = (header.next_offset(), newest.max(of_batch));
+            next_offset = header.next_offset();
+            newest = newest.max(of_batch);
         }
 
         let mut crc = crc32fast::Hasher::new();

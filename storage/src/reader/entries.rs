@@ -26,7 +26,7 @@ impl LogReader {
             Ok(has_room)
         })?;
         let mut entries = Vec::with_capacity(found.len());
-        for run in found.chunk_by(|(one, ..), (next, ..)| Arc::ptr_eq(one, next)) {
+        for run in found.chunk_by(|(segment, ..), (next, ..)| Arc::ptr_eq(segment, next)) {
             let [(segment, _, start, _), ..] = run else { continue };
             let mut left = segment.read(*start, run.iter().map(|(.., total)| total).sum())?;
             for (_, id, position, total) in run {

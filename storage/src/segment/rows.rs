@@ -241,10 +241,12 @@ impl Segment {
         let summary = self.load_index(&mut content).ok().and_then(|()| content.synced_summary());
         content.index.is_final = content.is_sealed && content.synced == content.end;
         content.index.tried_at = summary.map_or(content.end, |summary| summary.bytes);
-        (content.index.added, content.index.due) = (0, None);
+        content.index.added = 0;
+        content.index.due = None;
         let Some(summary) = summary else { return };
 
-        let (disk, path) = (self.files.disk().as_ref(), index_path(&self.path));
+        let disk = self.files.disk().as_ref();
+        let path = index_path(&self.path);
         if file::write(disk, &path, &file::encode(&summary, &content.index.recent, content.terms.terms())).is_err() {
             // A torn index fails its checks, so this removal may fail.
             drop(remove_if_there(disk, &path));
@@ -324,7 +326,8 @@ impl Segment {
         all.rows.extend(recent.rows);
         all.internal.extend(recent.internal);
         all.aborted.extend(recent.aborted);
-        (content.index.recent, content.index.stored) = (all, Stored::default());
+        content.index.recent = all;
+        content.index.stored = Stored::default();
         self.index.clear();
 
         if is_rebuilt {

@@ -63,7 +63,8 @@ impl SegmentTimestamps {
     pub(super) fn indexed(file: &IndexFile, start: Cursor, end: Cursor) -> Result<Self, StorageError> {
         let times = file.summary.timestamps;
         let some = |timestamp: i64| (timestamp != i64::MIN).then_some(timestamp);
-        let (newest, claimed) = (some(times.max), some(times.max_claimed));
+        let newest = some(times.max);
+        let claimed = some(times.max_claimed);
         let is_partly_read = times.read_to > 0 && times.read_to != end.position;
         let row = if is_partly_read { file.row_before(|row| row.position <= times.read_to)? } else { None };
         let (upto, newest) = match row {
@@ -156,7 +157,9 @@ impl SegmentContent {
     /// Lets all records count as unread.
     pub(super) fn read_timestamps_again(&mut self, start: Cursor) {
         let times = &mut self.timestamps;
-        (times.read_to, times.max, times.max_claimed) = (start, None, times.highest());
+        times.read_to = start;
+        times.max = None;
+        times.max_claimed = times.highest();
         times.truncations += 1;
     }
 
@@ -172,7 +175,9 @@ impl SegmentContent {
         self.timestamps.read_to = row.map_or(start, |row| row.cursor());
         self.timestamps.max = row.map(|row| row.max_timestamp_before).filter(|newest| *newest != i64::MIN);
         self.timestamps.max_claimed = None;
-        self.timestamps.first = self.timestamps.first.filter(|_| self.timestamps.max.is_some());
+        if self.timestamps.max.is_none() {
+            self.timestamps.first = None;
+        }
     }
 }
 
@@ -187,7 +192,9 @@ impl Segment {
                 }
                 (content.timestamps, content.end)
             };
-            let (from, mut reached, mut newest) = (times.read_to, times.read_to, times.max);
+            let from = times.read_to;
+            let mut reached = times.read_to;
+            let mut newest = times.max;
             let most = PIECE_BYTES.min(*left);
             let mut before = Vec::new();
             let walked = self.walk(from, end, u64::MAX, &mut |found, shown| {

@@ -118,7 +118,8 @@ impl Store {
     /// half the limit for unsynced bytes, the largest ones are due until a quarter is left: at the limit itself, every
     /// producer would have to wait for the sync of every log.
     fn logs_with_much_unsynced(&self) -> Vec<LogHandle> {
-        let (unsynced, limit) = (self.unsynced_bytes(), self.options.unsynced_limit_bytes);
+        let unsynced = self.unsynced_bytes();
+        let limit = self.options.unsynced_limit_bytes;
         if self.above_unsynced_limit() {
             return self.logs_with_unsynced(1);
         }

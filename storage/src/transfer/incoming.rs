@@ -57,7 +57,8 @@ impl IncomingTransfer {
             Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => {}
             created => created.context("create", &dir)?,
         }
-        let (files, name) = (Arc::clone(files), name.to_owned());
+        let files = Arc::clone(files);
+        let name = name.to_owned();
         let mut incoming = Self { id, name, manifest, files, dir, missing: Vec::new(), part: None, is_whole: false };
         incoming.remove_others()?;
         let mut missing = Vec::new();
@@ -133,7 +134,8 @@ impl IncomingTransfer {
 
     /// Writes bytes of a file. Returns whether the file is complete and has its final name.
     fn write(&mut self, file: &TransferFile, bytes: &[u8]) -> Result<bool, StorageError> {
-        let (disk, path) = (self.files.disk(), self.dir.join(PART));
+        let disk = self.files.disk();
+        let path = self.dir.join(PART);
         let (part, position) = match self.part.take() {
             Some(part) => part,
             None => {
@@ -177,9 +179,14 @@ impl IncomingTransfer {
     /// Links the file from the current log if that has an equal one. Transferred entries are committed, so no
     /// truncation can affect them.
     fn is_in_use(&self, file: &TransferFile, in_use: Option<&LogHandle>) -> Result<bool, StorageError> {
-        let (disk, path) = (self.files.disk(), self.path(file));
+        let disk = self.files.disk();
+        let path = self.path(file);
         remove_if_there(disk.as_ref(), &path)?;
-        let Some(log) = in_use.filter(|_| !self.is_written_on(file)) else { return Ok(false) };
+        let Some(log) = in_use else { return Ok(false) };
+        if self.is_written_on(file) {
+            return Ok(false);
+        }
+
         let is_synced = log.sealed_segment(file.base_offset).is_some_and(|same| same.base_offset == file.base_offset);
         // Nothing is written to an offline log, so its files can be used if their bytes are valid.
         let may_be_shared = is_synced || log.is_poisoned();
@@ -231,7 +238,8 @@ impl IncomingTransfer {
 
     /// Completes the log with its snapshot and id, then opens it as a start would.
     fn finish(&mut self) -> Result<(), StorageError> {
-        let (disk, snapshot) = (self.files.disk().as_ref(), &self.manifest.snapshot);
+        let disk = self.files.disk().as_ref();
+        let snapshot = &self.manifest.snapshot;
         snapshots::save(disk, &self.dir, snapshot, usize::MAX)?;
         Progress { clean: Offset(0), rewritten: self.manifest.compacted_below }.write(disk, &self.dir)?;
         log_dir::write_id(disk, &self.dir, self.id)?;
@@ -241,7 +249,8 @@ impl IncomingTransfer {
         if let Some(damage) = found.damage {
             return Err(StorageError::corrupt(&damage.path, damage.position, damage.reason));
         }
-        let (last, next_offset) = (found.log.last(), found.log.next_offset());
+        let last = found.log.last();
+        let next_offset = found.log.next_offset();
         if (last, next_offset) != (snapshot.id, snapshot.next_offset) {
             let reason =
                 format!("the log ends with {last:?} at {next_offset:?}, but its snapshot with {:?}", snapshot.id);

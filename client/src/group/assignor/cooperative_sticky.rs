@@ -27,20 +27,20 @@ pub(super) fn assign(members: &[Subscriber], counts: &Counts) -> Assignments {
 fn keep_owned(members: &[Subscriber], counts: &Counts) -> Assignments {
     let mut claims: BTreeMap<&TopicPartition, Vec<(i32, &str)>> = BTreeMap::new();
     for member in members {
-        for one in &member.subscription.owned {
-            let is_there = counts.get(&one.topic).is_some_and(|count| (0..*count).contains(&one.partition));
-            if is_there && member.wants(&one.topic) {
-                claims.entry(one).or_default().push((member.subscription.generation, &member.id));
+        for partition in &member.subscription.owned {
+            let is_there = counts.get(&partition.topic).is_some_and(|count| (0..*count).contains(&partition.partition));
+            if is_there && member.wants(&partition.topic) {
+                claims.entry(partition).or_default().push((member.subscription.generation, &member.id));
             }
         }
     }
     let mut kept = empty_assignments(members);
-    for (one, mut claims) in claims {
+    for (partition, mut claims) in claims {
         claims.sort_unstable();
         match claims.as_slice() {
             [.., (before, _), (generation, _)] if before == generation => {}
             [.., (_, owner)] => {
-                kept.entry((*owner).to_owned()).or_default().insert(one.clone());
+                kept.entry((*owner).to_owned()).or_default().insert(partition.clone());
             }
             [] => {}
         }
@@ -52,11 +52,11 @@ fn assign_unowned(assigned: &mut Assignments, counts: &Counts, wanting: &BTreeMa
     let taken: BTreeSet<TopicPartition> = assigned.values().flatten().cloned().collect();
     for (topic, count) in counts {
         for partition in 0..*count {
-            let one = TopicPartition::new(topic.clone(), partition);
-            if !taken.contains(&one)
+            let unowned = TopicPartition::new(topic.clone(), partition);
+            if !taken.contains(&unowned)
                 && let Some(taker) = least_loaded(assigned, wanting, topic)
             {
-                assigned.entry(taker).or_default().insert(one);
+                assigned.entry(taker).or_default().insert(unowned);
             }
         }
     }
@@ -73,22 +73,22 @@ fn least_loaded(assigned: &Assignments, wanting: &BTreeMap<&str, Vec<&str>>, top
 /// Each move reduces the sum of the squared counts, so the moves end.
 fn move_one(assigned: &mut Assignments, wanting: &BTreeMap<&str, Vec<&str>>) -> bool {
     let mut by_wealth: Vec<(usize, &String)> = assigned.iter().map(|(id, owned)| (owned.len(), id)).collect();
-    by_wealth.sort_unstable_by(|one, other| other.cmp(one));
+    by_wealth.sort_unstable_by(|left, right| right.cmp(left));
     let found = by_wealth.into_iter().find_map(|(wealth, giver)| {
         let mut looked_at = None;
-        assigned.get(giver)?.iter().rev().find_map(|one| {
+        assigned.get(giver)?.iter().rev().find_map(|partition| {
             // All partitions of a topic have the same subscribers, so one per topic is enough.
-            if looked_at.replace(&one.topic) == Some(&one.topic) {
+            if looked_at.replace(&partition.topic) == Some(&partition.topic) {
                 return None;
             }
-            let taker = least_loaded(assigned, wanting, &one.topic)?;
+            let taker = least_loaded(assigned, wanting, &partition.topic)?;
             let has = assigned.get(&taker).map_or(0, BTreeSet::len);
-            (has + 1 < wealth).then(|| (giver.clone(), taker, one.clone()))
+            (has + 1 < wealth).then(|| (giver.clone(), taker, partition.clone()))
         })
     });
-    let Some((giver, taker, one)) = found else { return false };
-    assigned.entry(giver).or_default().remove(&one);
-    assigned.entry(taker).or_default().insert(one);
+    let Some((giver, taker, partition)) = found else { return false };
+    assigned.entry(giver).or_default().remove(&partition);
+    assigned.entry(taker).or_default().insert(partition);
     true
 }
 
@@ -96,11 +96,11 @@ fn move_one(assigned: &mut Assignments, wanting: &BTreeMap<&str, Vec<&str>>) -> 
 fn withhold_owned(members: &[Subscriber], assigned: &mut Assignments) {
     let mut owners: BTreeMap<&TopicPartition, BTreeSet<&str>> = BTreeMap::new();
     for member in members {
-        for one in &member.subscription.owned {
-            owners.entry(one).or_default().insert(&member.id);
+        for partition in &member.subscription.owned {
+            owners.entry(partition).or_default().insert(&member.id);
         }
     }
     for (id, owned) in assigned {
-        owned.retain(|one| owners.get(one).is_none_or(|owners| owners.contains(id.as_str())));
+        owned.retain(|partition| owners.get(partition).is_none_or(|owners| owners.contains(id.as_str())));
     }
 }

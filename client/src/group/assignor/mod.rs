@@ -77,7 +77,7 @@ impl Assignor {
     }
 
     pub(crate) fn assign(self, mut members: Vec<Subscriber>, counts: &Counts) -> Assignments {
-        members.sort_by(|one, other| one.sort_key().cmp(&other.sort_key()));
+        members.sort_by(|member, other| member.sort_key().cmp(&other.sort_key()));
         match self {
             Self::Range => range::assign(&members, counts),
             Self::RoundRobin => round_robin::assign(&members, counts),

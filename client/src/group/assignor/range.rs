@@ -15,7 +15,8 @@ pub(super) fn assign(members: &[Subscriber], counts: &Counts) -> Assignments {
             let end = next.saturating_add(share).min(*count);
             let mine = (next..end).map(|partition| TopicPartition::new(topic.clone(), partition));
             assigned.entry(taker.id.clone()).or_default().extend(mine);
-            (next, left) = (end, left.saturating_sub(1));
+            next = end;
+            left = left.saturating_sub(1);
         }
     }
     assigned

@@ -49,18 +49,18 @@ impl NameChange {
                 Some(match earlier {
                     Self::Create(path, node) => Self::Create(moved(path), node),
                     Self::Remove(path) => Self::Remove(moved(path)),
-                    Self::Rename(one, other, node) => Self::Rename(moved(one), moved(other), node),
+                    Self::Rename(from, to, node) => Self::Rename(moved(from), moved(to), node),
                 })
             }
         }
     }
 
     fn names(&self) -> impl Iterator<Item = &Name> {
-        let (one, other) = match self {
+        let (first, other) = match self {
             Self::Create(path, _) | Self::Remove(path) => (path, None),
             Self::Rename(from, to, _) => (from, Some(to)),
         };
-        std::iter::once(one).chain(other)
+        std::iter::once(first).chain(other)
     }
 
     /// The file or directory to which this change gives its first name.
