@@ -13,9 +13,6 @@ use crate::cluster::{Broker, Client, Needs};
 use crate::connection::Connection;
 use crate::error::{Error, Result, check_code};
 
-/// Shortest and longest pause between retries.
-const BACKOFF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(1));
-
 /// What a coordinator is responsible for. The numbers are those of FindCoordinator.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum KeyType {
@@ -131,21 +128,5 @@ impl Client {
                 Ok(Broker { id: response.node_id, host: response.host, port: response.port, rack: None })
             }
         }
-    }
-}
-
-/// A pause between retries that doubles each time.
-#[derive(Debug)]
-pub(crate) struct Backoff(Duration);
-
-impl Backoff {
-    pub(crate) fn new() -> Self {
-        Self(BACKOFF.0)
-    }
-
-    pub(crate) fn next(&mut self) -> Duration {
-        let wait = self.0;
-        self.0 = self.0.saturating_mul(2).min(BACKOFF.1);
-        wait
     }
 }

@@ -10,6 +10,7 @@
 #![forbid(unsafe_code)]
 
 pub mod admin;
+mod backoff;
 mod blocking;
 mod bootstrap;
 mod buffers;

@@ -20,6 +20,7 @@ use uuid::Uuid;
 use super::aborted::AbortedTransactions;
 use super::{Fetch, Isolation, StartFrom};
 use crate::admin::Admin;
+use crate::backoff::Backoff;
 use crate::buffers::Buffers;
 use crate::cluster::{Broker, Client, Needs, RETRY_BACKOFF};
 use crate::connection::Connection;
@@ -29,8 +30,6 @@ use crate::fetched::partitions::{ConsumerEvent, FetchedRecords, PartitionState, 
 
 /// First version of Fetch with `last_fetched_epoch`.
 const LAST_FETCHED_EPOCH_VERSION: i16 = 12;
-/// Longest pause between retries while no broker responds.
-const MAX_RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// A topic and the broker that leads some of its partitions.
 type TopicOnBroker = (Arc<str>, i32);
@@ -111,7 +110,7 @@ pub(crate) struct Fetcher {
     stale_topics: BTreeSet<String>,
     is_refreshing: bool,
     /// Grows only while metadata is unavailable too, so that it does not delay the change to a new leader.
-    retry_pause: Duration,
+    backoff: Backoff,
     /// Batches that wait for room in the buffer before they are decompressed. Their partitions count as fetching.
     undecoded: VecDeque<Undecoded>,
     /// For decompressed batches.
@@ -139,7 +138,7 @@ impl Fetcher {
             connections: HashMap::new(),
             stale_topics: BTreeSet::new(),
             is_refreshing: false,
-            retry_pause: RETRY_BACKOFF,
+            backoff: Backoff::new(),
             undecoded: VecDeque::new(),
             buffers: Buffers::default(),
             turns: 0,
@@ -274,7 +273,11 @@ impl Fetcher {
             }
             Event::Refreshed { has_failed } => {
                 self.is_refreshing = false;
-                self.retry_pause = if has_failed { (self.retry_pause * 2).min(MAX_RETRY_PAUSE) } else { RETRY_BACKOFF };
+                if has_failed {
+                    self.backoff.grow();
+                } else {
+                    self.backoff = Backoff::new();
+                }
             }
             Event::ResetOffset { requested, offset } => self.reset(&requested, offset),
             Event::StartOffsets { requested, offsets } => self.set_start_offsets(requested, offsets),
@@ -289,7 +292,7 @@ impl Fetcher {
         });
         let (brokers, mut found) = match whole {
             Ok(response) => {
-                self.retry_pause = RETRY_BACKOFF;
+                self.backoff = Backoff::new();
                 let brokers: Vec<Broker> = response.node_endpoints.iter().map(broker).collect();
                 (brokers, by_partition(response))
             }
@@ -505,7 +508,7 @@ impl Fetcher {
             || matches!(code, Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId));
         let mut must_report = false;
         self.finish_fetch(requested, |state| {
-            state.retry_at = Some(Instant::now() + self.retry_pause);
+            state.retry_at = Some(Instant::now() + self.backoff.pause());
             let as_code = code.unwrap_or(ErrorCode::UnknownServerError);
             must_report = is_permanent && state.reported_error != Some(as_code);
             state.reported_error = is_permanent.then_some(as_code);
@@ -540,7 +543,7 @@ impl Fetcher {
         self.is_refreshing = true;
         let topics: Vec<String> = std::mem::take(&mut self.stale_topics).into_iter().collect();
         let client = self.client.clone();
-        let pause = self.retry_pause;
+        let pause = self.backoff.pause();
         self.tasks.spawn(async move {
             let names: Vec<&str> = topics.iter().map(String::as_str).collect();
             let refreshed = client.refresh_metadata(Some(&names), false).await;

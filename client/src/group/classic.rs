@@ -21,8 +21,8 @@ use super::assignor::{Assignor, Counts, Subscriber};
 use super::offsets::TIMEOUT;
 use super::subscription::{Subscription, decode_assignment, encode_assignment};
 use super::{Group, Identity, PartitionSet, milliseconds};
+use crate::backoff::Backoff;
 use crate::cluster::Needs;
-use crate::coordinator::Backoff;
 use crate::error::{Error, Kind, Result, check_code};
 use crate::fetched::partitions::ConsumerEvent;
 

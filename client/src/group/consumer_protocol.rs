@@ -15,8 +15,8 @@ use uuid::Uuid;
 
 use super::offsets::TIMEOUT;
 use super::{Group, Identity, PartitionSet, TopicPartition, milliseconds};
+use crate::backoff::Backoff;
 use crate::cluster::Needs;
-use crate::coordinator::Backoff;
 use crate::denial::denied_name;
 use crate::error::{Error, Result, check_code};
 use crate::fetched::partitions::ConsumerEvent;

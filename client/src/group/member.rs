@@ -10,7 +10,7 @@ use tokio::task::JoinHandle;
 use super::classic::ClassicMember;
 use super::consumer_protocol::ConsumerProtocolMember;
 use super::{Group, GroupProtocol};
-use crate::coordinator::Backoff;
+use crate::backoff::Backoff;
 use crate::error::{Error, Kind, Result};
 use crate::fetched::partitions::ConsumerEvent;
 

@@ -21,8 +21,8 @@ use tokio::task::coop::unconstrained;
 use tokio::time::Instant;
 
 use super::{Commit, Group, GroupProtocol, Identity, PartitionSet, TopicPartition};
+use crate::backoff::Backoff;
 use crate::cluster::Needs;
-use crate::coordinator::Backoff;
 use crate::denial::denied_name;
 use crate::error::{Error, Kind, Result, check_code};
 use crate::record::ConsumerRecord;

@@ -13,8 +13,9 @@ use tokio::time::{Instant, sleep};
 
 use super::PartitionId;
 use super::builder::Settings;
+use crate::backoff::Backoff;
 use crate::cluster::{Client, Needs, RETRY_BACKOFF};
-use crate::coordinator::{Backoff, Coordinator, KeyType};
+use crate::coordinator::{Coordinator, KeyType};
 use crate::denial::denied_name;
 use crate::error::{Error, Result, check_code};
 

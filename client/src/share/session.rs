@@ -22,9 +22,9 @@ use uuid::Uuid;
 use super::acquired::Acquired;
 use super::builder::Settings;
 use super::{PartitionId, ShareRecord};
+use crate::backoff::Backoff;
 use crate::cluster::Client;
 use crate::connection::Connection;
-use crate::coordinator::Backoff;
 use crate::error::{Error, Kind, Result};
 
 /// The epochs that open and end a session.
