@@ -14,6 +14,7 @@ use highwater_protocol::message::{
 };
 
 use super::live_groups::groups_of;
+use super::states::{GroupState, GroupType};
 use super::{Admin, TIMEOUT_MS};
 use crate::cluster::Needs;
 use crate::coordinator::KeyType;
@@ -38,6 +39,18 @@ pub struct GroupListing {
     pub protocol_type: String,
 }
 
+impl GroupListing {
+    /// Returns `state` as an enum.
+    pub fn state(&self) -> GroupState {
+        GroupState::from_name(&self.state)
+    }
+
+    /// Returns `kind` as an enum.
+    pub fn group_type(&self) -> GroupType {
+        GroupType::from_name(&self.kind)
+    }
+}
+
 /// A group and its members.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct GroupDescription {
@@ -57,6 +70,18 @@ pub struct GroupDescription {
     pub coordinator: i32,
     /// The members.
     pub members: Vec<MemberDescription>,
+}
+
+impl GroupDescription {
+    /// Returns `state` as an enum.
+    pub fn state(&self) -> GroupState {
+        GroupState::from_name(&self.state)
+    }
+
+    /// Returns `kind` as an enum.
+    pub fn group_type(&self) -> GroupType {
+        GroupType::from_name(&self.kind)
+    }
 }
 
 /// A member of a group.
@@ -181,7 +206,7 @@ impl Admin {
             Operation::Describe,
             group,
         )?;
-        if found.group_state == "Dead" {
+        if GroupState::from_name(&found.group_state) == GroupState::Dead {
             return Err(Error::broker(ErrorCode::GroupIdNotFound, &what(), None));
         }
         let members = found.members.into_iter().map(|member| MemberDescription {

@@ -11,6 +11,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::Admin;
+use super::states::MirroredTopicState;
 use crate::cluster::Needs;
 use crate::error::{Error, Kind, Result, check_code};
 
@@ -71,9 +72,14 @@ pub struct MirroredTopic {
 }
 
 impl MirroredTopic {
+    /// Returns `state` as an enum.
+    pub fn state(&self) -> MirroredTopicState {
+        MirroredTopicState::from_name(&self.state)
+    }
+
     /// Whether it accepts records, and is no longer copied.
     pub fn is_promoted(&self) -> bool {
-        self.state == "promoted"
+        self.state() == MirroredTopicState::Promoted
     }
 }
 

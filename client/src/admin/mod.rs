@@ -21,6 +21,7 @@ mod restore;
 pub(crate) mod restore_operation;
 mod results;
 mod share_groups;
+mod states;
 mod subscriptions;
 #[cfg(test)]
 mod tests;
@@ -58,6 +59,7 @@ pub use restore::{
     BackupEnd, BackupReport, ClusterBackup, LeftHistory, Restore, RestoreOptions, RestoreWarning, TopicBackup,
 };
 pub use share_groups::ShareGroupOffset;
+pub use states::{ClusterBackupState, GroupState, GroupType, MirroredTopicState, TransactionState};
 pub use subscriptions::{AlteredSubscription, PartitionDelivery, Subscription, SubscriptionSetting};
 pub use topics::NewTopic;
 pub use transactions::{ActiveProducer, TransactionDescription, TransactionListing};

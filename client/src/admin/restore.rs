@@ -10,6 +10,7 @@ use uuid::Uuid;
 
 use super::Admin;
 use super::restore_operation::RestoreOperation;
+use super::states::ClusterBackupState;
 use crate::cluster::Needs;
 use crate::error::{Error, Kind, Result, check_code};
 use crate::read_options::StartFrom;
@@ -111,6 +112,13 @@ pub struct ClusterBackup {
     pub histories: Vec<LeftHistory>,
     /// The clusters that were restored from it, and for which it keeps a backup.
     pub pinned_by: Vec<String>,
+}
+
+impl ClusterBackup {
+    /// Returns `state` as an enum.
+    pub fn state(&self) -> ClusterBackupState {
+        ClusterBackupState::from_name(&self.state)
+    }
 }
 
 /// The backups from before a recovery that has lost records.

@@ -19,6 +19,7 @@ use highwater_protocol::message::{
     DescribeShareGroupOffsetsResponse, ShareGroupDescribeRequest, ShareGroupDescribeResponse,
 };
 
+use super::states::GroupType;
 use super::topics::missing_result;
 use super::{Admin, CommittedOffset, GroupDescription, GroupListing, MemberDescription};
 use crate::cluster::Needs;
@@ -45,14 +46,14 @@ pub struct ShareGroupOffset {
 impl GroupListing {
     /// Returns whether this is a share group.
     pub fn is_share_group(&self) -> bool {
-        self.kind.eq_ignore_ascii_case(SHARE)
+        self.group_type() == GroupType::Share
     }
 }
 
 impl GroupDescription {
     /// Returns whether this is a share group. If so, [`Admin::share_group_offsets`] has its offsets.
     pub fn is_share_group(&self) -> bool {
-        self.kind == SHARE
+        self.group_type() == GroupType::Share
     }
 }
 

@@ -13,6 +13,7 @@ use highwater_protocol::message::{
 use tokio::time::Instant;
 
 use super::Admin;
+use super::states::TransactionState;
 use super::topics::missing_result;
 use crate::cluster::{Needs, RETRY_BACKOFF};
 use crate::coordinator::KeyType;
@@ -34,6 +35,13 @@ pub struct TransactionListing {
     pub producer_id: i64,
     /// The coordinator's broker id.
     pub coordinator: i32,
+}
+
+impl TransactionListing {
+    /// Returns `state` as an enum.
+    pub fn state(&self) -> TransactionState {
+        TransactionState::from_name(&self.state)
+    }
 }
 
 /// A transactional id and its last transaction.
@@ -59,9 +67,14 @@ pub struct TransactionDescription {
 }
 
 impl TransactionDescription {
+    /// Returns `state` as an enum.
+    pub fn state(&self) -> TransactionState {
+        TransactionState::from_name(&self.state)
+    }
+
     /// Returns whether the transaction is open, and not decided yet.
     pub fn is_open(&self) -> bool {
-        self.state == "Ongoing"
+        self.state() == TransactionState::Ongoing
     }
 }
 

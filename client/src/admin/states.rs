@@ -1,0 +1,169 @@
+//! The states and kinds that brokers report as text, as enums. The text stays in its field, because a newer broker may
+//! report a name that this client does not know.
+
+/// The state of a group.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[non_exhaustive]
+pub enum GroupState {
+    /// It has no members.
+    Empty,
+    /// A classic group waits for its members to join.
+    PreparingRebalance,
+    /// A classic group waits for the assignment from its leader.
+    CompletingRebalance,
+    /// The coordinator has to compute a new assignment.
+    Assigning,
+    /// Some members do not have their target assignment yet.
+    Reconciling,
+    /// All members have their partitions.
+    Stable,
+    /// It was deleted, or does not exist.
+    Dead,
+    /// A name that this release does not know.
+    Unknown,
+}
+
+impl GroupState {
+    pub(super) fn from_name(name: &str) -> Self {
+        match name {
+            "Empty" => Self::Empty,
+            "PreparingRebalance" => Self::PreparingRebalance,
+            "CompletingRebalance" => Self::CompletingRebalance,
+            "Assigning" => Self::Assigning,
+            "Reconciling" => Self::Reconciling,
+            "Stable" => Self::Stable,
+            "Dead" => Self::Dead,
+            _ => Self::Unknown,
+        }
+    }
+}
+
+/// The protocol of a group.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[non_exhaustive]
+pub enum GroupType {
+    /// The members join, and one of them assigns the partitions.
+    Classic,
+    /// The coordinator assigns the partitions (KIP-848).
+    Consumer,
+    /// The members share partitions as a queue (KIP-932).
+    Share,
+    /// A name that this release does not know.
+    Unknown,
+}
+
+impl GroupType {
+    pub(super) fn from_name(name: &str) -> Self {
+        match name.to_ascii_lowercase().as_str() {
+            "classic" => Self::Classic,
+            "consumer" => Self::Consumer,
+            "share" => Self::Share,
+            _ => Self::Unknown,
+        }
+    }
+}
+
+/// The state of a transactional id.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[non_exhaustive]
+pub enum TransactionState {
+    /// It has begun no transaction.
+    Empty,
+    /// A transaction is open.
+    Ongoing,
+    /// The commit is decided, and its markers are being written.
+    PrepareCommit,
+    /// The abort is decided, and its markers are being written.
+    PrepareAbort,
+    /// The last transaction was committed.
+    CompleteCommit,
+    /// The last transaction was aborted.
+    CompleteAbort,
+    /// The coordinator is fencing the producer.
+    PrepareEpochFence,
+    /// The id has expired.
+    Dead,
+    /// A name that this release does not know.
+    Unknown,
+}
+
+impl TransactionState {
+    pub(super) fn from_name(name: &str) -> Self {
+        match name {
+            "Empty" => Self::Empty,
+            "Ongoing" => Self::Ongoing,
+            "PrepareCommit" => Self::PrepareCommit,
+            "PrepareAbort" => Self::PrepareAbort,
+            "CompleteCommit" => Self::CompleteCommit,
+            "CompleteAbort" => Self::CompleteAbort,
+            "PrepareEpochFence" => Self::PrepareEpochFence,
+            "Dead" => Self::Dead,
+            _ => Self::Unknown,
+        }
+    }
+}
+
+/// The state of a topic that a mirror has created.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[non_exhaustive]
+pub enum MirroredTopicState {
+    /// The mirror copies its records.
+    Copying,
+    /// Copying is paused.
+    Paused,
+    /// Its promotion has begun.
+    Promoting,
+    /// It accepts records, and is no longer copied.
+    Promoted,
+    /// A name that this release does not know.
+    Unknown,
+}
+
+impl MirroredTopicState {
+    pub(super) fn from_name(name: &str) -> Self {
+        match name {
+            "copying" => Self::Copying,
+            "paused" => Self::Paused,
+            "promoting" => Self::Promoting,
+            "promoted" => Self::Promoted,
+            _ => Self::Unknown,
+        }
+    }
+}
+
+/// The state of a cluster whose backup is in the bucket.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[non_exhaustive]
+pub enum ClusterBackupState {
+    /// It is the cluster that has answered.
+    Own,
+    /// Its backup is recent, so it may be running.
+    Recent,
+    /// Its backup is not recent.
+    Stopped,
+    /// Another cluster has taken over from it.
+    TakenOver,
+    /// Its own restore has not finished.
+    HalfRestored,
+    /// The bucket has no backup of its state.
+    NoBackup,
+    /// Its backup cannot be read.
+    Damaged,
+    /// A name that this release does not know.
+    Unknown,
+}
+
+impl ClusterBackupState {
+    pub(super) fn from_name(name: &str) -> Self {
+        match name {
+            "own" => Self::Own,
+            "recent" => Self::Recent,
+            "stopped" => Self::Stopped,
+            "taken_over" => Self::TakenOver,
+            "half_restored" => Self::HalfRestored,
+            "no_backup" => Self::NoBackup,
+            "damaged" => Self::Damaged,
+            _ => Self::Unknown,
+        }
+    }
+}
