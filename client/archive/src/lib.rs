@@ -8,10 +8,10 @@ mod error;
 pub mod files;
 mod gap;
 pub mod limits;
-mod patience;
 pub mod reader;
+mod retry;
 pub mod rows;
 pub mod sql;
 
 pub use error::{Error, Result};
-pub use patience::Patience;
+pub use retry::RetryPolicy;

@@ -8,7 +8,7 @@ use highwater_client::admin::{Admin, Backup, NodeBucket, RemotePartition};
 use highwater_client::{Kind, Topic};
 use tokio::time::timeout;
 
-use crate::silence::PATIENCE;
+use crate::silence::ANSWER_TIMEOUT;
 use crate::wording;
 
 /// The answers of several nodes. Those of Apache Kafka and of older releases are empty.
@@ -45,7 +45,7 @@ impl Remote {
     ) -> Self {
         let mut questions = Vec::new();
         for node in nodes {
-            let answer = timeout(PATIENCE, admin.describe_remote_storage(node, topics, with_buckets));
+            let answer = timeout(ANSWER_TIMEOUT, admin.describe_remote_storage(node, topics, with_buckets));
             questions.push(async move { (node, answer.await) });
         }
 
@@ -62,7 +62,7 @@ impl Remote {
                 }
                 Ok(Err(error)) if error.kind() == Kind::Denied => {}
                 Ok(Err(error)) => drop(remote.unanswered.insert(node, wording::client_error(&error))),
-                Err(_) => drop(remote.unanswered.insert(node, format!("no answer within {PATIENCE:?}"))),
+                Err(_) => drop(remote.unanswered.insert(node, format!("no answer within {ANSWER_TIMEOUT:?}"))),
             }
         }
         remote

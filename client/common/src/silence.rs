@@ -13,7 +13,7 @@ use tokio::time::{sleep, timeout};
 use crate::wording;
 
 /// A broker that takes longer to answer a small request is silent.
-pub const PATIENCE: Duration = Duration::from_secs(3);
+pub const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long [`first_answer`] waits for a broker before it asks the next one, too.
 const ASK_NEXT: Duration = Duration::from_millis(500);
 
@@ -32,9 +32,9 @@ pub async fn silent_brokers(client: &Client, cluster: &ClusterDescription) -> BT
             if is_fenced {
                 return Some((id, "the controller does not receive its heartbeats".to_owned()));
             }
-            match timeout(PATIENCE, client.admin().describe_broker_features(id)).await {
+            match timeout(ANSWER_TIMEOUT, client.admin().describe_broker_features(id)).await {
                 Ok(answer) => answer.err().map(|error| (id, error.to_string())),
-                Err(_) => Some((id, format!("no answer from {address} within {PATIENCE:?}"))),
+                Err(_) => Some((id, format!("no answer from {address} within {ANSWER_TIMEOUT:?}"))),
             }
         }
     };

@@ -14,7 +14,7 @@ pub const SUBSCRIPTION_TOPIC_SETTING: &str = "dead_letter";
 /// What the names of the settings for fixed headers begin with.
 pub const HEADERS: &str = "headers.";
 /// How long the coordinator may take to learn of a pause, and the controller to take the request to resume.
-const PATIENCE: Duration = Duration::from_secs(10);
+const RETRY_TIME: Duration = Duration::from_secs(10);
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Why a replay failed.
@@ -160,7 +160,7 @@ async fn pause_and_reset(admin: &Admin, name: &str, offsets: &[CommittedOffset])
 }
 
 async fn retry<F: Future<Output = Result<(), Error>>>(request: impl Fn() -> F) -> Result<(), Error> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + RETRY_TIME;
     let may_pass = |error: &Error| error.is_retriable() || error.code() == Some(ErrorCode::NonEmptyGroup);
     loop {
         match request().await {

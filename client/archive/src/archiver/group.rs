@@ -123,7 +123,7 @@ impl Task {
             Err(error) => {
                 let name = &self.name;
                 self.source
-                    .patience
+                    .retry
                     .say(&format!("the group {name} shows an old lag until the next commit or start: {error}"));
             }
             Ok(()) => {}
@@ -150,7 +150,7 @@ impl Task {
     fn warn(&mut self, error: &highwater_client::Error) {
         if !self.has_warned {
             self.has_warned = true;
-            self.source.patience.say(&format!(
+            self.source.retry.say(&format!(
                 "archiving without the group {}, so its lag is not shown, and a second archiver would repeat the work: {error}",
                 self.name
             ));

@@ -14,9 +14,7 @@ impl Archiver<'_> {
             return;
         }
         if let Err(error) = self.merge_small_files().await {
-            self.source
-                .patience
-                .say(&format!("failed to merge small files; trying again after the next commit: {error}"));
+            self.source.retry.say(&format!("failed to merge small files; trying again after the next commit: {error}"));
         }
         if *self.stop.borrow() {
             return;
@@ -25,7 +23,7 @@ impl Archiver<'_> {
             Ok(0) => {}
             Ok(files) => (self.report)(Event::OrphansDeleted { files }),
             Err(error) => {
-                self.source.patience.say(&format!("failed to delete orphan files; trying again in a day: {error}"))
+                self.source.retry.say(&format!("failed to delete orphan files; trying again in a day: {error}"))
             }
         }
         match self.table.expire(SystemTime::now()).await {
@@ -33,7 +31,7 @@ impl Archiver<'_> {
             Ok(expired) => (self.report)(Event::Expired { snapshots: expired.snapshots, files: expired.files }),
             Err(error) => {
                 self.source
-                    .patience
+                    .retry
                     .say(&format!("failed to expire snapshots; trying again after the next commit: {error}"));
             }
         }

@@ -134,15 +134,15 @@ enum Pause {
 
 impl Archiver<'_> {
     async fn run(&mut self) -> Result<()> {
-        let patience = &self.source.patience;
+        let retry = &self.source.retry;
         loop {
             if self.table.was_rolled_back() {
-                patience.say("the table was rolled back to an earlier snapshot; archiving its missing records again");
+                retry.say("the table was rolled back to an earlier snapshot; archiving its missing records again");
             }
             match self.work().await? {
                 Pause::Overtaken => {
                     self.is_substitute = false;
-                    patience.say("another program has changed the table, or files have waited for a day; continuing at the table's offsets")
+                    retry.say("another program has changed the table, or files have waited for a day; continuing at the table's offsets")
                 }
                 Pause::Standby => self.stand_by().await,
                 _ => return Ok(()),
@@ -151,7 +151,7 @@ impl Archiver<'_> {
             if *self.stop.borrow() {
                 return Ok(());
             }
-            patience.retry(TABLE, async || self.table.refresh().await).await?;
+            retry.run(TABLE, async || self.table.refresh().await).await?;
         }
     }
 
@@ -185,15 +185,14 @@ impl Archiver<'_> {
                     return Ok(Pause::Overtaken);
                 }
 
-                let commit =
-                    pending.commit(committed.as_ref(), offsets, &mut self.table, &self.source.patience).await?;
+                let commit = pending.commit(committed.as_ref(), offsets, &mut self.table, &self.source.retry).await?;
                 let Some(commit) = commit else { return Ok(Pause::Overtaken) };
 
                 committed = Some(offsets.clone());
                 self.group.show(committed.clone());
                 (self.report)(Event::Committed(commit));
             } else if matches!(pause, Pause::Due) {
-                self.source.patience.retry(TABLE, async || self.table.refresh().await).await?;
+                self.source.retry.run(TABLE, async || self.table.refresh().await).await?;
             }
             drop(pending);
             caught_up = read_all_at.unwrap_or(caught_up);
@@ -262,9 +261,9 @@ impl Archiver<'_> {
     }
 
     async fn stand_by(&mut self) {
-        let patience = &self.source.patience;
+        let retry = &self.source.retry;
         self.group.show(None);
-        patience.say("another archiver of the group writes this table; waiting to take over");
+        retry.say("another archiver of the group writes this table; waiting to take over");
 
         let mut stop = self.stop.clone();
         let chosen = async {
@@ -275,9 +274,9 @@ impl Archiver<'_> {
         let stuck_time = STUCK_TIME.max(self.options.every.saturating_mul(2));
         tokio::select! {
             _ = stop.wait_for(|stop| *stop) => {}
-            () = chosen => patience.say("taking over as the archiver of this table"),
+            () = chosen => retry.say("taking over as the archiver of this table"),
             backlog = stuck(self.source, &mut self.table, stuck_time) => {
-                patience.say("taking over, since the other archiver commits nothing while records wait");
+                retry.say("taking over, since the other archiver commits nothing while records wait");
                 self.backlog = Some(backlog);
                 self.is_substitute = true;
             }

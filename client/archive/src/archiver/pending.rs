@@ -13,8 +13,8 @@ use super::{Commit, TABLE};
 use crate::error::{Error, Result};
 use crate::files::{ParquetFile, Writer};
 use crate::limits::{COMMIT_FILES, UPLOAD_BYTES, UPLOADS};
-use crate::patience::Patience;
 use crate::reader::Source;
+use crate::retry::RetryPolicy;
 
 /// No snapshot names its files yet, so dropping it changes nothing in the table.
 pub(super) struct Pending {
@@ -58,7 +58,7 @@ impl Pending {
         self.records += batch.len() as u64;
         let mut records = batch.iter();
         while source.feed(batch.partition(), &mut records, &mut self.writer).await? {
-            if self.store_all(table, &source.patience).await? == Outcome::Overtaken {
+            if self.store_all(table, &source.retry).await? == Outcome::Overtaken {
                 return Ok(Outcome::Overtaken);
             }
         }
@@ -66,23 +66,23 @@ impl Pending {
     }
 
     /// Stores all files that the writer has, a few at a time.
-    async fn store_all(&mut self, table: &mut Table, patience: &Patience) -> Result<Outcome> {
+    async fn store_all(&mut self, table: &mut Table, retry: &RetryPolicy) -> Result<Outcome> {
         loop {
             let files = self.take_files();
             if files.is_empty() {
                 return Ok(Outcome::Committed);
             }
-            if self.store(&files, table, patience).await? == Outcome::Overtaken {
+            if self.store(&files, table, retry).await? == Outcome::Overtaken {
                 return Ok(Outcome::Overtaken);
             }
         }
     }
 
     /// Writes files of the writer to the table's store. If the writer has new columns, the table gets them first.
-    async fn store(&mut self, files: &[ParquetFile], table: &mut Table, patience: &Patience) -> Result<Outcome> {
+    async fn store(&mut self, files: &[ParquetFile], table: &mut Table, retry: &RetryPolicy) -> Result<Outcome> {
         if self.writer.schema().fields != self.schema.fields {
             let wider = self.writer.schema();
-            let outcome = patience.retry(TABLE, async || table.set_schema(wider, &BTreeMap::new()).await).await?;
+            let outcome = retry.run(TABLE, async || table.set_schema(wider, &BTreeMap::new()).await).await?;
             // Otherwise the field ids of the files may mean other columns.
             if outcome == Outcome::Overtaken || table.schema().fields != wider.fields {
                 return Ok(Outcome::Overtaken);
@@ -91,14 +91,14 @@ impl Pending {
             let is_new = |name: &&str| self.schema.fields.iter().all(|old| old.name != *name);
             let added = Vec::from_iter(wider.fields.iter().map(|field| field.name.as_str()).filter(is_new));
             if !added.is_empty() {
-                patience.say(&format!("added the columns {added:?} to the table"));
+                retry.say(&format!("added the columns {added:?} to the table"));
             }
             self.schema = table.schema().clone();
         }
 
         let store = table.files();
         let mut left = files.iter().collect();
-        patience.retry(TABLE, async || self.upload(&mut left, &store).await).await?;
+        retry.run(TABLE, async || self.upload(&mut left, &store).await).await?;
         Ok(Outcome::Committed)
     }
 
@@ -146,15 +146,15 @@ impl Pending {
         from: Option<&Offsets>,
         to: &Offsets,
         table: &mut Table,
-        patience: &Patience,
+        retry: &RetryPolicy,
     ) -> Result<Option<Commit>> {
         self.writer.flush();
-        if self.store_all(table, patience).await? == Outcome::Overtaken {
+        if self.store_all(table, retry).await? == Outcome::Overtaken {
             return Ok(None);
         }
 
         // Rule 1: the files and the offsets after them enter the table in one commit.
-        let outcome = patience.retry(TABLE, async || table.append(&self.files, from, to).await).await?;
+        let outcome = retry.run(TABLE, async || table.append(&self.files, from, to).await).await?;
         if outcome != Outcome::Committed {
             return Ok(None);
         }

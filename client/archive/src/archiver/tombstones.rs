@@ -30,7 +30,7 @@ impl Archiver<'_> {
         }
 
         let now = format!("{:.0}", jiff::Timestamp::now());
-        self.source.patience.retry(TABLE, async || self.table.set_property(MISSED_TOMBSTONES, &now).await).await
+        self.source.retry.run(TABLE, async || self.table.set_property(MISSED_TOMBSTONES, &now).await).await
     }
 }
 
@@ -45,7 +45,7 @@ pub async fn warn_about_tombstones(source: &Source, table: &Table, ends: &Ends) 
     if let Some(retention) = tombstone_retention(source).await
         && age > retention
     {
-        source.patience.say(&format!(
+        source.retry.say(&format!(
             "{} is compacted, and the table is {} old, which is more than its delete.retention.ms of {}: the table may lack \
              tombstones, and so keep keys that were deleted. Raise that setting, or archive more often",
             source.topic,

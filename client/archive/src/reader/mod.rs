@@ -24,7 +24,7 @@ pub use source::{Ends, Source};
 use crate::error::{Error, Result};
 pub use crate::gap::Gap;
 use crate::limits::{FETCH_BUFFER_BYTES, FETCH_BYTES};
-use crate::patience::Outage;
+use crate::retry::Outage;
 
 const NO_EPOCH: i32 = -1;
 const CLUSTER: &str = "the cluster";
@@ -70,7 +70,7 @@ impl Reader {
         ends: Option<Ends>,
         decisions: Decisions,
     ) -> Result<Self> {
-        let log = source.patience.retry(CLUSTER, async || Log::look_up(source, from.as_ref()).await).await?;
+        let log = source.retry.run(CLUSTER, async || Log::look_up(source, from.as_ref()).await).await?;
         let (sender, surveys) = mpsc::channel(1);
         tokio::spawn(survey(source.clone(), sender));
 
@@ -104,7 +104,7 @@ impl Reader {
             return Err(error);
         }
 
-        tokio::time::sleep(self.outage.note(&self.source.patience, &error)?).await;
+        tokio::time::sleep(self.outage.note(&self.source.retry, &error)?).await;
         Ok(Step::Idle)
     }
 
@@ -168,7 +168,7 @@ impl Reader {
     fn start(&mut self, log: &Log, from: Option<&Offsets>) -> Result<()> {
         let (offsets, gaps) = log.continuation(from, self.decisions)?;
         for gap in gaps {
-            self.source.patience.say(&format!("{gap}; continuing, as the flags allow"));
+            self.source.retry.say(&format!("{gap}; continuing, as the flags allow"));
         }
         self.offsets = offsets;
 
@@ -230,7 +230,7 @@ impl Reader {
         let (topic, ends) = match survey {
             Err(error) if error.is_retriable() => {
                 self.waited = Duration::ZERO;
-                return self.outage.note(&self.source.patience, &Error::Client(error)).map(drop);
+                return self.outage.note(&self.source.retry, &Error::Client(error)).map(drop);
             }
             survey => survey?,
         };
@@ -240,9 +240,9 @@ impl Reader {
             self.waited = Duration::ZERO;
         }
         if self.waited >= STALL {
-            self.outage.note(&self.source.patience, &"the topic has more records, but the leader sends none")?;
+            self.outage.note(&self.source.retry, &"the topic has more records, but the leader sends none")?;
         } else if self.consumer.is_some() {
-            self.outage.end(&self.source.patience);
+            self.outage.end(&self.source.retry);
         }
         self.ends = ends;
 

@@ -11,7 +11,7 @@ use highwater_schema::frame::SchemaId;
 
 use crate::error::Result;
 use crate::files::Writer;
-use crate::patience::Patience;
+use crate::retry::RetryPolicy;
 use crate::rows::Record;
 
 /// A record's schema, or why it has none.
@@ -24,7 +24,7 @@ pub struct Source {
     pub topic: String,
     /// Only for the format `schema`.
     pub codec: Option<Codec>,
-    pub patience: Patience,
+    pub retry: RetryPolicy,
 }
 
 /// The last stable offset of each partition, at one time.
@@ -48,7 +48,7 @@ impl Source {
         let ends = self.list_offsets(&topic, StartFrom::Latest, Isolation::ReadCommitted).await?;
         if let Some((partition, end)) = ends.iter().find(|(partition, end)| written.get(partition) > Some(end)) {
             let name = &self.topic;
-            self.patience.say(&format!(
+            self.retry.say(&format!(
                 "records from offset {end} of {name}-{partition} on wait for an open transaction: see `highwater txn list`"
             ));
         }
@@ -125,7 +125,7 @@ impl Source {
             Err(error) if error.is_about_record() => Ok(Err(error.to_string())),
             schema => schema.map(Ok),
         };
-        self.patience.retry("the schema registry", attempt).await
+        self.retry.run("the schema registry", attempt).await
     }
 
     /// A binary key may only seem to name a schema, and then one that is missing or that of another user.
@@ -146,7 +146,7 @@ impl Source {
                 schema => schema.map(Some),
             }
         };
-        self.patience.retry("the schema registry", attempt).await
+        self.retry.run("the schema registry", attempt).await
     }
 
     pub(super) async fn describe(&self) -> highwater_client::Result<(Topic, Ends)> {

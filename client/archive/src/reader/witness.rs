@@ -45,7 +45,7 @@ pub(super) async fn differing(source: &Source, topic: &Topic, witnesses: Vec<Wit
             Some(Err(error)) => return Err(error.into()),
             None if heard.elapsed() >= STALL => {
                 source
-                    .patience
+                    .retry
                     .say("the leader sends no records, so the last archived ones were not compared with the topic");
                 break;
             }

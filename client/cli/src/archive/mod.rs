@@ -6,7 +6,7 @@ mod report;
 
 use std::time::Duration;
 
-use highwater_archive::Patience;
+use highwater_archive::RetryPolicy;
 use highwater_archive::archiver::{self, Options};
 use highwater_archive::reader::{Decisions, IfReplaced, Source};
 use highwater_archive::rows::Format;
@@ -116,9 +116,9 @@ impl ArchiveArguments {
         }
     }
 
-    fn patience(&self, progress: Progress) -> Patience {
+    fn retry(&self, progress: Progress) -> RetryPolicy {
         let max_wait = self.max_wait.or(self.exit.then_some(EXIT_MAX_WAIT));
-        Patience::new(max_wait, move |message| progress.say(&format!("highwater: {message}")))
+        RetryPolicy::new(max_wait, move |message| progress.say(&format!("highwater: {message}")))
     }
 }
 
@@ -126,13 +126,13 @@ pub(crate) async fn run(arguments: ArchiveArguments) -> Result<(), Failure> {
     let place = arguments.place.place(arguments.to.as_deref())?.expect("--to or --catalog is required");
     let wanted = arguments.format.chosen()?;
     let client = arguments.connect.client().await?;
-    let patience = arguments.patience(Progress::default());
-    let mut source = Source { client, topic: arguments.topic.get().to_owned(), codec: None, patience };
+    let retry = arguments.retry(Progress::default());
+    let mut source = Source { client, topic: arguments.topic.get().to_owned(), codec: None, retry };
     let table = open_table(&arguments, &place, wanted, &mut source).await?;
 
     let signals = StopSignals::new()?;
     let (progress, line) = Progress::start("records", None);
-    source.patience = arguments.patience(progress.clone());
+    source.retry = arguments.retry(progress.clone());
     let (stop, stopped) = watch::channel(false);
     let options = arguments.options();
     let report = |event| report::print(&event, arguments.json, &progress);

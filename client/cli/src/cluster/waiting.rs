@@ -19,7 +19,7 @@ const WINDOW: Duration = Duration::from_secs(30);
 /// There is no estimate before this much time has passed.
 const SHORTEST_WINDOW: Duration = Duration::from_secs(1);
 /// How long the cluster may fail to answer. Nodes restart during operations.
-const PATIENCE: Duration = Duration::from_secs(60);
+const RETRY_TIME: Duration = Duration::from_secs(60);
 
 /// Asks the cluster until `left` says that nothing is left. It gets the progress of the moves, if there are any.
 pub(super) async fn until(
@@ -43,7 +43,7 @@ pub(super) async fn until(
                     eprintln!("{text}");
                 }
             }
-            Err(error) if error.is_retriable() && answered.elapsed() < PATIENCE => {}
+            Err(error) if error.is_retriable() && answered.elapsed() < RETRY_TIME => {}
             Err(error) => {
                 break Err(Failure::error(format!("{error}. The cluster continues: see `highwater cluster moves`")));
             }

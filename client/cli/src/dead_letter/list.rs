@@ -1,11 +1,11 @@
 //! `dead-letter list`: lists letters, with their records and the reason of each.
 
-use highwater_common::dead_letters::{Letter, Selection};
+use highwater_common::dead_letters::{DeadLetter, Selection};
 use highwater_common::record::CliRecord;
 use highwater_common::{json, units};
 use serde_json::{Value, json};
 
-use super::Letters;
+use super::ChosenDeadLetters;
 use crate::failure::Failure;
 use crate::output;
 
@@ -18,7 +18,7 @@ const VALUE_CHARACTERS: usize = 40;
 #[derive(clap::Args, Clone, Debug)]
 pub struct ListArguments {
     #[command(flatten)]
-    letters: Letters,
+    letters: ChosenDeadLetters,
     /// List the letters that were sent again, too.
     #[arg(short, long, conflicts_with = "chosen")]
     all: bool,
@@ -61,7 +61,7 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     Ok(())
 }
 
-fn object(letter: &Letter) -> Result<Value, Failure> {
+fn object(letter: &DeadLetter) -> Result<Value, Failure> {
     let mut copy = Value::Null;
     if letter.is_copy {
         let mut text = Vec::new();
@@ -78,7 +78,7 @@ fn object(letter: &Letter) -> Result<Value, Failure> {
     }))
 }
 
-fn row(letter: &Letter) -> Vec<String> {
+fn row(letter: &DeadLetter) -> Vec<String> {
     let value = match &letter.record.value {
         Some(value) if letter.is_copy => output::shortened(&String::from_utf8_lossy(value), VALUE_CHARACTERS),
         _ => "-".to_owned(),

@@ -3,7 +3,7 @@
 mod list;
 mod resend;
 
-use highwater_common::dead_letters::{DeadLetters, LetterError, LetterRange, Selection};
+use highwater_common::dead_letters::{DeadLetterError, DeadLetterRange, DeadLetters, Selection};
 use highwater_common::wording;
 
 use crate::connect::Connect;
@@ -29,20 +29,20 @@ pub(crate) async fn run(command: DeadLetter) -> Result<(), Failure> {
 
 /// Which letters a command is about.
 #[derive(clap::Args, Clone, Debug)]
-struct Letters {
+struct ChosenDeadLetters {
     #[command(flatten)]
     connect: Connect,
     /// Name of the share group or subscription.
     group: String,
     /// Take only these letters, as in 0:17 or 0:17-30, also if they were sent before (default: all that were not sent yet).
     #[arg(value_name = "LETTER")]
-    chosen: Vec<LetterRange>,
+    chosen: Vec<DeadLetterRange>,
     /// Read the letters from this topic (default: the one in the settings of the group).
     #[arg(short, long, value_name = "TOPIC")]
     topic: Option<String>,
 }
 
-impl Letters {
+impl ChosenDeadLetters {
     async fn find(&self) -> Result<DeadLetters, Failure> {
         Ok(DeadLetters::find(&self.connect.client().await?, &self.group, self.topic.as_deref()).await?)
     }
@@ -63,12 +63,12 @@ fn report_skipped(letters: &DeadLetters, skipped: u64) {
     }
 }
 
-impl From<LetterError> for Failure {
-    fn from(error: LetterError) -> Self {
+impl From<DeadLetterError> for Failure {
+    fn from(error: DeadLetterError) -> Self {
         match error {
-            LetterError::Client(error) => error.into(),
-            LetterError::NotFound(text) => Self::NotFound(text),
-            LetterError::TimedOut(text) => Self::TimedOut(text),
+            DeadLetterError::Client(error) => error.into(),
+            DeadLetterError::NotFound(text) => Self::NotFound(text),
+            DeadLetterError::TimedOut(text) => Self::TimedOut(text),
         }
     }
 }

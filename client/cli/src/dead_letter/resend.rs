@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use highwater_common::dead_letters::{LetterRange, Outcome, Resender};
+use highwater_common::dead_letters::{DeadLetterRange, Outcome, Resender};
 use highwater_common::wording;
 use serde_json::json;
 
-use super::Letters;
+use super::ChosenDeadLetters;
 use crate::failure::Failure;
 use crate::{acl, output};
 
@@ -24,7 +24,7 @@ Examples:
 #[command(after_help = EXAMPLES)]
 pub struct ResendArguments {
     #[command(flatten)]
-    letters: Letters,
+    letters: ChosenDeadLetters,
     /// Produce the letter's copy where its record cannot be sent; every group of the topic gets that new record.
     #[arg(long)]
     copy: bool,
@@ -40,7 +40,7 @@ struct Summary {
     copied: u64,
     unsent: u64,
     /// The letters that were not sent, by outcome and reason.
-    reasons: BTreeMap<(&'static str, String), Vec<LetterRange>>,
+    reasons: BTreeMap<(&'static str, String), Vec<DeadLetterRange>>,
 }
 
 /// Runs `dead-letter resend`.
@@ -78,7 +78,7 @@ impl Summary {
                 self.unsent += 1;
                 let key = (outcome.name(), reason.to_owned());
                 if self.reasons.len() < SHOWN || self.reasons.contains_key(&key) {
-                    LetterRange::append(self.reasons.entry(key).or_default(), letter.id());
+                    DeadLetterRange::append(self.reasons.entry(key).or_default(), letter.id());
                 }
             }
             if !is_json {
@@ -94,7 +94,7 @@ impl Summary {
         Ok(())
     }
 
-    fn report(&self, letters: &Letters) {
+    fn report(&self, letters: &ChosenDeadLetters) {
         eprintln!("sent {} to {} again", wording::count(self.resent, "record"), output::escaped(&letters.group));
         if self.copied > 0 {
             eprintln!("produced the copies of {}, which every group gets", wording::count(self.copied, "letter"));

@@ -25,9 +25,9 @@ pub(super) struct Reached {
 }
 
 /// Takes the steps to an address until one fails. That one is the last finding.
-pub(super) async fn reach(prober: &Prober, address: &str, patience: Duration) -> (Vec<Finding>, Option<Reached>) {
+pub(super) async fn reach(prober: &Prober, address: &str, time_limit: Duration) -> (Vec<Finding>, Option<Reached>) {
     let mut findings = Vec::new();
-    let reached = steps(prober, address, patience, &mut findings).await;
+    let reached = steps(prober, address, time_limit, &mut findings).await;
     let reached = reached.map_err(|problem| findings.push(problem)).ok();
     (findings, reached)
 }
@@ -35,15 +35,15 @@ pub(super) async fn reach(prober: &Prober, address: &str, patience: Duration) ->
 async fn steps(
     prober: &Prober,
     address: &str,
-    patience: Duration,
+    time_limit: Duration,
     findings: &mut Vec<Finding>,
 ) -> Result<Reached, Finding> {
-    let candidates = resolve(address, patience, findings).await?;
-    let open = connect(&candidates, patience).await?;
+    let candidates = resolve(address, time_limit, findings).await?;
+    let open = connect(&candidates, time_limit).await?;
     findings.push(Finding::ok(Check::Port, format!("{open} accepts connections")));
     let probe = match prober.open(address).await {
         Ok(probe) => probe,
-        Err(error) => return Err(explain(&error, open, patience).await),
+        Err(error) => return Err(explain(&error, open, time_limit).await),
     };
     let tls = if prober.has_tls() { "with" } else { "without" };
     findings.push(Finding::ok(Check::Protocol, format!("{address} speaks Kafka's protocol, {tls} TLS")));
@@ -68,12 +68,12 @@ async fn steps(
     Ok(Reached { address: address.to_owned(), is_local: open.ip().is_loopback(), probe, metadata })
 }
 
-async fn resolve(address: &str, patience: Duration, findings: &mut Vec<Finding>) -> Result<Vec<SocketAddr>, Finding> {
+async fn resolve(address: &str, time_limit: Duration, findings: &mut Vec<Finding>) -> Result<Vec<SocketAddr>, Finding> {
     if let Ok(numeric) = address.parse() {
         return Ok(vec![numeric]);
     }
     let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
-    let found = timeout(patience, lookup_host(address)).await.unwrap_or_else(|late| Err(late.into()));
+    let found = timeout(time_limit, lookup_host(address)).await.unwrap_or_else(|late| Err(late.into()));
     let some = |found: Vec<SocketAddr>| if found.is_empty() { Err(ErrorKind::NotFound.into()) } else { Ok(found) };
     let found = found.map(Iterator::collect).and_then(some).map_err(|error| {
         Finding::problem(Check::Name, format!("this host cannot resolve {host}: {error}"))
@@ -85,14 +85,14 @@ async fn resolve(address: &str, patience: Duration, findings: &mut Vec<Finding>)
 }
 
 /// Returns the first of the addresses that accepts a connection.
-async fn connect(candidates: &[SocketAddr], patience: Duration) -> Result<SocketAddr, Finding> {
+async fn connect(candidates: &[SocketAddr], time_limit: Duration) -> Result<SocketAddr, Finding> {
     let all = candidates.iter().map(ToString::to_string).collect::<Vec<_>>().join(" or ");
     let attempt = |candidate: &SocketAddr| {
         let candidate = *candidate;
         Box::pin(async move { TcpStream::connect(candidate).await.map(|_| candidate) })
     };
     let problem = |text: String, advice: &str| Err(Finding::problem(Check::Port, text).advice(advice));
-    match timeout(patience, select_ok(candidates.iter().map(attempt))).await {
+    match timeout(time_limit, select_ok(candidates.iter().map(attempt))).await {
         Ok(Ok((open, _))) => Ok(open),
         Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => problem(
             format!("nothing listens at {all}"),
@@ -100,14 +100,14 @@ async fn connect(candidates: &[SocketAddr], patience: Duration) -> Result<Socket
         ),
         Ok(Err(error)) => problem(format!("cannot reach {all}: {error}"), "Check the address, routes and firewalls"),
         Err(_) => problem(
-            format!("no answer from {all} within {patience:?}"),
+            format!("no answer from {all} within {time_limit:?}"),
             "Check that the host is up, and that no firewall drops the packets",
         ),
     }
 }
 
 /// Explains why an open port does not accept this client. The client's errors about TLS say what to do.
-async fn explain(error: &Error, address: SocketAddr, patience: Duration) -> Finding {
+async fn explain(error: &Error, address: SocketAddr, time_limit: Duration) -> Finding {
     let problem = Finding::problem(Check::Protocol, error.to_string());
     match error.kind() {
         Kind::Login => Finding { step: Check::Login, ..problem }
@@ -115,7 +115,7 @@ async fn explain(error: &Error, address: SocketAddr, patience: Duration) -> Find
         Kind::TimedOut => {
             problem.advice("The node is paused or overloaded, or this is a proxy without a node behind it")
         }
-        _ => match timeout(patience, other_protocol(address)).await {
+        _ => match timeout(time_limit, other_protocol(address)).await {
             Ok(Some(other)) => Finding::problem(Check::Protocol, format!("{address} speaks {other}"))
                 .advice("Use the port for Kafka's clients, usually 9092"),
             _ => problem,

@@ -50,7 +50,7 @@ pub(super) fn one_cluster(bootstrap: &[Reached]) -> Option<Finding> {
 pub(super) async fn advertised(
     prober: &Prober,
     first: &Reached,
-    patience: Duration,
+    time_limit: Duration,
     findings: &mut Vec<Finding>,
 ) -> Brokers {
     let broker = |listed: &MetadataResponseBroker| Broker {
@@ -69,7 +69,7 @@ pub(super) async fn advertised(
     } else {
         Finding::ok(Check::Cluster, text)
     });
-    let attempts = all.iter().map(|broker| async { address::reach(prober, &broker.address(), patience).await });
+    let attempts = all.iter().map(|broker| async { address::reach(prober, &broker.address(), time_limit).await });
     let mut brokers = Brokers::new();
     for (broker, (steps, reached)) in all.iter().zip(join_all(attempts).await) {
         let finding = judge(broker, &all, first, steps, reached.as_ref());

@@ -64,7 +64,7 @@ pub(super) async fn run(arguments: AlterArguments) -> Result<(), Failure> {
     check_names(&admin, group, &changes).await?;
     if let Some(topic) = &arguments.changes.dead_letter {
         admin.alter_group_configs(group, &changes, true).await?;
-        prepare_letter_topic(&admin, group, topic.trim(), arguments.dry_run).await?;
+        prepare_dead_letter_topic(&admin, group, topic.trim(), arguments.dry_run).await?;
     }
     admin.alter_group_configs(group, &changes, arguments.dry_run).await?;
 
@@ -87,7 +87,7 @@ async fn check_names(admin: &Admin, group: &str, changes: &[ConfigChange]) -> Re
     }
 }
 
-async fn prepare_letter_topic(admin: &Admin, group: &str, topic: &str, dry_run: bool) -> Result<(), Failure> {
+async fn prepare_dead_letter_topic(admin: &Admin, group: &str, topic: &str, dry_run: bool) -> Result<(), Failure> {
     if let Some(done) = prepare_group_topic(admin, group, topic, dry_run).await?
         && !dry_run
     {

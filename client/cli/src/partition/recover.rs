@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use highwater_client::admin::{Admin, BackupEnd, NodeChange, ReplicaFault};
 use highwater_client::{ErrorCode, Kind, Partition, Topic, TopicPartition};
 use highwater_common::remote::Remote;
-use highwater_common::silence::PATIENCE;
+use highwater_common::silence::ANSWER_TIMEOUT;
 use highwater_common::units;
 
 use super::recovery_plan::{Action, RecoveryPlan, Remains, Replica};
@@ -253,9 +253,11 @@ async fn replicas(
     for &broker in &partition.replicas {
         let end = match silent.get(&broker) {
             Some(reason) => Err(reason.clone()),
-            None => match tokio::time::timeout(2 * PATIENCE, admin.replica_log_end(id, broker)).await {
+            None => match tokio::time::timeout(2 * ANSWER_TIMEOUT, admin.replica_log_end(id, broker)).await {
                 Ok(end) => end.map_err(|error| error.to_string()),
-                Err(_) => Err(silent.entry(broker).or_insert(format!("no answer within {:?}", 2 * PATIENCE)).clone()),
+                Err(_) => {
+                    Err(silent.entry(broker).or_insert(format!("no answer within {:?}", 2 * ANSWER_TIMEOUT)).clone())
+                }
             },
         };
         replicas.push(Replica { broker, fault: faults.get(&(id.clone(), broker)).copied(), end });

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use highwater_client::admin::{Admin, LiveGroups};
 use highwater_client::{Result, TopicPartition};
-use highwater_common::silence::PATIENCE;
+use highwater_common::silence::ANSWER_TIMEOUT;
 
 use crate::kinds::GroupKind;
 
@@ -18,7 +18,7 @@ pub(super) async fn rewind_groups(admin: &Admin, ends: &Ends) {
     }
     let advice = "A group that had read lost records skips new ones: see `highwater group lag`, and move it back to the \
                   offset of the plan with `highwater group reset`";
-    let listed = admin.list_live_groups(PATIENCE).await;
+    let listed = admin.list_live_groups(ANSWER_TIMEOUT).await;
     let listed = listed.unwrap_or_else(|error| LiveGroups { groups: Vec::new(), missing: vec![error] });
     if let Some(error) = listed.missing.first() {
         eprintln!("Some groups are not checked ({error}). {advice}");

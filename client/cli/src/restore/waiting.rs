@@ -15,7 +15,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How often a line is written if standard error is no terminal, and how often the reason for the wait is looked up.
 const LINE_INTERVAL: Duration = Duration::from_secs(5);
 /// How long the cluster may fail to answer.
-const PATIENCE: Duration = Duration::from_secs(60);
+const RETRY_TIME: Duration = Duration::from_secs(60);
 
 pub(super) async fn until_served(client: &Client, topics: &[TopicBackup]) -> Result<(), Failure> {
     let partitions =
@@ -30,7 +30,7 @@ pub(super) async fn until_served(client: &Client, topics: &[TopicBackup]) -> Res
     while !left.is_empty() {
         match client.admin().unserved_partitions(&left).await {
             Ok(unserved) => (left, answered) = (unserved, Instant::now()),
-            Err(error) if error.is_retriable() && answered.elapsed() < PATIENCE => {}
+            Err(error) if error.is_retriable() && answered.elapsed() < RETRY_TIME => {}
             Err(error) => {
                 eprint!("{clear}");
                 return Err(

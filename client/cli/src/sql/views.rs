@@ -5,7 +5,7 @@ use highwater_archive::files::Writer;
 use highwater_archive::reader::{Decisions, Reader, Source};
 use highwater_archive::rows::Format;
 use highwater_archive::sql::{Bucket, CURRENT, Folder, FolderError, Script, doubts, guess_format};
-use highwater_archive::{Error, Patience};
+use highwater_archive::{Error, RetryPolicy};
 use highwater_common::position::{Position, resolve};
 use highwater_common::units::human_size;
 use highwater_common::wording::count;
@@ -119,8 +119,8 @@ async fn read_topic(
 ) -> Result<Writer, Failure> {
     let client = arguments.connect.client().await?;
     let topic = client.admin().describe_topic(name).await?;
-    let patience = Patience::new(Some(arguments.max_wait), |message| eprintln!("highwater: {message}"));
-    let mut source = Source { client, topic: topic.name.clone(), codec: None, patience };
+    let retry = RetryPolicy::new(Some(arguments.max_wait), |message| eprintln!("highwater: {message}"));
+    let mut source = Source { client, topic: topic.name.clone(), codec: None, retry };
     let format = choose_format(arguments, table, &mut source).await?;
     let mut writer = writer(&format, table)?;
 

@@ -69,7 +69,7 @@ pub(super) async fn create(CreateArguments { change, start }: CreateArguments) -
     let pairs: Vec<_> =
         settings.0.iter().filter_map(|(name, value)| Some((name.as_str(), value.as_deref()?))).collect();
     let create = async |dry_run| admin.create_subscription(&change.name, &pairs, dry_run).await;
-    let created = with_letter_topic(&admin, &change.name, &settings, change.dry_run, create).await?;
+    let created = with_dead_letter_topic(&admin, &change.name, &settings, change.dry_run, create).await?;
     change.report("created", created)
 }
 
@@ -87,7 +87,7 @@ pub(super) async fn alter(AlterArguments { change, unset, new_secret }: AlterArg
     let admin = change.connect.client().await?.admin();
     let pairs: Vec<_> = settings.0.iter().map(|(name, value)| (name.as_str(), value.as_deref())).collect();
     let alter = async |dry_run| admin.alter_subscription(&change.name, &pairs, dry_run).await;
-    let altered = with_letter_topic(&admin, &change.name, &settings, change.dry_run, alter).await?;
+    let altered = with_dead_letter_topic(&admin, &change.name, &settings, change.dry_run, alter).await?;
     for dropped in altered.iter().flat_map(|altered| &altered.changed).filter(|name| !settings.0.contains_key(*name)) {
         eprintln!("a new URL removes {dropped}: set it again if the new endpoint needs it");
     }
@@ -96,7 +96,7 @@ pub(super) async fn alter(AlterArguments { change, unset, new_secret }: AlterArg
 
 /// Makes a change, and first creates the topic of its letters if nothing else is wrong. Returns `None` for a dry run that
 /// lacks this topic.
-async fn with_letter_topic(
+async fn with_dead_letter_topic(
     admin: &Admin,
     name: &str,
     settings: &Settings,

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use highwater_client::admin::{Admin, RemotePartition};
-use highwater_common::silence::PATIENCE;
+use highwater_common::silence::ANSWER_TIMEOUT;
 use highwater_common::units::{human_duration, human_size};
 use highwater_common::wording;
 use serde_json::{Value, json};
@@ -59,7 +59,7 @@ pub(super) async fn say_what_remains(admin: &Admin) {
         let controller = admin.describe_cluster().await?.controller;
         admin.describe_remote_storage(controller, Some(&[]), true).await
     };
-    if let Ok(Ok(storage)) = tokio::time::timeout(PATIENCE, asking).await
+    if let Ok(Ok(storage)) = tokio::time::timeout(ANSWER_TIMEOUT, asking).await
         && storage.bucket.is_some_and(|bucket| bucket.url.is_some())
     {
         eprintln!(

@@ -6,7 +6,7 @@
 //! How far the letters have been sent again is kept as the offsets of a second share group, [`progress_group`], which
 //! has no members. Unlike those of a consumer group, they do not expire.
 
-mod letter;
+mod dead_letter;
 mod reader;
 mod resend;
 mod selection;
@@ -18,10 +18,10 @@ use std::ops::Range;
 use highwater_client::admin::Operation;
 use highwater_client::{Client, ErrorCode, Kind};
 
-pub use self::letter::Letter;
-pub use self::reader::LetterReader;
+pub use self::dead_letter::DeadLetter;
+pub use self::reader::DeadLetterReader;
 pub use self::resend::{Outcome, Resender};
-pub use self::selection::{LetterId, LetterRange, Selection};
+pub use self::selection::{DeadLetterId, DeadLetterRange, Selection};
 pub use self::topic::{COPY_SETTING, prepare_group_topic, prepare_subscription_topic};
 use crate::position::{Position, resolve};
 pub use crate::subscription::SUBSCRIPTION_TOPIC_SETTING;
@@ -33,7 +33,7 @@ pub const CONSENT_SETTING: &str = "errors.deadletterqueue.group.enable";
 
 /// Why letters cannot be read or sent.
 #[derive(Debug, thiserror::Error)]
-pub enum LetterError {
+pub enum DeadLetterError {
     /// A request failed.
     #[error(transparent)]
     Client(#[from] highwater_client::Error),
@@ -64,7 +64,7 @@ pub fn progress_group(group: &str) -> String {
 
 impl DeadLetters {
     /// Finds the letters of a share group or subscription: in `topic`, or else in the one that its settings name.
-    pub async fn find(client: &Client, group: &str, topic: Option<&str>) -> Result<Self, LetterError> {
+    pub async fn find(client: &Client, group: &str, topic: Option<&str>) -> Result<Self, DeadLetterError> {
         let admin = client.admin();
         let subscription = match admin.describe_subscription(group).await {
             Ok(subscription) => Some(subscription),
@@ -85,7 +85,7 @@ impl DeadLetters {
             if subscription.is_none() {
                 admin.describe_share_group(group).await?;
             }
-            return Err(LetterError::NotFound(format!(
+            return Err(DeadLetterError::NotFound(format!(
                 "{noun} {group} has no topic for dead letters: name one with `highwater {noun} alter --dead-letter`"
             )));
         };
@@ -94,7 +94,7 @@ impl DeadLetters {
     }
 
     /// Begins to read letters, partition by partition and the oldest first. Those that are written from now on are left out.
-    pub async fn read(&self, selection: &Selection) -> Result<LetterReader, LetterError> {
+    pub async fn read(&self, selection: &Selection) -> Result<DeadLetterReader, DeadLetterError> {
         let logs = self.logs().await?;
         let ranges = match selection {
             Selection::All => logs.into_iter().collect(),
@@ -109,11 +109,11 @@ impl DeadLetters {
             }
             Selection::Chosen(chosen) => self.chosen_ranges(chosen, &logs)?,
         };
-        Ok(LetterReader::new(self.clone(), ranges))
+        Ok(DeadLetterReader::new(self.clone(), ranges))
     }
 
     /// Returns the first `limit` letters of [`Self::read`].
-    pub async fn list(&self, selection: &Selection, limit: usize) -> Result<Vec<Letter>, LetterError> {
+    pub async fn list(&self, selection: &Selection, limit: usize) -> Result<Vec<DeadLetter>, DeadLetterError> {
         let mut reader = self.read(selection).await?;
         let mut letters = Vec::new();
         while letters.len() < limit
@@ -126,7 +126,7 @@ impl DeadLetters {
     }
 
     /// Returns for each partition of the letters' topic the offset before which all have been sent again.
-    pub async fn progress(&self) -> Result<BTreeMap<i32, i64>, LetterError> {
+    pub async fn progress(&self) -> Result<BTreeMap<i32, i64>, DeadLetterError> {
         let offsets = match self.client.admin().share_group_offsets(&progress_group(&self.group)).await {
             Err(error) if error.kind() == Kind::Broker(ErrorCode::GroupIdNotFound) => Vec::new(),
             offsets => offsets?,
@@ -136,7 +136,7 @@ impl DeadLetters {
     }
 
     /// Returns the offsets that each partition has now.
-    async fn logs(&self) -> Result<BTreeMap<i32, Range<i64>>, LetterError> {
+    async fn logs(&self) -> Result<BTreeMap<i32, Range<i64>>, DeadLetterError> {
         let admin = self.client.admin();
         let topic = admin.describe_topic(&self.topic).await.map_err(|error| error.needing(Operation::Read))?;
         let partitions: Vec<i32> = topic.partitions.iter().map(|partition| partition.index).collect();
@@ -152,9 +152,9 @@ impl DeadLetters {
     /// Returns the chosen offsets in order, each once.
     fn chosen_ranges(
         &self,
-        chosen: &[LetterRange],
+        chosen: &[DeadLetterRange],
         logs: &BTreeMap<i32, Range<i64>>,
-    ) -> Result<Vec<(i32, Range<i64>)>, LetterError> {
+    ) -> Result<Vec<(i32, Range<i64>)>, DeadLetterError> {
         let mut chosen = chosen.to_vec();
         chosen.sort();
         let mut ranges: Vec<(i32, Range<i64>)> = Vec::new();
@@ -163,7 +163,7 @@ impl DeadLetters {
             let range = choice.first.max(log.start)..choice.last.saturating_add(1).min(log.end);
             match ranges.last_mut() {
                 _ if range.is_empty() => {
-                    return Err(LetterError::NotFound(format!("topic {} has no letter {choice}", self.topic)));
+                    return Err(DeadLetterError::NotFound(format!("topic {} has no letter {choice}", self.topic)));
                 }
                 Some((partition, last)) if *partition == choice.partition && range.start <= last.end => {
                     last.end = last.end.max(range.end);

@@ -8,7 +8,7 @@ use highwater_client::consumer::Fetch;
 use highwater_client::{Consumer, ErrorCode, StartFrom};
 use tokio::time::Instant;
 
-use super::{DeadLetters, Letter, LetterError, LetterId};
+use super::{DeadLetter, DeadLetterError, DeadLetterId, DeadLetters};
 
 /// The most records of one step.
 const STEP_RECORDS: usize = 1000;
@@ -21,7 +21,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns the letters of a group, in steps.
 #[derive(Debug)]
-pub struct LetterReader {
+pub struct DeadLetterReader {
     letters: DeadLetters,
     /// What is left to read, in order.
     ranges: VecDeque<(i32, Range<i64>)>,
@@ -31,24 +31,24 @@ pub struct LetterReader {
     pub skipped: u64,
 }
 
-impl LetterReader {
+impl DeadLetterReader {
     pub(super) fn new(letters: DeadLetters, ranges: Vec<(i32, Range<i64>)>) -> Self {
         let ranges = ranges.into_iter().filter(|(_, range)| !range.is_empty()).collect();
         Self { letters, ranges, consumer: None, skipped: 0 }
     }
 
     /// Returns the letters among the next records, which may be none; `None` at the end.
-    pub async fn next(&mut self) -> Result<Option<Vec<Letter>>, LetterError> {
+    pub async fn next(&mut self) -> Result<Option<Vec<DeadLetter>>, DeadLetterError> {
         Ok(self.step().await?.map(|(letters, _)| letters))
     }
 
     /// Returns where the next step begins.
-    pub(super) fn start(&self) -> Option<LetterId> {
-        self.ranges.front().map(|(partition, range)| LetterId { partition: *partition, offset: range.start })
+    pub(super) fn start(&self) -> Option<DeadLetterId> {
+        self.ranges.front().map(|(partition, range)| DeadLetterId { partition: *partition, offset: range.start })
     }
 
     /// Returns the letters among the next records of one partition, and the position after these records.
-    pub(super) async fn step(&mut self) -> Result<Option<(Vec<Letter>, LetterId)>, LetterError> {
+    pub(super) async fn step(&mut self) -> Result<Option<(Vec<DeadLetter>, DeadLetterId)>, DeadLetterError> {
         let Some((partition, range)) = self.ranges.front().cloned() else { return Ok(None) };
         let DeadLetters { client, group, topic, .. } = &self.letters;
         let mut consumer = match self.consumer.take() {
@@ -71,7 +71,7 @@ impl LetterReader {
                 Some((_, _, next)) if next > range.start => break (records, next.min(range.end)),
                 _ if Instant::now() < deadline => {}
                 _ => {
-                    return Err(LetterError::TimedOut(format!(
+                    return Err(DeadLetterError::TimedOut(format!(
                         "{topic}-{partition} gave no records within {TIMEOUT:?}: see `highwater cluster health`"
                     )));
                 }
@@ -80,7 +80,7 @@ impl LetterReader {
 
         let mut letters = Vec::new();
         for record in records.into_iter().filter(|record| range.contains(&record.offset)) {
-            match Letter::parse(record).filter(|letter| letter.group == *group) {
+            match DeadLetter::parse(record).filter(|letter| letter.group == *group) {
                 Some(letter) => letters.push(letter),
                 None => self.skipped += 1,
             }
@@ -93,6 +93,6 @@ impl LetterReader {
             consumer.seek(topic, partition, start.offset)?;
             self.consumer = Some(consumer);
         }
-        Ok(Some((letters, LetterId { partition, offset: next })))
+        Ok(Some((letters, DeadLetterId { partition, offset: next })))
     }
 }

@@ -7,7 +7,7 @@ use highwater_client::queue::Queue;
 use highwater_client::{Error, ErrorCode, Kind, Topic};
 use uuid::Uuid;
 
-use super::{DeadLetters, Letter, LetterError, LetterId, LetterReader, Selection, progress_group};
+use super::{DeadLetter, DeadLetterError, DeadLetterId, DeadLetterReader, DeadLetters, Selection, progress_group};
 use crate::wording;
 
 /// What became of a letter.
@@ -54,14 +54,14 @@ impl Outcome {
 #[derive(Debug)]
 pub struct Resender {
     letters: DeadLetters,
-    reader: LetterReader,
+    reader: DeadLetterReader,
     queue: Queue,
     /// The topics that the group reads.
     sources: BTreeMap<String, Topic>,
     may_copy: bool,
     keeps_progress: bool,
     /// The outcomes of the last step count, so an error after them waits for the next one.
-    error: Option<LetterError>,
+    error: Option<DeadLetterError>,
     is_stopped: bool,
 }
 
@@ -70,7 +70,7 @@ impl DeadLetters {
     ///
     /// With [`Selection::Waiting`], the letters stop waiting, also those that need a copy or are impossible. The work ends
     /// after the first step with a failure. Letters that are written meanwhile wait for the next time.
-    pub async fn resend(&self, selection: &Selection, may_copy: bool) -> Result<Resender, LetterError> {
+    pub async fn resend(&self, selection: &Selection, may_copy: bool) -> Result<Resender, DeadLetterError> {
         let sources = self.sources().await?;
         let reader = self.read(selection).await?;
         let keeps_progress = *selection == Selection::Waiting;
@@ -83,7 +83,7 @@ impl DeadLetters {
         Ok(Resender { letters, reader, queue, sources, may_copy, keeps_progress, error: None, is_stopped: false })
     }
 
-    async fn sources(&self) -> Result<BTreeMap<String, Topic>, LetterError> {
+    async fn sources(&self) -> Result<BTreeMap<String, Topic>, DeadLetterError> {
         let admin = self.client.admin();
         let names: BTreeSet<String> = match &self.subscribed {
             Some(names) => names.clone(),
@@ -102,7 +102,7 @@ impl DeadLetters {
         Ok(sources)
     }
 
-    async fn save_progress(&self, LetterId { partition, offset }: LetterId) -> Result<(), LetterError> {
+    async fn save_progress(&self, DeadLetterId { partition, offset }: DeadLetterId) -> Result<(), DeadLetterError> {
         let next = [CommittedOffset { topic: self.topic.clone(), partition, offset }];
         Ok(self.client.admin().alter_share_group_offsets(&progress_group(&self.group), &next).await?)
     }
@@ -110,7 +110,7 @@ impl DeadLetters {
 
 impl Resender {
     /// Sends the next letters, and returns what became of each; `None` at the end.
-    pub async fn next(&mut self) -> Result<Option<Vec<(Letter, Outcome)>>, LetterError> {
+    pub async fn next(&mut self) -> Result<Option<Vec<(DeadLetter, Outcome)>>, DeadLetterError> {
         if self.is_stopped {
             return self.error.take().map_or(Ok(None), Err);
         }
@@ -123,7 +123,7 @@ impl Resender {
         if self.keeps_progress {
             self.is_stopped = outcomes.iter().any(|outcome| matches!(outcome, Outcome::Failed(_)));
             let offset = first_still_waiting(&outcomes).map_or(end.offset, |at| letters[at].record.offset);
-            self.error = self.letters.save_progress(LetterId { offset, ..end }).await.err();
+            self.error = self.letters.save_progress(DeadLetterId { offset, ..end }).await.err();
             self.is_stopped |= self.error.is_some();
         }
         Ok(Some(letters.into_iter().zip(outcomes).collect()))
@@ -134,13 +134,14 @@ impl Resender {
         self.reader.skipped
     }
 
-    async fn send(&self, letters: &[Letter]) -> Vec<Outcome> {
+    async fn send(&self, letters: &[DeadLetter]) -> Vec<Outcome> {
         let targets: Vec<_> = letters.iter().map(|letter| self.target(letter)).collect();
         // After a change of leader, a record may have two letters.
         let records = Vec::from_iter(targets.iter().flatten().copied().collect::<BTreeSet<_>>());
         let results: BTreeMap<_, _> = records.iter().zip(self.queue.resend(&records).await).collect();
 
-        let outcome = |(letter, target): (&Letter, Result<_, Outcome>)| match target.map(|record| &results[&record]) {
+        let outcome = |(letter, target): (&DeadLetter, Result<_, Outcome>)| match target.map(|record| &results[&record])
+        {
             Err(outcome) => outcome,
             Ok(Ok(())) => Outcome::Resent,
             Ok(Err(error)) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
@@ -155,7 +156,7 @@ impl Resender {
     }
 
     /// Returns topic id, partition, offset and leader epoch of a letter's record, or why it cannot be sent.
-    fn target(&self, letter: &Letter) -> Result<(Uuid, i32, i64, Option<i32>), Outcome> {
+    fn target(&self, letter: &DeadLetter) -> Result<(Uuid, i32, i64, Option<i32>), Outcome> {
         let Some(topic) = self.sources.get(&letter.topic) else {
             return Err(Outcome::Impossible(format!(
                 "{} does not read the topic that the letter names, or has not read it since it was created again",
@@ -171,7 +172,7 @@ impl Resender {
         Ok((topic.id, letter.partition, letter.offset, letter.leader_epoch))
     }
 
-    async fn copy(&self, letters: &[Letter], outcomes: &mut [Outcome]) {
+    async fn copy(&self, letters: &[DeadLetter], outcomes: &mut [Outcome]) {
         let producer = self.letters.client.producer().create_topics(false).build();
         let mut deliveries = Vec::new();
         for (letter, outcome) in letters.iter().zip(outcomes) {
@@ -187,7 +188,7 @@ impl Resender {
     }
 }
 
-fn without_record(letter: &Letter, reason: &str) -> Outcome {
+fn without_record(letter: &DeadLetter, reason: &str) -> Outcome {
     if letter.is_copy {
         Outcome::NeedsCopy(reason.to_owned())
     } else {

@@ -11,27 +11,27 @@ pub enum Selection {
     /// All that the topic has.
     All,
     /// These, also if they were sent before.
-    Chosen(Vec<LetterRange>),
+    Chosen(Vec<DeadLetterRange>),
 }
 
 /// Where a letter is in its topic.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct LetterId {
+pub struct DeadLetterId {
     pub partition: i32,
     pub offset: i64,
 }
 
 /// The letters from one offset to another, both included.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct LetterRange {
+pub struct DeadLetterRange {
     pub partition: i32,
     pub first: i64,
     pub last: i64,
 }
 
-impl LetterRange {
+impl DeadLetterRange {
     /// Adds a letter to a list of ranges, as a part of the last one if it follows that.
-    pub fn append(ranges: &mut Vec<Self>, id: LetterId) {
+    pub fn append(ranges: &mut Vec<Self>, id: DeadLetterId) {
         match ranges.last_mut() {
             Some(range) if range.partition == id.partition && range.last.checked_add(1) == Some(id.offset) => {
                 range.last = id.offset;
@@ -41,13 +41,13 @@ impl LetterRange {
     }
 }
 
-impl From<LetterId> for LetterRange {
-    fn from(LetterId { partition, offset }: LetterId) -> Self {
+impl From<DeadLetterId> for DeadLetterRange {
+    fn from(DeadLetterId { partition, offset }: DeadLetterId) -> Self {
         Self { partition, first: offset, last: offset }
     }
 }
 
-impl FromStr for LetterRange {
+impl FromStr for DeadLetterRange {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
@@ -65,13 +65,13 @@ impl FromStr for LetterRange {
     }
 }
 
-impl fmt::Display for LetterId {
+impl fmt::Display for DeadLetterId {
     fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(to, "{}:{}", self.partition, self.offset)
     }
 }
 
-impl fmt::Display for LetterRange {
+impl fmt::Display for DeadLetterRange {
     fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { partition, first, last } = self;
         if first == last { write!(to, "{partition}:{first}") } else { write!(to, "{partition}:{first}-{last}") }
@@ -86,12 +86,15 @@ mod tests {
     fn ranges_are_read_as_they_are_written() {
         let mut ranges = Vec::new();
         for (partition, offset) in [(0, 1), (0, 2), (0, 4), (1, 5)] {
-            LetterRange::append(&mut ranges, LetterId { partition, offset });
+            DeadLetterRange::append(&mut ranges, DeadLetterId { partition, offset });
         }
         assert_eq!(ranges.iter().map(ToString::to_string).collect::<Vec<_>>(), ["0:1-2", "0:4", "1:5"]);
-        assert_eq!([" 0 : 1 - 2\r\n", "0:4", "1:5"].map(|text| text.parse::<LetterRange>().expect(text)), ranges[..]);
+        assert_eq!(
+            [" 0 : 1 - 2\r\n", "0:4", "1:5"].map(|text| text.parse::<DeadLetterRange>().expect(text)),
+            ranges[..]
+        );
         for text in ["", "17", "0:", "-1:2", "0:-2", "0:3-2", "a:b"] {
-            assert!(text.parse::<LetterRange>().is_err(), "{text}");
+            assert!(text.parse::<DeadLetterRange>().is_err(), "{text}");
         }
     }
 }

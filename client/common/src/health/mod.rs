@@ -21,7 +21,7 @@ use tokio::time::timeout;
 use self::causes::Symptoms;
 use self::faults::Faults;
 use crate::remote::{BucketSummary, Remote};
-use crate::silence::{PATIENCE, first_answer, silent_brokers};
+use crate::silence::{ANSWER_TIMEOUT, first_answer, silent_brokers};
 
 /// The setting with the free disk space that a broker needs to accept records. Apache Kafka does not have it.
 const FREE_SPACE_FLOOR: &str = "log.free.space.floor.bytes";
@@ -122,10 +122,10 @@ async fn examine(client: &Client) -> Result<Health, String> {
     let unfenced: Vec<i32> =
         cluster.brokers.iter().map(|broker| broker.id).filter(|id| !cluster.fenced.contains(id)).collect();
     let (nodes, silent, quorum, details, subscription_warnings, mirror_warnings, mut remote) = tokio::join!(
-        timeout(PATIENCE, admin.describe_nodes()),
+        timeout(ANSWER_TIMEOUT, admin.describe_nodes()),
         silent_brokers(client, &cluster),
-        first_answer(PATIENCE, || async { Ok(admin.describe_quorum().await) }),
-        join_all(unfenced.clone().into_iter().map(|id| timeout(PATIENCE, details(client, id)))),
+        first_answer(ANSWER_TIMEOUT, || async { Ok(admin.describe_quorum().await) }),
+        join_all(unfenced.clone().into_iter().map(|id| timeout(ANSWER_TIMEOUT, details(client, id)))),
         subscriptions::warnings(&admin),
         mirrors::warnings(&admin),
         Remote::ask(&admin, unfenced, None, true),
@@ -200,8 +200,8 @@ async fn details(client: &Client, broker: i32) -> BrokerDetails {
 
     // An older node asks all others before it answers, and one of them may be silent.
     let (reported, waited) = tokio::join!(
-        timeout(PATIENCE / 2, admin.node_warnings(broker)),
-        timeout(PATIENCE / 2, admin.stuck_flush(broker))
+        timeout(ANSWER_TIMEOUT / 2, admin.node_warnings(broker)),
+        timeout(ANSWER_TIMEOUT / 2, admin.stuck_flush(broker))
     );
     if let Ok(Ok(Some(waited))) = waited {
         disks.push(stuck_flush(broker, waited));

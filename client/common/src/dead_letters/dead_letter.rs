@@ -4,12 +4,12 @@ use highwater_client::{ConsumerRecord, Record};
 use highwater_protocol::queue::letter;
 use uuid::Uuid;
 
-use super::LetterId;
+use super::DeadLetterId;
 use crate::record::CliRecord;
 
 /// What a letter says. Its writer has chosen all of it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Letter {
+pub struct DeadLetter {
     /// The group that gave the record up.
     pub group: String,
     /// The topic of that record.
@@ -32,7 +32,7 @@ pub struct Letter {
     pub record: ConsumerRecord,
 }
 
-impl Letter {
+impl DeadLetter {
     /// Reads a letter. Returns `None` if the record does not name a group and a record.
     pub fn parse(mut record: ConsumerRecord) -> Option<Self> {
         // The last header of a name counts. Earlier ones are the record's own, if that was a letter itself.
@@ -59,8 +59,8 @@ impl Letter {
     }
 
     /// Returns where the letter is in its own topic.
-    pub fn id(&self) -> LetterId {
-        LetterId { partition: self.record.partition, offset: self.record.offset }
+    pub fn id(&self) -> DeadLetterId {
+        DeadLetterId { partition: self.record.partition, offset: self.record.offset }
     }
 
     /// Returns its copy as a new record of a topic with this many partitions. With the old time, it could expire at once.
@@ -85,10 +85,10 @@ mod tests {
         (letter::MESSAGE, "Offset rejected by client."),
     ];
 
-    fn parse(value: Option<&'static str>, more: &[(&'static str, &'static str)]) -> Option<Letter> {
+    fn parse(value: Option<&'static str>, more: &[(&'static str, &'static str)]) -> Option<DeadLetter> {
         let header =
             |&(key, value): &(&'static str, &'static str)| Header { key: key.into(), value: Some(value.into()) };
-        Letter::parse(ConsumerRecord {
+        DeadLetter::parse(ConsumerRecord {
             topic: "dlq.orders".into(),
             partition: 0,
             leader_epoch: 0,

@@ -17,7 +17,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(5);
 
 /// How long to wait, and where messages for people go.
 #[derive(Clone)]
-pub struct Patience {
+pub struct RetryPolicy {
     max_wait: Option<Duration>,
     say: Arc<dyn Fn(&str) + Send + Sync>,
 }
@@ -30,7 +30,7 @@ pub(crate) struct Outage {
     reported: Option<Duration>,
 }
 
-impl Patience {
+impl RetryPolicy {
     /// Without `max_wait`, it waits for ever.
     pub fn new(max_wait: Option<Duration>, say: impl Fn(&str) + Send + Sync + 'static) -> Self {
         Self { max_wait, say: Arc::new(say) }
@@ -41,7 +41,7 @@ impl Patience {
     }
 
     /// Repeats a call while its error may pass.
-    pub(crate) async fn retry<T, E: Into<Error>>(
+    pub(crate) async fn run<T, E: Into<Error>>(
         &self,
         what: &'static str,
         mut call: impl AsyncFnMut() -> std::result::Result<T, E>,
@@ -70,24 +70,24 @@ impl Outage {
     }
 
     /// Notes a failure, and returns the pause before the next attempt. Fails if the outage has lasted too long.
-    pub(crate) fn note(&mut self, patience: &Patience, cause: &dyn Display) -> Result<Duration> {
+    pub(crate) fn note(&mut self, retry: &RetryPolicy, cause: &dyn Display) -> Result<Duration> {
         let what = self.what;
         let lasted = self.since.get_or_insert_with(Instant::now).elapsed();
-        if let Some(max_wait) = patience.max_wait.filter(|max_wait| lasted >= *max_wait) {
+        if let Some(max_wait) = retry.max_wait.filter(|max_wait| lasted >= *max_wait) {
             let waited = human_duration(max_wait);
             return Err(Error::TimedOut(format!("waited {waited} for {what}, the limit of --max-wait: {cause}")));
         }
 
         if lasted >= self.reported.map_or(FIRST_REPORT, |reported| reported + NEXT_REPORT) {
             self.reported = Some(lasted);
-            patience.say(&format!("waiting for {what}, for {} so far: {cause}", human_duration(lasted)));
+            retry.say(&format!("waiting for {what}, for {} so far: {cause}", human_duration(lasted)));
         }
         Ok((lasted / 2).clamp(MIN_PAUSE, MAX_PAUSE))
     }
 
-    pub(crate) fn end(&mut self, patience: &Patience) {
+    pub(crate) fn end(&mut self, retry: &RetryPolicy) {
         if let (Some(since), Some(_)) = (self.since.take(), self.reported.take()) {
-            patience.say(&format!("{} is available again, after {}", self.what, human_duration(since.elapsed())));
+            retry.say(&format!("{} is available again, after {}", self.what, human_duration(since.elapsed())));
         }
     }
 }
