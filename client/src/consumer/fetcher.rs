@@ -304,25 +304,24 @@ impl Fetcher {
                 return;
             }
         };
+
         for partition in requested {
-            let key = (partition.topic.to_string(), partition.partition);
-            let data = found.remove(&key).or_else(|| found.remove(&(partition.id.to_string(), partition.partition)));
-            let is_rejected = |data: &&PartitionData| data.error_code == ErrorCode::NotLeaderOrFollower.number();
-            if data.as_ref().filter(is_rejected).is_some_and(|data| data.current_leader.leader_id == leader) {
+            let by_name = (partition.topic.to_string(), partition.partition);
+            let data =
+                found.remove(&by_name).or_else(|| found.remove(&(partition.id.to_string(), partition.partition)));
+            let Some(data) = data else {
+                self.finish_fetch(&partition, |_| ());
+                continue;
+            };
+
+            if data.error_code == ErrorCode::NotLeaderOrFollower.number() && data.current_leader.leader_id == leader {
                 // A broker that sends us to itself is another one, which has its address.
                 self.connections.remove(&leader);
             }
-            match data {
-                Some(data)
-                    if data.error_code != 0
-                        && self.has_new_leader(&partition, leader, &data.current_leader, &brokers) =>
-                {
-                    self.finish_fetch(&partition, |_| ());
-                }
-                Some(data) => self.handle_partition(&partition, data),
-                None => {
-                    self.finish_fetch(&partition, |_| ());
-                }
+            if data.error_code != 0 && self.has_new_leader(&partition, leader, &data.current_leader, &brokers) {
+                self.finish_fetch(&partition, |_| ());
+            } else {
+                self.handle_partition(&partition, data);
             }
         }
     }
@@ -403,6 +402,7 @@ impl Fetcher {
                 .hooks()
                 .call(|hooks| batches.iter().for_each(|batch| hooks.on_batch_fetched(&batch.transferred())));
             let bytes = batches.iter().map(ConsumerBatch::memory_bytes).sum::<usize>().max(wire_bytes);
+            // Count the bytes before the consumer gets them, because it subtracts them.
             self.shared.buffered.fetch_add(bytes, Ordering::AcqRel);
             let slot = requested.slot;
             let position_version = requested.position_version;

@@ -54,9 +54,8 @@ impl Consumer {
     /// known yet.
     pub fn position(&self, topic: &str, partition: i32) -> Option<i64> {
         let partitions = self.shared.partitions.lock();
-        let found =
-            partitions.iter().find(|state| state.is_owned && &*state.topic == topic && state.partition == partition);
-        found.map(|state| state.delivered).filter(|offset| *offset >= 0)
+        let state = partitions.iter().find(|state| state.is_owned && state.is(topic, partition))?;
+        (state.delivered >= 0).then_some(state.delivered)
     }
 
     /// Commits the positions after all records that this consumer has returned, and waits for the result.

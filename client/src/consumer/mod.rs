@@ -24,7 +24,7 @@ use membership::Membership;
 
 use crate::error::{Error, Kind, Result};
 pub use crate::fetched::batch::{BatchRecords, ConsumerBatch, ConsumerRecordRef};
-use crate::fetched::partitions::{ConsumerEvent, FetchedRecords, PartitionState, Shared};
+use crate::fetched::partitions::{ConsumerEvent, FetchedRecords, Shared};
 use crate::property::MAX_DURATION;
 pub use crate::read_options::{Isolation, StartFrom};
 use crate::record::ConsumerRecord;
@@ -216,10 +216,17 @@ impl Consumer {
     /// Returns topic, partition and lag of each partition: the records up to the end that the last fetch reported.
     /// Partitions whose lag is not known yet are left out.
     pub fn lag(&self) -> Vec<(String, i32, i64)> {
-        let partitions = self.shared.partitions.lock();
-        let lag = |state: &PartitionState| state.end.map(|end| end.saturating_sub(state.delivered).max(0));
-        let known = partitions.iter().filter(|state| state.is_owned && state.delivered >= 0);
-        known.filter_map(|state| Some((state.topic.to_string(), state.partition, lag(state)?))).collect()
+        let mut lags = Vec::new();
+        for state in self.shared.partitions.lock().iter() {
+            if state.is_owned
+                && state.delivered >= 0
+                && let Some(end) = state.end
+            {
+                let lag = end.saturating_sub(state.delivered).max(0);
+                lags.push((state.topic.to_string(), state.partition, lag));
+            }
+        }
+        lags
     }
 
     /// Continues at another offset. A negative offset is an error.

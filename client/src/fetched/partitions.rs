@@ -84,6 +84,14 @@ impl PartitionState {
         }
     }
 
+    pub(crate) fn is(&self, topic: &str, partition: i32) -> bool {
+        &*self.topic == topic && self.partition == partition
+    }
+
+    pub(crate) fn name(&self) -> TopicPartition {
+        TopicPartition::new(&*self.topic, self.partition)
+    }
+
     pub(crate) fn set_position(&mut self, offset: i64) {
         self.position = offset;
         self.delivered = offset;
@@ -172,8 +180,7 @@ impl Shared {
     /// Returns the partitions that belong to this consumer.
     pub(crate) fn owned(&self) -> Vec<TopicPartition> {
         let partitions = self.partitions.lock();
-        let ours = partitions.iter().filter(|state| state.is_owned);
-        ours.map(|state| TopicPartition::new(&*state.topic, state.partition)).collect()
+        partitions.iter().filter(|state| state.is_owned).map(PartitionState::name).collect()
     }
 
     /// Returns the next record; `None` if there are no more, or if the position was moved meanwhile.
@@ -200,13 +207,24 @@ impl Shared {
     #[inline]
     fn deliver(&self, fetched: &FetchedRecords, taken: Option<(RangeInclusive<i64>, i32)>) -> bool {
         let mut partitions = self.partitions.lock();
-        let state = partitions.get_mut(fetched.slot).filter(|state| state.position_version == fetched.position_version);
-        let Some(state) = state else { return false };
-        state.first_uncommitted = state.first_uncommitted.or(taken.as_ref().map(|(offsets, _)| *offsets.start()));
-        (state.delivered, state.delivered_epoch) = match taken {
-            Some((offsets, epoch)) if !fetched.batches.is_empty() => (offsets.end().saturating_add(1), epoch),
-            _ => (state.delivered.max(fetched.next_offset), fetched.leader_epoch),
-        };
+        let Some(state) = partitions.get_mut(fetched.slot) else { return false };
+        if state.position_version != fetched.position_version {
+            return false;
+        }
+
+        if let Some((offsets, _)) = &taken {
+            state.first_uncommitted.get_or_insert(*offsets.start());
+        }
+        match taken {
+            Some((offsets, epoch)) if !fetched.batches.is_empty() => {
+                state.delivered = offsets.end().saturating_add(1);
+                state.delivered_epoch = epoch;
+            }
+            _ => {
+                state.delivered = state.delivered.max(fetched.next_offset);
+                state.delivered_epoch = fetched.leader_epoch;
+            }
+        }
         true
     }
 
@@ -226,10 +244,10 @@ impl Shared {
     /// Changes the state of a partition of this consumer.
     pub(crate) fn update(&self, topic: &str, partition: i32, change: impl FnOnce(&mut PartitionState)) -> Result<()> {
         let mut partitions = self.partitions.lock();
-        let is_match =
-            |state: &&mut PartitionState| &*state.topic == topic && state.partition == partition && state.is_owned;
-        let missing = || Error::new(Kind::Config, format!("{topic}-{partition} is not assigned to this consumer"));
-        change(partitions.iter_mut().find(is_match).ok_or_else(missing)?);
+        let Some(state) = partitions.iter_mut().find(|state| state.is_owned && state.is(topic, partition)) else {
+            return Err(Error::new(Kind::Config, format!("{topic}-{partition} is not assigned to this consumer")));
+        };
+        change(state);
         drop(partitions);
         self.wake.notify_one();
         Ok(())

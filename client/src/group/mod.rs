@@ -165,25 +165,30 @@ impl Group {
     /// Sets the start offsets of assigned partitions.
     fn set_start_offsets(&self, added: &[TopicPartition], committed: &BTreeMap<TopicPartition, OffsetAndMetadata>) {
         let mut partitions = self.shared.partitions.lock();
-        let known =
-            partitions.iter().enumerate().map(|(at, state)| (TopicPartition::new(&*state.topic, state.partition), at));
-        let known: HashMap<TopicPartition, usize> = known.collect();
+        let slots: HashMap<TopicPartition, usize> = partitions.iter().map(PartitionState::name).zip(0..).collect();
+
         for partition in added {
-            let found = committed.get(partition).map(|found| (found.offset, found.leader_epoch.unwrap_or(-1)));
-            let (offset, epoch) = found.unwrap_or((-1, -1));
-            let mut new_state = PartitionState::new(&partition.topic, partition.partition, self.settings.start, offset);
-            new_state.is_active = false;
-            new_state.committed = offset;
-            new_state.position_epoch = epoch;
-            new_state.delivered_epoch = epoch;
-            new_state.processed = (offset, epoch);
-            match known.get(partition).and_then(|at| partitions.get_mut(*at)) {
-                Some(known) => {
-                    new_state.position_version = known.position_version.wrapping_add(1);
-                    new_state.is_fetching = known.is_fetching;
-                    *known = new_state;
+            let (offset, epoch) = match committed.get(partition) {
+                Some(committed) => (committed.offset, committed.leader_epoch.unwrap_or(-1)),
+                None => (-1, -1),
+            };
+            let mut state = PartitionState {
+                is_active: false,
+                committed: offset,
+                position_epoch: epoch,
+                delivered_epoch: epoch,
+                processed: (offset, epoch),
+                ..PartitionState::new(&partition.topic, partition.partition, self.settings.start, offset)
+            };
+
+            match slots.get(partition) {
+                Some(&slot) => {
+                    // A fetch of an earlier assignment may still be in flight. The new version drops its records.
+                    state.position_version = partitions[slot].position_version.wrapping_add(1);
+                    state.is_fetching = partitions[slot].is_fetching;
+                    partitions[slot] = state;
                 }
-                None => partitions.push(new_state),
+                None => partitions.push(state),
             }
         }
     }
@@ -251,17 +256,17 @@ impl Group {
         self.update_each(released, |state| {
             state.is_owned = false;
             if let Some(loss) = Loss::of(state) {
-                self.losses.lock().insert(TopicPartition::new(&*state.topic, state.partition), loss);
+                self.losses.lock().insert(state.name(), loss);
             }
             if state.first_uncommitted.take().is_some() {
-                self.interrupted.lock().insert(TopicPartition::new(&*state.topic, state.partition), state.delivered);
+                self.interrupted.lock().insert(state.name(), state.delivered);
             }
         });
     }
 
     fn update_each(&self, partitions: &PartitionSet, mut change: impl FnMut(&mut PartitionState)) {
         for state in self.shared.partitions.lock().iter_mut().filter(|state| state.is_owned) {
-            if partitions.contains(&TopicPartition::new(&*state.topic, state.partition)) {
+            if partitions.contains(&state.name()) {
                 change(state);
             }
         }

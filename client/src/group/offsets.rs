@@ -65,21 +65,26 @@ pub(crate) type Offsets = BTreeMap<TopicPartition, OffsetAndMetadata>;
 impl Group {
     /// Returns the offsets after the last returned records.
     pub(crate) fn delivered(&self) -> Offsets {
-        let partitions = self.shared.partitions.lock();
-        let known = partitions.iter().filter(|state| state.is_owned && state.delivered >= 0);
-        let offset = |state: &super::PartitionState| OffsetAndMetadata::of((state.delivered, state.delivered_epoch));
-        known.map(|state| (TopicPartition::new(&*state.topic, state.partition), offset(state))).collect()
+        let mut offsets = Offsets::new();
+        for state in self.shared.partitions.lock().iter() {
+            if state.is_owned && state.delivered >= 0 {
+                offsets.insert(state.name(), OffsetAndMetadata::of((state.delivered, state.delivered_epoch)));
+            }
+        }
+        offsets
     }
 
     /// Returns the offsets of processed records that are not committed.
     pub(super) fn uncommitted(&self, of: &PartitionSet) -> Offsets {
-        let partitions = self.shared.partitions.lock();
-        let due = partitions
-            .iter()
-            .filter(|state| state.is_owned && state.processed.0 >= 0 && state.processed.0 != state.committed);
-        let due = due
-            .map(|state| (TopicPartition::new(&*state.topic, state.partition), OffsetAndMetadata::of(state.processed)));
-        due.filter(|(partition, _)| of.contains(partition)).collect()
+        let mut offsets = Offsets::new();
+        for state in self.shared.partitions.lock().iter() {
+            let (processed, _) = state.processed;
+            if state.is_owned && processed >= 0 && processed != state.committed {
+                offsets.insert(state.name(), OffsetAndMetadata::of(state.processed));
+            }
+        }
+        offsets.retain(|partition, _| of.contains(partition));
+        offsets
     }
 
     /// Commits processed records at the interval of [`Commit::Auto`].
@@ -227,12 +232,13 @@ impl Group {
     /// Notes that offsets were committed, alone or with a transaction.
     pub(crate) fn mark_committed(&self, offsets: &Offsets) {
         for state in self.shared.partitions.lock().iter_mut() {
-            let partition = TopicPartition::new(&*state.topic, state.partition);
+            let partition = state.name();
             let Some(offset) = offsets.get(&partition) else { continue };
             if state.is_owned {
                 state.committed = offset.offset;
-                state.first_uncommitted =
-                    state.first_uncommitted.and(Some(offset.offset)).filter(|first| *first < state.delivered);
+                if state.first_uncommitted.is_some() {
+                    state.first_uncommitted = (offset.offset < state.delivered).then_some(offset.offset);
+                }
             }
             // If the partition is back at an earlier position, its records come again in spite of the commit.
             let mut losses = self.losses.lock();

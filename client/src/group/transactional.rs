@@ -5,7 +5,7 @@
 //! may have a valid generation again by then. So the member remembers such partitions until it rewinds.
 
 use super::offsets::Offsets;
-use super::{Commit, Group, Identity, OffsetAndMetadata, TopicPartition};
+use super::{Commit, Group, Identity, OffsetAndMetadata};
 use crate::error::{Error, Kind, Result};
 
 impl Group {
@@ -33,7 +33,7 @@ impl Group {
         for state in partitions.iter().filter(|state| state.is_owned && state.delivered >= 0) {
             if state.delivered != state.committed || state.first_uncommitted.is_some() {
                 let offset = OffsetAndMetadata::of((state.delivered, state.delivered_epoch));
-                offsets.insert(TopicPartition::new(&*state.topic, state.partition), offset);
+                offsets.insert(state.name(), offset);
             }
         }
         // The coordinator does not check a commit without a generation.

@@ -248,7 +248,8 @@ impl Accumulator {
         for queue in self.queues.values_mut() {
             let is_next = queue.is_last_the_next();
             if let Some(last) = queue.batches.back_mut() {
-                is_news |= !std::mem::replace(&mut last.is_urgent, true) && is_next;
+                is_news |= is_next && !last.is_urgent;
+                last.is_urgent = true;
             }
         }
         is_news
@@ -318,11 +319,14 @@ impl Accumulator {
 
     /// Returns the partitions with a batch that can be sent now, the one with the oldest batch first.
     pub(crate) fn ready(&self, now: Instant) -> Vec<PartitionId> {
-        let has_identity =
-            |queue: &Queue| !self.settings.idempotent || queue.identity.is_some() || self.identity.is_some();
-        let next = |queue: &Queue| Some(queue.batches.get(queue.next_to_send(now, &self.settings)?)?.number);
-        let queues = self.queues.iter().filter(|(_, queue)| has_identity(queue));
-        let mut ready: Vec<_> = queues.filter_map(|(target, queue)| Some((next(queue)?, target))).collect();
+        let mut ready = Vec::new();
+        for (target, queue) in self.queues.iter() {
+            let has_identity = !self.settings.idempotent || queue.identity.is_some() || self.identity.is_some();
+            if has_identity && let Some(at) = queue.next_to_send(now, &self.settings) {
+                ready.push((queue.batches[at].number, target));
+            }
+        }
+
         ready.sort_unstable_by_key(|(number, _)| *number);
         ready.into_iter().map(|(_, target)| target.clone()).collect()
     }
@@ -382,7 +386,8 @@ impl Accumulator {
             Outcome::Failed(error) if is_missed(batch, &error) && !is_late => {
                 batch.retry(error, false);
                 queue.recovering = true;
-                if is_first && !std::mem::replace(&mut queue.has_gap, true) {
+                if is_first && !queue.has_gap {
+                    queue.has_gap = true;
                     queue.retry_at = Some(now + backoff);
                 }
             }
@@ -491,10 +496,14 @@ impl Accumulator {
                 failed.find_map(|batch| Some(batch.last_error.clone()?.with_possibly_written(false)));
         }
         queue.batches.retain(|batch| batch.state != State::Done);
+
+        // A failed batch is sent again only after every later one has a response, or they could change places.
         if queue.in_flight() > 0 {
             return;
         }
         queue.recovering = false;
+
+        // With a new epoch, the broker could not recognise a batch that it has already written.
         if queue.has_gap && !self.settings.transactional && !queue.batches.iter().any(Batch::may_be_written) {
             let old = queue.identity.take();
             queue.identity = old.and_then(ProducerIdentity::next);

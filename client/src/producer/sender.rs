@@ -86,8 +86,15 @@ enum Event {
 /// Leaders that a response names for rejected batches (KIP-951), with their epochs and addresses.
 #[derive(Default)]
 struct NamedLeaders {
-    leaders: Vec<(PartitionId, Uuid, (i32, i32))>,
+    leaders: Vec<NamedLeader>,
     brokers: Vec<Broker>,
+}
+
+struct NamedLeader {
+    target: PartitionId,
+    topic_id: Uuid,
+    broker: i32,
+    epoch: i32,
 }
 
 /// A batch with its header.
@@ -327,20 +334,7 @@ impl Sender {
         match event {
             Event::Answered { leader, sent, outcomes, named, throttle_time_ms } => {
                 self.client.hooks().throttled(leader, throttle_time_ms);
-                if let Some(count) = self.in_flight.get_mut(&leader) {
-                    *count = count.saturating_sub(1);
-                }
-                let is_news = |(target, id, leader): &(PartitionId, Uuid, (i32, i32))| {
-                    self.client.update_leader((&target.0, *id, target.1), *leader, &named.brokers)
-                };
-                let (moved, known): (Vec<_>, Vec<_>) = named.leaders.into_iter().partition(is_news);
-                // A broker that sends us to itself is another one. Batches in flight must not be overtaken on a new connection.
-                if known.iter().any(|(.., (named, _))| *named == leader) && self.in_flight.get(&leader) == Some(&0) {
-                    self.client.distrust_connection(leader);
-                }
-                self.handle_outcomes(leader, sent.into_iter().zip(outcomes).collect());
-                let mut accumulator = self.shared.accumulator.lock();
-                moved.iter().for_each(|(target, ..)| accumulator.retry_now(target));
+                self.handle_response(leader, sent.into_iter().zip(outcomes).collect(), named);
             }
             Event::Connected { leader, result } => {
                 self.connecting_to.remove(&leader);
@@ -379,6 +373,34 @@ impl Sender {
                     Err(error) => accumulator.fail_all(&error),
                 }
             }
+        }
+    }
+
+    /// Ends a request: notes the leaders that its response names, then the outcomes of its batches.
+    fn handle_response(&mut self, leader: i32, answers: Vec<((PartitionId, u64), Outcome)>, named: NamedLeaders) {
+        if let Some(count) = self.in_flight.get_mut(&leader) {
+            *count = count.saturating_sub(1);
+        }
+
+        let mut moved = Vec::new();
+        let mut names_itself = false;
+        for NamedLeader { target, topic_id, broker, epoch } in named.leaders {
+            if self.client.update_leader((&target.0, topic_id, target.1), (broker, epoch), &named.brokers) {
+                moved.push(target);
+            } else if broker == leader {
+                names_itself = true;
+            }
+        }
+        // A broker that sends us to itself is another one. Batches in flight must not be overtaken on a new connection.
+        if names_itself && self.in_flight.get(&leader) == Some(&0) {
+            self.client.distrust_connection(leader);
+        }
+
+        // The outcomes come first, because they set the pause that a new leader ends.
+        self.handle_outcomes(leader, answers);
+        let mut accumulator = self.shared.accumulator.lock();
+        for target in &moved {
+            accumulator.retry_now(target);
         }
     }
 
@@ -490,26 +512,28 @@ async fn wait_for_response(
     response: impl Future<Output = Result<ProduceResponse>>,
 ) -> Event {
     let mut named = NamedLeaders::default();
-    let mut throttle_time_ms = 0;
-    let outcomes = match response.await {
-        Ok(response) => {
-            throttle_time_ms = response.throttle_time_ms;
-            named.brokers = response.node_endpoints.iter().map(broker).collect();
-            let outcome = |(target, _): &(PartitionId, u64)| {
-                let found = partition_response(&response, &ids, target);
-                if let Some(LeaderIdAndEpoch { leader_id: leader @ 0.., leader_epoch }) =
-                    found.map(|found| &found.current_leader)
-                {
-                    let id = ids.get(&target.0).copied().unwrap_or_default();
-                    named.leaders.push((target.clone(), id, (*leader, *leader_epoch)));
-                }
-                outcome(found, target)
-            };
-            sent.iter().map(outcome).collect()
+    let response = match response.await {
+        Ok(response) => response,
+        Err(error) => {
+            let outcomes = vec![Outcome::Failed(error); sent.len()];
+            return Event::Answered { leader, sent, outcomes, named, throttle_time_ms: 0 };
         }
-        Err(error) => sent.iter().map(|_| Outcome::Failed(error.clone())).collect(),
     };
-    Event::Answered { leader, sent, outcomes, named, throttle_time_ms }
+
+    named.brokers = response.node_endpoints.iter().map(broker).collect();
+    let mut outcomes = Vec::with_capacity(sent.len());
+    for (target, _) in &sent {
+        let partition = partition_response(&response, &ids, target);
+        if let Some(partition) = partition
+            && partition.current_leader.leader_id >= 0
+        {
+            let LeaderIdAndEpoch { leader_id: broker, leader_epoch: epoch } = partition.current_leader;
+            let topic_id = ids.get(&target.0).copied().unwrap_or_default();
+            named.leaders.push(NamedLeader { target: target.clone(), topic_id, broker, epoch });
+        }
+        outcomes.push(outcome(partition, target));
+    }
+    Event::Answered { leader, sent, outcomes, named, throttle_time_ms: response.throttle_time_ms }
 }
 
 /// Waits until a request with `acks=0` is written to the socket, which counts as its acknowledgement.

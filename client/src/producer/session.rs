@@ -207,7 +207,9 @@ impl Session {
 
     async fn finish_abort(&self) -> Result<()> {
         self.shared.flush().await;
+        // The abort must not overtake a request that adds partitions.
         drop(self.adding.lock().await);
+
         let needs_epoch = match self.end(false).await {
             Ok(()) => !self.protocol.renews_epoch && self.state.lock().contents.is_started,
             // Nothing has reached the coordinator, or it has forgotten an id that was idle.
@@ -270,9 +272,12 @@ impl Session {
     ) -> Option<(ProducerIdentity, Vec<PartitionId>)> {
         let mut state = self.state.lock();
         state.contents.is_started |= !ready.is_empty();
-        let is_missing =
-            |partition: &mut PartitionId| !self.protocol.renews_epoch && !state.contents.partitions.contains(partition);
-        let missing: Vec<PartitionId> = ready.extract_if(.., is_missing).collect();
+        if self.protocol.renews_epoch {
+            return None;
+        }
+
+        let added = &state.contents.partitions;
+        let missing: Vec<PartitionId> = ready.extract_if(.., |partition| !added.contains(partition)).collect();
         (!missing.is_empty()).then_some((state.identity, missing))
     }
 

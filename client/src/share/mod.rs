@@ -408,12 +408,14 @@ impl ShareConsumer {
         });
         let mut ready = Vec::new();
         for (node, partitions) in &self.routes {
-            let wanted: BTreeSet<_> =
-                partitions.iter().filter(|partition| !self.paused.contains_key(partition)).copied().collect();
-            if self.sessions.entry(*node).or_insert_with(|| Session::new(now)).may_fetch(&wanted, now) {
-                ready.push((*node, wanted));
+            let mut unpaused = partitions.clone();
+            unpaused.retain(|partition| !self.paused.contains_key(partition));
+            let session = self.sessions.entry(*node).or_insert_with(|| Session::new(now));
+            if session.may_fetch(&unpaused, now) {
+                ready.push((*node, unpaused));
             }
         }
+        // The leaders after the one that was asked last come first.
         ready.sort_by_key(|(node, _)| *node <= self.last_turn);
 
         let is_divided = self.settings.mode == AcquireMode::RecordLimit && self.routes.len() > 1;
@@ -426,14 +428,14 @@ impl ShareConsumer {
         let mut room =
             if self.settings.mode == AcquireMode::RecordLimit { limit.saturating_sub(asked) } else { usize::MAX };
         let part = if is_divided { limit.div_ceil(self.routes.len()) } else { limit };
-        for (node, wanted) in ready {
+        for (node, partitions) in ready {
             let records = part.min(room);
             if records == 0 {
                 break;
             }
             let Some(session) = self.sessions.get_mut(&node) else { break };
 
-            let request = session.fetch(&self.settings, wanted, records, wait, now);
+            let request = session.fetch(&self.settings, partitions, records, wait, now);
             spawn_request(&mut self.requests, &self.client, node, request);
             room -= records;
             self.last_turn = node;
