@@ -213,14 +213,16 @@ impl Log {
 
     /// Appends one internal entry, or batches.
     fn append_run(&mut self, run: &[LogEntry]) -> Result<(), StorageError> {
-        let mut end = {
+        let (mut last, mut next_offset) = {
             let state = self.shared.state.read();
             (state.last, state.next_offset)
         };
+        // The whole run is checked before any of it is written.
         let mut frames = Vec::with_capacity(run.len());
         for entry in run {
             let frame = parse_trusted(&entry.frame).map_err(|error| self.shared.misuse(error.to_string()))?;
-            end = (entry.id, self.check_follows(end, entry.id, &frame)?);
+            next_offset = self.check_follows(last, next_offset, entry.id, &frame)?;
+            last = entry.id;
             frames.push(frame);
         }
 
@@ -286,7 +288,8 @@ impl Log {
     /// Checks that an entry continues a log that ends with `last`. Returns the offset after it.
     fn check_follows(
         &self,
-        (last, end): (EntryId, Offset),
+        last: EntryId,
+        end: Offset,
         id: EntryId,
         frame: &Frame<'_>,
     ) -> Result<Offset, StorageError> {

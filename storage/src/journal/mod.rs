@@ -465,12 +465,14 @@ fn take_unused(
     after: &Replay,
     file_bytes: u64,
 ) -> Result<Option<JournalFile>, StorageError> {
-    let is_unused = |(_, file): &(usize, &JournalFile)| file.length > 0 && after.unused_files.contains(&file.path);
-    let fits = |file: &JournalFile| (file_bytes..=file_bytes.saturating_mul(MAX_LENGTH_FACTOR)).contains(&file.length);
-    let best = old.iter().enumerate().filter(is_unused).max_by_key(|(_, file)| (fits(file), file.length));
-    let Some(place) = best.map(|(place, _)| place) else { return Ok(None) };
-    let mut unused = old.swap_remove(place);
-    if unused.length > file_bytes.saturating_mul(MAX_LENGTH_FACTOR) {
+    let max_length = file_bytes.saturating_mul(MAX_LENGTH_FACTOR);
+    let unused = old.iter().enumerate().filter(|(_, file)| file.length > 0 && after.unused_files.contains(&file.path));
+    // A file of the usual length is best, and then the longest one.
+    let best = unused.max_by_key(|(_, file)| ((file_bytes..=max_length).contains(&file.length), file.length));
+    let Some((slot, _)) = best else { return Ok(None) };
+
+    let mut unused = old.swap_remove(slot);
+    if unused.length > max_length {
         unused.file.set_len(file_bytes).context("truncate", &unused.path)?;
         unused.length = file_bytes;
     }

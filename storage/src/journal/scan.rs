@@ -61,8 +61,8 @@ pub(crate) fn scan(
     check_version(path, &window.read(0, BLOCK)?)?;
 
     let mut records = Vec::new();
-    let mut newest = None::<Header>;
-    let mut laps = BTreeMap::<u64, Vec<u64>>::new();
+    let mut newest: Option<Header> = None;
+    let mut laps: BTreeMap<u64, Vec<u64>> = BTreeMap::new();
     let mut position = 0;
     while position < length {
         // Only the first record says which lap counts.

@@ -94,6 +94,7 @@ impl Log {
         if planted!(CutNotJournalled) {
             return Ok(true);
         }
+        // A plan that waits has had its record made durable already (safety rule 4).
         if !plan.waits_for_record {
             self.changes.push(plan.change());
         }
