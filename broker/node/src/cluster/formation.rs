@@ -93,11 +93,10 @@ impl Formation {
 
     /// Returns the request to send to them: who they are or, once one has named a cluster, to join it.
     pub fn request(&self) -> Bytes {
-        let request = match self.joining.as_ref().filter(|_| self.unanswered < UNANSWERED_LIMIT) {
-            None => PeerRequest::Introduction(true),
-            Some(_) => {
-                PeerRequest::Controller(forward::encode(&Request::RegisterBroker(self.registration.clone())).into())
-            }
+        let request = if self.joining.is_none() || self.unanswered >= UNANSWERED_LIMIT {
+            PeerRequest::Introduction(true)
+        } else {
+            PeerRequest::Controller(forward::encode(&Request::RegisterBroker(self.registration.clone())).into())
         };
         RequestEnvelope { request: Some(request) }.encode_to_vec().into()
     }
@@ -183,9 +182,8 @@ impl Formation {
         let node_id = self.identity.node_id;
         match reply {
             Reply::Registered { cluster_id, controllers } => {
-                let (Some(founders), Some(raft_id)) = (self.joining.take(), controllers.raft_id_on(node_id)) else {
-                    return Ok(false);
-                };
+                let Some(founders) = self.joining.take() else { return Ok(false) };
+                let Some(raft_id) = controllers.raft_id_on(node_id) else { return Ok(false) };
                 self.identity.join_cluster(self.disk.as_ref(), &self.root, cluster_id, founders, raft_id)?;
                 Ok(true)
             }

@@ -67,12 +67,12 @@ impl PeerState {
 }
 
 #[derive(Default)]
-struct State {
+struct HeartbeatState {
     peers: BTreeMap<i32, PeerState>,
     next_heartbeat: Monotonic,
 }
 
-impl State {
+impl HeartbeatState {
     fn is_large(&self) -> bool {
         self.peers.len() > HEARTBEATS_AT_A_TIME
     }
@@ -82,7 +82,7 @@ impl State {
 pub(crate) struct Heartbeats {
     /// Random number that identifies this run of the process.
     pub(crate) incarnation: u64,
-    state: Mutex<State>,
+    state: Mutex<HeartbeatState>,
     /// Whether the disk of any peer is exhausted, so that a Produce need not take the lock to find out.
     is_any_exhausted: AtomicBool,
 }

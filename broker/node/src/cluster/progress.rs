@@ -20,11 +20,11 @@ pub(crate) struct Progress {
     /// This directory and this process. The sequence number is that of the start.
     start: Mark,
     may_vote: AtomicBool,
-    state: Mutex<State>,
+    state: Mutex<ProgressState>,
 }
 
 #[derive(Default)]
-struct State {
+struct ProgressState {
     file: ProgressFile,
     /// The file on the disk lacks something.
     is_changed: bool,
@@ -68,7 +68,7 @@ impl Progress {
         Self {
             start: Mark { directory: directory.as_u64_pair().1, incarnation, sequence },
             may_vote: AtomicBool::new(false),
-            state: Mutex::new(State { file, last_news: now, ..State::default() }),
+            state: Mutex::new(ProgressState { file, last_news: now, ..ProgressState::default() }),
         }
     }
 
@@ -126,7 +126,7 @@ impl Progress {
     }
 
     /// Compares this directory with what a peer has seen of it.
-    fn compare(&self, state: &mut State, from: i32, report: DirectoryReport, sequence: u64, now: Monotonic) {
+    fn compare(&self, state: &mut ProgressState, from: i32, report: DirectoryReport, sequence: u64, now: Monotonic) {
         let own = Mark { sequence, ..self.start };
         let lost =
             report.receiver.filter(|seen| seen.directory == own.directory && !state.file.has_reached(*seen, own));
@@ -164,7 +164,7 @@ impl Progress {
     }
 
     /// Remembers how far a peer's directory has come. The mark of another process counts only after that process has seen the old one.
-    fn remember(&self, state: &mut State, from: i32, report: DirectoryReport) {
+    fn remember(&self, state: &mut ProgressState, from: i32, report: DirectoryReport) {
         let known = state.file.peers.get(&from).copied();
         if report.is_old_copy && report.replaces == known {
             let evidence =
@@ -188,7 +188,7 @@ impl Progress {
         self.refuse_locked(&mut self.state.lock(), refusal, evidence);
     }
 
-    fn refuse_locked(&self, state: &mut State, refusal: Refusal, evidence: String) {
+    fn refuse_locked(&self, state: &mut ProgressState, refusal: Refusal, evidence: String) {
         self.may_vote.store(false, Ordering::Release);
         if state.file.refusal.is_none() {
             state.file.refusal = Some(refusal.into());

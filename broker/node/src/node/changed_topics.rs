@@ -32,9 +32,13 @@ impl<'a> ChangedTopics<'a> {
         names.extend(image.settings_changed_since(before, ResourceType::Topic));
         names.extend(image.mirrors.topics_changed_since(&before.mirrors));
         let mut replaced = BTreeSet::new();
-        for (then, now) in image.topics_changed_since(before) {
-            replaced.extend(then.map(|topic| topic.id));
-            names.extend(now.map(|topic| topic.name.as_str()));
+        for (old, new) in image.topics_changed_since(before) {
+            if let Some(old) = old {
+                replaced.insert(old.id);
+            }
+            if let Some(new) = new {
+                names.insert(new.name.as_str());
+            }
         }
         let topics = names.into_iter().filter_map(|name| image.topic(name)).collect();
         Self { topics, removes: !replaced.is_empty(), replaced: Some(replaced) }

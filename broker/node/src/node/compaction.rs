@@ -21,14 +21,14 @@ pub struct CompactionPass {
     pub ratio: f64,
 }
 
-struct Candidate {
+struct DirtyLog {
     partition: Arc<dyn Partition>,
     bounds: CompactionOptions,
     dirtiness: Dirtiness,
     is_overdue: bool,
 }
 
-impl Candidate {
+impl DirtyLog {
     /// Logs with a greater priority go first. One that failed comes last, or every round would end with it.
     fn priority(&self) -> (bool, bool, f64) {
         (!self.dirtiness.has_failed, self.is_overdue, self.dirtiness.ratio())
@@ -45,9 +45,9 @@ impl Node {
     /// Compacts the log with the highest priority. Returns `None` if no log is due. Call it from one thread only.
     pub fn compact(&self, wall: Timestamp, throttle: Throttle<'_>, outbox: &mut dyn Outbox) -> Option<CompactionPass> {
         let cleaner = self.cleaner_config();
-        let mut due: Vec<Candidate> =
+        let mut due: Vec<DirtyLog> =
             self.partitions().into_iter().filter_map(|partition| self.candidate(partition, &cleaner, wall)).collect();
-        due.sort_by(|one, other| other.priority().partial_cmp(&one.priority()).unwrap_or(Ordering::Equal));
+        due.sort_by(|left, right| right.priority().partial_cmp(&left.priority()).unwrap_or(Ordering::Equal));
         // Other writes use the same free space, so check it as compaction goes on.
         let throttle: Throttle<'_> =
             &mut |bytes| if self.room_bytes() == 0 { Err(StorageError::Interrupted) } else { throttle(bytes) };
@@ -70,10 +70,10 @@ impl Node {
         None
     }
 
-    fn candidate(&self, partition: Arc<dyn Partition>, cleaner: &CleanerConfig, wall: Timestamp) -> Option<Candidate> {
-        let (config, settled, last_stable_offset) = Arc::clone(&partition).compaction_input()?;
+    fn candidate(&self, partition: Arc<dyn Partition>, cleaner: &CleanerConfig, wall: Timestamp) -> Option<DirtyLog> {
+        let (config, raft_first_index, last_stable_offset) = Arc::clone(&partition).compaction_input()?;
         let bounds = CompactionOptions {
-            raft_first_index: settled,
+            raft_first_index,
             last_stable_offset,
             now: wall,
             min_lag_ms: config.min_compaction_lag_ms,
@@ -94,7 +94,7 @@ impl Node {
         let is_overdue =
             dirtiness.oldest.is_some_and(|oldest| wall.0.saturating_sub(oldest.0) > config.max_compaction_lag_ms);
         let is_due = dirtiness.dirty_bytes > 0 && (is_overdue || dirtiness.ratio() >= config.min_dirty_ratio);
-        is_due.then_some(Candidate { partition, bounds, dirtiness, is_overdue })
+        is_due.then_some(DirtyLog { partition, bounds, dirtiness, is_overdue })
     }
 
     /// Bytes that compaction may use. It leaves the configured floor of free space to new records. Below the floor it

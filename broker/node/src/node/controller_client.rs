@@ -206,11 +206,13 @@ impl Node {
             }
         }
         // Its partitions start once it is registered, so the comparison of directories has to come first (rule 21).
-        *reply = (self.context.progress.may_vote() && !self.is_registered()).then(|| {
+        *reply = if self.context.progress.may_vote() && !self.is_registered() {
             let incarnation = self.context.heartbeats.incarnation;
             let registration = self.identity.registration(&self.options, incarnation);
-            self.ask_controller(Request::RegisterBroker(registration), clock, outbox)
-        });
+            Some(self.ask_controller(Request::RegisterBroker(registration), clock, outbox))
+        } else {
+            None
+        };
     }
 
     /// Whether the cluster knows that this process is alive. A broker that was fenced has to register again.

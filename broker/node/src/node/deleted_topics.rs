@@ -12,10 +12,10 @@ use crate::node::Node;
 
 /// The topics that were deleted since the node started, and not created again.
 #[derive(Default)]
-pub(crate) struct DeletedTopics(Mutex<State>);
+pub(crate) struct DeletedTopics(Mutex<DeletedNames>);
 
 #[derive(Default)]
-struct State {
+struct DeletedNames {
     image: Arc<Image>,
     names: BTreeSet<String>,
 }
@@ -28,8 +28,8 @@ impl DeletedTopics {
             return;
         }
         let before = std::mem::replace(&mut state.image, Arc::clone(image));
-        for (then, now) in image.topics_changed_since(&before) {
-            match (then, now) {
+        for (old, new) in image.topics_changed_since(&before) {
+            match (old, new) {
                 (_, Some(created)) => {
                     state.names.remove(&created.name);
                 }

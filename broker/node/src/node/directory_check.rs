@@ -12,18 +12,25 @@ use crate::peer::directories::{DirectoryReport, Refusal};
 
 /// The state of the periodic saves.
 #[derive(Default)]
-pub(crate) struct ProgressSaves(Mutex<State>);
+pub(crate) struct ProgressSaves(Mutex<SaveState>);
 
 #[derive(Default)]
-struct State {
+struct SaveState {
     next: Monotonic,
     is_due: bool,
-    /// The journal's sequence number and the unsynced bytes when a save was last due.
-    written: (u64, u64),
+    /// What was written when a save was last due.
+    written: Written,
     /// The log already says that saves fail.
     is_failing: bool,
     /// Why this node must exit, once that is saved as far as the disk allows.
     refusal: Option<String>,
+}
+
+/// How much the store has written.
+#[derive(Clone, Copy, Default)]
+struct Written {
+    journal_sequence: u64,
+    unsynced_bytes: u64,
 }
 
 impl Node {
@@ -75,7 +82,11 @@ impl Node {
             self.advance_journal()?;
         }
         self.save_progress(is_due);
-        self.refusal().filter(|_| self.is_ready()).map_or(Ok(()), |reason| Err(Fatal::Refused(reason)))
+
+        match self.refusal() {
+            Some(reason) if self.is_ready() => Err(Fatal::Refused(reason)),
+            _ => Ok(()),
+        }
     }
 
     /// Saves what is urgent, and the rest if it `is_due`. A node works without the file, so that it starts on a full disk, too.
@@ -104,12 +115,19 @@ impl Node {
 
     /// Writes an empty journal record if only topics with `flush.mode=os` have got records, because marks count journal records.
     fn advance_journal(&self) -> Result<(), Fatal> {
-        let written = || (self.store.durable_sequence(), self.store.unsynced_bytes());
-        let (before, now) = (self.progress_saves.0.lock().written, written());
-        if now.0 == before.0 && now.1 != before.1 {
+        let saves = self.progress_saves.0.lock();
+        let before = saves.written;
+        let now = self.written();
+        drop(saves);
+
+        if now.journal_sequence == before.journal_sequence && now.unsynced_bytes != before.unsynced_bytes {
             self.store.write_journal(&[]).map_err(|error| self.context.flush.fail(error))?;
         }
-        self.progress_saves.0.lock().written = written();
+        self.progress_saves.0.lock().written = self.written();
         Ok(())
+    }
+
+    fn written(&self) -> Written {
+        Written { journal_sequence: self.store.durable_sequence(), unsynced_bytes: self.store.unsynced_bytes() }
     }
 }

@@ -85,22 +85,22 @@ impl Node {
             PendingEffect::Effect(_, Effect::LettersWait(ids)) => {
                 self.tell_leaders(ids, PeerRequest::LettersWait, outbox)
             }
-            PendingEffect::Effect(_, Effect::WriteLetters(id, origin)) => self.note_letters(id, origin, outbox),
+            PendingEffect::Effect(_, Effect::WriteLetters(id, origin)) => self.note_dead_letters(id, origin, outbox),
             PendingEffect::Effect(_, Effect::LogFullQueue(id)) => self.log_full_queue(&id),
             PendingEffect::Effect(_, Effect::CountDropped(id, reason, records)) => {
                 self.count_dropped(&id, reason, records)
             }
             PendingEffect::QueueStored(id, fence, answer) => self.queue_stored(id, fence, answer, clock, outbox),
             // If these replicas no longer lead, their successors ask again.
-            PendingEffect::Verified(to, producer, verification, answer) => {
-                if let Some(replica) = self.data(to.0, to.1) {
+            PendingEffect::Verified((topic_id, partition), producer, verification, answer) => {
+                if let Some(replica) = self.data(topic_id, partition) {
                     drop(replica.submit(data::Request::Verified { producer, verification, answer }, clock, outbox));
-                } else if let Some(replica) = self.group(to.0, to.1) {
+                } else if let Some(replica) = self.group(topic_id, partition) {
                     drop(replica.submit(group::Request::Verified { producer, verification, answer }, clock, outbox));
                 }
             }
-            PendingEffect::MarkersWritten(to, id, decision, partitions) => {
-                if let Some(replica) = self.txn(to.0, to.1) {
+            PendingEffect::MarkersWritten((topic_id, partition), id, decision, partitions) => {
+                if let Some(replica) = self.txn(topic_id, partition) {
                     drop(replica.submit(txn::Request::MarkersWritten { id, decision, partitions }, clock, outbox));
                 }
             }
@@ -138,6 +138,7 @@ impl Node {
     /// Sends one request to each node that leads some of the partitions. Those without a known leader are asked later.
     fn send_markers(&self, from: PartitionId, markers: WriteMarkers, outbox: &mut dyn Outbox) {
         let WriteMarkers { transactional_id, marker, partitions } = markers;
+        // The index comes first, so that the image is at least as new as it says (transaction rule 16).
         let known_index = self.controller().published_index().map_or(0, |index| index.0);
         let image = self.image();
         let mut by_node: BTreeMap<i32, Vec<PartitionId>> = BTreeMap::new();

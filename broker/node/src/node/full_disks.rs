@@ -47,11 +47,12 @@ impl Node {
         let image = self.image();
         let partition = image.partition(key.topic_id, key.partition)?;
         exhausted.retain(|node_id| partition.has_replica_on(*node_id));
-        (exhausted.len() * 2 >= partition.replicas.len()).then(|| {
-            format!(
-                "the disks of nodes {exhausted:?} are full, and {key} has no majority without them: free space there"
-            )
-        })
+        if exhausted.len() * 2 < partition.replicas.len() {
+            return None;
+        }
+        Some(format!(
+            "the disks of nodes {exhausted:?} are full, and {key} has no majority without them: free space there"
+        ))
     }
 
     /// Tells the controller's machine which nodes should get no new replicas.

@@ -73,8 +73,9 @@ impl Node {
         let name = |(partition, open): &Candidate| ProducerInPartition::new(open.producer, *partition);
         let request = KnownRequest { open: candidates.iter().map(name).collect() };
         let topic = self.image().topic(TRANSACTIONS_TOPIC).cloned();
-        let leaders =
-            topic.iter().flat_map(|topic| topic.partitions.iter().filter_map(|one| self.leader(topic.id, one.index)));
+        let leaders = topic
+            .iter()
+            .flat_map(|topic| topic.partitions.iter().filter_map(|partition| self.leader(topic.id, partition.index)));
         let mut replies = Vec::new();
         for node_id in leaders.map(|leader| leader.node_id).collect::<BTreeSet<_>>() {
             let (sender, reply) = Reply::pair();
@@ -91,6 +92,8 @@ impl Node {
                 known.extend(response.known);
             }
             candidates.retain(|candidate| !known.contains(&name(candidate)));
+
+            // A coordinator that has not answered may know the transaction (transaction rule 17).
             let mut have_all_answered =
                 topic?.partitions.iter().all(|partition| coordinators.contains(&partition.index));
             if planted!(SilentCoordinatorIgnored) {
@@ -137,7 +140,8 @@ impl Node {
         Box::pin(self.unfinished_transactions(clock, outbox).map(move |answers| {
             let listed = answers.iter().flat_map(|(_, unfinished)| unfinished).flat_map(|transaction| {
                 let partitions = transaction.partitions.iter();
-                partitions.map(|one| ProducerInPartition::new(transaction.producer, (one.topic_id, one.partition)))
+                partitions
+                    .map(|listed| ProducerInPartition::new(transaction.producer, (listed.topic_id, listed.partition)))
             });
             PeerResponse::Known(KnownResponse {
                 coordinators: answers.iter().map(|(partition, _)| *partition).collect(),
@@ -151,17 +155,23 @@ impl Node {
         let HangingCheck { next, open_before, search, aborts, aborted } = &mut *self.hanging.lock();
         if let Some(hanging) = search.as_mut().and_then(FutureExt::now_or_never) {
             *search = None;
-            aborts.extend(hanging.into_iter().flatten().map(|one| self.abort_hanging(one, clock, outbox)));
+            for transaction in hanging.into_iter().flatten() {
+                aborts.push(self.abort_hanging(transaction, clock, outbox));
+            }
         }
         aborts.retain_mut(|abort| {
             let result = abort.now_or_never();
-            *aborted += u64::from(matches!(result, Some(Ok(true))));
+            if matches!(result, Some(Ok(true))) {
+                *aborted += 1;
+            }
             result.is_none()
         });
         if *next > clock.now {
             return;
         }
         *next = clock.now.after_ms(HANGING_CHECK_MS);
+
+        // Only transactions that were open at the last check, too, are worth a question.
         let start = |(partition, open): &Candidate| (*partition, open.first_offset);
         let mut open = self.open_transactions();
         let before = std::mem::replace(open_before, open.iter().map(start).collect());

@@ -247,23 +247,23 @@ impl Hosting {
         outbox: &mut dyn Outbox,
     ) {
         match self.raft_replica(partition_id) {
-            Some(member) => member.receive(message, held_by_all, outbox),
+            Some(replica) => replica.receive(message, held_by_all, outbox),
             None => self.early.lock().keep(partition_id, message),
         }
     }
 
     /// Starts hibernation of a replica, as its leader says.
-    pub(crate) fn hibernate(&self, rest: &Hibernate, outbox: &mut dyn Outbox) {
-        let topic = Uuid::from_slice(&rest.topic_id).ok();
-        if let Some(member) = topic.and_then(|topic| self.raft_replica((topic, rest.partition))) {
-            member.hibernate(rest, outbox);
+    pub(crate) fn hibernate(&self, message: &Hibernate, outbox: &mut dyn Outbox) {
+        let topic = Uuid::from_slice(&message.topic_id).ok();
+        if let Some(replica) = topic.and_then(|topic| self.raft_replica((topic, message.partition))) {
+            replica.hibernate(message, outbox);
         }
     }
 
     /// Handles the resignation of a leader on another node.
     pub(crate) fn leader_lost(&self, partition_id: PartitionId, node_id: i32, clock: Clock, outbox: &mut dyn Outbox) {
-        if let Some(member) = self.raft_replica(partition_id) {
-            member.node_lost(node_id, clock, outbox);
+        if let Some(replica) = self.raft_replica(partition_id) {
+            replica.node_lost(node_id, clock, outbox);
         }
     }
 
@@ -292,8 +292,10 @@ impl Hosting {
         node.deleted_topics.update(&image);
         let Reconciliation { image: before, found, missing } = &mut *reconciled;
         // Missing replicas belong to topics that may not have changed.
-        let known = before.as_deref().filter(|_| missing.count == 0);
+        let known = if missing.count == 0 { before.as_deref() } else { None };
         let changed = ChangedTopics::since(known, &image, node.identity.node_id);
+
+        // Removal comes first, because a new replica may take over the log of one that has withdrawn.
         let mut removed = Ok(());
         if changed.removes {
             removed = self.remove_absent::<DataMachine>(node, &image, &changed, found, outbox);
@@ -301,7 +303,9 @@ impl Hosting {
             removed = removed.and(self.remove_absent::<TxnMachine>(node, &image, &changed, found, outbox));
         }
         let new = self.update_replicas(node, &image, &changed.topics, clock, outbox);
-        missing.update(&self.create_replicas(node, new, before.is_none(), found, clock, outbox), clock.now);
+        let failed = self.create_replicas(node, new, before.is_none(), found, clock, outbox);
+        missing.update(&failed, clock.now);
+
         if changed.removes {
             // A leader announces itself once, possibly before the image with its partition arrives here. So only
             // partitions that the previous image had are removed.
@@ -321,6 +325,8 @@ impl Hosting {
             log_topic_changes(before, &image);
             log_node_changes(before, &image);
         }
+
+        // By now, the replicas of this image have taken their logs.
         let orphaned = self.remove_orphans(node, found);
         *before = Some(Arc::clone(&image));
         removed.and(orphaned)
@@ -402,11 +408,11 @@ impl Hosting {
                 tracing::error!(replica = %assignment.key, %error, "failed to delete a log that was replaced when its partition was recovered");
             }
         }
-        let mut made = create_missing_logs(node, &new, found, is_first);
+        let mut created = create_missing_logs(node, &new, found, is_first);
         let mut failed = Vec::new();
         for assignment in new {
             let key = assignment.key.clone();
-            let hosted = take_log(&assignment, found, &mut made).and_then(|log| match &*key.topic {
+            let hosted = take_log(&assignment, found, &mut created).and_then(|log| match &*key.topic {
                 OFFSETS_TOPIC => self.create_replica::<GroupMachine>(assignment, log, clock, outbox),
                 TRANSACTIONS_TOPIC => self.create_replica::<TxnMachine>(assignment, log, clock, outbox),
                 _ => self.create_replica::<DataMachine>(assignment, log, clock, outbox),
@@ -426,17 +432,18 @@ impl Hosting {
         clock: Clock,
         outbox: &mut dyn Outbox,
     ) -> Option<Assignment<'a>> {
-        let here = M::replicas(self).read().get(&assignment.key.partition_id()).cloned();
-        let Some(here) = here else { return Some(assignment) };
+        let replica = M::replicas(self).read().get(&assignment.key.partition_id()).cloned();
+        let Some(replica) = replica else { return Some(assignment) };
         if let Some(reason) =
             page_cache_loss::withdrawal_reason(assignment.partition, assignment.raft_id, PageCache::Open)
         {
-            here.withdraw(reason, outbox);
+            replica.withdraw(reason, outbox);
         }
         let Environment { config, cluster } = assignment.environment;
-        if let Some(request) = M::update_request(here.configure(config, cluster)) {
+        let needs_update = replica.configure(config, cluster);
+        if let Some(request) = M::update_request(needs_update) {
             // Rejected if this replica does not lead. The next leader sends the same request to its own machine.
-            drop(here.submit(request, clock, outbox));
+            drop(replica.submit(request, clock, outbox));
         }
         None
     }
@@ -454,7 +461,9 @@ impl Hosting {
         }
         let alone = partition.sole_voter.filter(|alone| alone.raft_id == raft_id);
         let mut lacks_entries = alone.is_some() && found.damage.is_some();
-        if let Some(alone) = alone.filter(|alone| found.hard_state.term < alone.term) {
+        if let Some(alone) = alone
+            && found.hard_state.term < alone.term
+        {
             lacks_entries = !page_cache_loss::has_reported_log(&found, &alone);
             if !lacks_entries {
                 page_cache_loss::continue_alone(&node.store, &key, &mut found, alone)?;
@@ -465,34 +474,39 @@ impl Hosting {
             None => catch_panic(|| StartState::<M>::read(&found, &node.context)),
             Some(damage) => Err(damage.to_string()),
         };
-        let (start, broken) = match start {
+        let (start, damage) = match start {
             Ok(start) => (start, None),
             Err(reason) => (StartState::of_unusable_log(&found.log, raft_id), Some(reason)),
         };
-        let here = key.partition_id();
-        let stands_back = page_cache_loss::withdrawal_reason(partition, raft_id, start.page_cache);
-        let stands_back = stands_back.or(lacks_entries.then_some(page_cache_loss::LACKS_ENTRIES));
-        if start.page_cache == PageCache::Lost && stands_back.is_none() {
+        let partition_id = key.partition_id();
+        let withdrawal = page_cache_loss::withdrawal_reason(partition, raft_id, start.page_cache);
+        let withdrawal = withdrawal.or(lacks_entries.then_some(page_cache_loss::LACKS_ENTRIES));
+        if start.page_cache == PageCache::Lost && withdrawal.is_none() {
             let message = "the host has restarted or the disk was moved: acknowledged records after this offset that were only in the page cache (flush.mode=os) are lost";
             node.context.problems.error(at_offset(&key, found.log.next_offset()), message, None);
         }
         let replica = build_replica(key, raft_id, found.log, start, environment, &node.context)?;
         let is_preferred = partition.replicas.first().is_some_and(|first| first.raft_id == raft_id);
-        match (broken, stands_back) {
-            (Some(reason), stands_back) => {
-                Replica::close(&replica, Rejection::Offline { reason }, outbox);
-                stands_back.into_iter().for_each(|reason| replica.withdraw(reason, outbox));
-            }
-            (None, stands_back) if node.context.progress.has_conflict(raft_id) => {
-                replica.locked_step(outbox, |replica, inner, outbox| replica.stop_for_conflict(inner, outbox));
-                stands_back.into_iter().for_each(|reason| replica.withdraw(reason, outbox));
-            }
-            (None, Some(reason)) => replica.withdraw(reason, outbox),
-            (None, None) if is_preferred || alone.is_some() => Replica::campaign(&replica, clock, outbox),
-            (None, None) => Replica::tick(&replica, clock, outbox),
+
+        let mut is_offline = true;
+        if let Some(reason) = damage {
+            Replica::close(&replica, Rejection::Offline { reason }, outbox);
+        } else if node.context.progress.has_conflict(raft_id) {
+            replica.locked_step(outbox, |replica, inner, outbox| replica.stop_for_conflict(inner, outbox));
+        } else {
+            is_offline = false;
         }
-        M::replicas(self).write().insert(here, Arc::clone(&replica));
-        for message in self.early.lock().take(here) {
+
+        // A withdrawal comes second, because what it reports of the log depends on whether the replica is offline.
+        match withdrawal {
+            Some(reason) => replica.withdraw(reason, outbox),
+            None if is_offline => {}
+            None if is_preferred || alone.is_some() => Replica::campaign(&replica, clock, outbox),
+            None => Replica::tick(&replica, clock, outbox),
+        }
+
+        M::replicas(self).write().insert(partition_id, Arc::clone(&replica));
+        for message in self.early.lock().take(partition_id) {
             Arc::clone(&replica).receive(message, Index(0), outbox);
         }
         Ok(())
@@ -503,7 +517,7 @@ impl Hosting {
         &self,
         node: &Node,
         partition_id: PartitionId,
-        delivery: IncomingTransfer,
+        transfer: IncomingTransfer,
         clock: Clock,
         outbox: &mut dyn Outbox,
     ) -> Result<(), NodeError> {
@@ -511,9 +525,9 @@ impl Hosting {
         let reconciled = self.reconciled.lock();
         let topic = reconciled.image.as_ref().and_then(|image| image.topic_by_id(partition_id.0).cloned());
         match topic.as_ref().map(|topic| &*topic.name) {
-            Some(OFFSETS_TOPIC) => self.install_log::<GroupMachine>(node, partition_id, delivery, clock, outbox),
-            Some(TRANSACTIONS_TOPIC) => self.install_log::<TxnMachine>(node, partition_id, delivery, clock, outbox),
-            _ => self.install_log::<DataMachine>(node, partition_id, delivery, clock, outbox),
+            Some(OFFSETS_TOPIC) => self.install_log::<GroupMachine>(node, partition_id, transfer, clock, outbox),
+            Some(TRANSACTIONS_TOPIC) => self.install_log::<TxnMachine>(node, partition_id, transfer, clock, outbox),
+            _ => self.install_log::<DataMachine>(node, partition_id, transfer, clock, outbox),
         }
     }
 
@@ -521,17 +535,18 @@ impl Hosting {
         &self,
         node: &Node,
         partition_id: PartitionId,
-        delivery: IncomingTransfer,
+        transfer: IncomingTransfer,
         clock: Clock,
         outbox: &mut dyn Outbox,
     ) -> Result<(), NodeError> {
         let before = M::replicas(self).read().get(&partition_id).cloned();
-        let given =
-            before.and_then(|before| before.retire_if_behind(delivery.last(), outbox).map(|state| (before, state)));
-        let Some((before, hard_state)) = given else { return Ok(delivery.discard()?) };
+        let Some(before) = before else { return Ok(transfer.discard()?) };
+        // The replica may have got the missing entries during the transfer (safety rule 11).
+        let Some(hard_state) = before.retire_if_behind(transfer.last(), outbox) else { return Ok(transfer.discard()?) };
+
         node.context.forget(before.log_id());
         node.context.flush.purge(before.log_id());
-        let replaced = self.replace_log::<M>(node, partition_id, &before, (delivery, hard_state), clock, outbox);
+        let replaced = self.replace_log::<M>(node, partition_id, &before, (transfer, hard_state), clock, outbox);
         if let Err(error) = &replaced {
             // The controller then replaces the replica.
             let reason = format!("the log was replaced by a received one that cannot be used: {error}");
@@ -545,11 +560,11 @@ impl Hosting {
         node: &Node,
         partition_id: PartitionId,
         before: &Arc<Replica<M>>,
-        (delivery, hard_state): (IncomingTransfer, HardState),
+        (transfer, hard_state): (IncomingTransfer, HardState),
         clock: Clock,
         outbox: &mut dyn Outbox,
     ) -> Result<(), NodeError> {
-        let log = node.store.install_received(delivery, hard_state)?;
+        let log = node.store.install_received(transfer, hard_state)?;
         let (config, cluster) = before.environment();
         let start = catch_panic(|| StartState::<M>::read(&log, &node.context))
             .map_err(|reason| NodeError::Machine { log: log_name(partition_id), reason })?;
@@ -569,13 +584,14 @@ impl Hosting {
         found: &mut RecoveredLogs,
         outbox: &mut dyn Outbox,
     ) -> Result<(), NodeError> {
-        let named = |(topic, partition): PartitionId| {
-            image.partition(topic, partition).and_then(|one| one.raft_id_on(node.identity.node_id))
+        let assigned_raft_id = |(topic, partition): PartitionId| {
+            image.partition(topic, partition).and_then(|assigned| assigned.raft_id_on(node.identity.node_id))
         };
         let gone: Vec<_> = {
             let mut replicas = M::replicas(self).write();
             let removable = changed.removable().into_iter().flat_map(|range| replicas.range(range));
-            let unwanted = removable.filter(|(partition_id, replica)| named(**partition_id) != Some(replica.raft_id()));
+            let unwanted =
+                removable.filter(|(partition_id, replica)| assigned_raft_id(**partition_id) != Some(replica.raft_id()));
             let partition_ids: Vec<_> = unwanted.map(|(partition_id, _)| *partition_id).collect();
             partition_ids
                 .into_iter()
@@ -584,7 +600,7 @@ impl Hosting {
         };
         let mut removed = Ok(());
         for (partition_id, replica) in gone {
-            let goes_on = named(partition_id).is_some() && replica.has_withdrawn(&node.context);
+            let is_taken_over = assigned_raft_id(partition_id).is_some() && replica.has_withdrawn(&node.context);
             let assigned = image.partition(partition_id.0, partition_id.1);
             let is_kept = assigned.is_some_and(|assigned| may_be_last_copy(node, &replica, assigned))
                 || was_replaced_with_records(&replica, image);
@@ -592,9 +608,11 @@ impl Hosting {
             node.context.progress.set_conflict(replica.raft_id(), false);
             node.context.forget(replica.log_id());
             node.context.flush.purge(replica.log_id());
-            if goes_on && let Some(log) = node.store.handle(replica.log_id()) {
-                let handed = node.store.reuse_log(&log).map(|log| drop(found.logs.insert(log_name(partition_id), log)));
-                removed = removed.and(handed);
+            if is_taken_over && let Some(log) = node.store.handle(replica.log_id()) {
+                match node.store.reuse_log(&log) {
+                    Ok(log) => drop(found.logs.insert(log_name(partition_id), log)),
+                    Err(error) => removed = removed.and(Err(error)),
+                }
             } else if is_kept {
                 removed = removed.and(node.set_log_aside(replica.log_id(), &replica.key().to_string()));
             } else {
@@ -660,16 +678,16 @@ impl EarlyMessages {
 /// starts empty.
 fn remove_superseded_log(assignment: &Assignment<'_>, found: &mut RecoveredLogs) -> Result<(), StorageError> {
     let name = log_name(assignment.key.partition_id());
-    match found.logs.get(&name) {
-        Some(log) if page_cache_loss::is_superseded(log, assignment.partition, assignment.raft_id) => {
-            let node = assignment.node;
-            let id = log.log.id();
-            let is_kept = has_records(log);
-            found.logs.remove(&name);
-            if is_kept { node.set_log_aside(id, &assignment.key.to_string()) } else { node.store.delete_log(id) }
-        }
-        _ => Ok(()),
+    let Some(log) = found.logs.get(&name) else { return Ok(()) };
+    if !page_cache_loss::is_superseded(log, assignment.partition, assignment.raft_id) {
+        return Ok(());
     }
+
+    let node = assignment.node;
+    let id = log.log.id();
+    let is_kept = has_records(log);
+    found.logs.remove(&name);
+    if is_kept { node.set_log_aside(id, &assignment.key.to_string()) } else { node.store.delete_log(id) }
 }
 
 /// The results of creating logs, by name.
@@ -681,22 +699,28 @@ fn create_missing_logs(node: &Node, new: &[Assignment<'_>], found: &RecoveredLog
     if is_first && !found.lost.is_empty() {
         return CreatedLogs::new();
     }
-    let first = |assignment: &Assignment<'_>| first_snapshot_at(&assignment.partition.founders, &assignment.beginning);
-    let all = new.iter().map(|assignment| (log_name(assignment.key.partition_id()), first(assignment)));
-    node.store.create_logs(&all.filter(|(name, _)| !found.logs.contains_key(name)).collect())
+
+    let missing = new.iter().filter_map(|assignment| {
+        let name = log_name(assignment.key.partition_id());
+        if found.logs.contains_key(&name) {
+            return None;
+        }
+        Some((name, first_snapshot_at(&assignment.partition.founders, &assignment.beginning)))
+    });
+    node.store.create_logs(&missing.collect())
 }
 
 /// Returns the recovered or created log of a replica.
 fn take_log(
     assignment: &Assignment<'_>,
     found: &mut RecoveredLogs,
-    made: &mut CreatedLogs,
+    created: &mut CreatedLogs,
 ) -> Result<OpenedLog, NodeError> {
     let name = log_name(assignment.key.partition_id());
     if let Some(log) = found.logs.remove(&name) {
         return Ok(log);
     }
-    match made.remove(&name) {
+    match created.remove(&name) {
         Some(log) => Ok(new_log(log?)),
         None => Ok(assignment.node.store.add_missing_log(
             &name,

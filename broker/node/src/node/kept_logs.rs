@@ -24,8 +24,8 @@ impl Node {
 }
 
 /// Whether a log has had records. Nobody knows that of a damaged one.
-pub(crate) fn has_records(found: &OpenedLog) -> bool {
-    found.damage.is_some() || found.log.next_offset() > Offset(0)
+pub(crate) fn has_records(opened: &OpenedLog) -> bool {
+    opened.damage.is_some() || opened.log.next_offset() > Offset(0)
 }
 
 /// Whether a replica that is being removed may have records that its partition lacks: it differs from its leader, or another

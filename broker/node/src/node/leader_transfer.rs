@@ -13,32 +13,36 @@ use crate::peer::messages::{LeaderTransfer, LeaderTransfers, PeerRequest};
 impl Node {
     /// Asks the leaders of partitions to transfer their leadership. The new leaders' announcements show whether they
     /// did.
-    pub fn request_leader_transfers(&self, wanted: impl IntoIterator<Item = LeaderTransfer>, outbox: &mut dyn Outbox) {
+    pub fn request_leader_transfers(
+        &self,
+        requested: impl IntoIterator<Item = LeaderTransfer>,
+        outbox: &mut dyn Outbox,
+    ) {
         let mut by_leader: BTreeMap<i32, Vec<LeaderTransfer>> = BTreeMap::new();
-        for handover in wanted {
-            let topic_id = Uuid::from_slice(&handover.topic_id).unwrap_or_default();
-            if let Some(leader) = self.leader(topic_id, handover.partition) {
-                by_leader.entry(leader.node_id).or_default().push(handover);
+        for transfer in requested {
+            let topic_id = Uuid::from_slice(&transfer.topic_id).unwrap_or_default();
+            if let Some(leader) = self.leader(topic_id, transfer.partition) {
+                by_leader.entry(leader.node_id).or_default().push(transfer);
             }
         }
-        for (node_id, handovers) in by_leader {
-            let handovers = LeaderTransfers { transfers: handovers };
+        for (node_id, transfers) in by_leader {
+            let transfers = LeaderTransfers { transfers };
             if node_id == self.identity.node_id {
-                self.transfer_leaders(&handovers, outbox);
+                self.transfer_leaders(&transfers, outbox);
             } else {
-                self.context.requests.send(node_id, PeerRequest::Handovers(handovers), Box::new(|_, _| {}), outbox);
+                self.context.requests.send(node_id, PeerRequest::Handovers(transfers), Box::new(|_, _| {}), outbox);
             }
         }
     }
 
     /// Transfers leaderships of this node, except to full nodes.
-    pub(crate) fn transfer_leaders(&self, wanted: &LeaderTransfers, outbox: &mut dyn Outbox) {
-        for LeaderTransfer { topic_id, partition, raft_id } in &wanted.transfers {
+    pub(crate) fn transfer_leaders(&self, requested: &LeaderTransfers, outbox: &mut dyn Outbox) {
+        for LeaderTransfer { topic_id, partition, raft_id } in &requested.transfers {
             let topic_id = Uuid::from_slice(topic_id).unwrap_or_default();
-            if let Some(member) = self.hosting.raft_replica((topic_id, *partition))
+            if let Some(replica) = self.hosting.raft_replica((topic_id, *partition))
                 && !self.is_full(node_of(*raft_id))
             {
-                Arc::clone(&member).transfer_leadership_to(*raft_id, outbox);
+                Arc::clone(&replica).transfer_leadership_to(*raft_id, outbox);
             }
         }
     }

@@ -39,19 +39,21 @@ impl Node {
         let mut missing = self.missing_spare_bytes();
         let is_short = missing > 0;
         let mut files = Vec::new();
-        for (place, replica) in replicas.iter().enumerate() {
-            files.extend(tiered_segments(replica, clock.wall).into_iter().map(|segment| (place, segment)));
+        for (number, replica) in replicas.iter().enumerate() {
+            files.extend(tiered_segments(replica, clock.wall).into_iter().map(|segment| (number, segment)));
         }
         files.sort_by_key(|(_, segment)| (!segment.is_expired, segment.age, segment.next_offset));
         let mut below = vec![None; replicas.len()];
-        for (place, segment) in files {
+        for (number, segment) in files {
             if segment.is_expired || missing > 0 {
                 missing = missing.saturating_sub(segment.bytes);
-                below[place] = Some(segment.next_offset);
+                below[number] = Some(segment.next_offset);
             }
         }
         for (replica, below) in replicas.iter().zip(below) {
-            below.into_iter().for_each(|below| self.trim_tiered(replica, below, is_short, outbox));
+            if let Some(below) = below {
+                self.trim_tiered(replica, below, is_short, outbox);
+            }
         }
         self.roll_for_room(&replicas, missing > 0, outbox);
     }
@@ -67,14 +69,16 @@ impl Node {
     pub(crate) fn has_full_replica(&self, replica: &Replica<DataMachine>) -> bool {
         let image = self.image();
         let key = replica.key();
-        image.partition(key.topic_id, key.partition).is_some_and(|one| one.nodes().any(|node_id| self.is_full(node_id)))
+        image
+            .partition(key.topic_id, key.partition)
+            .is_some_and(|partition| partition.nodes().any(|node_id| self.is_full(node_id)))
     }
 
     /// A row counts once it is committed and this replica cannot lose it with its page cache (tiering rule 3).
     fn trim_tiered(&self, replica: &Arc<Replica<DataMachine>>, below: Offset, is_short: bool, outbox: &mut dyn Outbox) {
-        let (Some(committed), Some(log)) = (replica.published_index(), self.store.handle(replica.log_id())) else {
-            return;
-        };
+        let Some(committed) = replica.published_index() else { return };
+        let Some(log) = self.store.handle(replica.log_id()) else { return };
+
         let mut durable = committed.min(log.checkpointed_index());
         if planted!(TrimmedByFoldedRows) {
             durable = log.checkpointed_index();
@@ -87,9 +91,12 @@ impl Node {
             self.store.sync_soon(log);
             outbox.notify_maintenance();
         }
+        let Some(safe) = safe else { return };
+
+        let below = below.min(safe);
         // A disk that is short of room keeps nothing for a replica that is away. That one then gets the few files that are left.
-        let trim = |below| if is_short { replica.trim_for_room(below) } else { replica.trim(below) };
-        if let Some(Err(error)) = safe.map(|safe| trim(below.min(safe))) {
+        let trimmed = if is_short { replica.trim_for_room(below) } else { replica.trim(below) };
+        if let Err(error) = trimmed {
             tracing::debug!(replica = %replica.key(), %error, "failed to delete tiered segments");
         }
     }
@@ -98,7 +105,9 @@ impl Node {
     fn roll_for_room(&self, replicas: &[Arc<Replica<DataMachine>>], is_short: bool, outbox: &mut dyn Outbox) {
         let mut free = self.store.check_space().free;
         for replica in replicas {
-            let (Some(serving), Some(manifest)) = (replica.serving(), replica.manifest()) else { continue };
+            let Some(serving) = replica.serving() else { continue };
+            let Some(manifest) = replica.manifest() else { continue };
+
             // While earlier segments wait for their upload, one more would not help.
             let is_next = replica.reader().segments().last().is_some_and(|active| {
                 active.bytes >= EARLY_ROLL_BYTES && active.base_offset <= manifest.untiered_from()

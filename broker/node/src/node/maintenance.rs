@@ -30,7 +30,9 @@ impl Node {
     /// Logs when the broker begins to reject records because the disk is nearly full, and when it accepts them again.
     fn report_space(&self) {
         let space = self.store.check_space();
-        if self.is_known_full.swap(!space.is_enough(), Ordering::Relaxed) != space.is_enough() {
+        let is_full = !space.is_enough();
+        let was_full = self.is_known_full.swap(is_full, Ordering::Relaxed);
+        if is_full == was_full {
             return;
         }
         if space.is_enough() {
@@ -85,6 +87,8 @@ impl Node {
                 None => {}
             }
         }
+
+        // The segments are synced before the journal records their checkpoints (safety rule 4).
         if !record.is_empty() {
             self.store.write_journal(&record).map_err(|error| self.context.flush.fail(error))?;
         }

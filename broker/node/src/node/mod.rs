@@ -267,7 +267,9 @@ impl Node {
     /// The nodes that are transferring their leaderships because they are about to stop.
     pub fn stopping_nodes(&self, now: Monotonic) -> Vec<i32> {
         let mut leaving = self.context.heartbeats.stopping_nodes(now);
-        leaving.extend((self.is_stopping() && self.peers_count() > 0).then_some(self.identity.node_id));
+        if self.is_stopping() && self.peers_count() > 0 {
+            leaving.push(self.identity.node_id);
+        }
         leaving
     }
 
@@ -408,12 +410,12 @@ impl Node {
         };
         // If only full nodes are left, one of them would win the election.
         let choices: [&dyn Fn(i32) -> bool; 3] = [&is_best, &has_room, &|node_id| liveness.can_lead(node_id)];
-        let led = self
-            .hosting
-            .raft_replicas()
-            .into_iter()
-            .filter(|member| choices.iter().any(|to| Arc::clone(member).transfer_leadership(to, outbox)));
-        led.count() > 0
+
+        let mut are_some_left = false;
+        for replica in self.hosting.raft_replicas() {
+            are_some_left |= choices.iter().any(|to| Arc::clone(&replica).transfer_leadership(to, outbox));
+        }
+        are_some_left
     }
 
     /// Whether this node has learned everything that the cluster decided before its start, and has all its replicas.
@@ -440,7 +442,10 @@ impl Node {
         let is_of_the_disk = self.context.controller_failure.get().is_some();
         // A refusal is reported once it is saved.
         let is_failure = !is_of_the_disk && self.context.progress.may_vote() && !self.is_ready();
-        let offline = self.controller().state().offline.filter(|_| is_failure)?;
+        let offline = self.controller().state().offline?;
+        if !is_failure {
+            return None;
+        }
         Some(NodeError::Controller { reason: format!("{offline}. {COPY_CONTROLLER_LOG}") })
     }
 
@@ -523,6 +528,6 @@ fn open_identity(
 impl Node {
     /// The Raft status of every replica on this node.
     pub fn raft_statuses(&self) -> Vec<RaftStatus> {
-        self.hosting.raft_replicas().into_iter().map(|member| member.raft_status()).collect()
+        self.hosting.raft_replicas().into_iter().map(|replica| replica.raft_status()).collect()
     }
 }

@@ -35,21 +35,21 @@ impl Node {
                 self.keep_room((topic_id, partition), &message, outbox);
                 self.hosting.deliver((topic_id, partition), *message, held_by_all, outbox);
             }
-            PeerMessage::Hibernate(rest) => self.hosting.hibernate(&rest, outbox),
+            PeerMessage::Hibernate(message) => self.hosting.hibernate(&message, outbox),
             PeerMessage::TransferNeeded(behind) => {
                 let partition_id = Uuid::from_slice(&behind.topic_id).map(|topic_id| (topic_id, behind.partition));
                 if let Ok(partition_id) = partition_id
                     && self
                         .hosting
                         .raft_replica(partition_id)
-                        .is_some_and(|member| member.needs_transfer(&behind, outbox))
+                        .is_some_and(|replica| replica.needs_transfer(&behind, outbox))
                 {
                     self.start_transfer(partition_id, from, clock, outbox);
                 }
             }
             PeerMessage::Heartbeat(heartbeat) => self.receive_heartbeat(from, heartbeat, clock, outbox),
-            PeerMessage::Leaders(told) => {
-                for partition_id in self.context.leaders.receive(from, &told) {
+            PeerMessage::Leaders(announcements) => {
+                for partition_id in self.context.leaders.receive(from, &announcements) {
                     self.hosting.leader_lost(partition_id, from, clock, outbox);
                 }
                 self.context.leader_watchers.wake(outbox);
@@ -110,13 +110,11 @@ impl Node {
         self.send_heartbeat(clock, outbox);
         for SilentNode { node_id, is_expected, is_news } in self.context.heartbeats.newly_silent(clock.now) {
             log_loss(node_id, is_expected);
-            for other in self.context.peers.nodes().into_iter().filter(|other| is_news && *other != node_id) {
-                self.send_extra_heartbeat(
-                    other,
-                    Heartbeat { silent_node: Some(node_id), ..self.heartbeat() },
-                    clock,
-                    outbox,
-                );
+            if is_news {
+                for other in self.context.peers.nodes().into_iter().filter(|other| *other != node_id) {
+                    let heartbeat = Heartbeat { silent_node: Some(node_id), ..self.heartbeat() };
+                    self.send_extra_heartbeat(other, heartbeat, clock, outbox);
+                }
             }
             self.node_lost(node_id, clock, outbox);
         }
@@ -168,7 +166,8 @@ impl Node {
         if asks_for_leaders || heartbeat.asks_for_heartbeat {
             self.send_extra_heartbeat(from, Heartbeat { asks_for_leaders, ..self.heartbeat() }, clock, outbox);
         }
-        if let Some(silent) = heartbeat.silent_node.filter(|silent| self.context.heartbeats.suspect(*silent, clock.now))
+        if let Some(silent) = heartbeat.silent_node
+            && self.context.heartbeats.suspect(silent, clock.now)
         {
             self.send_extra_heartbeat(
                 silent,
@@ -182,8 +181,8 @@ impl Node {
     /// Tells all replicas that a node is lost. Followers of its leaders start elections, and leaders check whether they
     /// still have a majority.
     fn node_lost(&self, node_id: i32, clock: Clock, outbox: &mut dyn Outbox) {
-        for member in self.hosting.raft_replicas() {
-            member.node_lost(node_id, clock, outbox);
+        for replica in self.hosting.raft_replicas() {
+            replica.node_lost(node_id, clock, outbox);
         }
     }
 }

@@ -96,11 +96,12 @@ impl Node {
     /// Changes the membership of partitions that are led here, and reports completed changes to the controller.
     fn change_memberships(&self, work: &PendingWork, clock: Clock, outbox: &mut dyn Outbox) {
         for &(topic_id, partition) in &work.changing {
-            let Some(member) = self.hosting.raft_replica((topic_id, partition)) else { continue };
-            let replicas = work.image.partition(topic_id, partition).into_iter().flat_map(|one| &one.replicas);
+            let Some(led) = self.hosting.raft_replica((topic_id, partition)) else { continue };
+            let replicas =
+                work.image.partition(topic_id, partition).into_iter().flat_map(|assigned| &assigned.replicas);
             let wanted =
                 WantedMembers { voters: replicas.map(|replica| replica.raft_id).collect(), learners: Vec::new() };
-            if member.change_membership(&wanted, outbox) {
+            if led.change_membership(&wanted, outbox) {
                 let request = Request::MembershipReported { topic_id, partition, voters: wanted.voters };
                 drop(self.ask_controller(request, clock, outbox));
             }
@@ -110,7 +111,11 @@ impl Node {
     /// Does the same for the controller's Raft group if this node leads it, and takes the next steps of operations.
     fn lead_controller(&self, work: &mut PendingWork, clock: Clock, outbox: &mut dyn Outbox) {
         let image = &work.image;
-        let Some(group) = image.controllers.as_ref().filter(|_| self.controller().serving().is_some()) else { return };
+        let Some(group) = &image.controllers else { return };
+        if self.controller().serving().is_none() {
+            return;
+        }
+
         let chosen = image.controller_voters();
         let all = group.replicas.iter().map(|replica| replica.raft_id);
         let (voters, learners) = all.clone().partition(|raft_id| chosen.contains(&node_of(*raft_id)));
@@ -120,7 +125,7 @@ impl Node {
             drop(self.ask_controller(request, clock, outbox));
         }
         let operation = Operation::Continue(Observation {
-            voters: chosen.into_iter().filter(|_| is_done).collect(),
+            voters: if is_done { chosen.into_iter().collect() } else { Vec::new() },
             silent: image.operations.nodes.keys().copied().filter(|node_id| !self.is_alive(*node_id)).collect(),
         });
         if work.idle_with.as_ref() != Some(&operation) {
@@ -138,10 +143,11 @@ impl Node {
     /// with a conflict waits for an operator (rule 22).
     fn replace_offline_replicas(&self, image: &Image, clock: Clock, outbox: &mut dyn Outbox) {
         let mut due: Vec<OfflineReplica> = Vec::new();
-        for one in self.context.offline.lock().values_mut() {
-            if *one.report_at.get_or_insert(clock.now.after_ms(REPLACE_AFTER_MS)) <= clock.now {
-                one.report_at = Some(clock.now.after_ms(REPORT_OFFLINE_MS));
-                due.push(*one);
+        for offline in self.context.offline.lock().values_mut() {
+            let report_at = *offline.report_at.get_or_insert(clock.now.after_ms(REPLACE_AFTER_MS));
+            if report_at <= clock.now {
+                offline.report_at = Some(clock.now.after_ms(REPORT_OFFLINE_MS));
+                due.push(*offline);
             }
         }
         for OfflineReplica { topic_id, partition, raft_id, end, has_conflict, .. } in due {
@@ -164,14 +170,23 @@ impl Node {
 
     /// Transfers leadership to preferred replicas that are alive and stable, and have room.
     fn balance_leaders(&self, image: &Image, outbox: &mut dyn Outbox) {
-        let heard = &self.context.heartbeats;
-        let is_able =
-            |node_id| takes_leaderships(image, node_id) && heard.is_stable(node_id) && !heard.was_full_lately(node_id);
-        let transfers = self.led_partitions(image).filter(|(member, partition)| {
-            let first = partition.replicas.first().filter(|first| is_able(first.node_id));
-            first.is_some_and(|first| Arc::clone(member).transfer_leadership_to(first.raft_id, outbox))
-        });
-        transfers.take(LEADERS_MOVED_AT_A_TIME).for_each(drop);
+        let heartbeats = &self.context.heartbeats;
+        let is_able = |node_id| {
+            takes_leaderships(image, node_id) && heartbeats.is_stable(node_id) && !heartbeats.was_full_lately(node_id)
+        };
+
+        let mut started = 0;
+        for (led, partition) in self.led_partitions(image) {
+            if let Some(preferred) = partition.replicas.first()
+                && is_able(preferred.node_id)
+                && led.transfer_leadership_to(preferred.raft_id, outbox)
+            {
+                started += 1;
+            }
+            if started == LEADERS_MOVED_AT_A_TIME {
+                break;
+            }
+        }
     }
 
     /// Transfers the leaderships of a node that is drained, leaving or full, each to the first replica that can take it. A full node
@@ -187,9 +202,15 @@ impl Node {
         }
         if self.controller().serving().is_some() {
             let choices: [&dyn Fn(i32) -> bool; 2] = [&|node_id| is_able(node_id) && !self.is_full(node_id), &is_able];
-            choices.iter().find(|to| Arc::clone(self.controller()).transfer_leadership(to, outbox));
+            for to in choices {
+                if Arc::clone(self.controller()).transfer_leadership(to, outbox) {
+                    break;
+                }
+            }
         }
-        let transfers = self.led_partitions(image).filter(|(member, partition)| {
+
+        let mut started = 0;
+        for (led, partition) in self.led_partitions(image) {
             let mut able: Vec<_> = partition.replicas.iter().filter(|replica| is_able(replica.node_id)).collect();
             // The second replica of all partitions that a node leads is often on the same node.
             let turn = usize::try_from(partition.index).unwrap_or(0) % able.len().max(1);
@@ -197,9 +218,14 @@ impl Node {
                 able.rotate_left(turn);
             }
             able.sort_by_key(|replica| self.is_full(replica.node_id));
-            able.into_iter().any(|next| Arc::clone(member).transfer_leadership_to(next.raft_id, outbox))
-        });
-        transfers.take(LEADERS_MOVED_AT_A_TIME).for_each(drop);
+
+            if able.into_iter().any(|next| Arc::clone(&led).transfer_leadership_to(next.raft_id, outbox)) {
+                started += 1;
+            }
+            if started == LEADERS_MOVED_AT_A_TIME {
+                break;
+            }
+        }
     }
 
     /// Returns the replicas that lead on this node, with their partitions.
@@ -218,8 +244,14 @@ fn takes_leaderships(image: &Image, node_id: i32) -> bool {
 
 /// The partitions with replicas to add or remove that have one on a node.
 fn partitions_to_change(image: &Image, node_id: i32) -> Vec<PartitionId> {
-    let all = image.changing_topics().flat_map(|topic| topic.partitions.iter().map(|partition| (topic.id, partition)));
-    let changes =
-        |one: &Partition| !(one.joining.is_empty() && one.leaving.is_empty()) && one.raft_id_on(node_id).is_some();
-    all.filter(|(_, partition)| changes(partition)).map(|(topic_id, partition)| (topic_id, partition.index)).collect()
+    let mut changing = Vec::new();
+    for topic in image.changing_topics() {
+        for partition in &topic.partitions {
+            let is_changing = !partition.joining.is_empty() || !partition.leaving.is_empty();
+            if is_changing && partition.raft_id_on(node_id).is_some() {
+                changing.push((topic.id, partition.index));
+            }
+        }
+    }
+    changing
 }

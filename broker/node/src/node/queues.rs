@@ -36,8 +36,15 @@ pub type QueuesWithLetters = BTreeMap<Arc<QueueId>, Origin>;
 pub(crate) struct NodeQueues {
     /// The cluster as of the last request. Data replicas do not keep it, since each would hold an old image.
     cluster: Mutex<Arc<Cluster>>,
-    letters: Mutex<(QueuesWithLetters, Option<Sender<QueuesWithLetters>>)>,
+    dead_letters: Mutex<DueDeadLetters>,
     dropped: Mutex<DroppedCounts>,
+}
+
+/// The queues whose dead letters are due, and the task that waits for some.
+#[derive(Default)]
+struct DueDeadLetters {
+    due: QueuesWithLetters,
+    waiter: Option<Sender<QueuesWithLetters>>,
 }
 
 impl Node {
@@ -66,7 +73,7 @@ impl Node {
 
     /// Resolves once queues have dead letters to write. Only one caller may wait.
     pub fn queues_with_letters(&self) -> Reply<QueuesWithLetters> {
-        let (due, waiter) = &mut *self.queues.letters.lock();
+        let DueDeadLetters { due, waiter } = &mut *self.queues.dead_letters.lock();
         if !due.is_empty() {
             return Reply::ready(Ok(std::mem::take(due)));
         }
@@ -77,13 +84,14 @@ impl Node {
 
     /// Returns what the queues that this node has led have dropped.
     pub fn dropped_records(&self) -> DroppedCounts {
-        let (image, mut dropped) = (self.image(), self.queues.dropped.lock());
+        let image = self.image();
+        let mut dropped = self.queues.dropped.lock();
         dropped.retain(|(_, topic_id, _), _| image.topic_by_id(*topic_id).is_some());
         dropped.clone()
     }
 
-    pub(super) fn note_letters(&self, id: Arc<QueueId>, origin: Origin, outbox: &mut dyn Outbox) {
-        let (due, waiter) = &mut *self.queues.letters.lock();
+    pub(super) fn note_dead_letters(&self, id: Arc<QueueId>, origin: Origin, outbox: &mut dyn Outbox) {
+        let DueDeadLetters { due, waiter } = &mut *self.queues.dead_letters.lock();
         due.insert(id, origin);
         if let Some(waiter) = waiter.take() {
             waiter.send(Ok(std::mem::take(due)), outbox);
@@ -167,13 +175,15 @@ impl Node {
     ) {
         let context = Arc::clone(&self.context);
         let answered = move |response: Option<PeerResponse>, outbox: &mut dyn Outbox| {
-            let answers =
-                if let Some(PeerResponse::QueuesStored(stored)) = response { stored.answers } else { Vec::new() };
+            let answers = match response {
+                Some(PeerResponse::QueuesStored(stored)) => stored.answers,
+                _ => Vec::new(),
+            };
             let mut answers = answers.into_iter();
             for (id, fence) in asked {
-                context
-                    .pending_effects
-                    .push(PendingEffect::QueueStored(id, fence, answers.next().unwrap_or_default()), outbox);
+                // An empty answer makes the queue ask again.
+                let answer = answers.next().unwrap_or_default();
+                context.pending_effects.push(PendingEffect::QueueStored(id, fence, answer), outbox);
             }
         };
         match node_id {
@@ -214,10 +224,12 @@ impl Node {
         outbox: &mut dyn Outbox,
     ) {
         let Some(replica) = self.data(id.topic_id, id.partition) else { return };
-        let Some(view) = replica.serving().filter(|serving| serving.epoch.0 == fence.term).map(|serving| serving.view)
-        else {
+        let Some(serving) = replica.serving() else { return };
+        if serving.epoch.0 != fence.term {
             return;
-        };
+        }
+
+        let view = serving.view;
         let mut epoch_end = view.high_watermark;
         if let Some(StoreResult::Loaded(loaded)) = &answer.result {
             // If the log has no epoch that old, all its records are newer than the queue's state.

@@ -34,11 +34,11 @@ impl Node {
                 clock.wall.0.saturating_sub(i64::try_from(clock.now.0.saturating_sub(since)).unwrap_or(i64::MAX))
             }
         };
-        let member = |one: ReplicaProgress| QuorumMember {
-            node_id: one.node_id,
-            votes: one.votes,
-            last: one.last.0,
-            heard_at: heard_at(one.node_id),
+        let member = |replica: ReplicaProgress| QuorumMember {
+            node_id: replica.node_id,
+            votes: replica.votes,
+            last: replica.last.0,
+            heard_at: heard_at(replica.node_id),
         };
         let epoch = controller.state().epoch;
         let serving = controller.serving().ok_or(Rejection::NotLeader { epoch })?;

@@ -63,9 +63,9 @@ impl StoppedNode {
 
     /// The image in this node's copy of the controller's log, and its last entry.
     pub fn image(&self) -> Result<(Arc<Image>, EntryId), NodeError> {
-        let found = self.usable()?;
-        let rebuilt = rebuild::<ControllerMachine>(&found.log, Index(found.hard_state.commit))?;
-        Ok((rebuilt.machine.view(), found.log.last()))
+        let opened = self.usable()?;
+        let rebuilt = rebuild::<ControllerMachine>(&opened.log, Index(opened.hard_state.commit))?;
+        Ok((rebuilt.machine.view(), opened.log.last()))
     }
 
     /// Makes this node decide alone for the cluster from its next start on, with its copy of the controller's log.
@@ -83,14 +83,14 @@ impl StoppedNode {
             self.progress.write(self.disk.as_ref(), &self.root)?;
         }
         let replica = image.recovery_replica(self.identity.node_id);
-        let found = self.controller.as_mut().expect("the log was read above");
-        let term = found.hard_state.term.max(term_number(last)) + TERM_GAP;
+        let opened = self.controller.as_mut().expect("the log was read above");
+        let term = opened.hard_state.term.max(term_number(last)) + TERM_GAP;
         let id = EntryId { index: last.index.next(), term: LeaderEpoch(i32::try_from(term).unwrap_or(i32::MAX)) };
         let frame =
-            internal_frame(FrameKind::Command, id, found.log.next_offset(), &image.recovery_command(replica, random));
-        found.log.append(&[LogEntry { id, frame }])?;
+            internal_frame(FrameKind::Command, id, opened.log.next_offset(), &image.recovery_command(replica, random));
+        opened.log.append(&[LogEntry { id, frame }])?;
         let key = ReplicaKey { topic: CONTROLLER.to_owned(), topic_id: Uuid::nil(), partition: 0 };
-        continue_alone(&self.store, &key, found, SoleVoter { raft_id: replica.raft_id, term, last: id })?;
+        continue_alone(&self.store, &key, opened, SoleVoter { raft_id: replica.raft_id, term, last: id })?;
         tracing::info!(
             "this node's copy of the controller's log continues alone; once the node runs, recover partitions without a leader with `highwater partition recover`"
         );
@@ -98,7 +98,11 @@ impl StoppedNode {
         // at all.
         let mut founders = self.identity.founders.clone();
         let own = self.identity.node_id;
-        founders.iter_mut().filter(|founder| founder.node_id != own).for_each(|founder| founder.directory_id.clear());
+        for founder in &mut founders {
+            if founder.node_id != own {
+                founder.directory_id.clear();
+            }
+        }
         let cluster_id = self.identity.cluster_id;
         self.identity.join_cluster(self.disk.as_ref(), &self.root, cluster_id, founders, replica.raft_id)?;
         self.accept_directory()
@@ -146,8 +150,8 @@ impl StoppedNode {
     fn usable(&self) -> Result<&OpenedLog, NodeError> {
         let reason = match &self.controller {
             None => "it is missing in this directory; choose another remaining node".to_owned(),
-            Some(found) => match &found.damage {
-                None => return Ok(found),
+            Some(opened) => match &opened.damage {
+                None => return Ok(opened),
                 Some(damage) => damage.to_string(),
             },
         };

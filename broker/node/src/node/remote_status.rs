@@ -106,8 +106,9 @@ impl Node {
         let manifest = replica.manifest().unwrap_or_default();
         let segments = replica.reader().segments();
         let is_tiered = replica.config().tiering.is_enabled;
-        let waiting =
-            segments.iter().filter(|one| is_tiered && one.sealed && one.next_offset > manifest.untiered_from());
+        let waiting = segments
+            .iter()
+            .filter(|segment| is_tiered && segment.sealed && segment.next_offset > manifest.untiered_from());
         let JobStatus { waiting_since, backed_up_at, led_since, failure, .. } =
             self.remote.led.lock().get(&replica.key().partition_id()).cloned().unwrap_or_default();
         RemoteStatus {

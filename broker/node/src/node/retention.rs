@@ -39,12 +39,7 @@ impl Node {
     ) -> Result<(), StorageError> {
         let Some(log) = self.store.handle(replica.log_id()) else { return Ok(()) };
         let config = replica.config();
-        // On a full disk, failing to create the next segment would take the partition offline.
-        let mut roll = |expired| {
-            if *free >= ROLL_FREE_BYTES && replica.roll_expired(log_start, expired, outbox) {
-                *free -= NEW_SEGMENT_BYTES;
-            }
-        };
+
         let oldest_kept = |retention_ms: i64| match retention_ms {
             0.. => Timestamp(clock.wall.0.saturating_sub(retention_ms)),
             // Records never expire.
@@ -55,7 +50,11 @@ impl Node {
             Ok(newest.is_some_and(|newest| newest < oldest_kept(retention_ms)))
         };
         let is_for_bucket = config.tiering.uploads() && has_expired(config.tiering.local_retention_ms)?;
-        roll(is_for_bucket || config.deletes() && has_expired(config.retention_ms)?);
+        let is_expired = is_for_bucket || config.deletes() && has_expired(config.retention_ms)?;
+        // On a full disk, failing to create the next segment would take the partition offline.
+        if *free >= ROLL_FREE_BYTES && replica.roll_expired(log_start, is_expired, outbox) {
+            *free -= NEW_SEGMENT_BYTES;
+        }
 
         // A leader that lacks the first files has lost them, unless the bucket has them.
         let first_offset = replica.reader().first_offset();
@@ -91,30 +90,39 @@ impl Node {
 
 /// Returns the whole log as segments, with each byte once: the rows, and then the files that have none (tiering rule 10).
 fn with_rows(manifest: &Manifest, local: Vec<SegmentInfo>) -> Vec<SegmentInfo> {
-    let as_segment = |row: &Row| SegmentInfo {
+    let rows = manifest.rows().iter().map(as_segment);
+    let files = local.into_iter().filter_map(|segment| untiered_part(segment, manifest.tiered_to));
+    rows.chain(files).collect()
+}
+
+fn as_segment(row: &Row) -> SegmentInfo {
+    SegmentInfo {
         base_offset: row.offsets().start,
         next_offset: row.offsets().end,
         first_index: Index(row.index),
         bytes: row.bytes(),
         max_timestamp: Some(row.age()),
         sealed: true,
-    };
-    let untiered_part = |segment: SegmentInfo| {
-        if planted!(BytesCountedTwice) {
-            return Some(segment);
-        }
-        let tiered = manifest.tiered_to.0 - segment.base_offset.0;
-        let all = segment.next_offset.0 - segment.base_offset.0;
-        match tiered {
-            ..=0 => Some(segment),
-            _ if tiered >= all => None,
-            _ => Some(SegmentInfo {
-                bytes: (segment.bytes as f64 * (1.0 - tiered as f64 / all as f64)) as u64,
-                ..segment
-            }),
-        }
-    };
-    manifest.rows().iter().map(as_segment).chain(local.into_iter().filter_map(untiered_part)).collect()
+    }
+}
+
+/// Returns a segment without the bytes below `tiered_to`, as estimated from its offsets. `None` if all are below.
+fn untiered_part(segment: SegmentInfo, tiered_to: Offset) -> Option<SegmentInfo> {
+    if planted!(BytesCountedTwice) {
+        return Some(segment);
+    }
+
+    let tiered_offsets = tiered_to.0 - segment.base_offset.0;
+    let all_offsets = segment.next_offset.0 - segment.base_offset.0;
+    if tiered_offsets <= 0 {
+        return Some(segment);
+    }
+    if tiered_offsets >= all_offsets {
+        return None;
+    }
+
+    let untiered_share = 1.0 - tiered_offsets as f64 / all_offsets as f64;
+    Some(SegmentInfo { bytes: (segment.bytes as f64 * untiered_share) as u64, ..segment })
 }
 
 /// The first offset that retention keeps. It deletes whole sealed segments, oldest first; -1 means no limit, as in

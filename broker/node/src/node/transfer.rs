@@ -52,7 +52,7 @@ impl Node {
         );
     }
 
-    fn request_piece(&self, partition_id: PartitionId, from: i32, wanted: PieceRequest, outbox: &mut dyn Outbox) {
+    fn request_piece(&self, partition_id: PartitionId, from: i32, request: PieceRequest, outbox: &mut dyn Outbox) {
         let context = Arc::clone(&self.context);
         let handler = move |response, outbox: &mut dyn Outbox| {
             let mut state = context.transfers.0.lock();
@@ -71,36 +71,15 @@ impl Node {
                 }
             }
         };
-        self.context.requests.send(from, PeerRequest::Piece(wanted), Box::new(handler), outbox);
+        self.context.requests.send(from, PeerRequest::Piece(request), Box::new(handler), outbox);
     }
 
     /// Handles received pieces, and drops transfers that have timed out. Reads and writes files, so call it from the
     /// maintenance thread.
     pub fn continue_transfers(&self, clock: Clock, outbox: &mut dyn Outbox) {
-        let is_late = |since: Monotonic, more_ms: u64| since.after_ms(TRANSFER_TIMEOUT_MS + more_ms) <= clock.now;
-        let (arrived, gone) = {
-            let mut state = self.context.transfers.0.lock();
-            let is_silent =
-                |_: &PartitionId, one: &mut Incoming| one.response.is_none() && is_late(one.last_activity, 0);
-            for (partition_id, _) in state.receiving.extract_if(.., is_silent) {
-                log_interruption(partition_id, "the leader is silent");
-            }
-            let is_free = state.free_from <= clock.now;
-            // A transfer stays listed while its piece is handled. Otherwise the leader could start a second one meanwhile.
-            let due = state.receiving.iter_mut().filter(|(_, one)| is_free && one.is_due(clock.now));
-            let take =
-                |one: &mut Incoming| Incoming { delivery: one.delivery.take(), response: one.response.take(), ..*one };
-            let arrived: Vec<_> = due.map(|(partition_id, one)| (*partition_id, take(one))).collect();
-            let late: Vec<u64> = state
-                .sending
-                .iter()
-                .filter(|(_, one)| is_late(one.last_activity, one.check_ms()))
-                .map(|(id, _)| *id)
-                .collect();
-            let gone: Vec<_> = late.into_iter().filter_map(|id| state.sending.remove(&id)).collect();
-            (arrived, gone)
-        };
-        for sending in gone {
+        let (arrived, timed_out) = self.take_due_transfers(clock.now);
+
+        for sending in timed_out {
             // A running read still uses the files. They are deleted at the next start.
             if let Some(Err(error)) = Arc::into_inner(sending.shipment).map(OutgoingTransfer::unpin) {
                 tracing::warn!(%error, "failed to delete the files of a finished segment transfer");
@@ -115,6 +94,35 @@ impl Node {
                 self.context.transfers.0.lock().receiving.remove(&partition_id);
             }
         }
+    }
+
+    /// Returns the incoming transfers whose pieces may be handled now, and the outgoing ones that have timed out. Drops
+    /// incoming ones that have timed out.
+    fn take_due_transfers(&self, now: Monotonic) -> (Vec<(PartitionId, Incoming)>, Vec<Outgoing>) {
+        let is_late = |since: Monotonic, more_ms: u64| since.after_ms(TRANSFER_TIMEOUT_MS + more_ms) <= now;
+        let mut state = self.context.transfers.0.lock();
+
+        let silent = state
+            .receiving
+            .extract_if(.., |_, incoming| incoming.response.is_none() && is_late(incoming.last_activity, 0));
+        for (partition_id, _) in silent {
+            log_interruption(partition_id, "the leader is silent");
+        }
+
+        // A transfer stays listed while its piece is handled. Otherwise the leader could start a second one meanwhile.
+        let is_free = state.free_from <= now;
+        let mut arrived = Vec::new();
+        for (partition_id, incoming) in &mut state.receiving {
+            if is_free && incoming.is_due(now) {
+                let taken =
+                    Incoming { delivery: incoming.delivery.take(), response: incoming.response.take(), ..*incoming };
+                arrived.push((*partition_id, taken));
+            }
+        }
+
+        let timed_out =
+            state.sending.extract_if(.., |_, outgoing| is_late(outgoing.last_activity, outgoing.check_ms()));
+        (arrived, timed_out.map(|(_, outgoing)| outgoing).collect())
     }
 
     /// Returns whether another piece was requested.
@@ -152,7 +160,7 @@ impl Node {
             tracing::info!(topic, topic_id = %partition_id.0, partition = partition_id.1, from, bytes, took_ms, "segment transfer finished");
             return Ok(false);
         };
-        let wanted = PieceRequest {
+        let request = PieceRequest {
             topic_id: partition_id.0.as_bytes().to_vec(),
             partition: partition_id.1,
             shipment: receiving.shipment,
@@ -164,7 +172,7 @@ impl Node {
         receiving.last_activity = clock.now;
         receiving.delivery = Some(delivery);
         self.context.transfers.0.lock().receiving.insert(partition_id, receiving);
-        self.request_piece(partition_id, from, wanted, outbox);
+        self.request_piece(partition_id, from, request, outbox);
         Ok(true)
     }
 
@@ -179,10 +187,10 @@ impl Node {
     }
 
     /// Offers a log that is led here, or reads a piece of a running transfer.
-    pub(crate) fn answer_piece_request(&self, wanted: &PieceRequest, clock: Clock) -> Option<PeerResponse> {
-        let partition_id = (Uuid::from_slice(&wanted.topic_id).ok()?, wanted.partition);
+    pub(crate) fn answer_piece_request(&self, request: &PieceRequest, clock: Clock) -> Option<PeerResponse> {
+        let partition_id = (Uuid::from_slice(&request.topic_id).ok()?, request.partition);
         let response =
-            if wanted.shipment == 0 { self.offer(partition_id, clock) } else { self.read_piece(wanted, clock) };
+            if request.shipment == 0 { self.offer(partition_id, clock) } else { self.read_piece(request, clock) };
         response.unwrap_or_else(|error| {
             tracing::warn!(topic_id = %partition_id.0, partition = partition_id.1, %error, "could not send a log");
             None
@@ -191,7 +199,11 @@ impl Node {
 
     fn offer(&self, partition_id: PartitionId, clock: Clock) -> Result<Option<PeerResponse>, StorageError> {
         let leads = self.hosting.raft_replica(partition_id).is_some_and(|replica| replica.raft_status().is_leader);
-        let replica = self.partition(partition_id.0, partition_id.1).filter(|_| leads);
+        if !leads {
+            return Ok(None);
+        }
+
+        let replica = self.partition(partition_id.0, partition_id.1);
         let Some(log) = replica.and_then(|replica| self.store.handle(replica.log_id())) else { return Ok(None) };
         let shipment = Arc::new(self.store.start_sending(&log)?);
         let mut state = self.context.transfers.0.lock();
@@ -202,20 +214,22 @@ impl Node {
         Ok(Some(PeerResponse::Offer(offer)))
     }
 
-    fn read_piece(&self, wanted: &PieceRequest, clock: Clock) -> Result<Option<PeerResponse>, StorageError> {
+    fn read_piece(&self, request: &PieceRequest, clock: Clock) -> Result<Option<PeerResponse>, StorageError> {
         let shipment = {
             let mut state = self.context.transfers.0.lock();
-            let Some(sending) = state.sending.get_mut(&wanted.shipment) else { return Ok(None) };
+            let Some(sending) = state.sending.get_mut(&request.shipment) else { return Ok(None) };
             sending.last_activity = clock.now;
             Arc::clone(&sending.shipment)
         };
-        let file = usize::try_from(wanted.file).unwrap_or(usize::MAX);
+        let file = usize::try_from(request.file).unwrap_or(usize::MAX);
         let throttle = &self.context.throttle;
-        let allowance = || throttle.allowance(wanted.receiver?);
+        let allowance = || throttle.allowance(request.receiver?);
         let rate = allowance().and_then(|allowance| usize::try_from(allowance.rate).ok());
         let length = rate.unwrap_or(PIECE_BYTES).clamp(SMALLEST_PIECE_BYTES, PIECE_BYTES);
-        let bytes = shipment.read(file, wanted.position, length)?;
-        wanted.receiver.into_iter().for_each(|to| throttle.charge(to, bytes.len()));
+        let bytes = shipment.read(file, request.position, length)?;
+        if let Some(receiver) = request.receiver {
+            throttle.charge(receiver, bytes.len());
+        }
         let pause_ms = allowance().map_or(0, |allowance| allowance.debt_ms).min(TRANSFER_TIMEOUT_MS / 2);
         Ok(Some(PeerResponse::Piece(Piece { bytes, pause_ms })))
     }

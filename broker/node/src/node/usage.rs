@@ -39,10 +39,11 @@ impl Node {
         };
         for replica in self.partitions() {
             let id @ (topic_id, partition) = replica.key().partition_id();
-            let received = self.context.transfers.0.lock().receiving.get(&id).map_or(0, |one| one.received_bytes);
+            let received =
+                self.context.transfers.0.lock().receiving.get(&id).map_or(0, |incoming| incoming.received_bytes);
             let bytes = replica.reader().bytes().max(received);
             usage.log_bytes += bytes;
-            let is_joining = image.partition(topic_id, partition).is_some_and(|one| !one.joining.is_empty());
+            let is_joining = image.partition(topic_id, partition).is_some_and(|assigned| !assigned.joining.is_empty());
             if of_all_replicas || is_joining || image.operations.moves.contains_key(&id) {
                 usage.replicas.push(ReplicaUsage { topic_id: topic_id.as_bytes().to_vec(), partition, bytes });
             }
@@ -53,8 +54,9 @@ impl Node {
     /// The offline replicas, except those that have withdrawn with a good log.
     fn stopped_replicas(&self) -> Vec<StoppedReplica> {
         let offline = self.context.offline.lock();
-        let stopped =
-            offline.values().filter(|one| one.has_conflict || one.end.is_none_or(|end| end.last.index.0 == 0));
+        let stopped = offline
+            .values()
+            .filter(|replica| replica.has_conflict || replica.end.is_none_or(|end| end.last.index.0 == 0));
         let described = |&OfflineReplica { topic_id, partition, has_conflict, .. }: &OfflineReplica| StoppedReplica {
             topic_id: topic_id.as_bytes().to_vec(),
             partition,
@@ -75,9 +77,9 @@ impl Node {
 impl NodeUsage {
     /// Returns the size of each replica that it lists.
     pub fn sizes(&self) -> impl Iterator<Item = ((Uuid, i32), u64)> {
-        self.replicas
-            .iter()
-            .map(|one| ((Uuid::from_slice(&one.topic_id).unwrap_or_default(), one.partition), one.bytes))
+        self.replicas.iter().map(|replica| {
+            ((Uuid::from_slice(&replica.topic_id).unwrap_or_default(), replica.partition), replica.bytes)
+        })
     }
 
     /// Joins the answers of nodes.

@@ -422,7 +422,7 @@ fn peer_message_type(kind: i32) -> Option<MessageType> {
         MsgTimeoutNow,
     ]
     .into_iter()
-    .find(|one| *one as i32 == kind)
+    .find(|known| *known as i32 == kind)
 }
 
 #[cfg(test)]

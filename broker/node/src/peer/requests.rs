@@ -30,7 +30,7 @@ struct PendingRequest {
 }
 
 #[derive(Default)]
-struct State {
+struct PendingRequests {
     next: u64,
     pending: BTreeMap<u64, PendingRequest>,
     outgoing: Vec<OutgoingRequest>,
@@ -38,7 +38,7 @@ struct State {
 
 /// All requests that this node has sent or is about to send.
 #[derive(Default)]
-pub(crate) struct PeerRequests(Mutex<State>);
+pub(crate) struct PeerRequests(Mutex<PendingRequests>);
 
 impl PeerRequests {
     pub(crate) fn send(&self, to: i32, request: PeerRequest, handler: ResponseHandler, outbox: &mut dyn Outbox) {

@@ -29,7 +29,7 @@ pub(crate) struct Allowance {
 }
 
 #[derive(Default)]
-struct State {
+struct ThrottleState {
     /// By receiving node. `None` stands for all nodes together.
     budgets: BTreeMap<Option<i32>, Budget>,
     refilled_at: Monotonic,
@@ -37,7 +37,7 @@ struct State {
 
 /// The budgets of a node.
 #[derive(Default)]
-pub(crate) struct Throttle(Mutex<State>);
+pub(crate) struct Throttle(Mutex<ThrottleState>);
 
 impl Throttle {
     /// Sets the rates, by receiving node or with `None` for all together, and adds what they allow since the last call.

@@ -48,7 +48,7 @@ impl Outgoing {
 }
 
 #[derive(Default)]
-pub(crate) struct State {
+pub(crate) struct RunningTransfers {
     pub(crate) receiving: BTreeMap<PartitionId, Incoming>,
     pub(crate) sending: BTreeMap<u64, Outgoing>,
     pub(crate) next: u64,
@@ -58,4 +58,4 @@ pub(crate) struct State {
 
 /// All segment transfers of a node.
 #[derive(Default)]
-pub(crate) struct Transfers(pub(crate) Mutex<State>);
+pub(crate) struct Transfers(pub(crate) Mutex<RunningTransfers>);

@@ -6,7 +6,6 @@
 //! Only the controller's Raft group has replicas that stay learners, and voters that become learners again.
 
 use highwater_core::machine::Machine;
-use highwater_protocol::ids::Index;
 use raft::eraftpb::{ConfChangeTransition, ConfChangeType};
 
 use crate::base::ids::node_of;
@@ -40,28 +39,29 @@ enum Step {
 /// Returns the next step from a membership to the wanted voters. The leader knows which replicas respond and are close
 /// to the end of its log.
 fn next_step(now: &Membership, wanted: &WantedMembers, own: u64, is_close: &dyn Fn(u64) -> bool) -> Step {
-    let missing =
-        |from: &[u64], of: &[u64]| -> Vec<u64> { of.iter().filter(|id| !from.contains(id)).copied().collect() };
     if !now.voters_outgoing.is_empty() {
         return Step::Wait;
     }
+
     let known: Vec<u64> = now.voters.iter().chain(&now.learners).copied().collect();
-    let all = [&wanted.voters[..], &wanted.learners].concat();
-    let unknown = missing(&known, &all);
+    let all_wanted = [&wanted.voters[..], &wanted.learners].concat();
+    let unknown = without(&all_wanted, &known);
     if !unknown.is_empty() {
         return Step::AddLearners(unknown);
     }
-    let join = missing(&now.voters, &wanted.voters);
+
+    let join = without(&wanted.voters, &now.voters);
     // The leader stays until another replica leads.
-    let demote = missing(&[&now.learners[..], &[own]].concat(), &wanted.learners);
-    let leave = missing(&[&all[..], &[own]].concat(), &known);
+    let demote = without(&without(&wanted.learners, &now.learners), &[own]);
+    let leave = without(&without(&known, &all_wanted), &[own]);
     if join.is_empty() && demote.is_empty() && leave.is_empty() {
         return if wanted.voters.contains(&own) { Step::Done } else { Step::TransferLeadership };
     }
-    let votes_then = |id: &&u64| **id == own || wanted.voters.contains(*id);
-    let then: Vec<u64> = known.iter().filter(votes_then).copied().collect();
+
     // If most of the new voters were away, nothing could be committed after the change, not even another change.
-    let mut could_go_on = then == now.voters || then.iter().filter(|id| is_close(**id)).count() * 2 > then.len();
+    let next_voters: Vec<u64> = known.iter().copied().filter(|id| *id == own || wanted.voters.contains(id)).collect();
+    let mut could_go_on =
+        next_voters == now.voters || next_voters.iter().filter(|id| is_close(**id)).count() * 2 > next_voters.len();
     if planted!(MovesToTheAbsent) {
         could_go_on = true;
     }
@@ -72,11 +72,32 @@ fn next_step(now: &Membership, wanted: &WantedMembers, own: u64, is_close: &dyn 
     }
 }
 
+fn without(ids: &[u64], excluded: &[u64]) -> Vec<u64> {
+    ids.iter().filter(|id| !excluded.contains(id)).copied().collect()
+}
+
 impl<M: Machine> Inner<M> {
     /// Whether a follower knows that the last membership change is committed. Until then it may take itself for a learner, and
     /// ignore a transfer of the leadership, which stops all writes for an election timeout.
     pub(crate) fn knows_members(&self, raft_id: u64) -> bool {
         self.raw.raft.prs().get(raft_id).is_some_and(|progress| progress.committed_index >= self.membership_index.0)
+    }
+
+    /// Whether the leader knows that a replica has an entry.
+    fn has_entry(&self, raft_id: u64, index: u64) -> bool {
+        self.raw.raft.prs().get(raft_id).is_some_and(|progress| progress.matched >= index)
+    }
+
+    /// Whether a replica has the last membership change, and knows that it is committed. The leader has to know that durably.
+    fn has_committed_members(&self, raft_id: u64) -> bool {
+        if !self.has_entry(raft_id, self.membership_index.0) {
+            return false;
+        }
+        if raft_id == self.raw.raft.id {
+            self.unpersisted.is_durable(self.membership_ready)
+        } else {
+            self.knows_members(raft_id)
+        }
     }
 }
 
@@ -95,14 +116,12 @@ impl<M: Machine> Replica<M> {
         let raft = &inner.raw.raft;
         let now = Membership::from(&raft.prs().conf().to_conf_state());
         let last = raft.raft_log.last_index();
-        let has = |id: u64, index: u64| raft.prs().get(id).is_some_and(|progress| progress.matched >= index);
-        let answers = |id: u64| {
-            let is_active = raft.prs().get(id).is_some_and(|progress| progress.recent_active);
-            id == raft.id || (is_active && self.context().heartbeats.is_alive(node_of(id)))
-        };
         let is_close = |id: u64| {
-            answers(id) && has(id, last.saturating_sub(NEARLY_CAUGHT_UP_ENTRIES)) && !inner.throttled.holds_back(id)
+            self.responds(inner, id)
+                && inner.has_entry(id, last.saturating_sub(NEARLY_CAUGHT_UP_ENTRIES))
+                && !inner.throttled.holds_back(id)
         };
+
         let wanted_change = match next_step(&now, wanted, raft.id, &is_close) {
             Step::Wait => {
                 // Raft notices which replicas respond only while its clock runs.
@@ -110,23 +129,15 @@ impl<M: Machine> Replica<M> {
                 return false;
             }
             Step::Done => {
-                // Removed replicas are needed until all others know durably that they were removed.
-                let Index(since) = inner.membership_index;
-                let knows_durably = |id: u64| {
-                    if id == raft.id {
-                        inner.unpersisted.is_durable(inner.membership_ready)
-                    } else {
-                        inner.knows_members(id)
-                    }
-                };
-                return wanted.voters.iter().all(|id| has(*id, since) && knows_durably(*id));
+                // Removed replicas are needed until all others know durably that they were removed (safety rule 2).
+                return wanted.voters.iter().all(|id| inner.has_committed_members(*id));
             }
             Step::TransferLeadership => {
-                let has_room = |id: u64| !self.context().heartbeats.is_full(node_of(id));
-                let fitness = |id: &u64| (has_room(*id), raft.prs().get(*id).map(|progress| progress.matched));
-                let next = wanted.voters.iter().copied().filter(|id| answers(*id)).max_by_key(fitness);
+                let next = self.best_successor(inner, &wanted.voters);
                 inner.wake();
-                if let Some(next) = next.filter(|next| inner.knows_members(*next)) {
+                if let Some(next) = next
+                    && inner.knows_members(next)
+                {
                     inner.raw.transfer_leader(next);
                 }
                 return false;
@@ -150,6 +161,22 @@ impl<M: Machine> Replica<M> {
         }
         self.handle_readys(inner, outbox);
         false
+    }
+
+    /// Chooses the next leader among the voters that respond: one with room on its disk, and then the longest log.
+    fn best_successor(&self, inner: &Inner<M>, voters: &[u64]) -> Option<u64> {
+        voters.iter().copied().filter(|id| self.responds(inner, *id)).max_by_key(|id| {
+            let has_room = !self.context().heartbeats.is_full(node_of(*id));
+            let matched = inner.raw.raft.prs().get(*id).map(|progress| progress.matched);
+            (has_room, matched)
+        })
+    }
+
+    /// Whether a replica is this one, or has answered lately and its node is alive.
+    fn responds(&self, inner: &Inner<M>, raft_id: u64) -> bool {
+        let raft = &inner.raw.raft;
+        let is_active = raft.prs().get(raft_id).is_some_and(|progress| progress.recent_active);
+        raft_id == raft.id || (is_active && self.context().heartbeats.is_alive(node_of(raft_id)))
     }
 }
 

@@ -52,8 +52,8 @@ impl Doubted {
         if !header.is_idempotent() {
             return epoch < 0 && !is_transactional;
         }
-        let found = Expected { epoch, sequence: header.base_sequence, is_transactional };
-        let next = Expected { sequence: sequence_after(header.last_sequence(), 1), ..found };
-        self.producers.insert(header.producer_id, next) == Some(found)
+        let actual = Expected { epoch, sequence: header.base_sequence, is_transactional };
+        let next = Expected { sequence: sequence_after(header.last_sequence(), 1), ..actual };
+        self.producers.insert(header.producer_id, next) == Some(actual)
     }
 }

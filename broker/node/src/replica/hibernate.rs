@@ -28,8 +28,8 @@ impl<M: Machine> Replica<M> {
         for (to, _) in raft.prs().iter().filter(|(id, _)| **id != from) {
             let topic_id = self.key().topic_id.as_bytes().to_vec();
             let partition = self.key().partition;
-            let rest = Hibernate { topic_id, partition, to: *to, from, term, last };
-            self.context().peers.send(node_of(*to), &PeerMessage::Hibernate(rest), outbox);
+            let message = Hibernate { topic_id, partition, to: *to, from, term, last };
+            self.context().peers.send(node_of(*to), &PeerMessage::Hibernate(message), outbox);
         }
         inner.next_tick = None;
     }
@@ -44,13 +44,18 @@ impl<M: Machine> Inner<M> {
     }
 
     /// Stops the Raft clock because the leader says so, unless something has happened in between.
-    pub(crate) fn hibernate(&mut self, rest: &Hibernate) {
+    pub(crate) fn hibernate(&mut self, message: &Hibernate) {
         let raft = &self.raw.raft;
-        let agrees = (raft.id, raft.leader_id, raft.term) == (rest.to, rest.from, rest.term)
-            && (raft.raft_log.last_index(), raft.raft_log.committed) == (rest.last, rest.last);
-        if agrees && raft.state == StateRole::Follower && self.takes_input() && self.unpersisted.is_empty() {
+        let is_from_leader = raft.id == message.to && raft.leader_id == message.from && raft.term == message.term;
+        let has_same_log = raft.raft_log.last_index() == message.last && raft.raft_log.committed == message.last;
+        if is_from_leader
+            && has_same_log
+            && raft.state == StateRole::Follower
+            && self.takes_input()
+            && self.unpersisted.is_empty()
+        {
             self.next_tick = None;
-            self.leader_held_by_all = Index(rest.last);
+            self.leader_held_by_all = Index(message.last);
         }
     }
 

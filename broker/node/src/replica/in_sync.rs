@@ -25,7 +25,11 @@ pub(crate) struct Followers {
 }
 
 /// A commit index and when it was seen. A follower that has this entry had everything at that time.
-type CommitTime = (u64, Monotonic);
+#[derive(Clone, Copy)]
+struct CommitTime {
+    index: u64,
+    at: Monotonic,
+}
 
 /// How far a follower was, and when.
 struct Follower {
@@ -43,32 +47,41 @@ struct FollowerStatus {
     is_alive: bool,
 }
 
+impl Follower {
+    /// Returns a follower that has yet to catch up with this commit.
+    fn unknown(newest: CommitTime) -> Self {
+        Self { target: newest, last: newest, caught_up_at: None }
+    }
+}
+
 impl Followers {
     /// Whether a follower lacks records that were committed `lag_ms` ago, or has not caught up since its node was away.
-    fn is_behind(&mut self, seen: &FollowerStatus, committed: u64, now: Monotonic, lag_ms: u64) -> bool {
-        let newest = (committed, now);
-        let unknown = || Follower { target: newest, last: newest, caught_up_at: None };
-        let follower = self.followers.entry(seen.raft_id).or_insert_with(unknown);
-        if !seen.is_alive && seen.matched < committed {
-            *follower = unknown();
+    fn is_behind(&mut self, status: &FollowerStatus, committed: u64, now: Monotonic, lag_ms: u64) -> bool {
+        let newest = CommitTime { index: committed, at: now };
+        let follower = self.followers.entry(status.raft_id).or_insert_with(|| Follower::unknown(newest));
+        if !status.is_alive && status.matched < committed {
+            *follower = Follower::unknown(newest);
         }
+
         // There are no checks while the partition hibernates, and a follower that had everything then lacked nothing until now.
-        if follower.last.1.after_ms(UNKNOWN_MS) < now {
-            follower.last.1 = now;
+        if follower.last.at.after_ms(UNKNOWN_MS) < now {
+            follower.last.at = now;
         }
-        for (index, at) in [follower.target, follower.last] {
-            if seen.matched >= index {
-                follower.caught_up_at = follower.caught_up_at.max(Some(at));
+
+        for commit in [follower.target, follower.last] {
+            if status.matched >= commit.index {
+                follower.caught_up_at = follower.caught_up_at.max(Some(commit.at));
             }
         }
-        if seen.matched >= follower.target.0 {
+        if status.matched >= follower.target.index {
             follower.target = newest;
         }
         follower.last = newest;
+
         match follower.caught_up_at {
             Some(at) => at.after_ms(lag_ms) < now,
-            None if seen.is_alive && self.since.after_ms(UNKNOWN_MS) >= now => {
-                self.reported.contains(&node_of(seen.raft_id))
+            None if status.is_alive && self.since.after_ms(UNKNOWN_MS) >= now => {
+                self.reported.contains(&node_of(status.raft_id))
             }
             None => true,
         }
@@ -86,14 +99,14 @@ impl<M: Machine> Replica<M> {
         let committed = raft.raft_log.committed;
         let followers = &mut inner.followers;
         if followers.term != raft.term {
-            let told = context.leaders.out_of_sync(self.key().partition_id());
-            *followers = Followers { term: raft.term, since: now, followers: BTreeMap::new(), reported: told };
+            let announced = context.leaders.out_of_sync(self.key().partition_id());
+            *followers = Followers { term: raft.term, since: now, followers: BTreeMap::new(), reported: announced };
         }
         let mut behind = Vec::new();
         for (raft_id, progress) in raft.prs().iter().filter(|(raft_id, _)| **raft_id != raft.id) {
             let is_alive = context.heartbeats.is_alive(node_of(*raft_id));
-            let seen = FollowerStatus { raft_id: *raft_id, matched: progress.matched, is_alive };
-            if followers.is_behind(&seen, committed, now, context.lag_ms) {
+            let status = FollowerStatus { raft_id: *raft_id, matched: progress.matched, is_alive };
+            if followers.is_behind(&status, committed, now, context.lag_ms) {
                 behind.push(node_of(*raft_id));
             }
         }
@@ -154,9 +167,9 @@ mod tests {
 
     #[test]
     fn a_new_leader_repeats_what_the_one_before_said_until_it_knows() {
-        for told in [vec![], vec![2]] {
-            let was_behind = !told.is_empty();
-            let mut followers = Followers { reported: told, ..Followers::default() };
+        for announced in [vec![], vec![2]] {
+            let was_behind = !announced.is_empty();
+            let mut followers = Followers { reported: announced, ..Followers::default() };
             assert_eq!(is_behind(&mut followers, (0, 20), true, 0), was_behind);
             assert!(is_behind(&mut followers, (0, 20), true, UNKNOWN_MS + 1), "it has not responded");
         }

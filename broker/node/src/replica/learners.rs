@@ -47,10 +47,17 @@ impl<M: Machine> Replica<M> {
         if self.is_controller || throttled.is_empty() && raft.prs().conf().learners().is_empty() {
             return;
         }
-        let learners = raft.prs().conf().learners().iter().filter(|_| raft.state == StateRole::Leader);
-        let allowances: BTreeMap<u64, i64> = learners
-            .filter_map(|raft_id| Some((*raft_id, self.context().throttle.allowance(node_of(*raft_id))?.bytes)))
-            .collect();
+
+        let mut allowances: BTreeMap<u64, i64> = BTreeMap::new();
+        if raft.state == StateRole::Leader {
+            for raft_id in raft.prs().conf().learners() {
+                if let Some(allowance) = self.context().throttle.allowance(node_of(*raft_id)) {
+                    allowances.insert(*raft_id, allowance.bytes);
+                }
+            }
+        }
+
+        // Replicas that are no longer throttled get the usual limit back.
         for (raft_id, _) in throttled.extract_if(.., |raft_id, _| !allowances.contains_key(raft_id)) {
             raft.adjust_max_inflight_msgs(raft_id, RAFT_INFLIGHT_MESSAGES);
         }

@@ -57,6 +57,23 @@ pub(crate) struct StalledReady {
     truncation: Truncation,
 }
 
+/// A term, and the Raft id for which this replica has voted in it; 0 for none.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Ballot {
+    pub(crate) term: u64,
+    pub(crate) vote: u64,
+}
+
+impl Ballot {
+    /// Whether the term has not fallen, and no vote has changed within a term.
+    fn may_follow(self, earlier: Self) -> bool {
+        if self.term != earlier.term {
+            return self.term > earlier.term;
+        }
+        earlier.vote == 0 || earlier.vote == self.vote
+    }
+}
+
 impl<M: Machine> Replica<M> {
     /// Runs `act` under the lock, with everything before and after it. Returns `None` if it panicked: then the replica
     /// is offline.
@@ -267,6 +284,7 @@ impl<M: Machine> Replica<M> {
         mut ready: Ready,
         outbox: &mut dyn Outbox,
     ) -> Result<(), StorageError> {
+        debug_assert!(inner.stalled.is_none(), "a Ready overtakes one that waits for its truncation (safety rule 4)");
         let number = ready.number();
 
         // The entries come first: once Raft has the Ready back, it reads them from the log.
@@ -283,8 +301,10 @@ impl<M: Machine> Replica<M> {
 
         let mut has_new_vote = false;
         if let Some(state) = ready.hs() {
-            has_new_vote = inner.term_and_vote != (state.term, state.vote);
-            inner.term_and_vote = (state.term, state.vote);
+            let ballot = Ballot { term: state.term, vote: state.vote };
+            debug_assert!(ballot.may_follow(inner.ballot), "{ballot:?} takes back {:?} (safety rule 3)", inner.ballot);
+            has_new_vote = ballot != inner.ballot;
+            inner.ballot = ballot;
             inner.unqueued_hard_state = Some(state.clone());
         }
 
@@ -446,7 +466,7 @@ impl<M: Machine> Replica<M> {
         let leads_in = inner.why_not_serving().is_none().then(|| inner.epoch());
         if has_new_view || leads_in.is_some() != self.published.is_serving() {
             let began = self.published.set(newest, leads_in);
-            if let Some(epoch) = leads_in.filter(|_| began) {
+            if began && let Some(epoch) = leads_in {
                 self.context().leaders.announce_leader(self.key(), epoch, &self.context().peers, outbox);
                 self.context().leader_watchers.wake(outbox);
             }
@@ -567,9 +587,9 @@ impl<M: Machine> Replica<M> {
             // restart or not at all.
             if !topic_id.is_nil() {
                 let raft_id = self.raft_id;
-                let broken =
+                let offline =
                     OfflineReplica { topic_id, partition, raft_id, end: None, has_conflict: false, report_at: None };
-                self.context.offline.lock().insert(self.log.id(), broken);
+                self.context.offline.lock().insert(self.log.id(), offline);
             }
         }
 

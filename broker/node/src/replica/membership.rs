@@ -80,9 +80,9 @@ pub(crate) fn conf_change(transition: ConfChangeTransition, parts: &[(&[u64], Co
 /// Splits a membership change into changes of one replica each.
 pub(crate) fn one_by_one(change: &ConfChangeV2) -> impl Iterator<Item = ConfChangeV2> {
     change.get_changes().iter().map(|single| {
-        let mut one = ConfChangeV2::default();
-        one.set_changes(vec![single.clone()].into());
-        one
+        let mut separate = ConfChangeV2::default();
+        separate.set_changes(vec![single.clone()].into());
+        separate
     })
 }
 

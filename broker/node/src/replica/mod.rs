@@ -64,7 +64,7 @@ use crate::replica::flush_request::{PendingChanges, journal_hard_state};
 use crate::replica::held::HeldBatches;
 use crate::replica::in_sync::Followers;
 use crate::replica::learners::ThrottledLearners;
-use crate::replica::locked_step::StalledReady;
+use crate::replica::locked_step::{Ballot, StalledReady};
 use crate::replica::raft_storage::RaftStorage;
 use crate::replica::read_index::ReadIndexes;
 use crate::replica::replies::Replies;
@@ -145,7 +145,7 @@ pub(crate) struct Inner<M: Machine> {
     pub(crate) followers: Followers,
     pub(crate) throttled: ThrottledLearners,
     /// Term and vote as of the last Ready.
-    pub(crate) term_and_vote: (u64, u64),
+    pub(crate) ballot: Ballot,
     /// Raft's hard state, if no queued journal record contains it yet.
     pub(crate) unqueued_hard_state: Option<HardState>,
     /// The log has entries that are neither in the journal nor synced.
@@ -192,8 +192,8 @@ impl<M: Machine> Replica<M> {
         context: &Arc<NodeContext>,
     ) -> Arc<Self> {
         let folded = raw.store().last();
-        let shows_image = key.topic == crate::base::ids::CONTROLLER;
-        let voted = (raw.raft.term, raw.raft.vote);
+        let is_controller = key.topic == crate::base::ids::CONTROLLER;
+        let ballot = Ballot { term: raw.raft.term, vote: raw.raft.vote };
         let raft_id = raw.raft.id;
         let log = raw.store().log.handle();
         let reader = raw.store().log.reader();
@@ -214,7 +214,7 @@ impl<M: Machine> Replica<M> {
             leader_held_by_all: Index(0),
             followers: Followers::default(),
             throttled: ThrottledLearners::default(),
-            term_and_vote: voted,
+            ballot,
             unqueued_hard_state: None,
             unjournalled: false,
             has_truncated: false,
@@ -239,7 +239,7 @@ impl<M: Machine> Replica<M> {
             reader,
             inner: Mutex::new(inner),
             mailbox: FlushMailbox::default(),
-            is_controller: shows_image,
+            is_controller,
             has_lost: page_cache == PageCache::Lost,
             published: PublishedView::empty(),
             manifest,
@@ -361,8 +361,12 @@ impl<M: Machine> Replica<M> {
                 return;
             }
             let mut changes = Vec::new();
-            changes.extend(inner.unqueued_hard_state.take().map(|state| Change::HardState(journal_hard_state(&state))));
-            changes.extend(std::mem::take(&mut inner.is_open).then_some(Change::Synced));
+            if let Some(state) = inner.unqueued_hard_state.take() {
+                changes.push(Change::HardState(journal_hard_state(&state)));
+            }
+            if std::mem::take(&mut inner.is_open) {
+                changes.push(Change::Synced);
+            }
             if !changes.is_empty() {
                 let sync_segments = std::mem::take(&mut inner.unjournalled);
                 replica.queue_flush(PendingChanges { changes, sync_segments, ..PendingChanges::default() }, outbox);
@@ -371,16 +375,16 @@ impl<M: Machine> Replica<M> {
     }
 
     /// Takes this replica offline if its log lacks the entry `to`, with which a transferred log ends. Returns the hard
-    /// state for the transferred log. Entries beyond `to` were never committed.
+    /// state for the transferred log. Entries beyond `to` were never committed (safety rule 11).
     pub(crate) fn retire_if_behind(
         self: &Arc<Self>,
         to: EntryId,
         outbox: &mut dyn Outbox,
     ) -> Option<record::HardState> {
-        let given = self.locked_step(outbox, |replica, inner, outbox| {
+        let retired = self.locked_step(outbox, |replica, inner, outbox| {
             let raft = &inner.raw.raft;
-            let has_it = inner.raw.store().log.term_at(to.index) == Some(to.term);
-            let mut is_needed = raft.state != StateRole::Leader && to.index.0 > raft.raft_log.committed && !has_it;
+            let has_entry = inner.raw.store().log.term_at(to.index) == Some(to.term);
+            let mut is_needed = raft.state != StateRole::Leader && to.index.0 > raft.raft_log.committed && !has_entry;
             if planted!(FilesTakenAnyway) {
                 is_needed = true;
             }
@@ -391,7 +395,7 @@ impl<M: Machine> Replica<M> {
             replica.go_offline(inner, Rejection::Closing, outbox);
             Some(state)
         });
-        given.flatten()
+        retired.flatten()
     }
 
     /// The topic's configuration and the cluster's state.

@@ -79,17 +79,19 @@ pub(crate) struct StartState<M: Machine> {
 
 impl<M: Machine> StartState<M> {
     /// Loads the newest snapshot and folds all entries after it.
-    pub(crate) fn read(found: &OpenedLog, context: &NodeContext) -> Result<Self, NodeError> {
-        let OpenedLog { log, hard_state, unsynced_since: open, .. } = found;
+    pub(crate) fn read(opened: &OpenedLog, context: &NodeContext) -> Result<Self, NodeError> {
+        let OpenedLog { log, hard_state, unsynced_since: open, .. } = opened;
         let RebuiltState { machine, snapshot, views, memberships } = rebuild::<M>(log, Index(hard_state.commit))?;
-        let wrong = |reason: String| NodeError::Machine { log: log.name().to_owned(), reason };
-        let membership = Membership::from_bytes(&snapshot.membership).map_err(|error| wrong(error.to_string()))?;
+        let corrupt = |reason: String| NodeError::Machine { log: log.name().to_owned(), reason };
+        let membership = Membership::from_bytes(&snapshot.membership).map_err(|error| corrupt(error.to_string()))?;
         let last = log.last();
         let page_cache = match open {
             None => PageCache::Closed,
             open if *open == context.boot => PageCache::Open,
             Some(_) => PageCache::Lost,
         };
+
+        // The term is at least that of the last entry that was kept (safety rule 3). A vote counts only in its own term.
         let mut state = raft::eraftpb::HardState::default();
         let last_term = crate::replica::raft_storage::term_number(last);
         state.term = hard_state.term.max(last_term);
@@ -97,6 +99,8 @@ impl<M: Machine> StartState<M> {
         if planted!(VoteForgotten) {
             state.vote = 0;
         }
+
+        // All entries in a snapshot are committed (safety rule 10).
         state.commit = hard_state.commit.max(snapshot.id.index.0).min(last.index.0);
         if planted!(CommitForgotten) {
             state.commit = snapshot.id.index.0.min(last.index.0);

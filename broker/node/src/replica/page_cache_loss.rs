@@ -71,38 +71,38 @@ impl<M: Machine> Replica<M> {
                 // Either the node has already reported where the log ends, or the log cannot be used.
                 return;
             };
-            if let Some(broken) = self.context().offline.lock().get_mut(&self.log_id())
-                && broken.end.is_none()
+            if let Some(offline) = self.context().offline.lock().get_mut(&self.log_id())
+                && offline.end.is_none()
             {
-                broken.end = Some(LogEnd { raft_id: self.raft_id(), known_term: inner.raw.raft.term, last });
-                broken.report_at = Some(Monotonic(0));
+                offline.end = Some(LogEnd { raft_id: self.raft_id(), known_term: inner.raw.raft.term, last });
+                offline.report_at = Some(Monotonic(0));
             }
         });
     }
 
     /// Whether this replica has withdrawn with a log that another replica can take over.
     pub(crate) fn has_withdrawn(&self, context: &NodeContext) -> bool {
-        let end = context.offline.lock().get(&self.log_id()).and_then(|broken| broken.end);
+        let end = context.offline.lock().get(&self.log_id()).and_then(|offline| offline.end);
         end.is_some_and(|end| end.last != EntryId::default())
     }
 }
 
 /// Whether a log still has all the entries for which it was chosen. A power failure may have taken some since.
-pub(crate) fn has_reported_log(found: &OpenedLog, alone: &SoleVoter) -> bool {
-    let last = found.log.last();
-    found.damage.is_none() && (last.term, last.index) >= (alone.last.term, alone.last.index)
+pub(crate) fn has_reported_log(opened: &OpenedLog, alone: &SoleVoter) -> bool {
+    let last = opened.log.last();
+    opened.damage.is_none() && (last.term, last.index) >= (alone.last.term, alone.last.index)
 }
 
 /// Whether an operator recovered the partition without this log. The chosen replica may since have written other
 /// records, so the log must not be used. The term shows whether the replica has already joined the new Raft group.
-pub(crate) fn is_superseded(found: &OpenedLog, partition: &Partition, raft_id: u64) -> bool {
+pub(crate) fn is_superseded(opened: &OpenedLog, partition: &Partition, raft_id: u64) -> bool {
     if planted!(OldHistoryKept) {
         return false;
     }
     // A partition that starts empty has no chosen log. But a damaged one may be of the new history, and its term is unknown.
-    let is_own = |alone: SoleVoter| alone.last != EntryId::default() || found.damage.is_some();
+    let is_own = |alone: SoleVoter| alone.last != EntryId::default() || opened.damage.is_some();
     let is_chosen = partition.sole_voter.is_some_and(|alone| alone.raft_id == raft_id && is_own(alone));
-    let term = found.hard_state.term.max(term_number(found.log.last()));
+    let term = opened.hard_state.term.max(term_number(opened.log.last()));
     !is_chosen && term < partition.recovered_in_term
 }
 
@@ -111,40 +111,42 @@ pub(crate) fn is_superseded(found: &OpenedLog, partition: &Partition, raft_id: u
 pub(crate) fn continue_alone(
     store: &Store,
     key: &ReplicaKey,
-    found: &mut OpenedLog,
+    opened: &mut OpenedLog,
     alone: SoleVoter,
 ) -> Result<(), NodeError> {
     let term = LeaderEpoch(i32::try_from(alone.term).unwrap_or(i32::MAX));
-    let next_offset = found.log.next_offset();
-    let mut last = found.log.last();
-    for change in latest_membership(key, found)?.changes_to_single_voter(alone.raft_id) {
+    let next_offset = opened.log.next_offset();
+    let mut last = opened.log.last();
+    for change in latest_membership(key, opened)?.changes_to_single_voter(alone.raft_id) {
         last = EntryId { index: last.index.next(), term };
         let payload = change.write_to_bytes().expect("a small message encodes");
         let frame = internal_frame(FrameKind::Membership, last, next_offset, &payload);
-        found.log.append(&[LogEntry { id: last, frame }])?;
+        opened.log.append(&[LogEntry { id: last, frame }])?;
     }
-    let checkpoint = found.log.handle().sync()?;
-    found.log.take_changes();
-    found.hard_state = HardState { term: alone.term, vote: 0, commit: last.index.0 };
-    found.unsynced_since = None;
-    let changes = vec![Change::Checkpoint(checkpoint), Change::HardState(found.hard_state), Change::Synced];
-    Ok(store.write_journal(&[LogChanges { log: found.log.id(), changes }])?)
+
+    // The entries are synced before the journal records their checkpoint (safety rule 4).
+    let checkpoint = opened.log.handle().sync()?;
+    opened.log.take_changes();
+    opened.hard_state = HardState { term: alone.term, vote: 0, commit: last.index.0 };
+    opened.unsynced_since = None;
+    let changes = vec![Change::Checkpoint(checkpoint), Change::HardState(opened.hard_state), Change::Synced];
+    Ok(store.write_journal(&[LogChanges { log: opened.log.id(), changes }])?)
 }
 
 /// Returns the membership after all changes in a log.
-fn latest_membership(key: &ReplicaKey, found: &OpenedLog) -> Result<Membership, NodeError> {
-    let wrong = |reason: String| NodeError::Machine { log: found.log.name().to_owned(), reason };
-    let snapshot = found.log.load_snapshot(found.log.last().index)?;
-    let snapshot = snapshot.ok_or_else(|| wrong("it has no snapshot to start from".to_owned()))?;
-    let before = Membership::from_bytes(&snapshot.membership).map_err(|error| wrong(error.to_string()))?;
+fn latest_membership(key: &ReplicaKey, opened: &OpenedLog) -> Result<Membership, NodeError> {
+    let corrupt = |reason: String| NodeError::Machine { log: opened.log.name().to_owned(), reason };
+    let snapshot = opened.log.load_snapshot(opened.log.last().index)?;
+    let snapshot = snapshot.ok_or_else(|| corrupt("it has no snapshot to start from".to_owned()))?;
+    let before = Membership::from_bytes(&snapshot.membership).map_err(|error| corrupt(error.to_string()))?;
     let storage = MemStorage::new_with_conf_state(ConfState::from(&before));
     let config = Config { id: 1, ..Config::default() };
     let mut raw =
-        RawNode::new(&config, storage, &logger(key, &Arc::default())).map_err(|error| wrong(error.to_string()))?;
-    for (_, payload) in found.log.memberships(snapshot.id.index.next())? {
+        RawNode::new(&config, storage, &logger(key, &Arc::default())).map_err(|error| corrupt(error.to_string()))?;
+    for (_, payload) in opened.log.memberships(snapshot.id.index.next())? {
         let change = membership::decode_change(&payload)
-            .ok_or_else(|| wrong("a membership change cannot be decoded".to_owned()))?;
-        raw.apply_conf_change(&change).map_err(|error| wrong(error.to_string()))?;
+            .ok_or_else(|| corrupt("a membership change cannot be decoded".to_owned()))?;
+        raw.apply_conf_change(&change).map_err(|error| corrupt(error.to_string()))?;
     }
     Ok(Membership::from(&raw.raft.prs().conf().to_conf_state()))
 }

@@ -139,17 +139,15 @@ impl<M: Machine> Replica<M> {
         outbox: &mut dyn Outbox,
     ) {
         let read_from = inner.folded;
-        let own = match outcome.append.take() {
+        let appended = match outcome.append.take() {
             Some(Append::Batch(batch)) if holds && outcome.effects.is_empty() && inner.may_hold(batch.len()) => {
                 self.propose_held(inner, batch.freeze()).map(Some)
             }
             // Anything else may depend on the held batches.
-            append => self
-                .end_hold(inner, outbox)
-                .and_then(|()| append.map(|one| self.append(inner, one, outbox)).transpose()),
+            append => self.append_after_held(inner, append, outbox),
         };
-        let own = match own {
-            Ok(own) => own,
+        let new_entry = match appended {
+            Ok(new_entry) => new_entry,
             Err(rejection) => {
                 for (token, ..) in outcome.replies.drain(..) {
                     inner.replies.reject(token, rejection.clone(), outbox);
@@ -158,8 +156,10 @@ impl<M: Machine> Replica<M> {
                 return outcome.effects.clear();
             }
         };
+
+        // Each reply and effect waits for the entry that it depends on (safety rule 8).
         let resolve = |wait: Wait| match wait {
-            Wait::NewEntry => own.unwrap_or(read_from),
+            Wait::NewEntry => new_entry.unwrap_or(read_from),
             Wait::LastFolded => read_from,
             Wait::Entry(entry) => entry,
         };
@@ -188,11 +188,25 @@ impl<M: Machine> Replica<M> {
                     if planted!(CopiesNotCounted) {
                         copies = 1;
                     }
+
+                    // Without a new entry, nothing else proves that this replica still leads (safety rule 19).
                     let confirmation = if wait == Wait::LastFolded { inner.request_read_index() } else { 0 };
                     inner.replies.hold(token, Condition { entry: resolve(wait), copies, confirmation }, reply);
                 }
             }
         }
+    }
+
+    /// Writes the held batches, and then appends the entry of a decision, if it has one.
+    fn append_after_held(
+        &self,
+        inner: &mut Inner<M>,
+        append: Option<Append>,
+        outbox: &mut dyn Outbox,
+    ) -> Result<Option<EntryId>, Rejection> {
+        self.end_hold(inner, outbox)?;
+        let Some(append) = append else { return Ok(None) };
+        self.append(inner, append, outbox).map(Some)
     }
 
     /// Notes that records up to the end of the log are acknowledged, though they may not be committed yet.
@@ -279,11 +293,11 @@ impl<M: Machine> Replica<M> {
         if !log.active_segment_has_records() {
             return false;
         }
-        let full = log.active_segment_bytes() >= inner.config.segment_bytes;
+        let is_full = log.active_segment_bytes() >= inner.config.segment_bytes;
         // Records can only be compacted in a sealed segment.
-        let longest = if inner.config.compacts() { inner.config.max_compaction_lag_ms } else { i64::MAX };
-        let old = log.active_segment_span() > inner.config.segment_ms.min(longest);
-        (full || old) && self.roll(inner, outbox)
+        let max_lag_ms = if inner.config.compacts() { inner.config.max_compaction_lag_ms } else { i64::MAX };
+        let is_old = log.active_segment_span() > inner.config.segment_ms.min(max_lag_ms);
+        (is_full || is_old) && self.roll(inner, outbox)
     }
 
     fn roll(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) -> bool {
@@ -331,8 +345,11 @@ impl<M: Machine> Inner<M> {
     /// Returns why no request can be decided now. During a leadership transfer nothing can be appended, so a decision
     /// would change only this machine's state. If the transfer fails, the machine would continue with that state.
     pub(crate) fn why_not_deciding(&self) -> Option<Rejection> {
-        let hands_over = self.raw.raft.lead_transferee.is_some();
-        self.why_not_serving().or_else(|| hands_over.then(|| Rejection::NotLeader { epoch: self.epoch() }))
+        let is_transferring = self.raw.raft.lead_transferee.is_some();
+        match self.why_not_serving() {
+            None if is_transferring => Some(Rejection::NotLeader { epoch: self.epoch() }),
+            rejection => rejection,
+        }
     }
 
     /// Returns the ReadIndex that a reply from the machine's state has to wait for, or 0 if it needs none.
@@ -376,10 +393,10 @@ impl<M: Machine> Inner<M> {
     pub(crate) fn caught_up(&self) -> usize {
         let prs = self.raw.raft.prs();
         let committed = self.raw.raft.raft_log.committed;
-        let own = self.raw.raft.id;
+        let own_id = self.raw.raft.id;
         let voters = prs.conf().voters();
         prs.iter()
-            .filter(|(id, progress)| voters.contains(**id) && (**id == own || progress.matched >= committed))
+            .filter(|(id, progress)| voters.contains(**id) && (**id == own_id || progress.matched >= committed))
             .count()
     }
 
@@ -404,6 +421,7 @@ pub(crate) fn durable_on(raft: &raft::Raft<RaftStorage>, copies: usize) -> Index
     let voters = raft.prs().conf().voters();
     let mut matched: Vec<u64> =
         raft.prs().iter().filter(|(id, _)| voters.contains(**id)).map(|(_, progress)| progress.matched).collect();
-    matched.sort_unstable_by(|one, other| other.cmp(one));
-    Index(matched.get(copies.min(matched.len()).saturating_sub(1)).copied().unwrap_or(0))
+    matched.sort_unstable_by(|left, right| right.cmp(left));
+    let rank = copies.min(matched.len()).saturating_sub(1);
+    Index(matched.get(rank).copied().unwrap_or(0))
 }

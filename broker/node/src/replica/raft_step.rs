@@ -27,7 +27,7 @@ pub(crate) trait RaftReplica: Send + Sync {
     /// The Raft status of this replica.
     fn raft_status(self: Arc<Self>) -> RaftStatus;
     /// Starts hibernation, as the leader says.
-    fn hibernate(self: Arc<Self>, rest: &Hibernate, outbox: &mut dyn Outbox);
+    fn hibernate(self: Arc<Self>, message: &Hibernate, outbox: &mut dyn Outbox);
     /// Whether this replica lacks entries that its leader no longer has. If not, tells the leader which entries it has.
     fn needs_transfer(self: Arc<Self>, behind: &TransferNeeded, outbox: &mut dyn Outbox) -> bool;
     /// Handles the loss or restart of a node. If it led this partition, an election starts.
@@ -104,6 +104,9 @@ impl<M: Machine> RaftReplica for Replica<M> {
             if !inner.takes_input() || message.to != inner.raw.raft.id {
                 return;
             }
+
+            // These checks come before Raft sees the message. It would panic about lost entries, and take contradicting
+            // ones for equal (safety rule 22).
             if let Some(reason) = inner.lost_entries(&message) {
                 if replica.is_controller {
                     let evidence = "the controller's leader has confirmations of entries that this copy lacks";
@@ -147,32 +150,32 @@ impl<M: Machine> RaftReplica for Replica<M> {
     fn needs_transfer(self: Arc<Self>, behind: &TransferNeeded, outbox: &mut dyn Outbox) -> bool {
         let is_behind = self.locked_step(outbox, |replica, inner, outbox| {
             let raft = &inner.raw.raft;
-            let has = raft.raft_log.committed.min(raft.raft_log.persisted);
+            let durable_commit = raft.raft_log.committed.min(raft.raft_log.persisted);
             if !inner.takes_input() {
                 return false;
             }
             if planted!(BehindBelieved) {
                 return true;
             }
-            if has >= behind.base {
+            if durable_commit >= behind.base {
                 let mut message = Message::default();
                 message.set_msg_type(MessageType::MsgAppendResponse);
                 message.from = raft.id;
                 message.to = behind.from;
                 message.term = raft.term;
-                message.index = has;
-                message.commit = has;
+                message.index = durable_commit;
+                message.commit = durable_commit;
                 replica.send(inner, vec![message], outbox);
             }
-            has < behind.base
+            durable_commit < behind.base
         });
         is_behind.unwrap_or(false)
     }
 
-    fn hibernate(self: Arc<Self>, rest: &Hibernate, outbox: &mut dyn Outbox) {
+    fn hibernate(self: Arc<Self>, message: &Hibernate, outbox: &mut dyn Outbox) {
         self.locked_step(outbox, |replica, inner, _| {
             replica.queue_commit_index(inner);
-            inner.hibernate(rest);
+            inner.hibernate(message);
         });
     }
 
@@ -200,8 +203,9 @@ impl<M: Machine> RaftReplica for Replica<M> {
     }
 
     fn change_membership(self: Arc<Self>, wanted: &WantedMembers, outbox: &mut dyn Outbox) -> bool {
-        self.locked_step(outbox, |replica, inner, outbox| replica.take_membership_step(inner, wanted, outbox))
-            == Some(true)
+        let is_complete =
+            self.locked_step(outbox, |replica, inner, outbox| replica.take_membership_step(inner, wanted, outbox));
+        is_complete.unwrap_or(false)
     }
 
     fn transfer_leadership_to(self: Arc<Self>, raft_id: u64, outbox: &mut dyn Outbox) -> bool {

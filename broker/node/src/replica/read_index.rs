@@ -57,10 +57,8 @@ impl ReadIndexes {
         if planted!(ConfirmationNamedAgain) {
             self.confirmed = self.begun;
         }
-        while self.waiting.front().is_some_and(|(wanted, _)| *wanted <= self.confirmed) {
-            if let Some((_, sender)) = self.waiting.pop_front() {
-                sender.send(Ok(()), outbox);
-            }
+        while let Some((_, sender)) = self.waiting.pop_front_if(|(awaited, _)| *awaited <= self.confirmed) {
+            sender.send(Ok(()), outbox);
         }
     }
 

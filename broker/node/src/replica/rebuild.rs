@@ -24,18 +24,20 @@ pub(crate) struct RebuiltState<M: Machine> {
 
 /// Loads the newest snapshot and folds the entries after it. Those up to `committed` are known to be committed.
 pub(crate) fn rebuild<M: Machine>(log: &Log, committed: Index) -> Result<RebuiltState<M>, NodeError> {
-    let wrong = |reason: String| NodeError::Machine { log: log.name().to_owned(), reason };
+    let corrupt = |reason: String| NodeError::Machine { log: log.name().to_owned(), reason };
     let last = log.last().index;
     let snapshot = log.load_snapshot(last)?;
-    let snapshot = snapshot.ok_or_else(|| wrong("it has no snapshot to start from".to_owned()))?;
+    let snapshot = snapshot.ok_or_else(|| corrupt("it has no snapshot to start from".to_owned()))?;
     let machine = if snapshot.machine.is_empty() {
         M::default()
     } else {
-        M::load(&snapshot.machine).map_err(|corrupt| wrong(corrupt.to_string()))?
+        M::load(&snapshot.machine).map_err(|error| corrupt(error.to_string()))?
     };
     let begin = snapshot.id.index;
     let views = vec![(begin, machine.view())];
     let mut rebuilt = RebuiltState { machine, snapshot, views, memberships: BTreeMap::new() };
+
+    // Each part ends with a view, so that readers get the committed one without the rest (safety rule 9).
     let committed = committed.clamp(begin, last);
     rebuilt.fold(log, begin.next(), committed)?;
     if planted!(TailNotFolded) {
@@ -50,12 +52,12 @@ impl<M: Machine> RebuiltState<M> {
         if from > to {
             return Ok(());
         }
-        let wanted = if M::READS_RECORDS { Batches::Whole } else { Batches::Headers };
+        let batches = if M::READS_RECORDS { Batches::Whole } else { Batches::Headers };
         let mut doubted = Doubted::default();
-        log.scan(from, to, wanted, &mut |id: EntryId, frame: Frame<'_>| {
+        log.scan(from, to, batches, &mut |id: EntryId, frame: Frame<'_>| {
             match frame {
                 Frame::Batch(header, bytes) => {
-                    if wanted == Batches::Headers {
+                    if batches == Batches::Headers {
                         doubted.see(id.index, &header);
                     }
                     self.machine.fold(id, Entry::Batch(&header, bytes))
@@ -71,6 +73,8 @@ impl<M: Machine> RebuiltState<M> {
                 }
             };
         })?;
+
+        // Reading whole batches checks their CRCs.
         for range in doubted.ranges {
             log.scan(*range.start(), *range.end(), Batches::Whole, &mut |_, _| {})?;
         }

@@ -135,11 +135,7 @@ impl<R: Send + 'static> Replies<R> {
     /// rejected.
     pub(crate) fn release(&mut self, reached: &LogProgress<'_>, epoch: LeaderEpoch, outbox: &mut dyn Outbox) {
         let mut kept = Vec::new();
-        while let Some(first) = self.waiting.front() {
-            if first.condition.entry.index > reached.committed {
-                break;
-            }
-            let Some(waiting) = self.waiting.pop_front() else { break };
+        while let Some(waiting) = self.waiting.pop_front_if(|first| first.condition.entry.index <= reached.committed) {
             let Condition { entry, copies, confirmation } = waiting.condition;
             let mut is_lost = entry.index > reached.in_snapshot && (reached.term_at)(entry.index) != Some(entry.term);
             if planted!(ReplyByIndex) {
@@ -154,7 +150,10 @@ impl<R: Send + 'static> Replies<R> {
                 kept.push(waiting);
             }
         }
-        kept.into_iter().rev().for_each(|waiting| self.waiting.push_front(waiting));
+
+        for waiting in kept.into_iter().rev() {
+            self.waiting.push_front(waiting);
+        }
     }
 
     /// Rejects all requests, because the replica no longer leads or is offline.

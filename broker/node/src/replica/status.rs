@@ -24,15 +24,18 @@ impl<M: Machine> Replica<M> {
         self.with_lock(|inner| {
             let raft = &inner.raw.raft;
             let voters = raft.prs().conf().voters();
-            let one = |id: u64, matched: u64| ReplicaProgress {
-                node_id: node_of(id),
-                votes: voters.contains(id),
-                last: Index(if id == raft.id { raft.raft_log.last_index() } else { matched }),
-            };
-            let mut all: Vec<ReplicaProgress> =
-                raft.prs().iter().map(|(id, progress)| one(*id, progress.matched)).collect();
-            all.sort_unstable_by_key(|one| one.node_id);
-            all
+
+            let mut replicas = Vec::new();
+            for (&raft_id, progress) in raft.prs().iter() {
+                let last = if raft_id == raft.id { raft.raft_log.last_index() } else { progress.matched };
+                replicas.push(ReplicaProgress {
+                    node_id: node_of(raft_id),
+                    votes: voters.contains(raft_id),
+                    last: Index(last),
+                });
+            }
+            replicas.sort_unstable_by_key(|replica| replica.node_id);
+            replicas
         })
     }
 
@@ -42,9 +45,10 @@ impl<M: Machine> Replica<M> {
             return Vec::new();
         }
         let committed = self.committed_index();
-        let is_close =
-            |one: &ReplicaProgress| one.votes && one.last.0.saturating_add(NEARLY_CAUGHT_UP_ENTRIES) >= committed.0;
-        self.replica_progress().into_iter().filter(is_close).map(|one| one.node_id).collect()
+        let is_close = |replica: &ReplicaProgress| {
+            replica.votes && replica.last.0.saturating_add(NEARLY_CAUGHT_UP_ENTRIES) >= committed.0
+        };
+        self.replica_progress().into_iter().filter(is_close).map(|replica| replica.node_id).collect()
     }
 }
 

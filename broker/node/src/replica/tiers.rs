@@ -44,7 +44,8 @@ impl RemoteRange {
     /// Takes the batches out of the first block that the trailer of the first row lists for the offsets.
     pub fn slice(&self, block: &Block) -> Option<BlockSlice> {
         let slice = block.slice(self.offsets.clone(), self.max_bytes, self.isolation)?;
-        (slice.first < self.readable_end && (self.at_least_one || slice.bytes.len() <= self.max_bytes)).then_some(slice)
+        let fits = self.at_least_one || slice.bytes.len() <= self.max_bytes;
+        (slice.first < self.readable_end && fits).then_some(slice)
     }
 }
 
@@ -82,12 +83,10 @@ impl dyn Partition {
                 return Ok(Found::NotYet);
             } else if rows.peek().is_some_and(|row| row.offsets().start < local_start) {
                 let rows = rows.take(1 + ROWS_AHEAD).cloned().collect();
-                let offsets = from..end;
-                let readable_end = end;
                 return Ok(Found::Remote(RemoteRange {
                     rows,
-                    offsets,
-                    readable_end,
+                    offsets: from..end,
+                    readable_end: end,
                     max_bytes,
                     at_least_one,
                     isolation,

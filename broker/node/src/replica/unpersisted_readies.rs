@@ -25,6 +25,7 @@ pub(crate) struct UnpersistedReadies {
 
 impl UnpersistedReadies {
     pub(crate) fn push(&mut self, waiting: UnpersistedReady) {
+        debug_assert!(self.waiting.back().is_none_or(|last| last.number < waiting.number), "Readys are out of order");
         self.waiting.push_back(waiting);
     }
 
@@ -50,8 +51,7 @@ impl UnpersistedReadies {
     /// Returns the newest Ready that became durable since the last call, and the messages that waited for it.
     pub(crate) fn take_durable(&mut self) -> Option<(u64, Vec<Message>)> {
         let mut durable: Option<(u64, Vec<Message>)> = None;
-        while self.waiting.front().is_some_and(|first| !first.needs_flush || first.number <= self.flushed) {
-            let Some(first) = self.waiting.pop_front() else { break };
+        while let Some(first) = self.waiting.pop_front_if(|first| !first.needs_flush || first.number <= self.flushed) {
             let (number, messages) = durable.get_or_insert_with(Default::default);
             *number = first.number;
             messages.extend(first.messages);

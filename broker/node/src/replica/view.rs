@@ -27,9 +27,9 @@ impl<V: Clone> PublishedView<V> {
 
     /// The view if this replica leads, otherwise `None`.
     pub(crate) fn serving(&self) -> Option<Serving<V>> {
-        let seen = self.0.read();
-        let epoch = seen.leads_in?;
-        seen.view.clone().map(|view| Serving { view, epoch })
+        let state = self.0.read();
+        let epoch = state.leads_in?;
+        state.view.clone().map(|view| Serving { view, epoch })
     }
 
     /// The newest view that is known to be committed, whichever node leads.
@@ -44,10 +44,10 @@ impl<V: Clone> PublishedView<V> {
     /// Publishes a new view, if there is one, and the epoch in which this replica leads, if it does. Returns whether it has
     /// just become the leader.
     pub(crate) fn set(&self, view: Option<V>, leads_in: Option<LeaderEpoch>) -> bool {
-        let mut seen = self.0.write();
-        seen.view = view.or(seen.view.take());
-        let began = leads_in.is_some() && seen.leads_in != leads_in;
-        seen.leads_in = leads_in;
+        let mut state = self.0.write();
+        state.view = view.or(state.view.take());
+        let began = leads_in.is_some() && state.leads_in != leads_in;
+        state.leads_in = leads_in;
         began
     }
 

@@ -38,7 +38,7 @@ pub(super) struct Backups {
     unreached: Option<LogEnd>,
     has_finished_round: bool,
     /// This leader's last manifest. `None` if the pieces have changed since.
-    saved: Option<Saved>,
+    saved: Option<LastManifest>,
     pub(super) backed_up_at: Option<Timestamp>,
     pub(super) lineage: Lineage,
     /// The manifests that this leader has written since the last sweep.
@@ -48,7 +48,7 @@ pub(super) struct Backups {
 }
 
 #[derive(Clone, Copy)]
-struct Saved {
+struct LastManifest {
     name: BackupName,
     log_start: Offset,
     tiered_to: Offset,
@@ -109,6 +109,7 @@ impl Backups {
         let listing = Listing::read(job, leader.folder).await?;
         self.is_unused = listing.keys().is_empty();
         if !self.is_unused {
+            // After the listing, or the manifests of a successor would seem to be of another history (tiering rule 13).
             leader.confirmed_manifest(job).await?;
         }
 
@@ -170,7 +171,7 @@ impl Backups {
         if planted!(ManifestNotReadBack) {
             return Ok(());
         }
-        let Some(Saved { name, .. }) = self.saved else { return Ok(()) };
+        let Some(LastManifest { name, .. }) = self.saved else { return Ok(()) };
         let is_last = |saved: &SavedManifest| {
             saved.log_start == manifest.log_start.0
                 && saved.rows.iter().eq(manifest.rows())
@@ -200,6 +201,7 @@ impl Backups {
 
         if let Some((kept, offsets)) = next_piece(leader, &round.backup, round.until) {
             self.is_unused = false;
+            debug_assert!(offsets.end <= round.until, "a piece passes the last stable offset (tiering rule 4)");
             let piece = upload(job, leader, offsets.clone()).await?;
             round.backup.pieces.truncate(kept);
             round.backup.pieces.extend(piece);
@@ -244,6 +246,8 @@ impl Backups {
         self.is_unused = false;
         let name = self.lineage.next_name(job, leader);
         job.bucket.put(&leader.folder.manifest_key(name), seal(&saved)).await?;
+
+        // Deleting cannot be undone, so ownership and leadership are confirmed first (tiering rules 6 and 8).
         if name.is_reused() && !self.usurpers.is_empty() {
             confirm_owner(job).await?;
             leader.confirmed_manifest(job).await?;
@@ -255,7 +259,7 @@ impl Backups {
         self.lineage.note_written(leader.folder, name, Offset(saved.next_offset));
         self.written.push(name);
         self.backup = saved.backup;
-        self.saved = Some(Saved { name, log_start: manifest.log_start, tiered_to: manifest.tiered_to });
+        self.saved = Some(LastManifest { name, log_start: manifest.log_start, tiered_to: manifest.tiered_to });
         self.backed_up_at = self.finished_at.take().or(self.backed_up_at);
         Ok(())
     }
@@ -366,7 +370,11 @@ impl Backup {
 
 /// Returns `remote.backup.ms`, if the partition is backed up.
 fn interval_ms(job: &Job, leader: &Leadership) -> Option<u64> {
-    job.config().backup_ms.filter(|_| !leader.replica.config().tiering.is_copy_disabled)
+    let interval_ms = job.config().backup_ms?;
+    if leader.replica.config().tiering.is_copy_disabled {
+        return None;
+    }
+    Some(interval_ms)
 }
 
 /// Returns the offsets of the next piece, and how many of the pieces before it stay.
@@ -376,7 +384,11 @@ fn interval_ms(job: &Job, leader: &Leadership) -> Option<u64> {
 fn next_piece(leader: &Leadership, backup: &Backup, until: Offset) -> Option<(usize, std::ops::Range<Offset>)> {
     let reader = leader.replica.reader();
     let segments = reader.segments();
-    let segment = segments.iter().find(|segment| segment.next_offset.0 > backup.to).filter(|_| backup.to < until.0)?;
+    let segment = segments.iter().find(|segment| segment.next_offset.0 > backup.to)?;
+    if backup.to >= until.0 {
+        return None;
+    }
+
     let mut offsets = Offset(backup.to).max(segment.base_offset)..until.min(segment.next_offset);
     let lowest = segment.base_offset.max(reader.compacted_below()).max(Offset(backup.from));
 

@@ -34,6 +34,7 @@ impl Contents {
     pub async fn list_topic(bucket: &dyn Bucket, cluster_id: Uuid, topic_id: Uuid) -> Result<Vec<Self>, BucketError> {
         let mut keys: BTreeMap<i32, Vec<String>> = BTreeMap::new();
         for object in bucket.list(&cluster_key(cluster_id, &topic_id.to_string())).await? {
+            // A key begins with CLUSTER/TOPIC/PARTITION.
             if let Some(partition) = object.key.split('/').nth(2).and_then(|number| number.parse().ok()) {
                 keys.entry(partition).or_default().push(object.key);
             }

@@ -14,14 +14,21 @@ use crate::limits::SWEEP_MS;
 
 /// The state of that job.
 #[derive(Default)]
-pub(super) struct DeletedTopics {
-    /// The revision of each deleted topic, and since when this node has seen it.
-    seen: BTreeMap<Uuid, (u32, Monotonic)>,
+pub(super) struct TopicDeletions {
+    /// The deleted topics, by id.
+    pending: BTreeMap<Uuid, Deletion>,
     ran_at: Monotonic,
     failures: u32,
 }
 
-impl DeletedTopics {
+/// The revision of a deleted topic, and since when this node has seen it.
+#[derive(Clone, Copy)]
+struct Deletion {
+    revision: u32,
+    since: Monotonic,
+}
+
+impl TopicDeletions {
     pub(super) fn is_due(&self, job: &Job) -> bool {
         let mut pause_ms = SWEEP_MS.min(job.config().delete_delay_ms / 4);
         if self.failures > 0 {
@@ -43,10 +50,13 @@ impl DeletedTopics {
     async fn empty_due(&mut self, job: &Job) -> Result<(), JobError> {
         let image = job.node.image();
         let now = job.clock().now;
-        let before = std::mem::take(&mut self.seen);
+        let before = std::mem::take(&mut self.pending);
         for (id, topic) in &image.bucket.deleted {
-            let known = before.get(id).filter(|(revision, _)| *revision == topic.revision);
-            self.seen.insert(*id, known.copied().unwrap_or((topic.revision, now)));
+            let deletion = match before.get(id) {
+                Some(known) if known.revision == topic.revision => *known,
+                _ => Deletion { revision: topic.revision, since: now },
+            };
+            self.pending.insert(*id, deletion);
         }
         if planted!(UnknownFoldersEmptied) {
             let listed = job.bucket.list(&job.cluster_id().to_string()).await?.into_iter().map(|one| one.key);
@@ -58,7 +68,7 @@ impl DeletedTopics {
 
         // A damaged manifest of one topic must not keep the folders of all others.
         let mut result = Ok(());
-        for (id, (revision, since)) in &self.seen {
+        for (id, Deletion { revision, since }) in &self.pending {
             if since.after_ms(job.config().delete_delay_ms) <= now {
                 match empty(job, *id, *revision).await {
                     damaged @ Err(JobError::Bucket(BucketError::Damaged(_))) => result = damaged,

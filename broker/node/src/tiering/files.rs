@@ -143,8 +143,11 @@ pub fn seal(message: &impl Message) -> Bytes {
 pub fn unseal<M: Message + Default>(key: &str, bytes: Bytes) -> Result<M, BucketError> {
     let damaged = || BucketError::Damaged(format!("the object {key} has a wrong length or CRC"));
     let (checked, crc) = bytes.split_last_chunk().ok_or_else(damaged)?;
-    let is_intact = crc32fast::hash(checked) == u32::from_be_bytes(*crc);
-    match checked.split_first().filter(|_| is_intact).ok_or_else(damaged)? {
+    if crc32fast::hash(checked) != u32::from_be_bytes(*crc) {
+        return Err(damaged());
+    }
+
+    match checked.split_first().ok_or_else(damaged)? {
         (&VERSION, message) => M::decode(message).map_err(|_| damaged()),
         (version, _) => {
             Err(BucketError::Failed(format!("the object {key} has format version {version}: use a newer release")))

@@ -114,7 +114,9 @@ impl Job {
     }
 
     pub(super) fn run_calls(&self, clock: Clock, outbox: &mut dyn Outbox) {
-        self.shared.calls.take().into_iter().for_each(|call| call(&self.node, clock, outbox));
+        for call in self.shared.calls.take() {
+            call(&self.node, clock, outbox);
+        }
     }
 
     /// Submits a request to the controller, which has to lead on this node.
@@ -146,6 +148,7 @@ impl Job {
 
 /// Returns how long to wait after so many failures in a row.
 pub(super) fn back_off_ms(failures: u32) -> u64 {
-    let (least, most) = BUCKET_RETRY_MS;
-    (least << failures.saturating_sub(1).min(16)).min(most)
+    let (shortest_ms, longest_ms) = BUCKET_RETRY_MS;
+    let doublings = failures.saturating_sub(1).min(16);
+    (shortest_ms << doublings).min(longest_ms)
 }

@@ -34,15 +34,19 @@ pub(super) struct LedPartition {
     next_manifest: Monotonic,
     /// The jobs in a row that have failed.
     failures: u32,
-    /// The end of the back-off, unless the count of the bucket's recoveries changes.
-    retry: (Monotonic, u64),
+    /// The end of the back-off.
+    retry_at: Monotonic,
+    /// The count of the bucket's recoveries when the back-off began. Another count ends it.
+    recoveries: u64,
 }
 
 impl Leadership {
     /// Returns the committed view, unless the term is over.
     pub(super) fn view(&self) -> Result<View, JobError> {
-        let serving = self.replica.serving().filter(|serving| serving.epoch == self.term);
-        serving.map(|serving| serving.view).ok_or(JobError::Interrupted)
+        match self.replica.serving() {
+            Some(serving) if serving.epoch == self.term => Ok(serving.view),
+            _ => Err(JobError::Interrupted),
+        }
     }
 
     /// Returns the manifest as it is folded.
@@ -72,10 +76,13 @@ impl Leadership {
         });
         let mut last = None;
         for reply in submitted.await {
-            last = match reply.await? {
-                data::Reply::Rejected { message, .. } => return self.view().and(Err(JobError::Stuck(message))),
-                reply => Some(reply),
-            };
+            let reply = reply.await?;
+            if let data::Reply::Rejected { message, .. } = reply {
+                // A rejection after the end of the term only interrupts the job.
+                self.view()?;
+                return Err(JobError::Stuck(message));
+            }
+            last = Some(reply);
         }
         Ok(last)
     }
@@ -91,7 +98,8 @@ impl LedPartition {
             status: JobStatus { led_since: Some(job.clock().wall), ..JobStatus::default() },
             next_manifest: Monotonic(0),
             failures: 0,
-            retry: (Monotonic(0), 0),
+            retry_at: Monotonic(0),
+            recoveries: 0,
         }
     }
 
@@ -114,7 +122,7 @@ impl LedPartition {
         self.status.waiting_since = has_segment.then(|| self.status.waiting_since.unwrap_or(clock.wall));
         self.status.backed_up_at = self.backups.backed_up_at;
         let failure = self.status.failure.clone().or_else(|| self.sweeps.failure.clone());
-        let missing_objects = self.sweeps.failure.clone().filter(|_| self.sweeps.lacks_objects);
+        let missing_objects = if self.sweeps.lacks_objects { self.sweeps.failure.clone() } else { None };
         job.node.remote.led.lock().insert(self.id(), JobStatus { failure, missing_objects, ..self.status.clone() });
 
         let has_work = view.is_restoring
@@ -123,7 +131,7 @@ impl LedPartition {
             || must_untier(leader)
             || self.sweeps.is_due(job, &self.backups)
             || self.status.failure.is_some();
-        has_work && (self.retry.0 <= clock.now || self.retry.1 != job.shared.recoveries.get())
+        has_work && (self.retry_at <= clock.now || self.recoveries != job.shared.recoveries.get())
     }
 
     pub(super) async fn run(mut self, job: &Job) -> Self {
@@ -142,7 +150,8 @@ impl LedPartition {
                 back_off_ms(self.failures)
             }
         };
-        self.retry = (job.clock().now.after_ms(pause_ms), job.shared.recoveries.get());
+        self.retry_at = job.clock().now.after_ms(pause_ms);
+        self.recoveries = job.shared.recoveries.get();
         self
     }
 
@@ -157,6 +166,7 @@ impl LedPartition {
             untier(job, leader).await?;
         }
 
+        // The manifests of other writers are settled before this leader writes one (tiering rule 13).
         self.backups.load(job, leader).await?;
         if let Some(offsets) = upload::ready_offsets(job, leader, &view) {
             upload::tier(job, leader, offsets).await?;
@@ -188,6 +198,7 @@ fn must_untier(leader: &Leadership) -> bool {
 
 /// Drops the rows, unless the settings that say so are old: this node may be cut off from the controller (tiering rule 7).
 async fn untier(job: &Job, leader: &Leadership) -> Result<(), JobError> {
+    // The reply tells this node how far the controller's log is committed.
     job.call(|node, clock, outbox| node.ask_controller(controller::Request::no_change(), clock, outbox)).await.await?;
     let node = &job.node;
     let mut is_current = node.image_includes(node.told_index());

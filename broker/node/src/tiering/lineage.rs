@@ -90,7 +90,9 @@ impl Lineage {
     ) -> Result<Settlement, JobError> {
         let plan = listing.plan.as_ref();
         self.needs_plan = plan.is_some() && listing.own().manifests.is_empty();
-        if let Some(plan) = plan.filter(|_| self.needs_plan) {
+        if self.needs_plan
+            && let Some(plan) = plan
+        {
             self.require(leader, plan.next_offset())?;
             self.inherit(leader, &plan.settled());
         }
@@ -225,7 +227,8 @@ impl Lineage {
             return Ok(());
         }
         let request = Request::EditBucket(BucketEdit::begin_history(number));
-        if job.call(|node, clock, outbox| node.ask_controller(request, clock, outbox)).await.await? != Reply::Accepted {
+        let reply = job.call(|node, clock, outbox| node.ask_controller(request, clock, outbox)).await;
+        if reply.await? != Reply::Accepted {
             return Err(JobError::Interrupted);
         }
         self.history = number;

@@ -30,7 +30,7 @@ use std::task::{Context, Poll, Waker};
 use highwater_protocol::ids::Monotonic;
 
 pub use self::contents::Contents;
-use self::deleted_topics::DeletedTopics;
+use self::deleted_topics::TopicDeletions;
 pub use self::files::{Folder, SavedManifest, cluster_key, seal, unseal};
 pub use self::holds::{Holder, Marker};
 use self::job::{Job, Shared};
@@ -59,7 +59,7 @@ struct Jobs {
     running: Vec<Pin<Box<dyn Future<Output = Finished>>>>,
     /// Each state is `None` while its job has it.
     owner: Option<OwnerChecks>,
-    deleted: Option<DeletedTopics>,
+    deleted: Option<TopicDeletions>,
     led: BTreeMap<PartitionId, Option<LedPartition>>,
     /// The partitions that have work, in turn.
     due: VecDeque<PartitionId>,
@@ -69,7 +69,7 @@ struct Jobs {
 /// The state that a job gives back.
 enum Finished {
     Owner(OwnerChecks),
-    Deleted(DeletedTopics),
+    Deleted(TopicDeletions),
     Partition(Box<LedPartition>),
 }
 
@@ -84,7 +84,9 @@ impl Tiering {
         waker: &Waker,
         outbox: &mut dyn Outbox,
     ) {
-        let bucket = bucket.filter(|_| node.is_ready() && node.image().has_tiering());
+        // Nothing is tiered before every node knows the commands that add rows (tiering rule 12).
+        let may_run = bucket.is_some() && node.is_ready() && node.image().has_tiering();
+        let bucket = if may_run { bucket } else { None };
         if self.jobs.as_ref().is_some_and(|jobs| bucket.is_none_or(|bucket| !Arc::ptr_eq(bucket, &jobs.job.bucket))) {
             self.jobs = None;
             *node.remote.bucket.lock() = BucketStatus::default();
@@ -114,7 +116,7 @@ impl Jobs {
             job: Job { node: Arc::clone(node), bucket: Arc::clone(bucket), shared },
             running: Vec::new(),
             owner: Some(OwnerChecks::default()),
-            deleted: Some(DeletedTopics::default()),
+            deleted: Some(TopicDeletions::default()),
             led: BTreeMap::new(),
             due: VecDeque::new(),
             next_scan: Monotonic(0),
@@ -184,7 +186,9 @@ impl Jobs {
                 Finished::Owner(checks) => self.owner = Some(checks),
                 Finished::Deleted(deleted) => self.deleted = Some(deleted),
                 Finished::Partition(mut led) => {
-                    self.due.extend(led.look(&self.job).then(|| led.id()));
+                    if led.look(&self.job) {
+                        self.due.push_back(led.id());
+                    }
                     self.led.insert(led.id(), Some(*led));
                 }
             }

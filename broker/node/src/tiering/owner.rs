@@ -50,10 +50,18 @@ pub(super) struct OwnerChecks {
     pause_ms: u64,
     /// The checks in a row that have not found the folder to be ours.
     doubts: u32,
-    /// What the image said at the last check.
-    seen: (Option<Owner>, Vec<Uuid>),
-    /// The newest token, and since when this node has seen it written while it led the controller.
-    written: Option<(u64, Monotonic)>,
+    /// The owner in the image at the last check.
+    seen_owner: Option<Owner>,
+    /// The origins in that image.
+    seen_origins: Vec<Uuid>,
+    written: Option<WrittenToken>,
+}
+
+/// The newest token, and since when this node has seen it written while it led the controller.
+#[derive(Clone, Copy)]
+struct WrittenToken {
+    token: u64,
+    since: Monotonic,
 }
 
 impl OwnerChecks {
@@ -61,12 +69,15 @@ impl OwnerChecks {
         let bucket = &job.node.image().bucket;
         let now = job.clock().now;
         let pause_ms = if job.shared.doubts_bucket.get() { self.pause_ms.min(back_off_ms(1)) } else { self.pause_ms };
-        self.checked_at.after_ms(pause_ms) <= now || (&self.seen.0, &self.seen.1) != (&bucket.owner, &bucket.origins)
+        self.checked_at.after_ms(pause_ms) <= now
+            || self.seen_owner != bucket.owner
+            || self.seen_origins != bucket.origins
     }
 
     pub(super) async fn run(mut self, job: &Job) -> Self {
         let image = job.node.image();
-        self.seen = (image.bucket.owner.clone(), image.bucket.origins.clone());
+        self.seen_owner = image.bucket.owner.clone();
+        self.seen_origins = image.bucket.origins.clone();
         job.shared.doubts_bucket.set(false);
 
         let before = job.node.bucket_status();
@@ -101,38 +112,47 @@ impl OwnerChecks {
     }
 
     async fn check(&mut self, job: &Job) -> Result<BucketStatus, JobError> {
-        let mut found = read(job, job.cluster_id()).await?;
+        let mut stored = read(job, job.cluster_id()).await?;
         if job.node.controller().serving().is_some() {
-            found = self.lead(job, found).await?;
+            stored = self.lead(job, stored).await?;
         } else {
             self.written = None;
         }
 
         let mut foreign_origins = Vec::new();
         for origin in job.node.image().bucket.origins.clone() {
-            let is_ours = read(job, origin).await?.is_some_and(|file| file.cluster_id == job.cluster_id());
-            foreign_origins.extend((!is_ours).then_some(origin));
+            if !has_taken_over(job, origin).await? {
+                foreign_origins.push(origin);
+            }
         }
-        Ok(BucketStatus { ownership: ownership(job, found), failure: None, foreign_origins })
+        Ok(BucketStatus { ownership: ownership(job, stored), failure: None, foreign_origins })
     }
 
     /// Takes the next step of the controller's leader. Returns what `owner` holds afterwards.
-    async fn lead(&mut self, job: &Job, found: Option<OwnerFile>) -> Result<Option<OwnerFile>, JobError> {
+    async fn lead(&mut self, job: &Job, stored: Option<OwnerFile>) -> Result<Option<OwnerFile>, JobError> {
         let image = job.node.image();
-        let Some(owner) = image.bucket.owner.as_ref().filter(|_| found.is_some() || !image.may_claim(job.bucket.url()))
-        else {
-            let claim = Owner { url: job.bucket.url().to_owned(), tokens: vec![job.random()], ..Owner::default() };
-            job.edit_bucket(BucketEdit::Claim(claim)).await?;
-            return Err(JobError::Interrupted);
-        };
-        let may_create = found.is_none() && owner.is_new;
-        let Some(&token) = owner.tokens.last().filter(|_| owner.takes_over || may_create || is_ours(job, found)) else {
-            return Ok(found);
+        let owner = match &image.bucket.owner {
+            Some(owner) if stored.is_some() || !image.may_claim(job.bucket.url()) => owner,
+            _ => {
+                let claim = Owner { url: job.bucket.url().to_owned(), tokens: vec![job.random()], ..Owner::default() };
+                job.edit_bucket(BucketEdit::Claim(claim)).await?;
+                return Err(JobError::Interrupted);
+            }
         };
 
+        let Some(&token) = owner.tokens.last() else { return Ok(stored) };
+        let may_create = stored.is_none() && owner.is_new;
+        let may_write = owner.takes_over || may_create || is_ours(job, stored);
+        if !may_write {
+            return Ok(stored);
+        }
+
         let file = OwnerFile { cluster_id: job.cluster_id(), token };
-        let origins = image.bucket.origins.iter().copied().filter(|_| owner.takes_over);
-        for cluster_id in origins.chain((found != Some(file)).then_some(file.cluster_id)) {
+        let mut folders = if owner.takes_over { image.bucket.origins.clone() } else { Vec::new() };
+        if stored != Some(file) {
+            folders.push(file.cluster_id);
+        }
+        for cluster_id in folders {
             let saved = SavedOwner { cluster_id: file.cluster_id.as_bytes().to_vec(), token };
             confirm_controller(job).await?;
             job.bucket.put(&cluster_key(cluster_id, OWNER), seal(&saved)).await?;
@@ -140,7 +160,11 @@ impl OwnerChecks {
 
         // A leader waits a whole period first. So the cluster that was running wins against a copy that has just started.
         let now = job.clock().now;
-        let (_, since) = *self.written.insert(self.written.filter(|(last, _)| *last == token).unwrap_or((token, now)));
+        let since = match self.written {
+            Some(written) if written.token == token => written.since,
+            _ => now,
+        };
+        self.written = Some(WrittenToken { token, since });
         if owner.is_new || owner.takes_over || since.after_ms(rotation_ms(job)) <= now {
             job.edit_bucket(BucketEdit::Rotate(Rotation { from: token, to: job.random() })).await?;
         }
@@ -173,12 +197,17 @@ pub(super) async fn owned_clusters(job: &Job) -> Result<Vec<Uuid>, JobError> {
     confirm_owner(job).await?;
     let mut owned = vec![job.cluster_id()];
     for origin in job.node.image().bucket.origins.clone() {
-        let is_ours = read(job, origin).await?.is_some_and(|file| file.cluster_id == job.cluster_id());
-        if is_ours && !Marker::is_whole_folder_pinned(job.bucket.as_ref(), origin).await? {
+        if has_taken_over(job, origin).await? && !Marker::is_whole_folder_pinned(job.bucket.as_ref(), origin).await? {
             owned.push(origin);
         }
     }
     Ok(owned)
+}
+
+/// Whether `owner` in the folder of an earlier cluster names this one.
+async fn has_taken_over(job: &Job, origin: Uuid) -> Result<bool, BucketError> {
+    let stored = read(job, origin).await?;
+    Ok(stored.is_some_and(|file| file.cluster_id == job.cluster_id()))
 }
 
 /// A damaged `owner` counts as that of an unknown cluster, so that it can be taken over.
@@ -189,21 +218,21 @@ async fn read(job: &Job, cluster_id: Uuid) -> Result<Option<OwnerFile>, BucketEr
     }
 }
 
-fn is_ours(job: &Job, found: Option<OwnerFile>) -> bool {
+fn is_ours(job: &Job, stored: Option<OwnerFile>) -> bool {
     if planted!(OwnerIgnored) {
         return true;
     }
     let image = job.node.image();
-    let known = found.zip(image.bucket.owner.as_ref());
+    let known = stored.zip(image.bucket.owner.as_ref());
     known.is_some_and(|(file, owner)| file.cluster_id == job.cluster_id() && owner.tokens.contains(&file.token))
 }
 
-fn ownership(job: &Job, found: Option<OwnerFile>) -> Ownership {
+fn ownership(job: &Job, stored: Option<OwnerFile>) -> Ownership {
     let is_claimed = job.node.image().bucket.owner.as_ref().is_some_and(|owner| !owner.is_new);
     // A node that was paused or cut off lacks the newest tokens. Only the controller's leader can tell them from those of a copy.
     let may_be_behind = job.node.controller().serving().is_none();
-    match found {
-        _ if is_ours(job, found) => Ownership::Ours,
+    match stored {
+        _ if is_ours(job, stored) => Ownership::Ours,
         Some(file) if file.cluster_id == job.cluster_id() && may_be_behind => Ownership::Unknown,
         Some(file) => Ownership::Foreign { cluster_id: Some(file.cluster_id).filter(|id| !id.is_nil()) },
         None if is_claimed => Ownership::Missing,

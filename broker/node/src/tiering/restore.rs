@@ -17,7 +17,10 @@ use crate::limits::{COPIED_BATCHES, OBJECTS_COPIED_AT_A_TIME, ROWS_PER_COMMAND, 
 pub(super) async fn carry_out(job: &Job, leader: &Leadership) -> Result<(), JobError> {
     let folder = leader.folder;
     let plan = RestorePlan::load(job.bucket.as_ref(), folder).await?;
-    if job.node.image().bucket.beginning(folder.topic_id, folder.partition).next_offset < plan.next_offset().0 {
+
+    // A tiered partition begins at the end of its plan, and any other before the plan's records.
+    let begins_at = job.node.image().bucket.beginning(folder.topic_id, folder.partition).next_offset;
+    if begins_at < plan.next_offset().0 {
         copy_records(job, leader, &plan).await?;
     } else {
         add_rows(job, leader, &plan).await?;
@@ -35,14 +38,15 @@ async fn add_rows(job: &Job, leader: &Leadership, plan: &RestorePlan) -> Result<
     let end = plan.next_offset().0;
     let copies = source.topic_id != leader.folder.topic_id;
     let mut from = leader.manifest().tiered_to.0;
-    let mut left = &plan.objects()[plan.objects().partition_point(|row| row.next_offset <= from)..];
+    let mut left = objects_from(plan, from);
+    let at_a_time = if copies { OBJECTS_COPIED_AT_A_TIME } else { ROWS_PER_COMMAND };
+
     while from < end {
-        let (some, rest) =
-            left.split_at(left.len().min(if copies { OBJECTS_COPIED_AT_A_TIME } else { ROWS_PER_COMMAND }));
+        let (objects, rest) = left.split_at(left.len().min(at_a_time));
         let rows = if copies {
-            try_join_all(some.iter().map(|row| copy_object(job, source, leader.folder, row))).await?
+            try_join_all(objects.iter().map(|row| copy_object(job, source, leader.folder, row))).await?
         } else {
-            some.to_vec()
+            objects.to_vec()
         };
         let to = rest.first().map_or(end, |next| next.base_offset);
         leader.submit(job, vec![RemoteRequest::Tier(Tier { from, to, rows })]).await?;
@@ -50,6 +54,12 @@ async fn add_rows(job: &Job, leader: &Leadership, plan: &RestorePlan) -> Result<
         left = rest;
     }
     Ok(())
+}
+
+/// Returns the objects of a plan that end after an offset.
+fn objects_from(plan: &RestorePlan, offset: i64) -> &[Row] {
+    let objects = plan.objects();
+    &objects[objects.partition_point(|row| row.next_offset <= offset)..]
 }
 
 async fn copy_object(job: &Job, source: Folder, target: Folder, row: &Row) -> Result<Row, JobError> {
@@ -64,7 +74,7 @@ async fn copy_records(job: &Job, leader: &Leadership, plan: &RestorePlan) -> Res
     let _slot = if plan.bytes() <= SMALL_UPLOAD_BYTES as u64 { None } else { Some(job.upload_slot().await) };
     let from = leader.view()?.high_watermark;
     let mut copies = Copies::starting_at(from);
-    for row in &plan.objects()[plan.objects().partition_point(|row| row.next_offset <= from.0)..] {
+    for row in objects_from(plan, from.0) {
         let key = plan.source(leader.folder).key_of(row);
         let trailer = match trailer(job, &key, row).await {
             // Such a restore cannot be given up without the other partitions of its topic.
@@ -99,7 +109,8 @@ async fn append(job: &Job, leader: &Leadership, batches: Vec<BytesMut>) -> Resul
 }
 
 async fn trailer(job: &Job, key: &str, row: &Row) -> Result<Trailer, BucketError> {
-    Trailer::decode(&job.bucket.get(key, Some(row.trailer())).await?, row.crc).map_err(|error| damaged(key, &error))
+    let bytes = job.bucket.get(key, Some(row.trailer())).await?;
+    Trailer::decode(&bytes, row.crc).map_err(|error| damaged(key, &error))
 }
 
 fn damaged(key: &str, error: &ObjectError) -> BucketError {

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
+use highwater_core::data::manifest::{Manifest, Row};
 use highwater_protocol::ids::Monotonic;
 
 use super::backup::Backups;
@@ -59,7 +60,12 @@ impl Sweeps {
 
     pub(super) async fn run(&mut self, job: &Job, leader: &Leadership, backups: &mut Backups) {
         match self.sweep(job, leader, backups).await {
-            Ok(()) => (self.has_run, self.failures, self.failure, self.lacks_objects) = (true, 0, None, false),
+            Ok(()) => {
+                self.has_run = true;
+                self.failures = 0;
+                self.failure = None;
+                self.lacks_objects = false;
+            }
             Err(JobError::Interrupted) => self.failures += 1,
             Err(error) => {
                 job.log_failure(leader.replica.key(), &error);
@@ -91,15 +97,15 @@ impl Sweeps {
         let mut needed = self.needed_by_backups(job, &listing, backups).await?;
         needed.extend(manifest.rows().iter().map(|row| folder.key_of(row)));
         backups.check_pieces(leader, &keys);
-        let clusters: Vec<_> = listing.folders.iter().map(|contents| contents.folder.cluster_id).collect();
-        let mut lost = Vec::new();
-        for row in manifest.rows().iter().filter(|row| clusters.contains(&row.origin().unwrap_or(folder.cluster_id))) {
-            lost.extend((!keys.contains(folder.key_of(row).as_str())).then_some(row));
-        }
+        let lost = lost_rows(&manifest, &listing, &keys);
 
         for key in &needed {
             keys.remove(key.as_str());
         }
+        debug_assert!(
+            manifest.rows().iter().all(|row| !keys.contains(folder.key_of(row).as_str())),
+            "an object with a committed row counts as garbage (tiering rule 6)"
+        );
         self.known = listing.folders.iter().map(|contents| (contents.folder, contents.manifests.clone())).collect();
         self.delete_due(job, keys).await?;
         let Some((first, last)) = lost.first().zip(lost.last()) else { return Ok(()) };
@@ -134,7 +140,9 @@ impl Sweeps {
         let mut needed: Vec<String> = backups.pieces().map(|piece| folder.key_of(piece)).collect();
         // Also while a recovery has only just written it.
         needed.push(folder.plan_key());
-        if let Some(plan) = listing.plan.as_ref().filter(|_| backups.lineage.needs_plan) {
+        if backups.lineage.needs_plan
+            && let Some(plan) = &listing.plan
+        {
             needed.extend(plan.objects().iter().map(|row| plan.source(folder).key_of(row)));
         }
 
@@ -169,7 +177,9 @@ impl Sweeps {
             if planted!(DeletedAtOnce) {
                 due.push(key.to_owned());
             }
-            due.extend((since.after_ms(job.config().delete_delay_ms) <= now).then(|| key.to_owned()));
+            if since.after_ms(job.config().delete_delay_ms) <= now {
+                due.push(key.to_owned());
+            }
         }
         if !due.is_empty() {
             confirm_owner(job).await?;
@@ -177,4 +187,18 @@ impl Sweeps {
         }
         Ok(())
     }
+}
+
+/// Returns the rows whose objects should be among the keys of a listing, and are not.
+fn lost_rows<'a>(manifest: &'a Manifest, listing: &Listing, keys: &BTreeSet<&str>) -> Vec<&'a Row> {
+    let folder = listing.own().folder;
+    let mut lost = Vec::new();
+    for row in manifest.rows() {
+        let cluster_id = row.origin().unwrap_or(folder.cluster_id);
+        let is_folder_listed = listing.folders.iter().any(|contents| contents.folder.cluster_id == cluster_id);
+        if is_folder_listed && !keys.contains(folder.key_of(row).as_str()) {
+            lost.push(row);
+        }
+    }
+    lost
 }

@@ -23,24 +23,31 @@ use crate::limits::{PART_BYTES, PARTS_IN_FLIGHT, SMALL_UPLOAD_BYTES};
 
 /// Returns the untiered offsets of the oldest segment, if it may be uploaded now.
 pub(super) fn ready_offsets(job: &Job, leader: &Leadership, view: &View) -> Option<Range<Offset>> {
-    let config = Some(leader.replica.config().tiering).filter(TieringConfig::uploads)?;
+    let config = leader.replica.config().tiering;
+    if !config.uploads() {
+        return None;
+    }
+
     let mut from = leader.manifest().untiered_from();
     let segments = leader.replica.reader().segments();
     if planted!(UploadSkipsSegments) {
         from = from.max(segments.iter().rfind(|segment| segment.sealed)?.base_offset);
     }
-    let (segment, later) = segments[segments.partition_point(|segment| segment.next_offset <= from)..].split_first()?;
+    let first_untiered = segments.partition_point(|segment| segment.next_offset <= from);
+    let (segment, later) = segments[first_untiered..].split_first()?;
     // An object lists the aborted transactions among its records, so all of them must have ended (tiering rule 4).
     let mut is_stable = segment.sealed && segment.next_offset <= view.last_stable_offset;
     if planted!(UnstableUploaded) {
         is_stable = segment.sealed && segment.next_offset <= view.high_watermark;
     }
-    let is_due = || {
-        has_lagged(&config, segment, later, job.clock().wall)
-            || job.node.missing_spare_bytes() > 0
-            || job.node.has_full_replica(&leader.replica)
-    };
-    (is_stable && is_due()).then(|| from.max(segment.base_offset)..segment.next_offset)
+    if !is_stable {
+        return None;
+    }
+
+    let is_due = has_lagged(&config, segment, later, job.clock().wall)
+        || job.node.missing_spare_bytes() > 0
+        || job.node.has_full_replica(&leader.replica);
+    is_due.then(|| from.max(segment.base_offset)..segment.next_offset)
 }
 
 /// Whether `remote.copy.lag.ms` or `remote.copy.lag.bytes` allows the upload of a segment.
@@ -56,16 +63,18 @@ fn has_lagged(config: &TieringConfig, segment: &SegmentInfo, later: &[SegmentInf
 
 /// Uploads the rest of a segment, and commits its row.
 pub(super) async fn tier(job: &Job, leader: &Leadership, offsets: Range<Offset>) -> Result<(), JobError> {
-    let (from, untiered_from) = {
-        let manifest = leader.manifest();
-        if manifest.rows().len() >= MAX_ROWS {
-            return Err(JobError::Stuck(format!(
-                "the partition has {MAX_ROWS} objects, which is the limit: lower its retention, and raise segment.bytes"
-            )));
-        }
-        (manifest.tiered_to, manifest.untiered_from())
-    };
+    let manifest = leader.manifest();
+    if manifest.rows().len() >= MAX_ROWS {
+        return Err(JobError::Stuck(format!(
+            "the partition has {MAX_ROWS} objects, which is the limit: lower its retention, and raise segment.bytes"
+        )));
+    }
+    let from = manifest.tiered_to;
+    let untiered_from = manifest.untiered_from();
+    drop(manifest);
+
     let row = upload(job, leader, offsets.clone()).await?;
+    // The row lets replicas delete their files, so the folder must still be this cluster's (tiering rule 8).
     confirm_owner(job).await?;
 
     // Whatever the result, the object stays: the next leader may still commit its row (tiering rule 1).
