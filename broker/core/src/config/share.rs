@@ -88,7 +88,10 @@ pub fn parse_duration_ms(text: &str) -> Option<u64> {
     let seconds = time.strip_suffix('S')?;
     let (whole, fraction) = seconds.split_once(['.', ',']).unwrap_or((seconds, ""));
     let is_fraction = fraction.len() <= 9 && fraction.bytes().all(|digit| digit.is_ascii_digit());
-    let fraction_ms: u64 = format!("{fraction:0<3.3}").parse().ok().filter(|_| is_fraction)?;
+    if !is_fraction {
+        return None;
+    }
+    let fraction_ms: u64 = format!("{fraction:0<3.3}").parse().ok()?;
     total.checked_add(whole.parse::<u64>().ok()?.checked_mul(1000)?)?.checked_add(fraction_ms)
 }
 

@@ -102,7 +102,8 @@ impl Rooms {
 
 /// AlterConfigs: removes all settings that the request does not name.
 pub(super) fn alter(image: &Image, request: &AlterConfigsRequest, fixed: &Settings) -> (Vec<Change>, Reply) {
-    let repeated = duplicates(request.resources.iter().map(|one| (one.resource_type, one.resource_name.as_str())));
+    let repeated =
+        duplicates(request.resources.iter().map(|resource| (resource.resource_type, resource.resource_name.as_str())));
     let mut changes = Vec::new();
     let mut responses = Vec::new();
     let mut rooms = Rooms::of(image);
@@ -132,7 +133,8 @@ pub(super) fn incremental_alter(
     request: &IncrementalAlterConfigsRequest,
     fixed: &Settings,
 ) -> (Vec<Change>, Reply) {
-    let repeated = duplicates(request.resources.iter().map(|one| (one.resource_type, one.resource_name.as_str())));
+    let repeated =
+        duplicates(request.resources.iter().map(|resource| (resource.resource_type, resource.resource_name.as_str())));
     let mut changes = Vec::new();
     let mut responses = Vec::new();
     let mut rooms = Rooms::of(image);
@@ -214,11 +216,11 @@ fn config_changes(
     if is_repeated {
         return Err(invalid("Each resource must appear at most once.".to_owned()));
     }
-    let names = || wanted.operations.iter().map(|one| one.name);
+    let names = || wanted.operations.iter().map(|edit| edit.name);
     if !duplicates(names()).is_empty() {
         return Err(invalid("Error due to duplicate config keys".to_owned()));
     }
-    let is_null = |one: &&Operation<'_>| one.value.is_none() && one.operation != DELETE;
+    let is_null = |edit: &&Operation<'_>| edit.value.is_none() && edit.operation != DELETE;
     if let Some(null) = wanted.operations.iter().find(is_null) {
         return Err(invalid(format!("Null value not supported for : {}", null.name)));
     }
@@ -233,15 +235,17 @@ fn config_changes(
     }
     let now = image.settings(kind, wanted.resource);
     let mut after = before(now);
-    for one in &wanted.operations {
-        let value = new_value(kind, now, one)?;
-        if let Some(value) = value.as_ref().filter(|_| kind == ResourceType::Group) {
-            check_group_value(one.name, value, &image.broker_settings(-1, fixed))
+    for edit in &wanted.operations {
+        let value = new_value(kind, now, edit)?;
+        if kind == ResourceType::Group
+            && let Some(value) = &value
+        {
+            check_group_value(edit.name, value, &image.broker_settings(-1, fixed))
                 .map_err(|reason| (ErrorCode::InvalidConfig, reason))?;
         }
         match value {
-            Some(value) => after.insert(one.name.to_owned(), value),
-            None => after.remove(one.name),
+            Some(value) => after.insert(edit.name.to_owned(), value),
+            None => after.remove(edit.name),
         };
     }
     if kind == ResourceType::Topic {
@@ -266,17 +270,17 @@ fn config_changes(
 }
 
 /// Returns the value after SET, DELETE, APPEND or SUBTRACT. DELETE also accepts unknown settings.
-fn new_value(kind: ResourceType, now: &Settings, one: &Operation<'_>) -> Result<Option<String>, Rejection> {
-    if one.operation == DELETE {
+fn new_value(kind: ResourceType, now: &Settings, edit: &Operation<'_>) -> Result<Option<String>, Rejection> {
+    if edit.operation == DELETE {
         return Ok(None);
     }
-    let def = definition(kind, one.name)?;
-    let value = one.value.unwrap_or_default();
-    let result = match one.operation {
+    let def = definition(kind, edit.name)?;
+    let value = edit.value.unwrap_or_default();
+    let result = match edit.operation {
         SET => value.to_owned(),
         APPEND | SUBTRACT if def.is_none_or(|def| def.kind != ConfigType::List) => {
-            let what = if one.operation == APPEND { "APPEND" } else { "SUBTRACT" };
-            let message = format!("Can't {what} to key {} because its type is not LIST.", one.name);
+            let what = if edit.operation == APPEND { "APPEND" } else { "SUBTRACT" };
+            let message = format!("Can't {what} to key {} because its type is not LIST.", edit.name);
             return Err((ErrorCode::InvalidConfig, message));
         }
         APPEND | SUBTRACT => {
@@ -284,11 +288,11 @@ fn new_value(kind: ResourceType, now: &Settings, one: &Operation<'_>) -> Result<
                 list.split(',').map(str::trim).filter(|word| !word.is_empty()).map(str::to_owned).collect()
             };
             // Appending an empty list means appending one empty word, which no list accepts.
-            let added = if value.is_empty() && one.operation == APPEND { vec![String::new()] } else { words(value) };
+            let added = if value.is_empty() && edit.operation == APPEND { vec![String::new()] } else { words(value) };
             let mut left =
-                words(now.get(one.name).map(String::as_str).or(def.and_then(|def| def.default)).unwrap_or_default());
+                words(now.get(edit.name).map(String::as_str).or(def.and_then(|def| def.default)).unwrap_or_default());
             for word in added {
-                if one.operation == SUBTRACT {
+                if edit.operation == SUBTRACT {
                     left.retain(|known| *known != word);
                 } else if !left.contains(&word) {
                     left.push(word);
@@ -300,7 +304,7 @@ fn new_value(kind: ResourceType, now: &Settings, one: &Operation<'_>) -> Result<
     };
     if result.len() > VALUE_BYTES {
         let message =
-            format!("The configuration value of {} exceeds the maximum value size of {VALUE_BYTES} bytes.", one.name);
+            format!("The configuration value of {} exceeds the maximum value size of {VALUE_BYTES} bytes.", edit.name);
         return Err((ErrorCode::InvalidConfig, message));
     }
     if let Some(def) = def {
@@ -324,7 +328,8 @@ fn check_threads(def: &ConfigDef, now: &Settings, value: &str) -> Result<(), Rej
         now.get(def.name).map(String::as_str).or(def.default).and_then(|value| value.trim().parse::<i64>().ok());
     match (current, value.trim().parse::<i64>()) {
         (Some(current), Ok(wanted)) if THREADS.contains(&def.name) => {
-            let (low, high): (i64, i64) = (current / 2, current * 2);
+            let low: i64 = current / 2;
+            let high: i64 = current * 2;
             if wanted >= 1 && (low..=high).contains(&wanted) {
                 return Ok(());
             }
@@ -404,7 +409,10 @@ fn check_default_policy(image: &Image, broker: &Settings) -> Result<(), Rejectio
     let reason = |name: &str| {
         let topic = image.settings(ResourceType::Topic, name);
         let setting = delays(topic).then_some(DELAY).or(image.is_tiered(name).then_some(remote::ENABLE));
-        let setting = setting.filter(|_| !topic.contains_key("cleanup.policy"))?;
+        let setting = setting?;
+        if topic.contains_key("cleanup.policy") {
+            return None;
+        }
         Some(format!(
             "topic {name} has {setting}=true, and cannot be compacted: set its cleanup.policy to delete first"
         ))
@@ -498,7 +506,7 @@ fn is_pattern(word: &str) -> bool {
 
 /// Whether a pattern is not empty and its brackets are balanced. Patterns have no effect here.
 fn has_balanced_brackets(pattern: &str) -> bool {
-    let count = |letter| pattern.chars().filter(|one| *one == letter).count();
+    let count = |letter| pattern.chars().filter(|other| *other == letter).count();
     !pattern.is_empty() && count('[') == count(']') && count('(') == count(')') && !pattern.ends_with('\\')
 }
 

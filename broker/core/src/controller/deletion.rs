@@ -25,8 +25,8 @@ pub(super) fn delete(image: &Image, request: &DeleteTopicsRequest, now: Timestam
     let by_either = request.topics.iter().map(|topic| (topic.name.as_deref(), topic.topic_id));
     let named: Vec<(Option<&str>, Uuid)> = by_name.chain(by_either).collect();
     let mut times: BTreeMap<(Option<&str>, Uuid), usize> = BTreeMap::new();
-    for one in &named {
-        *times.entry(*one).or_default() += 1;
+    for topic in &named {
+        *times.entry(*topic).or_default() += 1;
     }
     let by_id: BTreeSet<Uuid> = named.iter().filter(|(name, _)| name.is_none()).map(|(_, id)| *id).collect();
     let ids_of_names: BTreeSet<Uuid> =

@@ -68,16 +68,16 @@ impl Default for Supported {
 impl Supported {
     pub(super) fn from_change(levels: Vec<LevelsChange>) -> Self {
         let level = |level| i16::try_from(level).unwrap_or(0);
-        Self(levels.into_iter().map(|one| (one.feature, level(one.lowest)..=level(one.highest))).collect())
+        Self(levels.into_iter().map(|range| (range.feature, level(range.lowest)..=level(range.highest))).collect())
     }
 
     pub(super) fn as_change(&self) -> Vec<LevelsChange> {
-        let one = |(feature, levels): (&String, &RangeInclusive<i16>)| LevelsChange {
+        let as_change = |(feature, levels): (&String, &RangeInclusive<i16>)| LevelsChange {
             feature: feature.clone(),
             lowest: i32::from(*levels.start()),
             highest: i32::from(*levels.end()),
         };
-        self.0.iter().map(one).collect()
+        self.0.iter().map(as_change).collect()
     }
 
     /// Returns the levels of a new cluster whose first broker supports these.
@@ -115,7 +115,10 @@ impl Image {
 
     /// Returns the level of `share.version` in force: 0 without queues, 1 with them, 2 with dead letters too.
     pub fn share_version(&self) -> i16 {
-        self.features.get(SHARE).copied().filter(|_| self.has_queue_formats()).unwrap_or(0)
+        if !self.has_queue_formats() {
+            return 0;
+        }
+        self.features.get(SHARE).copied().unwrap_or(0)
     }
 
     /// Whether all brokers know schemas.
@@ -191,8 +194,12 @@ pub(super) fn update(image: &Image, request: &UpdateFeaturesRequest) -> (Vec<Cha
         error_message: None,
     };
     response.results = request.feature_updates.iter().map(done).collect();
+    if request.validate_only {
+        return (Vec::new(), Reply::UpdateFeatures(response));
+    }
+
     let is_new = |(name, level): &(&String, &i16)| image.features.get(*name).copied().unwrap_or(0) != **level;
-    let changed = levels.iter().filter(is_new).filter(|_| !request.validate_only);
+    let changed = levels.iter().filter(is_new);
     (changed.map(|(name, level)| finalized(name, *level)).collect(), Reply::UpdateFeatures(response))
 }
 

@@ -444,11 +444,11 @@ pub fn decode(bytes: &[u8], draw_id: &mut dyn FnMut() -> Uuid, fixed: &Arc<Setti
 }
 
 fn forwarded_edit(edit: &CredentialEdit) -> ForwardedEdit {
-    let credential = edit.credential.clone().map(|one| CredentialChange {
-        salt: one.salt,
-        stored_key: one.stored_key,
-        server_key: one.server_key,
-        iterations: one.iterations,
+    let credential = edit.credential.clone().map(|keys| CredentialChange {
+        salt: keys.salt,
+        stored_key: keys.stored_key,
+        server_key: keys.server_key,
+        iterations: keys.iterations,
         ..CredentialChange::default()
     });
     let CredentialEdit { user, mechanism, only_if_new, .. } = edit;
@@ -456,11 +456,11 @@ fn forwarded_edit(edit: &CredentialEdit) -> ForwardedEdit {
 }
 
 fn received_edit(edit: ForwardedEdit) -> CredentialEdit {
-    let credential = edit.credential.map(|one| Credential {
-        salt: one.salt,
-        stored_key: one.stored_key,
-        server_key: one.server_key,
-        iterations: one.iterations,
+    let credential = edit.credential.map(|keys| Credential {
+        salt: keys.salt,
+        stored_key: keys.stored_key,
+        server_key: keys.server_key,
+        iterations: keys.iterations,
         since: 0,
     });
     let mechanism = i8::try_from(edit.mechanism).unwrap_or(0);

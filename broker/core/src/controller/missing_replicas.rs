@@ -15,7 +15,7 @@ pub(super) fn changes(image: &Image) -> Vec<Change> {
         for partition in topic
             .partitions
             .iter()
-            .filter(|one| one.replicas.len() < replication_factor && one.reassigned_from.is_empty())
+            .filter(|partition| partition.replicas.len() < replication_factor && partition.reassigned_from.is_empty())
         {
             let nodes = placement.add_replicas(partition.nodes().collect(), replication_factor);
             changes.push(partition.moved_to(&nodes, &mut placement.next_replica).changed(topic.id));

@@ -19,7 +19,9 @@ const SOLE_VOTER_TERMS: u64 = 1000;
 pub(super) fn changes(image: &Image, topic_id: Uuid, index: i32, end: LogEnd) -> Vec<Change> {
     let node_id = ReplicaId::from_raft_id(end.raft_id).node_id;
     let partition = image.partition(topic_id, index);
-    let Some(before) = partition.filter(|one| one.raft_id_on(node_id) == Some(end.raft_id)) else { return Vec::new() };
+    let Some(before) = partition.filter(|partition| partition.raft_id_on(node_id) == Some(end.raft_id)) else {
+        return Vec::new();
+    };
     let mut partition = before.clone();
     match partition.log_ends.iter_mut().find(|known| known.raft_id == end.raft_id) {
         Some(known) => *known = end,
@@ -46,7 +48,7 @@ impl Partition {
     /// know who votes: the old replicas, the new ones, or the new ones with a leader that is about to leave. All of these
     /// must have a majority.
     pub fn lacks_majority(&self) -> bool {
-        let old = self.replicas.iter().filter(|one| !self.joining.contains(&one.raft_id)).chain(&self.leaving);
+        let old = self.replicas.iter().filter(|replica| !self.joining.contains(&replica.raft_id)).chain(&self.leaving);
         let is_able = self.has_usable_majority(old)
             && self.has_usable_majority(self.replicas.iter())
             && self.leaving.iter().all(|leader| self.has_usable_majority(self.replicas.iter().chain([leader])));
@@ -58,9 +60,9 @@ impl Partition {
 
     /// Returns how many replicas vote, as far as the controller knows, and how many of them are able to on live nodes.
     pub fn voters(&self, is_alive: impl Fn(i32) -> bool) -> (usize, usize) {
-        let all = self.replicas.iter().filter(|one| !self.joining.contains(&one.raft_id)).chain(&self.leaving);
-        let can_vote = |one: &&ReplicaId| {
-            is_alive(one.node_id) && !self.lost.contains(&one.raft_id) && !self.is_withdrawn(one.raft_id)
+        let all = self.replicas.iter().filter(|replica| !self.joining.contains(&replica.raft_id)).chain(&self.leaving);
+        let can_vote = |replica: &&ReplicaId| {
+            is_alive(replica.node_id) && !self.lost.contains(&replica.raft_id) && !self.is_withdrawn(replica.raft_id)
         };
         (all.clone().count(), all.filter(can_vote).count())
     }
@@ -88,7 +90,7 @@ impl Partition {
     /// Whether all replicas have reported the ends of their logs, except those whose disk is lost.
     fn has_all_log_ends(&self) -> bool {
         let mut all = self.replicas.iter().chain(&self.leaving);
-        all.all(|one| self.lost.contains(&one.raft_id) || self.is_withdrawn(one.raft_id))
+        all.all(|replica| self.lost.contains(&replica.raft_id) || self.is_withdrawn(replica.raft_id))
     }
 
     /// Whether the log of a single replica is damaged or gone. Only an operator may start such a partition empty.
@@ -122,9 +124,10 @@ impl Partition {
     pub(super) fn with_sole_voter(&self, longest: &LogEnd, term: u64, next_replica: &mut u32) -> Self {
         let node_id = ReplicaId::from_raft_id(longest.raft_id).node_id;
         let replicas: Vec<ReplicaId> = self.nodes().map(|node_id| new_replica(node_id, next_replica)).collect();
-        let stays = replicas.iter().find(|one| one.node_id == node_id).copied();
+        let stays = replicas.iter().find(|replica| replica.node_id == node_id).copied();
         let first = stays.unwrap_or_else(|| new_replica(node_id, next_replica));
-        let joining: Vec<u64> = replicas.iter().filter(|one| **one != first).map(|one| one.raft_id).collect();
+        let joining: Vec<u64> =
+            replicas.iter().filter(|replica| **replica != first).map(|replica| replica.raft_id).collect();
         let leaving = if stays.is_none() { vec![first] } else { Vec::new() };
         // If nothing has to move, the reassignment is over.
         let is_there = joining.is_empty() && leaving.is_empty();

@@ -55,18 +55,18 @@ pub fn list(image: &Image, request: &ListPartitionReassignmentsRequest) -> ListP
     let topics = match &request.topics {
         None => image.topics().filter_map(|topic| ongoing(topic, topic.partitions.iter())).collect(),
         Some(wanted) => {
-            let one = |wanted: &ListPartitionReassignmentsTopics| {
+            let describe = |wanted: &ListPartitionReassignmentsTopics| {
                 let topic = image.topic(&wanted.name)?;
                 ongoing(topic, wanted.partition_indexes.iter().filter_map(|index| image.partition(topic.id, *index)))
             };
-            wanted.iter().filter_map(one).collect()
+            wanted.iter().filter_map(describe).collect()
         }
     };
     ListPartitionReassignmentsResponse { topics, error_message: None, ..ListPartitionReassignmentsResponse::default() }
 }
 
 fn ongoing<'a>(topic: &Topic, partitions: impl Iterator<Item = &'a Partition>) -> Option<OngoingTopicReassignment> {
-    let one = |partition: &Partition| {
+    let describe = |partition: &Partition| {
         let Assignment { replicas, adding, removing } = partition.assignment();
         OngoingPartitionReassignment {
             partition_index: partition.index,
@@ -75,7 +75,8 @@ fn ongoing<'a>(topic: &Topic, partitions: impl Iterator<Item = &'a Partition>) -
             removing_replicas: removing,
         }
     };
-    let partitions: Vec<_> = partitions.filter(|partition| !partition.reassigned_from.is_empty()).map(one).collect();
+    let partitions: Vec<_> =
+        partitions.filter(|partition| !partition.reassigned_from.is_empty()).map(describe).collect();
     (!partitions.is_empty()).then(|| OngoingTopicReassignment { name: topic.name.clone(), partitions })
 }
 

@@ -71,7 +71,7 @@ pub(super) fn begin_again(
 
 /// A replica that is still joining may be chosen, too: it can have the log of an earlier data directory of its node.
 fn chosen(image: &Image, topic_id: Uuid, index: i32, raft_id: u64) -> Result<Partition, Rejection> {
-    let partition = image.partition(topic_id, index).filter(|_| !topic_id.is_nil());
+    let partition = if topic_id.is_nil() { None } else { image.partition(topic_id, index) };
     let partition =
         partition.ok_or_else(|| (ErrorCode::UnknownTopicOrPartition, "the partition does not exist".to_owned()))?;
     let node_id = ReplicaId::from_raft_id(raft_id).node_id;

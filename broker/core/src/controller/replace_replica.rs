@@ -10,9 +10,9 @@ pub(super) fn changes(image: &Image, topic_id: Uuid, index: i32, raft_id: u64) -
     let node_id = ReplicaId::from_raft_id(raft_id).node_id;
     let mut next_replica = image.next_replica;
     let partition = image.partition(topic_id, index);
-    let damaged = partition.filter(|one| {
-        one.lost.iter().all(|lost| ReplicaId::from_raft_id(*lost).node_id == node_id)
-            && one.raft_id_on(node_id) == Some(raft_id)
+    let damaged = partition.filter(|partition| {
+        partition.lost.iter().all(|lost| ReplicaId::from_raft_id(*lost).node_id == node_id)
+            && partition.raft_id_on(node_id) == Some(raft_id)
     });
     let Some(renewed) = damaged.map(|partition| partition.with_replica_replaced(node_id, &mut next_replica)) else {
         return Vec::new();

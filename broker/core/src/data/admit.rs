@@ -34,16 +34,19 @@ impl DataMachine {
     ) {
         let header = &produced.header;
         let producer = ProducerIdAndEpoch { id: header.producer_id, epoch: header.producer_epoch };
-        let Some(transaction) = produced.transaction.as_ref().filter(|_| self.needs_verification(header, producer))
-        else {
-            return self.append_batch(at, produced, token, out);
+        let transaction = match &produced.transaction {
+            Some(transaction) if self.needs_verification(header, producer) => transaction,
+            _ => return self.append_batch(at, produced, token, out),
         };
+
+        // The batch waits until the coordinator says that this partition will get a marker (transaction rule 7).
         let transactional_id = transaction.transactional_id.clone();
         let adds = transaction.adds;
         let until = at.now.after_ms(transaction.timeout_ms);
         let waiting = Waiting { token, request: produced, transactional_id, adds, until };
-        let verification = self.verifications.push(producer, at.epoch, waiting);
-        out.effects.extend(verification.map(|effect| (Until::Appended(Wait::LastFolded), effect)));
+        if let Some(verify) = self.verifications.push(producer, at.epoch, waiting) {
+            out.effects.push((Until::Appended(Wait::LastFolded), verify));
+        }
     }
 
     /// Whether a batch may begin a transaction here. It does not if it is already in the log, or its epoch is over.
@@ -85,6 +88,8 @@ impl DataMachine {
         // These rejections are final for a client and depend on the producer's window, so they wait until that state is
         // committed, whatever `acks` says.
         let from_state = Until::Committed(Wait::LastFolded);
+
+        // Too few replicas reject the batch before it is appended (safety rule 20).
         if acks == Acks::All && at.in_sync < required {
             self.rejected_at = Some(at.now);
             let replicas = if at.in_sync == 1 { "replica" } else { "replicas" };
@@ -94,20 +99,18 @@ impl DataMachine {
         if let Some(rejection) = unsupported_batch(header, transaction.as_ref()) {
             return reject(at_once, rejection, Vec::new());
         }
-        let verdict = if header.is_idempotent() { self.producers.check(header) } else { SequenceCheck::Next };
-        // These producers start a new epoch with every transaction, so none of them can have sent batches before.
-        let begins_anew = transaction.as_ref().is_some_and(|transaction| transaction.adds);
-        let verdict = match verdict {
-            SequenceCheck::Resumed if begins_anew => SequenceCheck::OutOfOrder { expected: 0 },
-            verdict => verdict,
-        };
+
+        let verdict = self.check_sequence(header, transaction.as_ref());
         if let SequenceCheck::Duplicate(original) = verdict {
             // This comes before the checks of size and timestamps: a batch that is already in the log must not be rejected
             // for newer settings. Kafka returns the original's timestamp even if the producer set it, so clients expect
             // that.
-            let base_offset = original.base_offset;
-            let log_append_time = original.timestamp;
-            let reply = Reply::Appended { base_offset, log_append_time, log_start: self.log_start };
+            let reply = Reply::Appended {
+                base_offset: original.base_offset,
+                log_append_time: original.timestamp,
+                log_start: self.log_start,
+            };
+            // The original may not be committed yet (safety rule 8).
             out.replies.push((token, until(Wait::Entry(original.entry)), reply));
             return;
         }
@@ -147,30 +150,49 @@ impl DataMachine {
             self.producers.note_active(header.producer_id, at.now);
             self.expire_soon_if_crowded(at.now);
         }
-        let log_append_time = if at.config.log_append_time {
-            stamp_log_append_time(&mut batch, at.wall);
-            at.wall
-        } else {
-            if header.is_log_append_time() {
-                stamp_create_time(&mut batch);
-            }
-            Timestamp(-1)
-        };
+
+        let log_append_time = stamp_time(at, header, &mut batch);
         stamp(&mut batch, self.next_offset, at.epoch);
         let reply = Reply::Appended { base_offset: self.next_offset, log_append_time, log_start: self.log_start };
         out.append = Some(Append::Batch(batch));
         out.replies.push((token, until(Wait::NewEntry), reply));
     }
 
+    /// Compares a batch with the earlier ones of its producer.
+    fn check_sequence(&self, header: &BatchHeader, transaction: Option<&BatchTransaction>) -> SequenceCheck {
+        if !header.is_idempotent() {
+            return SequenceCheck::Next;
+        }
+
+        // These producers start a new epoch with every transaction, so none of them can have sent batches before.
+        let begins_anew = transaction.is_some_and(|transaction| transaction.adds);
+        match self.producers.check(header) {
+            SequenceCheck::Resumed if begins_anew => SequenceCheck::OutOfOrder { expected: 0 },
+            verdict => verdict,
+        }
+    }
+
     /// Whether batches before this one may have been rejected temporarily, by this leader or by the previous one. The
     /// producer then has to send them again first. If the answer reported a sequence gap instead, librdkafka would start a new epoch and
     /// write unacknowledged records of other partitions a second time.
     fn expects_earlier_batch(&self, at: &LeaderContext<'_>, header: &BatchHeader) -> bool {
-        self.rejected_at.is_some_and(|refused_at| {
-            at.now < refused_at.after_ms(RETRY_WINDOW_MS)
-                && !self.producers.was_active_since(header.producer_id, refused_at)
+        self.rejected_at.is_some_and(|rejected_at| {
+            at.now < rejected_at.after_ms(RETRY_WINDOW_MS)
+                && !self.producers.was_active_since(header.producer_id, rejected_at)
         })
     }
+}
+
+/// Gives a batch the topic's type of timestamps. Returns the broker's timestamp, or -1 if the producer's are kept.
+fn stamp_time(at: &LeaderContext<'_>, header: &BatchHeader, batch: &mut BytesMut) -> Timestamp {
+    if at.config.log_append_time {
+        stamp_log_append_time(batch, at.wall);
+        return at.wall;
+    }
+    if header.is_log_append_time() {
+        stamp_create_time(batch);
+    }
+    Timestamp(-1)
 }
 
 /// Number of durable replicas that `acks=all` waits for: a majority, or `min.insync.replicas` if that is more.

@@ -1,7 +1,7 @@
 //! The data machine: the state of one partition of a user topic.
 //!
 //! Its state is the next offset, the log start, the last batches of every idempotent producer, the open transactions, and the
-//! [`manifest`] of its objects in the bucket. A [`mirror`] adds how far it has come.
+//! [manifest](crate::manifest) of its objects in the bucket. A [`mirror`] adds how far it has come.
 //! The leader also runs the [queues](crate::queue) of the partition, as soft state.
 
 mod admit;
@@ -224,12 +224,9 @@ impl Machine for DataMachine {
                 out.replies.push((token, Until::Committed(Wait::LastFolded), Reply::MarkerWritten));
             }
             Request::Produce { batch, header, acks, bad_timestamps, bad_schema, has_letters, transaction } => {
-                self.produce(
-                    at,
-                    ProducedBatch { batch, header, acks, bad_timestamps, bad_schema, has_letters, transaction },
-                    token,
-                    out,
-                );
+                let produced =
+                    ProducedBatch { batch, header, acks, bad_timestamps, bad_schema, has_letters, transaction };
+                self.produce(at, produced, token, out);
             }
             Request::Verified { producer, verification, answer } => {
                 out.replies.push((token, Until::Appended(Wait::LastFolded), Reply::Noted));
@@ -239,12 +236,11 @@ impl Machine for DataMachine {
             Request::AbortHanging(hanging) => {
                 out.append =
                     self.transactions.abort_hanging(hanging, at, self.log_start, self.next_offset).map(Append::Batch);
-                let (wait, reply) = if out.append.is_some() {
-                    (Wait::NewEntry, Reply::MarkerWritten)
+                if out.append.is_some() {
+                    out.replies.push((token, Until::Committed(Wait::NewEntry), Reply::MarkerWritten));
                 } else {
-                    (Wait::LastFolded, Reply::Noted)
-                };
-                out.replies.push((token, Until::Committed(wait), reply));
+                    out.replies.push((token, Until::Committed(Wait::LastFolded), Reply::Noted));
+                }
             }
             Request::ProduceOnFullDisk(message) => {
                 self.rejected_at = Some(at.now);
@@ -256,11 +252,8 @@ impl Machine for DataMachine {
             }
             Request::AdvanceLogStart { log_start } => self.move_log_start(log_start, token, out),
             Request::DescribeProducers => {
-                out.replies.push((
-                    token,
-                    Until::Committed(Wait::LastFolded),
-                    Reply::Producers(self.producers.list(&self.transactions)),
-                ));
+                let producers = self.producers.list(&self.transactions);
+                out.replies.push((token, Until::Committed(Wait::LastFolded), Reply::Producers(producers)));
             }
             Request::UpdateConfig => {
                 self.update_config(at, out);
@@ -438,13 +431,14 @@ impl DataMachine {
     }
 
     fn delete_records(&mut self, before: Offset, high_watermark: Offset, token: Token, out: &mut Outcome<Reply>) {
-        let wanted = if before.0 == -1 { high_watermark } else { before };
-        if wanted.0 < 0 || wanted > high_watermark {
-            let message = format!("offset {} is not between 0 and the high watermark {}", wanted.0, high_watermark.0);
+        let log_start = if before.0 == -1 { high_watermark } else { before };
+        if log_start.0 < 0 || log_start > high_watermark {
+            let message =
+                format!("offset {} is not between 0 and the high watermark {}", log_start.0, high_watermark.0);
             let reply = Reply::Rejected { code: ErrorCode::OffsetOutOfRange, message, records: Vec::new() };
             out.replies.push((token, Until::Committed(Wait::LastFolded), reply));
         } else {
-            self.move_log_start(wanted, token, out);
+            self.move_log_start(log_start, token, out);
         }
     }
 
@@ -480,7 +474,10 @@ impl DataMachine {
             self.raise_log_start(Offset(log_start));
         }
         self.fold_mirror_command(&command);
-        if let Some(tier) = command.tier.filter(|tier| self.manifest.is_continued_by(tier)) {
+        // Of two uploads of the same records, only the first gets a row (tiering rule 2).
+        if let Some(tier) = command.tier
+            && self.manifest.is_continued_by(&tier)
+        {
             Arc::make_mut(&mut self.manifest).add(tier, at.index);
         }
         if command.untiers {

@@ -59,6 +59,29 @@ struct ProducerState {
     records_before_window: i32,
 }
 
+impl AcceptedBatch {
+    fn save(&self) -> SavedBatch {
+        SavedBatch {
+            base_sequence: self.base_sequence,
+            last_sequence: self.last_sequence,
+            base_offset: self.base_offset.0,
+            timestamp: self.timestamp.0,
+            index: self.entry.index.0,
+            term: self.entry.term.0,
+        }
+    }
+
+    fn load(saved: &SavedBatch) -> Self {
+        Self {
+            base_sequence: saved.base_sequence,
+            last_sequence: saved.last_sequence,
+            base_offset: Offset(saved.base_offset),
+            timestamp: Timestamp(saved.timestamp),
+            entry: EntryId { index: Index(saved.index), term: LeaderEpoch(saved.term) },
+        }
+    }
+}
+
 impl ProducerState {
     /// Whether all records of a batch were accepted before the window. Java clients before 2.5 reuse the sequence numbers
     /// of a failed batch for new records. Those are newer than the window; records from before the window are older.
@@ -182,14 +205,14 @@ impl Producers {
         self.last_active.clear();
     }
 
-    /// Returns the producers that have been idle for this long, at most `most`. A producer with an open transaction is not
+    /// Returns the producers that have been idle for this long, at most `limit`. A producer with an open transaction is not
     /// idle. One whose transaction has ended stays for at least an hour, because a repeated marker may still come.
     pub(super) fn idle_for(
         &self,
         transactions: &Transactions,
         now: Monotonic,
         expiration_ms: u64,
-        most: usize,
+        limit: usize,
     ) -> Vec<i64> {
         let is_idle = |id: &&i64| {
             let known = transactions.get(**id);
@@ -203,7 +226,7 @@ impl Producers {
             let expiration_ms = if known.is_some() { expiration_ms.max(KEPT_AFTER_MARKER_MS) } else { expiration_ms };
             self.last_active.get(id).is_some_and(|active| active.after_ms(expiration_ms) <= now)
         };
-        self.known.keys().filter(is_idle).take(most).copied().collect()
+        self.known.keys().filter(is_idle).take(limit).copied().collect()
     }
 
     pub(super) fn remove(&mut self, producer: i64) {
@@ -221,54 +244,46 @@ impl Producers {
     }
 
     pub(super) fn list(&self, transactions: &Transactions) -> Vec<Producer> {
-        let described = |(id, state): (&i64, &ProducerState)| {
+        let mut producers = Vec::new();
+        for (&id, state) in &self.known {
             let last = state.batches.back();
-            let transaction = transactions.get(*id);
+            let transaction = transactions.get(id);
             // A marker may be all that a producer has here.
-            let is_known = last.is_some() || transaction.is_some();
-            is_known.then(|| Producer {
-                id: *id,
+            if last.is_none() && transaction.is_none() {
+                continue;
+            }
+
+            producers.push(Producer {
+                id,
                 epoch: state.epoch,
                 last_sequence: last.map_or(-1, |last| last.last_sequence),
                 last_timestamp: last.map_or(Timestamp(-1), |last| last.timestamp),
                 coordinator_epoch: transaction.map_or(-1, |transaction| transaction.coordinator_epoch),
                 first_offset: transaction.and_then(|transaction| transaction.first_offset),
-            })
-        };
-        self.known.iter().filter_map(described).collect()
+            });
+        }
+        producers
     }
 
     pub(super) fn save(&self) -> Vec<SavedProducer> {
-        let batch = |batch: &AcceptedBatch| SavedBatch {
-            base_sequence: batch.base_sequence,
-            last_sequence: batch.last_sequence,
-            base_offset: batch.base_offset.0,
-            timestamp: batch.timestamp.0,
-            index: batch.entry.index.0,
-            term: batch.entry.term.0,
-        };
-        let producer = |(id, state): (&i64, &ProducerState)| SavedProducer {
-            id: *id,
-            epoch: i32::from(state.epoch),
-            batches: state.batches.iter().map(batch).collect(),
-            passed: state.records_before_window,
-        };
-        self.known.iter().map(producer).collect()
+        let mut saved = Vec::with_capacity(self.known.len());
+        for (&id, state) in &self.known {
+            saved.push(SavedProducer {
+                id,
+                epoch: i32::from(state.epoch),
+                batches: state.batches.iter().map(AcceptedBatch::save).collect(),
+                passed: state.records_before_window,
+            });
+        }
+        saved
     }
 
     pub(super) fn load(saved: Vec<SavedProducer>) -> Self {
-        let batch = |batch: SavedBatch| AcceptedBatch {
-            base_sequence: batch.base_sequence,
-            last_sequence: batch.last_sequence,
-            base_offset: Offset(batch.base_offset),
-            timestamp: Timestamp(batch.timestamp),
-            entry: EntryId { index: Index(batch.index), term: LeaderEpoch(batch.term) },
-        };
-        let state = |producer: SavedProducer| {
+        let known = saved.into_iter().map(|producer| {
             let epoch = i16::try_from(producer.epoch).unwrap_or(i16::MAX);
-            let batches = producer.batches.into_iter().map(batch).collect();
+            let batches = producer.batches.iter().map(AcceptedBatch::load).collect();
             (producer.id, ProducerState { epoch, batches, records_before_window: producer.passed })
-        };
-        Self { known: saved.into_iter().map(state).collect(), last_active: BTreeMap::new() }
+        });
+        Self { known: known.collect(), last_active: BTreeMap::new() }
     }
 }

@@ -112,7 +112,7 @@ impl GroupMachine {
 
     pub(super) fn list(&self, request: &ListGroupsRequest) -> Vec<ListedGroup> {
         let is_wanted =
-            |given: &[String], own: &str| given.is_empty() || given.iter().any(|one| one.eq_ignore_ascii_case(own));
+            |given: &[String], own: &str| given.is_empty() || given.iter().any(|name| name.eq_ignore_ascii_case(own));
         let listed = |(id, group): (&String, &Group)| {
             let (protocol_type, group_state, group_type) = match group {
                 Group::Classic(group) => (group.protocol_type().unwrap_or_default(), group.state().name(), "classic"),
@@ -217,7 +217,7 @@ impl GroupMachine {
 
 fn describe_classic(group: &ClassicGroup, group_id: String) -> DescribedGroup {
     // The protocol is final once the group is stable.
-    let protocol = group.protocol().filter(|_| group.state() == ClassicState::Stable);
+    let protocol = if group.state() == ClassicState::Stable { group.protocol() } else { None };
     let members = group.members().map(|(id, member)| DescribedGroupMember {
         member_id: id.clone(),
         group_instance_id: member.group_instance_id.clone(),

@@ -198,7 +198,9 @@ fn classic_member(member: &ConsumerMember, target: &Partitions, at: Context<'_>)
 pub(super) fn by_id(partitions: &ByName, image: &Image) -> Partitions {
     let mut all = Partitions::new();
     for (name, partitions) in partitions {
-        if let Some(topic) = image.topic(name).filter(|_| !partitions.is_empty()) {
+        if !partitions.is_empty()
+            && let Some(topic) = image.topic(name)
+        {
             all.entry(topic.id).or_default().extend(partitions);
         }
     }

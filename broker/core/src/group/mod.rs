@@ -347,7 +347,7 @@ impl Machine for GroupMachine {
     fn deadline(&self) -> Option<Monotonic> {
         let groups = self.soft.deadlines.first().map(|(due, _)| *due);
         let deleted_topics = (!self.soft.deleted_topics.is_empty()).then_some(Monotonic(0));
-        let offset_expiry = self.soft.next_offset_expiry.filter(|_| !self.groups.is_empty());
+        let offset_expiry = if self.groups.is_empty() { None } else { self.soft.next_offset_expiry };
         [groups, deleted_topics, offset_expiry, self.verifications.deadline(), self.soft.sweeps.deadline()]
             .into_iter()
             .chain([self.soft.next_reminder])

@@ -73,7 +73,9 @@ impl Batches {
 
     /// Returns the batches from the first to the last one that has locked records.
     pub fn of_ranges(&self, ranges: &[LockedRange]) -> Bytes {
-        let (Some(lowest), Some(highest)) = (ranges.first(), ranges.last()) else { return Bytes::new() };
+        let Some(lowest) = ranges.first() else { return Bytes::new() };
+        let highest = ranges.last().unwrap_or(lowest);
+
         let mut start = 0;
         let mut end = 0;
         for batch in self.all().take_while(|batch| batch.header.base_offset <= highest.last) {

@@ -70,16 +70,17 @@ impl QueueSettings {
     /// The settings of the group do not count. Without a subscription that it can use, the queue gives up no record.
     fn of_subscription(subscription: Option<&Subscription>, id: &QueueId) -> Self {
         let settings = subscription.and_then(|subscription| subscription.settings.as_ref().ok());
-        let letter_topic = settings.and_then(|settings| settings.dead_letter.clone());
-        let letters = letter_topic.zip(subscription).map(|(topic, Subscription { owner, .. })| LetterSettings {
-            topic,
-            copies: true,
-            drops_on_failure: false,
-            owner: Some((
-                if owner.is_administrator { NODE_PRINCIPAL } else { &owner.principal }.to_owned(),
-                owner.address,
-            )),
+        let dead_letter_topic = settings.and_then(|settings| settings.dead_letter.clone());
+        let letters = dead_letter_topic.zip(subscription).map(|(topic, Subscription { owner, .. })| {
+            let principal = if owner.is_administrator { NODE_PRINCIPAL } else { &owner.principal };
+            LetterSettings {
+                topic,
+                copies: true,
+                drops_on_failure: false,
+                owner: Some((principal.to_owned(), owner.address)),
+            }
         });
+
         Self {
             start: Start::Offset(subscription.map_or(0, |subscription| subscription.start(id.topic_id, id.partition))),
             reads_committed: settings.is_none_or(|settings| settings.reads_committed),
@@ -111,15 +112,16 @@ impl QueueSettings {
             }
             None => Start::Latest,
         };
-        let letter_topic = own.get("errors.deadletterqueue.topic.name").map(|name| name.trim());
-        let letters = letter_topic.filter(|name| !name.is_empty() && cluster.image.share_version() >= 2).map(|topic| {
-            LetterSettings {
-                topic: topic.to_owned(),
-                copies: flag("errors.deadletterqueue.copy.record.enable").unwrap_or(false),
-                drops_on_failure: text("errors.deadletterqueue.on.failure").is_some_and(|value| value == "drop"),
-                owner: None,
-            }
-        });
+        let dead_letter_topic = own.get("errors.deadletterqueue.topic.name").map(|name| name.trim());
+        let letters =
+            dead_letter_topic.filter(|name| !name.is_empty() && cluster.image.share_version() >= 2).map(|topic| {
+                LetterSettings {
+                    topic: topic.to_owned(),
+                    copies: flag("errors.deadletterqueue.copy.record.enable").unwrap_or(false),
+                    drops_on_failure: text("errors.deadletterqueue.on.failure").is_some_and(|value| value == "drop"),
+                    owner: None,
+                }
+            });
         Self {
             start,
             reads_committed: text("share.isolation.level").map_or(is_http, |level| level == "read_committed"),

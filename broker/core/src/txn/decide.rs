@@ -101,7 +101,7 @@ impl TxnMachine {
             Phase::Prepared(_) => return Verdict::Wait(Arc::clone(id)),
             Phase::Ongoing => {
                 // Only the producer itself knows its id and epoch, and may go on with it.
-                let last = named.filter(|_| is_current);
+                let last = if is_current { named } else { None };
                 let fenced = known.prepare(Marker::Abort, true, None, at.wall);
                 if planted!(FenceBumpsOnce) {
                     return Verdict::Change(Arc::clone(id), fenced.clone(), Reply::Producer(fenced.producer));
@@ -122,6 +122,7 @@ impl TxnMachine {
         } else {
             Some(ProducerIdAndEpoch { epoch: known.producer.epoch + 1, ..known.producer })
         };
+        debug_assert!(producer.is_none_or(|producer| producer.epoch < i16::MAX), "no epoch is left for a fence");
         if planted!(LastEpochGivenOut) && known.is_used_up() {
             producer = Some(ProducerIdAndEpoch { epoch: i16::MAX, ..known.producer });
         }
@@ -199,23 +200,25 @@ impl TxnMachine {
     /// Checks for a partition's leader that the client has added the partition, so that it will get a marker
     /// (transaction rule 7).
     fn verify(&self, id: &str, producer: ProducerIdAndEpoch, partition: &(Uuid, i32)) -> Reply {
-        let code = match self.transactions.get(id) {
-            None => ErrorCode::InvalidProducerIdMapping,
-            Some(known) if matches!(known.phase, Phase::Prepared(_)) => ErrorCode::ConcurrentTransactions,
-            Some(known) => match check(known, producer) {
-                Err(code) => code,
-                Ok(()) if known.phase == Phase::Ongoing && known.partitions.contains_key(partition) => {
-                    return Reply::Verified(DecisionNumber::from(known.began));
-                }
-                Ok(()) => ErrorCode::TransactionAbortable,
-            },
+        let Some(known) = self.transactions.get(id) else {
+            return Reply::Rejected(ErrorCode::InvalidProducerIdMapping);
         };
-        Reply::Rejected(code)
+        if matches!(known.phase, Phase::Prepared(_)) {
+            return Reply::Rejected(ErrorCode::ConcurrentTransactions);
+        }
+        if let Err(code) = check(known, producer) {
+            return Reply::Rejected(code);
+        }
+
+        if known.phase == Phase::Ongoing && known.partitions.contains_key(partition) {
+            Reply::Verified(DecisionNumber::from(known.began))
+        } else {
+            Reply::Rejected(ErrorCode::TransactionAbortable)
+        }
     }
 
     fn description(&self, id: &str, known: &Transaction) -> Description {
-        let is_left = |partition: &(Uuid, i32)| !self.soft.has_marker(id, partition);
-        let left = known.partitions.iter().filter(|(partition, _)| is_left(partition));
+        let left = known.partitions.iter().filter(|(partition, _)| !self.soft.has_marker(id, partition));
         Description {
             id: id.to_owned(),
             state: known.phase.name(),
@@ -344,6 +347,7 @@ impl Transaction {
         if planted!(TimeoutKeepsEpoch) {
             aborted = self.prepare(Marker::Abort, false, None, now);
         }
-        Self { last: aborted.last.filter(|_| self.renews_epoch), ..aborted }
+        let last = if self.renews_epoch { aborted.last } else { None };
+        Self { last, ..aborted }
     }
 }

@@ -36,7 +36,7 @@ use self::decide::Verdict;
 pub use self::request::{Description, Reply, Request};
 use self::soft::{SoftState, WaitingRequest};
 use self::state::{Phase, Transaction};
-use crate::effect::{Effect, ListedPartition, WriteMarker, WriteMarkers};
+use crate::effect::{Effect, WriteMarker, WriteMarkers};
 use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
 use crate::producer::ProducerIdAndEpoch;
 use crate::record::{self, Change};
@@ -153,7 +153,9 @@ impl Machine for TxnMachine {
     fn fold(&mut self, at: EntryId, entry: Entry<'_>) -> Option<View> {
         let Entry::Batch(header, bytes) = entry else { return None };
         self.next_offset = header.next_offset();
-        record::read(header, bytes).for_each(|change| self.fold_record(at, &change));
+        for change in record::read(header, bytes) {
+            self.fold_record(at, &change);
+        }
         Some(self.view())
     }
 
@@ -270,6 +272,8 @@ impl TxnMachine {
         // Neither a transaction nor a producer begins before the last markers have arrived (transaction rule 6).
         let begins = matches!(new.phase, Phase::Empty | Phase::Ongoing);
         assert!(!(was_prepared && begins), "transactional id {id} becomes {:?} while markers are missing", new.phase);
+
+        debug_assert!(!was_prepared || old_phase == Some(new.phase), "a decided result changes (transaction rule 2)");
 
         self.append(at, vec![new.to_change(id)], out);
 

@@ -231,7 +231,8 @@ impl Transactions {
             known.decision = known.decision.max(ended.decision);
         }
         if let Some(first) = known.first_offset.take() {
-            self.open.remove(&(first, marker.producer_id));
+            let was_listed = self.open.remove(&(first, marker.producer_id));
+            debug_assert!(was_listed, "an open transaction did not hold back consumers (transaction rule 10)");
         }
     }
 

@@ -13,9 +13,9 @@ use crate::machine::Token;
 use crate::time::Deadlines;
 
 /// How long a request waits for the end of the last transaction.
-const PATIENCE_MS: u64 = 1_000;
+const WAIT_MS: u64 = 1_000;
 /// The same for InitProducerId, because some clients give up at the first error.
-const INIT_PATIENCE_MS: u64 = 10_000;
+const INIT_WAIT_MS: u64 = 10_000;
 
 /// A request that waits until the last transaction of its id is complete.
 pub(super) struct WaitingRequest {
@@ -42,12 +42,12 @@ pub(super) struct SoftState {
 impl SoftState {
     /// Lets a request wait. One that has waited before keeps its place and its deadline.
     pub(super) fn wait(&mut self, id: &str, mut waiting: WaitingRequest, now: Monotonic) {
-        let patience_ms = if matches!(waiting.request, Request::Init { .. }) { INIT_PATIENCE_MS } else { PATIENCE_MS };
+        let wait_ms = if matches!(waiting.request, Request::Init { .. }) { INIT_WAIT_MS } else { WAIT_MS };
         let queue = self.waiting.entry(id.to_owned()).or_default();
         if waiting.until.is_some() {
             return queue.push_front(waiting);
         }
-        waiting.until = Some(now.after_ms(patience_ms));
+        waiting.until = Some(now.after_ms(wait_ms));
         queue.push_back(waiting);
     }
 
@@ -89,9 +89,9 @@ impl SoftState {
     }
 
     /// Returns ids whose partitions all have their markers.
-    pub(super) fn with_all_markers(&self, transactions: &BTreeMap<String, Transaction>, most: usize) -> Vec<String> {
+    pub(super) fn with_all_markers(&self, transactions: &BTreeMap<String, Transaction>, limit: usize) -> Vec<String> {
         let is_full = |id: &&String| self.has_all_markers(id, transactions);
-        self.marked.keys().filter(is_full).take(most).cloned().collect()
+        self.marked.keys().filter(is_full).take(limit).cloned().collect()
     }
 
     fn has_all_markers(&self, id: &str, transactions: &BTreeMap<String, Transaction>) -> bool {
@@ -129,7 +129,7 @@ impl SoftState {
         let waiting = self.waiting.values().flatten().filter_map(|waiting| waiting.until).min();
         let timers = [&self.timeouts, &self.resend].into_iter().filter_map(|timers| timers.first());
         let timers = timers.map(|(due, _)| *due);
-        let expiry = self.next_expiry.filter(|_| !transactions.is_empty());
+        let expiry = if transactions.is_empty() { None } else { self.next_expiry };
         timers.chain(waiting).chain(expiry).chain(has_ready.then_some(Monotonic(0))).min()
     }
 }

@@ -27,7 +27,7 @@ pub(crate) struct Waiting<T> {
     pub(crate) until: Monotonic,
 }
 
-struct Queue<T> {
+struct ProducerQueue<T> {
     verification: VerificationId,
     /// Whether the coordinator has agreed. The requests are then carried out one by one.
     is_confirmed: bool,
@@ -36,7 +36,7 @@ struct Queue<T> {
 
 /// The queues of all producers.
 pub(crate) struct Verifications<T> {
-    queues: BTreeMap<ProducerIdAndEpoch, Queue<T>>,
+    queues: BTreeMap<ProducerIdAndEpoch, ProducerQueue<T>>,
     verifications: u64,
 }
 
@@ -67,7 +67,7 @@ impl<T> Verifications<T> {
         let verification = VerificationId { term, number: self.verifications };
         let transactional_id = Arc::clone(&waiting.transactional_id);
         let adds = waiting.adds;
-        self.queues.insert(producer, Queue { verification, is_confirmed: false, requests: [waiting].into() });
+        self.queues.insert(producer, ProducerQueue { verification, is_confirmed: false, requests: [waiting].into() });
         Some(Effect::Verify(Verify { verification, transactional_id, producer, adds }))
     }
 
@@ -134,7 +134,7 @@ impl<T> Verifications<T> {
 
     /// When a request can be carried out, or expires.
     pub(crate) fn deadline(&self) -> Option<Monotonic> {
-        let due = |queue: &Queue<T>| {
+        let due = |queue: &ProducerQueue<T>| {
             if queue.is_confirmed {
                 return Some(Monotonic(0));
             }

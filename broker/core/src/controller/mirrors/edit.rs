@@ -176,7 +176,8 @@ fn delete(image: &Image, mirror: &Mirror) -> Result<Vec<Change>, Rejection> {
     match image.mirrors.topics_of(name).find(|topic| topic.phase() != Phase::Promoted) {
         None => Ok(vec![MirrorChange::Deleted(name.clone()).into()]),
         Some(topic) => {
-            let (topic, phase) = (&topic.name, topic.phase().name());
+            let phase = topic.phase().name();
+            let topic = &topic.name;
             let advice = format!(
                 "run `highwater mirror promote {name}` first, with --force if the source is gone. Or pause it and delete its topics, if their records are not needed"
             );
@@ -201,7 +202,9 @@ fn pause(image: &Image, mirror: &Mirror, wanted: &Pause) -> Result<Vec<Change>, 
             changes
                 .push(Mirror { is_paused: wanted.is_paused, revision: mirror.revision + 1, ..mirror.clone() }.into());
         }
-        topics.extend(image.mirrors.topics_of(&mirror.name).filter(|_| !wanted.is_paused).map(AsRef::as_ref));
+        if !wanted.is_paused {
+            topics.extend(image.mirrors.topics_of(&mirror.name).map(AsRef::as_ref));
+        }
     }
 
     let (from, to) = if wanted.is_paused { (Phase::Copying, Phase::Paused) } else { (Phase::Paused, Phase::Copying) };

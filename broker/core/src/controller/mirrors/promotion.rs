@@ -80,7 +80,8 @@ pub(super) fn note_ends(image: &Image, report: Ends) -> Vec<Change> {
     let mut changed: BTreeMap<&str, MirroredTopic> = BTreeMap::new();
     for PartitionEnd { topic_id, partition, end } in report.ends {
         let topic = image.topic_by_id(uuid_of(&topic_id)).and_then(|topic| image.mirrors.topic(&topic.name));
-        let (Some(topic), Ok(place)) = (topic, usize::try_from(partition)) else { continue };
+        let Some(topic) = topic else { continue };
+        let Ok(place) = usize::try_from(partition) else { continue };
         if topic.phase() == Phase::Promoting && topic.ends.get(place).is_some_and(|known| *known < 0) {
             changed.entry(&topic.name).or_insert_with(|| MirroredTopic::clone(topic)).ends[place] = end;
         }

@@ -164,8 +164,8 @@ impl Operations {
             Kind::Node(node) => drop(self.nodes.insert(node.node_id, node)),
             Kind::NodeForgotten(node_id) => drop(self.nodes.remove(&node_id)),
             Kind::Voters(voters) => self.voters = voters.node_ids.into_iter().collect(),
-            Kind::Move(one) => drop(self.moves.insert(one.partition_id(), one)),
-            Kind::MoveEnded(one) => drop(self.moves.remove(&one.partition_id())),
+            Kind::Move(planned) => drop(self.moves.insert(planned.partition_id(), planned)),
+            Kind::MoveEnded(planned) => drop(self.moves.remove(&planned.partition_id())),
             Kind::WantsBalance(wants) => self.wants_balance = wants,
             _ => unreachable!("the image folds all other changes"),
         }

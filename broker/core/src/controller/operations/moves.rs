@@ -35,7 +35,7 @@ pub struct Move {
     pub replica_bytes: u64,
 }
 
-enum Progress<'a> {
+enum MoveProgress<'a> {
     Waiting(&'a Partition),
     Running(&'a Partition),
     /// Finished, or pointless because the partition or a node has changed since.
@@ -55,32 +55,34 @@ impl Move {
 
     /// Whether it has not started yet.
     pub fn is_waiting(&self, image: &Image) -> bool {
-        matches!(self.progress(image), Progress::Waiting(_))
+        matches!(self.progress(image), MoveProgress::Waiting(_))
     }
 
     /// Returns a node without which the move cannot finish, and which cannot take part now.
     pub fn missing_node(&self, image: &Image, is_alive: impl Fn(i32) -> bool) -> Option<i32> {
         let is_silent =
-            |node_id: &i32| !is_alive(*node_id) || image.brokers.get(node_id).is_none_or(|one| one.is_fenced);
+            |node_id: &i32| !is_alive(*node_id) || image.brokers.get(node_id).is_none_or(|broker| broker.is_fenced);
         let is_drained = |node_id: &i32| image.operations.mode(*node_id) == Mode::Drained;
         self.to.iter().copied().find(is_silent).or_else(|| self.receivers().find(is_drained))
     }
 
-    fn progress<'a>(&self, image: &'a Image) -> Progress<'a> {
+    fn progress<'a>(&self, image: &'a Image) -> MoveProgress<'a> {
         let (topic_id, index) = self.partition_id();
-        let Some(partition) = image.partition(topic_id, index).filter(|_| !topic_id.is_nil()) else {
-            return Progress::Ended;
-        };
+        if topic_id.is_nil() {
+            return MoveProgress::Ended;
+        }
+        let Some(partition) = image.partition(topic_id, index) else { return MoveProgress::Ended };
+
         let stays =
             |node_id: &i32| image.brokers.contains_key(node_id) && image.operations.mode(*node_id) != Mode::Leaving;
         if !self.to.iter().all(stays) {
-            Progress::Ended
+            MoveProgress::Ended
         } else if partition.nodes().eq(self.to.iter().copied()) {
-            if partition.reassigned_from.is_empty() { Progress::Ended } else { Progress::Running(partition) }
+            if partition.reassigned_from.is_empty() { MoveProgress::Ended } else { MoveProgress::Running(partition) }
         } else if partition.nodes().eq(self.from.iter().copied()) {
-            Progress::Waiting(partition)
+            MoveProgress::Waiting(partition)
         } else {
-            Progress::Ended
+            MoveProgress::Ended
         }
     }
 
@@ -92,30 +94,49 @@ impl Move {
 /// Puts these moves in place of all that have not started.
 pub(super) fn replace_waiting(image: &Image, moves: &[Move]) -> Vec<Change> {
     let queue = &image.operations.moves;
-    let planned: BTreeSet<PartitionId> = moves.iter().map(Move::partition_id).collect();
-    let dropped = queue.iter().filter(|(id, one)| !planned.contains(id) && one.is_waiting(image));
-    let new = moves.iter().filter(|one| queue.get(&one.partition_id()) != Some(one));
-    dropped.map(|(_, one)| one.ended()).chain(new.map(|one| Kind::Move(one.clone()).into())).collect()
+    let partitions: BTreeSet<PartitionId> = moves.iter().map(Move::partition_id).collect();
+
+    let mut changes = Vec::new();
+    for (id, queued) in queue {
+        if !partitions.contains(id) && queued.is_waiting(image) {
+            changes.push(queued.ended());
+        }
+    }
+    for planned in moves {
+        if queue.get(&planned.partition_id()) != Some(planned) {
+            changes.push(Kind::Move(planned.clone()).into());
+        }
+    }
+    changes
 }
 
 /// Drops the waiting moves that would take replicas off a node that is being removed.
 pub(super) fn keep_replicas_on(image: &Image, node_id: i32) -> Vec<Change> {
-    let is_leaving = image.operations.mode(node_id) == Mode::Leaving;
-    let takes_one = |one: &&Move| is_leaving && one.from.contains(&node_id) && one.is_waiting(image);
-    image.operations.moves.values().filter(takes_one).map(Move::ended).collect()
+    if image.operations.mode(node_id) != Mode::Leaving {
+        return Vec::new();
+    }
+    image
+        .operations
+        .moves
+        .values()
+        .filter(|planned| planned.from.contains(&node_id) && planned.is_waiting(image))
+        .map(Move::ended)
+        .collect()
 }
 
 /// Drops all moves. Running ones return to the nodes that they came from.
 pub(super) fn cancel(image: &Image) -> Vec<Change> {
     let mut changes = Vec::new();
     let mut next_replica = image.next_replica;
-    for ((topic_id, _), one) in &image.operations.moves {
-        changes.push(one.ended());
-        if let Progress::Running(partition) = one.progress(image) {
+    for ((topic_id, _), planned) in &image.operations.moves {
+        changes.push(planned.ended());
+        if let MoveProgress::Running(partition) = planned.progress(image) {
             changes.push(partition.reassigned(&partition.reassigned_from, &mut next_replica).changed(*topic_id));
         }
     }
-    changes.extend((next_replica != image.next_replica).then(|| Kind::NextReplica(next_replica).into()));
+    if next_replica != image.next_replica {
+        changes.push(Kind::NextReplica(next_replica).into());
+    }
     changes
 }
 
@@ -124,41 +145,51 @@ pub(super) fn next(image: &Image) -> Vec<Change> {
     let mut changes = Vec::new();
     let mut waiting = Vec::new();
     let mut running = RunningMoves::default();
-    for one in image.operations.moves.values() {
-        match one.progress(image) {
-            Progress::Ended => changes.push(one.ended()),
-            _ if one.missing_node(image, |_| true).is_some() => {}
-            Progress::Running(_) => running.add(one),
-            Progress::Waiting(partition) => waiting.push((one, partition)),
+    for planned in image.operations.moves.values() {
+        match planned.progress(image) {
+            MoveProgress::Ended => changes.push(planned.ended()),
+            _ if planned.missing_node(image, |_| true).is_some() => {}
+            MoveProgress::Running(_) => running.add(planned),
+            MoveProgress::Waiting(partition) => waiting.push((planned, partition)),
         }
     }
     let mut next_replica = image.next_replica;
-    for (one, partition) in waiting {
-        if running.has_room_for(one) {
-            running.add(one);
-            changes.push(partition.reassigned(&one.to, &mut next_replica).changed(one.partition_id().0));
+    for (planned, partition) in waiting {
+        if running.has_room_for(planned) {
+            running.add(planned);
+            changes.push(partition.reassigned(&planned.to, &mut next_replica).changed(planned.partition_id().0));
         }
     }
-    changes.extend((next_replica != image.next_replica).then(|| Kind::NextReplica(next_replica).into()));
+    if next_replica != image.next_replica {
+        changes.push(Kind::NextReplica(next_replica).into());
+    }
     changes
 }
 
 /// The numbers of all and of large moves that copy to each node.
 #[derive(Default)]
-struct RunningMoves(BTreeMap<i32, (usize, usize)>);
+struct RunningMoves(BTreeMap<i32, MoveCounts>);
+
+#[derive(Default)]
+struct MoveCounts {
+    all: usize,
+    large: usize,
+}
 
 impl RunningMoves {
-    fn add(&mut self, one: &Move) {
-        for node_id in one.receivers() {
-            let (all, large) = self.0.entry(node_id).or_default();
-            *all += 1;
-            *large += usize::from(one.replica_bytes >= LARGE_BYTES);
+    fn add(&mut self, planned: &Move) {
+        for node_id in planned.receivers() {
+            let counts = self.0.entry(node_id).or_default();
+            counts.all += 1;
+            if planned.replica_bytes >= LARGE_BYTES {
+                counts.large += 1;
+            }
         }
     }
 
-    fn has_room_for(&self, one: &Move) -> bool {
-        one.receivers().filter_map(|node_id| self.0.get(&node_id)).all(|(all, large)| {
-            *all < MOVES_PER_NODE && (one.replica_bytes < LARGE_BYTES || *large < LARGE_MOVES_PER_NODE)
+    fn has_room_for(&self, planned: &Move) -> bool {
+        planned.receivers().filter_map(|node_id| self.0.get(&node_id)).all(|counts| {
+            counts.all < MOVES_PER_NODE && (planned.replica_bytes < LARGE_BYTES || counts.large < LARGE_MOVES_PER_NODE)
         })
     }
 }

@@ -130,7 +130,8 @@ pub(in crate::controller) fn registered(image: &Image, registration: &Registrati
 pub(super) fn add(image: &Image, NodeAddress { node_id, address }: &NodeAddress) -> Result<Vec<Change>, Rejection> {
     let entry = NodeEntry::of(image, *node_id);
     let listed = || image.operations.nodes.values().filter(|node| node.mode() != Mode::Removed);
-    if let Some(alone) = image.brokers.values().find(|one| !one.is_fenced && !has_address(image, one.node_id)) {
+    if let Some(alone) = image.brokers.values().find(|broker| !broker.is_fenced && !has_address(image, broker.node_id))
+    {
         let alone = alone.node_id;
         return invalid(format!(
             "node {alone} has no address for other nodes: restart it once with `--nodes {alone}=HOST:9093,{node_id}={address}`, with a name or address of its host that they can reach"
@@ -140,8 +141,9 @@ pub(super) fn add(image: &Image, NodeAddress { node_id, address }: &NodeAddress)
     {
         return invalid(format!("{address} is the address of node {}: give node {node_id} its own", other.node_id));
     }
-    let serves_clients =
-        |broker: &&Broker| broker.listeners.iter().any(|one| format!("{}:{}", one.host, one.port) == *address);
+    let serves_clients = |broker: &&Broker| {
+        broker.listeners.iter().any(|listener| format!("{}:{}", listener.host, listener.port) == *address)
+    };
     if let Some(other) = image.brokers.values().find(serves_clients) {
         let other = other.node_id;
         return invalid(format!(
@@ -201,14 +203,20 @@ pub fn check_drain(
         let is_alive = image.brokers.get(&other).is_some_and(|broker| !broker.is_fenced);
         other != node_id && is_alive && image.operations.mode(other) != Mode::Drained
     };
-    let away = |(other, broker): (&i32, &Broker)| match image.operations.mode(*other) {
-        _ if *other == node_id => None,
-        Mode::Drained => Some(format!("undrain node {other}")),
-        _ => (broker.is_fenced || !has_caught_up((Uuid::nil(), 0), *other)).then(|| format!("start node {other}")),
+    let mut remedies = Vec::new();
+    for (&other, broker) in &image.brokers {
+        if other == node_id {
+            continue;
+        }
+        if image.operations.mode(other) == Mode::Drained {
+            remedies.push(format!("undrain node {other}"));
+        } else if broker.is_fenced || !has_caught_up((Uuid::nil(), 0), other) {
+            remedies.push(format!("start node {other}"));
+        }
+    }
+    let advice = |otherwise: &str| {
+        if remedies.is_empty() { otherwise.to_owned() } else { format!("first {}", named(&remedies)) }
     };
-    let away: Vec<String> = image.brokers.iter().filter_map(away).collect();
-    let advice =
-        |otherwise: &str| if away.is_empty() { otherwise.to_owned() } else { format!("first {}", named(&away)) };
     let voters = image.controller_voters();
     let left = voters.iter().filter(|other| stays(**other) && has_caught_up((Uuid::nil(), 0), **other)).count();
     if voters.contains(&node_id) && left * 2 <= voters.len() {
@@ -295,8 +303,9 @@ pub(super) fn continue_removals(image: &Image, seen: &Observation) -> Vec<Change
     let voters = image.controller_voters();
     let has_voters = seen.voters.len() == voters.len() && seen.voters.iter().all(|voter| voters.contains(voter));
     for node in in_mode(image, Mode::Leaving).filter(|node| has_voters && !voters.contains(&node.node_id)) {
-        let needs =
-            |one: &Partition| one.replica_on(node.node_id).is_some() || one.reassigned_from.contains(&node.node_id);
+        let needs = |partition: &Partition| {
+            partition.replica_on(node.node_id).is_some() || partition.reassigned_from.contains(&node.node_id)
+        };
         if !partitions().any(needs) {
             let directory = image.brokers.get(&node.node_id).map(|broker| broker.directory_id.as_bytes().to_vec());
             let node = NodeEntry { removed_directory: directory.unwrap_or_default(), ..node.clone() };

@@ -111,7 +111,23 @@ struct NodeLoad<'a> {
     share: i128,
 }
 
-impl NodeLoad<'_> {
+impl<'a> NodeLoad<'a> {
+    /// Returns a node before its replicas are counted.
+    fn empty(node_id: i32, broker: &'a Broker, mode: Mode, usage: &Usage) -> Self {
+        let free_bytes = if broker.is_fenced { None } else { usage.free_bytes.get(&node_id).copied() };
+        Self {
+            node_id,
+            rack: broker.rack.as_deref(),
+            is_alive: free_bytes.is_some(),
+            is_leaving: mode == Mode::Leaving,
+            is_open: free_bytes.is_some() && mode == Mode::Active,
+            is_full: free_bytes == Some(0),
+            bytes: 0,
+            capacity: free_bytes.unwrap_or(0).into(),
+            share: 0,
+        }
+    }
+
     /// Returns how bad it would be to have this many bytes more: 0 within the tolerance.
     fn imbalance(&self, more: i128) -> i128 {
         let tolerance = (self.share / TOLERANCE).max(TOLERATED_BYTES);
@@ -183,22 +199,12 @@ struct Planner<'a> {
 impl<'a> Planner<'a> {
     /// With `keeps_waiting`, the plan starts from the result of the moves that are waiting.
     fn new(image: &'a Image, usage: &Usage, leaving: Option<i32>, keeps_waiting: bool) -> Self {
-        let load = |(node_id, broker): (&i32, &'a Broker)| {
-            let free = usage.free_bytes.get(node_id).filter(|_| !broker.is_fenced);
-            let mode = if leaving == Some(*node_id) { Mode::Leaving } else { image.operations.mode(*node_id) };
-            NodeLoad {
-                node_id: *node_id,
-                rack: broker.rack.as_deref(),
-                is_alive: free.is_some(),
-                is_leaving: mode == Mode::Leaving,
-                is_open: free.is_some() && mode == Mode::Active,
-                is_full: free == Some(&0),
-                bytes: 0,
-                capacity: free.copied().unwrap_or(0).into(),
-                share: 0,
-            }
-        };
-        let mut nodes: Vec<NodeLoad<'a>> = image.brokers.iter().map(load).collect();
+        let mut nodes = Vec::new();
+        for (&node_id, broker) in &image.brokers {
+            let mode = if leaving == Some(node_id) { Mode::Leaving } else { image.operations.mode(node_id) };
+            nodes.push(NodeLoad::empty(node_id, broker, mode, usage));
+        }
+
         let position = |node_id: i32| image.brokers.keys().position(|other| *other == node_id);
         let topics = image.topics().count();
         let mut replicas = Counts::new(topics, nodes.len());
@@ -208,17 +214,26 @@ impl<'a> Planner<'a> {
             for partition in &topic.partitions {
                 let id = (topic.id, partition.index);
                 let bytes = i128::from(usage.replica_bytes.get(&id).copied().unwrap_or(0));
-                let waiting = image.operations.moves.get(&id).filter(|one| keeps_waiting && one.is_waiting(image));
-                let planned = waiting.map_or_else(|| partition.nodes().collect(), |one| one.to.clone());
+                let planned = match image.operations.moves.get(&id) {
+                    Some(queued) if keeps_waiting && queued.is_waiting(image) => queued.to.clone(),
+                    _ => partition.nodes().collect(),
+                };
                 let Some(planned) = planned.into_iter().map(position).collect::<Option<Vec<usize>>>() else { continue };
-                for there in partition.replicas.iter().filter(|one| !partition.joining.contains(&one.raft_id)) {
-                    position(there.node_id).into_iter().for_each(|node| nodes[node].capacity += bytes);
+
+                for replica in &partition.replicas {
+                    if !partition.joining.contains(&replica.raft_id)
+                        && let Some(node) = position(replica.node_id)
+                    {
+                        nodes[node].capacity += bytes;
+                    }
                 }
                 for node in &planned {
                     nodes[*node].bytes += bytes;
                     replicas.add(topic_number, *node);
                 }
-                planned.first().into_iter().for_each(|node| leaders.add(topic_number, *node));
+                if let Some(preferred) = planned.first() {
+                    leaders.add(topic_number, *preferred);
+                }
                 slots.push(Slot { topic, topic_number, partition, bytes, nodes: planned });
             }
         }
@@ -229,8 +244,8 @@ impl<'a> Planner<'a> {
     /// Works out each node's share of the bytes.
     fn share_bytes(&mut self) {
         let open = || self.nodes.iter().filter(|node| node.is_open);
-        let (bytes, capacity): (i128, i128) =
-            (open().map(|node| node.bytes).sum(), open().map(|node| node.capacity).sum());
+        let bytes: i128 = open().map(|node| node.bytes).sum();
+        let capacity: i128 = open().map(|node| node.capacity).sum();
         for node in &mut self.nodes {
             node.share = bytes.saturating_mul(node.capacity) / capacity.max(1);
         }
@@ -252,7 +267,11 @@ impl<'a> Planner<'a> {
         if nodes.first() == Some(&from) {
             self.leaders.shift(*topic_number, from, to);
         }
-        nodes.iter_mut().filter(|node| **node == from).for_each(|node| *node = to);
+        for node in nodes {
+            if *node == from {
+                *node = to;
+            }
+        }
         self.replicas.shift(*topic_number, from, to);
         self.nodes[from].bytes -= *bytes;
         self.nodes[to].bytes += *bytes;
@@ -280,12 +299,9 @@ impl<'a> Planner<'a> {
 
     /// Looks at each replica once, and moves it if that serves a goal. Returns whether any has moved.
     fn improve(&mut self, goal: Goal) -> bool {
-        let average = |counts: &Vec<usize>| {
-            let open = || counts.iter().zip(&self.nodes).filter(|(_, node)| node.is_open).map(|(count, _)| *count);
-            open().sum::<usize>().div_ceil(open().count().max(1))
-        };
-        let (of_topic, of_all): (Vec<usize>, usize) =
-            (self.replicas.of_topic.iter().map(average).collect(), average(&self.replicas.of_all));
+        let topic_averages: Vec<usize> = self.replicas.of_topic.iter().map(|counts| self.average(counts)).collect();
+        let average = self.average(&self.replicas.of_all);
+
         let mut has_moved = false;
         for step in 0..self.slots.len() {
             let number = if goal == Goal::Bytes { self.slots.len() - 1 - step } else { step };
@@ -295,13 +311,13 @@ impl<'a> Planner<'a> {
             }
             let gives = |from: &usize| {
                 let node = &self.nodes[*from];
-                let counts = self.replicas.on(slot.topic_number, *from);
+                let (of_topic, of_all) = self.replicas.on(slot.topic_number, *from);
                 node.is_open
                     && match goal {
                         Goal::Racks => self.in_rack(slot, *from, *from) > 0,
                         Goal::Bytes => node.bytes > node.share,
-                        Goal::FullestOfTopic => counts.0 > of_topic[slot.topic_number],
-                        Goal::Fullest => counts.1 > of_all,
+                        Goal::FullestOfTopic => of_topic > topic_averages[slot.topic_number],
+                        Goal::Fullest => of_all > average,
                         Goal::Topic | Goal::Replicas => true,
                     }
             };
@@ -324,6 +340,19 @@ impl<'a> Planner<'a> {
             }
         }
         has_moved
+    }
+
+    /// Returns the average of a count over the nodes that may get replicas, rounded up.
+    fn average(&self, counts: &[usize]) -> usize {
+        let mut sum = 0;
+        let mut open_nodes = 0;
+        for (count, node) in counts.iter().zip(&self.nodes) {
+            if node.is_open {
+                sum += count;
+                open_nodes += 1;
+            }
+        }
+        sum.div_ceil(open_nodes.max(1))
     }
 
     /// Whether a move serves a goal, and harms none before it.
@@ -382,6 +411,6 @@ impl<'a> Planner<'a> {
         });
         // A move to a node that is being removed would be dropped at once.
         let is_leaving = |node_id: &i32| self.nodes.iter().any(|node| node.node_id == *node_id && node.is_leaving);
-        planned.filter(|one| one.from != one.to && !one.to.iter().any(is_leaving)).collect()
+        planned.filter(|planned| planned.from != planned.to && !planned.to.iter().any(is_leaving)).collect()
     }
 }

@@ -29,12 +29,14 @@ pub(super) fn changes(image: &Image) -> Vec<Change> {
         let is_alive = |node_id: i32| image.brokers.get(&node_id).is_some_and(|broker| !broker.is_fenced);
         let rack = |node_id: i32| image.brokers.get(&node_id).and_then(|broker| broker.rack.as_deref());
         // A silent learner could not become a voter.
-        let mut candidates: BTreeSet<i32> =
-            members.into_iter().filter(|one| stays(one) && (is_alive(*one) || voters.contains(one))).collect();
+        let mut candidates: BTreeSet<i32> = members
+            .into_iter()
+            .filter(|candidate| stays(candidate) && (is_alive(*candidate) || voters.contains(candidate)))
+            .collect();
         while chosen.len() < MAX_VOTERS
-            && let Some(next) = candidates.iter().copied().min_by_key(|one| {
-                let in_rack = chosen.iter().filter(|other| rack(**other) == rack(*one)).count();
-                (!is_alive(*one), mode(*one) == Mode::Drained, in_rack, !voters.contains(one))
+            && let Some(next) = candidates.iter().copied().min_by_key(|candidate| {
+                let in_rack = chosen.iter().filter(|other| rack(**other) == rack(*candidate)).count();
+                (!is_alive(*candidate), mode(*candidate) == Mode::Drained, in_rack, !voters.contains(candidate))
             })
         {
             candidates.remove(&next);

@@ -136,7 +136,10 @@ impl Registry {
                 context.highest_id = history.highest_id;
                 self.contexts.insert_mut(subject.context, context);
             }
-            Step::Counters(Counters { bytes, epoch }) => (self.bytes, self.epoch) = (bytes, epoch),
+            Step::Counters(Counters { bytes, epoch }) => {
+                self.bytes = bytes;
+                self.epoch = epoch;
+            }
         }
     }
 

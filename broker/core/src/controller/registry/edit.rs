@@ -263,7 +263,9 @@ impl Registry {
 
         let next = self.versions(subject).next_back().map_or(1, |version| version.number.saturating_add(1));
         let number = new.version.unwrap_or(next);
-        if let Some(Version { id, .. }) = self.version(&subject.version(number)).filter(|_| new.id.is_some()) {
+        if new.id.is_some()
+            && let Some(Version { id, .. }) = self.version(&subject.version(number))
+        {
             return Err(not_permitted(format!("{} has the id {id}: import another version", subject.version(number))));
         }
         if new.id.is_some() && !(1..=HIGHEST_IMPORTED).contains(&number) {

@@ -44,7 +44,7 @@ impl ScramMechanism {
 
     /// Finds one by its number.
     pub fn from_number(number: i8) -> Option<Self> {
-        Self::ALL.into_iter().find(|one| one.number() == number)
+        Self::ALL.into_iter().find(|mechanism| mechanism.number() == number)
     }
 
     /// Returns its name in SASL.
@@ -157,7 +157,10 @@ impl Credentials {
 
     pub(super) fn as_changes(&self) -> Vec<Change> {
         let of_user = |(user, credentials): (&String, &BTreeMap<ScramMechanism, Credential>)| {
-            credentials.iter().map(|(mechanism, one)| change(user, *mechanism, one, one.since)).collect::<Vec<_>>()
+            credentials
+                .iter()
+                .map(|(mechanism, credential)| change(user, *mechanism, credential, credential.since))
+                .collect::<Vec<_>>()
         };
         self.0.iter().flat_map(of_user).collect()
     }

@@ -59,7 +59,7 @@ impl QuotaKey {
 
     /// Finds one by its name.
     pub fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|one| one.name() == name)
+        Self::ALL.into_iter().find(|key| key.name() == name)
     }
 
     fn is_whole(self) -> bool {

@@ -69,7 +69,10 @@ pub(super) fn parse_url(text: &str) -> Result<Uri, String> {
     }
 
     let url: Uri = text.parse().map_err(|_| form())?;
-    let authority = url.authority().filter(|_| matches!(url.scheme_str(), Some("http" | "https"))).ok_or_else(form)?;
+    if !matches!(url.scheme_str(), Some("http" | "https")) {
+        return Err(form());
+    }
+    let authority = url.authority().ok_or_else(form)?;
     if authority.as_str().contains('@') {
         return Err(wrong("it must not have a user or a password: set headers.authorization instead"));
     }

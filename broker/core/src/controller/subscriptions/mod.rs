@@ -100,7 +100,7 @@ impl Subscription {
 
     /// Returns the value in force of a setting that is not secret.
     pub fn setting(&self, name: &str) -> Option<&str> {
-        settings::value_of(&self.given, name).filter(|_| is_public_setting(name))
+        if is_public_setting(name) { settings::value_of(&self.given, name) } else { None }
     }
 
     /// Returns all settings in force, without the values of secret ones.

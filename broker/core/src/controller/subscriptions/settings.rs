@@ -246,7 +246,9 @@ impl DeliverySettings {
         }
         let is_set = |name: &&str| value_of(given, name) != value_of(&Settings::new(), name);
         let useless = ["batch.window_ms", "batch.max_bytes"].into_iter().find(is_set);
-        if let Some(name) = useless.filter(|_| self.format == PayloadFormat::CloudEvents) {
+        if self.format == PayloadFormat::CloudEvents
+            && let Some(name) = useless
+        {
             return Err(format!("format=cloudevents sends one record in each request: remove {name}"));
         }
         Ok(())
@@ -326,7 +328,7 @@ pub(super) fn describe(given: &Settings) -> Vec<SettingValue> {
     let further = given.keys().map(String::as_str).filter(|name| !has_fixed_name(name));
     let described = |name: &str| SettingValue {
         name: name.to_owned(),
-        value: value_of(given, name).filter(|_| is_public_setting(name)).map(str::to_owned),
+        value: if is_public_setting(name) { value_of(given, name).map(str::to_owned) } else { None },
         is_default: !given.contains_key(name),
         is_secret: !is_public_setting(name),
     };

@@ -45,7 +45,7 @@ pub(super) fn convert(fetched: &Fetched, next: Offset, last_batch: Option<LastBa
 
     while let Some(Batch { header, bytes }) = next_batch(&mut records, converted.end)? {
         let base_offset = Offset(header.base_offset);
-        let marker = header.is_control().then(|| TransactionMarker::read(&bytes)).flatten();
+        let marker = if header.is_control() { TransactionMarker::read(&bytes) } else { None };
         let is_aborted = aborted.contains(&header, marker.as_ref());
         if base_offset >= fetched.last_stable_offset {
             break;

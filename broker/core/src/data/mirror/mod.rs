@@ -73,6 +73,12 @@ impl DataMachine {
     /// Folds a copied batch. It has no producer here, and opens no transaction (mirror rule 3).
     pub(super) fn fold_copy(&mut self, header: &BatchHeader) {
         self.next_offset = header.next_offset();
+        debug_assert_eq!(
+            self.transactions.last_stable_offset(self.log_start, self.next_offset),
+            self.next_offset,
+            "a transaction is open among copies (mirror rule 2)"
+        );
+
         if let Some(mirror) = &mut self.mirror {
             mirror.last_batch = LastBatch::of(header).or(mirror.last_batch);
         }

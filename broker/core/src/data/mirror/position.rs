@@ -9,8 +9,10 @@ use super::stored::{LastBatch, Mirrored, Progress, Stop, StopReason};
 use crate::config::topic::TopicConfig;
 use crate::data::RemoteRequest;
 
-/// Shortest and longest time between two commands that only say that a compacted partition has everything. Each wakes it up.
-const NOTE_COMPLETE_MS: (i64, i64) = (60_000, 600_000);
+/// Shortest time between two commands that only say that a compacted partition has everything. Each wakes it up.
+const MIN_NOTE_PAUSE_MS: i64 = 60_000;
+/// Longest time between them.
+const MAX_NOTE_PAUSE_MS: i64 = 600_000;
 
 /// How far a partition is copied, once all requests that [`Self::copy`] has returned are committed. After one of them has
 /// failed, ask the machine for a new position.
@@ -33,8 +35,15 @@ pub struct Position {
     last_batch: Option<LastBatch>,
     /// When the partition last had everything, or else began.
     complete_at: i64,
-    /// An end that the source has reported and the partition has not reached yet, with the time of that fetch.
-    target: Option<(Offset, Timestamp)>,
+    /// An end that the source has reported and the partition has not reached yet.
+    target: Option<SourceEnd>,
+}
+
+/// The source's last stable offset, with the time of the fetch that reported it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct SourceEnd {
+    offset: Offset,
+    at: Timestamp,
 }
 
 /// The source's answer for one partition, to a fetch with `read_committed`.
@@ -82,6 +91,7 @@ impl Position {
         self.note_end(&fetched);
         self.check_tombstones(&converted, fetched.asked_at, config)?;
 
+        // The command with the source's epoch comes before the batches that were fetched with it (mirror rule 5).
         let mut requests = Vec::with_capacity(converted.batches.len() + 1);
         let progress = self.progress(&fetched, &converted);
         if self.is_worth_a_command(&progress, &converted, config) {
@@ -97,6 +107,7 @@ impl Position {
             requests.push(RemoteRequest::Copy(batch));
         }
 
+        debug_assert!(converted.end >= self.next_offset, "offsets would be copied twice (mirror rule 1)");
         self.next_offset = converted.end;
         self.log_start = self.log_start.max(Offset(self.noted.source_start).min(self.next_offset));
         self.note_end(&fetched);
@@ -116,11 +127,16 @@ impl Position {
         }
         let own = self.source_epoch;
         let next = self.next_offset.0;
-        let difference = match end.0 {
-            _ if own < 0 => return Ok(()),
-            _ if epoch != own => format!("the source no longer has its leader epoch {own}"),
-            end if end < next => format!("the source's leader epoch {own} now ends at offset {end}"),
-            _ => return Ok(()),
+        if own < 0 {
+            return Ok(());
+        }
+
+        let difference = if epoch != own {
+            format!("the source no longer has its leader epoch {own}")
+        } else if end.0 < next {
+            format!("the source's leader epoch {own} now ends at offset {}", end.0)
+        } else {
+            return Ok(());
         };
         Err(Stop::new(StopReason::Diverged, format!("{difference}, and was copied up to offset {next}")))
     }
@@ -155,14 +171,14 @@ impl Position {
 
     /// Notes how recent the partition is. Under load it may never have everything at once, but it reaches each earlier end.
     fn note_end(&mut self, fetched: &Fetched) {
-        let newest = (fetched.last_stable_offset, fetched.asked_at);
-        for (end, at) in self.target.into_iter().chain([newest]) {
-            if end <= self.next_offset {
+        let newest = SourceEnd { offset: fetched.last_stable_offset, at: fetched.asked_at };
+        for SourceEnd { offset, at } in self.target.into_iter().chain([newest]) {
+            if offset <= self.next_offset {
                 self.complete_at = self.complete_at.max(at.0);
                 self.target = None;
             }
         }
-        if self.target.is_none() && newest.0 > self.next_offset {
+        if self.target.is_none() && newest.offset > self.next_offset {
             self.target = Some(newest);
         }
     }
@@ -203,7 +219,7 @@ impl Position {
         if self.noted.complete_at == 0 {
             return !converted.batches.is_empty();
         }
-        let pause_ms = (config.delete_retention_ms / 4).clamp(NOTE_COMPLETE_MS.0, NOTE_COMPLETE_MS.1);
+        let pause_ms = (config.delete_retention_ms / 4).clamp(MIN_NOTE_PAUSE_MS, MAX_NOTE_PAUSE_MS);
         let is_due = is_compacted(config) && progress.complete_at.saturating_sub(self.noted.complete_at) >= pause_ms;
         is_due || Progress { complete_at: self.noted.complete_at, ..*progress } != self.noted
     }

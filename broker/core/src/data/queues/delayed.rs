@@ -33,7 +33,7 @@ impl Delayed {
 
     /// Notes that the coordinator has all changes up to this one.
     pub(super) fn confirm(&mut self, change: u64) {
-        self.unsaved.retain(|_, own| *own > change);
+        self.unsaved.retain(|_, unsaved| *unsaved > change);
     }
 
     pub(super) fn unsaved(&self) -> usize {
@@ -55,8 +55,8 @@ impl Delayed {
     }
 
     /// Returns the first offsets within a range.
-    pub(super) fn within(&self, offsets: impl RangeBounds<i64>, most: usize) -> Vec<i64> {
-        self.by_offset.range(offsets).map(|(offset, _)| *offset).take(most).collect()
+    pub(super) fn within(&self, offsets: impl RangeBounds<i64>, limit: usize) -> Vec<i64> {
+        self.by_offset.range(offsets).map(|(offset, _)| *offset).take(limit).collect()
     }
 
     pub(super) fn insert(&mut self, record: DelayedRecord, change: u64) {

@@ -3,7 +3,7 @@
 use highwater_protocol::ids::{Monotonic, Offset};
 
 use super::state::QueueState;
-use super::window::{RESENT, Span, State};
+use super::window::{RESENT, Span, SpanState};
 use crate::machine::LeaderContext;
 use crate::queue::{DropReason, Holder, Limits, LockId, LockTime, Locked, LockedRange, Mode, Read, Run, Wanted};
 use crate::view::View;
@@ -14,7 +14,7 @@ pub(super) const TOO_OLD: &str = "too old";
 /// The records that one take has locked so far.
 struct Taking {
     limits: Limits,
-    state: State,
+    state: SpanState,
     ranges: Vec<LockedRange>,
     records: usize,
     /// Base offset of the batch of the last record.
@@ -49,7 +49,7 @@ impl QueueState {
         let until = self.lock_end(limits.lock, at);
         let mut taking = Taking {
             limits,
-            state: State::Locked(holder, until),
+            state: SpanState::Locked(holder, until),
             ranges: Vec::new(),
             records: 0,
             batch: -1,
@@ -115,17 +115,17 @@ impl QueueState {
             if taking.records == 0 {
                 taking.isolated = isolated;
             }
-            let most = match (taking.ranges.first(), taking.isolated) {
+            let allowed = match (taking.ranges.first(), taking.isolated) {
                 (None, Some(_)) if taking.limits.has_others => 0,
                 (Some(_), None) if isolated.is_some() => 0,
                 (Some(first), Some(_)) if first.attempts != span.attempts || run.batch != taking.batch => 0,
-                (_, Some(most)) => taking.room(run).min(most - taking.records),
+                (_, Some(allowed)) => taking.room(run).min(allowed - taking.records),
                 (_, None) => taking.room(run),
             };
-            if most == 0 {
+            if allowed == 0 {
                 return false;
             }
-            span.last = span.first + count(span.records().min(most)) - 1;
+            span.last = span.first + count(span.records().min(allowed)) - 1;
             self.take_out(&span);
             taking.add(&span, run);
             self.window.insert(Span { state: taking.state.clone(), ..span });
@@ -151,7 +151,10 @@ impl QueueState {
     /// Returns how many of some records may be taken, and no others with them, if they have failed often. So one bad record does
     /// not use up the attempts of its whole batch.
     fn isolated_records(&self, span: &Span, run: &Run, mode: Mode) -> Option<usize> {
-        let limit = self.settings.attempt_limit.filter(|_| mode != Mode::Driver)?;
+        let limit = self.settings.attempt_limit?;
+        if mode == Mode::Driver {
+            return None;
+        }
         if span.attempts > 0 && span.attempts + 1 >= limit {
             return Some(1);
         }
@@ -176,22 +179,33 @@ impl Taking {
 
     fn add(&mut self, span: &Span, run: &Run) {
         let Span { first, last, attempts, not_before, .. } = *span;
+        debug_assert!(run.first <= first && last <= run.last, "{span:?} is locked, but was not read (queue rule 8)");
+
         let range =
             LockedRange { first, last, attempts, not_before: not_before.max(0), is_resent: not_before == RESENT };
-        let is_full = |before: &LockedRange| match self.limits.mode {
-            Mode::Batches(size) => size > 0 && run.batch != self.batch && before.last - before.first + 1 >= count(size),
-            Mode::Records | Mode::Driver => false,
-        };
-        let continues = |before: &LockedRange| {
-            before.last + 1 == first && LockedRange { first, last, ..*before } == range && !is_full(before)
-        };
-        let merges = self.ranges.last().is_some_and(continues);
-        match self.ranges.last_mut().filter(|_| merges) {
-            Some(before) => before.last = last,
-            None => self.ranges.push(range),
+        match self.ranges.last_mut() {
+            Some(before)
+                if continues(before, &range) && !is_full(before, self.limits.mode, run.batch != self.batch) =>
+            {
+                before.last = last;
+            }
+            _ => self.ranges.push(range),
         }
         self.records += span.records();
         self.batch = run.batch;
+    }
+}
+
+/// Whether a range follows another at once, and has the same history.
+fn continues(before: &LockedRange, range: &LockedRange) -> bool {
+    before.last + 1 == range.first && LockedRange { first: range.first, last: range.last, ..*before } == *range
+}
+
+/// Whether a range takes no more records. It ends only with a batch.
+fn is_full(range: &LockedRange, mode: Mode, is_new_batch: bool) -> bool {
+    match mode {
+        Mode::Batches(size) => size > 0 && is_new_batch && range.last - range.first + 1 >= count(size),
+        Mode::Records | Mode::Driver => false,
     }
 }
 

@@ -6,8 +6,10 @@ use highwater_protocol::ids::Monotonic;
 
 /// How long to wait for an answer before asking again. The time doubles, up to eight times as long.
 const ANSWER_MS: u64 = 400;
-/// How soon to ask again after the coordinator was unavailable, and the same once it has been so for a while.
-const RETRY_MS: [u64; 2] = [50, 500];
+/// How soon to ask again after the coordinator was unavailable.
+const QUICK_RETRY_MS: u64 = 50;
+/// The same once it has been so for a while.
+const SLOW_RETRY_MS: u64 = 500;
 /// Number of messages without an answer after which the longer of these counts.
 const QUICK_RETRIES: u32 = 40;
 /// Most messages whose answers still count.
@@ -65,11 +67,15 @@ impl Messages {
     }
 
     pub(super) fn note_sent(&mut self, sequence: u64, change: u64, now: Monotonic) {
+        debug_assert!(self.sent.back().is_none_or(|last| last.sequence < sequence), "an old fence (queue rule 1)");
+        debug_assert!(self.may_send(now), "a second message is in flight (queue rule 3)");
+
         if self.sent.len() == KEPT {
             self.sent.pop_front();
         }
         self.sent.push_back(Sent { sequence, change, at: now });
-        self.repeat_at = Some(now.after_ms(ANSWER_MS << (self.sent.len() - 1).min(3)));
+        let doublings = (self.sent.len() - 1).min(3);
+        self.repeat_at = Some(now.after_ms(ANSWER_MS << doublings));
         self.tries += 1;
     }
 
@@ -85,7 +91,8 @@ impl Messages {
     /// Notes that a message did not reach the coordinator, or not as the coordinator.
     pub(super) fn note_failed(&mut self, sequence: u64, now: Monotonic) {
         if self.is_newest(sequence) {
-            self.repeat_at = Some(now.after_ms(RETRY_MS[usize::from(self.tries > QUICK_RETRIES)]));
+            let pause_ms = if self.tries > QUICK_RETRIES { SLOW_RETRY_MS } else { QUICK_RETRY_MS };
+            self.repeat_at = Some(now.after_ms(pause_ms));
         }
         self.sent.retain(|sent| sent.sequence != sequence);
     }

@@ -54,19 +54,17 @@ impl Queues {
                 return step.reply(token, QueueReply::Failed(error));
             }
             // The name has passed from a subscription to a group of workers or another subscription, or the other way.
-            let is_other = |queue: &&mut Box<RunningQueue>| queue.subscription != subscription;
-            if let Some(queue) = self.by_group.get_mut(group).filter(is_other) {
-                queue.end(
-                    &QueueError::new(ErrorCode::InvalidRecordState, "the group was deleted"),
-                    &QueueReply::Done,
-                    &mut step,
-                );
+            if let Some(queue) = self.by_group.get_mut(group)
+                && queue.subscription != subscription
+            {
+                let error = QueueError::new(ErrorCode::InvalidRecordState, "the group was deleted");
+                queue.end(&error, &QueueReply::Done, &mut step);
                 self.by_group.remove(group);
             }
         }
         if loads && !self.by_group.contains_key(group) && self.by_group.len() < MAX_QUEUES {
-            self.by_group
-                .insert(group.to_owned(), Box::new(RunningQueue::new(id.clone(), origin, subscription, at.now)));
+            let queue = RunningQueue::new(id.clone(), origin, subscription, at.now);
+            self.by_group.insert(group.to_owned(), Box::new(queue));
         }
 
         let Some(queue) = self.by_group.get_mut(group) else {

@@ -212,10 +212,10 @@ impl RunningQueue {
                 state.delayed.end_backoffs();
                 QueueReply::Done
             }
-            Action::Letters => QueueReply::Letters(state.letters(at.epoch)),
+            Action::Letters => QueueReply::Letters(state.dead_letters(at.epoch)),
             Action::LettersDone { generation, offsets, are_dropped } => {
                 if generation == state.generation {
-                    state.finish_letters(&offsets, are_dropped);
+                    state.finish_dead_letters(&offsets, are_dropped);
                 }
                 QueueReply::Done
             }
@@ -232,6 +232,7 @@ impl RunningQueue {
         is_ready
     }
 
+    /// Whether the start is saved (queue rule 7), and the generation was confirmed lately (queue rule 6).
     fn is_ready(&self, now: Monotonic) -> bool {
         let mut has_begun =
             self.state.as_ref().is_some_and(|state| state.end.is_some() && state.began <= self.messages.saved);
@@ -287,12 +288,15 @@ impl RunningQueue {
     /// Sends the replies that waited for what the coordinator has confirmed.
     fn confirmed(&mut self, step: &mut Step<'_, '_>) {
         let Some(state) = &mut self.state else { return };
+        debug_assert!(self.messages.saved <= state.changes, "a change is confirmed that no save held (queue rule 2)");
+
         state.delayed.confirm(self.messages.saved);
         while let Some(UnsavedReply { token, reply, .. }) =
-            self.unsaved.pop_front_if(|one| one.change <= self.messages.saved)
+            self.unsaved.pop_front_if(|unsaved| unsaved.change <= self.messages.saved)
         {
             step.reply(token, reply);
         }
+        // Dead letters are written only after the coordinator has stored that their records were given up (queue rule 10).
         if state.window.has_dead() {
             step.effect(Effect::WriteLetters(Arc::clone(&self.id), state.origin));
         }
@@ -325,7 +329,9 @@ impl RunningQueue {
     /// Does everything that follows from a request or from the time. Returns when it has to be called again.
     pub(super) fn follow_up(&mut self, step: &mut Step<'_, '_>) -> Monotonic {
         let now = step.at.now;
-        self.state.iter_mut().for_each(|state| state.advance(step.at));
+        if let Some(state) = &mut self.state {
+            state.advance(step.at);
+        }
         self.time_out(step);
         self.send(step);
         if self.wake_at.is_none_or(|due| due <= now) {
@@ -401,12 +407,19 @@ impl RunningQueue {
         now: Monotonic,
         out: &mut Outcome<Reply>,
     ) -> Option<Monotonic> {
-        let waiter = self.waiters.iter().position(|waiter| !waiter.for_ready);
-        let has_records = |_: &usize| self.state.as_ref().is_some_and(|state| state.first_available(&view).is_some());
-        let woken = waiter.filter(has_records).and_then(|waiter| self.waiters.remove(waiter));
+        self.wake_at = None;
+        let position = self.waiters.iter().position(|waiter| !waiter.for_ready)?;
+        let has_records = self.state.as_ref().is_some_and(|state| state.first_available(&view).is_some());
+        if !has_records {
+            return None;
+        }
+
+        let woken = self.waiters.remove(position)?;
+        out.replies.push((woken.token, Until::Committed(entry), Reply::Queue(QueueReply::Done)));
         // The woken one may take nothing, because its client has left or is over its quota.
-        self.wake_at = (woken.is_some() && !self.waiters.is_empty()).then(|| now.after_ms(WAKE_MS));
-        out.replies.extend(woken.map(|waiter| (waiter.token, Until::Committed(entry), Reply::Queue(QueueReply::Done))));
+        if !self.waiters.is_empty() {
+            self.wake_at = Some(now.after_ms(WAKE_MS));
+        }
         self.wake_at
     }
 

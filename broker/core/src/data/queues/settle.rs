@@ -4,7 +4,7 @@ use highwater_protocol::error_code::ErrorCode;
 
 use super::lock::{TOO_OLD, count};
 use super::state::QueueState;
-use super::window::{Span, State};
+use super::window::{Span, SpanState};
 use crate::machine::LeaderContext;
 use crate::queue::{Claim, DropReason, Holder, LockId, LockTime, MAX_DELAYED, Origin, QueueError, Settlement, Verdict};
 
@@ -63,8 +63,8 @@ impl QueueState {
     /// Ends all locks of a holder.
     pub(super) fn release(&mut self, holder: Holder, at: &LeaderContext<'_>) {
         for span in self.window.remove_all(|span| span.is_held_by(holder)) {
-            if span.state == State::Locked(holder, None) {
-                self.window.insert(Span { state: State::Available, ..span });
+            if span.state == SpanState::Locked(holder, None) {
+                self.window.insert(Span { state: SpanState::Available, ..span });
             } else {
                 self.fail(span, None, "the consumer closed or lost its connection", at.wall);
             }
@@ -105,7 +105,7 @@ impl QueueState {
                 }
                 Verdict::Reject(reason) => self.give_up(attempted, DropReason::Rejected, reason),
                 Verdict::Expired => self.give_up(span, DropReason::Age, TOO_OLD),
-                Verdict::Return => self.window.insert(Span { state: State::Available, ..span }),
+                Verdict::Return => self.window.insert(Span { state: SpanState::Available, ..span }),
                 Verdict::Renew(time) => self.renew(span, holder, *time, at),
             }
         }
@@ -113,7 +113,7 @@ impl QueueState {
 
     fn renew(&mut self, span: Span, holder: Holder, time: LockTime, at: &LeaderContext<'_>) {
         let until = self.lock_end(time, at);
-        self.window.insert(Span { state: State::Locked(holder, until), ..span });
+        self.window.insert(Span { state: SpanState::Locked(holder, until), ..span });
     }
 
     /// Finishes a record, even if another worker has locked it since.

@@ -3,7 +3,7 @@
 use highwater_protocol::ids::{LeaderEpoch, Monotonic, Offset, Timestamp};
 
 use super::delayed::Delayed;
-use super::window::{RESENT, Span, State, Window};
+use super::window::{RESENT, Span, SpanState, Window};
 use crate::machine::LeaderContext;
 use crate::queue::{
     DeadRecord, DelayedRecord, DropReason, Generation, Letters, Loaded, LogState, MAX_REASON_BYTES, Origin,
@@ -13,7 +13,7 @@ use crate::view::View;
 
 /// Longest back-off of a group.
 const MAX_BACKOFF_MS: u64 = 3_600_000;
-/// Room for what the node puts before such a reason.
+/// Room for what the node puts before a worker's reason for a dead letter.
 const REASON_PREFIX_BYTES: usize = 30;
 
 /// What a group has done with the records of a partition.
@@ -118,8 +118,12 @@ impl QueueState {
 
     /// Returns the lowest offset that may be taken, if it can be read.
     pub(super) fn first_available(&self, view: &View) -> Option<i64> {
-        let new = || self.end.filter(|_| self.room_for_new() > 0);
-        self.window.first_available().or_else(new).filter(|first| *first < self.readable_end(view).0)
+        let first = match self.window.first_available() {
+            Some(first) => first,
+            None if self.room_for_new() > 0 => self.end?,
+            None => return None,
+        };
+        (first < self.readable_end(view).0).then_some(first)
     }
 
     /// Drops what the log no longer has. Locked records stay, since their holders have them.
@@ -141,10 +145,11 @@ impl QueueState {
         self.count_dropped(DropReason::Retention, lost);
     }
 
-    /// Does what is due: ends locks, moves delayed records into the window, and takes back records whose letters have no topic any more.
+    /// Does what is due: ends locks, moves delayed records into the window, and takes back records whose dead letters
+    /// have no topic any more.
     pub(super) fn advance(&mut self, at: &LeaderContext<'_>) {
         if self.next_timeout.is_some_and(|timeout| timeout <= at.now) {
-            let until = |span: &Span| if let State::Locked(_, until) = span.state { until } else { None };
+            let until = |span: &Span| if let SpanState::Locked(_, until) = span.state { until } else { None };
             for span in self.window.remove_all(|span| until(span).is_some_and(|until| until <= at.now)) {
                 self.fail(span, None, "the lock timed out", at.wall);
             }
@@ -163,17 +168,21 @@ impl QueueState {
         if self.window.has_dead() && self.settings.letters.is_none() {
             for span in self.window.remove_all(Span::is_dead) {
                 self.change();
-                self.window.insert(Span { state: State::Available, ..span });
+                self.window.insert(Span { state: SpanState::Available, ..span });
             }
         }
     }
 
     /// Returns when [`Self::advance`] has something to do.
     pub(super) fn deadline(&self, at: &LeaderContext<'_>) -> Option<Monotonic> {
-        // The wall clock may be set meanwhile.
-        let wait_ms =
-            |(not_before, _): (i64, i64)| not_before.saturating_sub(at.wall.0).clamp(1, 60_000).unsigned_abs();
-        let due = self.delayed.next().filter(|_| self.room() > 0).map(|next| at.now.after_ms(wait_ms(next)));
+        let mut due = None;
+        if let Some((not_before, _)) = self.delayed.next()
+            && self.room() > 0
+        {
+            // The wall clock may be set meanwhile.
+            let wait_ms = not_before.saturating_sub(at.wall.0).clamp(1, 60_000).unsigned_abs();
+            due = Some(at.now.after_ms(wait_ms));
+        }
         due.into_iter().chain(self.next_timeout).min()
     }
 
@@ -185,11 +194,13 @@ impl QueueState {
             return self.give_up(span, DropReason::Attempts, reason.trim_end_matches(": "));
         }
 
-        let backoff_ms = self.settings.backoff_ms.saturating_mul(1 << (span.attempts - 1).min(32));
-        match delay_ms.unwrap_or(backoff_ms.min(MAX_BACKOFF_MS.max(self.settings.backoff_ms))) {
+        let doublings = (span.attempts - 1).min(32);
+        let longest_ms = MAX_BACKOFF_MS.max(self.settings.backoff_ms);
+        let backoff_ms = self.settings.backoff_ms.saturating_mul(1 << doublings).min(longest_ms);
+        match delay_ms.unwrap_or(backoff_ms) {
             0 => {
                 self.change();
-                self.window.insert(Span { state: State::Available, ..span });
+                self.window.insert(Span { state: SpanState::Available, ..span });
             }
             delay_ms => self.delay(&span, wall.0.saturating_add_unsigned(delay_ms)),
         }
@@ -214,12 +225,12 @@ impl QueueState {
         if self.settings.letters.is_none() {
             // A subscription's request may fail after its settings have changed.
             if why == DropReason::Rejected && !self.settings.may_drop {
-                return self.window.insert(Span { state: State::Available, ..span });
+                return self.window.insert(Span { state: SpanState::Available, ..span });
             }
             return self.count_dropped(why, span.records() as u64);
         }
         let reason = &reason[..reason.floor_char_boundary(MAX_REASON_BYTES + REASON_PREFIX_BYTES)];
-        self.window.insert(Span { state: State::Dead(reason.into()), not_before: 0, ..span });
+        self.window.insert(Span { state: SpanState::Dead(reason.into()), not_before: 0, ..span });
     }
 
     pub(super) fn count_dropped(&mut self, why: DropReason, records: u64) {
@@ -229,10 +240,10 @@ impl QueueState {
         }
     }
 
-    pub(super) fn letters(&self, term: LeaderEpoch) -> Letters {
+    pub(super) fn dead_letters(&self, term: LeaderEpoch) -> Letters {
         let mut records = Vec::new();
         for span in self.window.all() {
-            if let State::Dead(reason) = &span.state {
+            if let SpanState::Dead(reason) = &span.state {
                 let record = |offset| DeadRecord { offset, attempts: span.attempts, reason: reason.clone() };
                 records.extend((span.first..=span.last).map(record));
             }
@@ -240,7 +251,7 @@ impl QueueState {
         Letters { generation: self.generation, term, records }
     }
 
-    pub(super) fn finish_letters(&mut self, offsets: &[i64], are_dropped: bool) {
+    pub(super) fn finish_dead_letters(&mut self, offsets: &[i64], are_dropped: bool) {
         for offset in offsets {
             if self.window.remove(*offset, *offset, Span::is_dead).is_empty() {
                 continue;

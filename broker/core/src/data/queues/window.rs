@@ -30,22 +30,22 @@ pub(super) struct Span {
     pub(super) attempts: u32,
     /// As in [`StoredRange`], or [`RESENT`].
     pub(super) not_before: i64,
-    pub(super) state: State,
+    pub(super) state: SpanState,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum State {
+pub(super) enum SpanState {
     Available,
     /// Locked by a holder, perhaps until some time.
     Locked(Holder, Option<Monotonic>),
-    /// Given up for this reason. The letter is not written yet.
+    /// Given up for this reason. The dead letter is not written yet.
     Dead(Arc<str>),
 }
 
 impl Span {
     /// Returns records that were never handed out.
     pub(super) fn new(first: i64, last: i64) -> Self {
-        Self { first, last, attempts: 0, not_before: 0, state: State::Available }
+        Self { first, last, attempts: 0, not_before: 0, state: SpanState::Available }
     }
 
     pub(super) fn records(&self) -> usize {
@@ -53,15 +53,23 @@ impl Span {
     }
 
     pub(super) fn is_available(&self) -> bool {
-        self.state == State::Available
+        self.state == SpanState::Available
     }
 
     pub(super) fn is_dead(&self) -> bool {
-        matches!(self.state, State::Dead(_))
+        matches!(self.state, SpanState::Dead(_))
     }
 
     pub(super) fn is_held_by(&self, holder: Holder) -> bool {
-        matches!(self.state, State::Locked(own, _) if own == holder)
+        matches!(self.state, SpanState::Locked(own, _) if own == holder)
+    }
+
+    /// Whether it follows another span at once, and has the same state.
+    fn continues(&self, before: &Self) -> bool {
+        before.last + 1 == self.first
+            && before.attempts == self.attempts
+            && before.not_before == self.not_before
+            && before.state == self.state
     }
 }
 
@@ -69,7 +77,7 @@ impl Window {
     pub(super) fn load(ranges: Vec<StoredRange>) -> Self {
         let mut window = Self::default();
         for StoredRange { first, last, attempts, not_before, dead } in ranges {
-            let state = dead.map_or(State::Available, |reason| State::Dead(reason.into()));
+            let state = dead.map_or(SpanState::Available, |reason| SpanState::Dead(reason.into()));
             window.insert(Span { first, last, attempts, not_before, state });
         }
         window
@@ -79,14 +87,17 @@ impl Window {
     pub(super) fn save(&self) -> Vec<StoredRange> {
         let mut ranges: Vec<StoredRange> = Vec::new();
         for &Span { first, last, attempts, not_before, ref state } in self.spans.values() {
-            let dead = if let State::Dead(reason) = state { Some(&**reason) } else { None };
-            let continues = |before: &&mut StoredRange| {
-                (before.last + 1, before.attempts, before.not_before) == (first, attempts, not_before)
-                    && before.dead.as_deref() == dead
-            };
-            match ranges.last_mut().filter(continues) {
-                Some(before) => before.last = last,
-                None => ranges.push(StoredRange { first, last, attempts, not_before, dead: dead.map(str::to_owned) }),
+            let dead = if let SpanState::Dead(reason) = state { Some(&**reason) } else { None };
+            match ranges.last_mut() {
+                Some(before)
+                    if before.last + 1 == first
+                        && before.attempts == attempts
+                        && before.not_before == not_before
+                        && before.dead.as_deref() == dead =>
+                {
+                    before.last = last
+                }
+                _ => ranges.push(StoredRange { first, last, attempts, not_before, dead: dead.map(str::to_owned) }),
             }
         }
         ranges
@@ -105,7 +116,10 @@ impl Window {
     }
 
     pub(super) fn first_available(&self) -> Option<i64> {
-        (self.available > 0).then(|| self.spans.values().find(|span| span.is_available()))?.map(|span| span.first)
+        if self.available == 0 {
+            return None;
+        }
+        self.spans.values().find(|span| span.is_available()).map(|span| span.first)
     }
 
     /// Returns the spans that have any of these offsets.
@@ -130,13 +144,9 @@ impl Window {
         self.dead += if span.is_dead() { span.records() } else { 0 };
 
         let before = self.spans.range_mut(..span.first).next_back().map(|(_, before)| before);
-        let continues = |before: &&mut Span| {
-            (before.last + 1, before.attempts, before.not_before) == (span.first, span.attempts, span.not_before)
-                && before.state == span.state
-        };
-        match before.filter(continues) {
-            Some(before) => before.last = span.last,
-            None => drop(self.spans.insert(span.first, span)),
+        match before {
+            Some(before) if span.continues(before) => before.last = span.last,
+            _ => drop(self.spans.insert(span.first, span)),
         }
     }
 

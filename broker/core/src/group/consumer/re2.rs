@@ -222,7 +222,7 @@ impl<'a> Translator<'a> {
     fn property(&mut self, name: &'a str) -> Result<&str, String> {
         if !self.properties.contains_key(name) {
             let is_name = name.bytes().all(|byte| byte.is_ascii_alphabetic() || byte == b'_');
-            let property = Regex::new(&format!("\\p{{{name}}}")).ok().filter(|_| is_name);
+            let property = if is_name { Regex::new(&format!("\\p{{{name}}}")).ok() } else { None };
             let property = property.ok_or_else(|| format!("unknown Unicode class `{name}`"))?;
             if self.properties.len() == MAX_PROPERTIES {
                 return Err(format!("it has more than {MAX_PROPERTIES} different Unicode classes"));

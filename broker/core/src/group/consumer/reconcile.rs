@@ -59,8 +59,7 @@ impl Goal<'_> {
 fn next(member: &Member, epoch: i32, goal: &Goal<'_>) -> Member {
     let none = BTreeSet::new();
     let wanted = |topic: &Uuid| {
-        let target = goal.target.get(topic).filter(|_| goal.subscribed.contains(topic));
-        target.unwrap_or(&none)
+        if goal.subscribed.contains(topic) { goal.target.get(topic).unwrap_or(&none) } else { &none }
     };
     let mut kept = Owned::new();
     let mut revoked = Owned::new();

@@ -212,7 +212,7 @@ impl GroupMachine {
     /// Finds a share group whose queues may be replaced, because it has no members and no running subscription.
     fn idle_share_group(&self, id: &str, image: &Image) -> Result<Option<&ShareGroup>, GroupError> {
         let group = self.share_group(id)?;
-        let subscription = image.subscription(id).filter(|_| group.is_none_or(ShareGroup::has_subscription));
+        let subscription = if group.is_none_or(ShareGroup::has_subscription) { image.subscription(id) } else { None };
         let (code, message) = if group.is_some_and(|group| group.differs_from(id, image)) {
             (ErrorCode::CoordinatorLoadInProgress, format!("Subscription {id} has just changed: try again."))
         } else if subscription.is_some_and(|subscription| !subscription.is_paused) {

@@ -138,7 +138,8 @@ impl<'a> Draft<'a> {
 
         let delayed = self.delayed(&id);
         self.items += delayed.len();
-        let subscription = self.image.subscription(&id.group).filter(|_| origin == i32::from(Origin::Subscription));
+        let subscription =
+            if origin == i32::from(Origin::Subscription) { self.image.subscription(&id.group) } else { None };
         let subscription_id = subscription.map(|subscription| subscription.id.as_bytes().to_vec()).unwrap_or_default();
         let loaded =
             Loaded { generation: queue.generation, origin, queue: queue.state.clone(), delayed, subscription_id };

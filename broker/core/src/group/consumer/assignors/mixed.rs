@@ -25,7 +25,7 @@ pub(super) fn assign(spec: &Spec) -> Target {
     let mut balance = Balance::from_previous(spec);
     // Topics with many partitions per subscriber matter most, and those with few subscribers leave the least choice.
     let mut topics: Vec<Uuid> = balance.subscribers.keys().copied().collect();
-    topics.sort_by(|one, other| balance.weight(*other, *one).then(one.cmp(other)));
+    topics.sort_by(|topic, other| balance.weight(*other, *topic).then(topic.cmp(other)));
     for topic in &topics {
         balance.assign_free(*topic);
     }
@@ -50,7 +50,8 @@ impl<'a> Balance<'a> {
         }
         for (id, member) in &spec.members {
             for (topic, partitions) in &member.assigned {
-                let there = spec.topics.get(topic).filter(|_| member.topics.contains(topic)).copied().unwrap_or(0);
+                let there =
+                    if member.topics.contains(topic) { spec.topics.get(topic).copied().unwrap_or(0) } else { 0 };
                 for partition in partitions.range(0..there) {
                     let owner = *balance.owners.entry(*topic).or_default().entry(*partition).or_insert(id);
                     if owner == id {
@@ -63,11 +64,11 @@ impl<'a> Balance<'a> {
     }
 
     /// Compares two topics by their number of partitions per subscriber, then by their number of subscribers.
-    fn weight(&self, one: Uuid, other: Uuid) -> std::cmp::Ordering {
+    fn weight(&self, topic: Uuid, other: Uuid) -> std::cmp::Ordering {
         let count = |topic: Uuid| u64::try_from(self.spec.topics.get(&topic).copied().unwrap_or(0)).unwrap_or(0);
         let subscribers = |topic: Uuid| self.subscribers.get(&topic).map_or(0, |all| all.len() as u64);
-        let each = (count(one) * subscribers(other)).cmp(&(count(other) * subscribers(one)));
-        each.then(subscribers(other).cmp(&subscribers(one)))
+        let each = (count(topic) * subscribers(other)).cmp(&(count(other) * subscribers(topic)));
+        each.then(subscribers(other).cmp(&subscribers(topic)))
     }
 
     /// Assigns the free partitions of a topic, each to the member with the fewest partitions.
