@@ -93,7 +93,8 @@ fn combined(stored: &Format, wanted: &Format) -> Result<Format> {
             wanted.name()
         )));
     }
-    let (Format::Json(stored), Format::Json(wanted)) = (stored, wanted) else { return Ok(stored.clone()) };
+    let Format::Json(wanted) = wanted else { return Ok(stored.clone()) };
+    let Format::Json(stored) = stored else { return Ok(stored.clone()) };
 
     let mut columns: Vec<DeclaredColumn> = stored.clone();
     for column in wanted {

@@ -12,7 +12,8 @@ pub(crate) fn last_texts(file: Bytes, column: &str) -> Result<Vec<String>> {
     let reader = SerializedFileReader::new(file)?;
     let schema = reader.metadata().file_metadata().schema_descr();
     let index = schema.columns().iter().position(|leaf| leaf.path().parts() == [column]);
-    let (Some(index), Some(group)) = (index, reader.num_row_groups().checked_sub(1)) else { return Ok(Vec::new()) };
+    let Some(index) = index else { return Ok(Vec::new()) };
+    let Some(group) = reader.num_row_groups().checked_sub(1) else { return Ok(Vec::new()) };
 
     let mut leaves = chunk::empty_leaves(schema);
     chunk::read(reader.get_row_group(group)?.get_column_reader(index)?, &mut leaves, index)?;

@@ -217,7 +217,8 @@ impl Reader {
     }
 
     fn finish_at_end(&mut self, partition: i32) -> Result<()> {
-        let (Some(Ends(ends)), Some(consumer)) = (&mut self.unfinished, &mut self.consumer) else { return Ok(()) };
+        let Some(Ends(ends)) = &mut self.unfinished else { return Ok(()) };
+        let Some(consumer) = &mut self.consumer else { return Ok(()) };
         if ends.get(&partition).is_some_and(|end| self.offsets.next[&partition].offset >= *end) {
             ends.remove(&partition);
             consumer.pause(&self.source.topic, partition)?;

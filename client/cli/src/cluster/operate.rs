@@ -378,8 +378,9 @@ impl Options {
     fn report(&self, moves: &[PartitionMove], result: &str, node: Option<i32>, sentence: &str) -> Result<(), Failure> {
         let object = |moving: &PartitionMove| {
             json!({
-                "topic": moving.partition.topic, "partition": moving.partition.partition, "from": moving.from, "to": moving.to,
-                "bytes": moving.bytes, "bytes_left": moving.bytes_left, "is_running": moving.is_running, "obstacle": moving.obstacle,
+                "topic": moving.partition.topic, "partition": moving.partition.partition, "from": moving.from,
+                "to": moving.to, "bytes": moving.bytes, "bytes_left": moving.bytes_left,
+                "is_running": moving.is_running, "obstacle": moving.obstacle,
             })
         };
         let bytes: i64 = moves.iter().map(|moving| moving.bytes).sum();

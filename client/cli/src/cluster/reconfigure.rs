@@ -97,7 +97,7 @@ async fn check(
         return Ok(notes);
     }
 
-    for broker in &brokers.ids {
+    for broker in brokers.ids {
         let known = admin.describe_configs(&ConfigResource::Broker(*broker), None, true).await?;
         for (name, value) in changes {
             let Some(entry) = find(&known, name)? else { continue };

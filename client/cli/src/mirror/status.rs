@@ -177,9 +177,10 @@ fn object(mirror: &Mirror) -> Value {
 fn topic_object(topic: &MirroredTopic) -> Value {
     let partition = |partition: &MirroredPartition| {
         json!({
-            "partition": partition.partition, "state": mirror::partition_state(topic, partition), "node": partition.node,
-            "copied_end": partition.copied_end, "source_end": partition.source_end, "source_stable_end": partition.source_stable_end,
-            "lag": partition.lag(), "lag_ms": partition.lag_ms, "copied_bytes": partition.copied_bytes, "missed_offsets": partition.missed_offsets,
+            "partition": partition.partition, "state": mirror::partition_state(topic, partition),
+            "node": partition.node, "copied_end": partition.copied_end, "source_end": partition.source_end,
+            "source_stable_end": partition.source_stable_end, "lag": partition.lag(), "lag_ms": partition.lag_ms,
+            "copied_bytes": partition.copied_bytes, "missed_offsets": partition.missed_offsets,
             "error": partition.error,
         })
     };

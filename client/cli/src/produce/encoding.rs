@@ -74,7 +74,8 @@ impl Encoders {
         let [of_key, of_value] = self.of(&record.topic).await?;
         let parts = [(Part::Key, of_key, &mut record.key), (Part::Value, of_value, &mut record.value)];
         for ((part, encoder, bytes), choices) in parts.into_iter().zip(&record.choices) {
-            let (Some(encoder), Some(bytes)) = (encoder, bytes) else { continue };
+            let Some(encoder) = encoder else { continue };
+            let Some(bytes) = bytes else { continue };
             let mut encoder = encoder.clone();
             if encoder.format() == Format::Protobuf
                 && let Some(message) = &choices.message

@@ -18,7 +18,8 @@ pub(super) fn listing(report: &BackupReport, is_json: bool) -> Result<(), Failur
         let clusters = report.clusters.iter().map(|cluster| {
             let ClusterBackup { cluster_id, state, saved_at_ms, taken_over_by, topics, groups, .. } = cluster;
             json!({ "cluster_id": cluster_id, "state": state, "saved_at_ms": saved_at_ms, "taken_over_by": taken_over_by,
-                    "topics": topics, "groups": groups, "earliest_ms": cluster.earliest_ms, "pinned_by": cluster.pinned_by,
+                    "topics": topics, "groups": groups, "earliest_ms": cluster.earliest_ms,
+                    "pinned_by": cluster.pinned_by,
                     "histories": cluster.histories.iter().map(history_object).collect::<Value>() })
         });
         let deleted = report.topics.iter().map(|TopicBackup { name, id, partitions, saved_at_ms, earliest_ms, .. }| {
@@ -133,8 +134,11 @@ pub(super) fn object(report: &BackupReport, result: &str) -> Result<(), Failure>
 }
 
 fn warning_objects(report: &BackupReport) -> Value {
-    let object = |warning: &RestoreWarning| json!({ "kind": warning.kind, "message": warning.message, "subjects": warning.subjects });
-    report.warnings.iter().map(object).collect()
+    let mut objects = Vec::new();
+    for RestoreWarning { kind, message, subjects, .. } in &report.warnings {
+        objects.push(json!({ "kind": kind, "message": message, "subjects": subjects }));
+    }
+    Value::Array(objects)
 }
 
 fn sentence(RestoreWarning { message, subjects, .. }: &RestoreWarning) -> String {

@@ -100,7 +100,12 @@ fn object(subscription: &Subscription, rows: &Rows<'_>) -> Value {
             "last_error_timestamp": delivery.and_then(|one| one.last_error_ms),
         })
     };
-    let setting = |setting: &SubscriptionSetting| json!({ "name": setting.name, "value": setting.value, "is_default": setting.is_default, "is_sensitive": setting.is_secret });
+    let setting = |setting: &SubscriptionSetting| {
+        json!({
+            "name": setting.name, "value": setting.value, "is_default": setting.is_default,
+            "is_sensitive": setting.is_secret,
+        })
+    };
     json!({
         "subscription": subscription.name, "state": state(subscription).name(), "owner": subscription.owner,
         "topics": subscription.topics(), "url": subscription.setting("url"), "lag": total_lag(rows),

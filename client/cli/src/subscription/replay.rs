@@ -50,7 +50,8 @@ pub(super) async fn run(arguments: ReplayArguments) -> Result<(), Failure> {
         skipped += old.map_or(0, |old| (commit.offset - old).max(0));
         if arguments.json {
             output::object(&json!({
-                "subscription": name, "topic": commit.topic, "partition": commit.partition, "offset": old, "new_offset": commit.offset,
+                "subscription": name, "topic": commit.topic, "partition": commit.partition, "offset": old,
+                "new_offset": commit.offset,
             }))?;
         }
         rows.push(vec![

@@ -51,8 +51,8 @@ async fn show_ids(admin: &Admin, states: &[String], is_json: bool) -> Result<(),
     for (transaction, age) in with_ages(admin, |transaction| is_wanted(&transaction.state)).await? {
         if is_json {
             output::object(&json!({
-                "id": transaction.id, "state": transaction.state, "producer_id": transaction.producer_id, "coordinator": transaction.coordinator,
-                "open_ms": age,
+                "id": transaction.id, "state": transaction.state, "producer_id": transaction.producer_id,
+                "coordinator": transaction.coordinator, "open_ms": age,
             }))?;
         }
         let age = age.map_or_else(dash, seconds);

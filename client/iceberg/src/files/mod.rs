@@ -122,7 +122,8 @@ impl Files {
 
     /// Whether a location is that of the table, perhaps by a link or in another spelling.
     pub(crate) fn is_at(&self, location: &str) -> bool {
-        let (own, Some(other)) = (self.address(), Address::parse(location)) else { return false };
+        let own = self.address();
+        let Some(other) = Address::parse(location) else { return false };
         let is_local = own.bucket.is_none() && other.bucket.is_none();
         own == other || is_local && Path::new(other.path).canonicalize().is_ok_and(|path| path == Path::new(own.path))
     }

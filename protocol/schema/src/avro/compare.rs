@@ -281,7 +281,8 @@ fn alias_count(reader: &Type) -> usize {
 
 /// The namespace counts only in an alias.
 fn names_match(reader: &Type, writer: &Type) -> bool {
-    let (Some(reader), Some(writer)) = (&reader.named, &writer.named) else { return true };
+    let Some(reader) = &reader.named else { return true };
+    let Some(writer) = &writer.named else { return true };
     reader.name.simple == writer.name.simple || reader.aliases.contains(&writer.name)
 }
 

@@ -289,7 +289,10 @@ impl<'a> Encoder<'a> {
     }
 
     fn named_by_wrapper(&self, branches: &[TypeId], json: &'a Json) -> Option<Choice<'a>> {
-        let (Dialect::Record, [(label, inner)]) = (self.dialect, json.as_object()?) else { return None };
+        if self.dialect != Dialect::Record {
+            return None;
+        }
+        let [(label, inner)] = json.as_object()? else { return None };
         Some((branches.iter().position(|branch| self.types[*branch].label() == *label)?, inner))
     }
 
