@@ -515,7 +515,7 @@ fn split(path: &Path) -> (&Path, &str) {
 mod tests {
     use super::*;
     use crate::disk::sim::SimDisk;
-    use crate::entry::{internal_frame, parse_trusted};
+    use crate::entry::{FrameKind, internal_frame, parse_trusted};
 
     /// An index was written only if a sync had reached the very end of the segment, which a busy one never lets happen.
     #[test]

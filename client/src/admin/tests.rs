@@ -95,7 +95,7 @@ async fn requests_to_older_brokers_omit_newer_fields() {
 /// `replace_password` accepted an empty password, and both methods returned `Ok` without a mechanism to set it for.
 #[tokio::test]
 async fn a_password_needs_text_and_a_mechanism() {
-    let admin = crate::fake_broker::start_and_connect(&[1], answer).await.admin();
+    let admin = crate::cluster::tests::start_and_connect(&[1], answer).await.admin();
     for (password, mechanisms) in [("", &crate::sasl::ScramMechanism::ALL[..]), ("secret", &[])] {
         let set = admin.set_password("ann", password, mechanisms).await;
         let replaced = admin.replace_password("ann", password, mechanisms).await;
@@ -108,7 +108,7 @@ async fn a_password_needs_text_and_a_mechanism() {
 async fn a_request_over_the_quota_is_repeated_unless_that_takes_too_long() {
     let exceeded = crate::ErrorCode::ThrottlingQuotaExceeded;
     let answers = parking_lot::Mutex::new(vec![(exceeded.number(), 3_600_000), (0, 0), (exceeded.number(), 10)]);
-    let client = crate::fake_broker::start_and_connect(&[1], move |asked| {
+    let client = crate::cluster::tests::start_and_connect(&[1], move |asked| {
         let (error_code, throttle_time_ms) = answers.lock().pop().expect("three requests");
         let responses =
             vec![DeletableTopicResult { name: Some(TOPIC.to_owned()), error_code, ..DeletableTopicResult::default() }];

@@ -731,7 +731,7 @@ mod tests {
     /// During an outage, a consumer tried to connect 31 times a second and never slowed down.
     #[tokio::test]
     async fn retries_slow_down_while_no_broker_responds() {
-        let client = crate::fake_broker::start_and_connect(&[1], |_| None).await;
+        let client = crate::cluster::tests::start_and_connect(&[1], |_| None).await;
         let one = PartitionState::new("t", 0, None, 0);
         let (requested, shared) = (PartitionFetch::new(0, &one, Uuid::nil()), Arc::new(Shared::new(vec![one])));
         let events = mpsc::unbounded_channel().0;

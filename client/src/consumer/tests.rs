@@ -16,6 +16,7 @@ use tokio::time::timeout;
 use super::*;
 use crate::cluster::tests::start_and_connect;
 use crate::fake_broker::TOPIC;
+use crate::fetched::partitions::PartitionState;
 
 const DEADLINE: Duration = Duration::from_secs(20);
 
