@@ -11,19 +11,17 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::api_versions_response::{ApiVersion, FinalizedFeatureKey, SupportedFeatureKey};
 use highwater_protocol::message::{ApiVersionsRequest, ApiVersionsResponse};
 
+use super::request::RequestContext;
 use super::request::response::Response;
-use super::request::{Answer, RequestContext};
-use super::routes::served_keys;
-use crate::base::actions::Actions;
 
 /// First version in which a feature may start at level 0.
 const KNOWS_LEVEL_0: i16 = 4;
 
-pub(super) fn handle(context: &RequestContext, request: ApiVersionsRequest, _: &mut Actions) -> Answer {
-    Answer::Ready(response(context, &request))
-}
-
-pub(super) fn response(context: &RequestContext, request: &ApiVersionsRequest) -> Response {
+pub(super) fn response(
+    context: &RequestContext,
+    request: &ApiVersionsRequest,
+    served_keys: impl Iterator<Item = ApiKey>,
+) -> Response {
     if context.version >= 3 {
         let (name, version) = (&request.client_software_name, &request.client_software_version);
         if !is_software(name) || !is_software(version) {
@@ -41,7 +39,7 @@ pub(super) fn response(context: &RequestContext, request: &ApiVersionsRequest) -
         min_version_level: *level,
     };
     let body = ApiVersionsResponse {
-        api_keys: served_keys().map(advertised).collect(),
+        api_keys: served_keys.map(advertised).collect(),
         supported_features: supported_features(context.version),
         finalized_features_epoch: image.features_epoch,
         finalized_features: image.features.iter().map(finalized).collect(),

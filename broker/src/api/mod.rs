@@ -78,7 +78,8 @@ pub(crate) fn list_versions(
     if !(low..=high).contains(&context.version) {
         return Ok(api_versions::unsupported(&context));
     }
-    Ok(api_versions::response(&context, &ApiVersionsRequest::decode(&mut reader, context.version)?))
+    let request = ApiVersionsRequest::decode(&mut reader, context.version)?;
+    Ok(api_versions::response(&context, &request, served_keys()))
 }
 
 /// Handles an unsupported version. For ApiVersions the response lists the supported ones; for any other key the

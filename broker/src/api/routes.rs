@@ -2,11 +2,14 @@
 
 use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
+use highwater_protocol::message::ApiVersionsRequest;
 
 use super::request::route::{Route, audited, plain, unread};
+use super::request::{Answer, RequestContext};
 use super::{
     access, api_versions, cluster, configs, groups, mirrors, queues, records, subscriptions, topics, transactions,
 };
+use crate::base::actions::Actions;
 
 /// Makes a route of each line: `key => way to call(handler) [rights that it may ask for];`
 macro_rules! routes {
@@ -26,7 +29,7 @@ const ROUTES: &[Route] = routes! {
     ListOffsets => plain(records::list_offsets::handle) [Describe Topic];
     Metadata => plain(topics::metadata::handle) [Describe Topic, Create Topic, Create Cluster];
     SaslHandshake => unread(access::sasl::handshake) [];
-    ApiVersions => plain(api_versions::handle) [];
+    ApiVersions => plain(list_versions) [];
     OffsetCommit => plain(groups::offsets::commit) [Read Group, Read Topic];
     OffsetFetch => plain(groups::offsets::fetch) [Describe Group, Describe Topic];
     FindCoordinator => plain(groups::coordinator::find) [Describe Group, Describe TransactionalId];
@@ -97,6 +100,11 @@ const ROUTES: &[Route] = routes! {
     DescribeMirrors => plain(mirrors::describe::handle) [Describe Cluster];
     ImportUsers => audited(access::import::handle) [Alter Cluster];
 };
+
+/// This handler is here, because its response lists the routes.
+fn list_versions(context: &RequestContext, request: ApiVersionsRequest, _: &mut Actions) -> Answer {
+    Answer::Ready(api_versions::response(context, &request, served_keys()))
+}
 
 /// Returns the keys that are served.
 pub(crate) fn served_keys() -> impl Iterator<Item = ApiKey> {

@@ -24,13 +24,6 @@ use crate::shell::Shell;
 const EXAMPLES: usize = 3;
 const STATE: &str = "settings, rights or schemas";
 
-/// What `cluster health` was last told.
-#[derive(Default)]
-pub(super) struct KeptWarnings {
-    asked_at: Option<Instant>,
-    warnings: Vec<String>,
-}
-
 /// Returns the warnings for `cluster health`. Only the controller's leader has any. While the bucket fails, they are the last ones.
 pub(crate) async fn warnings(shell: &Shell) -> Vec<String> {
     let is_in_charge =

@@ -27,11 +27,8 @@ use highwater_core::controller::{Reply, Request};
 use highwater_node::bucket::{Bucket, BucketError};
 use highwater_node::tiering::{Ownership, RestorePoint};
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::ids::Timestamp;
-use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 
-use self::kept::KeptWarnings;
 pub(crate) use self::kept::warnings;
 pub(crate) use self::lost_offsets::LostOffsets;
 pub(crate) use self::report::Report;
@@ -42,32 +39,6 @@ use crate::shell::Shell;
 
 /// Why a restore has failed: the error code of the response, and a message.
 pub(crate) type Rejection = (ErrorCode, String);
-
-/// What this node does for backups and restores.
-#[derive(Default)]
-pub(crate) struct Backups {
-    status: Mutex<BackupStatus>,
-    /// One restore at a time writes plans.
-    turn: tokio::sync::Mutex<()>,
-    kept: tokio::sync::Mutex<KeptWarnings>,
-}
-
-/// How the backups of state and groups go. All is `None` unless this node leads the controller.
-#[derive(Clone, Default, Debug)]
-pub(crate) struct BackupStatus {
-    /// When the last complete backup by this node began.
-    pub(crate) saved_at: Option<Timestamp>,
-    /// Since when backups are this node's job.
-    pub(crate) led_since: Option<Timestamp>,
-    /// Why the last one failed, or is incomplete. If backups have ended without anybody saying so, when the last one was.
-    pub(crate) failure: Option<String>,
-}
-
-impl Backups {
-    pub(crate) fn status(&self) -> BackupStatus {
-        self.status.lock().clone()
-    }
-}
 
 /// One request of `highwater restore`.
 pub(crate) struct Restore {

@@ -21,8 +21,9 @@ use super::objects::{
     overdue_ms, state_key,
 };
 use super::report::time;
-use super::{BackupStatus, Rejection, bucket_failed, compute, groups, invalid};
+use super::{Rejection, bucket_failed, compute, groups, invalid};
 use crate::base::limits::{BACKUP_CHECK, BACKUP_RETRY, USAGE_WAIT};
+use crate::feature_state::backups::BackupStatus;
 use crate::shell::Shell;
 
 /// The pause after a backup is this many times as long as it took to gather the state.

@@ -38,7 +38,7 @@ const BUCKETS_US: [u64; 17] = [
 
 /// Counts of latencies by bucket.
 #[derive(Default)]
-pub(super) struct Histogram {
+pub(crate) struct Histogram {
     buckets: [AtomicU64; BUCKETS_US.len()],
     sum_us: AtomicU64,
 }
@@ -96,7 +96,7 @@ impl Drop for CountedClient {
 }
 
 impl Histogram {
-    pub(super) fn add(&self, took: Duration) {
+    pub(crate) fn add(&self, took: Duration) {
         let us = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
         let index = BUCKETS_US.iter().position(|bound| us <= *bound).unwrap_or(0);
         if let Some(bucket) = self.buckets.get(index) {
@@ -105,7 +105,7 @@ impl Histogram {
         self.sum_us.fetch_add(us, Ordering::Relaxed);
     }
 
-    pub(super) fn write(&self, page: &mut Page, name: &str, label: &str) {
+    pub(crate) fn write(&self, page: &mut Page, name: &str, label: &str) {
         let mut count = 0;
         let comma = if label.is_empty() { "" } else { "," };
         for (bound, bucket) in BUCKETS_US.iter().zip(&self.buckets) {

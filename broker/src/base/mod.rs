@@ -7,7 +7,6 @@ pub(crate) mod budget;
 pub(crate) mod by_topic;
 pub(crate) mod clocks;
 pub(crate) mod counters;
-pub(crate) mod deliveries;
 pub(crate) mod descriptors;
 pub(crate) mod directory_locks;
 pub(crate) mod fetch_wakeups;

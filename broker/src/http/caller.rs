@@ -21,7 +21,7 @@ use super::memory::RequestMemory;
 use super::session::BrowserSession;
 use super::{Port, browser};
 use crate::config::HttpOpen;
-use crate::registry::decode::{Decoder, SchemaIds};
+use crate::record_schemas::{Decoder, SchemaIds};
 use crate::security::access::{Requester, Resource};
 use crate::security::{Access, Session};
 use crate::server::delegated::{Delegate, Delegation};

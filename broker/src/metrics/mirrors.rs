@@ -5,7 +5,6 @@ use highwater_protocol::mirror::Severity;
 
 use super::labels;
 use crate::base::page::Page;
-use crate::mirror::state;
 use crate::shell::Shell;
 
 pub(super) fn write(page: &mut Page, shell: &Shell) {
@@ -16,7 +15,7 @@ pub(super) fn write(page: &mut Page, shell: &Shell) {
 fn write_findings(page: &mut Page, shell: &Shell) {
     page.family("highwater_mirror_findings", "gauge", "What a mirror does not copy, or what will not work here.");
     for mirror in shell.image().mirrors.iter().filter(|_| shell.node.controller().serving().is_some()) {
-        let findings = state::findings(shell, mirror.uuid());
+        let findings = shell.mirrors.findings_of(mirror.uuid());
         for (severity, name) in [(Severity::Warning, "warning"), (Severity::Blocking, "blocking")] {
             let count = findings.iter().filter(|finding| finding.severity == severity).count();
             page.sample("highwater_mirror_findings", &format!("mirror=\"{}\",severity=\"{name}\"", mirror.name), count);

@@ -13,9 +13,9 @@ use highwater_protocol::message::describe_mirrors_response::{DescribedMirror, Mi
 use highwater_protocol::mirror::Severity;
 
 use super::Source;
-use super::settings::SOURCE;
-use super::state::concerns;
 use crate::base::limits::PROMOTION_REPORT_WAIT;
+use crate::feature_state::mirrors::SOURCE;
+use crate::feature_state::mirrors::findings::concerns;
 use crate::shell::Shell;
 
 /// Something for each topic and partition.

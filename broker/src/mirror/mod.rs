@@ -7,7 +7,6 @@
 
 mod ends;
 mod filter;
-mod progress;
 pub(crate) mod promotion;
 mod records;
 pub(crate) mod settings;
@@ -20,38 +19,14 @@ use highwater_core::controller::mirrors::{Action, Edit, Mirror};
 use highwater_core::controller::{Reply, Request};
 use highwater_protocol::error_code::ErrorCode;
 
-use self::progress::ProgressTable;
 pub(crate) use self::records::copy_records;
 pub(crate) use self::source::Source;
 use crate::base::actions::Actions;
 use crate::base::limits::CONTROLLER_WAIT;
-use crate::outgoing::Guard;
 use crate::shell::Shell;
 
 /// An error code, and a message for the operator.
 pub(crate) type Rejection = (ErrorCode, String);
-
-/// What a node keeps in memory for all mirrors.
-pub(crate) struct Mirrors {
-    guard: Arc<Guard>,
-    pub(crate) progress: ProgressTable,
-    /// Each connection that gets records holds this, so it counts them.
-    links: Arc<()>,
-    paces: source::Paces,
-    state: state::State,
-}
-
-impl Mirrors {
-    pub(crate) fn new(guard: Guard) -> Self {
-        Self {
-            guard: Arc::new(guard),
-            progress: ProgressTable::default(),
-            links: Arc::new(()),
-            paces: source::Paces::default(),
-            state: state::State::default(),
-        }
-    }
-}
 
 /// Has the controller change a mirror. Completes once this node's image includes the result.
 pub(crate) async fn edit(shell: &Arc<Shell>, mirror: &Mirror, action: Action) -> Result<Reply, Rejection> {

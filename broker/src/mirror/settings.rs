@@ -6,6 +6,7 @@ use highwater_protocol::message::alter_mirrors_request::AlteredMirrorSetting;
 use highwater_protocol::message::describe_mirrors_response::MirrorSetting;
 
 use super::filter::Filter;
+use crate::feature_state::mirrors::{REGISTRY, SOURCE};
 
 /// The beginnings of the topics that brokers and their tools keep for themselves. Those of applications may begin with `__`, too, as
 /// the offsets of Connect often do.
@@ -21,10 +22,6 @@ const OF_THE_CLUSTER: [&str; 10] = [
     "__redpanda",
     "__strimzi",
 ];
-
-/// The addresses of the source's brokers and of its registry. Each is also the prefix of its client's properties.
-pub(crate) const SOURCE: &str = "source";
-pub(crate) const REGISTRY: &str = "registry";
 
 /// The settings that are no properties of a client, with their defaults.
 const OWN: [(&str, Option<&str>); 9] = [

@@ -1,19 +1,17 @@
 //! The clients of a mirror's source cluster and of its schema registry.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use highwater_client::embedded::{Gate, Resolving};
-use highwater_client::registry::{Pace, Registry, RegistryError};
+use highwater_client::registry::{Registry, RegistryError};
 use highwater_client::{Client, ClientBuilder};
 use highwater_core::controller::mirrors::Mirror;
 use highwater_outgoing::{SystemNetwork, allowed_addresses};
-use parking_lot::Mutex;
 use tokio::sync::OnceCell;
 
-use super::settings::{MirrorSettings, REGISTRY, SOURCE, properties};
-use crate::base::limits::MIRROR_REGISTRY_INTERVAL;
+use super::settings::{MirrorSettings, properties};
 use crate::config::address;
+use crate::feature_state::mirrors::{REGISTRY, SOURCE};
 use crate::outgoing::Guard;
 use crate::shell::Shell;
 
@@ -50,25 +48,6 @@ impl Source {
     }
 }
 
-/// The pace of each registry, by its URLs. Passes, commands and readers of unknown schemas share it.
-#[derive(Default)]
-pub(super) struct Paces(Mutex<BTreeMap<String, Arc<Pace>>>);
-
-impl Paces {
-    fn of(&self, shell: &Shell, urls: &str) -> Arc<Pace> {
-        let image = shell.image();
-        let mut paces = self.0.lock();
-        let pace = paces.entry(urls.to_owned()).or_insert_with(|| Arc::new(Pace::new(MIRROR_REGISTRY_INTERVAL)));
-        let pace = Arc::clone(pace);
-
-        paces.retain(|urls, pace| {
-            let is_in_use = Arc::strong_count(pace) > 1;
-            is_in_use || image.mirrors.iter().any(|mirror| mirror.settings.get(REGISTRY) == Some(urls))
-        });
-        pace
-    }
-}
-
 fn builder(mirror: &Mirror) -> Result<ClientBuilder, String> {
     let bootstrap = mirror.settings.get(SOURCE).ok_or("a mirror needs a source: name its brokers as HOST:PORT")?;
     let mut builder = Client::builder(bootstrap).client_id(format!("highwater-mirror-{}", mirror.name));
@@ -92,7 +71,7 @@ fn builder(mirror: &Mirror) -> Result<ClientBuilder, String> {
 }
 
 fn registry(shell: &Shell, mirror: &Mirror, urls: &str, gate: &Arc<Gate>) -> Result<Registry, RegistryError> {
-    let pace = shell.mirrors.paces.of(shell, urls);
+    let pace = shell.mirrors.pace(&shell.image(), urls);
     let mut builder = Registry::builder(urls)?.retries(1).pace(pace).gate(Arc::clone(gate));
     for (key, value) in properties(mirror, REGISTRY) {
         builder = builder.set(key, value)?;

@@ -19,11 +19,11 @@ use super::lanes::{Held, LaneBatch, Lanes, Pick};
 use super::pacing::{Pacing, with_jitter};
 use super::plan::Instruction;
 use super::request::{Attempt, Attempted, gone};
-use crate::base::deliveries::RecordOutcome;
 use crate::base::limits::{
     PUSH_DRAIN_TIME, PUSH_FAILURES, PUSH_JUDGED_FAILURES, PUSH_MEMORY_MS, PUSH_QUEUE_PATIENCE, PUSH_TAKEN_RECORDS,
 };
 use crate::base::sharing::Permit;
+use crate::feature_state::deliveries::RecordOutcome;
 
 /// Why a record has failed that a partial answer names.
 const NAMED_AS_FAILED: &str = "the endpoint named it as failed";

@@ -17,7 +17,7 @@ use super::payload::Payload;
 use super::plan::{CLIENT_ID, Plan};
 use crate::base::limits::{DECODING_BYTES, PUSH_KEPT_BYTES, PUSH_QUOTA_CHECK, PUSH_READ_BYTES, READ_BYTES};
 use crate::queue::{self, Queue};
-use crate::registry::decode::{Decoder, SchemaIds};
+use crate::record_schemas::{Decoder, SchemaIds};
 use crate::shell::Shell;
 
 /// The queue of one partition, as one holder uses it.

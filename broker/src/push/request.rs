@@ -10,9 +10,9 @@ use super::answer::{Answer, Cause, SentRecords};
 use super::intake::{Found, Source};
 use super::lanes::LaneBatch;
 use super::payload::{Message, Payload};
-use crate::base::deliveries::RequestOutcome;
 use crate::base::limits::{PUSH_ANSWER_BYTES, PUSH_KEPT_BYTES, PUSH_READ_BYTES};
 use crate::base::sharing::Permit;
+use crate::feature_state::deliveries::RequestOutcome;
 
 /// A batch on its way.
 pub(super) struct Attempt<'a> {

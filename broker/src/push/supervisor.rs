@@ -12,9 +12,9 @@ use uuid::Uuid;
 
 use super::plan::{Instruction, Plan, Resources, obstacle, owner_of};
 use super::task;
-use crate::base::deliveries::TopicDelivery;
 use crate::base::limits::PUSH_RECONCILE_PAUSE;
 use crate::base::sharing::Party;
+use crate::feature_state::deliveries::TopicDelivery;
 use crate::shell::Shell;
 
 /// The partitions that this node leads, by topic id.

@@ -13,8 +13,8 @@ use super::driver::Driver;
 use super::intake::Source;
 use super::pacing::Pacing;
 use super::plan::{Instruction, Plan};
-use crate::base::deliveries::TopicDelivery;
 use crate::base::limits::{PUSH_LONGEST_RESTART_PAUSE, PUSH_QUEUE_PATIENCE, PUSH_RESTART_PAUSE};
+use crate::feature_state::deliveries::TopicDelivery;
 use crate::queue::Queue;
 use crate::shell::Shell;
 

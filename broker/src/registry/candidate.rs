@@ -8,8 +8,9 @@ use highwater_schema::{Checks, Form, Format, Guid, Schema};
 use ring::digest::{SHA256, SHA256_OUTPUT_LEN, digest};
 use uuid::Uuid;
 
-use super::{Reader, invalid_schema, sources};
+use super::Reader;
 use crate::base::limits::BORROWED_REFERENCES;
+use crate::feature_state::schemas::{invalid_schema, sources};
 
 /// The places of the digests in a definition. The third is that of Avro with its references written out, if it has any, or
 /// of Protobuf without the places of its maps.

@@ -6,7 +6,8 @@ use highwater_schema::limits::PROBLEMS;
 use highwater_schema::{Checks, Format, Policy, Problem, Role, Schema, Steps};
 
 use super::candidate::Candidate;
-use super::{Reader, Submission, invalid_schema, no_controller, parse_with, sources};
+use super::{Reader, Submission, no_controller, parse_with};
+use crate::feature_state::schemas::{invalid_schema, sources};
 
 /// Parsing this many bytes of an old version counts as one step of the comparison.
 const BYTES_PER_STEP: usize = 4;

@@ -11,7 +11,8 @@ use uuid::Uuid;
 
 use super::candidate::Candidate;
 use super::write::Writer;
-use super::{Reader, Submission, contract, invalid_schema, parse_with};
+use super::{Reader, Submission, contract, parse_with};
+use crate::feature_state::schemas::invalid_schema;
 use crate::security::Session;
 use crate::shell::Shell;
 

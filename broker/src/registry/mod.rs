@@ -3,67 +3,30 @@
 //! Invariant: "not found" is said only after the controller has confirmed that the image is current. Otherwise a consumer on
 //! a node that lags would fail on a record whose schema was registered a moment ago.
 
-mod cache;
 mod candidate;
 mod compatibility;
 pub(crate) mod config;
 pub(crate) mod contract;
 pub(crate) mod copy;
-pub(crate) mod decode;
-mod finder;
 pub(crate) mod register;
 mod rights;
-mod sources;
 pub(crate) mod validation;
 pub(crate) mod write;
 
-use std::collections::HashMap;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 
 use highwater_core::controller::Request;
-use highwater_core::controller::registry::{Code, Definition, RegistryError, SubjectName};
+use highwater_core::controller::registry::{Code, Definition, RegistryError};
 use highwater_schema::Schema;
-use tokio::sync::Mutex;
 use tokio::time::timeout;
 
-use self::cache::SchemaCache;
 pub(crate) use self::candidate::Submission;
 pub(crate) use self::compatibility::{Scope, test};
-pub(crate) use self::finder::Finder;
 pub(crate) use self::rights::Reader;
 use crate::base::actions::Actions;
-use crate::base::budget::Budget;
-use crate::base::heavy_tasks::HeavyTasks;
 use crate::base::limits::{CONTROLLER_WAIT, REGISTRY_CATCH_UP};
 use crate::base::sharing::Party;
 use crate::shell::Shell;
-
-/// What all users of schemas on a node share.
-pub(crate) struct Schemas {
-    pub(crate) cache: SchemaCache,
-    /// Producers have other threads, so that they never wait behind a long comparison.
-    parsing: HeavyTasks,
-    /// Changes of one subject take turns, because all but one would have to start again.
-    turns: parking_lot::Mutex<HashMap<SubjectName, Weak<Mutex<()>>>>,
-}
-
-impl Schemas {
-    pub(crate) fn new(budget: &Budget) -> Self {
-        let parsing = HeavyTasks::new(budget, "schema_threads");
-        Self { cache: SchemaCache::default(), parsing, turns: parking_lot::Mutex::default() }
-    }
-
-    fn turn(&self, subject: &SubjectName) -> Arc<Mutex<()>> {
-        let mut turns = self.turns.lock();
-        if let Some(turn) = turns.get(subject).and_then(Weak::upgrade) {
-            return turn;
-        }
-        turns.retain(|_, turn| turn.strong_count() > 0);
-        let turn = Arc::default();
-        turns.insert(subject.clone(), Arc::downgrade(&turn));
-        turn
-    }
-}
 
 /// Waits until the image has all that the controller had committed at the call. Returns false if it does not answer in time.
 pub(crate) async fn catch_up(shell: &Arc<Shell>) -> bool {
@@ -107,8 +70,4 @@ fn no_controller() -> RegistryError {
     let message = "this node cannot reach the controller, so it may lack the newest schemas: try again, and see `highwater \
                    cluster health` if that lasts";
     RegistryError::new(Code::NoController, message)
-}
-
-fn invalid_schema(reason: impl std::fmt::Display) -> RegistryError {
-    RegistryError::new(Code::InvalidSchema, format!("invalid schema: {reason}"))
 }

@@ -13,9 +13,10 @@ use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
 use highwater_schema::frame::SchemaId;
 
-use super::{Submission, sources};
+use super::Submission;
 use crate::base::limits::LARGE_SCHEMA_BYTES;
 use crate::base::sharing::Party;
+use crate::feature_state::schemas::sources;
 use crate::security::access::{Requester, Resource};
 use crate::security::{Access, Session};
 use crate::shell::Shell;
@@ -78,20 +79,6 @@ impl Reader {
             Ok(found) => Ok(found),
             Err(_) => self.newest(answer).await,
         }
-    }
-
-    /// Takes an image that has a schema, if it is missing and the source of a mirror has it.
-    pub(crate) async fn fetch_from_source(&mut self, context: &str, wanted: SchemaId) -> Result<(), RegistryError> {
-        let registry = &self.image.registry;
-        let is_here = match wanted {
-            SchemaId::Id(id) => registry.schema(context, id).is_some(),
-            SchemaId::Guid(guid) => registry.ids_of(guid).next().is_some(),
-        };
-        if !is_here && registry.is_mirrored() {
-            crate::mirror::state::fetch_schema(&self.shell, context, wanted).await?;
-            self.image = self.shell.image();
-        }
-        Ok(())
     }
 
     /// Whether lists show a subject.

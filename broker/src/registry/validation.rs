@@ -1,5 +1,6 @@
 //! Checks the records of a batch against the schemas that their topic allows.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -11,10 +12,12 @@ use highwater_protocol::records::compression::{Compression, decompress};
 use highwater_schema::frame::{self, Part, SchemaId};
 use highwater_schema::{Format, RecordError, Schema};
 
-use super::cache::SchemaCache;
-use super::decode::Framed;
 use crate::base::limits::SORTED_RECORDS;
+use crate::feature_state::schemas::cache::SchemaCache;
 use crate::shell::Shell;
+
+/// The id of a schema, and the payload.
+pub(crate) type Framed<'a> = (SchemaId, Cow<'a, [u8]>);
 
 /// Why a batch does not pass.
 #[derive(Debug)]

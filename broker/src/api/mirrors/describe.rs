@@ -9,7 +9,7 @@ use highwater_protocol::message::{DescribeMirrorsRequest, DescribeMirrorsRespons
 use super::require;
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
-use crate::mirror::state::{self, Finding};
+use crate::feature_state::mirrors::findings::Finding;
 use crate::mirror::{Rejection, settings};
 use crate::shell::Shell;
 
@@ -53,7 +53,7 @@ fn described(shell: &Shell, image: &Image, mirror: &Mirror, has_partitions: bool
         is_paused: mirror.is_paused,
         settings: settings::describe(mirror),
         topics: image.mirrors.topics_of(&mirror.name).map(|one| topic(one)).collect(),
-        findings: state::findings(shell, mirror.uuid()).into_iter().map(finding).collect(),
+        findings: shell.mirrors.findings_of(mirror.uuid()).into_iter().map(finding).collect(),
     }
 }
 

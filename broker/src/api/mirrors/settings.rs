@@ -8,8 +8,10 @@ use highwater_protocol::message::alter_mirrors_response::AlterFinding;
 use highwater_protocol::message::{AlterMirrorsRequest, AlterMirrorsResponse};
 use highwater_protocol::mirror::Severity;
 
-use crate::mirror::settings::{self, REGISTRY, SOURCE, side_of};
-use crate::mirror::state::{self, Finding, Report};
+use crate::feature_state::mirrors::findings::Finding;
+use crate::feature_state::mirrors::{REGISTRY, SOURCE};
+use crate::mirror::settings::{self, side_of};
+use crate::mirror::state::{self, Report};
 use crate::mirror::{self, Rejection, Source};
 use crate::shell::Shell;
 

@@ -14,8 +14,8 @@ use highwater_protocol::subscription::DeliveryState;
 use crate::api::request::rights::{Rights, missing_right};
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
-use crate::base::deliveries::PartitionStatus;
 use crate::base::limits::DESCRIBED_SUBSCRIPTIONS;
+use crate::feature_state::deliveries::PartitionStatus;
 use crate::security::access::Resource;
 use crate::shell::Shell;
 

@@ -16,7 +16,7 @@ use super::limits::{LETTER_PREVIEW_BYTES, LETTER_READ_TIME, LETTERS, RESEND_TIME
 use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, required};
 use crate::base::limits::DECODING_BYTES;
 use crate::http::records::stored;
-use crate::registry::decode::{Decoder, SchemaIds};
+use crate::record_schemas::{Decoder, SchemaIds};
 
 impl From<LetterError> for HttpError {
     fn from(error: LetterError) -> Self {

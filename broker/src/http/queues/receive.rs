@@ -25,7 +25,7 @@ use crate::http::caller::Caller;
 use crate::http::error::HttpError;
 use crate::http::extract::{Json, Query};
 use crate::http::records::{find_topic, format, stored};
-use crate::registry::decode::{Decoder, SchemaIds};
+use crate::record_schemas::{Decoder, SchemaIds};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]

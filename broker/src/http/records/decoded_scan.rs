@@ -10,7 +10,7 @@ use super::scan::{Direction, Scan, Scanned};
 use crate::base::limits::{DECODING_BYTES, DECODING_RECORDS, DECODING_SCHEMAS};
 use crate::http::caller::Caller;
 use crate::http::error::HttpError;
-use crate::registry::decode::{Decoder, SchemaIds};
+use crate::record_schemas::{Decoder, SchemaIds};
 
 /// The schemas for the first records of a scan.
 pub(super) struct ScanSchemas {

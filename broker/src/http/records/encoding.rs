@@ -13,7 +13,7 @@ use crate::base::sharing::Party;
 use crate::http::caller::{CLIENT_ID, Caller};
 use crate::http::error::HttpError;
 use crate::http::extract::Query;
-use crate::registry::Finder;
+use crate::record_schemas::Finder;
 use crate::shell::Shell;
 
 /// Subject, version and Protobuf message: of the values, and of the keys.

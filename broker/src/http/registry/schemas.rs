@@ -11,6 +11,7 @@ use super::objects::SchemaObject;
 use super::subjects::{prefixes, visible};
 use super::{Answer, Call, reply};
 use crate::base::limits::{LISTED_SCHEMA_BYTES, LISTED_SCHEMAS};
+use crate::mirror::state::fetch_from_source;
 use crate::registry::Reader;
 
 /// About what the JSON of a version adds to its schema.
@@ -69,7 +70,7 @@ pub(super) async fn by_id(mut call: Call, id: &str, part: Part) -> Answer {
     let (wants_max_id, or_deleted) = (call.flag("fetchMaxId")?, call.flag("deleted")?);
     let is_fixed = matches!(part, Part::Object | Part::Text) && !wants_max_id;
     let reader = &mut call.writer.reader;
-    reader.fetch_from_source(&subject.context, SchemaId::Id(id)).await?;
+    fetch_from_source(reader, &subject.context, SchemaId::Id(id)).await?;
     let schema = if is_fixed { reader.known(find).await? } else { reader.newest(find).await? };
 
     let (reader, image) = (&call.writer.reader, Arc::clone(&call.writer.reader.image));
@@ -136,7 +137,7 @@ fn has_id(reader: &Reader, subject: &SubjectName, id: i32) -> bool {
 
 pub(super) async fn by_guid(mut call: Call, guid: &str) -> Answer {
     let (guid, own_context) = (SchemaId::Guid(parse_guid(guid)?), call.context.clone());
-    call.writer.reader.fetch_from_source(&own_context, guid).await?;
+    fetch_from_source(&mut call.writer.reader, &own_context, guid).await?;
     let found = call.writer.reader.known(|reader| {
         let (context, id, schema) = reader.schema(&own_context, guid)?;
         Ok((context.to_owned(), id, Arc::clone(&schema.definition)))
@@ -147,7 +148,7 @@ pub(super) async fn by_guid(mut call: Call, guid: &str) -> Answer {
 
 pub(super) async fn ids_of_guid(mut call: Call, guid: &str) -> Answer {
     let guid = parse_guid(guid)?;
-    call.writer.reader.fetch_from_source(&call.context, SchemaId::Guid(guid)).await?;
+    fetch_from_source(&mut call.writer.reader, &call.context, SchemaId::Guid(guid)).await?;
     let ids = call.writer.reader.newest(|reader| {
         reader.schema("", SchemaId::Guid(guid))?;
         let registry = &reader.image.registry;

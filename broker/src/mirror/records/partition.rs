@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use crate::base::actions::Actions;
-use crate::mirror::progress::Progress;
+use crate::feature_state::mirrors::progress::Progress;
 use crate::shell::Shell;
 
 /// A partition, for one term of this node and one revision of its mirror.

@@ -15,7 +15,7 @@ use uuid::Uuid;
 use super::partition::LedPartition;
 use super::router::{Router, Step};
 use crate::base::limits::MIRROR_CHECK;
-use crate::mirror::progress::Progress;
+use crate::feature_state::mirrors::progress::Progress;
 use crate::shell::Shell;
 
 /// Starts and ends the copying as the image and the leaders change. All of it ends when this future is dropped.

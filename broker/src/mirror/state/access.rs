@@ -12,8 +12,8 @@ use highwater_core::controller::security::quotas::{Entity, Name, QuotaKey, addre
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::mirror::Severity;
 
-use super::findings::Finding;
 use super::pass::{Pass, is_unsupported};
+use crate::feature_state::mirrors::findings::Finding;
 
 const WITHOUT_ACLS: &str = "use --no-acls and write the ACLs here yourself";
 

@@ -9,9 +9,9 @@ use highwater_protocol::api::ApiKey;
 use highwater_protocol::message::ApiVersionsRequest;
 use highwater_protocol::mirror::Severity;
 
-use super::findings::Finding;
 use super::groups::subscriptions;
 use super::pass::Pass;
+use crate::feature_state::mirrors::findings::Finding;
 
 /// The first version of Fetch for records in format 2.
 const OLDEST_FETCH: i16 = 4;

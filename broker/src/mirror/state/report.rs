@@ -13,10 +13,10 @@ use highwater_protocol::message::MetadataRequest;
 use highwater_protocol::message::alter_mirrors_response::PlannedTopic;
 use highwater_protocol::mirror::Severity;
 
-use super::findings::Finding;
 use super::pass::Pass;
 use super::sizes;
 use super::topics::LEAVE_OUT;
+use crate::feature_state::mirrors::findings::Finding;
 use crate::mirror::source::Source;
 use crate::shell::Shell;
 

@@ -13,7 +13,6 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
-use super::findings::Finding;
 use super::offsets::LocalRanges;
 use super::pass::Pass;
 use crate::backup::make_step;
@@ -21,6 +20,8 @@ use crate::base::limits::{
     MIRROR_ITEM_INTERVAL, MIRROR_LONGEST_INTERVAL, MIRROR_OFFSETS_INTERVAL, MIRROR_STATE_CHECK, MIRROR_STATE_INTERVAL,
     MIRROR_STATE_RETRY,
 };
+use crate::feature_state::mirrors::Part;
+use crate::feature_state::mirrors::findings::Finding;
 use crate::mirror::source::Source;
 use crate::shell::Shell;
 
@@ -28,16 +29,6 @@ use crate::shell::Shell;
 const LONGEST_PAUSE: u32 = 6;
 /// The kinds of findings that end with the copying.
 const ABOUT_COPYING: [&str; 3] = ["source", "retention", "pattern"];
-
-/// What is copied at its own pace, so that a slow registry does not hold up offsets.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Part {
-    Topics,
-    Settings,
-    Clients,
-    Schemas,
-    Offsets,
-}
 
 impl Part {
     fn name(self) -> &'static str {
@@ -87,7 +78,7 @@ pub(crate) async fn run(shell: Arc<Shell>) {
             // A pause cures nothing, and a paused mirror has no pass that would find it again.
             let is_paused = image.mirrors.get(&old.name).is_some_and(|new| new.uuid() == id && new.is_paused);
             if !(leads && is_paused) {
-                shell.mirrors.state.findings.lock().remove(&id);
+                shell.mirrors.findings.lock().remove(&id);
             }
         }
         for mirror in image.mirrors.iter().filter(|_| leads) {
@@ -99,7 +90,7 @@ pub(crate) async fn run(shell: Arc<Shell>) {
 /// Hands the findings that clients will notice to the controller, because no pass looks for them after the promotion.
 async fn keep_findings(shell: &Arc<Shell>, mirror: &Mirror) {
     let mut kept = Vec::new();
-    for finding in super::findings(shell, mirror.uuid()) {
+    for finding in shell.mirrors.findings_of(mirror.uuid()) {
         let is_noticed = finding.severity >= Severity::Warning && !ABOUT_COPYING.contains(&finding.kind);
         if is_noticed || finding.left_out.is_some() {
             let message = format!("mirror {} was promoted with this finding: {}", mirror.name, finding.message);
@@ -127,7 +118,7 @@ fn start(shell: &Arc<Shell>, mirror: &Arc<Mirror>) -> JoinSet<()> {
 }
 
 async fn repeat(shell: Arc<Shell>, mirror: Arc<Mirror>, source: Arc<Source>, part: Part) {
-    let (mut ranges, compared) = (LocalRanges::default(), shell.mirrors.state.compared(&shell.image(), &mirror));
+    let (mut ranges, compared) = (LocalRanges::default(), shell.mirrors.compared(&shell.image(), &mirror));
     let mut of_whole_pass = Vec::new();
     let mut failing_since: Option<Instant> = None;
     loop {
@@ -167,5 +158,5 @@ fn failure(part: Part, why: &str) -> Finding {
 }
 
 fn publish(shell: &Shell, mirror: &Mirror, part: Part, findings: Vec<Finding>) {
-    shell.mirrors.state.findings.lock().entry(mirror.uuid()).or_default().insert(part, findings);
+    shell.mirrors.findings.lock().entry(mirror.uuid()).or_default().insert(part, findings);
 }

@@ -11,10 +11,29 @@ use super::super::pass::Pass;
 use super::SchemaPass;
 use crate::base::limits::MIRROR_SCHEMA_WAIT;
 use crate::mirror::source::Source;
+use crate::registry::Reader;
 use crate::shell::Shell;
 
+/// Gives a reader an image that has a schema, if it is missing and the source of a mirror has it.
+pub(crate) async fn fetch_from_source(
+    reader: &mut Reader,
+    context: &str,
+    schema_id: SchemaId,
+) -> Result<(), RegistryError> {
+    let registry = &reader.image.registry;
+    let is_here = match schema_id {
+        SchemaId::Id(id) => registry.schema(context, id).is_some(),
+        SchemaId::Guid(guid) => registry.ids_of(guid).next().is_some(),
+    };
+    if !is_here && registry.is_mirrored() {
+        fetch_schema(&reader.shell, context, schema_id).await?;
+        reader.image = reader.shell.image();
+    }
+    Ok(())
+}
+
 /// Copies a schema if a source has it. The error is one that readers try again after: it says nothing about their record.
-pub(crate) async fn fetch_schema(shell: &Arc<Shell>, context: &str, wanted: SchemaId) -> Result<(), RegistryError> {
+async fn fetch_schema(shell: &Arc<Shell>, context: &str, wanted: SchemaId) -> Result<(), RegistryError> {
     let looked = timeout(MIRROR_SCHEMA_WAIT, look_in_sources(shell, context, wanted)).await;
     looked.unwrap_or_else(|_| Err("no answer in time".to_owned())).map_err(|why| {
         // The reason names the source, which the reader need not know.
@@ -28,12 +47,12 @@ pub(crate) async fn fetch_schema(shell: &Arc<Shell>, context: &str, wanted: Sche
 }
 
 async fn look_in_sources(shell: &Arc<Shell>, context: &str, wanted: SchemaId) -> Result<(), String> {
-    let _turn = shell.mirrors.state.lookups.acquire().await;
+    let _turn = shell.mirrors.lookups.acquire().await;
     let image = shell.image();
     for mirror in image.mirrors.iter().filter(|mirror| mirror.copies_schemas()) {
         let source = Source::new(shell, mirror)?;
         // At the registry's pace, there is no time to read all versions of a subject again.
-        let compared = shell.mirrors.state.compared(&image, mirror);
+        let compared = shell.mirrors.compared(&image, mirror);
         let pass = Pass::new(shell, mirror, &source);
         let Some(schemas) = SchemaPass::new(&pass, &compared, false) else { continue };
         match schemas.copy_holders(context, wanted).await {

@@ -10,17 +10,13 @@ use highwater_client::Topic;
 use highwater_client::registry::{Registry, RegistryError, RegistryErrorKind};
 use highwater_core::controller::registry::{Code, DEFAULT_CONTEXT, Deletion, SubjectName, VersionName};
 use highwater_protocol::mirror::Severity;
-use parking_lot::Mutex;
 use tokio::time::{Instant, timeout_at};
 
-pub(crate) use self::lookup::fetch_schema;
+pub(crate) use self::lookup::fetch_from_source;
 use super::pass::{Pass, concurrently};
 use crate::base::limits::MIRROR_REGISTRY_CHECK_TIME;
+use crate::feature_state::mirrors::Compared;
 use crate::registry::copy::writer;
-
-/// The versions that are known to be the same on both sides, so that each is read only once.
-#[derive(Default)]
-pub(super) struct Compared(Mutex<HashSet<VersionName>>);
 
 /// A pass over a registry.
 struct SchemaPass<'a> {

@@ -18,7 +18,7 @@ const FIRST_LAG_MS: i64 = 1000;
 
 /// The progress of each partition, by our topic id and its number.
 #[derive(Default)]
-pub(crate) struct ProgressTable(pub(super) Mutex<BTreeMap<(Uuid, i32), Arc<Progress>>>);
+pub(crate) struct ProgressTable(pub(crate) Mutex<BTreeMap<(Uuid, i32), Arc<Progress>>>);
 
 impl ProgressTable {
     /// Returns the partitions of a topic that this node leads.
@@ -29,8 +29,8 @@ impl ProgressTable {
 }
 
 /// The progress of one partition, for as long as this node leads it.
-pub(super) struct Progress {
-    pub(super) replica: Arc<Replica<DataMachine>>,
+pub(crate) struct Progress {
+    pub(crate) replica: Arc<Replica<DataMachine>>,
     status: Mutex<Status>,
 }
 
@@ -41,24 +41,24 @@ struct Status {
 }
 
 impl Progress {
-    pub(super) fn new(replica: Arc<Replica<DataMachine>>) -> Self {
+    pub(crate) fn new(replica: Arc<Replica<DataMachine>>) -> Self {
         let described = MirroredPartition { partition: replica.key().partition, ..MirroredPartition::default() };
         let lag = Lag { complete_at: Instant::now(), earlier_ms: None, ends: VecDeque::new() };
         Self { replica, status: Mutex::new(Status { described, state: CopyState::Unknown, lag }) }
     }
 
-    pub(super) fn state(&self) -> CopyState {
+    pub(crate) fn state(&self) -> CopyState {
         self.status.lock().state
     }
 
-    pub(super) fn set_state(&self, state: CopyState, error: Option<&str>) {
+    pub(crate) fn set_state(&self, state: CopyState, error: Option<&str>) {
         let mut status = self.status.lock();
         status.state = state;
         status.described.error = error.map(|error| format!("{error:.MIRROR_ERROR_CHARACTERS$}"));
     }
 
     /// Notes the high watermark and the last stable offset that the source has just reported.
-    pub(super) fn note_source(&self, end: i64, stable_end: i64, now: Instant) {
+    pub(crate) fn note_source(&self, end: i64, stable_end: i64, now: Instant) {
         let copied_end = self.replica.committed().map_or(0, |view| view.high_watermark.0);
         let mut status = self.status.lock();
         (status.described.source_end, status.described.source_stable_end) = (end, stable_end);
@@ -67,15 +67,15 @@ impl Progress {
     }
 
     /// Begins with the lag that the log shows, so that an election does not hide an outage of the source.
-    pub(super) fn begin_with_lag(&self, ms: i64) {
+    pub(crate) fn begin_with_lag(&self, ms: i64) {
         self.status.lock().lag.earlier_ms.get_or_insert(ms.max(FIRST_LAG_MS));
     }
 
-    pub(super) fn add_copied_bytes(&self, bytes: usize) {
+    pub(crate) fn add_copied_bytes(&self, bytes: usize) {
         self.status.lock().described.copied_bytes += bytes as i64;
     }
 
-    pub(super) fn set_missed_offsets(&self, count: i64) {
+    pub(crate) fn set_missed_offsets(&self, count: i64) {
         self.status.lock().described.missed_offsets = count;
     }
 

@@ -19,11 +19,11 @@ pub(crate) struct Finding {
     /// A whole statement, which needs neither kind nor name beside it.
     pub(crate) message: String,
     /// If it says that the thing of this name is not copied: its kind.
-    pub(super) left_out: Option<Holding>,
+    pub(crate) left_out: Option<Holding>,
 }
 
 impl Finding {
-    pub(super) fn new(severity: Severity, kind: &'static str, name: &str, message: &str) -> Self {
+    pub(crate) fn new(severity: Severity, kind: &'static str, name: &str, message: &str) -> Self {
         let cut = |text: &str| text[..text.floor_char_boundary(MIRROR_FINDING_BYTES)].to_owned();
         Self { severity, kind, name: cut(name), message: cut(message), left_out: None }
     }
@@ -49,10 +49,10 @@ pub(crate) fn concerns(name: &str, kind: &str, topics: &[String]) -> bool {
 
 /// The findings of one pass. Of each severity and kind it keeps the first in their order, and counts the others.
 #[derive(Default)]
-pub(super) struct Findings(BTreeMap<(Severity, &'static str), (BTreeSet<Finding>, usize)>);
+pub(crate) struct Findings(BTreeMap<(Severity, &'static str), (BTreeSet<Finding>, usize)>);
 
 impl Findings {
-    pub(super) fn add(&mut self, finding: Finding) {
+    pub(crate) fn add(&mut self, finding: Finding) {
         let (kept, left_out) = self.0.entry((finding.severity, finding.kind)).or_default();
         kept.insert(finding);
         if kept.len() > MIRROR_FINDINGS {
@@ -61,7 +61,7 @@ impl Findings {
         }
     }
 
-    pub(super) fn list(&self) -> Vec<Finding> {
+    pub(crate) fn list(&self) -> Vec<Finding> {
         let mut list = Vec::new();
         for (&(severity, kind), (kept, left_out)) in &self.0 {
             list.extend(kept.iter().cloned());

@@ -9,7 +9,8 @@ use highwater_protocol::acl::Operation;
 use highwater_schema::frame::SchemaId;
 use highwater_schema::{Schema, has_rules_for_writers};
 
-use super::{Reader, parsed, unless_stale};
+use crate::mirror::state::fetch_from_source;
+use crate::registry::{Reader, parsed, unless_stale};
 use crate::security::Session;
 use crate::shell::Shell;
 
@@ -67,7 +68,7 @@ impl Finder {
             stored = self.stored(wanted);
         }
         if stored.is_err() {
-            self.reader.fetch_from_source(&self.context, wanted).await?;
+            fetch_from_source(&mut self.reader, &self.context, wanted).await?;
             stored = self.stored(wanted);
         }
         unless_stale(self.reader.is_current, stored)

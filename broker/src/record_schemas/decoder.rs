@@ -3,7 +3,6 @@
 //! Finding a schema may wait for the controller, and decoding may take long. So a reader goes over its records twice: it
 //! collects their [`SchemaIds`], waits for a [`Decoder`], and then decodes outside the threads that serve sockets.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
@@ -17,6 +16,7 @@ use highwater_schema::{Format, RecordError};
 
 use super::Finder;
 use super::finder::Located;
+use crate::registry::validation::Framed;
 use crate::security::Session;
 use crate::shell::Shell;
 
@@ -138,9 +138,6 @@ impl Decoder {
         Decoding::Done { id: found.id, format, choices, json: json.into() }
     }
 }
-
-/// The id of a schema, and the payload.
-pub(super) type Framed<'a> = (SchemaId, Cow<'a, [u8]>);
 
 /// Splits a key or value, unless it is null or names no schema.
 fn split(record: &Record, part: Part) -> Option<Result<Framed<'_>, RecordError>> {

@@ -8,8 +8,8 @@ use std::time::Duration;
 use highwater_protocol::subscription::DeliveryState;
 use parking_lot::Mutex;
 
-use super::counters::Histogram;
-use super::page::Page;
+use crate::base::counters::Histogram;
+use crate::base::page::Page;
 
 /// The deliveries of a node, by subscription and topic.
 #[derive(Default)]

@@ -28,7 +28,7 @@ struct Generations {
 type Entry = (Arc<Definition>, Arc<Schema>);
 
 impl SchemaCache {
-    pub(super) fn get(&self, definition: &Arc<Definition>) -> Option<Arc<Schema>> {
+    pub(crate) fn get(&self, definition: &Arc<Definition>) -> Option<Arc<Schema>> {
         let mut generations = self.0.lock();
         if let Some((_, schema)) = generations.recent.get(&key(definition)) {
             return Some(Arc::clone(schema));
@@ -39,7 +39,7 @@ impl SchemaCache {
     }
 
     /// Parses a schema of this registry, unless the cache has it. May take long.
-    pub(super) fn parsed(
+    pub(crate) fn parsed(
         &self,
         registry: &Registry,
         definition: &Arc<Definition>,

@@ -1,0 +1,38 @@
+//! How the backups of state and groups go, and whose turn it is to restore.
+
+use highwater_protocol::ids::Timestamp;
+use parking_lot::Mutex;
+use tokio::time::Instant;
+
+/// What this node does for backups and restores.
+#[derive(Default)]
+pub(crate) struct Backups {
+    pub(crate) status: Mutex<BackupStatus>,
+    /// One restore at a time writes plans.
+    pub(crate) turn: tokio::sync::Mutex<()>,
+    pub(crate) kept: tokio::sync::Mutex<KeptWarnings>,
+}
+
+/// How the backups of state and groups go. All is `None` unless this node leads the controller.
+#[derive(Clone, Default, Debug)]
+pub(crate) struct BackupStatus {
+    /// When the last complete backup by this node began.
+    pub(crate) saved_at: Option<Timestamp>,
+    /// Since when backups are this node's job.
+    pub(crate) led_since: Option<Timestamp>,
+    /// Why the last one failed, or is incomplete. If backups have ended without anybody saying so, when the last one was.
+    pub(crate) failure: Option<String>,
+}
+
+impl Backups {
+    pub(crate) fn status(&self) -> BackupStatus {
+        self.status.lock().clone()
+    }
+}
+
+/// What `cluster health` was last told.
+#[derive(Default)]
+pub(crate) struct KeptWarnings {
+    pub(crate) asked_at: Option<Instant>,
+    pub(crate) warnings: Vec<String>,
+}

@@ -1,0 +1,9 @@
+//! Finds the schemas that records name, and decodes records with them, for HTTP and push.
+//!
+//! This is no part of `registry`, because a schema that the registry lacks may still be at the source of a mirror.
+
+mod decoder;
+mod finder;
+
+pub(crate) use self::decoder::{Decoder, SchemaIds};
+pub(crate) use self::finder::Finder;
