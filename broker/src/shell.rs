@@ -21,7 +21,7 @@ use crate::base::budget::{Budget, ConnectionLimits};
 use crate::base::clocks::Clocks;
 use crate::base::counters::Metrics;
 use crate::base::heavy_tasks::HeavyTasks;
-use crate::base::limits;
+use crate::base::limits::{CONTROLLER_CHECK, IMAGE_CHECK};
 use crate::base::meters::Meters;
 use crate::base::notifiers::Notifiers;
 use crate::bucket::Buckets;
@@ -99,14 +99,14 @@ impl Shell {
                     Err(Rejection::NotLeader { .. }) if tokio::time::Instant::now() < deadline => {}
                     answer => break answer,
                 }
-                tokio::time::sleep(limits::CONTROLLER_CHECK).await;
+                tokio::time::sleep(CONTROLLER_CHECK).await;
                 let mut actions = Actions::default();
                 reply = shell.node.ask_controller(request.clone(), shell.clock(), &mut actions);
                 actions.run(&shell.notifiers);
             };
             let told = shell.node.told_index();
             while !shell.node.image_includes(told) && tokio::time::Instant::now() < deadline {
-                tokio::time::sleep(limits::IMAGE_CHECK).await;
+                tokio::time::sleep(IMAGE_CHECK).await;
             }
             answer
         }

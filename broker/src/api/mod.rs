@@ -9,6 +9,7 @@ pub(crate) mod cluster;
 mod configs;
 pub(crate) mod groups;
 pub(crate) mod leaders;
+pub(crate) mod limits;
 mod mirrors;
 mod queues;
 mod records;

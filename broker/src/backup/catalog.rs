@@ -10,11 +10,11 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::restore_backup_response::BackedUpCluster;
 use uuid::Uuid;
 
+use super::limits::{LISTED_BACKUPS, LISTED_DELETED_TOPICS, RESTORE_REQUESTS};
 use super::objects::{Index, StateObject, next_second};
 use super::partitions::Source;
 use super::report::{Report, ReportedTopic, time};
 use super::{Rejection, Restore, bucket_failed};
-use crate::base::limits::{LISTED_BACKUPS, LISTED_DELETED_TOPICS, RESTORE_REQUESTS};
 
 /// How many backups a listing has in memory at a time.
 const READ_AT_ONCE: usize = 4;

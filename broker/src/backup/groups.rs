@@ -12,12 +12,12 @@ use highwater_protocol::error_code::ErrorCode;
 use prost::Message as _;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::limits::{
+    COORDINATOR_REQUESTS, COORDINATOR_WAIT, RESTORE_GROUP_BYTES, RESTORE_PATIENCE, SAVED_GROUP_OFFSETS,
+};
 use super::{Rejection, Restore, ask_controller, silent};
 use crate::base::actions::Actions;
-use crate::base::limits::{
-    CONTROLLER_CHECK, COORDINATOR_REQUESTS, COORDINATOR_WAIT, RESTORE_GROUP_BYTES, RESTORE_PATIENCE,
-    SAVED_GROUP_OFFSETS,
-};
+use crate::base::limits::CONTROLLER_CHECK;
 use crate::shell::Shell;
 
 /// Returns the groups of each coordinator, or nothing for one that does not answer.

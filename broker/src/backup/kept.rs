@@ -14,10 +14,10 @@ use highwater_protocol::message::restore_backup_response::{BackedUpCluster, Kept
 use tokio::time::{Instant, timeout};
 use uuid::Uuid;
 
+use super::limits::{KEPT_BACKUPS_PAUSE, KEPT_BACKUPS_WAIT, RESTORE_REQUESTS};
 use super::objects::Index;
 use super::report::Report;
 use super::{Rejection, Restore, ask_controller, bucket_failed, invalid};
-use crate::base::limits::{KEPT_BACKUPS_PAUSE, KEPT_BACKUPS_WAIT, RESTORE_REQUESTS};
 use crate::shell::Shell;
 
 /// How many topics a warning names.

@@ -12,10 +12,10 @@ use highwater_node::bucket::BucketError;
 use highwater_node::tiering::RestorePoint;
 use tokio::time::timeout;
 
+use super::limits::{COORDINATOR_REQUESTS, COORDINATOR_WAIT};
 use super::make_step;
 use super::objects::Index;
 use super::report::{Report, time};
-use crate::base::limits::{COORDINATOR_REQUESTS, COORDINATOR_WAIT};
 use crate::shell::Shell;
 
 /// What the backup has of the coordinators that are about to be recovered.

@@ -11,8 +11,8 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::restore_backup_response::BackedUpEnd;
 use uuid::Uuid;
 
+use super::limits::RESTORE_REQUESTS;
 use super::{Rejection, Restore, bucket_failed};
-use crate::base::limits::RESTORE_REQUESTS;
 
 impl Restore {
     /// Returns how far the bucket has each partition of a topic, if it can take the partition's place.

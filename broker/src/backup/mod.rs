@@ -9,6 +9,7 @@ mod erasure;
 pub(crate) mod groups;
 mod kept;
 mod left_out;
+mod limits;
 mod lineage;
 mod lost_offsets;
 mod lost_partitions;
@@ -30,11 +31,12 @@ use highwater_protocol::error_code::ErrorCode;
 use tokio::time::{Instant, sleep};
 
 pub(crate) use self::kept::warnings;
+use self::limits::OWNER_WAIT;
 pub(crate) use self::lost_offsets::LostOffsets;
 pub(crate) use self::report::Report;
 pub(crate) use self::writer::back_up;
 use crate::base::actions::Actions;
-use crate::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT, OWNER_WAIT};
+use crate::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
 use crate::shell::Shell;
 
 /// Why a restore has failed: the error code of the response, and a message.

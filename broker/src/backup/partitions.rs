@@ -14,10 +14,10 @@ use highwater_node::tiering::{Contents, Folder, Holder, RestorePlan, RestorePoin
 use highwater_protocol::ids::Offset;
 use uuid::Uuid;
 
+use super::limits::RESTORE_REQUESTS;
 use super::objects::StateObject;
 use super::report::{Report, ReportedTopic, time};
 use super::{Rejection, Restore, bucket_failed};
-use crate::base::limits::RESTORE_REQUESTS;
 
 /// Where the records of a topic are.
 pub(super) struct Source {

@@ -6,7 +6,7 @@ use highwater_protocol::message::restore_backup_response::{BackedUpTopic, Restor
 use prost::Message;
 use uuid::Uuid;
 
-use crate::base::limits::RESTORE_SUBJECTS;
+use super::limits::RESTORE_SUBJECTS;
 
 /// What comes back, and what does not.
 #[derive(Clone, PartialEq, Message)]

@@ -13,10 +13,11 @@ use highwater_protocol::error_code::ErrorCode;
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
+use super::limits::{RESTORE_PATIENCE, RESTORE_REQUESTS};
 use super::objects::{Index, Script, newest_state, read, script_key};
 use super::report::{Report, time};
 use super::{Rejection, Restore, ask_controller, bucket_failed, invalid};
-use crate::base::limits::{CONTROLLER_CHECK, RESTORE_PATIENCE, RESTORE_REQUESTS};
+use crate::base::limits::CONTROLLER_CHECK;
 use crate::base::random;
 
 /// A backup of the old cluster with records that this one was restored without, or has deleted since.

@@ -4,9 +4,9 @@ use highwater_core::controller::backup::{SavedState, UsedIds};
 use highwater_node::bucket::BucketError;
 use uuid::Uuid;
 
+use super::limits::LISTED_BACKUPS;
 use super::objects::{Index, StateObject, last_of_each_history, newest_state, read, state_key};
 use super::{Restore, compute};
-use crate::base::limits::LISTED_BACKUPS;
 
 /// Each rehearsal skips above the one before it. Beyond this id, only chance keeps them apart, so that ids are left.
 const HIGHEST_ID_OF_RELATIVES: i32 = 1 << 30;

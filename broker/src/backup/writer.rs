@@ -15,6 +15,7 @@ use highwater_node::tiering::{BackupName, Ownership, RestorePoint};
 use highwater_protocol::ids::LeaderEpoch;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::limits::{BACKUP_CHECK, BACKUP_RETRY};
 use super::lineage::Lineage;
 use super::objects::{
     self, Coordinator, GroupsObject, Heartbeat, Index, StateObject, groups_key, heartbeat_key, newest_state,
@@ -22,7 +23,7 @@ use super::objects::{
 };
 use super::report::time;
 use super::{Rejection, bucket_failed, compute, groups, invalid};
-use crate::base::limits::{BACKUP_CHECK, BACKUP_RETRY, USAGE_WAIT};
+use crate::base::limits::USAGE_WAIT;
 use crate::feature_state::backups::BackupStatus;
 use crate::shell::Shell;
 

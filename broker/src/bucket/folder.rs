@@ -17,8 +17,8 @@ use bytes::Bytes;
 use highwater_node::bucket::{BucketError, BucketReply, Listed};
 use parking_lot::Mutex;
 
+use super::limits::{BUCKET_FILE_TIME, BUCKET_OBJECT_BYTES, BUCKET_SLOW_TIME, BUCKET_STAGING_TIME};
 use super::store::{Parts, Result, Store};
-use crate::base::limits::{BUCKET_FILE_TIME, BUCKET_OBJECT_BYTES, BUCKET_SLOW_TIME, BUCKET_STAGING_TIME};
 use crate::base::random;
 use crate::config::has_data;
 

@@ -5,6 +5,7 @@
 
 mod counts;
 mod folder;
+mod limits;
 mod pacer;
 mod probe;
 mod requests;
@@ -25,11 +26,11 @@ use tokio::time::Instant;
 
 use self::counts::Counts;
 use self::folder::Folder;
+use self::limits::{BUCKET_SETTINGS_CHECK, BUCKET_TEST_PAUSES};
 use self::probe::Probe;
 use self::requests::{OpenBucket, Shared};
 use self::s3::S3;
 use self::store::Store;
-use crate::base::limits::{BUCKET_SETTINGS_CHECK, BUCKET_TEST_PAUSES};
 use crate::base::page::Page;
 
 /// The bucket that the settings name now.

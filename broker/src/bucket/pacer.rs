@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep};
 
-use crate::base::limits::BUCKET_SETTINGS_CHECK;
+use super::limits::BUCKET_SETTINGS_CHECK;
 
 /// Lets requests pass in their order, each once the bytes of the one before it are paid for.
 pub(super) struct Pacer {

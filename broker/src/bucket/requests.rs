@@ -9,9 +9,9 @@ use highwater_node::bucket::{Bucket, BucketError, BucketReply, Listed, Upload};
 use tokio::runtime::{Builder, Runtime};
 
 use super::counts::{Counts, Operation};
+use super::limits::{BUCKET_FILE_THREADS, BUCKET_THREADS};
 use super::pacer::Pacer;
 use super::store::{Parts, Result, Store};
-use crate::base::limits::{BUCKET_FILE_THREADS, BUCKET_THREADS};
 
 /// What outlives a change of the bucket. Dropping it ends the requests that still run.
 pub(super) struct Shared {

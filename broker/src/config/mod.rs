@@ -17,6 +17,7 @@ mod http;
 mod image_variables;
 mod java_pattern;
 mod kafka_only;
+mod limits;
 pub(crate) mod listeners;
 mod logging;
 pub(crate) mod name_rules;
@@ -48,6 +49,7 @@ use self::first_users::{ADMIN, ADMIN_PASSWORD, BROKER_PASSWORD, BROKER_USER, PAS
 pub(crate) use self::http::HttpOpen;
 pub use self::http::HttpSettings;
 pub use self::kafka_only::KafkaOnlySettings;
+use self::limits::REQUEST_BYTES;
 pub use self::listeners::KafkaListener;
 use self::listeners::ThisHost;
 pub use self::nodes::PeerAddress;
@@ -62,7 +64,6 @@ pub use self::tls::TlsSettings;
 pub(crate) use self::tls::{ClientAuth, PemSource, StorePasswords};
 pub(crate) use self::tokens::{KeySource, TokenSettings};
 pub use self::volumes::has_data;
-use crate::base::limits::REQUEST_BYTES;
 use crate::base::memory_limit::scaled;
 
 /// Highwater's own keys, as written in the file. In variables, `__` replaces the dot.

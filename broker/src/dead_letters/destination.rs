@@ -11,8 +11,10 @@ use highwater_core::queue::LetterSettings;
 use parking_lot::Mutex;
 use uuid::Uuid;
 
-use crate::base::limits::{LARGEST_LETTER_BYTES, LETTER_BYTES, LETTER_PRODUCERS, LETTER_WAIT, SMALL_BYTES};
+use super::limits::{LETTER_BYTES, LETTER_PRODUCERS, LETTER_WAIT};
+use crate::base::limits::SMALL_BYTES;
 use crate::peer::PeerPort;
+use crate::queue::limits::LARGEST_LETTER_BYTES;
 use crate::queue::{LETTER_CLIENT_ID, Queue};
 use crate::server::delegated::{Delegate, Delegation, NODE_PRINCIPAL};
 

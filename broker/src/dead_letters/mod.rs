@@ -4,6 +4,7 @@
 //! it. So a new leader may write a letter again, but none is missing (queue rule 10).
 
 mod destination;
+mod limits;
 mod record;
 
 use std::collections::BTreeMap;
@@ -15,7 +16,7 @@ use parking_lot::Mutex;
 use tokio::task::JoinSet;
 
 use self::destination::Destinations;
-use crate::base::limits::{DROPPED_LETTER_TRIES, LETTER_COUNTS, LETTER_IDLE, LETTER_RETRY, LETTER_WRITES};
+use self::limits::{DROPPED_LETTER_TRIES, LETTER_COUNTS, LETTER_IDLE, LETTER_RETRY, LETTER_WRITES};
 use crate::base::sharing::{Hold, Pool};
 use crate::peer::PeerPort;
 use crate::queue::Queue;

@@ -8,8 +8,9 @@ use highwater_protocol::records::batch::Batch;
 use highwater_protocol::records::record::{Record as Original, records};
 
 use super::destination::Destination;
-use crate::base::limits::{LETTER_BYTES, LETTERS_AT_ONCE, QUEUE_DECODE_BYTES};
+use super::limits::{LETTER_BYTES, LETTERS_AT_ONCE};
 use crate::queue::Queue;
+use crate::queue::limits::QUEUE_DECODE_BYTES;
 use crate::shell::Shell;
 
 /// Returns the copy for each of the first records, as many as one write takes. A record that is gone has none.

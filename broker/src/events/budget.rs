@@ -6,7 +6,7 @@ use std::time::Instant;
 use tracing::Level;
 
 use super::Event;
-use crate::base::limits::{EVENT_PERIOD, EVENTS_OF_A_HOST, EVENTS_OF_A_KIND, WARNINGS_OF_A_HOST};
+use super::limits::{EVENT_PERIOD, EVENTS_OF_A_HOST, EVENTS_OF_A_KIND, WARNINGS_OF_A_HOST};
 
 /// The events of the current minute, by their message.
 #[derive(Default)]

@@ -5,7 +5,7 @@ use std::fmt::Display;
 use serde::{Deserialize, Serialize};
 use tracing::Level;
 
-use crate::base::limits::EVENT_TEXT_BYTES;
+use super::limits::EVENT_TEXT_BYTES;
 
 /// Something that happened on a node.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

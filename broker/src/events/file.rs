@@ -8,7 +8,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use super::Event;
-use crate::base::limits::{EVENT_FILE_BYTES, UNWRITTEN_EVENT_BYTES};
+use super::limits::{EVENT_FILE_BYTES, UNWRITTEN_EVENT_BYTES};
 
 pub(super) const NAME: &str = "events.jsonl";
 

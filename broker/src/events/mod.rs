@@ -7,6 +7,7 @@ mod budget;
 mod event;
 mod file;
 mod layer;
+mod limits;
 pub mod log_fields;
 pub mod log_levels;
 mod runtime;
@@ -24,9 +25,9 @@ pub(crate) use self::event::Event;
 use self::file::EventFile;
 pub(crate) use self::file::Selection;
 pub use self::layer::layer;
+use self::limits::{EVENT_RETRY, EVENT_WRITE_WAIT, QUEUED_EVENTS};
 pub use self::runtime::NodeRuntime;
 pub(crate) use self::runtime::{current, inheriting};
-use crate::base::limits::{EVENT_RETRY, EVENT_WRITE_WAIT, QUEUED_EVENTS};
 
 /// Takes the events of one node, and writes them on a thread of its own.
 #[derive(Default)]

@@ -5,5 +5,6 @@
 
 pub(crate) mod backups;
 pub(crate) mod deliveries;
+pub(crate) mod limits;
 pub(crate) mod mirrors;
 pub(crate) mod schemas;

@@ -13,10 +13,13 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, timeout_at};
 
 use super::Port;
+use super::limits::LINGER_TIME;
 use super::memory::MemoryShare;
 use crate::base::budget::{Claim, Socket};
-use crate::base::limits::{HANDSHAKE_TIME, LINGER_TIME, SHORTAGE_CHECK, SHORTAGE_STALL, SILENCE_GRACE, WRITE_STALL};
+use crate::base::limits::{SHORTAGE_CHECK, SHORTAGE_STALL, WRITE_STALL};
 use crate::base::sharing::Party;
+use crate::peer::limits::SILENCE_GRACE;
+use crate::server::limits::HANDSHAKE_TIME;
 
 /// The activity of one connection.
 pub(super) struct Activity {

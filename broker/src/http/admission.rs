@@ -15,12 +15,14 @@ use tokio::time::Instant;
 use super::activity::Exchange;
 use super::connection::Remote;
 use super::error::HttpError;
+use super::limits::PROBE_GRACE;
 use super::memory::RequestMemory;
 use super::{Port, body};
 use crate::base::budget::{ConnectionLimit, PortKind};
-use crate::base::limits::{PROBE_GRACE, READ_BYTES, REJECTION_INTERVAL};
+use crate::base::limits::READ_BYTES;
 use crate::base::sharing::Party;
 use crate::push::CLUSTER_HEADER;
+use crate::server::limits::REJECTION_INTERVAL;
 
 /// Runs a request if the node has a connection left for it.
 pub(super) async fn admit_caller(

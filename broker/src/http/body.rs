@@ -18,8 +18,10 @@ use tokio::time::{Instant, timeout};
 
 use super::Port;
 use super::error::HttpError;
+use super::limits::HTTP_BODY_BYTES;
 use super::memory::{MemoryShare, RequestMemory};
-use crate::base::limits::{HTTP_BODY_BYTES, READ_BYTES, READ_STALL, READ_STALL_BYTES, SHORTAGE_CHECK, SHORTAGE_STALL};
+use crate::base::limits::{READ_BYTES, SHORTAGE_CHECK, SHORTAGE_STALL};
+use crate::server::limits::{READ_STALL, READ_STALL_BYTES};
 
 /// What a route has read of a body. The memory for it is free again when this and the body are dropped.
 pub(super) struct Intake {

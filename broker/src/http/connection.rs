@@ -24,8 +24,10 @@ use tokio_rustls::TlsAcceptor;
 use super::Port;
 use super::activity::{Activity, Exchange, WatchedStream};
 use super::admission::closing;
+use super::limits::{HANDSHAKE_GRACE, HTTP_HEAD_BYTES, LINGER_PAUSE, LINGER_TIME};
 use crate::base::budget::Socket;
-use crate::base::limits::{HANDSHAKE_GRACE, HTTP_HEAD_BYTES, LINGER_PAUSE, LINGER_TIME, READ_BYTES, SILENCE_GRACE};
+use crate::base::limits::READ_BYTES;
+use crate::peer::limits::SILENCE_GRACE;
 use crate::tls::TLS_HANDSHAKE;
 use crate::tls::certificate::Certificate;
 

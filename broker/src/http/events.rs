@@ -17,8 +17,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use super::caller::Caller;
 use super::error::HttpError;
 use super::extract::header;
+use super::limits::{EVENT_BYTES, EVENT_KEEPALIVE};
 use super::memory::{MemoryShare, RequestMemory};
-use crate::base::limits::{EVENT_BYTES, EVENT_KEEPALIVE};
 use crate::base::sharing::Permit;
 
 pub(super) const TAIL: &str = "/v1/tail";

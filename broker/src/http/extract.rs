@@ -21,7 +21,7 @@ use serde::de::DeserializeOwned;
 use super::Port;
 use super::body::too_large;
 use super::error::HttpError;
-use crate::base::limits::{HTTP_JSON_BYTES, HTTP_JSON_ITEMS, HTTP_PARAMETERS};
+use super::limits::{HTTP_JSON_BYTES, HTTP_JSON_ITEMS, HTTP_PARAMETERS};
 
 /// Returns a header, if it is text.
 pub(super) fn header<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {

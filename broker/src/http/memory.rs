@@ -9,9 +9,11 @@ use parking_lot::Mutex;
 use tokio::time::timeout;
 
 use super::error::HttpError;
+use super::limits::PROBE_BYTES;
 use crate::base::budget::Budget;
-use crate::base::limits::{MEMORY_WAIT, PROBE_BYTES, READ_BYTES};
+use crate::base::limits::READ_BYTES;
 use crate::base::sharing::{Hold, Party, Permit, Pool};
+use crate::server::limits::MEMORY_WAIT;
 
 /// A pool of its own, and any that it is a part of.
 pub(super) struct HttpMemory {

@@ -19,9 +19,9 @@ use tokio::sync::watch;
 use super::caller::{Caller, check_for_login};
 use super::error::HttpError;
 use super::extract::Json;
+use super::limits::{HTTP_SESSION_TIME, HTTP_SESSIONS, HTTP_SESSIONS_PER_USER};
 use super::login::{Login, Secret};
 use super::{Port, browser};
-use crate::base::limits::{HTTP_SESSION_TIME, HTTP_SESSIONS, HTTP_SESSIONS_PER_USER};
 use crate::shell::Shell;
 
 const CSRF_TOKEN: HeaderName = HeaderName::from_static("x-csrf-token");

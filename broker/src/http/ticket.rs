@@ -19,9 +19,9 @@ use subtle::ConstantTimeEq;
 use super::caller::{Caller, check_for_login};
 use super::error::HttpError;
 use super::extract::{Json, Query};
+use super::limits::{HTTP_SESSION_TIME, TICKET_TOPICS};
 use super::login::{Login, password_stamp};
 use super::{Port, browser};
-use crate::base::limits::{HTTP_SESSION_TIME, TICKET_TOPICS};
 use crate::security::access::Resource;
 use crate::shell::Shell;
 

@@ -13,7 +13,7 @@ use highwater_protocol::message::describe_mirrors_response::{DescribedMirror, Mi
 use highwater_protocol::mirror::Severity;
 
 use super::Source;
-use crate::base::limits::PROMOTION_REPORT_WAIT;
+use super::limits::PROMOTION_REPORT_WAIT;
 use crate::feature_state::mirrors::SOURCE;
 use crate::feature_state::mirrors::findings::concerns;
 use crate::shell::Shell;

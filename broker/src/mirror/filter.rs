@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use regex::bytes::{RegexBuilder, RegexSet, RegexSetBuilder};
 
-use crate::base::limits::MIRROR_FILTER_BYTES;
+use super::limits::MIRROR_FILTER_BYTES;
 
 /// What makes a pattern match whole names.
 const OPEN: &str = "^(?s:";

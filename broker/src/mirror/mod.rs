@@ -7,6 +7,7 @@
 
 mod ends;
 mod filter;
+mod limits;
 pub(crate) mod promotion;
 mod records;
 pub(crate) mod settings;

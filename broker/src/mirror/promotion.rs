@@ -15,10 +15,10 @@ use highwater_protocol::mirror::CopyState;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::ends::{ByPartition, check_findings, local_reports, source_ends, uncopied_topics};
+use super::limits::{PROMOTION_CHECK_TIME, PROMOTION_QUIET, PROMOTION_WAIT};
 use super::{Rejection, Source, edit, state};
-use crate::base::limits::{
-    CONTROLLER_CHECK, MIRROR_ERROR_CHARACTERS, PROMOTION_CHECK_TIME, PROMOTION_QUIET, PROMOTION_WAIT,
-};
+use crate::base::limits::CONTROLLER_CHECK;
+use crate::feature_state::limits::MIRROR_ERROR_CHARACTERS;
 use crate::shell::Shell;
 
 /// The error that says that a later attempt may succeed.

@@ -12,11 +12,11 @@ use tokio::task::JoinSet;
 use tonic::transport::server::Connected;
 
 use super::hello::{Hello, MAGIC, Welcome, read_message, write_message, wrong_node};
+use super::limits::SILENCE_GRACE;
 use super::tls::{PeerStream, Protocol};
 use super::{PeerPort, ServingNode, rpc};
 use crate::base::actions::Actions;
 use crate::base::budget::{PortKind, Socket};
-use crate::base::limits::SILENCE_GRACE;
 use crate::tls::TLS_HANDSHAKE;
 
 /// Minimum buffer space for a read.

@@ -7,6 +7,7 @@ mod connections;
 mod dialer;
 mod hello;
 mod incoming;
+pub(crate) mod limits;
 mod outgoing;
 mod resolver;
 mod rpc;

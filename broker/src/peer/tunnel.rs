@@ -12,8 +12,8 @@ use prost::Message;
 
 use super::PeerPort;
 use super::hello::{Hello, read_message, write_message};
+use super::limits::{DELEGATED_BUFFER_BYTES, HTTP_CONNECT_TIME, TUNNEL_CHECK};
 use super::tls::PeerStream;
-use crate::base::limits::{DELEGATED_BUFFER_BYTES, HTTP_CONNECT_TIME, TUNNEL_CHECK};
 use crate::server::delegated::{Delegate, Delegation};
 
 /// The part of a [`Hello`] that asks for a tunnel.

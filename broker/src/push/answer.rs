@@ -7,8 +7,8 @@ use hyper::header::RETRY_AFTER;
 use hyper::{HeaderMap, StatusCode};
 use serde_json::Value;
 
+use super::limits::{PUSH_ANSWER_BYTES, PUSH_RETRY_AFTER_MS};
 use super::payload::record_id;
-use crate::base::limits::{PUSH_ANSWER_BYTES, PUSH_RETRY_AFTER_MS};
 
 /// The statuses that say nothing about the records.
 const UNAVAILABLE: [u16; 6] = [401, 403, 404, 410, 429, 503];

@@ -10,7 +10,7 @@ use hyper::header::{HeaderName, HeaderValue};
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use serde_json::value::RawValue;
 
-use crate::base::limits::{PUSH_ATTRIBUTE_BYTES, PUSH_ATTRIBUTES};
+use super::limits::{PUSH_ATTRIBUTE_BYTES, PUSH_ATTRIBUTES};
 
 /// What CloudEvents encodes in a header, beside everything that is not ASCII.
 const ENCODED: &AsciiSet = &CONTROLS.add(b' ').add(b'"').add(b'%');

@@ -16,12 +16,12 @@ use tokio::sync::watch;
 use super::answer::{Answer, Cause};
 use super::intake::{Found, Intake, Source};
 use super::lanes::{Held, LaneBatch, Lanes, Pick};
+use super::limits::{
+    PUSH_DRAIN_TIME, PUSH_FAILURES, PUSH_JUDGED_FAILURES, PUSH_MEMORY_MS, PUSH_QUEUE_PATIENCE, PUSH_TAKEN_RECORDS,
+};
 use super::pacing::{Pacing, with_jitter};
 use super::plan::Instruction;
 use super::request::{Attempt, Attempted, gone};
-use crate::base::limits::{
-    PUSH_DRAIN_TIME, PUSH_FAILURES, PUSH_JUDGED_FAILURES, PUSH_MEMORY_MS, PUSH_QUEUE_PATIENCE, PUSH_TAKEN_RECORDS,
-};
 use crate::base::sharing::Permit;
 use crate::feature_state::deliveries::RecordOutcome;
 

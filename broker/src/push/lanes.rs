@@ -8,8 +8,8 @@ use std::ops::Range;
 
 use highwater_core::controller::subscriptions::{DeliverySettings, Order};
 
+use super::limits::{PUSH_KEPT_BYTES, PUSH_MEMORY_MS};
 use super::payload::{BODY_OVERHEAD, Payload};
-use crate::base::limits::{PUSH_KEPT_BYTES, PUSH_MEMORY_MS};
 
 /// The lane of records without an order that wait for their back-off.
 const ASIDE: usize = 1;

@@ -9,6 +9,7 @@
 
 mod answer;
 mod cloud_event;
+mod limits;
 
 mod driver;
 mod intake;

@@ -2,7 +2,7 @@
 
 use highwater_core::controller::subscriptions::Retry;
 
-use crate::base::limits::{PUSH_FAILURES, PUSH_PROBE_PAUSE_MS};
+use super::limits::{PUSH_FAILURES, PUSH_PROBE_PAUSE_MS};
 use crate::base::random;
 
 /// What the last answers say about an endpoint. Times are monotonic, in ms.

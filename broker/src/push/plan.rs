@@ -13,9 +13,9 @@ use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
 use uuid::Uuid;
 
+use super::limits::{PUSH_BYTES, PUSH_READING_BYTES, PUSH_WAITING_BYTES};
 use crate::base::budget::Budget;
 use crate::base::heavy_tasks::HeavyTasks;
-use crate::base::limits::{PUSH_BYTES, PUSH_READING_BYTES, PUSH_WAITING_BYTES};
 use crate::base::memory_limit::scaled;
 use crate::base::sharing::{Hold, Party, Pool};
 use crate::feature_state::deliveries::TopicDelivery;

@@ -9,8 +9,8 @@ use tokio::sync::watch;
 use super::answer::{Answer, Cause, SentRecords};
 use super::intake::{Found, Source};
 use super::lanes::LaneBatch;
+use super::limits::{PUSH_ANSWER_BYTES, PUSH_KEPT_BYTES, PUSH_READ_BYTES};
 use super::payload::{Message, Payload};
-use crate::base::limits::{PUSH_ANSWER_BYTES, PUSH_KEPT_BYTES, PUSH_READ_BYTES};
 use crate::base::sharing::Permit;
 use crate::feature_state::deliveries::RequestOutcome;
 

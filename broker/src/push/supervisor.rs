@@ -10,9 +10,9 @@ use tokio::sync::watch;
 use tokio::task::AbortHandle;
 use uuid::Uuid;
 
+use super::limits::PUSH_RECONCILE_PAUSE;
 use super::plan::{Instruction, Plan, Resources, obstacle, owner_of};
 use super::task;
-use crate::base::limits::PUSH_RECONCILE_PAUSE;
 use crate::base::sharing::Party;
 use crate::feature_state::deliveries::TopicDelivery;
 use crate::shell::Shell;

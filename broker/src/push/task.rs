@@ -11,9 +11,9 @@ use tokio::time::{Instant, timeout};
 
 use super::driver::Driver;
 use super::intake::Source;
+use super::limits::{PUSH_LONGEST_RESTART_PAUSE, PUSH_QUEUE_PATIENCE, PUSH_RESTART_PAUSE};
 use super::pacing::Pacing;
 use super::plan::{Instruction, Plan};
-use crate::base::limits::{PUSH_LONGEST_RESTART_PAUSE, PUSH_QUEUE_PATIENCE, PUSH_RESTART_PAUSE};
 use crate::feature_state::deliveries::TopicDelivery;
 use crate::queue::Queue;
 use crate::shell::Shell;

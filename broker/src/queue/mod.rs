@@ -1,6 +1,7 @@
 //! The only way to the queues of the partitions that this node leads, for share consumers, workers over HTTP and push. It
 //! checks no rights, and charges no quotas.
 
+pub(crate) mod limits;
 mod sessions;
 mod take;
 mod watch;
@@ -22,6 +23,7 @@ use highwater_protocol::ids::Offset;
 use parking_lot::Mutex;
 use uuid::Uuid;
 
+use self::limits::QUEUE_LOOKERS;
 pub(crate) use self::sessions::{ShareSession, ShareSessions};
 pub(crate) use self::take::{Found, Taken};
 pub(crate) use self::watch::{News, Watch, Watches};
@@ -29,7 +31,6 @@ use crate::base::actions::Actions;
 use crate::base::clocks::Clocks;
 use crate::base::counters::Metrics;
 use crate::base::heavy_tasks::HeavyTasks;
-use crate::base::limits::QUEUE_LOOKERS;
 use crate::base::notifiers::Notifiers;
 use crate::base::sharing::{Hold, Party, Pool, Pools};
 use crate::read::Reads;

@@ -10,8 +10,8 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use uuid::Uuid;
 
+use super::limits::SESSION_UNKNOWN_PARTITIONS;
 use super::{Queue, Queues};
-use crate::base::limits::SESSION_UNKNOWN_PARTITIONS;
 
 /// All share sessions of a node, by group and member.
 #[derive(Default)]

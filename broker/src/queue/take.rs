@@ -12,7 +12,7 @@ use highwater_protocol::ids::{LeaderEpoch, Offset};
 use highwater_storage::reader::{Isolation, Slice};
 
 use super::Queue;
-use crate::base::limits::{QUEUE_DECODE_BYTES, QUEUE_READS};
+use super::limits::{QUEUE_DECODE_BYTES, QUEUE_READS};
 use crate::base::traffic::{Direction, Volume};
 use crate::read::remote::{Unread, patiently};
 use crate::read::{Reads, Records};

@@ -15,8 +15,8 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, broadcast};
 use uuid::Uuid;
 
+use super::limits::{QUEUE_LOOKS, QUEUE_WATCH_TIME};
 use super::{Queue, Queues};
-use crate::base::limits::{QUEUE_LOOKS, QUEUE_WATCH_TIME};
 use crate::base::sharing::Party;
 
 /// A topic id and a partition's number.

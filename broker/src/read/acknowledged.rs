@@ -8,7 +8,7 @@ use std::sync::Arc;
 use highwater_node::{FetchWaiter, Partition};
 use highwater_protocol::ids::Offset;
 
-use crate::base::limits::ACKNOWLEDGED_WAIT;
+use super::limits::ACKNOWLEDGED_WAIT;
 
 /// Waits until the records that these partitions have acknowledged by now are readable, or the disk has taken too long.
 pub(crate) async fn wait_until_readable(partitions: &[Arc<dyn Partition>]) {

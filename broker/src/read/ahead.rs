@@ -12,7 +12,8 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use super::Reads;
-use crate::base::limits::{READ_AHEAD_BYTES, READ_AHEAD_FETCHES, READ_AHEADS, SENDFILE_BYTES};
+use super::limits::{READ_AHEAD_BYTES, READ_AHEAD_FETCHES, READ_AHEADS};
+use crate::base::limits::SENDFILE_BYTES;
 use crate::base::sharing::Party;
 
 /// The reads ahead that run.

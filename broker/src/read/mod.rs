@@ -6,6 +6,7 @@
 mod acknowledged;
 mod ahead;
 mod leadership;
+mod limits;
 pub(crate) mod remote;
 pub(crate) mod sessions;
 mod timestamps;
@@ -28,10 +29,11 @@ use highwater_storage::reader::{Isolation, Slice};
 
 pub(crate) use self::acknowledged::wait_until_readable;
 use self::ahead::ReadAheads;
+use self::limits::COLD_BYTES;
 use self::remote::{RemoteReads, RemoteSlice, Unread};
 use crate::base::actions::Actions;
 use crate::base::counters::Metrics;
-use crate::base::limits::{COLD_BYTES, SENDFILE_BYTES};
+use crate::base::limits::SENDFILE_BYTES;
 use crate::base::memory_limit::scaled;
 use crate::base::notifiers::Notifiers;
 use crate::base::sharing::{Hold, Party, Pool, Pools};

@@ -11,7 +11,7 @@ use highwater_storage::error::StorageError;
 use highwater_storage::reader::{LogReader, TimedRecord};
 
 use super::Reads;
-use crate::base::limits::TIME_SEARCH_BYTES;
+use super::limits::TIME_SEARCH_BYTES;
 use crate::base::sharing::Party;
 
 impl Reads {

@@ -4,6 +4,7 @@
 
 mod decoder;
 mod finder;
+pub(crate) mod limits;
 
 pub(crate) use self::decoder::{Decoder, SchemaIds};
 pub(crate) use self::finder::Finder;

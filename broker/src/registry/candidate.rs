@@ -9,7 +9,7 @@ use ring::digest::{SHA256, SHA256_OUTPUT_LEN, digest};
 use uuid::Uuid;
 
 use super::Reader;
-use crate::base::limits::BORROWED_REFERENCES;
+use super::limits::BORROWED_REFERENCES;
 use crate::feature_state::schemas::{invalid_schema, sources};
 
 /// The places of the digests in a definition. The third is that of Avro with its references written out, if it has any, or

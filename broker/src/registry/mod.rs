@@ -8,6 +8,7 @@ mod compatibility;
 pub(crate) mod config;
 pub(crate) mod contract;
 pub(crate) mod copy;
+mod limits;
 pub(crate) mod register;
 mod rights;
 pub(crate) mod validation;
@@ -22,9 +23,10 @@ use tokio::time::timeout;
 
 pub(crate) use self::candidate::Submission;
 pub(crate) use self::compatibility::{Scope, test};
+use self::limits::REGISTRY_CATCH_UP;
 pub(crate) use self::rights::Reader;
 use crate::base::actions::Actions;
-use crate::base::limits::{CONTROLLER_WAIT, REGISTRY_CATCH_UP};
+use crate::base::limits::CONTROLLER_WAIT;
 use crate::base::sharing::Party;
 use crate::shell::Shell;
 

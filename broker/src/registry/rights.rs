@@ -14,7 +14,7 @@ use highwater_protocol::api::ApiKey;
 use highwater_schema::frame::SchemaId;
 
 use super::Submission;
-use crate::base::limits::LARGE_SCHEMA_BYTES;
+use super::limits::LARGE_SCHEMA_BYTES;
 use crate::base::sharing::Party;
 use crate::feature_state::schemas::sources;
 use crate::security::access::{Requester, Resource};

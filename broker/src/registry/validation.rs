@@ -12,7 +12,7 @@ use highwater_protocol::records::compression::{Compression, decompress};
 use highwater_schema::frame::{self, Part, SchemaId};
 use highwater_schema::{Format, RecordError, Schema};
 
-use crate::base::limits::SORTED_RECORDS;
+use super::limits::SORTED_RECORDS;
 use crate::feature_state::schemas::cache::SchemaCache;
 use crate::shell::Shell;
 

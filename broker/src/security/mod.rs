@@ -3,6 +3,7 @@
 pub(crate) mod access;
 mod audit;
 mod authorizer;
+mod limits;
 pub(crate) mod password;
 mod password_checker;
 pub(crate) mod session;

@@ -15,9 +15,9 @@ use subtle::ConstantTimeEq;
 use tokio::sync::oneshot;
 use zeroize::Zeroizing;
 
+use super::limits::{KNOWN_PASSWORD_TIME, KNOWN_PASSWORDS};
 use super::password;
 use crate::base::budget::counted_as;
-use crate::base::limits::{KNOWN_PASSWORD_TIME, KNOWN_PASSWORDS};
 use crate::base::sharing::{Hold, Party, Pool, Pools};
 
 /// Niceness of the threads: somebody who guesses passwords must not slow down those who have logged in.

@@ -18,6 +18,10 @@ use tokio::io::AsyncReadExt;
 use tokio::sync::watch;
 use tokio::time::{Instant, Sleep};
 
+use super::limits::{
+    FAILED_LOGIN_DELAY, IDLE_BUFFER, LOGIN_GRACE, MEMORY_WAIT, PENDING_REQUESTS, READ_STALL, READ_STALL_BYTES,
+    REUSED_BUFFER_BYTES, STOP_GRACE, UNSENT_RESPONSE_BYTES, WIDE_READ_BYTES, WRITE_BATCH_BYTES,
+};
 use super::login::{Reply, StartedLogin, report_success};
 use super::transport::Transport;
 use crate::api;
@@ -26,11 +30,7 @@ use crate::api::request::mute::Mute;
 use crate::api::request::response::Response;
 use crate::base::actions::Actions;
 use crate::base::counters::CountedClient;
-use crate::base::limits::{
-    FAILED_LOGIN_DELAY, IDLE_BUFFER, LOGIN_GRACE, MEMORY_WAIT, PENDING_REQUESTS, READ_BYTES, READ_STALL,
-    READ_STALL_BYTES, REUSED_BUFFER_BYTES, SMALL_BYTES, STOP_GRACE, UNSENT_RESPONSE_BYTES, WIDE_READ_BYTES,
-    WRITE_BATCH_BYTES,
-};
+use crate::base::limits::{READ_BYTES, SMALL_BYTES};
 use crate::base::sharing::{Party, Permit};
 use crate::security::{Session, SessionEnd};
 use crate::shell::{RemoteClient, Shell};

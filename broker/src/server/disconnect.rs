@@ -7,7 +7,7 @@ use std::os::fd::{OwnedFd, RawFd};
 use filedescriptor::FileDescriptor;
 use socket2::Socket;
 
-use crate::base::limits::LISTEN_BACKLOG;
+use super::limits::LISTEN_BACKLOG;
 
 /// Listeners whose clients are turned away.
 #[derive(Default)]

@@ -18,13 +18,13 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsAcceptor;
 
-use super::login;
-use super::transport::Transport;
-use crate::base::budget::counted_as;
-use crate::base::limits::{
+use super::limits::{
     FAILED_LOGIN_DELAY, FIRST_BYTE_TIME, HANDSHAKE_BYTES, HANDSHAKE_TIME, HANDSHAKES, HANDSHAKES_PER_ADDRESS,
     REJECTION_INTERVAL, REJECTIONS,
 };
+use super::login;
+use super::transport::Transport;
+use crate::base::budget::counted_as;
 use crate::config::LoginSettings;
 use crate::security::Session;
 use crate::shell::{RemoteClient, Shell};

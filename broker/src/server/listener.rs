@@ -11,10 +11,10 @@ use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::watch;
 
 use super::handshake::{self, Entrance};
+use super::limits::LISTEN_BACKLOG;
 use super::{connection, neighbour};
 use crate::base::budget::{Claim, ConnectionLimit, PortKind, Socket, counted_as};
 use crate::base::counters::Metrics;
-use crate::base::limits::LISTEN_BACKLOG;
 use crate::base::meters::BURST;
 use crate::shell::{RemoteClient, Shell};
 

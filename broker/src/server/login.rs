@@ -20,13 +20,13 @@ use tokio::time::Instant;
 
 use super::exchange::{Exchange, LoginError, Step};
 use super::handshake::{self, HandshakeError};
+use super::limits::{
+    LARGE_TOKEN_BYTES, LARGE_TOKENS, LOGIN_INTERVAL, LOGIN_REQUEST_BYTES, LOGIN_REQUESTS, TOKEN_REQUEST_BYTES,
+};
 use super::listener::new_client;
 use super::transport::Transport;
 use crate::api;
 use crate::api::request::response::Response;
-use crate::base::limits::{
-    LARGE_TOKEN_BYTES, LARGE_TOKENS, LOGIN_INTERVAL, LOGIN_REQUEST_BYTES, LOGIN_REQUESTS, TOKEN_REQUEST_BYTES,
-};
 use crate::config::{LoginSettings, SaslMechanism};
 use crate::security::{AuditEvent, EventKind, Login, Session};
 use crate::shell::{RemoteClient, Shell};

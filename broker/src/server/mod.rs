@@ -5,6 +5,7 @@ pub(crate) mod delegated;
 pub(crate) mod disconnect;
 pub(crate) mod exchange;
 pub(crate) mod handshake;
+pub(crate) mod limits;
 pub(crate) mod listener;
 pub(crate) mod login;
 mod neighbour;

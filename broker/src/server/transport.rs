@@ -13,8 +13,9 @@ use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
 
 use super::handshake::BoundedStream;
+use super::limits::TLS_WRITE_BYTES;
 use crate::api::request::response::{self, Response};
-use crate::base::limits::{TLS_WRITE_BYTES, WRITE_STALL, WRITE_YIELD_BYTES};
+use crate::base::limits::{WRITE_STALL, WRITE_YIELD_BYTES};
 
 /// The client's end of a connection.
 pub(crate) enum Transport {

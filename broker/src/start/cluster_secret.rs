@@ -6,8 +6,9 @@ use highwater_core::controller::Request;
 use highwater_core::controller::security::{ClusterSecret, SECRET_BYTES};
 use tokio::time::sleep;
 
+use super::limits::SECRET_CHECK;
 use crate::base::actions::Actions;
-use crate::base::limits;
+use crate::base::limits::CONTROLLER_WAIT;
 use crate::shell::Shell;
 
 /// Creates the secret if the cluster has none and all its brokers can store it. The controller keeps the first one that
@@ -21,7 +22,7 @@ pub(crate) async fn create(shell: &Arc<Shell>) {
     getrandom::fill(&mut secret).expect("the operating system gives random numbers");
     let request = Request::CreateSecret(ClusterSecret(secret));
     let mut actions = Actions::default();
-    let reply = shell.ask_controller(request, limits::CONTROLLER_WAIT, &mut actions);
+    let reply = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
     actions.run(&shell.notifiers);
     // Without an answer, the next attempt follows.
     drop(reply.await);
@@ -31,6 +32,6 @@ pub(crate) async fn create(shell: &Arc<Shell>) {
 pub(crate) async fn ensure(shell: Arc<Shell>) {
     while shell.image().security.secret.is_none() {
         create(&shell).await;
-        sleep(limits::SECRET_CHECK).await;
+        sleep(SECRET_CHECK).await;
     }
 }

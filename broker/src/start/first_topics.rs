@@ -10,8 +10,9 @@ use highwater_protocol::message::create_topics_request::{CreatableTopic, Creatab
 use highwater_protocol::message::create_topics_response::CreatableTopicResult;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::limits::{FIRST_TOPICS_BROKER_WAIT, FIRST_TOPICS_RETRY, FIRST_TOPICS_WAIT};
 use crate::base::actions::Actions;
-use crate::base::limits;
+use crate::base::limits::CONTROLLER_WAIT;
 use crate::config::FirstTopic;
 use crate::shell::Shell;
 
@@ -27,11 +28,11 @@ pub(crate) async fn create(shell: &Arc<Shell>) {
             create_topic(&shell, topic).await;
         }
     });
-    drop(timeout(limits::FIRST_TOPICS_WAIT, creation).await);
+    drop(timeout(FIRST_TOPICS_WAIT, creation).await);
 }
 
 async fn create_topic(shell: &Arc<Shell>, topic: &FirstTopic) {
-    let deadline = Instant::now() + limits::FIRST_TOPICS_BROKER_WAIT;
+    let deadline = Instant::now() + FIRST_TOPICS_BROKER_WAIT;
     loop {
         let result = request_topic(shell, topic).await;
         let code = result.as_ref().map_or_else(|code| *code, |result| ErrorCode::from_number(result.error_code));
@@ -39,13 +40,13 @@ async fn create_topic(shell: &Arc<Shell>, topic: &FirstTopic) {
             (ErrorCode::None, Ok(result)) => {
                 shell.notifiers.reconciler.notify();
                 let serving = shell.node.when_serving(result.topic_id, result.num_partitions);
-                drop(timeout(limits::FIRST_TOPICS_WAIT, serving).await);
+                drop(timeout(FIRST_TOPICS_WAIT, serving).await);
                 return;
             }
             (ErrorCode::TopicAlreadyExists, _) => return,
             // Other brokers may still be starting.
             (ErrorCode::InvalidReplicationFactor, _) if !shell.config.nodes.is_empty() && Instant::now() < deadline => {
-                sleep(limits::FIRST_TOPICS_RETRY).await;
+                sleep(FIRST_TOPICS_RETRY).await;
             }
             (code, result) => {
                 let reason = result.ok().and_then(|result| result.error_message).unwrap_or_default();
@@ -70,8 +71,7 @@ async fn request_topic(shell: &Arc<Shell>, topic: &FirstTopic) -> Result<Creatab
     let request = CreateTopicsRequest { topics: vec![wanted], ..CreateTopicsRequest::default() };
     let (ids, fixed) = (vec![shell.node.random_id()], Arc::clone(shell.node.static_config()));
     let mut actions = Actions::default();
-    let reply =
-        shell.ask_controller(Request::CreateTopics { request, ids, fixed }, limits::CONTROLLER_WAIT, &mut actions);
+    let reply = shell.ask_controller(Request::CreateTopics { request, ids, fixed }, CONTROLLER_WAIT, &mut actions);
     actions.run(&shell.notifiers);
     match reply.await {
         Ok(Reply::CreateTopics(response)) => response.topics.into_iter().next().ok_or(ErrorCode::UnknownServerError),

@@ -7,8 +7,9 @@ use highwater_core::controller::{Reply, Request};
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::{sleep, timeout};
 
+use super::limits::{FIRST_TOPICS_WAIT, SECRET_CHECK};
 use crate::base::actions::Actions;
-use crate::base::limits;
+use crate::base::limits::CONTROLLER_WAIT;
 use crate::config::Password;
 use crate::security::password::credential;
 use crate::shell::Shell;
@@ -24,12 +25,12 @@ pub(crate) async fn create(shell: &Arc<Shell>) -> JoinHandle<()> {
                 tracing::info!(user, "a configured user exists already, and keeps its password");
             }
             while !exists(&this, user) && !create_user(&this, user, password).await {
-                sleep(limits::SECRET_CHECK).await;
+                sleep(SECRET_CHECK).await;
             }
         }
     });
     if can_store {
-        drop(timeout(limits::FIRST_TOPICS_WAIT, &mut creation).await);
+        drop(timeout(FIRST_TOPICS_WAIT, &mut creation).await);
     } else if !shell.config.security.first_users.is_empty() {
         tracing::warn!(
             "the configured users are created once all nodes have this release and `highwater cluster upgrade finish` was run"
@@ -58,7 +59,7 @@ async fn create_user(shell: &Arc<Shell>, user: &str, password: &Password) -> boo
     };
     let mut actions = Actions::default();
     let request = Request::AlterCredentials(derived.map(edit).to_vec());
-    let reply = shell.ask_controller(request, limits::CONTROLLER_WAIT, &mut actions);
+    let reply = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
     actions.run(&shell.notifiers);
     match reply.await {
         Ok(Reply::AlterCredentials(response)) => match response.results.first() {

@@ -8,6 +8,7 @@ mod endpoints;
 mod error;
 mod first_topics;
 mod first_users;
+mod limits;
 mod options;
 mod ports;
 mod running;
@@ -26,6 +27,7 @@ use tokio::sync::watch;
 
 use self::banner::Banner;
 pub use self::error::StartError;
+use self::limits::{ENFORCEMENT_WARNING, READY_CHECK, REFUSAL_NOTICE};
 use self::ports::KafkaPorts;
 pub use self::running::Running;
 use self::threads::NodeThreads;
@@ -41,7 +43,7 @@ use crate::base::directory_locks::lock_directories;
 use crate::base::heavy_tasks::HeavyTasks;
 use crate::base::meters::Meters;
 use crate::base::notifiers::Notifiers;
-use crate::base::{limits, random};
+use crate::base::random;
 use crate::bucket::Buckets;
 use crate::config::Config;
 use crate::feature_state::backups::Backups;
@@ -250,10 +252,10 @@ fn start_threads(node_threads: &NodeThreads, shell: &Shell) -> std::io::Result<V
 async fn wait_until_ready(node: &Node) -> Result<(), StartError> {
     while !node.is_ready() {
         if let Some(error) = node.start_failure() {
-            tokio::time::sleep(limits::REFUSAL_NOTICE).await;
+            tokio::time::sleep(REFUSAL_NOTICE).await;
             return Err(error.into());
         }
-        tokio::time::sleep(limits::READY_CHECK).await;
+        tokio::time::sleep(READY_CHECK).await;
     }
     Ok(())
 }
@@ -330,7 +332,7 @@ fn log_ready(banner: &Banner, node: &Node) {
 
 /// Reminds operators of a cluster that is changing over to the last step.
 async fn warn_without_enforcement() {
-    let mut hours = tokio::time::interval(limits::ENFORCEMENT_WARNING);
+    let mut hours = tokio::time::interval(ENFORCEMENT_WARNING);
     loop {
         hours.tick().await;
         tracing::warn!(

@@ -10,9 +10,9 @@ use highwater_storage::journal::record::Boot;
 use highwater_storage::store::Options;
 use tokio::net::TcpSocket;
 
+use super::limits::INDEX_BYTES;
 use super::ports::KafkaPorts;
 use crate::base::descriptors::Descriptors;
-use crate::base::limits;
 use crate::base::memory_limit::scaled;
 use crate::config::address::joined;
 use crate::config::{Config, KafkaListener};
@@ -29,7 +29,7 @@ pub(super) fn node_options(config: &Config, kafka: &KafkaPorts) -> NodeOptions {
             unsynced_limit_bytes: config.unsynced_max_bytes,
             free_space_floor_bytes: config.free_space_floor_bytes,
             open_files: Descriptors::of_process().segment_files(0),
-            index_bytes: scaled(limits::INDEX_BYTES),
+            index_bytes: scaled(INDEX_BYTES),
             ..Options::default()
         },
         boot: current_boot(&config.dir),

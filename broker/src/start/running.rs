@@ -10,9 +10,10 @@ use tokio::sync::watch;
 
 use super::Tasks;
 use super::banner::Banner;
+use super::limits::{READY_CHECK, REDIRECT_TIME, REMOVAL_CHECK};
 use super::threads::NodeThreads;
 use crate::base::actions::Actions;
-use crate::base::limits;
+use crate::server::limits::STOP_GRACE;
 use crate::shell::{OwnClients, Shell};
 
 /// A running node.
@@ -37,7 +38,7 @@ impl Running {
     /// Completes when the cluster has removed this node. It has to stop then, because it would give clients stale answers.
     pub async fn removed(&self) {
         while !self.shell.node.is_removed() {
-            tokio::time::sleep(limits::REMOVAL_CHECK).await;
+            tokio::time::sleep(REMOVAL_CHECK).await;
         }
         tracing::info!(
             node_id = self.banner.node_id,
@@ -52,7 +53,7 @@ impl Running {
         self.transfer_leadership().await;
 
         self.stopping.send_replace(true);
-        let deadline = tokio::time::Instant::now() + limits::STOP_GRACE;
+        let deadline = tokio::time::Instant::now() + STOP_GRACE;
         while self.shell.metrics.connections.load(Ordering::Relaxed) > 0 && tokio::time::Instant::now() < deadline {
             tokio::time::sleep(Duration::from_millis(2)).await;
         }
@@ -80,17 +81,17 @@ impl Running {
     /// Transfers leadership to other nodes, as far as they accept it. Then keeps running for a moment, to redirect
     /// clients to the new leaders.
     async fn transfer_leadership(&self) {
-        let deadline = tokio::time::Instant::now() + limits::STOP_GRACE;
+        let deadline = tokio::time::Instant::now() + STOP_GRACE;
         let mut actions = Actions::default();
         let mut has_led = false;
         while self.shell.node.transfer_all_leaderships(&mut actions) && tokio::time::Instant::now() < deadline {
             has_led = true;
             actions.run(&self.shell.notifiers);
-            tokio::time::sleep(limits::READY_CHECK).await;
+            tokio::time::sleep(READY_CHECK).await;
         }
         actions.run(&self.shell.notifiers);
         if has_led {
-            tokio::time::sleep(limits::REDIRECT_TIME).await;
+            tokio::time::sleep(REDIRECT_TIME).await;
         }
     }
 }

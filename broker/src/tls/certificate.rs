@@ -17,9 +17,9 @@ use tokio::sync::watch;
 use webpki::CertRevocationList;
 
 use super::identity::nodes_named_by;
+use super::limits::{CERTIFICATE_CHECK, EXPIRY_NOTICE, EXPIRY_WARNING};
 use super::verifier::{CertificateVerifier, date, explain};
 use super::{certificate_name, pem};
-use crate::base::limits::{CERTIFICATE_CHECK, EXPIRY_NOTICE, EXPIRY_WARNING};
 use crate::base::page::Page;
 use crate::config::{ClientAuth, Config, PeerAddress, PemSource, TlsSettings};
 

@@ -3,6 +3,7 @@
 pub(crate) mod certificate;
 pub(crate) mod certificate_name;
 pub(crate) mod identity;
+mod limits;
 pub(crate) mod pem;
 pub(crate) mod verifier;
 

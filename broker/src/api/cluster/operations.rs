@@ -11,8 +11,9 @@ use highwater_node::NodeUsage;
 use highwater_protocol::error_code::ErrorCode;
 use tokio::time::Instant;
 
+use crate::api::limits::{AUTO_BALANCE_CHECK, AUTO_BALANCE_WAIT};
 use crate::base::actions::Actions;
-use crate::base::limits::{AUTO_BALANCE_CHECK, AUTO_BALANCE_WAIT, CONTROLLER_WAIT, IMAGE_CHECK, USAGE_WAIT};
+use crate::base::limits::{CONTROLLER_WAIT, IMAGE_CHECK, USAGE_WAIT};
 use crate::shell::Shell;
 
 /// Returns the answers of the nodes that answer in time. They list all replicas, or those of moving partitions. Afterwards, this

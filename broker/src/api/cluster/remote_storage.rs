@@ -11,10 +11,10 @@ use highwater_protocol::ids::Timestamp;
 use highwater_protocol::message::describe_remote_storage_response::{DescribedBucket, RemotePartition, RemoteTopic};
 use highwater_protocol::message::{DescribeRemoteStorageRequest, DescribeRemoteStorageResponse};
 
+use crate::api::limits::{DESCRIBED_FAILURE_CHARACTERS, REMOTE_TOPICS};
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
-use crate::base::limits::{DESCRIBED_FAILURE_CHARACTERS, REMOTE_TOPICS};
 use crate::security::access::Resource;
 use crate::shell::Shell;
 

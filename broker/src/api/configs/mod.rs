@@ -32,7 +32,8 @@ use super::request::errors::controller_error_code;
 use super::request::rights::{Rights, missing_right};
 use super::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
-use crate::base::{broad_requests, limits};
+use crate::base::broad_requests;
+use crate::base::limits::CONTROLLER_WAIT;
 use crate::security::access::Resource;
 
 /// The operation of IncrementalAlterConfigs that gives a setting a value.
@@ -256,7 +257,7 @@ macro_rules! change_settings {
             let resources = request.resources.iter();
             let named: Vec<_> = resources.map(|one| (one.resource_type, one.resource_name.clone())).collect();
             let request = Request::$variant(request, std::sync::Arc::clone(shell.node.static_config()));
-            let reply = shell.ask_controller(request, limits::CONTROLLER_WAIT, actions);
+            let reply = shell.ask_controller(request, CONTROLLER_WAIT, actions);
             let owned_context = context.clone();
             context.respond_later(async move {
                 let mut response = match reply.await {

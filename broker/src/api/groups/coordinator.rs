@@ -22,7 +22,7 @@ use crate::api::request::errors::NO_TRANSACTIONS;
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
-use crate::base::limits;
+use crate::base::limits::CONTROLLER_WAIT;
 use crate::security::access::Resource;
 use crate::shell::Shell;
 
@@ -85,7 +85,7 @@ pub(in crate::api) async fn create_topic(shell: &Arc<Shell>, topic: &'static str
     } else {
         Request::CreateTransactionsTopic { id, fixed }
     };
-    let made = shell.ask_controller(request, limits::CONTROLLER_WAIT, &mut actions);
+    let made = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
     actions.run(&shell.notifiers);
     match made.await {
         Ok(Reply::CreateTopics(made)) => {

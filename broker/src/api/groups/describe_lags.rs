@@ -16,9 +16,9 @@ use uuid::Uuid;
 
 use super::coordinator_reply;
 use super::share::{message_of, submit_share};
+use crate::api::limits::LAG_OFFSETS;
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
-use crate::base::limits::LAG_OFFSETS;
 use crate::security::access::Resource;
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeLagsRequest, actions: &mut Actions) -> Answer {

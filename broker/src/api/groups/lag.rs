@@ -7,8 +7,8 @@ use highwater_core::controller::image::Image;
 use highwater_core::group::{ReportedOffset, ReportedQueue};
 use highwater_node::{Lag, PartitionOffset};
 
+use crate::api::limits::LAG_WAIT;
 use crate::base::actions::Actions;
-use crate::base::limits::LAG_WAIT;
 use crate::shell::Shell;
 
 /// A topic name, a partition number, an offset, and the term that it belongs to, if that is known.

@@ -6,8 +6,8 @@ use highwater_node::{Leader, Node};
 use tokio::time::Instant;
 use uuid::Uuid;
 
+use crate::api::limits::NEW_LEADER_WAIT;
 use crate::api::request::RequestContext;
-use crate::base::limits::NEW_LEADER_WAIT;
 use crate::shell::Shell;
 
 /// Waits for a partition's new leader, which may be this node. A client that got its error earlier would find no

@@ -11,9 +11,9 @@ use highwater_protocol::message::{ReceiveRecordsRequest, ReceiveRecordsResponse}
 use super::taking::Taking;
 use super::{PartitionId, check_group, error_fields, invalid, lock_ms};
 use crate::api::groups::coordinator::create_topic;
+use crate::api::limits::{QUEUE_LOCK_MS, RECEIVE_WAIT_MS};
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
-use crate::base::limits::{QUEUE_LOCK_MS, RECEIVE_WAIT_MS};
 use crate::queue::Taken;
 
 pub(crate) fn handle(context: &RequestContext, request: ReceiveRecordsRequest, _: &mut Actions) -> Answer {

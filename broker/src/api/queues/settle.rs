@@ -14,10 +14,10 @@ use highwater_protocol::queue::AcknowledgeType;
 
 use super::receive::lock_time;
 use super::{PartitionId, check_group, error_fields, invalid, open};
+use crate::api::limits::{SETTLE_DELAY_MS, SETTLE_RECORDS};
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
-use crate::base::limits::{SETTLE_DELAY_MS, SETTLE_RECORDS};
 use crate::security::EventKind;
 use crate::security::access::Resource;
 

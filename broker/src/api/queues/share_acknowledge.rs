@@ -12,9 +12,9 @@ use tokio::time::Instant;
 use super::acknowledgements::{Acknowledgements, check_member, leader_for, session_error};
 use super::{error_fields, lock_ms};
 use crate::api::leaders::changing::endpoints;
+use crate::api::limits::NEW_LEADER_WAIT;
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
-use crate::base::limits::NEW_LEADER_WAIT;
 
 pub(crate) fn handle(context: &RequestContext, request: ShareAcknowledgeRequest, _: &mut Actions) -> Answer {
     match submit(context, request) {

@@ -18,9 +18,9 @@ use super::acknowledgements::{Acknowledgements, check_member, for_share_consumer
 use super::taking::{Taking, Takings};
 use super::{PartitionId, error_fields, invalid, lock_ms};
 use crate::api::leaders::changing::endpoints;
+use crate::api::limits::NEW_LEADER_WAIT;
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
-use crate::base::limits::NEW_LEADER_WAIT;
 use crate::queue::{ShareSession, Taken};
 
 /// The acquire mode in which MaxRecords is exact.

@@ -11,9 +11,10 @@ use highwater_protocol::error_code::ErrorCode;
 use tokio::time::Instant;
 
 use super::{PartitionId, check_group, open, readable_topic};
+use crate::api::limits::{QUEUE_LOAD_WAIT, QUEUE_RESPONSE_BYTES};
 use crate::api::request::RequestContext;
 use crate::api::request::rights::Rights;
-use crate::base::limits::{QUEUE_LOAD_WAIT, QUEUE_LOOKS, QUEUE_RESPONSE_BYTES};
+use crate::queue::limits::QUEUE_LOOKS;
 use crate::queue::{Found, News, Queue, ShareSession, Taken, Watch};
 
 /// What a request wants to take.

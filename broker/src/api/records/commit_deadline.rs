@@ -7,8 +7,8 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 use uuid::Uuid;
 
+use crate::api::limits::OWN_WORK_MS;
 use crate::api::request::RequestContext;
-use crate::base::limits::OWN_WORK_MS;
 
 /// The end of a request's timeout.
 #[derive(Clone, Copy)]

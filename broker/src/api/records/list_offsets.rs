@@ -21,11 +21,11 @@ use highwater_storage::reader::{Isolation, TimedRecord};
 use tokio::time::{Instant, timeout_at};
 use uuid::Uuid;
 
+use crate::api::limits::TIME_SEARCHES;
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::by_topic::by_topic;
-use crate::base::limits::TIME_SEARCHES;
 use crate::read::{self};
 use crate::security::access::Resource;
 

@@ -28,14 +28,15 @@ use super::batch::{PreparedBatch, WorkLimit, memory_needed, prepare};
 use super::commit_deadline::CommitDeadline;
 use super::schemas::{Validator, passes_at_once};
 use crate::api::leaders::changing::{endpoints, new_leader};
+use crate::api::limits::{NEW_LEADER_WAIT, OWN_WORK_MS};
 use crate::api::request::errors::{NO_TRANSACTIONS, replica_error_code};
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::by_topic::{ByTopic, by_topic};
-use crate::base::limits::{LARGEST_LETTER_BYTES, NEW_LEADER_WAIT, OWN_WORK_MS};
 use crate::base::traffic::{Direction, Volume};
 use crate::queue::LETTER_CLIENT_ID;
+use crate::queue::limits::LARGEST_LETTER_BYTES;
 use crate::security::access::Resource;
 use crate::shell::Shell;
 

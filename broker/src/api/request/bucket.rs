@@ -4,8 +4,8 @@ use highwater_common::bucket::BucketUrl;
 use highwater_core::controller::image::{Image, ResourceType};
 
 use super::{Answer, RequestContext};
+use crate::api::limits::BUCKET_TEST_WAIT;
 use crate::base::actions::Actions;
-use crate::base::limits::BUCKET_TEST_WAIT;
 use crate::bucket::{Buckets, Choice};
 
 /// A setting that a request gives a value.

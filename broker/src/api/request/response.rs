@@ -11,7 +11,8 @@ use rustix::net::sockopt::set_tcp_cork;
 use tokio::io::Interest;
 use tokio::net::TcpStream;
 
-use crate::base::limits::{COPY_BYTES, SENDFILE_BYTES, WRITE_STALL, WRITE_YIELD_BYTES};
+use crate::api::limits::COPY_BYTES;
+use crate::base::limits::{SENDFILE_BYTES, WRITE_STALL, WRITE_YIELD_BYTES};
 use crate::base::sharing::Permit;
 
 /// Maximum number of buffers in one system call.

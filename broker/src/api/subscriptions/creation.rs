@@ -18,7 +18,8 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::Rejection;
 use crate::api::groups::coordinator::create_topic;
-use crate::base::limits::{CONTROLLER_WAIT, GROUP_REMOVAL_CHECK, GROUP_REMOVAL_WAIT};
+use crate::api::limits::{GROUP_REMOVAL_CHECK, GROUP_REMOVAL_WAIT};
+use crate::base::limits::CONTROLLER_WAIT;
 use crate::mirror::state::position_group;
 use crate::shell::Shell;
 

@@ -11,10 +11,10 @@ use highwater_protocol::message::describe_subscriptions_response::{
 use highwater_protocol::message::{DescribeSubscriptionsRequest, DescribeSubscriptionsResponse};
 use highwater_protocol::subscription::DeliveryState;
 
+use crate::api::limits::DESCRIBED_SUBSCRIPTIONS;
 use crate::api::request::rights::{Rights, missing_right};
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
-use crate::base::limits::DESCRIBED_SUBSCRIPTIONS;
 use crate::feature_state::deliveries::PartitionStatus;
 use crate::security::access::Resource;
 use crate::shell::Shell;

@@ -16,7 +16,7 @@ use crate::api::request::errors::{controller_error_code, replica_error_code};
 use crate::api::request::{Answer, RequestContext};
 use crate::api::transactions;
 use crate::base::actions::Actions;
-use crate::base::limits;
+use crate::base::limits::CONTROLLER_WAIT;
 use crate::security::access::Resource;
 
 pub(crate) fn init(context: &RequestContext, request: InitProducerIdRequest, _: &mut Actions) -> Answer {
@@ -70,7 +70,7 @@ pub(super) async fn next_id(context: &RequestContext) -> Result<i64, ErrorCode> 
         }
         let mut actions = Actions::default();
         let request = controller::Request::AllocateProducerIds;
-        let reply = shell.ask_controller(request, limits::CONTROLLER_WAIT, &mut actions);
+        let reply = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
         actions.run(&shell.notifiers);
         match reply.await {
             Ok(controller::Reply::ProducerIds(first)) => shell.node.producer_ids().refill(first, PRODUCER_ID_BLOCK),

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use highwater_core::controller::holdings::Holding;
 use highwater_protocol::mirror::Severity;
 
-use crate::base::limits::{MIRROR_FINDING_BYTES, MIRROR_FINDINGS};
+use crate::feature_state::limits::{MIRROR_FINDING_BYTES, MIRROR_FINDINGS};
 
 /// One thing to know. The worst sort first.
 #[derive(Clone, PartialEq, Eq, Debug)]

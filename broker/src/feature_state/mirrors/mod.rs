@@ -16,7 +16,7 @@ use uuid::Uuid;
 
 use self::findings::Finding;
 use self::progress::ProgressTable;
-use crate::base::limits::{MIRROR_REGISTRY_INTERVAL, MIRROR_STATE_REQUESTS};
+use crate::feature_state::limits::{MIRROR_REGISTRY_INTERVAL, MIRROR_STATE_REQUESTS};
 use crate::outgoing::Guard;
 
 /// The settings with the addresses of the source's brokers and of its registry. Each is also the prefix of its client's properties.

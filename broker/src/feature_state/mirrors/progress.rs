@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use crate::base::limits::{MIRROR_ERROR_CHARACTERS, MIRROR_LAG_SAMPLES};
+use crate::feature_state::limits::{MIRROR_ERROR_CHARACTERS, MIRROR_LAG_SAMPLES};
 
 /// The least lag of a new leader, which does not know yet how far the source is.
 const FIRST_LAG_MS: i64 = 1000;

@@ -8,8 +8,8 @@ use highwater_schema::{Checks, Format, Schema};
 use parking_lot::Mutex;
 
 use super::sources;
-use crate::base::limits::SCHEMA_CACHE_BYTES;
 use crate::base::page::Page;
+use crate::feature_state::limits::SCHEMA_CACHE_BYTES;
 
 /// The key of an entry is the address of its definition, which the entry keeps alive. So an id that gets another schema by a
 /// forced import never finds the old one.

@@ -14,8 +14,8 @@ use tokio::time::{Instant, timeout_at};
 
 use super::limits::{LETTER_PREVIEW_BYTES, LETTER_READ_TIME, LETTERS, RESEND_TIME};
 use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, required};
-use crate::base::limits::DECODING_BYTES;
 use crate::http::records::stored;
+use crate::record_schemas::limits::DECODING_BYTES;
 use crate::record_schemas::{Decoder, SchemaIds};
 
 impl From<LetterError> for HttpError {

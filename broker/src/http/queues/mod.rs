@@ -20,7 +20,8 @@ use serde_json::Value;
 use super::caller::Caller;
 use super::error::HttpError;
 use super::kept::Kept;
-use crate::base::limits::{HTTP_GROUP_BYTES, HTTP_QUEUE_TIME, HTTP_QUEUES, QUEUE_LOCK_MS};
+use crate::api::limits::QUEUE_LOCK_MS;
+use crate::http::limits::{HTTP_GROUP_BYTES, HTTP_QUEUE_TIME, HTTP_QUEUES};
 use crate::queue::QUEUES_OFF;
 use crate::security::access::Resource;
 

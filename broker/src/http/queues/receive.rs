@@ -16,14 +16,15 @@ use serde_json::{Value, json};
 use tokio::sync::oneshot;
 
 use super::{check_group, lock_time, number};
-use crate::base::limits::{
-    DECODING_RETRY, HTTP_BODY_BYTES, HTTP_INFLATED_BYTES, HTTP_READ_WAIT_MS, HTTP_RECEIVE_BYTES, HTTP_RECEIVE_RECORDS,
-    HTTP_RECEIVE_TOPICS, SMALL_BYTES,
-};
+use crate::base::limits::SMALL_BYTES;
 use crate::http::Port;
 use crate::http::caller::Caller;
 use crate::http::error::HttpError;
 use crate::http::extract::{Json, Query};
+use crate::http::limits::{
+    DECODING_RETRY, HTTP_BODY_BYTES, HTTP_INFLATED_BYTES, HTTP_READ_WAIT_MS, HTTP_RECEIVE_BYTES, HTTP_RECEIVE_RECORDS,
+    HTTP_RECEIVE_TOPICS,
+};
 use crate::http::records::{find_topic, format, stored};
 use crate::record_schemas::{Decoder, SchemaIds};
 

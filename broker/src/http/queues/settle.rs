@@ -13,7 +13,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use super::{check_group, lock_time, number};
-use crate::base::limits::{SETTLE_DELAY_MS, SETTLE_RECORDS};
+use crate::api::limits::{SETTLE_DELAY_MS, SETTLE_RECORDS};
 use crate::http::Port;
 use crate::http::caller::Caller;
 use crate::http::error::HttpError;

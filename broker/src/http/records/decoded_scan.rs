@@ -7,9 +7,10 @@ use highwater_core::filter::Filter;
 
 use super::reader::Chunk;
 use super::scan::{Direction, Scan, Scanned};
-use crate::base::limits::{DECODING_BYTES, DECODING_RECORDS, DECODING_SCHEMAS};
 use crate::http::caller::Caller;
 use crate::http::error::HttpError;
+use crate::http::limits::{DECODING_RECORDS, DECODING_SCHEMAS};
+use crate::record_schemas::limits::DECODING_BYTES;
 use crate::record_schemas::{Decoder, SchemaIds};
 
 /// The schemas for the first records of a scan.

@@ -8,11 +8,11 @@ use highwater_schema::Format;
 use highwater_schema::frame::SchemaId;
 use parking_lot::Mutex;
 
-use crate::base::limits::HTTP_BODY_BYTES;
 use crate::base::sharing::Party;
 use crate::http::caller::{CLIENT_ID, Caller};
 use crate::http::error::HttpError;
 use crate::http::extract::Query;
+use crate::http::limits::HTTP_BODY_BYTES;
 use crate::record_schemas::Finder;
 use crate::shell::Shell;
 

@@ -34,8 +34,9 @@ use super::caller::Caller;
 use super::error::HttpError;
 use crate::base::budget::Budget;
 use crate::base::heavy_tasks::HeavyTasks;
-use crate::base::limits::{SEARCHES, SMALL_BYTES, TAILS};
+use crate::base::limits::SMALL_BYTES;
 use crate::base::sharing::{Hold, Party, Pool};
+use crate::http::limits::{SEARCHES, TAILS};
 use crate::security::access::Resource;
 
 /// What these routes share.

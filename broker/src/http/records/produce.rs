@@ -19,15 +19,15 @@ use uuid::Uuid;
 use super::body_type::BodyType;
 use super::encoding::{self, WriteSchemas};
 use super::find_topic;
-use crate::base::limits::{
-    FEW_HTTP_PRODUCERS, HTTP_BODY_BYTES, HTTP_DELIVERY_TIME, HTTP_PRODUCER_TIME, HTTP_PRODUCERS, HTTP_RECORD_HEADERS,
-    HTTP_RECORDS,
-};
 use crate::http::Port;
 use crate::http::caller::Caller;
 use crate::http::error::HttpError;
 use crate::http::extract::{Charset, Json, Query, next_piece, whole_body};
 use crate::http::kept::Kept;
+use crate::http::limits::{
+    FEW_HTTP_PRODUCERS, HTTP_BODY_BYTES, HTTP_DELIVERY_TIME, HTTP_PRODUCER_TIME, HTTP_PRODUCERS, HTTP_RECORD_HEADERS,
+    HTTP_RECORDS,
+};
 
 /// Parses the records of a write.
 pub(in crate::http) const PARSER: Parser = Parser { max_records: HTTP_RECORDS, max_headers: HTTP_RECORD_HEADERS };

@@ -17,13 +17,13 @@ use super::filter;
 use super::format;
 use super::reader::{self, Located, Reader, TopicPartition};
 use super::scan::{Direction, Scan};
-use crate::base::limits::{
-    HTTP_BODY_BYTES, HTTP_CHUNK_BYTES, HTTP_FETCH_WAIT, HTTP_LEADER_WAIT, HTTP_READ_WAIT_MS, HTTP_RECORDS,
-    HTTP_SCAN_BYTES,
-};
 use crate::http::Port;
 use crate::http::error::HttpError;
 use crate::http::extract::Query;
+use crate::http::limits::{
+    HTTP_BODY_BYTES, HTTP_CHUNK_BYTES, HTTP_FETCH_WAIT, HTTP_LEADER_WAIT, HTTP_READ_WAIT_MS, HTTP_RECORDS,
+    HTTP_SCAN_BYTES,
+};
 use crate::http::ticket::ReadingCaller;
 
 const DEFAULT_MAX: usize = 100;

@@ -31,10 +31,10 @@ use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
 use super::find_topic;
-use crate::base::limits::{HTTP_BUCKET_WAIT, HTTP_CHUNK_BYTES, HTTP_LEADER_RETRY, HTTP_LEADER_WAIT};
 use crate::http::caller::{CLIENT_ID, Caller};
 use crate::http::error::HttpError;
 use crate::http::extract::Query;
+use crate::http::limits::{HTTP_BUCKET_WAIT, HTTP_CHUNK_BYTES, HTTP_LEADER_RETRY, HTTP_LEADER_WAIT};
 use crate::http::ticket::ReadingCaller;
 use crate::read;
 

@@ -21,11 +21,11 @@ use super::encoding::WriteSchemas;
 use super::find_topic;
 use super::produce::{PARSER, Writer};
 use super::reader::TopicPartition;
-use crate::base::limits::HTTP_BODY_BYTES;
 use crate::http::Port;
 use crate::http::caller::Caller;
 use crate::http::error::HttpError;
 use crate::http::extract::{Charset, Query, content_type, whole_body};
+use crate::http::limits::HTTP_BODY_BYTES;
 
 const ANSWER_TYPE: &str = "application/vnd.kafka.v2+json";
 const JSON_TYPE: &str = "application/vnd.kafka.json.v2+json";

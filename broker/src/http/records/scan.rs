@@ -10,8 +10,8 @@ use highwater_protocol::records::compression::decompress;
 use highwater_protocol::records::record::{Record, records};
 
 use super::reader::{Chunk, TopicPartition};
-use crate::base::limits::{HTTP_BATCH_HEADERS, HTTP_INFLATED_BYTES};
 use crate::http::error::HttpError;
+use crate::http::limits::{HTTP_BATCH_HEADERS, HTTP_INFLATED_BYTES};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Direction {

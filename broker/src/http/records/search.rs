@@ -22,13 +22,12 @@ use super::format;
 use super::reader::{self, Chunk, Located, Reader, TopicPartition};
 use super::scan::{Direction, Scan};
 use super::{Records, no_topic};
-use crate::base::limits::{
-    HTTP_CHUNK_BYTES, HTTP_LEADER_WAIT, HTTP_RECORDS, SEARCH_MATCH_BYTES, SEARCHES, WRITE_STALL,
-};
+use crate::base::limits::WRITE_STALL;
 use crate::http::Port;
 use crate::http::error::HttpError;
 use crate::http::events::{EventStream, Events};
 use crate::http::extract::Query;
+use crate::http::limits::{HTTP_CHUNK_BYTES, HTTP_LEADER_WAIT, HTTP_RECORDS, SEARCH_MATCH_BYTES, SEARCHES};
 use crate::http::ticket::ReadingCaller;
 
 const DEFAULT_MAX: usize = 50;

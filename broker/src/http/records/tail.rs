@@ -29,15 +29,15 @@ use super::format;
 use super::reader::{self, Chunk, Located, Reader, TopicPartition, may_pass};
 use super::scan::Scan;
 use super::{Records, no_topic};
-use crate::base::limits::{
-    EVENT_BYTES, HTTP_CHUNK_BYTES, HTTP_FETCH_WAIT, HTTP_LEADER_RETRY, HTTP_LEADER_WAIT, HTTP_RECORDS, TAIL_PARTITIONS,
-    TAIL_PATIENCE, TAILS,
-};
 use crate::base::sharing::Party;
 use crate::http::Port;
 use crate::http::error::HttpError;
 use crate::http::events::{EventStream, Events, LAST_EVENT_ID, is_event_source};
 use crate::http::extract::{Query, header};
+use crate::http::limits::{
+    EVENT_BYTES, HTTP_CHUNK_BYTES, HTTP_FETCH_WAIT, HTTP_LEADER_RETRY, HTTP_LEADER_WAIT, HTTP_RECORDS, TAIL_PARTITIONS,
+    TAIL_PATIENCE, TAILS,
+};
 use crate::http::ticket::ReadingCaller;
 
 /// In a cursor, the offset of a partition whose start is not known yet.

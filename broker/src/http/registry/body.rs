@@ -10,9 +10,9 @@ use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use super::{Call, Failure};
-use crate::base::limits::{REGISTRY_BODY_BYTES, SCHEMA_EXTRA_BYTES};
 use crate::http::error::HttpError;
 use crate::http::extract::{Charset, whole_body};
+use crate::http::limits::{REGISTRY_BODY_BYTES, SCHEMA_EXTRA_BYTES};
 use crate::registry::{Submission, contract};
 
 #[derive(Deserialize)]

@@ -10,7 +10,7 @@ use uuid::Uuid;
 use super::objects::SchemaObject;
 use super::subjects::{prefixes, visible};
 use super::{Answer, Call, reply};
-use crate::base::limits::{LISTED_SCHEMA_BYTES, LISTED_SCHEMAS};
+use crate::http::limits::{LISTED_SCHEMA_BYTES, LISTED_SCHEMAS};
 use crate::mirror::state::fetch_from_source;
 use crate::registry::Reader;
 

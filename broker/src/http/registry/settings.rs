@@ -5,7 +5,7 @@ use highwater_protocol::acl::Operation;
 use serde_json::{Map, Value, json};
 
 use super::{Answer, Call, reply};
-use crate::base::limits::SCHEMA_EXTRA_BYTES;
+use crate::http::limits::SCHEMA_EXTRA_BYTES;
 use crate::registry::config::{POLICIES, choose, supported_fields, unsupported_field};
 
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -16,7 +16,7 @@ use uuid::Uuid;
 use super::fetch::{self, Following, READ_COMMITTED};
 use super::partition::{LedPartition, Setback, check_code};
 use crate::base::by_topic::{ByTopic, by_topic};
-use crate::base::limits::MIRROR_COMPARISONS;
+use crate::mirror::limits::MIRROR_COMPARISONS;
 use crate::shell::Shell;
 
 /// The special timestamps of ListOffsets, and the isolation with which the latest offset is the high watermark.

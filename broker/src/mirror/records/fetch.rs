@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::partition::{LedPartition, Setback, check_code};
-use crate::base::limits::{MIRROR_FETCH_BYTES, MIRROR_FETCH_WAIT};
+use crate::mirror::limits::{MIRROR_FETCH_BYTES, MIRROR_FETCH_WAIT};
 
 pub(super) const READ_COMMITTED: i8 = 1;
 /// First version with topic ids instead of names.

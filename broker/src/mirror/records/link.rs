@@ -16,11 +16,11 @@ use super::appends::Appends;
 use super::checks::check;
 use super::fetch::{Answers, Following, Session};
 use super::partition::{LedPartition, Setback};
-use crate::base::limits::{
-    MIRROR_BYTES, MIRROR_FETCH_BYTES, MIRROR_IDLE_NOTICE, MIRROR_IDLE_PAUSE, MIRROR_PARTITION_PAUSE, MIRROR_STALL_TIME,
-};
 use crate::base::memory_limit::scaled;
 use crate::mirror::Source;
+use crate::mirror::limits::{
+    MIRROR_BYTES, MIRROR_FETCH_BYTES, MIRROR_IDLE_NOTICE, MIRROR_IDLE_PAUSE, MIRROR_PARTITION_PAUSE, MIRROR_STALL_TIME,
+};
 use crate::shell::Shell;
 
 /// The fetches whose records a link's part of the memory has room for, and that a second of the mirror's rate has.

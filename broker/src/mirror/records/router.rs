@@ -16,8 +16,8 @@ use tokio::time::Instant;
 
 use super::link::{self, Shared};
 use super::partition::{LedPartition, Setback, check_code};
-use crate::base::limits::{MIRROR_CHECK, MIRROR_GONE_TIME, MIRROR_LONGEST_PAUSE, MIRROR_QUIET_FAILURES};
 use crate::mirror::Source;
+use crate::mirror::limits::{MIRROR_CHECK, MIRROR_GONE_TIME, MIRROR_LONGEST_PAUSE, MIRROR_QUIET_FAILURES};
 use crate::shell::Shell;
 
 /// The task for one revision of a mirror. Dropping it ends that task and its links.

@@ -14,8 +14,8 @@ use uuid::Uuid;
 
 use super::partition::LedPartition;
 use super::router::{Router, Step};
-use crate::base::limits::MIRROR_CHECK;
 use crate::feature_state::mirrors::progress::Progress;
+use crate::mirror::limits::MIRROR_CHECK;
 use crate::shell::Shell;
 
 /// Starts and ends the copying as the image and the leaders change. All of it ends when this future is dropped.

@@ -18,7 +18,7 @@ use highwater_protocol::mirror::Severity;
 use tokio::time::timeout;
 
 use super::pass::{Pass, concurrently, is_unsupported};
-use crate::base::limits::{MIRROR_FETCHED_GROUPS, MIRROR_GROUPS_WAIT};
+use crate::mirror::limits::{MIRROR_FETCHED_GROUPS, MIRROR_GROUPS_WAIT};
 
 /// The first version of OffsetFetch that takes several groups.
 const WITH_GROUPS: i16 = 8;

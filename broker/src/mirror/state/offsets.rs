@@ -15,8 +15,8 @@ use super::groups::{SourceGroup, SourceOffset};
 use super::pass::{Pass, concurrently};
 use super::topics::is_same_topic;
 use crate::backup::groups::{ask, batches, gather};
-use crate::base::limits::MIRROR_STATE_INTERVAL;
 use crate::feature_state::mirrors::findings::Finding;
+use crate::mirror::limits::MIRROR_STATE_INTERVAL;
 use crate::shell::Shell;
 
 /// The log starts and high watermarks of this cluster's partitions, by topic id. Asking for them wakes a partition that hibernates,

@@ -11,7 +11,7 @@ use highwater_core::controller::mirrors::{Action, Mirror};
 use highwater_protocol::mirror::Severity;
 use parking_lot::Mutex;
 
-use crate::base::limits::MIRROR_STATE_REQUESTS;
+use crate::feature_state::limits::MIRROR_STATE_REQUESTS;
 use crate::feature_state::mirrors::findings::{Finding, Findings, concerns};
 use crate::mirror::source::Source;
 use crate::shell::Shell;

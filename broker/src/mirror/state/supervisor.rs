@@ -16,12 +16,12 @@ use uuid::Uuid;
 use super::offsets::LocalRanges;
 use super::pass::Pass;
 use crate::backup::make_step;
-use crate::base::limits::{
+use crate::feature_state::mirrors::Part;
+use crate::feature_state::mirrors::findings::Finding;
+use crate::mirror::limits::{
     MIRROR_ITEM_INTERVAL, MIRROR_LONGEST_INTERVAL, MIRROR_OFFSETS_INTERVAL, MIRROR_STATE_CHECK, MIRROR_STATE_INTERVAL,
     MIRROR_STATE_RETRY,
 };
-use crate::feature_state::mirrors::Part;
-use crate::feature_state::mirrors::findings::Finding;
 use crate::mirror::source::Source;
 use crate::shell::Shell;
 

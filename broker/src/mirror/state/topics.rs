@@ -10,7 +10,7 @@ use highwater_protocol::mirror::Severity;
 
 use super::pass::Pass;
 use super::settings::{Chosen, LeftOut, choose};
-use crate::base::limits::MIRROR_DESCRIBED_TOPICS;
+use crate::mirror::limits::MIRROR_DESCRIBED_TOPICS;
 
 pub(super) const LEAVE_OUT: &str = "leave the topic out with --topics";
 const TIERING: &str = "remote.storage.enable";

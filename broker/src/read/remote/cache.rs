@@ -11,10 +11,10 @@ use highwater_node::bucket::BucketError;
 use highwater_storage::object::{Block, Trailer};
 use uuid::Uuid;
 
-use crate::base::limits::{
+use crate::base::sharing::{Party, Pool};
+use crate::read::limits::{
     REMOTE_ENTRIES, REMOTE_FAILURE_TIME, REMOTE_GRACE, REMOTE_IDLE_TIME, REMOTE_PIN_TIME, REMOTE_RETRY, REMOTE_TRAILERS,
 };
-use crate::base::sharing::{Party, Pool};
 
 /// Names a block or a trailer.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]

@@ -17,9 +17,9 @@ use tokio::sync::watch;
 
 use super::RemoteReads;
 use super::cache::{Content, Key};
-use crate::base::limits::{REMOTE_COPIED_BYTES, REMOTE_FAILURE_TIME, REMOTE_SMALLEST_BLOCK};
 use crate::base::memory_limit::scaled;
 use crate::base::sharing::{Hold, Party, Permit, Pool, Pools};
+use crate::read::limits::{REMOTE_COPIED_BYTES, REMOTE_FAILURE_TIME, REMOTE_SMALLEST_BLOCK};
 
 /// A block of an object, or its trailer.
 #[derive(Clone, Copy)]

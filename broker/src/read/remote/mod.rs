@@ -25,9 +25,9 @@ use uuid::Uuid;
 
 use self::cache::{Cache, Content, Key, Lookup};
 use self::downloads::{Part, Usage};
-use crate::base::limits::{REMOTE_BLOCKS_AHEAD, REMOTE_CHECK, REMOTE_LOG_INTERVAL};
 use crate::base::sharing::{Party, Pools};
 use crate::bucket::Buckets;
+use crate::read::limits::{REMOTE_BLOCKS_AHEAD, REMOTE_CHECK, REMOTE_LOG_INTERVAL};
 
 /// The reads of a node from its bucket.
 pub(crate) struct RemoteReads {

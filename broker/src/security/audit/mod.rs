@@ -15,9 +15,9 @@ use tokio::time::Instant;
 
 pub(crate) use self::event::{AuditEvent, EventKind};
 use self::output::Output;
-use crate::base::limits::AUDIT_EVENTS;
 use crate::config::AuditSettings;
 use crate::events::inheriting;
+use crate::security::limits::AUDIT_EVENTS;
 
 /// Equal events within this time share a line.
 const COUNTING: Duration = Duration::from_secs(60);

@@ -9,7 +9,7 @@ use std::time::Instant;
 
 use parking_lot::Mutex;
 
-use crate::base::limits::{COMMIT_SERIES, COMMIT_SERIES_PAUSE, RESETS_OF_A_SERIES};
+use crate::security::limits::{COMMIT_SERIES, COMMIT_SERIES_PAUSE, RESETS_OF_A_SERIES};
 
 /// Series of commits without a member.
 #[derive(Default)]

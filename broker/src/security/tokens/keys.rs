@@ -9,8 +9,8 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::source;
-use crate::base::limits::KEY_WAIT;
 use crate::config::{KeySource, TokenSettings};
+use crate::security::limits::KEY_WAIT;
 
 /// The keys of an identity provider, as they were read last. While reading fails, the old ones stay.
 pub(super) struct KeyStore {

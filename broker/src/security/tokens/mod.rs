@@ -11,8 +11,8 @@ use serde_json::Value;
 use tokio::task::JoinHandle;
 
 use self::keys::KeyStore;
-use crate::base::limits::{KEY_INTERVAL, TOKEN_TIME};
 use crate::config::{KafkaListener, TokenSettings};
+use crate::security::limits::{KEY_INTERVAL, TOKEN_TIME};
 
 /// What a good token says.
 #[derive(PartialEq, Eq, Debug)]

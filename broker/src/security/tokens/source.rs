@@ -9,9 +9,9 @@ use hyper::header::ACCEPT;
 use hyper::{Request, StatusCode, Uri};
 use tokio::task::spawn_blocking;
 
-use crate::base::limits::KEY_FILE_TIME;
 use crate::config::{KeySource, TokenSettings};
 use crate::outgoing;
+use crate::security::limits::KEY_FILE_TIME;
 
 /// Returns the text that describes the keys.
 pub(super) async fn read(settings: &TokenSettings) -> Result<Bytes, String> {

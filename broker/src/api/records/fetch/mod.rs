@@ -24,11 +24,11 @@ use highwater_storage::reader::{Isolation, Slice};
 
 use self::follower::{ReadableView, preferred_replica, readable_view};
 use crate::api::leaders::changing::{endpoints, new_leader};
+use crate::api::limits::{NEW_LEADER_WAIT, WIDE_FETCH_TIME};
 use crate::api::request::response::Response;
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
-use crate::base::limits::{NEW_LEADER_WAIT, WIDE_FETCH_TIME};
 use crate::base::traffic::{Direction, Volume};
 use crate::read::remote::{Change, Unread};
 use crate::read::sessions::{self, PartitionRequest, SessionRequest, is_urgent};

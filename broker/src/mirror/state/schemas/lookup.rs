@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 use super::super::pass::Pass;
 use super::SchemaPass;
-use crate::base::limits::MIRROR_SCHEMA_WAIT;
+use crate::mirror::limits::MIRROR_SCHEMA_WAIT;
 use crate::mirror::source::Source;
 use crate::registry::Reader;
 use crate::shell::Shell;

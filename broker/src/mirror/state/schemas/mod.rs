@@ -14,8 +14,8 @@ use tokio::time::{Instant, timeout_at};
 
 pub(crate) use self::lookup::fetch_from_source;
 use super::pass::{Pass, concurrently};
-use crate::base::limits::MIRROR_REGISTRY_CHECK_TIME;
 use crate::feature_state::mirrors::Compared;
+use crate::mirror::limits::MIRROR_REGISTRY_CHECK_TIME;
 use crate::registry::copy::writer;
 
 /// A pass over a registry.

@@ -1,0 +1,44 @@
+//! Fixed limits of the handlers of the Kafka API, which no setting changes.
+
+use std::time::Duration;
+
+/// Batches between the gaps of a compacted log are copied to the socket in pieces of this size, if they are too short
+/// for sendfile.
+pub(super) const COPY_BYTES: usize = 64 * 1024;
+/// How long `/metrics` waits for other nodes to report lag. Prometheus' default time limit for a scrape is 10 s.
+pub(super) const LAG_WAIT: Duration = Duration::from_secs(3);
+/// Offsets in one DescribeLags request.
+pub(super) const LAG_OFFSETS: usize = 1000;
+/// How long an error response waits for the new leader that it should name. A planned transfer takes milliseconds.
+pub(super) const NEW_LEADER_WAIT: Duration = Duration::from_millis(200);
+/// The least time for what Kafka does not count against a request's timeout: the flush of a partition's only replica, and the
+/// check of a transaction in a request without any time.
+pub(super) const OWN_WORK_MS: u64 = 5000;
+/// How often a node checks whether a balance is due.
+pub(super) const AUTO_BALANCE_CHECK: Duration = Duration::from_secs(1);
+/// How long a balance that is due waits for nodes that are away.
+pub(super) const AUTO_BALANCE_WAIT: Duration = Duration::from_secs(600);
+/// How long a new subscription waits for the group of a deleted one to go, and how often it looks.
+pub(super) const GROUP_REMOVAL_WAIT: Duration = Duration::from_secs(2);
+pub(super) const GROUP_REMOVAL_CHECK: Duration = Duration::from_millis(50);
+/// Names in one DescribeSubscriptions request.
+pub(super) const DESCRIBED_SUBSCRIPTIONS: usize = 1000;
+/// Names in one DescribeRemoteStorage request.
+pub(super) const REMOTE_TOPICS: usize = 1000;
+/// Characters of each failure in its response.
+pub(super) const DESCRIBED_FAILURE_CHARACTERS: usize = 1000;
+/// Bytes of records in one response from queues, unless the first batch is larger. They are in memory until the client reads them.
+pub(super) const QUEUE_RESPONSE_BYTES: usize = 4 << 20;
+/// How long a request waits for a queue to load, if its own wait is shorter. The queue itself gives up before.
+pub(super) const QUEUE_LOAD_WAIT: Duration = Duration::from_secs(6);
+/// For workers without a session: the time of a lock, the longest wait and the longest delay, and the records of one settlement.
+pub(crate) const QUEUE_LOCK_MS: std::ops::RangeInclusive<u64> = 1000..=3_600_000;
+pub(super) const RECEIVE_WAIT_MS: u64 = 60_000;
+pub(crate) const SETTLE_DELAY_MS: u64 = 7 * 86_400_000;
+pub(crate) const SETTLE_RECORDS: usize = 10_000;
+/// How long a request waits for the test of the bucket that it names or needs.
+pub(super) const BUCKET_TEST_WAIT: Duration = Duration::from_secs(8);
+/// A fetch that waits for the bucket pauses if one look at its partitions has taken longer than this.
+pub(super) const WIDE_FETCH_TIME: Duration = Duration::from_millis(1);
+/// Most partitions of one ListOffsets that are searched by time at once.
+pub(super) const TIME_SEARCHES: usize = 8;

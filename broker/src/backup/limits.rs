@@ -1,0 +1,25 @@
+//! Fixed limits of backups and restores, which no setting changes.
+
+use std::time::Duration;
+
+/// How often the controller's leader looks whether a backup is due, and the longest pause after one has failed.
+pub(super) const BACKUP_CHECK: Duration = Duration::from_millis(500);
+pub(super) const BACKUP_RETRY: Duration = Duration::from_secs(10);
+/// How long a check of health waits for the list of left histories and pins, and how long it then uses that list.
+pub(super) const KEPT_BACKUPS_WAIT: Duration = Duration::from_secs(1);
+pub(super) const KEPT_BACKUPS_PAUSE: Duration = Duration::from_secs(2);
+/// Coordinators that a backup or a restore asks at a time, and how long it waits for one answer.
+pub(super) const COORDINATOR_REQUESTS: usize = 16;
+pub(super) const COORDINATOR_WAIT: Duration = Duration::from_secs(10);
+/// Requests to the bucket that a restore has in flight, and the bytes of offsets that it sends a coordinator at once.
+pub(super) const RESTORE_REQUESTS: usize = 32;
+pub(super) const RESTORE_GROUP_BYTES: usize = 128 * 1024;
+/// Most offsets of a group that a restore or a mirror sets with one entry.
+pub(super) const SAVED_GROUP_OFFSETS: usize = 1000;
+/// How long a restore waits for a coordinator or for a new owner, and until a new cluster owns its folder.
+pub(super) const RESTORE_PATIENCE: Duration = Duration::from_secs(90);
+pub(super) const OWNER_WAIT: Duration = Duration::from_secs(15);
+/// Topics, users or groups that one warning of a restore names, and the clusters and deleted topics of a listing.
+pub(super) const RESTORE_SUBJECTS: usize = 10_000;
+pub(super) const LISTED_BACKUPS: usize = 1000;
+pub(super) const LISTED_DELETED_TOPICS: usize = 1000;

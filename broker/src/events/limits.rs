@@ -1,0 +1,19 @@
+//! Fixed limits of the file of events, which no setting changes.
+
+use std::time::Duration;
+
+/// Size of the file of events, and of the events in memory while it cannot be written.
+pub(super) const EVENT_FILE_BYTES: u64 = 1 << 20;
+pub(super) const UNWRITTEN_EVENT_BYTES: u64 = 128 * 1024;
+/// Events that wait for their thread.
+pub(super) const QUEUED_EVENTS: usize = 2000;
+/// The longest message or value of an event.
+pub(super) const EVENT_TEXT_BYTES: usize = 1024;
+/// Events with the same message in one period: in total, from one host or from the node itself, and warnings about one host.
+pub(super) const EVENT_PERIOD: Duration = Duration::from_secs(60);
+pub(super) const EVENTS_OF_A_KIND: usize = 500;
+pub(super) const EVENTS_OF_A_HOST: usize = 200;
+pub(super) const WARNINGS_OF_A_HOST: usize = 5;
+/// Pause between attempts to write events, and how long an ending process waits for its turn to write them.
+pub(super) const EVENT_RETRY: Duration = Duration::from_secs(5);
+pub(super) const EVENT_WRITE_WAIT: Duration = Duration::from_secs(1);

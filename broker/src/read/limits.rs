@@ -1,0 +1,40 @@
+//! Fixed limits of reads from the disk and from the bucket, which no setting changes.
+
+use std::time::Duration;
+
+/// How long a read waits for the flush of records that a single replica has acknowledged with `acks=1`.
+pub(super) const ACKNOWLEDGED_WAIT: Duration = Duration::from_secs(5);
+/// Memory for fetches of bytes that are not in the page cache, or not verified yet.
+pub(super) const COLD_BYTES: usize = 64 << 20;
+/// How far the node reads ahead of a consumer of such bytes: at most so many fetches and bytes, but at least one fetch.
+pub(super) const READ_AHEAD_FETCHES: usize = 16;
+pub(super) const READ_AHEAD_BYTES: usize = 16 << 20;
+/// Logs that are read ahead at the same time.
+pub(super) const READ_AHEADS: usize = 8;
+/// What a search by time counts as in the memory for reads from the disk.
+pub(super) const TIME_SEARCH_BYTES: usize = 2 << 20;
+/// A block from the bucket stays in memory until nobody has asked for it for the first of these times, or it has been there for
+/// the second, unless it was read to its end.
+pub(super) const REMOTE_PIN_TIME: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(60));
+/// How long a reader with more than its share keeps a new block.
+pub(super) const REMOTE_GRACE: Duration = Duration::from_millis(500);
+/// Blocks and trailers are freed when nobody has asked for them for this long.
+pub(super) const REMOTE_IDLE_TIME: Duration = Duration::from_secs(60);
+/// Readers wait this long for a block, and get an error from then on.
+pub(super) const REMOTE_FAILURE_TIME: Duration = Duration::from_secs(30);
+/// The pause between two downloads of the same block.
+pub(super) const REMOTE_RETRY: Duration = Duration::from_secs(1);
+/// How often a reader that waits for the bucket looks again, if nothing wakes it.
+pub(super) const REMOTE_CHECK: Duration = Duration::from_millis(250);
+/// Failed reads from the bucket are logged at most this often.
+pub(super) const REMOTE_LOG_INTERVAL: Duration = Duration::from_secs(60);
+/// How many blocks are downloaded before a reader comes to them.
+pub(super) const REMOTE_BLOCKS_AHEAD: usize = 3;
+/// A smaller block counts as this much in the cache, which limits their number.
+pub(super) const REMOTE_SMALLEST_BLOCK: usize = 64 << 10;
+/// Responses hold copies of small parts of blocks up to this size in all, and beyond it the blocks themselves.
+pub(super) const REMOTE_COPIED_BYTES: usize = 64 << 20;
+/// With more entries in the cache, trailers go as early as blocks may.
+pub(super) const REMOTE_TRAILERS: usize = 2000;
+/// Most entries of the cache, with the downloads that wait. Further readers wait for a place.
+pub(super) const REMOTE_ENTRIES: usize = 50_000;

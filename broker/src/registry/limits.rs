@@ -1,0 +1,12 @@
+//! Fixed limits of the schema registry, which no setting changes.
+
+use std::time::Duration;
+
+/// How long a read of the schema registry waits for the controller to confirm the node's image.
+pub(super) const REGISTRY_CATCH_UP: Duration = Duration::from_secs(2);
+/// Work on a schema of this size, with its references, takes turns apart from work on smaller ones.
+pub(super) const LARGE_SCHEMA_BYTES: usize = 16 << 10;
+/// Records of a batch that validation sorts by their schemas at a time, so that it parses each of those once.
+pub(super) const SORTED_RECORDS: usize = 100_000;
+/// For a schema that leaves out its references, so many lists of its subject's newest versions are tried.
+pub(super) const BORROWED_REFERENCES: usize = 10;

@@ -1,0 +1,20 @@
+//! Fixed limits of logins and the audit log, which no setting changes.
+
+use std::time::Duration;
+
+/// Longest session of a token, whatever it says.
+pub(super) const TOKEN_TIME: Duration = Duration::from_secs(100 * 365 * 24 * 60 * 60);
+/// Time limit for the answer of an identity provider.
+pub(super) const KEY_FILE_TIME: Duration = Duration::from_secs(10);
+/// Shortest time between two readings of its keys because of tokens that none of them has signed, and how long their logins wait.
+pub(super) const KEY_INTERVAL: Duration = Duration::from_secs(1);
+pub(super) const KEY_WAIT: Duration = Duration::from_secs(5);
+/// Number of passwords that need not be hashed again, and for how long.
+pub(super) const KNOWN_PASSWORDS: usize = 10_000;
+pub(super) const KNOWN_PASSWORD_TIME: Duration = Duration::from_secs(600);
+/// Events of the last minute that the audit log tells apart.
+pub(super) const AUDIT_EVENTS: usize = 10_000;
+/// Series of commits without a member that a node tells apart, the pause that ends one, and how many of its commits are reported.
+pub(super) const COMMIT_SERIES: usize = 50_000;
+pub(super) const COMMIT_SERIES_PAUSE: Duration = Duration::from_secs(15 * 60);
+pub(super) const RESETS_OF_A_SERIES: u32 = 3;

@@ -1,0 +1,54 @@
+//! Fixed limits of client connections, which no setting changes.
+
+use std::time::Duration;
+
+/// Requests of one connection that may be pending. Further requests wait until one is answered.
+pub(super) const PENDING_REQUESTS: usize = 128;
+/// Finished response bytes of one connection. While more are unsent, its next request waits.
+pub(super) const UNSENT_RESPONSE_BYTES: usize = 1 << 20;
+/// The space for a connection that fills a read of `READ_BYTES`. Batches of one read share a write.
+pub(super) const WIDE_READ_BYTES: usize = 256 * 1024;
+/// A connection keeps its buffer for the next request, unless it has grown for one that is larger than this.
+pub(super) const REUSED_BUFFER_BYTES: usize = 2 << 20;
+/// Response bytes of one connection that are gathered for one write.
+pub(super) const WRITE_BATCH_BYTES: usize = 64 << 20;
+/// A connection is closed when the client sends less than [`READ_STALL_BYTES`] of its request in this time.
+pub(crate) const READ_STALL: Duration = Duration::from_secs(15);
+/// 64 bytes per second: slower than any real link, but faster than a client that only wants to block a connection.
+pub(crate) const READ_STALL_BYTES: usize = 64 * 15;
+/// How long a request waits for memory. Bounded, because requests that hold memory may be waiting, too.
+pub(crate) const MEMORY_WAIT: Duration = Duration::from_secs(5);
+/// A connection's empty buffer is freed after this time.
+pub(super) const IDLE_BUFFER: Duration = Duration::from_secs(1);
+/// Time limits for the first byte, and for the whole TLS handshake and login of a client. Clients give up after 10 to 30 s.
+pub(super) const FIRST_BYTE_TIME: Duration = Duration::from_secs(5);
+pub(crate) const HANDSHAKE_TIME: Duration = Duration::from_secs(10);
+/// Largest TLS handshake, including the client's certificates.
+pub(super) const HANDSHAKE_BYTES: usize = 64 * 1024;
+/// Largest request before a client has logged in, and how many it may send: twice the longest login.
+pub(super) const LOGIN_REQUEST_BYTES: usize = 16 * 1024;
+pub(super) const LOGIN_REQUESTS: usize = 12;
+/// The same for tokens, which are longer than passwords: the largest token, with room for what is around it.
+pub(super) const TOKEN_REQUEST_BYTES: usize = highwater_keystore::tokens::TOKEN_BYTES + LOGIN_REQUEST_BYTES;
+/// Requests with a token above this size that a node reads at the same time. Further ones wait.
+pub(super) const LARGE_TOKEN_BYTES: usize = 64 * 1024;
+pub(super) const LARGE_TOKENS: usize = 2 * HANDSHAKES_PER_ADDRESS;
+/// How long a client has to log in again once the node reads from it, if the node did not when its session ended.
+pub(super) const LOGIN_GRACE: Duration = Duration::from_secs(2);
+/// Shortest time between two logins of a connection.
+pub(super) const LOGIN_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a connection stays open after a failed login.
+pub(super) const FAILED_LOGIN_DELAY: Duration = Duration::from_millis(100);
+/// Unfinished TLS handshakes and logins of a listener, in total and from one address. Each needs about 20 KiB.
+pub(super) const HANDSHAKES: usize = 1024;
+pub(super) const HANDSHAKES_PER_ADDRESS: usize = 64;
+/// How often the log gets the same reason for closing connections of an address before their first request, and how many it tells
+/// apart.
+pub(crate) const REJECTION_INTERVAL: Duration = Duration::from_secs(60);
+pub(super) const REJECTIONS: usize = 1000;
+/// Response bytes that are encrypted at a time.
+pub(super) const TLS_WRITE_BYTES: usize = 64 * 1024;
+/// Backlog of connections that are not accepted yet.
+pub(super) const LISTEN_BACKLOG: u32 = 1024;
+/// How long a clean stop waits for pending requests.
+pub(crate) const STOP_GRACE: Duration = Duration::from_secs(5);

@@ -1,0 +1,25 @@
+//! Fixed limits of the start and the stop of a node, which no setting changes.
+
+use std::time::Duration;
+
+/// How often a start checks whether the node is ready, and a stop whether leadership has moved.
+pub(super) const READY_CHECK: Duration = Duration::from_millis(5);
+/// How long a node that cannot start sends heartbeats, which tell its peers why. They repeat that in `cluster health`.
+pub(super) const REFUSAL_NOTICE: Duration = Duration::from_millis(300);
+/// How often a node checks whether the cluster has removed it.
+pub(super) const REMOVAL_CHECK: Duration = Duration::from_millis(250);
+/// How long a start waits for the configured topics.
+pub(super) const FIRST_TOPICS_WAIT: Duration = Duration::from_secs(5);
+/// How long a configured topic waits for enough brokers for its replicas, and how often its creation is retried.
+pub(super) const FIRST_TOPICS_BROKER_WAIT: Duration = Duration::from_secs(60);
+pub(super) const FIRST_TOPICS_RETRY: Duration = Duration::from_millis(200);
+/// How often to check whether a cluster without a secret can have one.
+pub(super) const SECRET_CHECK: Duration = Duration::from_secs(1);
+/// How often a node that enforces no security says so.
+pub(super) const ENFORCEMENT_WARNING: Duration = Duration::from_secs(60 * 60);
+/// How long a stopping node stays connected after it has transferred leadership. A client that loses its only
+/// connection starts again from its bootstrap servers, which takes librdkafka more than a second.
+pub(super) const REDIRECT_TIME: Duration = Duration::from_millis(500);
+/// Memory for indexes that were rebuilt and are not in their files yet. A segment of 1 GiB full of small batches has an
+/// index of 8 MiB.
+pub(super) const INDEX_BYTES: usize = 128 << 20;
