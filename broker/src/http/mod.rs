@@ -140,6 +140,7 @@ pub(crate) async fn serve(socket: TcpListener, certificate: Option<Arc<Certifica
     listener::accept(socket, certificate, router, port).await;
 }
 
+/// A test compares the probes with `openapi.json`.
 fn router(port: &Port) -> Router {
     let probes = Router::new()
         .route(

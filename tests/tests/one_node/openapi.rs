@@ -1,6 +1,7 @@
 //! Holds the description at `/v1/openapi.json` against the node that serves it.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 
 use highwater_tests::caller::{Answer, Caller};
 use highwater_tests::calls;
@@ -9,6 +10,9 @@ use serde_json::{Value, json};
 
 /// Keywords of a schema that restrict nothing.
 const NOTES: [&str; 5] = ["description", "default", "examples", "format", "contentEncoding"];
+
+/// The content type of records as JSON for the REST Proxy.
+const PROXY_JSON: &str = "application/vnd.kafka.json.v2+json";
 
 /// Sends requests, and checks them and their answers against the description.
 struct Api {
@@ -34,6 +38,13 @@ impl Api {
         self.description["paths"].as_object().expect("paths").iter().flat_map(methods).collect()
     }
 
+    /// Returns the operations of Highwater's own API, which have its errors and reject unknown parameters.
+    fn own_operations(&self) -> BTreeSet<String> {
+        let mut operations = self.operations();
+        operations.retain(|name| is_own(name.split_once(' ').expect("a method").1));
+        operations
+    }
+
     /// Returns the operation that a request belongs to, with its name.
     fn operation(&self, method: &str, url: &str) -> (String, &Value) {
         let parts: Vec<&str> = url.split('?').next().expect("a path").split('/').collect();
@@ -54,15 +65,26 @@ impl Api {
     /// Sends a request. Returns its answer, and what the description says about the body of that.
     #[track_caller]
     fn send(&mut self, method: &str, url: &str, body: &Value, status: u16) -> (Answer, Value) {
-        let answer =
-            if body.is_null() { self.http.begin(method, url).answer() } else { self.http.post(url, &body.to_string()) };
         let (name, operation) = self.operation(method, url);
+        let bodies = &operation["requestBody"]["content"];
+        let content_type = if bodies.get(PROXY_JSON).is_some() { PROXY_JSON } else { "application/json" };
+
+        let answer = if body.is_null() {
+            self.http.begin(method, url).answer()
+        } else {
+            let text = body.to_string();
+            let caller = self.http.with("Content-Type", content_type).with("Content-Length", &text.len().to_string());
+            let mut request = caller.begin(method, url);
+            request.write(text.as_bytes());
+            request.answer()
+        };
         assert_eq!(answer.status, status, "{method} {url}");
         if status == 200 && !body.is_null() {
-            self.check(&operation["requestBody"]["content"]["application/json"]["schema"], body);
+            self.check(&bodies[content_type]["schema"], body);
         }
 
-        let response = self.resolve(&operation["responses"][status.to_string()]);
+        let responses = &operation["responses"];
+        let response = self.resolve(responses.get(status.to_string()).unwrap_or(&responses["default"]));
         assert!(response["description"].is_string(), "{name} has no status {status}");
         let content = answer.header("content-type").map_or(&Value::Null, |kind| &response["content"][kind]).clone();
         assert_eq!(content.is_null(), response["content"].is_null(), "{name}: {:?}", answer.header("content-type"));
@@ -74,7 +96,7 @@ impl Api {
     #[track_caller]
     fn call(&mut self, method: &str, url: &str, body: Value, status: u16) -> Value {
         let (answer, content) = self.send(method, url, &body, status);
-        if answer.header("content-type") != Some("application/json") {
+        if !answer.header("content-type").is_some_and(|kind| kind.ends_with("json")) {
             return Value::Null;
         }
         let answer = answer.json(status);
@@ -156,9 +178,24 @@ fn type_of(value: &Value) -> &'static str {
     }
 }
 
+/// Whether a path belongs to Highwater's own API. The others follow Confluent's servers, or are for orchestrators.
+fn is_own(path: &str) -> bool {
+    path.starts_with("/v1/") && path != "/v1/metadata/id"
+}
+
 /// Returns a URL of an operation.
 fn url_of(path: &str) -> String {
-    let values = [("{topic}", "t"), ("{partition}", "0"), ("{offset}", "0"), ("{group}", "g")];
+    let values = [
+        ("{topic}", "t"),
+        ("{partition}", "0"),
+        ("{offset}", "0"),
+        ("{group}", "g"),
+        ("{subject}", "s"),
+        ("{version}", "1"),
+        ("{id}", "1"),
+        ("{guid}", "00000000-0000-0000-0000-000000000000"),
+        ("{resource}", "t"),
+    ];
     values.iter().fold(path.to_owned(), |path, (name, value)| path.replace(name, value))
 }
 
@@ -166,6 +203,69 @@ fn url_of(path: &str) -> String {
 fn listed(error: &Value, after: &str) -> BTreeSet<String> {
     let (_, list) = error["message"].as_str().and_then(|text| text.split_once(after)).expect("a list");
     list.split(", ").filter(|item| *item != "none").map(str::to_owned).collect()
+}
+
+/// Returns a file of the node's HTTP server.
+fn server_source(name: &str) -> String {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../broker/src/http");
+    std::fs::read_to_string(folder.join(name)).expect("a source file")
+}
+
+/// Returns the routes that a file adds with `.route("PATH", METHOD(..))`. Those for `any` method only explain what is missing.
+fn added_routes(source: &str) -> Vec<String> {
+    let mut routes = Vec::new();
+    for call in source.split(".route(").skip(1) {
+        let (path, rest) = call.split_once(',').expect("two arguments");
+        let (method, _) = rest.trim_start().split_once('(').expect("a method");
+        if method != "any" {
+            routes.push(format!("{} {}", method.to_uppercase(), path.trim().trim_matches('"')));
+        }
+    }
+    routes
+}
+
+/// Returns the routes of the schema registry, which matches them with patterns such as `("GET", ["subjects", subject])`.
+fn matched_routes(source: &str) -> Vec<String> {
+    let (_, function) = source.split_once("async fn route(").expect("the function");
+    let (function, _) = function.split_once("\n}\n").expect("its end");
+
+    let mut routes = Vec::new();
+    for line in function.lines() {
+        let Some(pattern) = line.trim_start().strip_prefix("(\"") else { continue };
+        let (method, rest) = pattern.split_once("\", [").expect("a method");
+        let (parts, _) = rest.split_once(']').expect("a path");
+
+        let mut route = format!("{method} ");
+        for part in parts.split(", ") {
+            route.push('/');
+            route.push_str(if part.starts_with('"') { part.trim_matches('"') } else { "{}" });
+        }
+        routes.push(route);
+    }
+    routes
+}
+
+/// Replaces each placeholder of a route by `{}`.
+fn without_names(route: &str) -> String {
+    let parts: Vec<&str> = route.split('/').map(|part| if part.starts_with('{') { "{}" } else { part }).collect();
+    parts.join("/")
+}
+
+/// No answer of the node lists these routes, so they are read from its source. The console's routes are not public.
+#[test]
+fn the_router_has_exactly_the_described_routes_beside_the_own_api() {
+    let mut routes = added_routes(&server_source("mod.rs"));
+    routes.extend(added_routes(&server_source("records/rest_proxy.rs")));
+    routes.extend(matched_routes(&server_source("registry/mod.rs")));
+    // Only the second port, which has nothing but the registry, passes this path to it.
+    routes.retain(|route| route != "GET /");
+    let routes: BTreeSet<String> = routes.iter().map(|route| without_names(route)).collect();
+
+    let node = LoginNode::start(&[]);
+    let api = Api::of(&node);
+    let others = &api.operations() - &api.own_operations();
+    let described: BTreeSet<String> = others.iter().map(|route| without_names(route)).collect();
+    assert_eq!(routes, described);
 }
 
 #[test]
@@ -176,9 +276,12 @@ fn the_node_has_exactly_the_described_routes_and_parameters() {
     let routes = listed(&api.http.get("/v1/none").json(404), "the routes are ");
     let words = [("/TOPIC", "/{topic}"), ("/N/", "/{partition}/"), ("/OFFSET", "/{offset}"), ("/GROUP", "/{group}")];
     let template = |route: String| words.iter().fold(route, |route, (word, name)| route.replace(word, name));
-    assert_eq!(routes.into_iter().map(template).collect::<BTreeSet<_>>(), api.operations());
+    assert_eq!(routes.into_iter().map(template).collect::<BTreeSet<_>>(), api.own_operations());
 
     for (path, item) in api.description["paths"].as_object().expect("paths") {
+        if !is_own(path) {
+            continue;
+        }
         for method in ["get", "post", "put", "patch", "delete"].into_iter().filter(|method| item.get(method).is_none())
         {
             api.http.begin(&method.to_uppercase(), &url_of(path)).answer().fails(405, "does not take");
@@ -188,14 +291,15 @@ fn the_node_has_exactly_the_described_routes_and_parameters() {
     for name in api.operations() {
         let (method, path) = name.split_once(' ').expect("a method");
         let (_, operation) = api.operation(method, path);
-        let parameters = operation["parameters"].as_array().into_iter().flatten().map(|one| api.resolve(one));
+        let parameters =
+            operation["parameters"].as_array().into_iter().flatten().map(|parameter| api.resolve(parameter));
         let names = |place: &str| {
             let there = parameters.clone().filter(|parameter| parameter["in"] == place);
             there.map(|parameter| parameter["name"].as_str().expect("a name").to_owned()).collect::<BTreeSet<_>>()
         };
         let in_path = path.split('/').filter_map(|part| Some(part.strip_prefix('{')?.strip_suffix('}')?.to_owned()));
         assert_eq!(names("path"), in_path.collect(), "{name}");
-        if parameters.clone().next().is_none() {
+        if !is_own(path) || parameters.clone().next().is_none() {
             continue;
         }
 
@@ -281,7 +385,53 @@ fn the_answers_of_each_operation_fit_the_description() {
             api.call(method, &url_of(path), none(), 401);
         }
     }
-    let all = api.operations().into_iter().flat_map(|name| [(name.clone(), true), (name, false)]);
+    let all = api.own_operations().into_iter().flat_map(|name| [(name.clone(), true), (name, false)]);
     let unseen: Vec<_> = all.filter(|answer| !api.seen.contains(answer)).collect();
     assert_eq!(unseen, [("GET /v1/openapi.json".to_owned(), false)]);
+}
+
+#[test]
+fn each_operation_beside_the_own_api_is_served_as_described() {
+    let node = LoginNode::start(&[("cluster.topics", "t:1:1")]);
+    let mut api = Api::of(&node);
+
+    for url in ["/topics/t", "/topics/t/partitions/0"] {
+        api.call("POST", url, json!({ "records": [{ "key": "k", "value": 1 }] }), 200);
+    }
+    api.call("POST", "/topics/missing", json!({ "records": [{ "value": 1 }] }), 404);
+
+    let schema = json!({ "schema": "\"string\"" });
+    let registered = api.call("POST", "/subjects/s/versions", schema.clone(), 200);
+    let id = registered["id"].to_string();
+    let guid = registered["guid"].as_str().expect("a GUID");
+    for url in [
+        "/subjects/other/versions",
+        "/subjects/s",
+        "/compatibility/subjects/s/versions?verbose=true",
+        "/compatibility/subjects/s/versions/1",
+    ] {
+        api.call("POST", url, schema.clone(), 200);
+    }
+    for url in ["/config", "/config/s"] {
+        api.call("PUT", url, json!({ "compatibility": "FULL" }), 200);
+    }
+    for url in ["/mode", "/mode/s"] {
+        api.call("PUT", url, json!({ "mode": "READWRITE" }), 200);
+    }
+
+    // Everything exists now, so each read succeeds.
+    for name in &api.operations() - &api.own_operations() {
+        if let Some(path) = name.strip_prefix("GET ") {
+            let url = url_of(&path.replace("{id}", &id).replace("{guid}", guid));
+            api.call("GET", &url, Value::Null, 200);
+        }
+    }
+    api.call("GET", "/subjects/missing/versions", Value::Null, 404);
+    for url in ["/config/s", "/config", "/mode/s", "/mode", "/subjects/s/versions/1", "/subjects/other"] {
+        api.call("DELETE", url, Value::Null, 200);
+    }
+
+    let mut unseen = &api.operations() - &api.own_operations();
+    unseen.retain(|name| !api.seen.contains(&(name.clone(), true)));
+    assert_eq!(unseen, BTreeSet::new());
 }

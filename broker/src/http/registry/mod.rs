@@ -134,6 +134,7 @@ async fn answer(port: &Port, request: Request) -> Answer {
     })
 }
 
+/// A test compares these patterns with `openapi.json`.
 async fn route(call: Call, method: &str, path: &[&str]) -> Option<Answer> {
     Some(match (method, path) {
         ("GET", [""]) => Ok(reply(&json!({}))),
@@ -153,8 +154,9 @@ async fn route(call: Call, method: &str, path: &[&str]) -> Option<Answer> {
         ("GET", ["subjects", subject, "versions", number, "referencedby"]) => {
             subjects::referrers(call, subject, number).await
         }
-        ("POST", ["compatibility", "subjects", subject, "versions", number @ ..]) if number.len() <= 1 => {
-            subjects::test(call, subject, number.first().copied()).await
+        ("POST", ["compatibility", "subjects", subject, "versions"]) => subjects::test(call, subject, None).await,
+        ("POST", ["compatibility", "subjects", subject, "versions", number]) => {
+            subjects::test(call, subject, Some(number)).await
         }
         ("GET", ["schemas"]) => schemas::list(call).await,
         ("GET", ["schemas", "types"]) => Ok(reply(&Format::ALL.map(Format::name))),
@@ -164,16 +166,18 @@ async fn route(call: Call, method: &str, path: &[&str]) -> Option<Answer> {
         ("GET", ["schemas", "ids", id, "versions"]) => schemas::by_id(call, id, Part::Versions).await,
         ("GET", ["schemas", "guids", guid]) => schemas::by_guid(call, guid).await,
         ("GET", ["schemas", "guids", guid, "ids"]) => schemas::ids_of_guid(call, guid).await,
-        (_, [root @ ("config" | "mode"), subject @ ..]) if subject.len() <= 1 => {
-            let (setting, subject) =
-                (if *root == "mode" { Setting::Mode } else { Setting::Config }, subject.first().copied());
-            match method {
-                "GET" => settings::get(call, setting, subject).await,
-                "PUT" => settings::put(call, setting, subject).await,
-                "DELETE" => settings::delete(call, setting, subject).await,
-                _ => return None,
-            }
-        }
+        ("GET", ["config"]) => settings::get(call, Setting::Config, None).await,
+        ("PUT", ["config"]) => settings::put(call, Setting::Config, None).await,
+        ("DELETE", ["config"]) => settings::delete(call, Setting::Config, None).await,
+        ("GET", ["config", subject]) => settings::get(call, Setting::Config, Some(subject)).await,
+        ("PUT", ["config", subject]) => settings::put(call, Setting::Config, Some(subject)).await,
+        ("DELETE", ["config", subject]) => settings::delete(call, Setting::Config, Some(subject)).await,
+        ("GET", ["mode"]) => settings::get(call, Setting::Mode, None).await,
+        ("PUT", ["mode"]) => settings::put(call, Setting::Mode, None).await,
+        ("DELETE", ["mode"]) => settings::delete(call, Setting::Mode, None).await,
+        ("GET", ["mode", subject]) => settings::get(call, Setting::Mode, Some(subject)).await,
+        ("PUT", ["mode", subject]) => settings::put(call, Setting::Mode, Some(subject)).await,
+        ("DELETE", ["mode", subject]) => settings::delete(call, Setting::Mode, Some(subject)).await,
         _ => return None,
     })
 }
