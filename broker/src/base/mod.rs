@@ -2,6 +2,7 @@
 //! configuration or a request.
 
 pub(crate) mod actions;
+pub(crate) mod backoff;
 pub(crate) mod broad_requests;
 pub(crate) mod budget;
 pub(crate) mod by_topic;
@@ -17,6 +18,7 @@ pub(crate) mod links;
 pub(crate) mod memory_limit;
 pub(crate) mod meters;
 pub(crate) mod notifiers;
+pub(crate) mod owned_task;
 pub(crate) mod page;
 pub(crate) mod sharing;
 pub(crate) mod traffic;

@@ -4,6 +4,8 @@ use std::time::Duration;
 
 pub(crate) use highwater_outgoing::limits::{BUCKET_OBJECT_BYTES, BUCKET_SLOW_TIME};
 
+use crate::base::backoff::Backoff;
+
 /// Threads that sign and send requests to the bucket, and those that may wait for the files of a folder.
 pub(super) const BUCKET_THREADS: usize = 2;
 pub(super) const BUCKET_FILE_THREADS: usize = 32;
@@ -12,6 +14,7 @@ pub(super) const BUCKET_FILE_TIME: Duration = Duration::from_secs(30);
 /// A file of an upload to a folder is deleted once nobody has written to it for this long.
 pub(super) const BUCKET_STAGING_TIME: Duration = Duration::from_secs(3600);
 /// The first and the longest pause between two tests of a bucket that fails.
-pub(super) const BUCKET_TEST_PAUSES: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(60));
+pub(super) const BUCKET_TEST_BACKOFF: Backoff =
+    Backoff { first: Duration::from_secs(1), longest: Duration::from_secs(60) };
 /// How soon a node notices new settings of the bucket.
 pub(super) const BUCKET_SETTINGS_CHECK: Duration = Duration::from_secs(1);

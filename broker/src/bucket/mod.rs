@@ -26,7 +26,7 @@ use tokio::time::Instant;
 
 use self::counts::Counts;
 use self::folder::Folder;
-use self::limits::{BUCKET_SETTINGS_CHECK, BUCKET_TEST_PAUSES};
+use self::limits::{BUCKET_SETTINGS_CHECK, BUCKET_TEST_BACKOFF};
 use self::probe::Probe;
 use self::requests::{OpenBucket, Shared};
 use self::s3::S3;
@@ -104,15 +104,19 @@ impl Buckets {
 
     /// Tests the bucket after the start, after each change of its settings, and again for as long as the test fails.
     pub(crate) async fn watch(self: Arc<Self>) {
-        let (shortest, longest) = BUCKET_TEST_PAUSES;
-        let (mut watched, mut logged) = (Choice::default(), None);
-        let (mut pause, mut next_test) = (shortest, Instant::now());
+        let mut watched = Choice::default();
+        let mut logged = None;
+        let mut tests: u32 = 0;
+        let mut next_test = Instant::now();
         loop {
             // The first test waits too, so that its syncs do not delay the first client.
             tokio::time::sleep(BUCKET_SETTINGS_CHECK).await;
             let choice = self.choice();
             if choice != watched {
-                (watched, logged, pause, next_test) = (choice, None, shortest, Instant::now());
+                watched = choice;
+                logged = None;
+                tests = 0;
+                next_test = Instant::now();
             }
             if watched.url.is_empty() {
                 continue;
@@ -121,8 +125,8 @@ impl Buckets {
             if !self.has_passed() && next_test <= Instant::now() {
                 // The state has the result.
                 let _ = self.test(&watched).await;
-                next_test = Instant::now() + pause;
-                pause = longest.min(pause * 2);
+                next_test = Instant::now() + BUCKET_TEST_BACKOFF.pause(tests);
+                tests = tests.saturating_add(1);
             }
             let tested = self.problem().map(Err).or_else(|| self.has_passed().then_some(Ok(())));
             if let Some(result) = tested.filter(|result| logged.as_ref() != Some(result)) {

@@ -2,13 +2,16 @@
 
 use std::time::Duration;
 
+use crate::base::backoff::Backoff;
+
 /// Queues that write dead letters at a time, and the letters and bytes of one write.
 pub(super) const LETTER_WRITES: usize = 16;
 pub(super) const LETTERS_AT_ONCE: usize = 500;
 pub(super) const LETTER_BYTES: usize = 4 << 20;
 /// How long a write of dead letters may take, and the shortest and the longest pause after it has failed.
 pub(super) const LETTER_WAIT: Duration = Duration::from_secs(10);
-pub(super) const LETTER_RETRY: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(2));
+pub(super) const LETTER_BACKOFF: Backoff =
+    Backoff { first: Duration::from_millis(50), longest: Duration::from_secs(2) };
 /// Failed writes after which the node warns, and drops the letters of a group that has chosen that.
 pub(super) const DROPPED_LETTER_TRIES: u32 = 5;
 /// Producers of dead letters, and for how long they are kept without any letter.

@@ -16,7 +16,7 @@ use parking_lot::Mutex;
 use tokio::task::JoinSet;
 
 use self::destination::Destinations;
-use self::limits::{DROPPED_LETTER_TRIES, LETTER_COUNTS, LETTER_IDLE, LETTER_RETRY, LETTER_WRITES};
+use self::limits::{DROPPED_LETTER_TRIES, LETTER_BACKOFF, LETTER_COUNTS, LETTER_IDLE, LETTER_WRITES};
 use crate::base::sharing::{Hold, Pool};
 use crate::peer::PeerPort;
 use crate::queue::Queue;
@@ -103,8 +103,7 @@ impl Writer {
                 );
                 failures = 0;
             }
-            let (shortest, longest) = LETTER_RETRY;
-            tokio::time::sleep(longest.min(shortest * (1 << failures.min(16)))).await;
+            tokio::time::sleep(LETTER_BACKOFF.pause(failures)).await;
         }
     }
 

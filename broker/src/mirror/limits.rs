@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use crate::base::backoff::Backoff;
+
 /// Bytes of mirrored records that a node has fetched and not yet committed, and the smallest and the largest fetch. One batch may be
 /// larger.
 pub(super) const MIRROR_BYTES: usize = 64 << 20;
@@ -17,8 +19,9 @@ pub(super) const MIRROR_IDLE_NOTICE: Duration = Duration::from_secs(1);
 pub(super) const MIRROR_STALL_TIME: Duration = Duration::from_secs(30);
 /// How soon a node begins to copy a partition that it leads, and how often it looks for partitions to try again.
 pub(super) const MIRROR_CHECK: Duration = Duration::from_millis(100);
-/// The longest pause after a failure, and the failures in a row after which the node warns.
-pub(super) const MIRROR_LONGEST_PAUSE: Duration = Duration::from_secs(5);
+/// The pauses after failures, and the failures in a row after which the node warns.
+pub(super) const MIRROR_BACKOFF: Backoff =
+    Backoff { first: Duration::from_millis(50), longest: Duration::from_secs(5) };
 pub(super) const MIRROR_QUIET_FAILURES: u32 = 7;
 /// A source without topic ids has deleted a topic once it has lacked it for this long.
 pub(super) const MIRROR_GONE_TIME: Duration = Duration::from_secs(60);

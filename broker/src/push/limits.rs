@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use crate::base::backoff::Backoff;
+
 /// The bytes of records in the requests that a node has in flight, and the bytes of their reads.
 pub(super) const PUSH_BYTES: usize = 64 << 20;
 pub(super) const PUSH_READING_BYTES: usize = 24 << 20;
@@ -18,7 +20,7 @@ pub(super) const PUSH_ATTRIBUTES: usize = 32;
 /// Failed requests in a row after which a partition only probes its endpoint, and the longest pause between probes.
 pub(super) const PUSH_FAILURES: u32 = 20;
 pub(super) const PUSH_PROBE_PAUSE_MS: i64 = 30_000;
-/// The same number for requests whose records a working endpoint has judged, if no later record can be tried instead.
+/// Like `PUSH_FAILURES`, for requests whose records a working endpoint has judged, if no later record can be tried instead.
 pub(super) const PUSH_JUDGED_FAILURES: u32 = 300;
 /// For how long a success shows that the endpoint works, and for how long batches stay smaller after a 413.
 pub(super) const PUSH_MEMORY_MS: i64 = 600_000;
@@ -31,8 +33,8 @@ pub(super) const PUSH_QUOTA_CHECK: Duration = Duration::from_secs(1);
 /// Records that a subscription locks at a time, unless its batches need more.
 pub(super) const PUSH_TAKEN_RECORDS: usize = 500;
 /// The first and the longest pause before a partition's delivery begins again after an error of its queue.
-pub(super) const PUSH_RESTART_PAUSE: Duration = Duration::from_millis(20);
-pub(super) const PUSH_LONGEST_RESTART_PAUSE: Duration = Duration::from_secs(2);
+pub(super) const PUSH_RESTART_BACKOFF: Backoff =
+    Backoff { first: Duration::from_millis(20), longest: Duration::from_secs(2) };
 /// How long such errors have to go on until the delivery counts as stopped.
 pub(super) const PUSH_QUEUE_PATIENCE: Duration = Duration::from_secs(10);
 /// Pause between two comparisons of the deliveries with the image and the leaders.

@@ -7,12 +7,12 @@ use highwater_core::controller::image::{Image, Topic};
 use highwater_core::controller::subscriptions::Subscription;
 use highwater_node::Node;
 use tokio::sync::watch;
-use tokio::task::AbortHandle;
 use uuid::Uuid;
 
 use super::limits::PUSH_RECONCILE_PAUSE;
 use super::plan::{Instruction, Plan, Resources, obstacle, owner_of};
 use super::task;
+use crate::base::owned_task::OwnedTask;
 use crate::base::sharing::Party;
 use crate::feature_state::deliveries::TopicDelivery;
 use crate::shell::Shell;
@@ -66,16 +66,7 @@ struct TopicTasks {
     instructions: watch::Sender<Instruction>,
     /// The revision, the security epoch and `share.version` for which the instruction was checked.
     checked: Option<(u64, u64, i16)>,
-    tasks: BTreeMap<i32, Task>,
-}
-
-/// Dropping it ends the task.
-struct Task(AbortHandle);
-
-impl Drop for Task {
-    fn drop(&mut self) {
-        self.0.abort();
-    }
+    tasks: BTreeMap<i32, OwnedTask>,
 }
 
 impl Supervisor {
@@ -176,7 +167,7 @@ impl TopicTasks {
                 self.delivery.add_partition(partition, shell.clock().wall.0);
                 let task =
                     task::run(Arc::clone(shell), partition, Arc::clone(&self.delivery), self.instructions.subscribe());
-                Task(tokio::spawn(task).abort_handle())
+                OwnedTask::spawn(task)
             });
         }
     }

@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout};
 
 use super::driver::Driver;
 use super::intake::Source;
-use super::limits::{PUSH_LONGEST_RESTART_PAUSE, PUSH_QUEUE_PATIENCE, PUSH_RESTART_PAUSE};
+use super::limits::{PUSH_QUEUE_PATIENCE, PUSH_RESTART_BACKOFF};
 use super::pacing::Pacing;
 use super::plan::{Instruction, Plan};
 use crate::feature_state::deliveries::TopicDelivery;
@@ -59,7 +59,8 @@ async fn deliver(
 ) {
     let mut pacing = Pacing::new(plan.settings.retry);
     let mut skips_backoff = is_changed;
-    let (mut failing_since, mut pause) = (None, PUSH_RESTART_PAUSE);
+    let mut failing_since = None;
+    let mut restarts: u32 = 0;
     let mut is_stopped = false;
     loop {
         let started = Instant::now();
@@ -83,7 +84,8 @@ async fn deliver(
         // An election takes a moment, and is nothing to report.
         skips_backoff &= !has_worked;
         if has_worked || started.elapsed() >= PUSH_QUEUE_PATIENCE {
-            (failing_since, pause) = (None, PUSH_RESTART_PAUSE);
+            failing_since = None;
+            restarts = 0;
         }
         is_stopped = failing_since.get_or_insert_with(Instant::now).elapsed() >= PUSH_QUEUE_PATIENCE;
         if is_stopped {
@@ -91,10 +93,10 @@ async fn deliver(
             plan.delivery.set_state(partition, DeliveryState::Stopped, 0, shell.clock().wall.0);
         }
 
-        if timeout(pause, next.changed()).await.is_ok() {
+        if timeout(PUSH_RESTART_BACKOFF.pause(restarts), next.changed()).await.is_ok() {
             return;
         }
-        pause = (pause * 2).min(PUSH_LONGEST_RESTART_PAUSE);
+        restarts = restarts.saturating_add(1);
     }
 }
 

@@ -11,13 +11,14 @@ use highwater_core::data::mirror::{Stop, StopReason};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::mirror::CopyState;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
-use tokio::task::{AbortHandle, JoinSet};
+use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::link::{self, Shared};
 use super::partition::{LedPartition, Setback, check_code};
+use crate::base::owned_task::OwnedTask;
 use crate::mirror::Source;
-use crate::mirror::limits::{MIRROR_CHECK, MIRROR_GONE_TIME, MIRROR_LONGEST_PAUSE, MIRROR_QUIET_FAILURES};
+use crate::mirror::limits::{MIRROR_BACKOFF, MIRROR_CHECK, MIRROR_GONE_TIME, MIRROR_QUIET_FAILURES};
 use crate::shell::Shell;
 
 /// The task for one revision of a mirror. Dropping it ends that task and its links.
@@ -25,7 +26,7 @@ use crate::shell::Shell;
 /// Its channels need no limits, because each partition is in one place.
 pub(super) struct Router {
     inbox: UnboundedSender<(LedPartition, Step)>,
-    task: AbortHandle,
+    _task: OwnedTask,
 }
 
 /// What a partition needs next.
@@ -49,18 +50,12 @@ impl Router {
             links: BTreeMap::new(),
             running: JoinSet::new(),
         };
-        Self { inbox, task: tokio::spawn(task.run(arrivals)).abort_handle() }
+        Self { inbox, _task: OwnedTask::spawn(task.run(arrivals)) }
     }
 
     pub(super) fn add(&self, partition: LedPartition, step: Step) {
         // If the task has panicked, the supervisor notices that the partition is gone.
         drop(self.inbox.send((partition, step)));
-    }
-}
-
-impl Drop for Router {
-    fn drop(&mut self) {
-        self.task.abort();
     }
 }
 
@@ -229,9 +224,9 @@ async fn local_step(shell: &Shell, mirror: &str, partition: &LedPartition, step:
 
 /// Counts a failure, and returns when to try again.
 fn next_try(partition: &mut LedPartition) -> Instant {
-    let pause = (MIRROR_CHECK / 2).saturating_mul(2_u32.saturating_pow(partition.failures));
+    let pause = MIRROR_BACKOFF.pause(partition.failures);
     partition.failures = partition.failures.saturating_add(1);
-    Instant::now() + pause.min(MIRROR_LONGEST_PAUSE)
+    Instant::now() + pause
 }
 
 /// Only without ids does the log have to remember that a topic was deleted. With them, each look at the source shows it again.

@@ -1,0 +1,18 @@
+//! A task that ends with its owner.
+
+use tokio::task::AbortHandle;
+
+/// Dropping it ends the task.
+pub(crate) struct OwnedTask(AbortHandle);
+
+impl OwnedTask {
+    pub(crate) fn spawn(task: impl Future<Output = ()> + Send + 'static) -> Self {
+        Self(tokio::spawn(task).abort_handle())
+    }
+}
+
+impl Drop for OwnedTask {
+    fn drop(&mut self) {
+        self.0.abort();
+    }
+}
