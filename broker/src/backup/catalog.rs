@@ -19,6 +19,38 @@ use super::{Rejection, Restore, bucket_failed};
 /// How many backups a listing has in memory at a time.
 const READ_AT_ONCE: usize = 4;
 
+/// What a listing says about a cluster.
+#[derive(Clone, Copy)]
+enum ClusterState {
+    Damaged,
+    TakenOver,
+    Own,
+    NoBackup,
+    HalfRestored,
+    /// It has missed no backup so far, so it may be running.
+    Recent,
+    Stopped,
+}
+
+impl ClusterState {
+    /// Returns its name in a response.
+    fn name(self) -> &'static str {
+        match self {
+            Self::Damaged => "damaged",
+            Self::TakenOver => "taken_over",
+            Self::Own => "own",
+            Self::NoBackup => "no_backup",
+            Self::HalfRestored => "half_restored",
+            Self::Recent => "recent",
+            Self::Stopped => "stopped",
+        }
+    }
+
+    fn row(self, cluster_id: Uuid) -> BackedUpCluster {
+        BackedUpCluster { cluster_id, state: self.name().to_owned(), ..BackedUpCluster::default() }
+    }
+}
+
 /// A topic that may have records in the bucket.
 pub(super) struct Candidate {
     pub(super) topic: SavedTopic,
@@ -65,7 +97,6 @@ impl Restore {
     }
 
     async fn describe(&self, cluster_id: Uuid) -> Result<BackedUpCluster, BucketError> {
-        let named = |state: &str| BackedUpCluster { cluster_id, state: state.to_owned(), ..BackedUpCluster::default() };
         let index = Index::list(&*self.bucket, cluster_id).await?;
         let read = async {
             let backup = index.state(&*self.bucket, RestorePoint::default()).await?;
@@ -73,17 +104,17 @@ impl Restore {
             Ok((backup, groups, self.successor(cluster_id).await?))
         };
         let (backup, groups, successor) = match read.await {
-            Err(BucketError::Damaged(_)) => return Ok(named("damaged")),
+            Err(BucketError::Damaged(_)) => return Ok(ClusterState::Damaged.row(cluster_id)),
             read => read?,
         };
 
         let state = match &backup {
-            _ if successor.is_some() => "taken_over",
-            _ if cluster_id == self.shell.image().cluster_id => "own",
-            None => "no_backup",
-            Some(backup) if backup.state.is_restoring => "half_restored",
-            Some(backup) if backup.is_recent(self.shell.clock().wall.0) => "recent",
-            Some(_) => "stopped",
+            _ if successor.is_some() => ClusterState::TakenOver,
+            _ if cluster_id == self.shell.image().cluster_id => ClusterState::Own,
+            None => ClusterState::NoBackup,
+            Some(backup) if backup.state.is_restoring => ClusterState::HalfRestored,
+            Some(backup) if backup.is_recent(self.shell.clock().wall.0) => ClusterState::Recent,
+            Some(_) => ClusterState::Stopped,
         };
         let count = |number: usize| i32::try_from(number).unwrap_or(i32::MAX);
         let mut cluster = BackedUpCluster {
@@ -92,7 +123,7 @@ impl Restore {
             taken_over_by: successor.unwrap_or_default(),
             topics: count(backup.map_or(0, |backup| backup.state.topics.len())),
             groups: count(groups.coordinators.iter().map(|coordinator| coordinator.groups.len()).sum()),
-            ..named(state)
+            ..state.row(cluster_id)
         };
         self.describe_kept(&index, &mut cluster).await?;
         Ok(cluster)

@@ -35,12 +35,10 @@ use self::limits::OWNER_WAIT;
 pub(crate) use self::lost_offsets::LostOffsets;
 pub(crate) use self::report::Report;
 pub(crate) use self::writer::back_up;
+use crate::base::Rejection;
 use crate::base::actions::Actions;
 use crate::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
 use crate::shell::Shell;
-
-/// Why a restore has failed: the error code of the response, and a message.
-pub(crate) type Rejection = (ErrorCode, String);
 
 /// One request of `highwater restore`.
 pub(crate) struct Restore {

@@ -23,6 +23,11 @@ pub(crate) mod page;
 pub(crate) mod sharing;
 pub(crate) mod traffic;
 
+use highwater_protocol::error_code::ErrorCode;
+
+/// Why a request has failed: the error code of its response, and a message for a person.
+pub(crate) type Rejection = (ErrorCode, String);
+
 pub(crate) fn random() -> u64 {
     getrandom::u64().expect("the operating system gives random numbers")
 }

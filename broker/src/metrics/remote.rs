@@ -1,5 +1,6 @@
 //! Metrics of tiered storage and backups.
 
+use highwater_node::tiering::Ownership;
 use highwater_protocol::message::describe_remote_storage_response::{DescribedBucket, RemotePartition, RemoteTopic};
 
 use super::labels;
@@ -11,7 +12,8 @@ pub(super) fn write(page: &mut Page, shell: &Shell) {
     let image = shell.image();
     let view = RemoteView::new(shell, &image);
     let (bucket, topics) = (view.bucket(), view.topics().collect::<Vec<_>>());
-    write_bucket(page, &bucket, &topics);
+    let is_owned = shell.node.bucket_status().ownership == Ownership::Ours;
+    write_bucket(page, &bucket, is_owned, &topics);
     write_partitions(page, &topics);
 
     let lacks_objects = usize::from(shell.node.missing_objects().is_some());
@@ -34,14 +36,14 @@ pub(super) fn write(page: &mut Page, shell: &Shell) {
 }
 
 /// A node that neither has nor needs a bucket writes no samples, so that no alert fires.
-fn write_bucket(page: &mut Page, bucket: &DescribedBucket, topics: &[RemoteTopic]) {
+fn write_bucket(page: &mut Page, bucket: &DescribedBucket, is_owned: bool, topics: &[RemoteTopic]) {
     let node = [(String::new(), ())];
     page.each("highwater_bucket_usable", "1 if this node has a bucket, and can use it.", &node, |()| {
         let is_usable = bucket.url.is_some() && bucket.problem.is_none();
         (bucket.url.is_some() || bucket.is_needed).then_some(i64::from(is_usable))
     });
     page.each("highwater_bucket_owned", "1 if the bucket names this cluster as its owner.", &node, |()| {
-        bucket.url.as_ref().map(|_| i64::from(bucket.ownership == "ours"))
+        bucket.url.is_some().then_some(i64::from(is_owned))
     });
 
     let has_backups = bucket.backup_interval_ms >= 0;

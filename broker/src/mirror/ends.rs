@@ -9,13 +9,12 @@ use highwater_core::controller::image::Image;
 use highwater_core::controller::mirrors::Mirror;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::DescribeMirrorsRequest;
-use highwater_protocol::message::describe_mirrors_response::{DescribedMirror, MirrorFinding, MirroredPartition};
+use highwater_protocol::message::describe_mirrors_response::{DescribedMirror, MirroredPartition};
 use highwater_protocol::mirror::Severity;
 
 use super::Source;
 use super::limits::PROMOTION_REPORT_WAIT;
-use crate::feature_state::mirrors::SOURCE;
-use crate::feature_state::mirrors::findings::concerns;
+use crate::feature_state::mirrors::findings::{FindingKind, concerns_topics};
 use crate::shell::Shell;
 
 /// Something for each topic and partition.
@@ -35,11 +34,15 @@ async fn descriptions(shell: &Shell, mirror: &Mirror) -> Result<Vec<DescribedMir
 
 /// Fails if the last passes have left out something that these topics need.
 pub(super) async fn check_findings(shell: &Shell, mirror: &Mirror, topics: &[String]) -> Result<(), String> {
-    let mut findings = descriptions(shell, mirror).await?.into_iter().flat_map(|mirror| mirror.findings);
-    let blocks = |one: &MirrorFinding| {
-        (one.severity == Severity::Blocking.number() || one.kind == SOURCE) && concerns(&one.name, &one.kind, topics)
-    };
-    findings.find(blocks).map_or(Ok(()), |finding| Err(finding.message))
+    // Other nodes send the names of kinds, and a newer release may have more of them.
+    for finding in descriptions(shell, mirror).await?.into_iter().flat_map(|mirror| mirror.findings) {
+        let blocks = finding.severity == Severity::Blocking.number() || finding.kind == FindingKind::Source.name();
+        let is_relevant = finding.kind != FindingKind::Topic.name() || concerns_topics(&finding.name, topics);
+        if blocks && is_relevant {
+            return Err(finding.message);
+        }
+    }
+    Ok(())
 }
 
 /// Returns what the leaders report. The partitions of a node that does not answer are missing.

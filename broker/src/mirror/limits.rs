@@ -7,7 +7,8 @@ use crate::base::backoff::Backoff;
 /// Bytes of mirrored records that a node has fetched and not yet committed, and the smallest and the largest fetch. One batch may be
 /// larger.
 pub(super) const MIRROR_BYTES: usize = 64 << 20;
-pub(super) const MIRROR_FETCH_BYTES: (usize, usize) = (16 << 10, 8 << 20);
+pub(super) const MIRROR_MIN_FETCH_BYTES: usize = 16 << 10;
+pub(super) const MIRROR_MAX_FETCH_BYTES: usize = 8 << 20;
 /// How long the source may wait for records, and the shortest time between two fetches that bring none.
 pub(super) const MIRROR_FETCH_WAIT: Duration = Duration::from_millis(500);
 pub(super) const MIRROR_IDLE_PAUSE: Duration = Duration::from_millis(10);

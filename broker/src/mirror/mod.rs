@@ -22,12 +22,10 @@ use highwater_protocol::error_code::ErrorCode;
 
 pub(crate) use self::records::copy_records;
 pub(crate) use self::source::Source;
+use crate::base::Rejection;
 use crate::base::actions::Actions;
 use crate::base::limits::CONTROLLER_WAIT;
 use crate::shell::Shell;
-
-/// An error code, and a message for the operator.
-pub(crate) type Rejection = (ErrorCode, String);
 
 /// Has the controller change a mirror. Completes once this node's image includes the result.
 pub(crate) async fn edit(shell: &Arc<Shell>, mirror: &Mirror, action: Action) -> Result<Reply, Rejection> {

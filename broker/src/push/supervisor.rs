@@ -60,13 +60,21 @@ struct Supervisor {
 
 /// The tasks of one subscription for one topic.
 struct TopicTasks {
-    /// The names of both.
-    names: (String, String),
+    subscription_name: String,
+    topic_name: String,
     delivery: Arc<TopicDelivery>,
     instructions: watch::Sender<Instruction>,
-    /// The revision, the security epoch and `share.version` for which the instruction was checked.
-    checked: Option<(u64, u64, i16)>,
+    checked: Option<CheckedVersions>,
     tasks: BTreeMap<i32, OwnedTask>,
+}
+
+/// The versions for which an instruction was checked.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct CheckedVersions {
+    /// That of the subscription.
+    revision: u64,
+    security_epoch: u64,
+    share_version: i16,
 }
 
 impl Supervisor {
@@ -91,7 +99,7 @@ impl Supervisor {
     }
 
     fn remove_deleted(&mut self, image: &Image) {
-        self.topics.retain(|(id, topic_id), TopicTasks { names: (name, topic), .. }| {
+        self.topics.retain(|(id, topic_id), TopicTasks { subscription_name: name, topic_name: topic, .. }| {
             let is_subscribed = image.subscription(name).is_some_and(|now| now.id == *id && now.topics.contains(topic));
             let stays = is_subscribed && image.topic_by_id(*topic_id).is_some();
             if !stays {
@@ -105,7 +113,8 @@ impl Supervisor {
 impl TopicTasks {
     fn new(shell: &Shell, subscription: &Subscription, topic: &Topic) -> Self {
         Self {
-            names: (subscription.name.clone(), topic.name.clone()),
+            subscription_name: subscription.name.clone(),
+            topic_name: topic.name.clone(),
             delivery: shell.deliveries.open(&subscription.name, &topic.name),
             instructions: watch::Sender::new(Instruction::Pause),
             checked: None,
@@ -122,7 +131,11 @@ impl TopicTasks {
         topic: &Topic,
         resources: Arc<Resources>,
     ) {
-        let versions = (subscription.revision, image.security.epoch, image.share_version());
+        let versions = CheckedVersions {
+            revision: subscription.revision,
+            security_epoch: image.security.epoch,
+            share_version: image.share_version(),
+        };
         let before = self.checked.replace(versions);
         if before == Some(versions) {
             return;
@@ -137,7 +150,7 @@ impl TopicTasks {
         }
 
         let is_delivering = matches!(*self.instructions.borrow(), Instruction::Deliver(_));
-        if is_delivering && before.is_some_and(|(revision, ..)| revision == subscription.revision) {
+        if is_delivering && before.is_some_and(|before| before.revision == subscription.revision) {
             return;
         }
         let settings = subscription.settings.clone().expect("settings that do not parse are an obstacle");

@@ -119,12 +119,16 @@ pub(crate) struct Queue {
 }
 
 /// Ends a wait in the machine when its future is dropped.
-struct WaitGuard<'a>(&'a Queue, Option<u64>);
+struct WaitGuard<'a> {
+    queue: &'a Queue,
+    /// `None` once the machine has answered.
+    waiter: Option<u64>,
+}
 
 impl Drop for WaitGuard<'_> {
     fn drop(&mut self) {
-        if let Some(waiter) = self.1 {
-            drop(self.0.ask(Action::EndWait(waiter)));
+        if let Some(waiter) = self.waiter {
+            drop(self.queue.ask(Action::EndWait(waiter)));
         }
     }
 }
@@ -183,9 +187,9 @@ impl Queue {
 
     async fn wait_for(&self, for_records: bool) -> Result<(), QueueError> {
         let waiter = self.queues.new_number();
-        let mut guard = WaitGuard(self, Some(waiter));
+        let mut guard = WaitGuard { queue: self, waiter: Some(waiter) };
         let reply = self.ask(Action::Wait { waiter, for_records }).await;
-        guard.1 = None;
+        guard.waiter = None;
         reply.map(drop)
     }
 

@@ -13,9 +13,10 @@ pub(super) const READ_AHEAD_BYTES: usize = 16 << 20;
 pub(super) const READ_AHEADS: usize = 8;
 /// What a search by time counts as in the memory for reads from the disk.
 pub(super) const TIME_SEARCH_BYTES: usize = 2 << 20;
-/// A block from the bucket stays in memory until nobody has asked for it for the first of these times, or it has been there for
-/// the second, unless it was read to its end.
-pub(super) const REMOTE_PIN_TIME: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(60));
+/// A block from the bucket that was not read to its end stays in memory until nobody has asked for it for this long.
+pub(super) const REMOTE_PIN_TIME: Duration = Duration::from_secs(5);
+/// The longest time for which such a block is sure to stay, however often readers ask for it.
+pub(super) const REMOTE_LONGEST_PIN_TIME: Duration = Duration::from_secs(60);
 /// How long a reader with more than its share keeps a new block.
 pub(super) const REMOTE_GRACE: Duration = Duration::from_millis(500);
 /// Blocks and trailers are freed when nobody has asked for them for this long.

@@ -10,7 +10,8 @@ use highwater_protocol::message::{RestoreBackupRequest, RestoreBackupResponse};
 
 use crate::api::request::changes::{Change, ChangeRequest, change, topic_resource};
 use crate::api::request::{Answer, RequestContext};
-use crate::backup::{Rejection, Restore, make_step};
+use crate::backup::{Restore, make_step};
+use crate::base::Rejection;
 use crate::base::actions::Actions;
 use crate::security::access::Resource;
 

@@ -9,6 +9,7 @@ use highwater_protocol::message::incremental_alter_configs_request::{AlterConfig
 use tracing::level_filters::LevelFilter;
 
 use crate::api::request::rights::{Rights, missing_right};
+use crate::base::Rejection;
 use crate::events::log_levels::{self, LOGGERS};
 use crate::security::access::Resource;
 
@@ -18,8 +19,6 @@ const SOURCE: i8 = 6;
 
 const SET: i8 = 0;
 const DELETE: i8 = 1;
-
-type Rejection = (ErrorCode, String);
 
 pub(super) fn describe(
     rights: &Rights<'_>,

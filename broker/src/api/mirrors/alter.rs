@@ -12,11 +12,12 @@ use tokio::time::Instant;
 use super::{require, settings};
 use crate::api::request::changes::{Change, ChangeRequest, change};
 use crate::api::request::{Answer, RequestContext};
+use crate::base::Rejection;
 use crate::base::actions::Actions;
 use crate::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
 use crate::mirror::promotion::Attempt;
 use crate::mirror::settings::without_secrets;
-use crate::mirror::{self, Rejection, Source};
+use crate::mirror::{self, Source};
 use crate::shell::Shell;
 
 pub(crate) fn handle(context: &RequestContext, request: AlterMirrorsRequest, _: &mut Actions) -> Answer {

@@ -8,9 +8,10 @@ use highwater_protocol::message::{DescribeMirrorsRequest, DescribeMirrorsRespons
 
 use super::require;
 use crate::api::request::{Answer, RequestContext};
+use crate::base::Rejection;
 use crate::base::actions::Actions;
 use crate::feature_state::mirrors::findings::Finding;
-use crate::mirror::{Rejection, settings};
+use crate::mirror::settings;
 use crate::shell::Shell;
 
 pub(crate) fn handle(context: &RequestContext, request: DescribeMirrorsRequest, _: &mut Actions) -> Answer {
@@ -58,5 +59,5 @@ fn described(shell: &Shell, image: &Image, mirror: &Mirror, has_partitions: bool
 }
 
 fn finding(Finding { severity, kind, name, message, .. }: Finding) -> MirrorFinding {
-    MirrorFinding { severity: severity.number(), kind: kind.to_owned(), name, message }
+    MirrorFinding { severity: severity.number(), kind: kind.name().to_owned(), name, message }
 }

@@ -8,7 +8,7 @@ use highwater_client::embedded::explain_denial;
 use highwater_protocol::acl::Operation;
 
 use crate::api::request::RequestContext;
-use crate::mirror::Rejection;
+use crate::base::Rejection;
 use crate::security::access::Resource;
 
 /// Checks a right on the cluster. A mirror may create any topic and any ACL, so no smaller right will do.

@@ -8,11 +8,12 @@ use highwater_protocol::message::alter_mirrors_response::AlterFinding;
 use highwater_protocol::message::{AlterMirrorsRequest, AlterMirrorsResponse};
 use highwater_protocol::mirror::Severity;
 
+use crate::base::Rejection;
 use crate::feature_state::mirrors::findings::Finding;
 use crate::feature_state::mirrors::{REGISTRY, SOURCE};
 use crate::mirror::settings::{self, side_of};
 use crate::mirror::state::{self, Report};
-use crate::mirror::{self, Rejection, Source};
+use crate::mirror::{self, Source};
 use crate::shell::Shell;
 
 pub(super) async fn create(
@@ -43,7 +44,7 @@ fn add_report(report: Report, response: &mut AlterMirrorsResponse) {
     let count = |count: Option<usize>| count.map_or(-1, |count| count as i32);
     let finding = |Finding { severity, kind, name, message, .. }| AlterFinding {
         severity: severity.number(),
-        kind: kind.to_owned(),
+        kind: kind.name().to_owned(),
         name,
         message,
     };

@@ -4,7 +4,4 @@ pub(super) mod alter;
 mod creation;
 pub(super) mod describe;
 
-use highwater_protocol::error_code::ErrorCode;
-
-/// Kafka's error code, and a message.
-type Rejection = (ErrorCode, String);
+use crate::base::Rejection;

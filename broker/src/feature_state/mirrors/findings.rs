@@ -12,8 +12,7 @@ use crate::feature_state::limits::{MIRROR_FINDING_BYTES, MIRROR_FINDINGS};
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Finding {
     pub(crate) severity: Severity,
-    /// What sort of thing it is about, as in `topic`.
-    pub(crate) kind: &'static str,
+    pub(crate) kind: FindingKind,
     /// Which one, or nothing if it is about several.
     pub(crate) name: String,
     /// A whole statement, which needs neither kind nor name beside it.
@@ -22,8 +21,53 @@ pub(crate) struct Finding {
     pub(crate) left_out: Option<Holding>,
 }
 
+/// What sort of thing a finding is about. Lists have this order, which is that of the names.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum FindingKind {
+    Acl,
+    Feature,
+    Group,
+    Limit,
+    LocalAcl,
+    Pattern,
+    Quota,
+    Retention,
+    Right,
+    Schema,
+    Setting,
+    Source,
+    Space,
+    Subscription,
+    Topic,
+    User,
+}
+
+impl FindingKind {
+    /// Returns its name in a response.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Acl => "acl",
+            Self::Feature => "feature",
+            Self::Group => "group",
+            Self::Limit => "limit",
+            Self::LocalAcl => "local acl",
+            Self::Pattern => "pattern",
+            Self::Quota => "quota",
+            Self::Retention => "retention",
+            Self::Right => "right",
+            Self::Schema => "schema",
+            Self::Setting => "setting",
+            Self::Source => "source",
+            Self::Space => "space",
+            Self::Subscription => "subscription",
+            Self::Topic => "topic",
+            Self::User => "user",
+        }
+    }
+}
+
 impl Finding {
-    pub(crate) fn new(severity: Severity, kind: &'static str, name: &str, message: &str) -> Self {
+    pub(crate) fn new(severity: Severity, kind: FindingKind, name: &str, message: &str) -> Self {
         let cut = |text: &str| text[..text.floor_char_boundary(MIRROR_FINDING_BYTES)].to_owned();
         Self { severity, kind, name: cut(name), message: cut(message), left_out: None }
     }
@@ -42,31 +86,37 @@ impl PartialOrd for Finding {
     }
 }
 
-/// Whether a finding matters to some topics. None stands for all.
-pub(crate) fn concerns(name: &str, kind: &str, topics: &[String]) -> bool {
-    kind != "topic" || topics.is_empty() || topics.iter().any(|topic| topic == name)
+/// Whether a finding about the topic of this name matters to some topics. An empty list stands for all.
+pub(crate) fn concerns_topics(name: &str, topics: &[String]) -> bool {
+    topics.is_empty() || topics.iter().any(|topic| topic == name)
 }
 
 /// The findings of one pass. Of each severity and kind it keeps the first in their order, and counts the others.
 #[derive(Default)]
-pub(crate) struct Findings(BTreeMap<(Severity, &'static str), (BTreeSet<Finding>, usize)>);
+pub(crate) struct Findings(BTreeMap<(Severity, FindingKind), FindingsOfKind>);
+
+#[derive(Default)]
+struct FindingsOfKind {
+    kept: BTreeSet<Finding>,
+    unlisted: usize,
+}
 
 impl Findings {
     pub(crate) fn add(&mut self, finding: Finding) {
-        let (kept, left_out) = self.0.entry((finding.severity, finding.kind)).or_default();
+        let FindingsOfKind { kept, unlisted } = self.0.entry((finding.severity, finding.kind)).or_default();
         kept.insert(finding);
         if kept.len() > MIRROR_FINDINGS {
             kept.pop_last();
-            *left_out += 1;
+            *unlisted += 1;
         }
     }
 
     pub(crate) fn list(&self) -> Vec<Finding> {
         let mut list = Vec::new();
-        for (&(severity, kind), (kept, left_out)) in &self.0 {
+        for (&(severity, kind), FindingsOfKind { kept, unlisted }) in &self.0 {
             list.extend(kept.iter().cloned());
-            if *left_out > 0 {
-                let message = format!("{left_out} more findings of the kind {kind} are not listed");
+            if *unlisted > 0 {
+                let message = format!("{unlisted} more findings of the kind {} are not listed", kind.name());
                 list.push(Finding::new(severity, kind, "", &message));
             }
         }
@@ -85,12 +135,12 @@ mod tests {
         for number in 0..MIRROR_FINDINGS + 7 {
             findings.add(Finding::new(
                 Severity::Warning,
-                "topic",
+                FindingKind::Topic,
                 &number.to_string(),
                 &"é".repeat(MIRROR_FINDING_BYTES),
             ));
         }
-        findings.add(Finding::new(Severity::Blocking, "topic", "z", "conflict"));
+        findings.add(Finding::new(Severity::Blocking, FindingKind::Topic, "z", "conflict"));
 
         let list = findings.list();
         assert_eq!((list.len(), list[0].name.as_str()), (MIRROR_FINDINGS + 2, "z"));

@@ -18,8 +18,12 @@ const CONGESTION_CHECK: Duration = Duration::from_millis(1);
 /// A topic's name, and a partition.
 type Key = (Arc<str>, i32);
 
-/// The partition of an answer, its bytes, and whether they are committed.
-type Ended = (Key, usize, Result<(), Setback>);
+/// What became of the requests for one answer.
+struct Ended {
+    key: Key,
+    bytes: usize,
+    outcome: Result<(), Setback>,
+}
 
 /// The requests that are not committed yet.
 #[derive(Default)]
@@ -53,11 +57,11 @@ impl Appends {
         self.pending.push(Box::pin(async move {
             for reply in replies {
                 if let Err(setback) = reply.await {
-                    return (key, bytes, Err(setback));
+                    return Ended { key, bytes, outcome: Err(setback) };
                 }
             }
             progress.add_copied_bytes(bytes);
-            (key, bytes, Ok(()))
+            Ended { key, bytes, outcome: Ok(()) }
         }));
     }
 
@@ -69,10 +73,11 @@ impl Appends {
             } else {
                 self.pending.next().now_or_never().flatten()
             };
-            let Some((key, ended, outcome)) = next else { return };
-            self.bytes -= ended;
-            if let Err(setback) = outcome {
-                self.failures.entry(key).or_insert(setback);
+            let Some(ended) = next else { return };
+
+            self.bytes -= ended.bytes;
+            if let Err(setback) = ended.outcome {
+                self.failures.entry(ended.key).or_insert(setback);
             }
         }
     }

@@ -62,17 +62,22 @@ struct Checks<'a> {
     failed: Vec<(LedPartition, Setback)>,
 }
 
-/// The error code, the leader epoch and the offset of each partition in a response.
+/// The answers of a response, by topic and partition.
 #[derive(Default)]
-struct Answers(HashMap<(String, i32), (i16, i32, i64)>);
+struct Answers(HashMap<(String, i32), OffsetAnswer>);
+
+struct OffsetAnswer {
+    error_code: i16,
+    leader_epoch: i32,
+    offset: i64,
+}
 
 impl Answers {
     fn epoch_and_offset(&self, partition: &LedPartition) -> Result<(i32, Offset), Setback> {
         let answer = self.0.get(&(partition.topic.to_string(), partition.index));
-        let (code, epoch, offset) =
-            answer.ok_or_else(|| Setback::Retry("the source's answer lacks the partition".into()))?;
-        check_code(*code)?;
-        Ok((*epoch, Offset(*offset)))
+        let answer = answer.ok_or_else(|| Setback::Retry("the source's answer lacks the partition".into()))?;
+        check_code(answer.error_code)?;
+        Ok((answer.leader_epoch, Offset(answer.offset)))
     }
 
     fn offset(&self, partition: &LedPartition) -> Result<Offset, Setback> {
@@ -156,13 +161,17 @@ impl Checks<'_> {
         let topics =
             topics.into_iter().map(|(topic, _, parts)| OffsetForLeaderTopic { topic, partitions: values(parts) });
         let request = OffsetForLeaderEpochRequest { replica_id: -1, topics: topics.collect() };
-        for topic in
-            self.connection.call(&request, self.connection.version(ApiKey::OffsetForLeaderEpoch)?).await?.topics
-        {
-            for one in topic.partitions {
-                answers
-                    .0
-                    .insert((topic.topic.clone(), one.partition), (one.error_code, one.leader_epoch, one.end_offset));
+        let version = self.connection.version(ApiKey::OffsetForLeaderEpoch)?;
+        let response = self.connection.call(&request, version).await?;
+
+        for topic in response.topics {
+            for partition in topic.partitions {
+                let answer = OffsetAnswer {
+                    error_code: partition.error_code,
+                    leader_epoch: partition.leader_epoch,
+                    offset: partition.end_offset,
+                };
+                answers.0.insert((topic.topic.clone(), partition.partition), answer);
             }
         }
         Ok(answers)
@@ -189,11 +198,17 @@ impl Checks<'_> {
         let topics = topics.into_iter().map(|(name, _, parts)| ListOffsetsTopic { name, partitions: values(parts) });
         let request =
             ListOffsetsRequest { replica_id: -1, isolation_level, topics: topics.collect(), timeout_ms: SEARCH_MS };
-        for topic in self.connection.call(&request, self.connection.version(ApiKey::ListOffsets)?).await?.topics {
-            for one in topic.partitions {
-                answers
-                    .0
-                    .insert((topic.name.clone(), one.partition_index), (one.error_code, one.leader_epoch, one.offset));
+        let version = self.connection.version(ApiKey::ListOffsets)?;
+        let response = self.connection.call(&request, version).await?;
+
+        for topic in response.topics {
+            for partition in topic.partitions {
+                let answer = OffsetAnswer {
+                    error_code: partition.error_code,
+                    leader_epoch: partition.leader_epoch,
+                    offset: partition.offset,
+                };
+                answers.0.insert((topic.name.clone(), partition.partition_index), answer);
             }
         }
         Ok(answers)

@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::partition::{LedPartition, Setback, check_code};
-use crate::mirror::limits::{MIRROR_FETCH_BYTES, MIRROR_FETCH_WAIT};
+use crate::mirror::limits::{MIRROR_FETCH_WAIT, MIRROR_MAX_FETCH_BYTES};
 
 pub(super) const READ_COMMITTED: i8 = 1;
 /// First version with topic ids instead of names.
@@ -176,7 +176,7 @@ fn add(request: &mut FetchRequest, partition: &LedPartition, offset: Offset) {
         partition: partition.index,
         current_leader_epoch: partition.source_epoch,
         fetch_offset: offset.0,
-        partition_max_bytes: MIRROR_FETCH_BYTES.1 as i32,
+        partition_max_bytes: MIRROR_MAX_FETCH_BYTES as i32,
         ..FetchPartition::default()
     };
     match request.topics.last_mut().filter(|topic| *topic.topic == *partition.topic) {

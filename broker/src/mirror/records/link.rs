@@ -19,7 +19,8 @@ use super::partition::{LedPartition, Setback};
 use crate::base::memory_limit::scaled;
 use crate::mirror::Source;
 use crate::mirror::limits::{
-    MIRROR_BYTES, MIRROR_FETCH_BYTES, MIRROR_IDLE_NOTICE, MIRROR_IDLE_PAUSE, MIRROR_PARTITION_PAUSE, MIRROR_STALL_TIME,
+    MIRROR_BYTES, MIRROR_IDLE_NOTICE, MIRROR_IDLE_PAUSE, MIRROR_MAX_FETCH_BYTES, MIRROR_MIN_FETCH_BYTES,
+    MIRROR_PARTITION_PAUSE, MIRROR_STALL_TIME,
 };
 use crate::shell::Shell;
 
@@ -150,10 +151,10 @@ impl<'a> Link<'a> {
         let memory = self
             .busy
             .as_ref()
-            .map_or(FETCHES * MIRROR_FETCH_BYTES.0, |links| scaled(MIRROR_BYTES) / (Arc::strong_count(links) - 1));
+            .map_or(FETCHES * MIRROR_MIN_FETCH_BYTES, |links| scaled(MIRROR_BYTES) / (Arc::strong_count(links) - 1));
         let rate = self.shared.source.settings.rate.map_or(usize::MAX, |rate| rate as usize);
         let max_bytes =
-            ((memory.min(rate) / FETCHES).min(MIRROR_FETCH_BYTES.1) >> self.halvings).max(MIRROR_FETCH_BYTES.0);
+            ((memory.min(rate) / FETCHES).min(MIRROR_MAX_FETCH_BYTES) >> self.halvings).max(MIRROR_MIN_FETCH_BYTES);
         // Records are in memory twice while they are appended.
         self.appends.settle((memory / 2).saturating_sub(2 * max_bytes)).await;
 
@@ -162,7 +163,7 @@ impl<'a> Link<'a> {
         self.busy = answers.has_records.then(|| Arc::clone(&self.shared.shell.mirrors.links));
         if answers.has_records {
             self.halvings = self.halvings.saturating_sub(1);
-        } else if answers.is_throttled && max_bytes > MIRROR_FETCH_BYTES.0 {
+        } else if answers.is_throttled && max_bytes > MIRROR_MIN_FETCH_BYTES {
             self.halvings += 1;
         }
         let mut round = Round { answers, asked_at, answered_at: Instant::now(), bytes: 0 };

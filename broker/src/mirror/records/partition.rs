@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Weak};
 
-use highwater_core::data::mirror::{Position, Stop};
+use highwater_core::data::mirror::{Position, Stop, StopReason};
 use highwater_core::data::{self, RemoteRequest, Reply};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::LeaderEpoch;
@@ -65,9 +65,7 @@ impl LedPartition {
         let (state, why) = match setback {
             Setback::Retry(why) => (CopyState::Retrying, why),
             Setback::Gone(why) => (CopyState::SourceDeleted, why),
-            Setback::Stop(stop) => {
-                (CopyState::from_name(stop.reason().name()).unwrap_or(CopyState::Failed), &stop.message)
-            }
+            Setback::Stop(stop) => (state_after(stop.reason()), &stop.message),
         };
         self.set_state(state, Some(why));
     }
@@ -106,6 +104,15 @@ impl LedPartition {
         let Some(why) = shell.node.why_no_room(self.progress.replica.key()) else { return Ok(()) };
         let advice = "A mirrored topic follows the retention of its source: use `mirror alter --tier`, or leave it out with --topics and delete it";
         Err(Setback::Retry(format!("{}. {advice}", why.trim_end_matches('.'))))
+    }
+}
+
+fn state_after(reason: StopReason) -> CopyState {
+    match reason {
+        StopReason::Failed => CopyState::Failed,
+        StopReason::Diverged => CopyState::Diverged,
+        StopReason::SourceDeleted => CopyState::SourceDeleted,
+        StopReason::Stale => CopyState::Stale,
     }
 }
 

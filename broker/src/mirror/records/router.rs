@@ -25,8 +25,8 @@ use crate::shell::Shell;
 ///
 /// Its channels need no limits, because each partition is in one place.
 pub(super) struct Router {
-    inbox: UnboundedSender<(LedPartition, Step)>,
     _task: OwnedTask,
+    inbox: UnboundedSender<(LedPartition, Step)>,
 }
 
 /// What a partition needs next.

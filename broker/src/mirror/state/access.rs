@@ -13,7 +13,7 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::mirror::Severity;
 
 use super::pass::{Pass, is_unsupported};
-use crate::feature_state::mirrors::findings::Finding;
+use crate::feature_state::mirrors::findings::{Finding, FindingKind};
 
 const WITHOUT_ACLS: &str = "use --no-acls and write the ACLs here yourself";
 
@@ -57,7 +57,7 @@ impl Pass<'_> {
             Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => {
                 if is_enforced {
                     let message = "the source has no ACLs, and this cluster enforces them: give its clients rights with `highwater acl allow`";
-                    self.note(Severity::Info, "acl", "", message);
+                    self.note(Severity::Info, FindingKind::Acl, "", message);
                 }
                 return Ok(None);
             }
@@ -72,7 +72,7 @@ impl Pass<'_> {
             Err(error) => {
                 self.note(
                     Severity::Blocking,
-                    "acl",
+                    FindingKind::Acl,
                     "",
                     &format!("cannot read the source's ACLs ({error}): {WITHOUT_ACLS}"),
                 );
@@ -84,14 +84,14 @@ impl Pass<'_> {
         if is_open {
             let message = "the source has ACLs, and this cluster enforces none, so everybody could read the copies: start all nodes with --tls \
                            or authorizer.class.name, or accept that with --no-acls";
-            self.note(Severity::Blocking, "acl", "", message);
+            self.note(Severity::Blocking, FindingKind::Acl, "", message);
         } else if !is_enforced {
             let message = "the source checks rights, and this cluster does not, so everybody can read the copies";
-            self.note(Severity::Warning, "acl", "", message);
+            self.note(Severity::Warning, FindingKind::Acl, "", message);
         } else if !all.is_empty() && security.allows_without_rules {
             let message = "allow.everyone.if.no.acl.found is true here, so everybody may use a topic without ACLs: check that the source has \
                            the same setting";
-            self.note(Severity::Info, "acl", "", message);
+            self.note(Severity::Info, FindingKind::Acl, "", message);
         }
         let mut read = self.storable(all);
         self.check_local_rules(&read.acls);
@@ -108,7 +108,7 @@ impl Pass<'_> {
                 "{} is only here, and the mirror removes only its own: see `highwater acl list`",
                 described(&acl)
             );
-            self.note(Severity::Warning, "local acl", &acl.principal, &message);
+            self.note(Severity::Warning, FindingKind::LocalAcl, &acl.principal, &message);
         }
     }
 
@@ -122,7 +122,7 @@ impl Pass<'_> {
                         described(&acl),
                         acl.host
                     );
-                    self.note(Severity::Warning, "acl", &acl.principal, &message);
+                    self.note(Severity::Warning, FindingKind::Acl, &acl.principal, &message);
                 }
                 read.acls.push(acl);
                 continue;
@@ -131,10 +131,10 @@ impl Pass<'_> {
             // Without its only ALLOW, a resource may be open to all.
             if *permission == Permission::Deny || self.shell.config.security.allows_without_rules {
                 let message = format!("{rule} cannot be copied ({why}): replace it on the source, or {WITHOUT_ACLS}");
-                self.note(Severity::Blocking, "acl", principal, &message);
+                self.note(Severity::Blocking, FindingKind::Acl, principal, &message);
                 read.is_safe = false;
             } else {
-                self.note(Severity::Warning, "acl", principal, &format!("{rule} is not copied: {why}"));
+                self.note(Severity::Warning, FindingKind::Acl, principal, &format!("{rule} is not copied: {why}"));
             }
         }
         read
@@ -175,7 +175,7 @@ impl Pass<'_> {
                 let message = format!(
                     "cannot read the source's quotas ({error}): use --no-quotas, and `highwater quota set` here"
                 );
-                self.note(Severity::Warning, "quota", "", &message);
+                self.note(Severity::Warning, FindingKind::Quota, "", &message);
                 return Ok(None);
             }
         };
@@ -191,7 +191,7 @@ impl Pass<'_> {
                         let name = parts.collect::<Vec<_>>().join(",");
                         self.note(
                             Severity::Warning,
-                            "quota",
+                            FindingKind::Quota,
                             &name,
                             &format!("the quota {key} of {name} is not copied: {why}"),
                         );
@@ -214,7 +214,7 @@ impl Pass<'_> {
                 };
                 let message =
                     format!("the source {why}: make sure that each can log in here, see `highwater user list`");
-                self.note(Severity::Info, "user", "", &message);
+                self.note(Severity::Info, FindingKind::User, "", &message);
                 return Ok(());
             }
         };
@@ -233,7 +233,7 @@ impl Pass<'_> {
                     user.name,
                     missing.join(" and ")
                 );
-                self.note_left_out(Holding::Users, Finding::new(severity, "user", &user.name, &message));
+                self.note_left_out(Holding::Users, Finding::new(severity, FindingKind::User, &user.name, &message));
             }
         }
         Ok(())

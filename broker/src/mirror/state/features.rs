@@ -11,7 +11,7 @@ use highwater_protocol::mirror::Severity;
 
 use super::groups::subscriptions;
 use super::pass::Pass;
-use crate::feature_state::mirrors::findings::Finding;
+use crate::feature_state::mirrors::findings::{Finding, FindingKind};
 
 /// The first version of Fetch for records in format 2.
 const OLDEST_FETCH: i16 = 4;
@@ -67,7 +67,10 @@ impl Pass<'_> {
                 "subscription {name} is not copied, or each record would be pushed twice: create it here when you stop it on the source, \
                  with --start mirrored"
             );
-            self.note_left_out(Holding::Subscriptions, Finding::new(Severity::Info, "subscription", &name, &message));
+            self.note_left_out(
+                Holding::Subscriptions,
+                Finding::new(Severity::Info, FindingKind::Subscription, &name, &message),
+            );
         }
         Ok(())
     }
@@ -78,7 +81,7 @@ impl Pass<'_> {
         for id in configured.iter().filter(|id| self.source.settings.wants_group(id)) {
             let message =
                 format!("group {id} has settings, which are not copied: set them here with `highwater group alter`");
-            self.note_left_out(Holding::GroupSettings, Finding::new(Severity::Info, "group", id, &message));
+            self.note_left_out(Holding::GroupSettings, Finding::new(Severity::Info, FindingKind::Group, id, &message));
         }
     }
 
@@ -89,7 +92,7 @@ impl Pass<'_> {
             let name = &mirror.name;
             let message =
                 format!("mirror {name} of the source is not copied: after a promotion, its topics get no more records");
-            self.note_left_out(Holding::Mirrors, Finding::new(Severity::Info, "feature", name, &message));
+            self.note_left_out(Holding::Mirrors, Finding::new(Severity::Info, FindingKind::Feature, name, &message));
         }
     }
 
@@ -104,7 +107,7 @@ impl Pass<'_> {
         if versions.iter().any(|api| api.api_key == ApiKey::Fetch.number() && api.min_version < OLDEST_FETCH) {
             let message = "the source serves clients for Kafka 0.10 and older, and Highwater does not. Its API does not say whether any \
                            connect: look for Produce below version 3 and Fetch below 4 in its metric RequestsPerSec";
-            self.note(Severity::Info, "feature", "old clients", message);
+            self.note(Severity::Info, FindingKind::Feature, "old clients", message);
         }
 
         let (metadata, _) = embedded::metadata(client, Some(&[])).await?;
@@ -120,7 +123,7 @@ impl Pass<'_> {
 }
 
 /// Returns the findings about the settings of a broker. `ours` returns a value in force here.
-fn judge(entries: &[ConfigEntry], ours: impl Fn(&str) -> String) -> Vec<(Severity, &'static str, &str, String)> {
+fn judge(entries: &[ConfigEntry], ours: impl Fn(&str) -> String) -> Vec<(Severity, FindingKind, &str, String)> {
     let mut found = Vec::new();
     for ConfigEntry { name, value, .. } in entries.iter().filter(|entry| !entry.is_default) {
         let value = value.as_deref().unwrap_or_default();
@@ -141,7 +144,7 @@ fn judge(entries: &[ConfigEntry], ours: impl Fn(&str) -> String) -> Vec<(Severit
             _ => String::new(),
         };
         if !missing.is_empty() {
-            found.push((Severity::Warning, "feature", name.as_str(), missing));
+            found.push((Severity::Warning, FindingKind::Feature, name.as_str(), missing));
         }
 
         let has_effect = find(table::BROKER, name).is_some_and(|def| !def.doc.starts_with("Has no effect"));
@@ -149,7 +152,7 @@ fn judge(entries: &[ConfigEntry], ours: impl Fn(&str) -> String) -> Vec<(Severit
             let here = Some(ours(name)).filter(|ours| !ours.is_empty()).unwrap_or_else(|| "not set".to_owned());
             let message =
                 format!("{name} is {value} on the source and {here} here: the settings of brokers are not copied");
-            found.push((Severity::Info, "setting", name.as_str(), message));
+            found.push((Severity::Info, FindingKind::Setting, name.as_str(), message));
         }
     }
     found

@@ -18,6 +18,7 @@ use highwater_protocol::mirror::Severity;
 use tokio::time::timeout;
 
 use super::pass::{Pass, concurrently, is_unsupported};
+use crate::feature_state::mirrors::findings::FindingKind;
 use crate::mirror::limits::{MIRROR_FETCHED_GROUPS, MIRROR_GROUPS_WAIT};
 
 /// The first version of OffsetFetch that takes several groups.
@@ -84,7 +85,7 @@ impl Pass<'_> {
                     "group {group_id} uses the streams protocol, which Highwater does not serve: its offsets are copied, so start the \
                      application here with group.protocol=classic"
                 );
-                self.note(Severity::Warning, "feature", &group_id, &message);
+                self.note(Severity::Warning, FindingKind::Feature, &group_id, &message);
             }
             if group_type.eq_ignore_ascii_case("share") { shares.push(group_id) } else { consumers.push(group_id) }
         }

@@ -4,6 +4,7 @@ use highwater_client::admin::ConfigEntry;
 use highwater_protocol::mirror::Severity;
 
 use super::pass::Pass;
+use crate::feature_state::mirrors::findings::FindingKind;
 
 /// The ends of the host names of managed services, and what their clients may rely on that no request shows.
 const SERVICES: [(&str, &str); 3] = [
@@ -27,7 +28,7 @@ const SERVICES: [(&str, &str); 3] = [
 impl Pass<'_> {
     pub(super) fn check_service(&self, host: &str) {
         if let Some(message) = service_warning(host) {
-            self.note(Severity::Warning, "feature", "service", message);
+            self.note(Severity::Warning, FindingKind::Feature, "service", message);
         }
     }
 
@@ -42,7 +43,7 @@ impl Pass<'_> {
         };
         for setting in settings.iter().filter(|setting| !setting.is_default) {
             if let Some(message) = here.warning(&setting.name, setting.value.as_deref().unwrap_or_default().trim()) {
-                self.note(Severity::Warning, "feature", &setting.name, &message);
+                self.note(Severity::Warning, FindingKind::Feature, &setting.name, &message);
             }
         }
     }

@@ -15,7 +15,7 @@ use super::groups::{SourceGroup, SourceOffset};
 use super::pass::{Pass, concurrently};
 use super::topics::is_same_topic;
 use crate::backup::groups::{ask, batches, gather};
-use crate::feature_state::mirrors::findings::Finding;
+use crate::feature_state::mirrors::findings::{Finding, FindingKind};
 use crate::mirror::limits::MIRROR_STATE_INTERVAL;
 use crate::shell::Shell;
 
@@ -90,7 +90,7 @@ impl Pass<'_> {
                     "group {id} continues at its offsets in {topic} here, and the source has none. If they were deleted there so that \
                      it starts again, delete them here, too"
                 );
-                self.note_left_out(Holding::Offsets, Finding::new(Severity::Info, "group", id, &message));
+                self.note_left_out(Holding::Offsets, Finding::new(Severity::Info, FindingKind::Group, id, &message));
             }
         }
         Ok(())
@@ -133,14 +133,14 @@ impl Pass<'_> {
                 "group {id} has been used here, so its own offsets stay, and those of the source are not copied over them. If that was only a \
                  test, delete the group here"
             );
-            self.note(Severity::Info, "group", id, &message);
+            self.note(Severity::Info, FindingKind::Group, id, &message);
         }
         for id in &response.taken {
             let message = format!(
                 "the offsets of group {id} are not copied, because a group of another type has that id here: delete that if nobody \
                  needs it, or leave the group out with --groups"
             );
-            self.note(Severity::Blocking, "group", id, &message);
+            self.note(Severity::Blocking, FindingKind::Group, id, &message);
         }
     }
 }

@@ -12,7 +12,7 @@ use highwater_protocol::mirror::Severity;
 use parking_lot::Mutex;
 
 use crate::feature_state::limits::MIRROR_STATE_REQUESTS;
-use crate::feature_state::mirrors::findings::{Finding, Findings, concerns};
+use crate::feature_state::mirrors::findings::{Finding, FindingKind, Findings, concerns_topics};
 use crate::mirror::source::Source;
 use crate::shell::Shell;
 
@@ -31,7 +31,7 @@ impl<'a> Pass<'a> {
         Self { shell, mirror, source, findings: Mutex::default(), failure: Mutex::default() }
     }
 
-    pub(super) fn note(&self, severity: Severity, kind: &'static str, name: &str, message: &str) {
+    pub(super) fn note(&self, severity: Severity, kind: FindingKind, name: &str, message: &str) {
         self.findings.lock().add(Finding::new(severity, kind, name, message));
     }
 
@@ -43,7 +43,7 @@ impl<'a> Pass<'a> {
     /// Notes a right that the mirror's login lacks, as in `READ on topic orders`.
     pub(super) fn note_right(&self, severity: Severity, name: &str, right: &str, otherwise: &str) {
         let message = format!("the mirror's login lacks {right}: allow that on the source, or {otherwise}");
-        self.note(severity, "right", name, &message);
+        self.note(severity, FindingKind::Right, name, &message);
     }
 
     /// Remembers a failure, and lets the pass go on with what does not depend on it.
@@ -61,9 +61,14 @@ impl<'a> Pass<'a> {
 
     /// Fails if something is left out that these topics need. None stands for all.
     pub(super) fn check_complete(&self, topics: &[String]) -> Result<(), String> {
-        let blocks = |one: &Finding| one.severity == Severity::Blocking && concerns(&one.name, one.kind, topics);
-        let blocking = self.findings().into_iter().rfind(blocks);
-        blocking.map(|finding| finding.message).or(self.take_failure()).map_or(Ok(()), Err)
+        let failure = self.take_failure();
+        for finding in self.findings().into_iter().rev() {
+            let is_relevant = finding.kind != FindingKind::Topic || concerns_topics(&finding.name, topics);
+            if finding.severity == Severity::Blocking && is_relevant {
+                return Err(finding.message);
+            }
+        }
+        failure.map_or(Ok(()), Err)
     }
 
     pub(super) async fn edit(&self, action: Action) -> Result<Reply, String> {

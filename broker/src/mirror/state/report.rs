@@ -16,7 +16,7 @@ use highwater_protocol::mirror::Severity;
 use super::pass::Pass;
 use super::sizes;
 use super::topics::LEAVE_OUT;
-use crate::feature_state::mirrors::findings::Finding;
+use crate::feature_state::mirrors::findings::{Finding, FindingKind};
 use crate::mirror::source::Source;
 use crate::shell::Shell;
 
@@ -58,7 +58,7 @@ pub(crate) async fn dry_run(shell: &Arc<Shell>, mirror: &Mirror, source: &Source
     if topics.is_empty() && pass.check_complete(&[]).is_ok() {
         let message = "no topic would be copied now: --topics takes regular expressions for the whole name, as in 'orders.*', and the \
                        mirror's login sees only topics that it may DESCRIBE";
-        pass.note(Severity::Warning, "topic", "", message);
+        pass.note(Severity::Warning, FindingKind::Topic, "", message);
     }
     Ok(Report { findings: pass.findings(), ..report })
 }
@@ -75,7 +75,7 @@ impl Pass<'_> {
 
     fn read<T>(&self, severity: Severity, what: &str, result: Result<T, String>) -> Option<T> {
         if let Some(why) = result.as_ref().err().or(self.take_failure().as_ref()) {
-            self.note(severity, "source", "", &format!("failed to read {what}: {why}"));
+            self.note(severity, FindingKind::Source, "", &format!("failed to read {what}: {why}"));
         }
         result.ok()
     }
@@ -116,7 +116,7 @@ impl Pass<'_> {
                     "subscription {} would push all copied records of {topic}: pause or delete it here",
                     one.name
                 );
-                self.note(Severity::Blocking, "subscription", &one.name, &message);
+                self.note(Severity::Blocking, FindingKind::Subscription, &one.name, &message);
             }
         }
     }
@@ -139,7 +139,7 @@ impl Pass<'_> {
         ] {
             if count > limit {
                 let message = format!("this cluster would have {count} {what}, and the limit is {limit}: {advice}");
-                self.note(Severity::Blocking, "limit", what, &message);
+                self.note(Severity::Blocking, FindingKind::Limit, what, &message);
             }
         }
     }
@@ -148,7 +148,7 @@ impl Pass<'_> {
         let bytes = report.topics.iter().fold(0, |sum: i64, topic| sum.saturating_add(topic.bytes.max(0)));
         if self.source.settings.is_tiered && self.shell.buckets.current().is_none() {
             let message = "--tier needs a bucket, and this cluster has none that works: start all nodes with --bucket";
-            self.note(Severity::Blocking, "space", "", message);
+            self.note(Severity::Blocking, FindingKind::Space, "", message);
         }
         if let Some(free) = report.free_bytes.filter(|free| bytes > *free && !self.source.settings.is_tiered) {
             let message = format!(
@@ -156,7 +156,7 @@ impl Pass<'_> {
                 human_size(bytes),
                 human_size(free)
             );
-            self.note(Severity::Warning, "space", "", &message);
+            self.note(Severity::Warning, FindingKind::Space, "", &message);
         }
     }
 }

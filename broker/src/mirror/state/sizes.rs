@@ -10,8 +10,10 @@ use highwater_protocol::message::list_offsets_request::{ListOffsetsPartition, Li
 use super::pass::Pass;
 use crate::shell::Shell;
 
-/// Asks ListOffsets for the first offset that is not only in tiered storage, from version 8 on.
-const EARLIEST_LOCAL: (i64, i16) = (-4, 8);
+/// Asks ListOffsets for the first offset that is not only in tiered storage.
+const EARLIEST_LOCAL: i64 = -4;
+/// The first version of ListOffsets that has it.
+const WITH_EARLIEST_LOCAL: i16 = 8;
 const EARLIEST: i64 = -2;
 const UNKNOWN: i64 = -1;
 
@@ -81,7 +83,7 @@ async fn local_starts(client: &Client, topics: &[Topic]) -> Result<ByPartition, 
     let mut starts = ByPartition::new();
     for (leader, topics) in led {
         let request = |version| {
-            let timestamp = if version >= EARLIEST_LOCAL.1 { EARLIEST_LOCAL.0 } else { EARLIEST };
+            let timestamp = if version >= WITH_EARLIEST_LOCAL { EARLIEST_LOCAL } else { EARLIEST };
             let partition =
                 |index: &i32| ListOffsetsPartition { partition_index: *index, timestamp, ..Default::default() };
             let topics = topics.iter().map(|(name, indexes)| ListOffsetsTopic {

@@ -17,7 +17,7 @@ use super::offsets::LocalRanges;
 use super::pass::Pass;
 use crate::backup::make_step;
 use crate::feature_state::mirrors::Part;
-use crate::feature_state::mirrors::findings::Finding;
+use crate::feature_state::mirrors::findings::{Finding, FindingKind};
 use crate::mirror::limits::{
     MIRROR_ITEM_INTERVAL, MIRROR_LONGEST_INTERVAL, MIRROR_OFFSETS_INTERVAL, MIRROR_STATE_CHECK, MIRROR_STATE_INTERVAL,
     MIRROR_STATE_RETRY,
@@ -28,7 +28,7 @@ use crate::shell::Shell;
 /// A slow pass is followed by a longer pause, of up to this many intervals, so that a large source is not asked all the time.
 const LONGEST_PAUSE: u32 = 6;
 /// The kinds of findings that end with the copying.
-const ABOUT_COPYING: [&str; 3] = ["source", "retention", "pattern"];
+const ABOUT_COPYING: [FindingKind; 3] = [FindingKind::Source, FindingKind::Retention, FindingKind::Pattern];
 
 impl Part {
     fn name(self) -> &'static str {
@@ -62,27 +62,46 @@ impl Part {
     }
 }
 
+/// The tasks of a mirror, and the state of that mirror for which they were started.
+struct MirrorTasks {
+    mirror: Arc<Mirror>,
+    tasks: JoinSet<()>,
+}
+
 /// Starts the tasks of a mirror, and starts them again whenever it changes. All of them end when this future is dropped.
 pub(crate) async fn run(shell: Arc<Shell>) {
-    let mut running: BTreeMap<Uuid, (Arc<Mirror>, JoinSet<()>)> = BTreeMap::new();
+    let mut running: BTreeMap<Uuid, MirrorTasks> = BTreeMap::new();
     loop {
         sleep(MIRROR_STATE_CHECK).await;
-        let (image, leads) = (shell.image(), shell.node.controller().serving().is_some());
+        let image = shell.image();
+        let leads = shell.node.controller().serving().is_some();
+
         let is_current = |mirror: &Arc<Mirror>| leads && image.mirrors.get(&mirror.name) == Some(mirror);
-        for (id, (old, mut tasks)) in running.extract_if(.., |_, (mirror, _)| !is_current(mirror)).collect::<Vec<_>>() {
+        let outdated: Vec<_> = running.extract_if(.., |_, started| !is_current(&started.mirror)).collect();
+        for (id, MirrorTasks { mirror: old, mut tasks }) in outdated {
+            // The tasks end first, so that none publishes findings after those are kept or removed.
             tasks.shutdown().await;
-            let is_promoted = image.mirrors.get(&old.name).is_some_and(|new| new.uuid() == id && new.is_promoted);
+
+            let new = image.mirrors.get(&old.name).filter(|new| new.uuid() == id);
+            let is_promoted = new.is_some_and(|new| new.is_promoted);
             if is_promoted && !old.is_promoted && image.has_histories() {
                 keep_findings(&shell, &old).await;
             }
+
             // A pause cures nothing, and a paused mirror has no pass that would find it again.
-            let is_paused = image.mirrors.get(&old.name).is_some_and(|new| new.uuid() == id && new.is_paused);
+            let is_paused = new.is_some_and(|new| new.is_paused);
             if !(leads && is_paused) {
                 shell.mirrors.findings.lock().remove(&id);
             }
         }
-        for mirror in image.mirrors.iter().filter(|_| leads) {
-            running.entry(mirror.uuid()).or_insert_with(|| (Arc::clone(mirror), start(&shell, mirror)));
+
+        if !leads {
+            continue;
+        }
+        for mirror in image.mirrors.iter() {
+            running
+                .entry(mirror.uuid())
+                .or_insert_with(|| MirrorTasks { mirror: Arc::clone(mirror), tasks: start(&shell, mirror) });
         }
     }
 }
@@ -154,7 +173,7 @@ async fn repeat(shell: Arc<Shell>, mirror: Arc<Mirror>, source: Arc<Source>, par
 
 fn failure(part: Part, why: &str) -> Finding {
     let message = format!("failed to copy {}, and will try again: {why:.2000}", part.name());
-    Finding::new(Severity::Warning, "source", "", &message)
+    Finding::new(Severity::Warning, FindingKind::Source, "", &message)
 }
 
 fn publish(shell: &Shell, mirror: &Mirror, part: Part, findings: Vec<Finding>) {

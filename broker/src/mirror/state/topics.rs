@@ -10,6 +10,7 @@ use highwater_protocol::mirror::Severity;
 
 use super::pass::Pass;
 use super::settings::{Chosen, LeftOut, choose};
+use crate::feature_state::mirrors::findings::FindingKind;
 use crate::mirror::limits::MIRROR_DESCRIBED_TOPICS;
 
 pub(super) const LEAVE_OUT: &str = "leave the topic out with --topics";
@@ -51,7 +52,7 @@ impl Pass<'_> {
                     "topic {} is not copied as it is on the source: {why}. A setting that you change here is no longer copied",
                     result.name
                 );
-                self.note(Severity::Blocking, "topic", &result.name, &message);
+                self.note(Severity::Blocking, FindingKind::Topic, &result.name, &message);
             }
         }
         Ok(())
@@ -80,7 +81,7 @@ impl Pass<'_> {
             let message = format!(
                 "{pattern} matches no topic of the source: a pattern is a regular expression for the whole name, as in orders.*"
             );
-            self.note(Severity::Warning, "pattern", &pattern, &message);
+            self.note(Severity::Warning, FindingKind::Pattern, &pattern, &message);
         }
         for (name, theirs) in &metadata.topics {
             let message = match self.own_topic(&image, name) {
@@ -94,7 +95,7 @@ impl Pass<'_> {
                 }
                 _ => continue,
             };
-            self.note(Severity::Warning, "topic", name, &message);
+            self.note(Severity::Warning, FindingKind::Topic, name, &message);
         }
 
         let mut topics: Vec<Topic> = metadata.topics.into_values().filter(|topic| is_wanted(&topic.name)).collect();
@@ -152,7 +153,7 @@ impl Pass<'_> {
         }
 
         for (severity, name, message) in left_out.findings() {
-            self.note(severity, "setting", name, &message);
+            self.note(severity, FindingKind::Setting, name, &message);
         }
         Ok(planned)
     }
@@ -169,7 +170,7 @@ impl Pass<'_> {
              tombstones instead. `highwater mirror resync` deletes this copy and makes a compacted one: run it only if the \
              source is healthy and has all that you need"
         );
-        self.note(Severity::Warning, "topic", topic, &message);
+        self.note(Severity::Warning, FindingKind::Topic, topic, &message);
     }
 
     /// Retention that is set on a copy has no effect at first, and is easily forgotten.
@@ -182,7 +183,7 @@ impl Pass<'_> {
                 let message = format!(
                     "{name}={value} is set on topic {topic} only here, and may delete records once it is promoted: unset it to follow the source"
                 );
-                self.note(Severity::Warning, "retention", topic, &message);
+                self.note(Severity::Warning, FindingKind::Retention, topic, &message);
             }
         }
     }
@@ -206,7 +207,7 @@ impl Pass<'_> {
                 format!("topic {name} exists here already: {LEAVE_OUT}, or delete it here if nobody needs its records")
             }
         };
-        self.note(Severity::Blocking, "topic", name, &message);
+        self.note(Severity::Blocking, FindingKind::Topic, name, &message);
         false
     }
 }

@@ -13,7 +13,8 @@ use uuid::Uuid;
 
 use crate::base::sharing::{Party, Pool};
 use crate::read::limits::{
-    REMOTE_ENTRIES, REMOTE_FAILURE_TIME, REMOTE_GRACE, REMOTE_IDLE_TIME, REMOTE_PIN_TIME, REMOTE_RETRY, REMOTE_TRAILERS,
+    REMOTE_ENTRIES, REMOTE_FAILURE_TIME, REMOTE_GRACE, REMOTE_IDLE_TIME, REMOTE_LONGEST_PIN_TIME, REMOTE_PIN_TIME,
+    REMOTE_RETRY, REMOTE_TRAILERS,
 };
 
 /// Names a block or a trailer.
@@ -41,6 +42,14 @@ pub(super) enum Lookup {
     /// A download is on its way, or has just failed.
     Pending,
     Failed(BucketError),
+}
+
+/// What a read ahead finds.
+pub(super) enum Presence<'a> {
+    Ready(&'a Content),
+    /// A download is on its way, or has failed.
+    Requested,
+    Absent,
 }
 
 #[derive(Default)]
@@ -107,11 +116,12 @@ impl Cache {
         }
     }
 
-    /// Returns what is there, without counting as a reader. `Err` says whether a download was tried.
-    pub(super) fn peek(&self, key: &Key) -> Result<&Content, bool> {
+    /// Returns what is there, without counting as a reader.
+    pub(super) fn peek(&self, key: &Key) -> Presence<'_> {
         match self.entries.get(key).map(|entry| &entry.state) {
-            Some(State::Ready { content, .. }) => Ok(content),
-            state => Err(state.is_some()),
+            Some(State::Ready { content, .. }) => Presence::Ready(content),
+            Some(State::Loading | State::Failed(_)) => Presence::Requested,
+            None => Presence::Absent,
         }
     }
 
@@ -124,7 +134,7 @@ impl Cache {
 
     /// Drops a download that has not begun, if its readers have left. Returns whether it did.
     pub(super) fn drop_if_unwanted(&mut self, key: &Key, now: Instant) -> bool {
-        let is_unwanted = self.entries.get(key).is_none_or(|entry| now - entry.touched >= REMOTE_PIN_TIME.0);
+        let is_unwanted = self.entries.get(key).is_none_or(|entry| now - entry.touched >= REMOTE_PIN_TIME);
         if is_unwanted {
             self.entries.remove(key);
         }
@@ -176,7 +186,7 @@ impl Cache {
         let is_crowded = self.entries.len() > REMOTE_TRAILERS;
         self.entries.retain(|_, entry| match entry.state {
             State::Loading => true,
-            State::Ready { content: Content::Trailer(_), .. } if is_crowded => now - entry.touched < REMOTE_PIN_TIME.0,
+            State::Ready { content: Content::Trailer(_), .. } if is_crowded => now - entry.touched < REMOTE_PIN_TIME,
             _ => now - entry.touched < REMOTE_IDLE_TIME,
         });
         self.finished.retain(|key| self.entries.contains_key(key));
@@ -187,9 +197,9 @@ impl Entry {
     /// Whether it is a block that its readers have left, or that is beyond their share.
     fn may_go(&self, memory: &Pool, wanted_bytes: usize, now: Instant) -> bool {
         let State::Ready { content: Content::Block(_), since, progress } = self.state else { return false };
-        let (unasked, longest) = REMOTE_PIN_TIME;
+
         let age = now - since;
-        if now - self.touched >= unasked || age >= longest {
+        if now - self.touched >= REMOTE_PIN_TIME || age >= REMOTE_LONGEST_PIN_TIME {
             return true;
         }
         if age < REMOTE_GRACE || (progress == Progress::Unread && !self.is_ahead) {
@@ -197,7 +207,7 @@ impl Entry {
         }
 
         // Without a margin, two readers of nearly equal shares would keep taking each other's new blocks.
-        let margin = if age < unasked { wanted_bytes * 3 / 2 } else { 0 };
+        let margin = if age < REMOTE_PIN_TIME { wanted_bytes * 3 / 2 } else { 0 };
         memory.is_wanted_from(self.owner, margin)
     }
 }

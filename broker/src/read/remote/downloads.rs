@@ -16,7 +16,7 @@ use highwater_storage::object::{Block, BlockInfo, Trailer};
 use tokio::sync::watch;
 
 use super::RemoteReads;
-use super::cache::{Content, Key};
+use super::cache::{Content, Key, Presence};
 use crate::base::memory_limit::scaled;
 use crate::base::sharing::{Hold, Party, Permit, Pool, Pools};
 use crate::read::limits::{REMOTE_COPIED_BYTES, REMOTE_FAILURE_TIME, REMOTE_SMALLEST_BLOCK};
@@ -158,7 +158,7 @@ impl RemoteReads {
         let Some(room) = self.usage.bytes.try_take(part.party, download.room()) else { return };
 
         let mut cache = self.cache.lock();
-        if cache.peek(&download.key).err() == Some(false) {
+        if matches!(cache.peek(&download.key), Presence::Absent) {
             cache.request(download.key, part.party, true, Instant::now());
             let reads = Arc::clone(self);
             self.runtime.spawn(async move { reads.run(download, room, place).await });

@@ -23,7 +23,7 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 use uuid::Uuid;
 
-use self::cache::{Cache, Content, Key, Lookup};
+use self::cache::{Cache, Content, Key, Lookup, Presence};
 use self::downloads::{Part, Usage};
 use crate::base::sharing::{Party, Pools};
 use crate::bucket::Buckets;
@@ -182,11 +182,17 @@ impl RemoteReads {
     }
 
     fn content_ahead(self: &Arc<Self>, part: Part<'_>) -> Option<Content> {
-        let found = self.cache.lock().peek(&part.key()).cloned();
-        if matches!(found, Err(false)) {
-            self.download_ahead(part);
+        let cache = self.cache.lock();
+        match cache.peek(&part.key()) {
+            Presence::Ready(content) => Some(content.clone()),
+            Presence::Requested => None,
+            Presence::Absent => {
+                // The download locks the cache itself.
+                drop(cache);
+                self.download_ahead(part);
+                None
+            }
         }
-        found.ok()
     }
 
     fn trailer(self: &Arc<Self>, party: Party, folder: Folder, row: &Row) -> Result<Arc<Trailer>, Unread> {

@@ -9,6 +9,7 @@ use highwater_protocol::mirror::Severity;
 
 use super::super::pass::concurrently;
 use super::{SchemaPass, Subject};
+use crate::feature_state::mirrors::findings::FindingKind;
 use crate::registry::config::{supported_fields, unsupported_field};
 use crate::registry::copy::writer;
 
@@ -35,7 +36,12 @@ impl SchemaPass<'_> {
         let Some(in_force) = fields.as_ref().or(inherited) else { return Ok(None) };
 
         let note = |why: String| {
-            self.pass.note(Severity::Warning, "schema", &name.to_string(), &format!("the config of {name} {why}"))
+            self.pass.note(
+                Severity::Warning,
+                FindingKind::Schema,
+                &name.to_string(),
+                &format!("the config of {name} {why}"),
+            )
         };
         if let Some(field) = unsupported_field(in_force).filter(|_| Some(in_force) != inherited) {
             note(format!("has {field}, which Highwater lacks: new versions will be registered without it"));
@@ -66,7 +72,7 @@ impl SchemaPass<'_> {
                 "subject {subject} is an alias of {target}, and Highwater has no aliases: clients that look it up would fail \
                  here. After the promotion, register the schemas of {target} under {subject}, too"
             );
-            self.pass.note(Severity::Warning, "schema", subject, &message);
+            self.pass.note(Severity::Warning, FindingKind::Schema, subject, &message);
         }
         Ok(())
     }

@@ -15,6 +15,7 @@ use tokio::time::{Instant, timeout_at};
 pub(crate) use self::lookup::fetch_from_source;
 use super::pass::{Pass, concurrently};
 use crate::feature_state::mirrors::Compared;
+use crate::feature_state::mirrors::findings::FindingKind;
 use crate::mirror::limits::MIRROR_REGISTRY_CHECK_TIME;
 use crate::registry::copy::writer;
 
@@ -57,7 +58,7 @@ impl Pass<'_> {
                 "{sign}, and this mirror copies no schemas, so records that name one cannot be decoded here: add \
                  --source-registry, unless the clients keep their registry"
             );
-            self.note(severity, "schema", "", &message);
+            self.note(severity, FindingKind::Schema, "", &message);
         }
     }
 
@@ -68,7 +69,7 @@ impl Pass<'_> {
         if self.shell.image().registry.schema_count() > 0 {
             let message = "this cluster has schemas of its own, and takes no new ones until the mirror is promoted: to keep a context that the \
                            source does not have writable, set its mode to READWRITE";
-            self.note(Severity::Warning, "schema", "", message);
+            self.note(Severity::Warning, FindingKind::Schema, "", message);
         }
 
         let deadline = Instant::now() + MIRROR_REGISTRY_CHECK_TIME;
@@ -86,14 +87,14 @@ impl Pass<'_> {
             }
             let message =
                 format!("{late}: the mirror checks the others as it copies them, so see `highwater mirror status`");
-            self.note(Severity::Warning, "schema", "", &message);
+            self.note(Severity::Warning, FindingKind::Schema, "", &message);
             return Ok(None);
         };
         let versions = result.map_err(explained)?;
 
         if !matches!(timeout_at(deadline, pass.check_aliases(topics)).await, Ok(Ok(()))) {
             let message = "not all topics were checked for subjects that are aliases, which no mirror copies";
-            self.note(Severity::Info, "schema", "", message);
+            self.note(Severity::Info, FindingKind::Schema, "", message);
         }
         Ok(Some(versions))
     }
@@ -122,7 +123,7 @@ impl<'a> SchemaPass<'a> {
         if self.registry.formats().await.is_err_and(|error| error.kind() == RegistryErrorKind::Unsupported) {
             let message = "the registry is older than Confluent's 5.5, and does not list soft-deleted versions: records that name one \
                            cannot be decoded here. Upgrade the registry first";
-            self.pass.note(Severity::Warning, "schema", "", message);
+            self.pass.note(Severity::Warning, FindingKind::Schema, "", message);
         }
         let mut contexts = BTreeSet::from([self.context.clone()]);
         if self.registry.context().is_none() {
@@ -133,7 +134,7 @@ impl<'a> SchemaPass<'a> {
         for context in &contexts {
             let list = self.registry.subject_list(Some(context), true).await?;
             if let Some(warning) = &list.warning {
-                self.pass.note(Severity::Warning, "schema", "", warning);
+                self.pass.note(Severity::Warning, FindingKind::Schema, "", warning);
             }
             let copied = self.copy_subjects(&list.names).await;
             self.copy_configs(context, &copied).await?;
@@ -163,7 +164,12 @@ impl<'a> SchemaPass<'a> {
         let name = match SubjectName::parse(text, &self.context) {
             Ok(name) => name,
             Err(why) => {
-                self.pass.note(Severity::Warning, "schema", text, &format!("a subject is not copied: {why}"));
+                self.pass.note(
+                    Severity::Warning,
+                    FindingKind::Schema,
+                    text,
+                    &format!("a subject is not copied: {why}"),
+                );
                 return Ok(None);
             }
         };
@@ -200,7 +206,7 @@ impl<'a> SchemaPass<'a> {
                  their records cannot be decoded here. Raise the registry's limit, or upgrade it",
                 subject.live.len()
             );
-            self.pass.note(Severity::Warning, "schema", text, &message);
+            self.pass.note(Severity::Warning, FindingKind::Schema, text, &message);
         }
         Ok(())
     }
@@ -225,7 +231,7 @@ impl<'a> SchemaPass<'a> {
                     let message = format!(
                         "{version} is live here, and the source does not have it: see `highwater schema delete`"
                     );
-                    self.pass.note(Severity::Info, "schema", &name.to_string(), &message);
+                    self.pass.note(Severity::Info, FindingKind::Schema, &name.to_string(), &message);
                 }
             }
         }

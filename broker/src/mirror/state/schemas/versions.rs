@@ -9,6 +9,7 @@ use highwater_schema::{Checks, Schema, Source};
 
 use super::SchemaPass;
 use crate::base::sharing::Party;
+use crate::feature_state::mirrors::findings::FindingKind;
 use crate::registry::copy::{has_other_schema, submission, writer};
 use crate::registry::register::register;
 use crate::registry::{Submission, parse_with};
@@ -56,7 +57,7 @@ impl SchemaPass<'_> {
                 (Severity::Warning, format!("{name} is not copied, so its records cannot be decoded here: {why}"))
             }
         };
-        self.pass.note(severity, "schema", &name.subject.to_string(), &message);
+        self.pass.note(severity, FindingKind::Schema, &name.subject.to_string(), &message);
     }
 
     fn copy_version<'b>(&'b self, name: &'b VersionName, depth: usize) -> BoxFuture<'b, Result<(), Obstacle>> {
