@@ -345,7 +345,10 @@ fn print_banners(running: &[Running], json: bool, has_json_logs: bool, is_trial:
             println!("{}", banner.json());
         }
     }
-    if let Some(first) = running.first().filter(|_| is_trial && !has_json_logs) {
+    if is_trial
+        && !has_json_logs
+        && let Some(first) = running.first()
+    {
         eprint!("{}", first.banner().example_commands());
     }
 }

@@ -70,8 +70,11 @@ impl Candidate {
 impl Source {
     /// What a topic had before a restore is in the folder of an origin.
     pub(super) fn of(cluster_id: Uuid, topic_id: Uuid, may_be_older: bool, origins: &[Uuid]) -> Self {
-        let origins = origins.iter().copied().filter(|_| may_be_older);
-        Self { cluster_ids: [cluster_id].into_iter().chain(origins).collect(), topic_id }
+        let mut cluster_ids = vec![cluster_id];
+        if may_be_older {
+            cluster_ids.extend(origins);
+        }
+        Self { cluster_ids, topic_id }
     }
 }
 

@@ -172,7 +172,9 @@ impl Restore {
     ) -> Result<StateObject, Rejection> {
         let mut backup =
             if self.point.is_newest() { newest.clone() } else { self.state_of(source, index, self.point).await? };
-        if let Some(origin) = backup.state.origins().first().filter(|_| backup.state.is_restoring) {
+        if backup.state.is_restoring
+            && let Some(origin) = backup.state.origins().first()
+        {
             return Err(invalid(format!("cluster {source} is only half restored: run `highwater restore {origin}`")));
         }
         report.warn("time", self.describe_time(&backup, newest));

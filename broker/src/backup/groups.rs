@@ -13,7 +13,7 @@ use prost::Message as _;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::limits::{
-    COORDINATOR_REQUESTS, COORDINATOR_WAIT, RESTORE_GROUP_BYTES, RESTORE_PATIENCE, SAVED_GROUP_OFFSETS,
+    COORDINATOR_REQUESTS, COORDINATOR_WAIT, RESTORE_GROUP_BYTES, RESTORE_RETRY_TIME, SAVED_GROUP_OFFSETS,
 };
 use super::{Rejection, Restore, ask_controller, silent};
 use crate::base::actions::Actions;
@@ -52,7 +52,7 @@ impl Restore {
 
     /// Repeats a request while the coordinator is being elected, or its image is behind.
     async fn insist(&self, request: GroupsRequest) -> Result<GroupsResponse, Rejection> {
-        let deadline = Instant::now() + RESTORE_PATIENCE;
+        let deadline = Instant::now() + RESTORE_RETRY_TIME;
         while Instant::now() < deadline {
             match ask(&self.shell, request.clone()).await {
                 Some(response) => return Ok(response),

@@ -28,7 +28,11 @@ const STATE: &str = "settings, rights or schemas";
 pub(crate) async fn warnings(shell: &Shell) -> Vec<String> {
     let is_in_charge =
         shell.node.controller().serving().is_some() && shell.node.bucket_status().ownership == Ownership::Ours;
-    let Some(bucket) = shell.buckets.current().filter(|_| is_in_charge) else { return Vec::new() };
+    if !is_in_charge {
+        return Vec::new();
+    }
+    let Some(bucket) = shell.buckets.current() else { return Vec::new() };
+
     let mut kept = shell.backups.kept.lock().await;
     if kept.asked_at.is_none_or(|at| at.elapsed() >= KEPT_BACKUPS_PAUSE) {
         if let Ok(Ok(warnings)) = timeout(KEPT_BACKUPS_WAIT, read_warnings(shell, &*bucket)).await {
@@ -89,7 +93,7 @@ pub(super) fn owned_clusters(shell: &Shell) -> Vec<Uuid> {
 async fn holders(bucket: &dyn Bucket, cluster_id: Uuid) -> Result<BTreeMap<Holder, Vec<Marker>>, BucketError> {
     let mut holders = BTreeMap::new();
     let markers = Marker::list(bucket, cluster_id).await?;
-    for markers in markers.chunk_by(|one, next| one.holder == next.holder) {
+    for markers in markers.chunk_by(|marker, next| marker.holder == next.holder) {
         if !markers[0].holder.is_gone(bucket).await? {
             holders.insert(markers[0].holder, markers.to_vec());
         }

@@ -17,7 +17,7 @@ pub(super) const RESTORE_GROUP_BYTES: usize = 128 * 1024;
 /// Most offsets of a group that a restore or a mirror sets with one entry.
 pub(super) const SAVED_GROUP_OFFSETS: usize = 1000;
 /// How long a restore waits for a coordinator or for a new owner, and until a new cluster owns its folder.
-pub(super) const RESTORE_PATIENCE: Duration = Duration::from_secs(90);
+pub(super) const RESTORE_RETRY_TIME: Duration = Duration::from_secs(90);
 pub(super) const OWNER_WAIT: Duration = Duration::from_secs(15);
 /// Topics, users or groups that one warning of a restore names, and the clusters and deleted topics of a listing.
 pub(super) const RESTORE_SUBJECTS: usize = 10_000;

@@ -13,7 +13,7 @@ use highwater_protocol::error_code::ErrorCode;
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
-use super::limits::{RESTORE_PATIENCE, RESTORE_REQUESTS};
+use super::limits::{RESTORE_REQUESTS, RESTORE_RETRY_TIME};
 use super::objects::{Index, Script, newest_state, read, script_key};
 use super::report::{Report, time};
 use super::{Rejection, Restore, ask_controller, bucket_failed, invalid};
@@ -70,7 +70,7 @@ impl Restore {
             self.begin_history(&image).await?;
         }
         ask_controller(&self.shell, Request::EditBucket(BucketEdit::TakeOver(random()))).await?;
-        let deadline = Instant::now() + RESTORE_PATIENCE;
+        let deadline = Instant::now() + RESTORE_RETRY_TIME;
         loop {
             let status = self.shell.node.bucket_status();
             if matches!(status.ownership, Ownership::Ours) && status.foreign_origins.is_empty() {
@@ -193,7 +193,9 @@ impl Restore {
         }
 
         let ownership = self.shell.node.bucket_status().ownership;
-        if let Some(topic) = image.tiered_topics().next().filter(|_| ownership == Ownership::Missing) {
+        if ownership == Ownership::Missing
+            && let Some(topic) = image.tiered_topics().next()
+        {
             let message = format!(
                 "{} has no owner of this cluster, so it is probably another bucket than before. Then it lacks the old records of \
                  tiered topics such as {topic}, and new ones would go to the wrong place: correct remote.bucket instead",

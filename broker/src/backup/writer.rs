@@ -56,18 +56,20 @@ struct Written<T> {
 
 /// Runs as long as the node does.
 pub(crate) async fn back_up(shell: Arc<Shell>) {
-    let (mut writer, mut pause, mut last_backup) = (None::<Writer>, BACKUP_CHECK, None);
+    let mut writer: Option<Writer> = None;
+    let mut pause = BACKUP_CHECK;
+    let mut last_backup = None;
     loop {
         sleep(std::mem::replace(&mut pause, BACKUP_CHECK)).await;
         let Some((term, interval)) = duty(&shell) else {
             let failure = forgotten_backups(&shell, &mut last_backup).await;
-            (writer, *shell.backups.status.lock()) = (None, BackupStatus { failure, ..BackupStatus::default() });
+            writer = None;
+            *shell.backups.status.lock() = BackupStatus { failure, ..BackupStatus::default() };
             continue;
         };
         last_backup = None;
         shell.backups.status.lock().led_since.get_or_insert(shell.clock().wall);
-        let is_ours = matches!(shell.node.bucket_status().ownership, Ownership::Ours);
-        let Some(bucket) = shell.buckets.current().filter(|_| is_ours) else {
+        let Some(bucket) = owned_bucket(&shell) else {
             writer = None;
             continue;
         };
@@ -90,9 +92,9 @@ async fn forgotten_backups(shell: &Shell, last: &mut Option<Option<i64>>) -> Opt
     let (node, image) = (&shell.node, shell.image());
     let is_unset =
         image.broker_settings(node.identity().node_id, node.static_config()).get("remote.backup.ms").is_none();
-    let is_ours = matches!(node.bucket_status().ownership, Ownership::Ours);
-    let Some(bucket) = shell.buckets.current().filter(|_| is_unset && is_ours && node.controller().serving().is_some())
-    else {
+    let is_forgotten = is_unset && node.controller().serving().is_some();
+    let bucket = if is_forgotten { owned_bucket(shell) } else { None };
+    let Some(bucket) = bucket else {
         *last = None;
         return None;
     };
@@ -103,10 +105,21 @@ async fn forgotten_backups(shell: &Shell, last: &mut Option<Option<i64>>) -> Opt
     last.flatten().map(|saved_at| format!("the last backup is of {}", time(saved_at)))
 }
 
+/// Returns the bucket, if this cluster owns its folder there. Only then may a node change objects (tiering rule 8).
+fn owned_bucket(shell: &Shell) -> Option<Arc<dyn Bucket>> {
+    if shell.node.bucket_status().ownership != Ownership::Ours {
+        return None;
+    }
+    shell.buckets.current()
+}
+
 /// Returns the controller's term and `remote.backup.ms`, if backups are this node's job.
 fn duty(shell: &Shell) -> Option<(LeaderEpoch, Duration)> {
     let term = shell.node.controller().serving()?.epoch;
-    let interval_ms = shell.node.remote_config().backup_ms.filter(|_| shell.image().has_tiering())?;
+    let interval_ms = shell.node.remote_config().backup_ms?;
+    if !shell.image().has_tiering() {
+        return None;
+    }
     Some((term, Duration::from_millis(interval_ms)))
 }
 

@@ -105,7 +105,9 @@ impl Bucket for OpenBucket {
         let pacer = self.is_paced.then(|| Arc::clone(&self.shared.downloads));
         let counts = Arc::clone(&self.shared.counts);
         self.start(Operation::Get, key, async move {
-            if let (Some(pacer), Some(range)) = (pacer, &range) {
+            if let Some(pacer) = pacer
+                && let Some(range) = &range
+            {
                 pacer.admit(range.end - range.start).await;
             }
             let bytes = store.get(&name, range.clone()).await?;

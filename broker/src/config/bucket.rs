@@ -31,11 +31,11 @@ pub(super) fn check(given: &RawConfig) -> Result<(), ConfigError> {
         checked.map_err(ConfigError::BadValue)?;
     }
     let has_bucket = given.kafka.get(BUCKET).is_some_and(|url| !url.trim().is_empty());
-    match given.foreign.encryption.as_ref().filter(|_| has_bucket) {
-        Some(name) => Err(ConfigError::BadValue(format!(
+    match &given.foreign.encryption {
+        Some(name) if has_bucket => Err(ConfigError::BadValue(format!(
             "{name} is true, but Highwater does not encrypt objects: turn on the encryption of the bucket, and remove this setting"
         ))),
-        None => Ok(()),
+        _ => Ok(()),
     }
 }
 
@@ -44,7 +44,8 @@ impl Config {
     /// share one beside their directories.
     pub fn use_own_bucket(&mut self, is_shared: bool) {
         let Ok(dir) = std::path::absolute(&self.dir) else { return };
-        let folder = dir.parent().filter(|_| is_shared).unwrap_or(&dir).join("bucket");
+        let parent = if is_shared { dir.parent().unwrap_or(&dir) } else { &dir };
+        let folder = parent.join("bucket");
         // Without the folder, the directory is of no use either, and the start says why.
         if !self.kafka_settings.contains_key(BUCKET) && std::fs::create_dir_all(&folder).is_ok() {
             self.kafka_settings.insert(BUCKET.to_owned(), format!("file://{}", folder.display()));

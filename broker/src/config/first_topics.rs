@@ -37,7 +37,9 @@ fn parse_first_topic(text: &str) -> Result<FirstTopic, String> {
         return Err(format!("too many parts ({})", parts.len()));
     }
     let cleanup_policy = part(3).map(str::to_owned);
-    if let (Some(policy), Some(def)) = (&cleanup_policy, find(table::TOPIC, "cleanup.policy")) {
+    if let Some(policy) = &cleanup_policy
+        && let Some(def) = find(table::TOPIC, "cleanup.policy")
+    {
         check(def, policy)?;
     }
     let partitions = part(1).map_or(Ok(-1), |count| positive(count, "partitions"))?;

@@ -43,7 +43,10 @@ impl RawConfig {
         }
         let named = names.into_iter().zip(passwords);
         users.extend(named.map(|(name, password)| (name.to_owned(), Password::new(password))));
-        if let (Some(name), Some(password)) = (set(BROKER_USER), secret(BROKER_PASSWORD)?) {
+        let password = secret(BROKER_PASSWORD)?;
+        if let Some(name) = set(BROKER_USER)
+            && let Some(password) = password
+        {
             users.entry(name.to_owned()).or_insert(password);
         }
         Ok((admin, users))

@@ -103,7 +103,9 @@ impl RawConfig {
             ("ssl.key.password", password.clone()),
             ("ssl.truststore.password", password),
         ] {
-            if let Some(value) = value.filter(|_| !self.secret_files.contains_key(key)) {
+            if let Some(value) = value
+                && !self.secret_files.contains_key(key)
+            {
                 self.kafka.entry(key.to_owned()).or_insert(value);
             }
         }

@@ -266,11 +266,16 @@ fn without_quotations(pattern: &str) -> String {
     let mut plain = String::new();
     let mut signs = pattern.chars();
     while let Some(sign) = signs.next() {
-        let Some(quotation) = signs.as_str().strip_prefix('Q').filter(|_| sign == '\\') else {
+        if sign != '\\' {
             plain.push(sign);
-            plain.extend(if sign == '\\' { signs.next() } else { None });
+            continue;
+        }
+        let Some(quotation) = signs.as_str().strip_prefix('Q') else {
+            plain.push(sign);
+            plain.extend(signs.next());
             continue;
         };
+
         let (quoted, rest) = quotation.split_once("\\E").unwrap_or((quotation, ""));
         for letter in quoted.chars() {
             write!(plain, "\\x{{{:x}}}", u32::from(letter)).expect("a string takes any text");

@@ -78,7 +78,10 @@ pub(super) fn for_clients(given: &RawConfig, this: &ThisHost<'_>) -> Result<Vec<
         kafka_listeners(given, "listeners")?.into_iter().filter(|one| !is_for_peers(given, &one.name)).collect();
     let own = own_address(given, "node.kafka")?;
     let secured = of_kafka.iter().find(|one| one.is_tls || one.has_login);
-    if let (Some(secured), Some((host, port)), false) = (secured, &own, given.own.contains_key("tls.dir")) {
+    if let Some(secured) = secured
+        && let Some((host, port)) = &own
+        && !given.own.contains_key("tls.dir")
+    {
         return Err(ConfigError::BadValue(format!(
             "node.kafka {} (--kafka) replaces listeners, and clients would need neither the TLS nor the login of {}: remove one of \
              the two settings",

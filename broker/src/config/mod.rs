@@ -515,7 +515,7 @@ fn node_addresses(given: &RawConfig, id: Option<i32>) -> Result<NodeAddresses, C
     if is_alone {
         // Kafka's settings for TLS between nodes are only read for a list of several nodes, and the port must not open without them.
         let is_usable = tls::for_peers(given).ok() == tls::of_directory(given).ok();
-        let future_peer = this.zip(peer.ok().flatten()).filter(|_| is_usable);
+        let future_peer = if is_usable { this.zip(peer.ok().flatten()) } else { None };
         return Ok(NodeAddresses { node_id, nodes: Vec::new(), peer: None, future_peer, listeners });
     }
     let peer = peer?;

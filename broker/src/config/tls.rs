@@ -114,7 +114,9 @@ pub(super) fn authorities(given: &RawConfig, listener: &str) -> Result<Option<Pe
     let settings = OfListener::new(given, listener);
     let has_own_file =
         settings.own("ssl.truststore.location").is_some() && settings.own("ssl.truststore.certificates").is_none();
-    if let Some(text) = settings.secret("ssl.truststore.certificates")?.filter(|_| !has_own_file) {
+    if let Some(text) = settings.secret("ssl.truststore.certificates")?
+        && !has_own_file
+    {
         return Ok(Some(PemSource::Inline(text.text().to_owned())));
     }
     let file = settings.get("ssl.truststore.location").or_else(|| given.own.get(DIRECTORY).map(String::as_str));
@@ -140,7 +142,7 @@ pub(super) fn for_listener(given: &RawConfig, listener: &str, has_login: bool) -
     let inline = |key: &str| Ok(secret(key)?.map(|text| PemSource::Inline(text.text().to_owned())));
     let certificate = inline("ssl.keystore.certificate.chain")?.or_else(|| file("ssl.keystore.location", "tls.crt"));
     let key = inline("ssl.keystore.key")?.or_else(|| file("ssl.keystore.location", "tls.key"));
-    let (Some(certificate), Some(key)) = (certificate, key) else {
+    let Some((certificate, key)) = certificate.zip(key) else {
         return Err(wrong(
             "set ssl.keystore.location to a PEM file or PKCS#12 key store with key and certificates, or to a directory that \
              `highwater certificates` made"

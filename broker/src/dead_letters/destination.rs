@@ -26,17 +26,22 @@ pub(super) struct Destination {
     pub(super) topic: String,
     pub(super) partitions: i32,
     pub(super) producer: Producer,
-    key: Key,
+    key: ProducerKey,
 }
 
 /// A topic that is created again or gets more partitions gets another producer, whose metadata is right at once.
-type Key = (Delegation, Uuid, i32);
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct ProducerKey {
+    writer: Delegation,
+    topic_id: Uuid,
+    partitions: i32,
+}
 
 /// The producers that were used lately.
 pub(super) struct Destinations {
     delegate: Delegate,
     peers: Option<PeerPort>,
-    producers: Mutex<HashMap<Key, Producer>>,
+    producers: Mutex<HashMap<ProducerKey, Producer>>,
 }
 
 impl Destinations {
@@ -89,7 +94,7 @@ impl Destinations {
         }
 
         let partitions = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX).max(1);
-        let key = (writer, topic.id, partitions);
+        let key = ProducerKey { writer, topic_id: topic.id, partitions };
         Ok(Destination { topic: name.to_owned(), partitions, producer: self.producer(&key).await?, key })
     }
 
@@ -103,12 +108,13 @@ impl Destinations {
         self.producers.lock().clear();
     }
 
-    async fn producer(&self, key: &Key) -> Result<Producer, String> {
+    async fn producer(&self, key: &ProducerKey) -> Result<Producer, String> {
         if let Some(known) = self.producers.lock().get(key) {
             return Ok(known.clone());
         }
         // A letter may be written twice anyway, so partitions need not remember a producer id for it.
-        let builder = self.client(&key.0).await?.producer().idempotent(false).acks(Acks::All).linger(Duration::ZERO);
+        let builder =
+            self.client(&key.writer).await?.producer().idempotent(false).acks(Acks::All).linger(Duration::ZERO);
         let builder = builder.delivery_timeout(LETTER_WAIT).max_block(LETTER_WAIT);
         let largest =
             self.delegate.shell.config.max_request_bytes.min(LARGEST_LETTER_BYTES).saturating_sub(SMALL_BYTES);

@@ -26,7 +26,9 @@ pub(super) async fn read_copies(
     }
 
     let (mut copies, mut bytes) = (Vec::new(), 0);
-    while let Some(&first) = offsets.first().filter(|_| bytes < LETTER_BYTES) {
+    while bytes < LETTER_BYTES
+        && let Some(&first) = offsets.first()
+    {
         let mut read = queue.read(first..=first, 0).await.map_err(|error| error.message)?;
         let batch = Batch::split_off(&mut read).ok();
         let below = batch.as_ref().map_or(first, |batch| batch.header.next_offset().0).max(first + 1);

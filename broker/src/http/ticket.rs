@@ -85,7 +85,8 @@ impl FromRequestParts<Port> for ReadingCaller {
 
     async fn from_request_parts(request: &mut Parts, port: &Port) -> Result<Self, HttpError> {
         let (shell, query) = (port.shell()?, Query::of(request)?);
-        let Some(ticket) = query.get("ticket").filter(|_| shell.config.identifies_clients()) else {
+        let ticket = if shell.config.identifies_clients() { query.get("ticket") } else { None };
+        let Some(ticket) = ticket else {
             return Ok(Self { caller: Caller::from_request_parts(request, port).await?, topics: None });
         };
         browser::check(&shell.config, request)?;

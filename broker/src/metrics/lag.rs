@@ -36,7 +36,8 @@ pub(crate) async fn measure(
 ) -> Vec<Option<Lag>> {
     let positions = offsets.iter().map(offset_position).collect();
     let lags = Lags::fetch(shell, positions).await;
-    let (shell, image) = (Arc::clone(shell), shell.image());
+    let shell = Arc::clone(shell);
+    let image = shell.image();
     // The age of a record may have to be read from the disk.
     let measure = move || offsets.iter().map(|offset| lags.of(&shell, &image, offset_position(offset))).collect();
     tokio::task::spawn_blocking(measure).await.unwrap_or_default()

@@ -14,7 +14,11 @@ pub(super) fn write(page: &mut Page, shell: &Shell) {
 
 fn write_findings(page: &mut Page, shell: &Shell) {
     page.family("highwater_mirror_findings", "gauge", "What a mirror does not copy, or what will not work here.");
-    for mirror in shell.image().mirrors.iter().filter(|_| shell.node.controller().serving().is_some()) {
+    if shell.node.controller().serving().is_none() {
+        return;
+    }
+
+    for mirror in shell.image().mirrors.iter() {
         let findings = shell.mirrors.findings_of(mirror.uuid());
         for (severity, name) in [(Severity::Warning, "warning"), (Severity::Blocking, "blocking")] {
             let count = findings.iter().filter(|finding| finding.severity == severity).count();

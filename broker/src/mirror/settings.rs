@@ -207,12 +207,20 @@ pub(crate) fn describe(mirror: &Mirror) -> Vec<MirrorSetting> {
         is_default,
         is_secret: value.is_none(),
     };
-    let given = mirror.settings.iter().map(|(name, value)| setting(name, Some(value), false));
-    let secrets = mirror.secrets.keys().map(|name| setting(name, None, false));
-    let defaults = OWN.into_iter().filter(|(name, default)| default.is_some() && !mirror.settings.contains_key(*name));
-    let mut all: Vec<_> =
-        given.chain(secrets).chain(defaults.map(|(name, default)| setting(name, default, true))).collect();
-    all.sort_by(|one, other| one.name.cmp(&other.name));
+
+    let mut all = Vec::new();
+    for (name, value) in &mirror.settings {
+        all.push(setting(name, Some(value), false));
+    }
+    for name in mirror.secrets.keys() {
+        all.push(setting(name, None, false));
+    }
+    for (name, default) in OWN {
+        if default.is_some() && !mirror.settings.contains_key(name) {
+            all.push(setting(name, default, true));
+        }
+    }
+    all.sort_by(|left, right| left.name.cmp(&right.name));
     all
 }
 

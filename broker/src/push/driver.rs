@@ -17,7 +17,7 @@ use super::answer::{Answer, Cause};
 use super::intake::{Found, Intake, Source};
 use super::lanes::{Held, LaneBatch, Lanes, Pick};
 use super::limits::{
-    PUSH_DRAIN_TIME, PUSH_FAILURES, PUSH_JUDGED_FAILURES, PUSH_MEMORY_MS, PUSH_QUEUE_PATIENCE, PUSH_TAKEN_RECORDS,
+    PUSH_DRAIN_TIME, PUSH_FAILURES, PUSH_JUDGED_FAILURES, PUSH_MEMORY_MS, PUSH_QUEUE_RETRY_TIME, PUSH_TAKEN_RECORDS,
 };
 use super::pacing::{Pacing, with_jitter};
 use super::plan::Instruction;
@@ -71,7 +71,7 @@ struct Failure<'a> {
 
 impl<'a> Driver<'a> {
     pub(super) fn new(source: Source<'a>, pacing: &'a mut Pacing, skips_backoff: bool, is_stopped: bool) -> Self {
-        let patience_ms = i64::try_from(PUSH_QUEUE_PATIENCE.as_millis()).expect("it is short");
+        let retry_ms = i64::try_from(PUSH_QUEUE_RETRY_TIME.as_millis()).expect("it is short");
         Self {
             source,
             pacing,
@@ -80,7 +80,7 @@ impl<'a> Driver<'a> {
             lock: None,
             skips_backoff,
             is_forbidden: false,
-            stopped_until: is_stopped.then(|| time(source).now + patience_ms),
+            stopped_until: is_stopped.then(|| time(source).now + retry_ms),
             released_until: None,
             last_done: None,
             taking: None,
@@ -194,8 +194,10 @@ impl<'a> Driver<'a> {
 
     /// Returns when the next request may start, unless that depends on an answer.
     fn send_at(&self) -> Option<i64> {
-        let has_turn = !self.pacing.is_probing() || self.lanes.in_flight() == 0;
-        self.lanes.ready_at().filter(|_| has_turn).map(|at| at.max(self.pacing.resume_at()))
+        if self.pacing.is_probing() && self.lanes.in_flight() > 0 {
+            return None;
+        }
+        self.lanes.ready_at().map(|at| at.max(self.pacing.resume_at()))
     }
 
     fn deadline(&self) -> Option<i64> {
@@ -263,8 +265,13 @@ impl<'a> Driver<'a> {
         let settings = &self.source.plan.settings;
         // The saved time is from another node's clock, and perhaps from other settings.
         let backoff_ms = range.not_before.saturating_sub(time.wall).min(settings.retry.max_ms * 6 / 5);
-        let max_age_ms = settings.max_age_ms.filter(|_| timestamp > 0 && !range.is_resent);
-        let expires_at = |max_age_ms| timestamp.saturating_sub(time.wall).saturating_add(time.now + max_age_ms);
+        let expires_at = match settings.max_age_ms {
+            Some(max_age_ms) if timestamp > 0 && !range.is_resent => {
+                timestamp.saturating_sub(time.wall).saturating_add(time.now + max_age_ms)
+            }
+            _ => i64::MAX,
+        };
+
         Held {
             offset,
             key: None,
@@ -273,7 +280,7 @@ impl<'a> Driver<'a> {
             refusals: 0,
             due_at: if backoff_ms > 0 && !self.skips_backoff { time.now + backoff_ms } else { 0 },
             taken_at: time.now,
-            expires_at: max_age_ms.map_or(i64::MAX, expires_at),
+            expires_at,
             bytes: 0,
             payload: None,
             is_undecoded: false,
@@ -438,8 +445,8 @@ impl<'a> Driver<'a> {
         let attempts = record.attempts.saturating_add(1);
         let is_exhausted = plan.settings.retry.is_exhausted(attempts);
         let may_give_up = plan.settings.exhausted != Exhausted::Block;
-        let has_letters = plan.settings.dead_letter.is_some();
-        if (is_exhausted && may_give_up) || (failure.is_final && (may_give_up || has_letters)) {
+        let has_dead_letters = plan.settings.dead_letter.is_some();
+        if (is_exhausted && may_give_up) || (failure.is_final && (may_give_up || has_dead_letters)) {
             plan.delivery.count_records(RecordOutcome::Exhausted, 1);
             return Verdict::Reject(failure.reason.to_owned());
         }

@@ -228,6 +228,11 @@ impl<'a> Lanes<'a> {
         let lane = self.lanes.get_mut(&number).expect("it was a candidate");
         let records: Vec<Held> = lane.waiting.drain(places).collect();
         lane.kept_bytes -= records.iter().map(kept_bytes).sum::<usize>();
+
+        debug_assert!(
+            lane.in_flight == 0 || self.settings.order == Order::None || pick == Pick::Sample,
+            "only a sample may overtake the request of an ordered lane"
+        );
         lane.in_flight += 1;
         self.in_flight += 1;
         LaneBatch { lane: number, pick, records }

@@ -36,6 +36,6 @@ pub(super) const PUSH_TAKEN_RECORDS: usize = 500;
 pub(super) const PUSH_RESTART_BACKOFF: Backoff =
     Backoff { first: Duration::from_millis(20), longest: Duration::from_secs(2) };
 /// How long such errors have to go on until the delivery counts as stopped.
-pub(super) const PUSH_QUEUE_PATIENCE: Duration = Duration::from_secs(10);
+pub(super) const PUSH_QUEUE_RETRY_TIME: Duration = Duration::from_secs(10);
 /// Pause between two comparisons of the deliveries with the image and the leaders.
 pub(super) const PUSH_RECONCILE_PAUSE: Duration = Duration::from_millis(5);

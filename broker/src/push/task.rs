@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout};
 
 use super::driver::Driver;
 use super::intake::Source;
-use super::limits::{PUSH_QUEUE_PATIENCE, PUSH_RESTART_BACKOFF};
+use super::limits::{PUSH_QUEUE_RETRY_TIME, PUSH_RESTART_BACKOFF};
 use super::pacing::Pacing;
 use super::plan::{Instruction, Plan};
 use crate::feature_state::deliveries::TopicDelivery;
@@ -83,11 +83,11 @@ async fn deliver(
 
         // An election takes a moment, and is nothing to report.
         skips_backoff &= !has_worked;
-        if has_worked || started.elapsed() >= PUSH_QUEUE_PATIENCE {
+        if has_worked || started.elapsed() >= PUSH_QUEUE_RETRY_TIME {
             failing_since = None;
             restarts = 0;
         }
-        is_stopped = failing_since.get_or_insert_with(Instant::now).elapsed() >= PUSH_QUEUE_PATIENCE;
+        is_stopped = failing_since.get_or_insert_with(Instant::now).elapsed() >= PUSH_QUEUE_RETRY_TIME;
         if is_stopped {
             plan.delivery.set_error(partition, &message, shell.clock().wall.0);
             plan.delivery.set_state(partition, DeliveryState::Stopped, 0, shell.clock().wall.0);

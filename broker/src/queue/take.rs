@@ -14,7 +14,7 @@ use highwater_storage::reader::{Isolation, Slice};
 use super::Queue;
 use super::limits::{QUEUE_DECODE_BYTES, QUEUE_READS};
 use crate::base::traffic::{Direction, Volume};
-use crate::read::remote::{Unread, patiently};
+use crate::read::remote::{Unread, retry_until_read};
 use crate::read::{Reads, Records};
 
 /// Locked records.
@@ -151,7 +151,7 @@ impl Queue {
     /// Reads the batches of some offsets, from the first on, as far as they fit. Empty if the log no longer has any of them.
     pub(crate) async fn read(&self, offsets: RangeInclusive<i64>, max_bytes: usize) -> Result<Bytes, QueueError> {
         let (partition, end) = (self.partition(), Offset(offsets.end().saturating_add(1)));
-        let found = patiently(|| {
+        let found = retry_until_read(|| {
             let view = partition.serving().ok_or(ErrorCode::NotLeaderOrFollower)?.view;
             let offsets = Offset(*offsets.start()).max(view.log_start)..end.min(view.high_watermark);
             self.reads().find(self.party, &partition, offsets, max_bytes, true, Isolation::ReadUncommitted)

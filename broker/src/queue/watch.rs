@@ -88,7 +88,9 @@ impl Watch {
     /// Returns those of some sorted partitions that may have records.
     pub(crate) fn not_quiet(&self, partitions: &[PartitionId]) -> Vec<PartitionId> {
         let quiet = self.quiet.lock();
-        let (Some(quiet), Some(first)) = (quiet.as_ref(), partitions.first()) else { return partitions.to_vec() };
+        let Some(quiet) = quiet.as_ref() else { return partitions.to_vec() };
+        let Some(first) = partitions.first() else { return Vec::new() };
+
         let mut quiet = quiet.range(first..).peekable();
         let mut others = Vec::new();
         for partition in partitions {

@@ -143,8 +143,8 @@ impl Sessions {
         };
         let mut kept = Vec::new();
         let mut served = Vec::new();
-        for (wanted, data) in partitions {
-            let key = key(&wanted);
+        for (requested, data) in partitions {
+            let key = key(&requested);
             let Some((_, last)) = session.partitions.get_mut(&key) else { continue };
             let now = LastResponse {
                 high_watermark: data.high_watermark,
@@ -158,7 +158,7 @@ impl Sessions {
                 served.push(key);
             }
             if is_news || !session_request.is_incremental {
-                kept.push((wanted, data));
+                kept.push((requested, data));
             }
         }
         session.remove_from_order(&served.iter().cloned().collect());
@@ -167,19 +167,19 @@ impl Sessions {
     }
 
     fn create(&mut self, request: &FetchRequest, owner: Owner, now: Instant) -> SessionRequest {
-        let wanted: Vec<PartitionRequest> = requested_partitions(&request.topics).collect();
-        let cost: usize = wanted.iter().map(cost).sum();
+        let requested: Vec<PartitionRequest> = requested_partitions(&request.topics).collect();
+        let cost: usize = requested.iter().map(cost).sum();
         let is_in_use = |session: &Session| now.duration_since(session.used) < IN_USE;
         let is_full = self.sessions.len() >= self.max_sessions && self.sessions.values().all(is_in_use);
         if is_full || cost > SESSION_BYTES {
-            return SessionRequest { session_id: 0, partitions: wanted, is_incremental: false };
+            return SessionRequest { session_id: 0, partitions: requested, is_incremental: false };
         }
         self.make_room(1, cost);
         let id = self.draw_id();
-        let order = wanted.iter().map(key).collect();
-        let partitions = wanted.iter().map(|wanted| (key(wanted), (wanted.clone(), None))).collect();
+        let order = requested.iter().map(key).collect();
+        let partitions = requested.iter().map(|requested| (key(requested), (requested.clone(), None))).collect();
         self.sessions.insert(id, Session { epoch: 1, order, partitions, used: now, bytes: cost, owner });
-        SessionRequest { session_id: id, partitions: wanted, is_incremental: false }
+        SessionRequest { session_id: id, partitions: requested, is_incremental: false }
     }
 
     fn continue_session(&mut self, request: &FetchRequest, now: Instant) -> Result<SessionRequest, ErrorCode> {
@@ -190,15 +190,15 @@ impl Sessions {
         session.epoch = if session.epoch == i32::MAX { 1 } else { session.epoch + 1 };
         session.used = now;
         let before = session.bytes;
-        for wanted in requested_partitions(&request.topics) {
-            let key = key(&wanted);
+        for requested in requested_partitions(&request.topics) {
+            let key = key(&requested);
             match session.partitions.get_mut(&key) {
                 // Keep sharing the first copy of the name: the memory of a second one would not be counted.
-                Some((known, _)) => *known = PartitionRequest { topic: Arc::clone(&known.topic), ..wanted },
+                Some((known, _)) => *known = PartitionRequest { topic: Arc::clone(&known.topic), ..requested },
                 None => {
-                    session.bytes += cost(&wanted);
+                    session.bytes += cost(&requested);
                     session.order.push(key.clone());
-                    session.partitions.insert(key, (wanted, None));
+                    session.partitions.insert(key, (requested, None));
                 }
             }
         }
@@ -207,9 +207,9 @@ impl Sessions {
             topic.partitions.iter().map(move |partition| (Arc::clone(&name), topic.topic_id, *partition))
         });
         let forgotten: BTreeSet<Key> = forgotten.collect();
-        session.partitions.retain(|key, (wanted, _)| {
+        session.partitions.retain(|key, (requested, _)| {
             let stays = !forgotten.contains(key);
-            session.bytes -= if stays { 0 } else { cost(wanted) };
+            session.bytes -= if stays { 0 } else { cost(requested) };
             stays
         });
         session.remove_from_order(&forgotten);
@@ -218,10 +218,10 @@ impl Sessions {
             self.sessions.remove(&request.session_id);
             return SessionRequest::without_session(request);
         }
-        let wanted =
-            session.order.iter().filter_map(|key| session.partitions.get(key)).map(|(wanted, _)| wanted.clone());
+        let requested =
+            session.order.iter().filter_map(|key| session.partitions.get(key)).map(|(requested, _)| requested.clone());
         let session_request =
-            SessionRequest { session_id: request.session_id, partitions: wanted.collect(), is_incremental: true };
+            SessionRequest { session_id: request.session_id, partitions: requested.collect(), is_incremental: true };
         if session.bytes > before {
             self.make_room(0, 0);
         }
@@ -255,12 +255,12 @@ fn identity(owner: &Owner) -> Option<(&str, &str)> {
 }
 
 /// Returns the memory that a partition uses at most, if it does not share its topic's name.
-fn cost(wanted: &PartitionRequest) -> usize {
-    wanted.topic.len() + 300
+fn cost(requested: &PartitionRequest) -> usize {
+    requested.topic.len() + 300
 }
 
-fn key(wanted: &PartitionRequest) -> Key {
-    (wanted.topic.clone(), wanted.topic_id, wanted.partition)
+fn key(requested: &PartitionRequest) -> Key {
+    (requested.topic.clone(), requested.topic_id, requested.partition)
 }
 
 /// Whether the consumer must learn of this at once: an error, a replica in its rack, or truncation.
@@ -271,14 +271,14 @@ pub(crate) fn is_urgent(data: &PartitionData) -> bool {
 /// Groups partitions by topic, and keeps their order.
 fn group_by_topic(partitions: Vec<(PartitionRequest, PartitionData)>) -> Vec<FetchableTopicResponse> {
     let mut topics: Vec<FetchableTopicResponse> = Vec::new();
-    for (wanted, data) in partitions {
+    for (requested, data) in partitions {
         match topics.last_mut() {
-            Some(last) if *last.topic == *wanted.topic && last.topic_id == wanted.topic_id => {
+            Some(last) if *last.topic == *requested.topic && last.topic_id == requested.topic_id => {
                 last.partitions.push(data)
             }
             _ => topics.push(FetchableTopicResponse {
-                topic: wanted.topic.to_string(),
-                topic_id: wanted.topic_id,
+                topic: requested.topic.to_string(),
+                topic_id: requested.topic_id,
                 partitions: vec![data],
             }),
         }
@@ -300,8 +300,8 @@ fn requested_partitions(topics: &[FetchTopic]) -> impl Iterator<Item = Partition
             max_bytes: usize::try_from(partition.partition_max_bytes).unwrap_or(0),
         })
     });
-    let keyed = all.map(|wanted| (wanted.topic.to_string(), wanted.topic_id, wanted.partition, wanted));
-    by_topic(keyed).into_iter().flat_map(|(_, _, partitions)| partitions.into_iter().map(|(_, wanted)| wanted))
+    let keyed = all.map(|requested| (requested.topic.to_string(), requested.topic_id, requested.partition, requested));
+    by_topic(keyed).into_iter().flat_map(|(_, _, partitions)| partitions.into_iter().map(|(_, requested)| requested))
 }
 
 #[cfg(test)]

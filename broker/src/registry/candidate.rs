@@ -162,8 +162,8 @@ impl<'a> Candidate<'a> {
     /// Returns what would be stored. Unless it is imported, it takes over the latest version's metadata and rule set.
     pub(super) fn definition(&self, registry: &Registry) -> Definition {
         let Submission { subject, format, text, metadata, rule_set, id, guid, .. } = self.submission;
-        let before =
-            registry.live_versions(subject).next_back().filter(|_| id.is_none()).map(|latest| &latest.definition);
+        let inherited = if id.is_none() { registry.live_versions(subject).next_back() } else { None };
+        let before = inherited.map(|latest| &latest.definition);
         let text = if id.is_some() && !self.submission.is_descriptor() { text } else { &self.printed };
         let metadata = metadata.as_ref().or(before.map(|before| &before.metadata)).cloned().unwrap_or_default();
         let rule_set = rule_set.as_ref().or(before.map(|before| &before.rule_set)).cloned().unwrap_or_default();
@@ -176,7 +176,10 @@ impl<'a> Candidate<'a> {
         }
         computed.add_json(&metadata);
         computed.add_json(&rule_set);
-        let guid = guid.filter(|_| id.is_some()).unwrap_or_else(|| computed.finish());
+        let guid = match guid {
+            Some(guid) if id.is_some() => *guid,
+            _ => computed.finish(),
+        };
         Definition {
             format: format.name().to_owned(),
             text: text.clone(),

@@ -75,9 +75,13 @@ fn compare(
         Scope::Level | Scope::Version(None) => newest_first.take(1).collect(),
     };
 
+    if roles.is_empty() {
+        return Ok(Findings::default());
+    }
+
     let new_unhidden = with_newest_imports(registry, &new.schema, &new.printed, &new.references);
     let (mut findings, mut steps) = (Findings::default(), Steps::default());
-    for Version { number, definition, .. } in versions.into_iter().filter(|_| !roles.is_empty()) {
+    for Version { number, definition, .. } in versions {
         let referenced: usize =
             sources::collect(registry, &definition.references)?.iter().map(|one| one.text.len()).sum();
         steps.take((definition.text.len() + referenced) / BYTES_PER_STEP).map_err(invalid_schema)?;

@@ -56,10 +56,11 @@ pub(crate) async fn has_other_schema(
 ) -> Result<Option<VersionName>, RegistryError> {
     let reader = writer(shell).reader;
     let stored = import.id.and_then(|id| reader.image.registry.schema(&import.subject.context, id)).cloned();
-    let (Some(stored), import) = (stored, import.clone()) else { return Ok(None) };
+    let Some(stored) = stored else { return Ok(None) };
+    let import = import.clone();
     parse_with(shell, reader.party_for(&import), move |_| {
         let is_same = Candidate::parse_old(&reader, &import).is_ok_and(|parsed| parsed.matches(&stored.definition));
-        Ok(stored.holders().next().filter(|_| !is_same).cloned())
+        Ok(if is_same { None } else { stored.holders().next().cloned() })
     })
     .await
 }

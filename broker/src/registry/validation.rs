@@ -211,7 +211,10 @@ impl Check<'_> {
     }
 
     fn type_name(&self, schema: Option<&Schema>, payload: &[u8]) -> Result<Option<String>, RecordError> {
-        let Some(schema) = schema.filter(|_| self.rule.strategy != Strategy::Topic) else { return Ok(None) };
+        if self.rule.strategy == Strategy::Topic {
+            return Ok(None);
+        }
+        let Some(schema) = schema else { return Ok(None) };
         let nameless = || format!("{}.subject.name.strategy needs a schema with a name or title", self.part.name());
         schema.record_name(payload)?.map(Some).ok_or_else(|| RecordError(nameless()))
     }

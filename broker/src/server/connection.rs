@@ -453,7 +453,7 @@ impl Connection {
             return Err(self.reason_to_close());
         }
         let may_read = may_take && !self.is_stopping;
-        let muted = self.mute.end().filter(|_| !self.is_closing());
+        let muted = if self.is_closing() { None } else { self.mute.end() };
         let deadline = muted.unwrap_or_else(|| self.deadline(is_congested));
         if self.is_closing() || alarm.is_elapsed() || deadline < alarm.deadline() {
             alarm.as_mut().reset(deadline);
@@ -483,7 +483,7 @@ impl Connection {
             },
             () = newest, if is_preparing => Ok(()),
             response = front, if has_front => {
-                if let (Some(answer), Some(first)) = (response, self.pending.front_mut()) {
+                if let Some(answer) = response && let Some(first) = self.pending.front_mut() {
                     first.answer = answer;
                 }
                 Ok(())

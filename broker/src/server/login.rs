@@ -228,7 +228,9 @@ impl StartedLogin {
             return Err(LoginError::TooSoon.into());
         }
         let mut reply = Self::start(settings, &header, reader)?;
-        if let (Reply::Next(_, Some(started)), Some(before)) = (&mut reply, before) {
+        if let Reply::Next(_, Some(started)) = &mut reply
+            && let Some(before) = before
+        {
             if started.mechanism != before.mechanism {
                 return Err(LoginError::OtherMechanism.into());
             }

@@ -10,9 +10,8 @@ const ROUTES: &str = "/proc/net/route";
 /// Returns the address that a client connected to, if the client is on another host of a local network.
 pub(crate) fn reached_address(stream: &TcpStream, client: SocketAddr) -> Option<SocketAddr> {
     let local = stream.local_addr().ok()?;
-    let (IpAddr::V4(here), IpAddr::V4(there)) = (local.ip().to_canonical(), client.ip().to_canonical()) else {
-        return None;
-    };
+    let IpAddr::V4(here) = local.ip().to_canonical() else { return None };
+    let IpAddr::V4(there) = client.ip().to_canonical() else { return None };
     if here.is_loopback() || here == there {
         return None;
     }

@@ -49,7 +49,11 @@ pub struct Banner {
 impl Banner {
     pub(super) fn new(shell: &Shell, advertised: Vec<Listener>, http: SocketAddr, registry: SocketAddr) -> Self {
         let (config, nodes) = (&shell.config, shell.node.node_addresses());
-        let listed = nodes.iter().filter(|_| nodes.len() > 1);
+        let listed = if nodes.len() > 1 {
+            nodes.iter().map(|(node_id, address)| format!("{node_id}={address}")).collect()
+        } else {
+            Vec::new()
+        };
         Self {
             kafka: joined(&advertised[0].host, advertised[0].port),
             listeners: advertised
@@ -59,7 +63,7 @@ impl Banner {
                     name: listener.name,
                 })
                 .collect(),
-            nodes: listed.map(|(node_id, address)| format!("{node_id}={address}")).collect(),
+            nodes: listed,
             has_peer_tls: config.peer_tls.is_some() && !config.security.reports_only,
             http: http.to_string(),
             schema_registry_url: local_url(&registry.to_string(), config.tls.is_some()),

@@ -224,7 +224,9 @@ async fn open_node(
     two_replicas::warn(&options.static_config);
     let clocks = Clocks::new();
     let forming = Formation::open(Arc::new(OsDisk), &options, &mut random)?;
-    if let (Some(port), Some(forming)) = (peers, forming) {
+    if let Some(port) = peers
+        && let Some(forming) = forming
+    {
         options.nodes = port.form(forming, clocks).await?;
     }
 

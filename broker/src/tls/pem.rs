@@ -9,7 +9,8 @@ use crate::config::PemSource;
 
 /// Reads a file, or takes the text of the setting itself.
 pub(crate) fn read(source: &PemSource) -> Result<KeyStore, String> {
-    let (PemSource::File(..), Some(path)) = (source, source.path()) else {
+    let path = if matches!(source, PemSource::File(..)) { source.path() } else { None };
+    let Some(path) = path else {
         let PemSource::Inline(text) = source else { return Err(format!("cannot read {source:?}")) };
         return Ok(KeyStore::new(text.as_str()));
     };

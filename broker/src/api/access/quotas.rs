@@ -88,7 +88,7 @@ fn parse_filter(components: &[ComponentData]) -> Result<BTreeMap<&str, Wanted>, 
         }
         let wanted = match (*match_type, name) {
             (EXACT, Some(name)) => {
-                let address = parse_address(name).filter(|_| entity_type == "ip").map(address_name);
+                let address = if entity_type == "ip" { parse_address(name).map(address_name) } else { None };
                 Wanted::Exactly(Name::Only(address.unwrap_or_else(|| name.clone())))
             }
             (DEFAULT, None) => Wanted::Exactly(Name::Default),
@@ -153,8 +153,11 @@ fn check(context: &RequestContext, operation: Operation) -> Result<(), Failure> 
 
 impl ChangeRequest for AlterClientQuotasRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
-        let entries = self.entries.iter().enumerate().filter(|_| !self.validate_only);
-        let changed = entries.map(|(at, entry)| {
+        if self.validate_only {
+            return Vec::new();
+        }
+
+        let changed = self.entries.iter().enumerate().map(|(at, entry)| {
             let name =
                 |one: &asked::EntityData| format!("{}:{}", one.entity_type, one.entity_name.as_deref().unwrap_or("*"));
             let operation = |one: &OpData| {

@@ -34,8 +34,14 @@ pub(crate) fn update(context: &RequestContext, request: UpdateFeaturesRequest, a
 
 impl ChangeRequest for UpdateFeaturesRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        if self.validate_only {
+            return Vec::new();
+        }
+
         let code = response.map(|response| response.error_code);
-        let updates = self.feature_updates.iter().filter(|_| !self.validate_only);
-        updates.map(|one| change("cluster", format!("{}={}", one.feature, one.max_version_level), code)).collect()
+        self.feature_updates
+            .iter()
+            .map(|one| change("cluster", format!("{}={}", one.feature, one.max_version_level), code))
+            .collect()
     }
 }

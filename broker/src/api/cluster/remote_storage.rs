@@ -135,7 +135,7 @@ impl<'a> RemoteView<'a> {
             }
         }
 
-        let backup_interval_ms = self.backup_ms.filter(|_| !described.is_copy_disabled).map_or(-1, number);
+        let backup_interval_ms = if described.is_copy_disabled { -1 } else { self.backup_ms.map_or(-1, number) };
         (!described.partitions.is_empty()).then(|| RemoteTopic {
             name: topic.name.clone(),
             backup_interval_ms,

@@ -85,9 +85,13 @@ fn history_of(request: &RestoreBackupRequest) -> Result<u32, Rejection> {
 
 impl ChangeRequest for RestoreBackupRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        if self.validate_only {
+            return Vec::new();
+        }
+
         let source =
             if self.cluster_id.is_nil() { "this cluster".to_owned() } else { format!("cluster {}", self.cluster_id) };
-        let (resource, detail) = match RestoreOperation::from_number(self.operation).filter(|_| !self.validate_only) {
+        let (resource, detail) = match RestoreOperation::from_number(self.operation) {
             Some(RestoreOperation::Cluster | RestoreOperation::EarlierCluster) => {
                 ("cluster".to_owned(), format!("restore {source}"))
             }

@@ -46,7 +46,11 @@ pub(super) fn alter(
     (resource.resource_type == BROKER_LOGGER).then(|| {
         check(rights, Operation::AlterConfigs, &resource.resource_name)?;
         let changes = resource.configs.iter().map(change).collect::<Result<Vec<_>, _>>()?;
-        changes.into_iter().filter(|_| !validate_only).for_each(|(logger, level)| log_levels::set(logger, level));
+        if !validate_only {
+            for (logger, level) in changes {
+                log_levels::set(logger, level);
+            }
+        }
         Ok(())
     })
 }

@@ -227,7 +227,10 @@ macro_rules! change_settings {
             for (position, one) in request.resources.iter().enumerate() {
                 for config in &one.configs {
                     let (resource_type, resource, name) = (one.resource_type, &*one.resource_name, &*config.name);
-                    let Some(value) = config.value.as_deref().filter(|_| $is_set(config)) else { continue };
+                    let Some(value) = config.value.as_deref() else { continue };
+                    if !$is_set(config) {
+                        continue;
+                    }
                     test.add(&shell.buckets, &image, position, &NewSetting { resource_type, resource, name, value });
                 }
             }
@@ -342,11 +345,14 @@ pub(crate) fn list(context: &RequestContext, request: ListConfigResourcesRequest
 
 impl ChangeRequest for AlterConfigsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        if self.validate_only {
+            return Vec::new();
+        }
+
         let codes = codes(response, |all| {
             all.responses.iter().map(|one| ((one.resource_type, &one.resource_name), one.error_code))
         });
-        let resources = self.resources.iter().filter(|_| !self.validate_only);
-        let changed = resources.map(|one| {
+        let changed = self.resources.iter().map(|one| {
             let detail = format!("replace all: {}", settings(one.configs.iter().map(|one| (&one.name, &one.value))));
             let resource = config_resource(one.resource_type, &one.resource_name);
             change(resource, detail, codes.get(&(one.resource_type, &one.resource_name)).copied())
@@ -357,11 +363,14 @@ impl ChangeRequest for AlterConfigsRequest {
 
 impl ChangeRequest for IncrementalAlterConfigsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        if self.validate_only {
+            return Vec::new();
+        }
+
         let codes = codes(response, |all| {
             all.responses.iter().map(|one| ((one.resource_type, &one.resource_name), one.error_code))
         });
-        let resources = self.resources.iter().filter(|_| !self.validate_only);
-        let changed = resources.map(|one| {
+        let changed = self.resources.iter().map(|one| {
             let configs = one.configs.iter().map(|config| {
                 let verb =
                     ["set", "reset", "append", "subtract"].get(usize::try_from(config.config_operation).unwrap_or(4));

@@ -194,7 +194,10 @@ fn look_up_coordinator(rights: &Rights<'_>, key_type: i8, key: &str) -> Result<C
 /// clients ask again. An error here would be worse: after three, librdkafka waits forever to commit a transaction's offsets.
 fn substitute(shell: &Shell, image: &Image, topic: Uuid, partition: i32) -> Option<i32> {
     let is_offline = has_majority(shell, image, Uuid::nil(), 0) && !has_majority(shell, image, topic, partition);
-    let nodes = image.partition(topic, partition).filter(|_| !is_offline)?.replicas.iter().map(|one| one.node_id);
+    if is_offline {
+        return None;
+    }
+    let nodes = image.partition(topic, partition)?.replicas.iter().map(|one| one.node_id);
     nodes
         .filter(|node_id| *node_id != shell.node.identity().node_id)
         .max_by_key(|node_id| shell.node.is_alive(*node_id))

@@ -122,9 +122,10 @@ fn describe_requested(rights: &Rights<'_>, topic: RequestedTopic, described: &De
 }
 
 async fn describe_queues(shell: &Arc<Shell>, queues: Vec<ReportedQueue>, with_lag: bool) -> Described {
-    let positions = queues.iter().filter(|_| with_lag).flat_map(queue_positions).collect();
+    let positions = if with_lag { queues.iter().flat_map(queue_positions).collect() } else { Default::default() };
     let lags = Lags::fetch(shell, positions).await;
-    let (shell, image) = (Arc::clone(shell), shell.image());
+    let shell = Arc::clone(shell);
+    let image = shell.image();
     let describe = move || {
         let mut described = Described::new();
         for queue in queues {

@@ -178,7 +178,11 @@ async fn resync(shell: &Arc<Shell>, request: &AlterMirrorsRequest, mirror: &Mirr
 
 impl ChangeRequest for AlterMirrorsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
-        let Some(operation) = MirrorOperation::from_number(self.operation).filter(|_| !self.validate_only) else {
+        if self.validate_only {
+            return Vec::new();
+        }
+
+        let Some(operation) = MirrorOperation::from_number(self.operation) else {
             return Vec::new();
         };
         let mut words = vec![operation.name().to_owned()];

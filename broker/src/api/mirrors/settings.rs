@@ -32,7 +32,7 @@ pub(super) async fn create(
 
     let report = state::dry_run(shell, &mirror, &checked(shell, &mirror)?).await.map_err(unusable)?;
     let blocking = report.findings.iter().find(|finding| finding.severity == Severity::Blocking);
-    let rejection = blocking.filter(|_| !request.validate_only).map(|finding| finding.message.clone());
+    let rejection = if request.validate_only { None } else { blocking.map(|finding| finding.message.clone()) };
     add_report(report, response);
     match rejection {
         Some(why) => Err((ErrorCode::PolicyViolation, why)),
@@ -68,7 +68,7 @@ pub(super) async fn alter(
         cluster_id(&source).await?;
     }
     let is_changed = !request.force && response.changed.iter().any(|name| side_of(name) == REGISTRY);
-    if let Some(registry) = source.registry().filter(|_| is_changed) {
+    if is_changed && let Some(registry) = source.registry() {
         registry.subjects(None, false).await.map_err(|error| unusable(error.to_string()))?;
     }
     if response.changed.is_empty() { Ok(()) } else { put(shell, request, mirror).await }

@@ -114,9 +114,9 @@ async fn search_in_time(
         Lookup::Search(partition, ..) => partition.manifest().is_some_and(|manifest| !manifest.rows().is_empty()),
     };
     let searching = search(context, lookup);
-    match deadline.filter(|_| is_tiered) {
-        Some(deadline) => timeout_at(deadline, searching).await.unwrap_or(Err(ErrorCode::RequestTimedOut)),
-        None => searching.await,
+    match deadline {
+        Some(deadline) if is_tiered => timeout_at(deadline, searching).await.unwrap_or(Err(ErrorCode::RequestTimedOut)),
+        _ => searching.await,
     }
 }
 

@@ -161,7 +161,7 @@ fn submit(
                 acks: submission.options.acks.clone().map_err(ProduceError::from)?,
                 bad_timestamps: bad_times,
                 bad_schema,
-                has_letters: submission.options.has_letters,
+                has_dead_letters: submission.options.has_dead_letters,
                 transaction,
             },
             Records::Batch(PreparedBatch::Heavy(..)) => unreachable!("slow work is finished before submitting"),
@@ -200,7 +200,7 @@ struct ProduceOptions {
     /// Whether transactional batches of several producers are in the request.
     has_many_producers: bool,
     /// Whether a node writes dead letters. Only the node chooses the client id of a delegated connection.
-    has_letters: bool,
+    has_dead_letters: bool,
     timeout_ms: u64,
     clock: Clock,
 }
@@ -217,13 +217,13 @@ impl ProduceOptions {
         let mut producers = headers.filter(BatchHeader::is_transactional).map(|header| header.producer_id);
         let first = producers.next();
         let may_use = |id: &&str| rights.may(Operation::Write, Resource::TransactionalId(id));
-        let transactional_id = request.transactional_id.as_deref().filter(|_| first.is_some()).filter(may_use);
+        let transactional_id = if first.is_some() { request.transactional_id.as_deref().filter(may_use) } else { None };
         Self {
             acks,
             version: rights.context.version,
             transactional_id: transactional_id.map(Arc::from),
             has_transactional: first.is_some(),
-            has_letters: rights.context.client.is_delegated
+            has_dead_letters: rights.context.client.is_delegated
                 && rights.context.client_id.as_deref() == Some(LETTER_CLIENT_ID),
             has_many_producers: producers.any(|other| Some(other) != first),
             timeout_ms: u64::try_from(request.timeout_ms).ok().filter(|ms| *ms > 0).unwrap_or(OWN_WORK_MS),
@@ -234,7 +234,7 @@ impl ProduceOptions {
     /// Returns the settings of a topic for this request.
     fn config(&self, replica: &Arc<Replica<DataMachine>>) -> Arc<TopicConfig> {
         let mut config = replica.config();
-        if self.has_letters {
+        if self.has_dead_letters {
             Arc::make_mut(&mut config).max_message_bytes = LARGEST_LETTER_BYTES;
         }
         config
@@ -294,8 +294,8 @@ async fn answer(
                 let until = *moved.get_or_insert_with(|| Instant::now() + NEW_LEADER_WAIT);
                 // Boxed, because this is rare and would make each response larger.
                 let successor = Box::pin(new_leader(&context.shell, &name, topic_id, index, until)).await;
-                if let Some(Leader { node_id: leader_id, epoch }) =
-                    successor.filter(|_| context.version >= NAMES_LEADERS)
+                if let Some(Leader { node_id: leader_id, epoch }) = successor
+                    && context.version >= NAMES_LEADERS
                 {
                     response.current_leader = LeaderIdAndEpoch { leader_id, leader_epoch: epoch.0 };
                 }
@@ -416,8 +416,8 @@ impl PartitionAppend {
 
     /// Validates the schemas of its records, if that is still to be done.
     async fn validate(&mut self, validator: &mut Validator<'_>) -> Result<(), ProduceError> {
-        if let (Some(topic), Records::Batch(PreparedBatch::Ready { batch, header, .. })) =
-            (&self.unvalidated, &mut self.records)
+        if let Some(topic) = &self.unvalidated
+            && let Records::Batch(PreparedBatch::Ready { batch, header, .. }) = &mut self.records
         {
             let checked = validator.check(topic, &self.replica.config(), *header, batch).await;
             self.bad_schema =

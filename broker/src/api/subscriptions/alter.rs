@@ -62,7 +62,7 @@ async fn operate(
     let change = match operation {
         Create | Alter => {
             let Edited { subscription, secret, changed } = edit(context, request, operation == Create).await?;
-            (response.secret, response.changed) = (secret.filter(|_| !request.validate_only), changed);
+            (response.secret, response.changed) = (if request.validate_only { None } else { secret }, changed);
             Request::PutSubscription(Box::new(subscription))
         }
         _ if !request.settings.is_empty() => {
@@ -145,7 +145,11 @@ async fn ask_controller(shell: &Arc<Shell>, request: Request) -> Result<(), Reje
 
 impl ChangeRequest for AlterSubscriptionsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
-        let verb = match SubscriptionOperation::from_number(self.operation).filter(|_| !self.validate_only) {
+        if self.validate_only {
+            return Vec::new();
+        }
+
+        let verb = match SubscriptionOperation::from_number(self.operation) {
             Some(SubscriptionOperation::Create) => "create",
             Some(SubscriptionOperation::Alter) => "alter",
             Some(SubscriptionOperation::Pause) => "pause",

@@ -78,8 +78,9 @@ fn partitions(shell: &Shell, subscription: &Subscription) -> Vec<DescribedDelive
             // Records that wait for their letters fill the window, as blocked ones do.
             let queue = QueueId { group: subscription.name.clone(), topic_id: topic.id, partition };
             let unwritten = shell.queues.unwritten_letters.lock().get(&queue).cloned();
-            if let Some((_, why)) =
-                unwritten.filter(|_| status.state < DeliveryState::Blocked && !subscription.is_paused)
+            if let Some((_, why)) = unwritten
+                && status.state < DeliveryState::Blocked
+                && !subscription.is_paused
             {
                 status.state = DeliveryState::Blocked;
                 status.last_error = Some((format!("cannot write dead letters: {why}"), shell.clock().wall.0));

@@ -74,10 +74,14 @@ fn create_partitions_failed(wanted: Vec<(String, i32)>, code: ErrorCode) -> Crea
 
 impl ChangeRequest for CreatePartitionsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        if self.validate_only {
+            return Vec::new();
+        }
+
         let codes = codes(response, |all| all.results.iter().map(|one| (one.name.as_str(), one.error_code)));
         let code = |name: &str| codes.get(name).copied();
-        let topics = self.topics.iter().filter(|_| !self.validate_only);
-        topics
+        self.topics
+            .iter()
             .map(|one| change(topic_resource(&one.name), format!("partitions={}", one.count), code(&one.name)))
             .collect()
     }

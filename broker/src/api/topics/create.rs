@@ -133,10 +133,13 @@ fn create_topics_failed(names: Vec<String>, code: ErrorCode) -> CreateTopicsResp
 
 impl ChangeRequest for CreateTopicsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        if self.validate_only {
+            return Vec::new();
+        }
+
         let codes = codes(response, |all| all.topics.iter().map(|one| (one.name.as_str(), one.error_code)));
         let code = |name: &str| codes.get(name).copied();
-        let topics = self.topics.iter().filter(|_| !self.validate_only);
-        let created = topics.map(|one| {
+        let created = self.topics.iter().map(|one| {
             let configs = settings(one.configs.iter().map(|config| (&config.name, &config.value)));
             let detail =
                 format!("create partitions={} replicas={} {configs}", one.num_partitions, one.replication_factor);

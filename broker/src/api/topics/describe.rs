@@ -32,7 +32,7 @@ pub(crate) fn handle(context: &RequestContext, request: DescribeTopicPartitionsR
         && (cursor.partition_index < 0 || is_named && !names.contains(&cursor.topic_name))
     {
         let rejected = |name| failed(name, ErrorCode::InvalidRequest);
-        let topics = names.into_iter().filter(|_| is_named).map(rejected).collect();
+        let topics = if is_named { names.into_iter().map(rejected).collect() } else { Vec::new() };
         return context
             .respond(&DescribeTopicPartitionsResponse { topics, ..DescribeTopicPartitionsResponse::default() });
     }

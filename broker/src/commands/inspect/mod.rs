@@ -372,7 +372,9 @@ impl<'a> DataDirectory<'a> {
         let replay = self.journal.as_ref().map_or(&nothing, |journal| &journal.replay);
         let names = self.folders(&logs, tally);
         let topics = Topics::read(self.disk, &logs, replay);
-        if let (Some(journal), None) = (&self.journal, only) {
+        if let Some(journal) = &self.journal
+            && only.is_none()
+        {
             let dir = journal::dir_of(self.disk, &self.root);
             journal::print(journal, &dir, shown, out);
             journal::findings(journal, &dir, names.len(), &mut tally.findings);

@@ -118,8 +118,11 @@ pub(super) async fn resend(caller: Caller, Json(Resend { group, letter, may_copy
         };
         for (letter, outcome) in step {
             *counts.entry(outcome.name()).or_default() += 1;
-            let reason = outcome.reason().filter(|_| unsent.len() < LETTERS);
-            unsent.extend(reason.map(|reason| json!({ "id": letter.id().to_string(), "reason": reason })));
+            if unsent.len() < LETTERS
+                && let Some(reason) = outcome.reason()
+            {
+                unsent.push(json!({ "id": letter.id().to_string(), "reason": reason }));
+            }
         }
         if Instant::now() >= deadline {
             break Some(format!("one request sends letters for {} s: repeat it for the rest", RESEND_TIME.as_secs()));

@@ -21,7 +21,10 @@ fn is_unfinished(state: &str) -> bool {
 
 /// Returns the age of a transaction that is unfinished.
 fn open_ms(caller: &Caller, transaction: &TransactionDescription) -> Option<i64> {
-    let started = transaction.started_at.filter(|_| is_unfinished(&transaction.state))?;
+    if !is_unfinished(&transaction.state) {
+        return None;
+    }
+    let started = transaction.started_at?;
     Some(caller.shell.clock().wall.0.saturating_sub(started).max(0))
 }
 

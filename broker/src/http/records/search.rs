@@ -145,7 +145,9 @@ impl Search {
 
     async fn run(&mut self, stream: &EventStream) -> Result<(), HttpError> {
         let mut reported = Instant::now();
-        while let Some(at) = self.next_partition().filter(|_| self.matched < self.max) {
+        while let Some(at) = self.next_partition()
+            && self.matched < self.max
+        {
             if let Some(found) = self.partitions[at].matches.pop_front() {
                 self.events.data(&found.json);
                 self.matched += 1;

@@ -277,7 +277,7 @@ impl Tail {
             Ok(leader) => Some(leader),
             Err(error) => one.note(Err(error), &mut self.events)?,
         };
-        let (Some(leader), Some(next)) = (leader, one.next) else {
+        let Some((leader, next)) = leader.zip(one.next) else {
             self.pause(at);
             return Ok(());
         };
@@ -336,10 +336,12 @@ impl Tail {
         for known in &mut self.topics {
             let topic = Some(self.reader.topic(&known.name)?).filter(|topic| topic.id == known.id);
             let topic = topic.ok_or_else(|| no_topic(&known.name))?;
-            for added in topic.partitions.iter().skip(known.partitions.len()).filter(|_| self.has_all_partitions) {
-                let partition = TopicPartition { topic: Arc::clone(&topic), index: added.index };
-                self.unplaced.push(self.partitions.len());
-                self.partitions.push(PartitionTail::new(Position::Earliest, partition));
+            if self.has_all_partitions {
+                for added in topic.partitions.iter().skip(known.partitions.len()) {
+                    let partition = TopicPartition { topic: Arc::clone(&topic), index: added.index };
+                    self.unplaced.push(self.partitions.len());
+                    self.partitions.push(PartitionTail::new(Position::Earliest, partition));
+                }
             }
             *known = topic;
         }
@@ -406,7 +408,8 @@ impl Tail {
             (self.events, next) =
                 self.records.decode(self.reader.caller.memory.party(), chunk, has_schemas, decode).await?;
         }
-        (one.next, one.got_nothing) = (Some(next), next == from);
+        one.next = Some(next);
+        one.got_nothing = next == from;
         _ = if next < end { self.behind.insert(at) } else { self.behind.remove(&at) };
         if next != from {
             self.offsets_since_id = self.offsets_since_id.saturating_add(next - from);
@@ -476,9 +479,12 @@ impl PartitionTail {
 
     /// Returns nothing for an error that may pass. The reader hears of it once, if it lasts longer than an election.
     fn note<T>(&mut self, outcome: Result<T, HttpError>, events: &mut Events) -> Result<Option<T>, HttpError> {
-        let (true, Err(error)) = (may_pass(&outcome), &outcome) else {
-            self.failure = None;
-            return outcome.map(Some);
+        let error = match &outcome {
+            Err(error) if may_pass(&outcome) => error,
+            _ => {
+                self.failure = None;
+                return outcome.map(Some);
+            }
         };
         let now = Instant::now();
         let failure = self.failure.get_or_insert(Failure { first: now, last: now, is_reported: false });

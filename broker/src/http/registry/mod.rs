@@ -79,7 +79,10 @@ pub(super) async fn serve(State(port): State<Port>, request: Request) -> Respons
 pub(super) async fn translate_errors(State(port): State<Port>, request: Request, next: Next) -> Response {
     let is_ours = port.is_registry || owns(request.uri());
     let response = next.run(request).await;
-    let Some(error) = response.extensions().get::<HttpError>().filter(|_| is_ours).cloned() else { return response };
+    if !is_ours {
+        return response;
+    }
+    let Some(error) = response.extensions().get::<HttpError>().cloned() else { return response };
     let number = match error.status {
         StatusCode::UNAUTHORIZED => 40101,
         StatusCode::FORBIDDEN => Code::Denied.number(),

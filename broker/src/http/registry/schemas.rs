@@ -36,7 +36,7 @@ pub(super) async fn list(mut call: Call) -> Answer {
         let shown = move || {
             subject.versions().filter(move |version| if version.is_deleted { shows_deleted } else { shows_live })
         };
-        let first = shown().next_back().filter(|_| only_latest).map_or(0, |latest| latest.number);
+        let first = if only_latest { shown().next_back().map_or(0, |latest| latest.number) } else { 0 };
         shown().filter(move |version| version.number >= first).map(move |version| (name, version))
     });
 

@@ -9,7 +9,7 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt as _, StreamExt as _};
 use highwater_core::data::RemoteRequest;
 
-use super::partition::{LedPartition, Setback};
+use super::partition::{CopyFailure, LedPartition};
 use crate::shell::Shell;
 
 /// How often a congested node is asked again, as for a producer.
@@ -22,7 +22,7 @@ type Key = (Arc<str>, i32);
 struct Ended {
     key: Key,
     bytes: usize,
-    outcome: Result<(), Setback>,
+    outcome: Result<(), CopyFailure>,
 }
 
 /// The requests that are not committed yet.
@@ -30,7 +30,7 @@ struct Ended {
 pub(super) struct Appends {
     pending: FuturesUnordered<BoxFuture<'static, Ended>>,
     bytes: usize,
-    failures: BTreeMap<Key, Setback>,
+    failures: BTreeMap<Key, CopyFailure>,
 }
 
 impl Appends {
@@ -56,8 +56,8 @@ impl Appends {
         self.bytes += bytes;
         self.pending.push(Box::pin(async move {
             for reply in replies {
-                if let Err(setback) = reply.await {
-                    return Ended { key, bytes, outcome: Err(setback) };
+                if let Err(failure) = reply.await {
+                    return Ended { key, bytes, outcome: Err(failure) };
                 }
             }
             progress.add_copied_bytes(bytes);
@@ -76,14 +76,14 @@ impl Appends {
             let Some(ended) = next else { return };
 
             self.bytes -= ended.bytes;
-            if let Err(setback) = ended.outcome {
-                self.failures.entry(ended.key).or_insert(setback);
+            if let Err(failure) = ended.outcome {
+                self.failures.entry(ended.key).or_insert(failure);
             }
         }
     }
 
     /// Fails once if a request of the partition has failed. Its position is then ahead of its log.
-    pub(super) fn check(&mut self, partition: &LedPartition) -> Result<(), Setback> {
+    pub(super) fn check(&mut self, partition: &LedPartition) -> Result<(), CopyFailure> {
         self.failures.remove(&key(partition)).map_or(Ok(()), Err)
     }
 }

@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::fetch::{self, Following, READ_COMMITTED};
-use super::partition::{LedPartition, Setback, check_code};
+use super::partition::{CopyFailure, LedPartition, check_code};
 use crate::base::by_topic::{ByTopic, by_topic};
 use crate::mirror::limits::MIRROR_COMPARISONS;
 use crate::shell::Shell;
@@ -26,32 +26,32 @@ const READ_UNCOMMITTED: i8 = 0;
 /// How long the source may search its remote storage for a time.
 const SEARCH_MS: i32 = 20_000;
 
-/// Returns each partition ready to be fetched, or with its setback.
+/// Returns each partition ready to be fetched, or with its failure.
 pub(super) async fn check(
     shell: &Shell,
     connection: &BrokerConnection,
     partitions: Vec<LedPartition>,
     from_ms: Option<i64>,
-) -> (Vec<Following>, Vec<(LedPartition, Setback)>) {
+) -> (Vec<Following>, Vec<(LedPartition, CopyFailure)>) {
     let positions = join_all(partitions.iter().map(|partition| position(shell, partition)).collect::<Vec<_>>()).await;
     let mut checks = Checks { connection, passed: Vec::new(), failed: Vec::new() };
     for (partition, position) in partitions.into_iter().zip(positions) {
         match position {
             Ok(position) => checks.passed.push(Following::new(partition, position)),
-            Err(setback) => checks.failed.push((partition, setback)),
+            Err(failure) => checks.failed.push((partition, failure)),
         }
     }
     if let Err(error) = checks.run(from_ms).await {
-        checks.keep(|_| Err(Setback::Retry(error.to_string())));
+        checks.keep(|_| Err(CopyFailure::Retry(error.to_string())));
     }
     (checks.passed, checks.failed)
 }
 
-async fn position(shell: &Shell, partition: &LedPartition) -> Result<Position, Setback> {
+async fn position(shell: &Shell, partition: &LedPartition) -> Result<Position, CopyFailure> {
     partition.check_room(shell)?;
     let position = partition.position(shell).await?;
     if position.has_ended {
-        return Err(Setback::Retry("the topic is being promoted".to_owned()));
+        return Err(CopyFailure::Retry("the topic is being promoted".to_owned()));
     }
     position.stop.clone().map_or(Ok(position), |stop| Err(stop.into()))
 }
@@ -59,7 +59,7 @@ async fn position(shell: &Shell, partition: &LedPartition) -> Result<Position, S
 struct Checks<'a> {
     connection: &'a BrokerConnection,
     passed: Vec<Following>,
-    failed: Vec<(LedPartition, Setback)>,
+    failed: Vec<(LedPartition, CopyFailure)>,
 }
 
 /// The answers of a response, by topic and partition.
@@ -73,14 +73,14 @@ struct OffsetAnswer {
 }
 
 impl Answers {
-    fn epoch_and_offset(&self, partition: &LedPartition) -> Result<(i32, Offset), Setback> {
+    fn epoch_and_offset(&self, partition: &LedPartition) -> Result<(i32, Offset), CopyFailure> {
         let answer = self.0.get(&(partition.topic.to_string(), partition.index));
-        let answer = answer.ok_or_else(|| Setback::Retry("the source's answer lacks the partition".into()))?;
+        let answer = answer.ok_or_else(|| CopyFailure::Retry("the source's answer lacks the partition".into()))?;
         check_code(answer.error_code)?;
         Ok((answer.leader_epoch, Offset(answer.offset)))
     }
 
-    fn offset(&self, partition: &LedPartition) -> Result<Offset, Setback> {
+    fn offset(&self, partition: &LedPartition) -> Result<Offset, CopyFailure> {
         self.epoch_and_offset(partition).map(|(_, offset)| offset)
     }
 }
@@ -100,11 +100,11 @@ impl Checks<'_> {
     }
 
     /// Keeps the partitions that pass a check.
-    fn keep(&mut self, mut check: impl FnMut(&mut Following) -> Result<(), Setback>) {
+    fn keep(&mut self, mut check: impl FnMut(&mut Following) -> Result<(), CopyFailure>) {
         for mut following in std::mem::take(&mut self.passed) {
             match check(&mut following) {
                 Ok(()) => self.passed.push(following),
-                Err(setback) => self.failed.push((following.partition, setback)),
+                Err(failure) => self.failed.push((following.partition, failure)),
             }
         }
     }
@@ -129,9 +129,9 @@ impl Checks<'_> {
     async fn compare_last_batches(&mut self) -> highwater_client::Result<()> {
         let version = fetch::version(self.connection, self.passed.iter().map(|following| &following.partition))?;
         let mut outcomes = Vec::new();
-        for some in self.passed.chunks(MIRROR_COMPARISONS) {
+        for chunk in self.passed.chunks(MIRROR_COMPARISONS) {
             let comparisons: Vec<_> =
-                some.iter().map(|one| compare_last_batch(self.connection, version, one)).collect();
+                chunk.iter().map(|following| compare_last_batch(self.connection, version, following)).collect();
             outcomes.extend(join_all(comparisons).await);
         }
         let mut outcomes = outcomes.into_iter();
@@ -141,9 +141,10 @@ impl Checks<'_> {
 
     /// Groups the partitions by topic, each with its part of a request, if it has one.
     fn by_topic<T>(&self, part: impl Fn(&Following) -> Option<T>) -> ByTopic<T> {
-        let named =
-            |one: &Following| Some((one.partition.topic.to_string(), Uuid::nil(), one.partition.index, part(one)?));
-        by_topic(self.passed.iter().filter_map(named))
+        by_topic(self.passed.iter().filter_map(|following| {
+            let partition = &following.partition;
+            Some((partition.topic.to_string(), Uuid::nil(), partition.index, part(following)?))
+        }))
     }
 
     async fn epoch_ends(&self) -> highwater_client::Result<Answers> {
@@ -224,7 +225,7 @@ fn check_offsets(
     epoch_ends: &Answers,
     ends: &Answers,
     starts: &Answers,
-) -> Result<(), Setback> {
+) -> Result<(), CopyFailure> {
     let Following { partition, position, start, .. } = following;
     let end = ends.offset(partition)?;
     *start = starts.offset(partition)?;
@@ -233,7 +234,7 @@ fn check_offsets(
         position.check_epoch(epoch, epoch_end)?;
     }
     if end.0 < 0 {
-        return Err(Setback::Retry("the source does not know the end of the partition".to_owned()));
+        return Err(CopyFailure::Retry("the source does not know the end of the partition".to_owned()));
     }
     if end < position.next_offset {
         let why =
@@ -244,14 +245,18 @@ fn check_offsets(
     Ok(())
 }
 
-async fn compare_last_batch(connection: &BrokerConnection, version: i16, following: &Following) -> Result<(), Setback> {
+async fn compare_last_batch(
+    connection: &BrokerConnection,
+    version: i16,
+    following: &Following,
+) -> Result<(), CopyFailure> {
     let Following { partition, position, start, .. } = following;
     let Some(offset) = position.last_batch_offset(*start) else { return Ok(()) };
     let records = fetch::one_batch(connection, version, partition, offset).await?;
     match position.check_last_batch(&records, &partition.progress.replica.config()) {
         // A new leader, or a read from remote storage, may need a moment. That shows nothing about the batch.
         Err(_) if records.is_empty() => {
-            Err(Setback::Retry(format!("the source sends no records at offset {}", offset.0)))
+            Err(CopyFailure::Retry(format!("the source sends no records at offset {}", offset.0)))
         }
         checked => Ok(checked?),
     }

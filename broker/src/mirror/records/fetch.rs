@@ -15,7 +15,7 @@ use highwater_protocol::message::fetch_response::{FetchableTopicResponse, Partit
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::partition::{LedPartition, Setback, check_code};
+use super::partition::{CopyFailure, LedPartition, check_code};
 use crate::mirror::limits::{MIRROR_FETCH_WAIT, MIRROR_MAX_FETCH_BYTES};
 
 pub(super) const READ_COMMITTED: i8 = 1;
@@ -117,7 +117,7 @@ impl Answers {
     }
 
     /// Takes the answer for a partition, if there is one.
-    pub(super) fn take(&mut self, partition: &LedPartition) -> Result<Option<Fetched>, Setback> {
+    pub(super) fn take(&mut self, partition: &LedPartition) -> Result<Option<Fetched>, CopyFailure> {
         let key = match self.is_by_id {
             true => (partition.source_id, Arc::default(), partition.index),
             false => (Uuid::nil(), Arc::clone(&partition.topic), partition.index),
@@ -126,7 +126,7 @@ impl Answers {
         check_code(data.error_code)?;
         if data.preferred_read_replica >= 0 {
             let why = "the source sends the mirror to a follower: let its replica.selector.class choose the leader";
-            return Err(Setback::Retry(why.to_owned()));
+            return Err(CopyFailure::Retry(why.to_owned()));
         }
         let aborted = data.aborted_transactions.into_iter().flatten();
         Ok(Some(Fetched {
@@ -155,14 +155,16 @@ pub(super) async fn one_batch(
     version: i16,
     partition: &LedPartition,
     offset: Offset,
-) -> Result<Bytes, Setback> {
+) -> Result<Bytes, CopyFailure> {
     // The first batch comes whole, however large it is.
     let mut request = request(1);
     add(&mut request, partition, offset);
-    let response = connection.call(&request, version).await.map_err(|error| Setback::Retry(error.to_string()))?;
+    let response = connection.call(&request, version).await.map_err(|error| CopyFailure::Retry(error.to_string()))?;
     check_code(response.error_code)?;
     let fetched = Answers::of(response.responses, version).take(partition)?;
-    fetched.map(|fetched| fetched.records).ok_or_else(|| Setback::Retry("the source throttles the mirror".to_owned()))
+    fetched
+        .map(|fetched| fetched.records)
+        .ok_or_else(|| CopyFailure::Retry("the source throttles the mirror".to_owned()))
 }
 
 fn request(max_bytes: i32) -> FetchRequest {

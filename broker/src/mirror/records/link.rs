@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep_until};
 use super::appends::Appends;
 use super::checks::check;
 use super::fetch::{Answers, Following, Session};
-use super::partition::{LedPartition, Setback};
+use super::partition::{CopyFailure, LedPartition};
 use crate::base::memory_limit::scaled;
 use crate::mirror::Source;
 use crate::mirror::limits::{
@@ -31,26 +31,34 @@ const FETCHES: usize = 4;
 pub(super) struct Shared {
     shell: Arc<Shell>,
     pub(super) source: Source,
-    router: UnboundedSender<(LedPartition, Setback)>,
+    router: UnboundedSender<(LedPartition, CopyFailure)>,
     /// Until when the bytes so far use up the mirror's rate.
     paid_until: Mutex<Instant>,
 }
 
 impl Shared {
-    pub(super) fn new(shell: &Arc<Shell>, source: Source, router: UnboundedSender<(LedPartition, Setback)>) -> Self {
+    pub(super) fn new(
+        shell: &Arc<Shell>,
+        source: Source,
+        router: UnboundedSender<(LedPartition, CopyFailure)>,
+    ) -> Self {
         Self { shell: Arc::clone(shell), source, router, paid_until: Mutex::new(Instant::now()) }
     }
 
-    fn set_back(&self, partition: LedPartition, setback: Setback) {
+    fn return_to_router(&self, partition: LedPartition, failure: CopyFailure) {
         // The router may be waiting for the source.
-        partition.show(&setback);
+        partition.show(&failure);
         // It ends before its links do.
-        drop(self.router.send((partition, setback)));
+        drop(self.router.send((partition, failure)));
     }
 
     /// Counts bytes that were asked for at some time against the rate, and returns when the link may fetch again.
     fn charge(&self, bytes: usize, asked_at: Instant) -> Instant {
-        let Some(rate) = self.source.settings.rate.filter(|_| bytes > 0) else { return asked_at };
+        let Some(rate) = self.source.settings.rate else { return asked_at };
+        if bytes == 0 {
+            return asked_at;
+        }
+
         let mut paid_until = self.paid_until.lock();
         *paid_until = asked_at.max(*paid_until) + Duration::from_secs_f64(bytes as f64 / rate as f64);
         *paid_until
@@ -74,7 +82,7 @@ pub(super) async fn run(
             Err(error) => (arrived, error.to_string()),
         };
         for partition in left {
-            shared.set_back(partition, Setback::Retry(why.clone()));
+            shared.return_to_router(partition, CopyFailure::Retry(why.clone()));
         }
     }
 }
@@ -136,8 +144,8 @@ impl<'a> Link<'a> {
     async fn admit(&mut self, partitions: Vec<LedPartition>) {
         let Shared { shell, source, .. } = self.shared;
         let (passed, failed) = check(shell, &self.connection, partitions, source.settings.from_ms).await;
-        for (partition, setback) in failed {
-            self.shared.set_back(partition, setback);
+        for (partition, failure) in failed {
+            self.shared.return_to_router(partition, failure);
         }
         if !passed.is_empty() {
             // One of them may be here from before a pause.
@@ -191,7 +199,7 @@ impl<'a> Link<'a> {
             match self.append(&mut following, round).await {
                 Ok(()) if following.position.next_offset > before => advanced.push(following),
                 Ok(()) => self.partitions.push(following),
-                Err(setback) => self.shared.set_back(following.partition, setback),
+                Err(failure) => self.shared.return_to_router(following.partition, failure),
             }
         }
 
@@ -203,9 +211,9 @@ impl<'a> Link<'a> {
         has_advanced
     }
 
-    async fn append(&mut self, following: &mut Following, round: &mut Round) -> Result<(), Setback> {
-        let (shell, Following { partition, position, start, last, stalled_since, .. }) =
-            (&self.shared.shell, following);
+    async fn append(&mut self, following: &mut Following, round: &mut Round) -> Result<(), CopyFailure> {
+        let shell = &self.shared.shell;
+        let Following { partition, position, start, last, stalled_since, .. } = following;
         self.appends.check(partition)?;
         let (fetched, is_unchanged) = match (round.answers.take(partition)?, &*last) {
             (Some(fetched), _) => (fetched, false),

@@ -26,7 +26,7 @@ pub(super) struct LedPartition {
     pub(super) progress: Arc<Progress>,
     /// The supervisor holds the other end for as long as it wants the partition copied.
     pub(super) wanted: Weak<()>,
-    /// The setbacks since the last fetch that worked.
+    /// The failures since the last fetch that worked.
     pub(super) failures: u32,
     /// Since when the source lacks the topic.
     pub(super) gone_since: Option<Instant>,
@@ -34,7 +34,7 @@ pub(super) struct LedPartition {
 
 /// Why a partition goes back to its router.
 #[derive(Clone, Debug)]
-pub(super) enum Setback {
+pub(super) enum CopyFailure {
     /// It may pass.
     Retry(String),
     /// The source does not have the topic. A broker with old metadata says that, too.
@@ -43,7 +43,7 @@ pub(super) enum Setback {
     Stop(Stop),
 }
 
-impl From<Stop> for Setback {
+impl From<Stop> for CopyFailure {
     fn from(stop: Stop) -> Self {
         Self::Stop(stop)
     }
@@ -61,11 +61,11 @@ impl LedPartition {
         }
     }
 
-    pub(super) fn show(&self, setback: &Setback) {
-        let (state, why) = match setback {
-            Setback::Retry(why) => (CopyState::Retrying, why),
-            Setback::Gone(why) => (CopyState::SourceDeleted, why),
-            Setback::Stop(stop) => (state_after(stop.reason()), &stop.message),
+    pub(super) fn show(&self, failure: &CopyFailure) {
+        let (state, why) = match failure {
+            CopyFailure::Retry(why) => (CopyState::Retrying, why),
+            CopyFailure::Gone(why) => (CopyState::SourceDeleted, why),
+            CopyFailure::Stop(stop) => (state_after(stop.reason()), &stop.message),
         };
         self.set_state(state, Some(why));
     }
@@ -75,22 +75,24 @@ impl LedPartition {
         &self,
         shell: &Shell,
         request: RemoteRequest,
-    ) -> impl Future<Output = Result<Reply, Setback>> + use<> {
+    ) -> impl Future<Output = Result<Reply, CopyFailure>> + use<> {
         let mut actions = Actions::default();
         let reply =
             self.progress.replica.submit(data::Request::Remote(self.term, request), shell.clock(), &mut actions);
         actions.run(&shell.notifiers);
         async move {
             match reply.await {
-                Ok(Reply::Rejected { message, .. }) => Err(Setback::Retry(format!("cannot append here: {message}"))),
+                Ok(Reply::Rejected { message, .. }) => {
+                    Err(CopyFailure::Retry(format!("cannot append here: {message}")))
+                }
                 Ok(reply) => Ok(reply),
-                Err(rejection) => Err(Setback::Retry(format!("cannot append here: {rejection}"))),
+                Err(rejection) => Err(CopyFailure::Retry(format!("cannot append here: {rejection}"))),
             }
         }
     }
 
     /// Returns how far the log is, with all requests that were submitted before.
-    pub(super) async fn position(&self, shell: &Shell) -> Result<Position, Setback> {
+    pub(super) async fn position(&self, shell: &Shell) -> Result<Position, CopyFailure> {
         let Reply::Position(position) = self.submit(shell, RemoteRequest::Position).await? else {
             unreachable!("the machine answers with its position");
         };
@@ -100,10 +102,10 @@ impl LedPartition {
     }
 
     /// Checks that this node and the others have room for records.
-    pub(super) fn check_room(&self, shell: &Shell) -> Result<(), Setback> {
+    pub(super) fn check_room(&self, shell: &Shell) -> Result<(), CopyFailure> {
         let Some(why) = shell.node.why_no_room(self.progress.replica.key()) else { return Ok(()) };
         let advice = "A mirrored topic follows the retention of its source: use `mirror alter --tier`, or leave it out with --topics and delete it";
-        Err(Setback::Retry(format!("{}. {advice}", why.trim_end_matches('.'))))
+        Err(CopyFailure::Retry(format!("{}. {advice}", why.trim_end_matches('.'))))
     }
 }
 
@@ -117,12 +119,12 @@ fn state_after(reason: StopReason) -> CopyState {
 }
 
 /// Checks the error code in an answer of the source.
-pub(super) fn check_code(code: i16) -> Result<(), Setback> {
+pub(super) fn check_code(code: i16) -> Result<(), CopyFailure> {
     match ErrorCode::from_number(code) {
         ErrorCode::None => Ok(()),
-        ErrorCode::TopicAuthorizationFailed => {
-            Err(Setback::Retry("the source denies access: allow the mirror's user to read the topic there".to_owned()))
-        }
-        code => Err(Setback::Retry(format!("the source answers {code}"))),
+        ErrorCode::TopicAuthorizationFailed => Err(CopyFailure::Retry(
+            "the source denies access: allow the mirror's user to read the topic there".to_owned(),
+        )),
+        code => Err(CopyFailure::Retry(format!("the source answers {code}"))),
     }
 }

@@ -15,7 +15,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::link::{self, Shared};
-use super::partition::{LedPartition, Setback, check_code};
+use super::partition::{CopyFailure, LedPartition, check_code};
 use crate::base::owned_task::OwnedTask;
 use crate::mirror::Source;
 use crate::mirror::limits::{MIRROR_BACKOFF, MIRROR_CHECK, MIRROR_GONE_TIME, MIRROR_QUIET_FAILURES};
@@ -75,13 +75,13 @@ impl Task {
     async fn run(mut self, mut arrivals: UnboundedReceiver<(LedPartition, Step)>) {
         let (back, mut returns) = unbounded_channel();
         loop {
-            let (mut arrived, mut setbacks) = (Vec::new(), Vec::new());
+            let (mut arrived, mut failures) = (Vec::new(), Vec::new());
             tokio::select! {
                 1.. = arrivals.recv_many(&mut arrived, usize::MAX) => {}
-                1.. = returns.recv_many(&mut setbacks, usize::MAX) => {}
+                1.. = returns.recv_many(&mut failures, usize::MAX) => {}
                 () = tokio::time::sleep(MIRROR_CHECK), if !self.waiting.is_empty() => {}
             }
-            self.set_back(setbacks);
+            self.note_failures(failures);
 
             let now = Instant::now();
             let due = self.waiting.extract_if(.., |(due, partition, _)| *due <= now || !partition.is_wanted());
@@ -110,7 +110,7 @@ impl Task {
         ready
     }
 
-    async fn route(&mut self, partitions: Vec<LedPartition>, back: &UnboundedSender<(LedPartition, Setback)>) {
+    async fn route(&mut self, partitions: Vec<LedPartition>, back: &UnboundedSender<(LedPartition, CopyFailure)>) {
         let (shared, client) = match self.connect(back).await {
             Ok(connected) => connected,
             Err(why) => return self.retry_all(partitions, &why),
@@ -123,7 +123,7 @@ impl Task {
             Err(error) => return self.retry_all(partitions, &error.to_string()),
         };
 
-        let (mut by_leader, mut setbacks) = (BTreeMap::<i32, Vec<LedPartition>>::new(), Vec::new());
+        let (mut by_leader, mut failures) = (BTreeMap::<i32, Vec<LedPartition>>::new(), Vec::new());
         for partition in partitions {
             match leader(&metadata, &errors, &partition) {
                 Ok((leader, source_epoch)) => {
@@ -133,10 +133,10 @@ impl Task {
                         ..partition
                     });
                 }
-                Err(setback) => setbacks.push((partition, setback)),
+                Err(failure) => failures.push((partition, failure)),
             }
         }
-        self.set_back(setbacks);
+        self.note_failures(failures);
         for (leader, partitions) in by_leader {
             let link = self.links.entry(leader).or_insert_with(|| {
                 let (link, arrivals) = unbounded_channel();
@@ -150,7 +150,7 @@ impl Task {
 
     async fn connect(
         &mut self,
-        back: &UnboundedSender<(LedPartition, Setback)>,
+        back: &UnboundedSender<(LedPartition, CopyFailure)>,
     ) -> Result<(Arc<Shared>, Client), String> {
         let shared = match &self.source {
             Some(shared) => Arc::clone(shared),
@@ -162,20 +162,22 @@ impl Task {
     }
 
     fn retry_all(&mut self, partitions: Vec<LedPartition>, why: &str) {
-        self.set_back(partitions.into_iter().map(|partition| (partition, Setback::Retry(why.to_owned()))).collect());
+        self.note_failures(
+            partitions.into_iter().map(|partition| (partition, CopyFailure::Retry(why.to_owned()))).collect(),
+        );
     }
 
     /// Shows why partitions are not copied, and lets them wait.
-    fn set_back(&mut self, setbacks: Vec<(LedPartition, Setback)>) {
+    fn note_failures(&mut self, failures: Vec<(LedPartition, CopyFailure)>) {
         let mut lasting = Vec::new();
-        for (mut partition, setback) in setbacks.into_iter().filter(|(partition, _)| partition.is_wanted()) {
-            partition.show(&setback);
-            let step = match setback {
-                Setback::Stop(stop) => Step::Stop(stop),
-                Setback::Gone(why) if is_gone_for_good(&mut partition) => {
+        for (mut partition, failure) in failures.into_iter().filter(|(partition, _)| partition.is_wanted()) {
+            partition.show(&failure);
+            let step = match failure {
+                CopyFailure::Stop(stop) => Step::Stop(stop),
+                CopyFailure::Gone(why) if is_gone_for_good(&mut partition) => {
                     Step::Stop(Stop::new(StopReason::SourceDeleted, why))
                 }
-                Setback::Retry(why) | Setback::Gone(why) => {
+                CopyFailure::Retry(why) | CopyFailure::Gone(why) => {
                     if partition.failures == MIRROR_QUIET_FAILURES {
                         lasting.push((Arc::clone(&partition.topic), why));
                     }
@@ -193,7 +195,7 @@ impl Task {
 }
 
 /// Returns whether the partition is to be copied.
-async fn local_step(shell: &Shell, mirror: &str, partition: &LedPartition, step: &Step) -> Result<bool, Setback> {
+async fn local_step(shell: &Shell, mirror: &str, partition: &LedPartition, step: &Step) -> Result<bool, CopyFailure> {
     match step {
         Step::Route => Ok(true),
         Step::Stop(stop) => {
@@ -239,19 +241,19 @@ fn leader(
     metadata: &Metadata,
     errors: &HashMap<String, ErrorCode>,
     partition: &LedPartition,
-) -> Result<(i32, i32), Setback> {
+) -> Result<(i32, i32), CopyFailure> {
     let Some(topic) = metadata.topics.get(&*partition.topic) else {
         if let Some(code) = errors.get(&*partition.topic).filter(|code| **code != ErrorCode::UnknownTopicOrPartition) {
             check_code(code.number())?;
         }
-        return Err(Setback::Gone("the source no longer has the topic".to_owned()));
+        return Err(CopyFailure::Gone("the source no longer has the topic".to_owned()));
     };
     if !topic.id.is_nil() && !partition.source_id.is_nil() && topic.id != partition.source_id {
-        return Err(Setback::Gone("the source has deleted the topic, and created another of that name".to_owned()));
+        return Err(CopyFailure::Gone("the source has deleted the topic, and created another of that name".to_owned()));
     }
     match topic.partitions.binary_search_by_key(&partition.index, |known| known.index).map(|at| &topic.partitions[at]) {
         Ok(known) if known.leader >= 0 => Ok((known.leader, known.leader_epoch)),
-        Ok(_) => Err(Setback::Retry("the partition has no leader at the source".to_owned())),
-        Err(_) => Err(Setback::Gone(format!("the source's topic has only {} partitions", topic.partitions.len()))),
+        Ok(_) => Err(CopyFailure::Retry("the partition has no leader at the source".to_owned())),
+        Err(_) => Err(CopyFailure::Gone(format!("the source's topic has only {} partitions", topic.partitions.len()))),
     }
 }

@@ -65,9 +65,8 @@ impl Supervisor {
 
         let mut ended = std::mem::take(&mut self.jobs);
         for topic in image.mirrors.topics().filter(|topic| topic.is_copied()) {
-            let (Some(mirror), Some(local)) = (image.mirrors.get(&topic.mirror), image.topic(&topic.name)) else {
-                continue;
-            };
+            let Some(mirror) = image.mirrors.get(&topic.mirror) else { continue };
+            let Some(local) = image.topic(&topic.name) else { continue };
             let is_paused = mirror.is_paused || topic.phase() == Phase::Paused;
             for key in local.partitions.iter().map(|partition| (local.id, partition.index)) {
                 let Some(replica) = self.shell.node.data(key.0, key.1) else { continue };
@@ -95,17 +94,19 @@ impl Supervisor {
         conditions: Conditions,
         old: Option<Job>,
     ) -> Job {
-        let (key, term) = ((topic.uuid(), replica.key().partition), conditions.term);
+        let index = replica.key().partition;
+        let term = conditions.term;
+
         // In the same term, only an operator changes the conditions.
         let old = old.filter(|old| old.conditions.term == term);
         let step = Step::Begin { is_paused: conditions.is_paused, forgets_failure: old.is_some() };
         let progress = old.map_or_else(|| Arc::new(Progress::new(replica)), |old| old.progress);
-        self.shell.mirrors.progress.0.lock().insert(key, Arc::clone(&progress));
+        self.shell.mirrors.progress.0.lock().insert((topic.uuid(), index), Arc::clone(&progress));
 
         let job = Job { conditions, progress, wanted: Arc::new(()) };
         let partition = LedPartition {
             topic: topic.name.as_str().into(),
-            index: key.1,
+            index,
             source_id: topic.source_uuid(),
             source_epoch: -1,
             term,

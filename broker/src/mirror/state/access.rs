@@ -42,7 +42,12 @@ impl Pass<'_> {
             acls.retain(|acl| acl.permission == Permission::Deny || here.contains(acl));
         }
         let Some(action) = Action::acls(&image, self.mirror, &acls) else { return is_safe };
-        self.edit(action).await.map_err(|why| self.fail(why)).is_ok() && is_safe
+        if let Err(why) = self.edit(action).await {
+            // New topics would be open to users that the source denies.
+            self.fail(why);
+            return false;
+        }
+        is_safe
     }
 
     /// Returns nothing if there are no ACLs to follow. Then those that were copied earlier stay.
@@ -101,9 +106,12 @@ impl Pass<'_> {
 
     /// A former active site still has its rules, also those that were revoked since.
     fn check_local_rules(&self, theirs: &[Acl]) {
-        let (image, theirs) = (self.shell.image(), theirs.iter().collect::<BTreeSet<_>>());
-        for acl in image.security.acls.iter().filter(|acl| acl.permission == Permission::Allow && !theirs.contains(acl))
-        {
+        let image = self.shell.image();
+        let theirs: BTreeSet<&Acl> = theirs.iter().collect();
+        for acl in image.security.acls.iter() {
+            if acl.permission != Permission::Allow || theirs.contains(&acl) {
+                continue;
+            }
             let message = format!(
                 "{} is only here, and the mirror removes only its own: see `highwater acl list`",
                 described(&acl)

@@ -96,7 +96,9 @@ impl Pass<'_> {
         for (ids, answer) in chunks.zip(concurrently(requests).await) {
             let (fetched, takes_several) = answer?;
             groups.extend(fetched);
-            singles.extend(ids[1..].chunks(1).filter(|_| !takes_several));
+            if !takes_several {
+                singles.extend(ids[1..].chunks(1));
+            }
         }
         for answer in concurrently(singles.into_iter().map(|id| self.fetch_offsets(client, broker, id)).collect()).await
         {
@@ -130,13 +132,16 @@ impl Pass<'_> {
             let id = if takes_several { answer.group_id } else { ids[0].clone() };
             let mut offsets = Vec::new();
             for topic in answer.topics {
-                let partitions = topic.partitions.into_iter().filter(|one| self.is_answered(&id, one.error_code));
-                offsets.extend(partitions.map(|one| SourceOffset {
-                    topic: topic.name.clone(),
-                    partition: one.partition_index,
-                    offset: one.committed_offset,
-                    metadata: one.metadata.unwrap_or_default(),
-                }));
+                for partition in topic.partitions {
+                    if self.is_answered(&id, partition.error_code) {
+                        offsets.push(SourceOffset {
+                            topic: topic.name.clone(),
+                            partition: partition.partition_index,
+                            offset: partition.committed_offset,
+                            metadata: partition.metadata.unwrap_or_default(),
+                        });
+                    }
+                }
             }
             if self.is_answered(&id, answer.error_code) {
                 groups.push(SourceGroup { id, origin: None, offsets });
@@ -160,7 +165,8 @@ impl Pass<'_> {
 
             for answer in answers.into_iter().filter(|answer| self.is_answered(&answer.group_id, answer.error_code)) {
                 let (id, mut offsets) = (answer.group_id, Vec::new());
-                let (Some(before), Some(after)) = (before.get(&id), after.get(&id)) else { continue };
+                let Some(before) = before.get(&id) else { continue };
+                let Some(after) = after.get(&id) else { continue };
                 for topic in answer.topics {
                     for one in topic.partitions.iter().filter(|one| self.is_answered(&id, one.error_code)) {
                         let key = (topic.topic_name.clone(), one.partition_index);

@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 
 use highwater_client::{Client, StartFrom, embedded};
 use highwater_core::controller::holdings::Holding;
+use highwater_core::controller::image::Image;
 use highwater_core::group::{SavedGroup, SavedOffset};
 use highwater_node::GroupsRequest;
 use highwater_protocol::mirror::Severity;
@@ -45,12 +46,14 @@ impl Pass<'_> {
             return Err("the controller does not answer".to_owned());
         }
         let image = self.shell.image();
-        let clamped = |saved: &SavedOffset| {
-            let topic = image.mirrors.topic(&saved.topic).filter(|topic| topic.uuid() == saved.topic_uuid())?;
-            topic.copied_offset(saved.partition, saved.offset, local.ranges.get(&key(saved))?.clone())
-        };
         for group in &mut groups {
-            group.offsets.retain_mut(|saved| clamped(saved).map(|offset| saved.offset = offset).is_some());
+            group.offsets.retain_mut(|saved| {
+                let Some(offset) = local.copied_offset(&image, saved) else { return false };
+                // Mirror rule 9: a consumer would compare an epoch of the source with the terms here.
+                debug_assert_eq!(saved.leader_epoch, -1);
+                saved.offset = offset;
+                true
+            });
         }
 
         let batches = batches(self.shell, groups).await.map_err(|(_, why)| why)?;
@@ -112,7 +115,9 @@ impl Pass<'_> {
         let saved = |SourceOffset { topic, partition, offset, metadata: text }| {
             let theirs = metadata.topics.get(&topic)?;
             let own = image.mirrors.topic(&theirs.name).filter(|own| is_same_topic(own, theirs.id))?;
-            image.partition(own.uuid(), partition).filter(|_| offset >= 0)?;
+            if offset < 0 || image.partition(own.uuid(), partition).is_none() {
+                return None;
+            }
             Some(SavedOffset { topic_id: own.id.clone(), topic, partition, offset, leader_epoch: -1, metadata: text })
         };
         let groups = groups.into_iter().map(|SourceGroup { id, origin, offsets }| SavedGroup {
@@ -146,6 +151,13 @@ impl Pass<'_> {
 }
 
 impl LocalRanges {
+    /// Returns the offset that a group gets here, which never lies above what was copied (mirror rule 9).
+    fn copied_offset(&self, image: &Image, saved: &SavedOffset) -> Option<i64> {
+        let topic = image.mirrors.topic(&saved.topic).filter(|topic| topic.uuid() == saved.topic_uuid())?;
+        let range = self.ranges.get(&key(saved))?;
+        topic.copied_offset(saved.partition, saved.offset, range.clone())
+    }
+
     /// Reads the ranges that these offsets need. After an error, it has all those that could be read.
     async fn update(&mut self, shell: &Shell, groups: &[SavedGroup]) -> Result<(), String> {
         if self.since.is_none_or(|since| since.elapsed() >= MIRROR_STATE_INTERVAL) {

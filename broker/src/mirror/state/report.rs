@@ -124,14 +124,12 @@ impl Pass<'_> {
     /// Compares with the limits of this cluster.
     fn check_counts(&self, report: &Report, topics: &[Topic]) {
         let image = self.shell.image();
-        let (nodes, partitions) =
-            (image.brokers.len(), topics.iter().map(|topic| topic.partitions.len()).sum::<usize>());
-        let replicas = partitions * sizes::replicas(self.shell).min(nodes)
-            + image
-                .topics()
-                .flat_map(|topic| &topic.partitions)
-                .map(|partition| partition.nodes().count())
-                .sum::<usize>();
+        let nodes = image.brokers.len();
+        let new_partitions: usize = topics.iter().map(|topic| topic.partitions.len()).sum();
+        let partitions_here = image.topics().flat_map(|topic| &topic.partitions);
+        let replicas_here: usize = partitions_here.map(|partition| partition.nodes().count()).sum();
+        let replicas = new_partitions * sizes::replicas(self.shell).min(nodes) + replicas_here;
+
         for (what, count, limit, advice) in [
             ("replicas", replicas, MAX_REPLICAS_PER_BROKER * nodes, "add nodes, or use fewer --topics"),
             ("ACLs", report.acls.unwrap_or(0), MAX_ACLS, "use --no-acls"),

@@ -127,8 +127,10 @@ impl Cache {
 
     /// Notes that a download is about to wait for its turn.
     pub(super) fn request(&mut self, key: Key, owner: Party, is_ahead: bool, now: Instant) {
-        let (tried_since, failure) =
-            self.entries.remove(&key).map_or((None, None), |one| (one.tried_since, one.failure));
+        let (tried_since, failure) = match self.entries.remove(&key) {
+            Some(earlier) => (earlier.tried_since, earlier.failure),
+            None => (None, None),
+        };
         self.entries.insert(key, Entry { owner, state: State::Loading, touched: now, tried_since, failure, is_ahead });
     }
 

@@ -216,7 +216,10 @@ impl RemoteReads {
 
     /// Returns a part, and whether it was read ahead.
     fn content(self: &Arc<Self>, part: Part<'_>) -> Result<(Content, bool), Unread> {
-        let (change, now, mut cache) = (self.change(), Instant::now(), self.cache.lock());
+        // The subscription comes before the look, so that a download that ends in between wakes the reader.
+        let change = self.change();
+        let now = Instant::now();
+        let mut cache = self.cache.lock();
         if cache.needs_download(&part.key(), now) {
             cache.request(part.key(), part.party, false, now);
             self.download(part);
@@ -253,7 +256,7 @@ impl RemoteReads {
 }
 
 /// Repeats a read until it has a result. That takes as long as the bucket may, and as the downloads before it.
-pub(crate) async fn patiently<T>(mut read: impl FnMut() -> Result<T, Unread>) -> Result<T, ErrorCode> {
+pub(crate) async fn retry_until_read<T>(mut read: impl FnMut() -> Result<T, Unread>) -> Result<T, ErrorCode> {
     loop {
         match read() {
             Ok(found) => return Ok(found),

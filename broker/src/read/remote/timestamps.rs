@@ -12,7 +12,7 @@ use highwater_storage::object::{Block, BlockInfo};
 use highwater_storage::reader::TimedRecord;
 
 use super::downloads::Part;
-use super::{RemoteReads, patiently};
+use super::{RemoteReads, retry_until_read};
 use crate::base::sharing::Party;
 
 impl RemoteReads {
@@ -27,7 +27,7 @@ impl RemoteReads {
     ) -> Result<Option<TimedRecord>, ErrorCode> {
         let (folder, from) = (self.folder(of), offsets.start);
         for row in rows(manifest, &offsets).into_iter().filter(|row| row.newest >= timestamp.0) {
-            let trailer = patiently(|| self.trailer(party, folder, row)).await?;
+            let trailer = retry_until_read(|| self.trailer(party, folder, row)).await?;
             for info in trailer.blocks_from(from).iter().filter(|info| info.newest >= timestamp) {
                 let found =
                     self.search(party, folder, row, info, move |block| block.find_timestamp(timestamp, from)).await?;
@@ -54,7 +54,7 @@ impl RemoteReads {
         else {
             return Ok(newest);
         };
-        let trailer = patiently(|| self.trailer(party, folder, cut)).await?;
+        let trailer = retry_until_read(|| self.trailer(party, folder, cut)).await?;
         let (first, later) = trailer.blocks_from(from).split_first().expect("a row ends with its last block");
         let in_first = self.search(party, folder, cut, first, move |block| block.max_timestamp(from)).await?;
         Ok(newest.max(in_first).max(later.iter().map(|info| info.newest).max()))
@@ -69,7 +69,7 @@ impl RemoteReads {
         info: &BlockInfo,
         look: impl FnOnce(&Block) -> T + Send + 'static,
     ) -> Result<T, ErrorCode> {
-        let block = patiently(|| self.block(party, folder, row, info)).await?;
+        let block = retry_until_read(|| self.block(party, folder, row, info)).await?;
         let found = tokio::task::spawn_blocking(move || look(&block)).await;
         // A search of many partitions must not hold the cache for a consumer that may never come.
         self.cache.lock().finish(&Part { party, folder, row, block: Some(info) }.key());

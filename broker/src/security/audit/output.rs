@@ -47,7 +47,9 @@ impl Output {
             Destination::File { path, open, has_failed } => {
                 let lines: String = events.iter().map(|event| line(event) + "\n").collect();
                 let written = append(path, open, &lines);
-                if let (Err(error), false) = (&written, *has_failed) {
+                if let Err(error) = &written
+                    && !*has_failed
+                {
                     tracing::error!(file = %path.display(), %error, "failed to write the audit log; events are lost until this works again");
                 }
                 *has_failed = written.is_err();

@@ -110,6 +110,10 @@ async fn wait_for_addresses(shell: &Shell) {
 
 impl ChangeRequest for AlterNodesRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        if self.validate_only {
+            return Vec::new();
+        }
+
         let (code, broker) = (response.map(|response| response.error_code), format!("broker:{}", self.node_id));
         let of_partitions = |verb: &str| {
             let what = |index: i32| format!("{verb} partition {index} on broker {}", self.node_id);
@@ -118,7 +122,7 @@ impl ChangeRequest for AlterNodesRequest {
                 .map(|one| change(format!("topic:{}", one.topic), what(one.partition), code))
                 .collect()
         };
-        vec![match NodeOperation::from_number(self.operation).filter(|_| !self.validate_only) {
+        vec![match NodeOperation::from_number(self.operation) {
             Some(NodeOperation::Recover) => return of_partitions("recover"),
             Some(NodeOperation::RecoverEmpty) => return of_partitions("start empty"),
             Some(NodeOperation::RecoverFromBucket) => return of_partitions("restore"),

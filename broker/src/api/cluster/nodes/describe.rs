@@ -99,7 +99,9 @@ fn nodes(node: &Node, image: &Image, usage: &BTreeMap<i32, NodeUsage>) -> Vec<De
     let could_lead = |node_id: i32| node.is_alive(node_id) && operations.mode(node_id) == Mode::Active;
     for (topic, partition) in partitions(image) {
         for replica in partition.replicas.iter().chain(&partition.leaving) {
-            if let Some(one) = nodes.get_mut(&replica.node_id).filter(|_| !partition.lost.contains(&replica.raft_id)) {
+            if let Some(one) = nodes.get_mut(&replica.node_id)
+                && !partition.lost.contains(&replica.raft_id)
+            {
                 one.replicas += 1;
             }
         }

@@ -134,7 +134,7 @@ fn check(
     let id = (topic.id, named.partition);
     let partition = image.partition(id.0, id.1).ok_or_else(unknown)?;
     let refused = |reason: String| (ErrorCode::EligibleLeadersNotAvailable, reason);
-    let raft_id = partition.raft_id_on(node_id).filter(|_| shell.node.is_alive(node_id));
+    let raft_id = if shell.node.is_alive(node_id) { partition.raft_id_on(node_id) } else { None };
     let raft_id = raft_id.ok_or_else(|| refused(format!("broker {node_id} is silent, or has no replica of it")))?;
 
     let has_conflict = stopped.get(&(id, node_id)).copied();

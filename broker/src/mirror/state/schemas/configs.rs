@@ -27,7 +27,8 @@ impl SchemaPass<'_> {
         name: &SubjectName,
         inherited: Option<&Fields>,
     ) -> Result<Option<Fields>, RegistryError> {
-        let scope = Some(self.source_name(name)).filter(|_| !name.is_context() || name.context != self.context);
+        let is_own_context = name.is_context() && name.context == self.context;
+        let scope = if is_own_context { None } else { Some(self.source_name(name)) };
         let fields = match self.registry.config(scope.as_deref(), true).await {
             Err(error) if error.kind() == RegistryErrorKind::Unsupported => None,
             fields => fields?,
@@ -43,7 +44,9 @@ impl SchemaPass<'_> {
                 &format!("the config of {name} {why}"),
             )
         };
-        if let Some(field) = unsupported_field(in_force).filter(|_| Some(in_force) != inherited) {
+        if Some(in_force) != inherited
+            && let Some(field) = unsupported_field(in_force)
+        {
             note(format!("has {field}, which Highwater lacks: new versions will be registered without it"));
         }
         match supported_fields(in_force) {

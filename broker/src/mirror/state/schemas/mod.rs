@@ -107,7 +107,10 @@ fn explained(error: RegistryError) -> String {
 
 impl<'a> SchemaPass<'a> {
     fn new(pass: &'a Pass<'a>, compared: &'a Compared, is_dry_run: bool) -> Option<Self> {
-        let registry = pass.source.registry().filter(|_| !pass.mirror.is_promoted)?.clone();
+        if pass.mirror.is_promoted {
+            return None;
+        }
+        let registry = pass.source.registry()?.clone();
         let context = registry.context().unwrap_or_else(|| DEFAULT_CONTEXT.to_owned());
         Some(Self { pass, registry, context, compared, is_dry_run })
     }
