@@ -54,13 +54,15 @@ impl Broker {
     /// Starts a broker with settings, as `highwater serve -D KEY=VALUE` takes them.
     pub fn start_with(settings: &[(&str, &str)]) -> Result<Self, Error> {
         let dir = tempfile::tempdir()?;
-        let (mut defaults, mut given) = (RawConfig::default(), RawConfig::default());
+        let mut defaults = RawConfig::default();
+        let mut given = RawConfig::default();
         defaults.define("node.dir", &dir.path().display().to_string());
         SETTINGS.iter().for_each(|(key, value)| defaults.define(key, value));
         settings.iter().for_each(|(key, value)| given.define(key.trim(), value));
         let mut config = Config::resolve(defaults.overridden_by(given))?;
         config.use_own_bucket(false);
-        let ((stop, stopped), (tell, started)) = (oneshot::channel(), mpsc::channel());
+        let (stop, stopped) = oneshot::channel();
+        let (tell, started) = mpsc::channel();
         let thread = std::thread::Builder::new().name("highwater".to_owned()).spawn(move || {
             let failure = run(config, stopped, |addresses| drop(tell.send(Ok(addresses)))).err();
             drop(dir);

@@ -23,7 +23,8 @@ pub(super) fn response(
     served_keys: impl Iterator<Item = ApiKey>,
 ) -> Response {
     if context.version >= 3 {
-        let (name, version) = (&request.client_software_name, &request.client_software_version);
+        let name = &request.client_software_name;
+        let version = &request.client_software_version;
         if !is_software(name) || !is_software(version) {
             return context.encode(&failed(ErrorCode::InvalidRequest), Vec::new());
         }

@@ -67,7 +67,8 @@ impl Restore {
     }
 
     async fn begin(&self, source: Uuid, session: &Session) -> Result<Report, Rejection> {
-        let (run, mut report) = (random(), Report::default());
+        let run = random();
+        let mut report = Report::default();
         if source == self.shell.image().cluster_id {
             let advice = "restore it into a new cluster, or add --topic OLD --as NEW for one topic";
             return Err(invalid(format!("{source} is this cluster itself: {advice}")));
@@ -247,7 +248,8 @@ impl Restore {
         }
 
         let names: BTreeSet<&str> = state.topics.iter().map(|topic| topic.name.as_str()).collect();
-        let (mut kept, mut replaced) = (Vec::new(), Vec::new());
+        let mut kept = Vec::new();
+        let mut replaced = Vec::new();
         for topic in image.topics().filter(|topic| !is_internal(&topic.name)) {
             if names.contains(topic.name.as_str()) { &mut replaced } else { &mut kept }.push(topic.id);
         }
@@ -273,7 +275,8 @@ impl Restore {
 
     /// Makes all steps on a copy of the image, so that nothing is changed unless all can be.
     async fn rehearse(&self, first: Step, run: u64, mut state: SavedState) -> Result<(Image, Vec<String>), Rejection> {
-        let (image, fixed) = (self.shell.image(), Arc::clone(self.shell.node.static_config()));
+        let image = self.shell.image();
+        let fixed = Arc::clone(self.shell.node.static_config());
         compute(move || {
             state
                 .topics
@@ -343,7 +346,8 @@ fn fit_groups(saved: Option<GroupsObject>, survey: &Survey, old_ms: i64, report:
             }
             // A negative offset stands for none.
             if saved.offset >= 0 && offset != saved.offset {
-                (saved.offset, saved.leader_epoch) = (offset, -1);
+                saved.offset = offset;
+                saved.leader_epoch = -1;
             }
             true
         });

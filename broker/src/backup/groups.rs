@@ -89,7 +89,8 @@ async fn with_offsets_topic(shell: &Arc<Shell>) -> Result<Arc<Image>, Rejection>
     if shell.image().topic(OFFSETS_TOPIC).is_some() {
         return Ok(shell.image());
     }
-    let (id, fixed) = (shell.node.random_id(), Arc::clone(shell.node.static_config()));
+    let id = shell.node.random_id();
+    let fixed = Arc::clone(shell.node.static_config());
     let reply = ask_controller(shell, Request::CreateOffsetsTopic { id, fixed }).await?;
     shell.notifiers.reconciler.notify();
     let image = shell.image();
@@ -104,7 +105,9 @@ async fn with_offsets_topic(shell: &Arc<Shell>) -> Result<Arc<Image>, Rejection>
 
 /// Packs groups into batches of a limited size. A large group is spread over several.
 fn pack(groups: Vec<SavedGroup>) -> Vec<Vec<SavedGroup>> {
-    let (mut batches, mut batch, mut bytes) = (Vec::new(), Vec::<SavedGroup>::new(), 0);
+    let mut batches = Vec::new();
+    let mut batch = Vec::<SavedGroup>::new();
+    let mut bytes = 0;
     for SavedGroup { id, share_origin, offsets } in groups {
         for offset in offsets {
             if batch.last().is_none_or(|last| last.id != id || last.offsets.len() >= SAVED_GROUP_OFFSETS) {

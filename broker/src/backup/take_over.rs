@@ -167,8 +167,10 @@ impl Restore {
     }
 
     async fn consequences(&self) -> Result<Report, Rejection> {
-        let (image, mut report) = (self.shell.image(), Report::default());
-        let (mut origins, mut running) = (Vec::new(), Vec::new());
+        let image = self.shell.image();
+        let mut report = Report::default();
+        let mut origins = Vec::new();
+        let mut running = Vec::new();
         for &origin in &image.bucket.origins {
             let successor = self.successor(origin).await.map_err(bucket_failed)?;
             if successor == Some(image.cluster_id) {

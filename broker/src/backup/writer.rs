@@ -89,7 +89,8 @@ pub(crate) async fn back_up(shell: Arc<Shell>) {
 
 /// Says so if the cluster has had backups, and `remote.backup.ms` is no longer given. `last` remembers the time of the last one.
 async fn forgotten_backups(shell: &Shell, last: &mut Option<Option<i64>>) -> Option<String> {
-    let (node, image) = (&shell.node, shell.image());
+    let node = &shell.node;
+    let image = shell.image();
     let is_unset =
         image.broker_settings(node.identity().node_id, node.static_config()).get("remote.backup.ms").is_none();
     let is_forgotten = is_unset && node.controller().serving().is_some();
@@ -194,7 +195,8 @@ impl Writer {
         }
         self.completed_at = Some(started);
         let mut status = shell.backups.status.lock();
-        (status.saved_at, status.failure) = (Some(started_at), None);
+        status.saved_at = Some(started_at);
+        status.failure = None;
         Ok(())
     }
 
@@ -206,7 +208,8 @@ impl Writer {
         image: &Image,
         index: &Index,
     ) -> Result<usize, BucketError> {
-        let (saved_at, run) = (shell.clock().wall.0, image.restore.run);
+        let saved_at = shell.clock().wall.0;
+        let run = image.restore.run;
         let answers = groups::gather(shell, image).await;
         let silent = answers.iter().filter(|answer| answer.is_none()).count();
         let before = match &self.groups {

@@ -139,7 +139,8 @@ impl Budget {
     }
 
     fn try_socket(self: &Arc<Self>, port: PortKind) -> Option<Socket> {
-        let (connections, spare) = (self.descriptors.connections(), self.descriptors.spare());
+        let connections = self.descriptors.connections();
+        let spare = self.descriptors.spare();
         let capacity = match (port, self.node.get()) {
             (PortKind::Peers, _) => spare,
             // A node that recovers its logs uses half of all descriptors.
@@ -163,7 +164,8 @@ impl Budget {
         if let Some(node) = self.node.get().and_then(Weak::upgrade) {
             node.store().limit_open_files(self.descriptors.segment_files(usage.of_clients.open.min(connections)));
         }
-        let (budget, number) = (Arc::clone(self), usage.last_socket);
+        let budget = Arc::clone(self);
+        let number = usage.last_socket;
         Some(Socket { budget, port, number, closable_from: Mutex::new(None), wanted: Arc::default() })
     }
 
@@ -217,7 +219,8 @@ impl Budget {
     }
 
     fn count_claim(&self, usage: &mut Usage, port: PortKind) -> Result<(), ConnectionLimit> {
-        let (connections, limit) = (self.descriptors.connections(), self.descriptors.limit());
+        let connections = self.descriptors.connections();
+        let limit = self.descriptors.limit();
         if usage.claims >= connections {
             return Err(ConnectionLimit::OpenFiles { open: usage.claims, limit });
         }

@@ -84,7 +84,8 @@ impl FlushPacer {
         let lasted = started - self.window;
         if lasted >= BUSY_WINDOW {
             self.is_busy = self.writes as f64 / lasted.as_secs_f64() > BUSY_WRITES as f64 / BUSY_WINDOW.as_secs_f64();
-            (self.window, self.writes) = (started, 0);
+            self.window = started;
+            self.writes = 0;
         }
     }
 

@@ -50,7 +50,8 @@ impl Traffic {
             return add(counters);
         }
 
-        let (image, mut topics) = (node.image(), self.0.write());
+        let image = node.image();
+        let mut topics = self.0.write();
         if topics.len() == topics.capacity() {
             topics.retain(|topic_id, _| image.topic_by_id(*topic_id).is_some());
             // The next pass comes after as many new topics as this one has kept.
@@ -62,7 +63,8 @@ impl Traffic {
 
     /// Writes the counters of existing topics. Those with a replica here start at 0, so that a rate includes their first records.
     pub(crate) fn write(&self, page: &mut Page, node: &Node) {
-        let (image, own) = (node.image(), node.identity().node_id);
+        let image = node.image();
+        let own = node.identity().node_id;
         let mut rows = Vec::new();
         for topic in image.topics() {
             let load =

@@ -66,7 +66,8 @@ impl Counts {
             }
         }
 
-        let (uploaded, downloaded) = (value(&self.uploaded_bytes), value(&self.downloaded_bytes));
+        let uploaded = value(&self.uploaded_bytes);
+        let downloaded = value(&self.downloaded_bytes);
         page.counter("highwater_remote_uploaded_bytes_total", "Bytes written to the bucket.", uploaded);
         page.counter("highwater_remote_downloaded_bytes_total", "Bytes read from the bucket.", downloaded);
     }

@@ -71,7 +71,8 @@ impl Store for Folder {
     }
 
     async fn copy(&self, from: &str, to: &str) -> Result<()> {
-        let (source, target) = (self.0.path_of(from)?, self.0.path_of(to)?);
+        let source = self.0.path_of(from)?;
+        let target = self.0.path_of(to)?;
         let copy = move |root: &Arc<Root>| {
             let mut source = File::open(source)?;
             let staged = root.stage(target)?;
@@ -131,7 +132,8 @@ impl Root {
 
     /// Checks that the folder is there, so that a missing file means a missing object.
     fn check(&self) -> io::Result<()> {
-        let (path, uploads) = (self.path.display(), self.path.join(UPLOADS));
+        let path = self.path.display();
+        let uploads = self.path.join(UPLOADS);
         if has_data(&self.path) {
             return Err(io::Error::other(format!("{path} is the data directory of a node: choose another folder")));
         }
@@ -193,7 +195,8 @@ impl Root {
     }
 
     fn list(&self, folder: PathBuf) -> io::Result<Vec<Listed>> {
-        let (mut folders, mut listed) = (vec![folder], Vec::new());
+        let mut folders = vec![folder];
+        let mut listed = Vec::new();
         while let Some(folder) = folders.pop() {
             for (path, metadata) in entries(&folder)? {
                 if metadata.is_dir() {

@@ -28,7 +28,8 @@ impl Pacer {
     pub(super) async fn admit(&self, bytes: u64) {
         let mut debt = self.debt.lock().await;
         loop {
-            let (rate, now) = (self.bytes_per_second.load(Ordering::Relaxed) as f64, Instant::now());
+            let rate = self.bytes_per_second.load(Ordering::Relaxed) as f64;
+            let now = Instant::now();
             let left = debt.0 - rate * (now - debt.1).as_secs_f64();
             // Timers count in milliseconds.
             if left <= rate / 1000.0 {

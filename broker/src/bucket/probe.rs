@@ -27,7 +27,8 @@ impl Probe {
     /// Returns the first failure.
     pub(super) async fn run(&self, cluster_id: Uuid, node_id: i32) -> Result<(), BucketError> {
         let name = self.name.lock().await;
-        let (bucket, folder) = (self.bucket.unpaced(), format!("{cluster_id}/test-{node_id}"));
+        let bucket = self.bucket.unpaced();
+        let folder = format!("{cluster_id}/test-{node_id}");
         let key = format!("{folder}/{name}");
         bucket.put(&key, Bytes::from_static(CONTENT)).await?;
 

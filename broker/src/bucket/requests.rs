@@ -30,7 +30,8 @@ impl Shared {
             .enable_all()
             .build()
             .map_err(|error| format!("cannot start the threads for the bucket: {error}"))?;
-        let (uploads, downloads) = (Arc::new(Pacer::new()), Arc::new(Pacer::new()));
+        let uploads = Arc::new(Pacer::new());
+        let downloads = Arc::new(Pacer::new());
         Ok(Arc::new(Self { runtime: Some(runtime), counts, uploads, downloads }))
     }
 }
@@ -74,7 +75,8 @@ impl OpenBucket {
             counts.add(operation, result.as_ref().err());
             result
         });
-        let (url, key) = (Arc::clone(&self.url), key.to_owned());
+        let url = Arc::clone(&self.url);
+        let key = key.to_owned();
         Box::pin(async move {
             let result = task.await.unwrap_or_else(|_| Err(BucketError::Failed("the request was ended".to_owned())));
             result.map_err(|error| explained(error, operation, &format!("{}/{key}", url.trim_end_matches('/'))))
@@ -101,7 +103,8 @@ impl Bucket for OpenBucket {
     }
 
     fn get(&self, key: &str, range: Option<Range<u64>>) -> BucketReply<Bytes> {
-        let (store, name) = (Arc::clone(&self.store), key.to_owned());
+        let store = Arc::clone(&self.store);
+        let name = key.to_owned();
         let pacer = self.is_paced.then(|| Arc::clone(&self.shared.downloads));
         let counts = Arc::clone(&self.shared.counts);
         self.start(Operation::Get, key, async move {
@@ -124,24 +127,30 @@ impl Bucket for OpenBucket {
     }
 
     fn put(&self, key: &str, bytes: Bytes) -> BucketReply<()> {
-        let (store, name) = (Arc::clone(&self.store), key.to_owned());
+        let store = Arc::clone(&self.store);
+        let name = key.to_owned();
         self.upload(Operation::Put, key, bytes.len(), Box::pin(async move { store.put(&name, bytes).await }))
     }
 
     fn begin_upload(&self, key: &str) -> BucketReply<Box<dyn Upload>> {
-        let (store, name) = (Arc::clone(&self.store), key.to_owned());
+        let store = Arc::clone(&self.store);
+        let name = key.to_owned();
         let parts = self.start(Operation::Begin, key, async move { store.begin_upload(&name).await });
-        let (bucket, key) = (self.clone(), key.to_owned());
+        let bucket = self.clone();
+        let key = key.to_owned();
         Box::pin(async move { Ok(Box::new(OpenUpload { bucket, key, parts: parts.await? }) as Box<dyn Upload>) })
     }
 
     fn copy(&self, from: &str, to: &str) -> BucketReply<()> {
-        let (store, source, target) = (Arc::clone(&self.store), from.to_owned(), to.to_owned());
+        let store = Arc::clone(&self.store);
+        let source = from.to_owned();
+        let target = to.to_owned();
         self.start(Operation::Copy, from, async move { store.copy(&source, &target).await })
     }
 
     fn list(&self, folder: &str) -> BucketReply<Vec<Listed>> {
-        let (store, name) = (Arc::clone(&self.store), folder.to_owned());
+        let store = Arc::clone(&self.store);
+        let name = folder.to_owned();
         self.start(Operation::List, folder, async move { store.list(&name).await })
     }
 

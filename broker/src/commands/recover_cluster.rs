@@ -54,7 +54,8 @@ fn describe_decide_alone(node: &StoppedNode) -> Result<String, NodeError> {
     let others =
         if others.is_empty() { "no other nodes".to_owned() } else { format!("the other nodes {}", others.join(", ")) };
     let topics = image.topics().count();
-    let (term, index) = (last.term.0, last.index.0);
+    let term = last.term.0;
+    let index = last.index.0;
     let refusal = match node.refusal() {
         Some(Refusal::OldCopy) => "\nThis directory is an old copy. Choose it only if no node with newer data is left.",
         _ => "",

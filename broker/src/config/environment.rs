@@ -76,7 +76,8 @@ impl RawConfig {
             return Err(ConfigError::UnknownVariable { name: name.to_owned(), suggestion: similar_variable(name) });
         };
         // Unknown keys are rejected later, for all sources together.
-        let (section, key) = (section.to_lowercase(), image_variables::setting_name(key));
+        let section = section.to_lowercase();
+        let key = image_variables::setting_name(key);
         if section != "kafka" {
             self.own.insert(format!("{section}.{key}"), value);
         } else if let Some((setting, file)) = image_variables::secret_file(&key, &value) {

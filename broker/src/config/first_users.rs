@@ -36,7 +36,8 @@ impl RawConfig {
             (None, Some(_)) => return wrong(format!("{ADMIN_PASSWORD} is set, but not {ADMIN}, the name of the user")),
             (None, None) => {}
         }
-        let (names, passwords) = (set(USERS).map(items).unwrap_or_default(), secret(PASSWORDS)?);
+        let names = set(USERS).map(items).unwrap_or_default();
+        let passwords = secret(PASSWORDS)?;
         let passwords = passwords.as_ref().map(|passwords| items(passwords.text())).unwrap_or_default();
         if names.len() != passwords.len() {
             return wrong(format!("{USERS} has {} items, and {PASSWORDS} has {}", names.len(), passwords.len()));

@@ -30,7 +30,8 @@ impl RawConfig {
 /// Returns `None` for an item with an IP address, and for one that the check of the setting rejects.
 fn host_and_limit(item: &str) -> Option<(&str, usize)> {
     let (host, limit) = item.split_once(':')?;
-    let (host, limit) = (host.trim(), limit.trim().parse::<usize>().ok()?);
+    let host = host.trim();
+    let limit = limit.trim().parse::<usize>().ok()?;
     let is_name = !host.is_empty() && !host.starts_with('[') && host.parse::<IpAddr>().is_err();
     is_name.then_some((host, limit))
 }

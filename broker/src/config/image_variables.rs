@@ -77,7 +77,8 @@ impl RawConfig {
         if self.own.contains_key(USERS) {
             self.kafka.entry("sasl.enabled.mechanisms".to_owned()).or_insert_with(|| MECHANISMS.to_owned());
         }
-        let (password, kind) = (set(STORE_PASSWORD), set(STORE_TYPE));
+        let password = set(STORE_PASSWORD);
+        let kind = set(STORE_TYPE);
         if password.is_none() && kind.is_none() {
             return;
         }

@@ -244,8 +244,8 @@ pub(super) fn login_modules(
     let Some(path) = &given.foreign.login_file else { return Ok(Vec::new()) };
     let text = highwater_text::file::read(path);
     let text = text.map_err(|source| ConfigError::Unreadable { path: path.clone(), source })?;
-    let (file, sections) =
-        (path.display().to_string(), [&format!("{}.KafkaServer", listener.to_lowercase()), "KafkaServer"]);
+    let file = path.display().to_string();
+    let sections = [&format!("{}.KafkaServer", listener.to_lowercase()), "KafkaServer"];
     let modules = parse_section(&text, &sections).map_err(|reason| wrong(&file, reason))?.unwrap_or_default();
 
     // In such a file, Java would put its system properties in their place.

@@ -162,7 +162,8 @@ pub(super) fn for_listener(given: &RawConfig, listener: &str, has_login: bool) -
         let reason = "ssl.client.auth needs ssl.truststore.location: a PEM file with the CAs of your clients";
         return Err(wrong(reason.to_owned()));
     }
-    let (protocols, cipher_suites) = (list("ssl.enabled.protocols"), list("ssl.cipher.suites"));
+    let protocols = list("ssl.enabled.protocols");
+    let cipher_suites = list("ssl.cipher.suites");
     Ok(TlsSettings {
         certificate,
         key,

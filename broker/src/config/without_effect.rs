@@ -79,7 +79,8 @@ pub(super) fn ignored_for_certificates(given: &RawConfig, listeners: &[KafkaList
     let has_tls = listeners.iter().any(|listener| listener.tls.is_some());
     let mut warnings = Vec::new();
     for listener in listeners {
-        let (name, settings) = (&listener.name, OfListener::new(given, &listener.name));
+        let name = &listener.name;
+        let settings = OfListener::new(given, &listener.name);
         // The general setting is meant for the listeners with TLS, if there are any.
         let is_meant = listener.tls.is_some() || !has_tls;
         let client_auth = if is_meant { settings.get(CLIENT_AUTH) } else { settings.own(CLIENT_AUTH) };

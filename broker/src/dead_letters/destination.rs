@@ -51,7 +51,8 @@ impl Destinations {
 
     /// Checks that a queue's letters may go to their topic now. The error says why not, and what to do.
     pub(super) async fn get(&self, queue: &Queue, settings: &LetterSettings) -> Result<Destination, String> {
-        let (shell, name) = (&self.delegate.shell, settings.topic.as_str());
+        let shell = &self.delegate.shell;
+        let name = settings.topic.as_str();
         if name == queue.topic() || is_internal(name) {
             return Err(format!(
                 "they cannot go to {name}, which the group reads or which is internal: choose another topic"

@@ -89,7 +89,9 @@ impl Writer {
             failures += 1;
             let drops = settings.drops_on_failure && failures >= DROPPED_LETTER_TRIES;
             if failures == DROPPED_LETTER_TRIES {
-                let (group, topic, partition) = (&queue.id.group, queue.topic(), queue.id.partition);
+                let group = &queue.id.group;
+                let topic = queue.topic();
+                let partition = queue.id.partition;
                 let next =
                     if drops { "dropping them" } else { "the queue keeps the records, and stops when it is full" };
                 tracing::warn!(group, topic, partition, reason, "failed to write dead letters; {next}");
@@ -122,7 +124,8 @@ impl Writer {
                 destination.producer.enqueue(record::build(queue, &destination, letters.term, dead, copy)).await,
             ));
         }
-        let (mut written, mut failure) = (Vec::new(), None);
+        let mut written = Vec::new();
+        let mut failure = None;
         for (dead, has_copy, delivery) in deliveries {
             let mut result = async { delivery?.await }.await;
             if has_copy && result.as_ref().is_err_and(is_too_large) {

@@ -25,7 +25,8 @@ pub(super) async fn read_copies(
         return Ok(vec![None; offsets.len()]);
     }
 
-    let (mut copies, mut bytes) = (Vec::new(), 0);
+    let mut copies = Vec::new();
+    let mut bytes = 0;
     while bytes < LETTER_BYTES
         && let Some(&first) = offsets.first()
     {

@@ -26,7 +26,8 @@ impl Budget {
     /// Counts an event, and returns whether to keep it.
     pub(super) fn admit(&mut self, event: &Event, has_room: bool, now: Instant) -> bool {
         self.since.get_or_insert(now);
-        let (counts, host) = (self.kinds.entry(event.message.clone()).or_default(), event.host());
+        let counts = self.kinds.entry(event.message.clone()).or_default();
+        let host = event.host();
         let is_warning_about_host = !host.is_empty() && event.level != Level::INFO.as_str();
         let limit = if is_warning_about_host { WARNINGS_OF_A_HOST } else { EVENTS_OF_A_HOST };
         let is_admitted = has_room

@@ -97,11 +97,13 @@ impl EventLog {
     }
 
     fn write_until_stopped(&self) {
-        let (mut failing_since, mut has_warned) = (None, false);
+        let mut failing_since = None;
+        let mut has_warned = false;
         while self.wait(failing_since.is_some()) {
             let written = self.write(&mut self.file.lock(), false);
             let Err(error) = written else {
-                (failing_since, has_warned) = (None, false);
+                failing_since = None;
+                has_warned = false;
                 continue;
             };
             // The node has a warning of its own for a full disk.

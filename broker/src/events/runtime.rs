@@ -44,7 +44,8 @@ impl NodeRuntime {
     pub async fn run<F: Future>(&self, future: F) -> F::Output {
         let mut future = pin!(future);
         let poll = std::future::poll_fn(|context| {
-            let (_entered, before) = (self.runtime.enter(), CURRENT.replace(Some(Arc::clone(&self.events))));
+            let _entered = self.runtime.enter();
+            let before = CURRENT.replace(Some(Arc::clone(&self.events)));
             let polled = future.as_mut().poll(context);
             CURRENT.set(before);
             polled

@@ -63,7 +63,8 @@ const RECORD_OUTCOMES: [&str; 4] = ["done", "filtered", "retried", "exhausted"];
 impl Deliveries {
     /// Returns the delivery of a topic to a subscription, which is new at the first call.
     pub(crate) fn open(&self, subscription: &str, topic: &str) -> Arc<TopicDelivery> {
-        let (subscription, topic) = (subscription.to_owned(), topic.to_owned());
+        let subscription = subscription.to_owned();
+        let topic = topic.to_owned();
         let mut all = self.0.lock();
         let entry = all.entry((subscription.clone(), topic.clone()));
         Arc::clone(entry.or_insert_with(|| Arc::new(TopicDelivery { subscription, topic, ..Default::default() })))
@@ -133,7 +134,8 @@ impl TopicDelivery {
         let mut partitions = self.partitions.lock();
         let Some(status) = partitions.get_mut(&partition) else { return };
         if status.state != state {
-            (status.state, status.since_ms) = (state, now_ms);
+            status.state = state;
+            status.since_ms = now_ms;
         }
         status.in_flight = in_flight;
 

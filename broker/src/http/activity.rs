@@ -65,7 +65,8 @@ impl Activity {
     }
 
     fn next_check(&self, port: &Port) -> Result<Option<Instant>, &'static str> {
-        let (progress, now) = (self.progress.lock(), Instant::now());
+        let progress = self.progress.lock();
+        let now = Instant::now();
         if let Some(since) = progress.stalled {
             if let Some((party, held_since)) = progress.holder
                 && !progress.is_stream
@@ -98,7 +99,8 @@ impl Activity {
     /// Gives the caller time to finish a request that has been answered already.
     pub(super) fn linger(&self) {
         let mut progress = self.progress.lock();
-        (progress.deadline, progress.is_idle) = (Instant::now() + LINGER_TIME, false);
+        progress.deadline = Instant::now() + LINGER_TIME;
+        progress.is_idle = false;
     }
 
     fn note_read(&self) {
@@ -166,7 +168,8 @@ impl Drop for Exchange {
         let mut progress = progress.lock();
         progress.exchanges -= 1;
         if progress.exchanges == 0 {
-            (progress.deadline, progress.is_idle) = (Instant::now() + *max_idle, true);
+            progress.deadline = Instant::now() + *max_idle;
+            progress.is_idle = true;
             socket.yield_after(SILENCE_GRACE);
             changed.notify_one();
         }

@@ -139,7 +139,9 @@ impl Caller {
         if let Some(login) = &login {
             session.principal = format!("User:{}", login.user);
         }
-        let (shell, port, session) = (Arc::clone(port.shell()?), port.clone(), Arc::new(session));
+        let shell = Arc::clone(port.shell()?);
+        let port = port.clone();
+        let session = Arc::new(session);
         let memory = RequestMemory::new(&port.memory, &Uri::default());
         Ok(Self { shell, port, session, memory, address, login, browser: None, may_change: true })
     }
@@ -203,7 +205,8 @@ impl Caller {
 
     /// Checks ACLs for what is not done by [`Self::client`]. The audit log gets the same lines as for a request with `key`.
     pub(crate) fn require(&self, key: ApiKey, operation: Operation, resource: Resource<'_>) -> Result<(), HttpError> {
-        let (shell, requester) = (&self.shell, Requester { session: &self.session, client_id: CLIENT_ID, key });
+        let shell = &self.shell;
+        let requester = Requester { session: &self.session, client_id: CLIENT_ID, key };
         let checked = requester.require(&shell.authorizer, &shell.audit, &shell.image(), operation, resource);
         checked.map_err(|code| {
             HttpError::new(code, explain_denial(self.name(), operation, resource.kind(), resource.name()))

@@ -108,7 +108,8 @@ async fn answer_requests(
     router: Router,
     port: &Port,
 ) -> hyper::Result<()> {
-    let (router, activity) = (TowerToHyperService::new(router), Arc::clone(activity));
+    let router = TowerToHyperService::new(router);
+    let activity = Arc::clone(activity);
     let service = service_fn(move |mut request: hyper::Request<Incoming>| {
         let exchange = Exchange::begin(&activity);
         request.extensions_mut().insert(remote);
@@ -128,7 +129,8 @@ async fn answer_requests(
         .max_buf_size(HTTP_HEAD_BYTES)
         .writev(true)
         .serve_connection(TokioIo::new(stream), service);
-    let (mut connection, mut stopping) = (pin!(connection), port.stopping.clone());
+    let mut connection = pin!(connection);
+    let mut stopping = port.stopping.clone();
     tokio::select! {
         ended = connection.as_mut() => return ended,
         _ = stopping.changed() => {}

@@ -57,7 +57,8 @@ pub fn body(content_type: &[u8], content_encoding: &[u8], body: &Bytes, limit: u
         headers.insert(name, value);
     }
     let parse = || {
-        let (body, charset) = (inflate(encoding(&headers)?, body, limit)?, Charset::of(&headers));
+        let body = inflate(encoding(&headers)?, body, limit)?;
+        let charset = Charset::of(&headers);
         match BodyType::of(&headers)? {
             BodyType::Json => PARSER
                 .parse_all("t", charset.json_text(&body)?)?

@@ -27,7 +27,8 @@ impl<K: Clone + Eq + Hash + Send + 'static, V: Clone + Send + 'static> Kept<K, V
         let mut values = self.values.lock();
         if values.len() < limit && !values.contains_key(&key) {
             values.insert(key.clone(), value.clone());
-            let (values, time) = (Arc::clone(&self.values), self.time);
+            let values = Arc::clone(&self.values);
+            let time = self.time;
             tokio::spawn(async move {
                 tokio::time::sleep(time).await;
                 values.lock().remove(&key);

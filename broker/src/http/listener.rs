@@ -24,7 +24,9 @@ pub(super) async fn accept(socket: TcpListener, certificate: Option<Arc<Certific
                 // Events of a stream are small. A failure does no harm.
                 drop(stream.set_nodelay(true));
                 let counted = port.budget.socket(PortKind::Http).await;
-                let (certificate, router, port) = (certificate.clone(), router.clone(), port.clone());
+                let certificate = certificate.clone();
+                let router = router.clone();
+                let port = port.clone();
                 tokio::spawn(connection::serve(stream, address, counted, certificate, router, port));
             }
             Err(error) => {

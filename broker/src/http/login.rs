@@ -80,7 +80,8 @@ pub(super) struct Login {
 
 impl Login {
     pub(super) async fn check(port: &Port, address: SocketAddr, secret: Secret) -> Result<Self, HttpError> {
-        let (shell, entrance) = (Arc::clone(port.shell()?), Arc::clone(&port.entrance));
+        let shell = Arc::clone(port.shell()?);
+        let entrance = Arc::clone(&port.entrance);
         // A task of its own: a guess must count until it is checked, even if the caller does not wait for that.
         let attempt = tokio::spawn(async move {
             attempt_login(&entrance, address.ip(), Self::at_any_listener(&shell, address, &secret)).await

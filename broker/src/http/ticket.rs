@@ -44,8 +44,10 @@ pub(super) struct TicketRequest {
 
 /// `POST`: issues a ticket.
 pub(super) async fn create(caller: Caller, Json(request): Json<TicketRequest>) -> Result<Json<Value>, HttpError> {
-    let (shell, topics) = (&caller.shell, request.topics);
-    let (seconds, longest) = (request.seconds.unwrap_or(DEFAULT_SECONDS), HTTP_SESSION_TIME.as_secs());
+    let shell = &caller.shell;
+    let topics = request.topics;
+    let seconds = request.seconds.unwrap_or(DEFAULT_SECONDS);
+    let longest = HTTP_SESSION_TIME.as_secs();
     if !(1..=longest).contains(&seconds) {
         return Err(HttpError::invalid(format!("seconds is {seconds}: write 1 to {longest}")));
     }
@@ -84,7 +86,8 @@ impl FromRequestParts<Port> for ReadingCaller {
     type Rejection = HttpError;
 
     async fn from_request_parts(request: &mut Parts, port: &Port) -> Result<Self, HttpError> {
-        let (shell, query) = (port.shell()?, Query::of(request)?);
+        let shell = port.shell()?;
+        let query = Query::of(request)?;
         let ticket = if shell.config.identifies_clients() { query.get("ticket") } else { None };
         let Some(ticket) = ticket else {
             return Ok(Self { caller: Caller::from_request_parts(request, port).await?, topics: None });

@@ -78,7 +78,8 @@ impl PartitionLag {
 }
 
 pub(crate) fn write(page: &mut Page, shell: &Shell, groups: &GroupLags) {
-    let (image, now) = (shell.image(), shell.clock().wall.0);
+    let image = shell.image();
+    let now = shell.clock().wall.0;
     let reports = &groups.reports;
     page.family("kafka_consumergroup_members", "gauge", "Members of a consumer group.");
     for group in reports {
@@ -88,7 +89,8 @@ pub(crate) fn write(page: &mut Page, shell: &Shell, groups: &GroupLags) {
             group.members,
         );
     }
-    let (mut behind, mut sums) = (Vec::new(), BTreeMap::new());
+    let mut behind = Vec::new();
+    let mut sums = BTreeMap::new();
     for group in reports {
         let offsets = group.offsets.iter().map(offset_position).map(|at| (at, groups.lags.of(shell, &image, at)));
         // The start of a queue counts as its committed offset.

@@ -76,7 +76,8 @@ fn write_state(page: &mut Page, shell: &Shell) {
 
 /// Writes which nodes this one hears.
 fn write_nodes(page: &mut Page, shell: &Shell) {
-    let (image, node) = (shell.image(), &shell.node);
+    let image = shell.image();
+    let node = &shell.node;
     let alive = image.brokers.keys().filter(|node_id| node.is_alive(**node_id));
     page.gauge("kafka_brokers", "Nodes in the cluster that are alive.", alive.count());
     page.family("highwater_peer_silent", "gauge", "1 if this node gets no heartbeats from another one.");
@@ -130,7 +131,8 @@ fn write_replicas(page: &mut Page, shell: &Shell, replicas: &[(String, Arc<dyn P
 /// them, and perhaps no live replica either.
 fn write_leadership(page: &mut Page, shell: &Shell, image: &Image, replicas: &[(String, Arc<dyn Partition>)]) {
     let node_id = shell.node.identity().node_id;
-    let (mut reported, mut serving) = (Vec::new(), BTreeMap::new());
+    let mut reported = Vec::new();
+    let mut serving = BTreeMap::new();
     for topic in image.topics() {
         for partition in &topic.partitions {
             let leader = PartitionLeader::of(shell, topic, partition.index);

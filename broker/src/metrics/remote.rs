@@ -11,7 +11,8 @@ use crate::shell::Shell;
 pub(super) fn write(page: &mut Page, shell: &Shell) {
     let image = shell.image();
     let view = RemoteView::new(shell, &image);
-    let (bucket, topics) = (view.bucket(), view.topics().collect::<Vec<_>>());
+    let bucket = view.bucket();
+    let topics = view.topics().collect::<Vec<_>>();
     let is_owned = shell.node.bucket_status().ownership == Ownership::Ours;
     write_bucket(page, &bucket, is_owned, &topics);
     write_partitions(page, &topics);

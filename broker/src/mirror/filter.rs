@@ -19,7 +19,8 @@ pub(super) struct Filter {
 
 impl Filter {
     pub(super) fn parse(list: &str) -> Result<Self, String> {
-        let (mut included, mut excluded) = (Vec::new(), Vec::new());
+        let mut included = Vec::new();
+        let mut excluded = Vec::new();
         for pattern in split(list) {
             match pattern.strip_prefix('!') {
                 Some(pattern) => excluded.push(pattern.trim()),
@@ -52,7 +53,8 @@ impl Filter {
 
 /// Splits at each comma that is not part of a pattern, as those in `a{1,3}`, `[,;]` and `\,` are.
 fn split(list: &str) -> impl Iterator<Item = &str> {
-    let (mut depth, mut is_escaped) = (0_usize, false);
+    let mut depth = 0_usize;
+    let mut is_escaped = false;
     let separates = move |letter: char| {
         if std::mem::take(&mut is_escaped) {
             return false;

@@ -257,7 +257,8 @@ fn obstacle(end: &PartitionEnd, report: Option<&MirroredPartition>, has_grown: b
         return Some(why.to_owned());
     };
     let PartitionEnd { copied_end, source_end, .. } = *end;
-    let (state, error) = (state_of(report), report.error.as_deref().unwrap_or("its leader has just started"));
+    let state = state_of(report);
+    let error = report.error.as_deref().unwrap_or("its leader has just started");
     Some(match state {
         _ if state.is_stopped() => {
             format!(

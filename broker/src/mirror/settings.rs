@@ -128,7 +128,8 @@ pub(crate) fn side_of(name: &str) -> &str {
 
 /// Changes the settings of a mirror, and returns the names of those that differ now. [`super::Source::new`] checks the values.
 pub(crate) fn change(mirror: &mut Mirror, changes: &[AlteredMirrorSetting]) -> Result<Vec<String>, String> {
-    let (mut named, mut changed) = (Vec::new(), Vec::new());
+    let mut named = Vec::new();
+    let mut changed = Vec::new();
     for AlteredMirrorSetting { name, value } in changes {
         let name = known_name(name).ok_or_else(|| unknown(name))?;
         if named.contains(&name) {

@@ -82,7 +82,8 @@ fn registry(shell: &Shell, mirror: &Mirror, urls: &str, gate: &Arc<Gate>) -> Res
 fn gate(guard: &Arc<Guard>, mirror: &Mirror) -> Arc<Gate> {
     let guard = Arc::clone(guard);
     let resolve = move |text: &str| -> Resolving {
-        let (guard, parts) = (Arc::clone(&guard), address::split(&text.to_ascii_lowercase()));
+        let guard = Arc::clone(&guard);
+        let parts = address::split(&text.to_ascii_lowercase());
         Box::pin(async move {
             let Some((host, Some(port))) = parts else { return Err("it is not HOST:PORT".to_owned()) };
             allowed_addresses(&SystemNetwork, Some(&*guard), &host, port).await.map_err(|error| error.to_string())

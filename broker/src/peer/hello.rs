@@ -63,7 +63,8 @@ impl Hello {
     /// Returns why this node rejects the other one, if it does.
     pub(super) fn rejection(&self, port: &PeerPort, served: &ServingNode, sender: &SenderIds) -> Option<String> {
         let identity = served.node.identity();
-        let (cluster, directory) = (uuid(&self.cluster_id), uuid(&self.directory_id));
+        let cluster = uuid(&self.cluster_id);
+        let directory = uuid(&self.directory_id);
         let known = served.node.image().brokers.get(&self.node_id).map(|broker| broker.directory_id);
         if cluster != identity.cluster_id {
             Some(format!(

@@ -36,7 +36,8 @@ struct Known {
 impl Resolver {
     /// Starts the first lookup.
     pub(super) fn of(node: &PeerAddress) -> Self {
-        let (host, port) = (node.host.clone(), node.port);
+        let host = node.host.clone();
+        let port = node.port;
         let look_up = move || -> Lookup {
             let host = host.clone();
             Box::pin(async move {
@@ -75,7 +76,8 @@ impl Resolver {
             is_due
         });
         if is_due {
-            let (lookup, known) = ((self.look_up)(), self.known.clone());
+            let lookup = (self.look_up)();
+            let known = self.known.clone();
             tokio::spawn(async move {
                 let found = lookup.await;
                 known.send_modify(|known| known.end_lookup(found));
@@ -86,7 +88,8 @@ impl Resolver {
 
 impl Known {
     fn end_lookup(&mut self, found: io::Result<Vec<SocketAddr>>) {
-        (self.is_running, self.ended_at) = (false, Some(Instant::now()));
+        self.is_running = false;
+        self.ended_at = Some(Instant::now());
         match found {
             Err(error) if matches!(self.result, Some(Ok(_))) => {
                 tracing::debug!(%error, "using the last known addresses of another node");

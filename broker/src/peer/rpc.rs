@@ -178,7 +178,8 @@ pub(super) async fn send_calls(peers: Arc<PeerClients>, mut connections: Option<
         let calls = served.node.take_requests(served.clocks.read(), &mut actions);
         actions.run(&served.notifiers);
         for call in calls {
-            let (peers, served) = (Arc::clone(&peers), served.clone());
+            let peers = Arc::clone(&peers);
+            let served = served.clone();
             tokio::spawn(async move {
                 let answer = if call.to == own {
                     let mut actions = Actions::default();
@@ -215,7 +216,8 @@ impl PeerService {
     /// Returns why a request is not meant for this node, if it is not.
     fn misdirection<B>(&self, request: &http::Request<B>) -> Option<String> {
         let header = |name| request.headers().get(name)?.to_str().ok();
-        let (own, served) = (self.0.own, self.0.serving_node());
+        let own = self.0.own;
+        let served = self.0.serving_node();
         if let Some((wanted, served)) = header(WANTED_CLUSTER).zip(served.as_ref()) {
             let cluster_id = served.node.identity().cluster_id;
             if wanted.parse::<Uuid>().ok() != Some(cluster_id) {
@@ -226,7 +228,8 @@ impl PeerService {
             Some(wanted) => wanted.parse().ok()?,
             // Older releases name only the address that they have for the node.
             None => {
-                let (address, nodes) = (request.uri().authority()?.as_str(), served?.node.node_addresses());
+                let address = request.uri().authority()?.as_str();
+                let nodes = served?.node.node_addresses();
                 let listed = nodes.iter().filter(|(_, listed)| *listed == address).map(|(node_id, _)| *node_id);
                 listed.min_by_key(|node_id| *node_id != own)?
             }

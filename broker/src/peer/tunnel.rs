@@ -84,8 +84,9 @@ impl Delegate {
         caller: Delegation,
         client_id: &str,
     ) -> highwater_client::Result<Client> {
-        let (delegate, runtime, user) =
-            (self.clone(), tokio::runtime::Handle::current(), caller.session().user().to_owned());
+        let delegate = self.clone();
+        let runtime = tokio::runtime::Handle::current();
+        let user = caller.session().user().to_owned();
         // A task of its own opens each connection. On the thread of a search, which has the lowest priority, the handshake
         // would time out whenever the host is busy.
         let open = move |node_id| runtime.spawn(delegate.clone().open(peers.clone(), node_id, caller.clone()));

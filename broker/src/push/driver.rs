@@ -289,7 +289,8 @@ impl<'a> Driver<'a> {
 
     /// Handles the end of a request.
     fn receive(&mut self, Attempted { batch, answer, following }: Attempted) -> Result<(), QueueError> {
-        let (time, Source { plan, partition, .. }) = (time(self.source), self.source);
+        let time = time(self.source);
+        let Source { plan, partition, .. } = self.source;
         self.lanes.finish(&batch);
         self.lanes.keep(batch.lane, following);
         let Some(answer) = answer? else { return Ok(()) };

@@ -200,9 +200,11 @@ struct RecordSearch {
 impl RecordSearch {
     /// Returns the schemas of the records that [`Self::run`] will find, which also reports what cannot be read.
     fn schema_ids(&self) -> SchemaIds {
-        let (mut ids, mut offsets) = (SchemaIds::default(), self.offsets.iter().peekable());
+        let mut ids = SchemaIds::default();
+        let mut offsets = self.offsets.iter().peekable();
         for batch in &self.batches {
-            let (first, end) = (batch.header.base_offset, batch.header.next_offset().0);
+            let first = batch.header.base_offset;
+            let end = batch.header.next_offset().0;
             while offsets.next_if(|offset| **offset < first).is_some() {}
             if offsets.peek().is_none_or(|offset| **offset >= end) {
                 continue;
@@ -221,7 +223,8 @@ impl RecordSearch {
     fn run(&mut self) -> bool {
         self.turn_end = self.json_bytes() + DECODING_BYTES;
         for batch in self.batches.clone() {
-            let (first, end) = (batch.header.base_offset, batch.header.next_offset().0);
+            let first = batch.header.base_offset;
+            let end = batch.header.next_offset().0;
             self.fill_below(first, || Found::Gone);
             if self.next_offset().is_none_or(|offset| offset >= end) {
                 continue;
@@ -272,7 +275,8 @@ impl RecordSearch {
         }
 
         let payload = Payload::of(&self.plan, self.partition, &decoded);
-        let (bytes, is_kept) = (payload.bytes(), self.keep_bytes > 0);
+        let bytes = payload.bytes();
+        let is_kept = self.keep_bytes > 0;
         self.keep_bytes = self.keep_bytes.saturating_sub(bytes);
         self.found.push(Found::Record { lane, key, timestamp, bytes, payload: is_kept.then_some(payload) });
     }

@@ -248,7 +248,8 @@ impl<'a> Lanes<'a> {
 
     /// Returns the next offsets of a lane whose payloads are missing, as far as they are worth reading with a batch that is.
     pub(super) fn missing_after(&self, batch: &LaneBatch) -> Vec<i64> {
-        let (mut offsets, mut bytes) = (Vec::new(), 0);
+        let mut offsets = Vec::new();
+        let mut bytes = 0;
         let is_missing = |record: &&Held| record.payload.is_none() && !record.is_undecoded;
         for record in self.lanes[&batch.lane].waiting.iter().take_while(is_missing) {
             bytes += record.bytes;
@@ -323,7 +324,8 @@ impl<'a> Lanes<'a> {
     }
 
     fn next_batch(&self, lane: &Lane) -> Option<NextBatch> {
-        let (first, settings) = (lane.waiting.front()?, self.settings);
+        let first = lane.waiting.front()?;
+        let settings = self.settings;
         // Each failure halves the batch, and the last attempt is made alone. So a bad record takes no others with it.
         let is_last = settings.retry.is_exhausted(first.attempts.saturating_add(1));
         let most = if is_last && (first.attempts > 0 || first.is_undecoded) {
@@ -335,7 +337,8 @@ impl<'a> Lanes<'a> {
             settings.max_records.checked_shr(first.attempts).unwrap_or(0).clamp(1, first.batch_limit)
         };
 
-        let (mut records, mut bytes) = (1, BODY_OVERHEAD + first.bytes);
+        let mut records = 1;
+        let mut bytes = BODY_OVERHEAD + first.bytes;
         for record in lane.waiting.iter().take(most).skip(1) {
             bytes += record.bytes;
             let is_alike = record.attempts == first.attempts

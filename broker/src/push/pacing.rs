@@ -81,7 +81,8 @@ impl Pacing {
     }
 
     pub(super) fn note_failure(&mut self, now: i64) {
-        (self.failures, self.outages) = (self.failures.saturating_add(1), 0);
+        self.failures = self.failures.saturating_add(1);
+        self.outages = 0;
         if self.failures >= PUSH_FAILURES {
             self.pause(self.failures - PUSH_FAILURES + 1, 0, now);
         }

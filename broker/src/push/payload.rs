@@ -75,7 +75,8 @@ impl Message<'_> {
             }
             PayloadFormat::CloudEvents => self.payloads.pop().expect("a request has a record"),
         };
-        let (id, timestamp) = (self.id(plan), (now_ms / 1000).to_string());
+        let id = self.id(plan);
+        let timestamp = (now_ms / 1000).to_string();
         let replaced = plan.replaced_key.iter().filter(|(_, until_ms)| now_ms < *until_ms).map(|(key, _)| key);
         let keys = [&plan.settings.key].into_iter().chain(replaced);
         let signatures: Vec<String> = keys.map(|key| signature(key, &id, &timestamp, &body)).collect();

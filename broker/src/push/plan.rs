@@ -83,7 +83,8 @@ impl Resources {
 impl Plan {
     /// Whether the newest image still lets the plan's records out. The supervisor hears of a change a moment later than clients.
     pub(super) fn is_in_force(&self, shell: &Shell) -> bool {
-        let (image, own) = (shell.image(), &self.subscription);
+        let image = shell.image();
+        let own = &self.subscription;
         let may_read = |resource: Resource<'_>| {
             shell.authorizer.decide(&image, &self.owner, Operation::Read, resource.kind(), resource.name())
                 == Access::Allowed
@@ -95,7 +96,8 @@ impl Plan {
 
     /// Charges the owner for bytes that were read. If it has a quota, returns for how long it has to wait, and its rate.
     pub(super) fn charge(&self, shell: &Shell, bytes: usize) -> Option<(Duration, f64)> {
-        let (quotas, client) = (&shell.image().security.quotas, (self.owner.user(), CLIENT_ID));
+        let quotas = &shell.image().security.quotas;
+        let client = (self.owner.user(), CLIENT_ID);
         shell.meters.charge_client(quotas, client, QuotaKey::ConsumerByteRate, bytes as f64, shell.clocks.uptime())
     }
 }

@@ -69,7 +69,8 @@ impl Attempt<'_> {
         let message = Message { partition, generation: self.generation, offsets: &offsets, payloads, attempt };
         let request = message.into_request(plan, shell.clock().wall.0);
 
-        let (started, within) = (Instant::now(), Duration::from_millis(plan.settings.timeout_ms.unsigned_abs()));
+        let started = Instant::now();
+        let within = Duration::from_millis(plan.settings.timeout_ms.unsigned_abs());
         let response = shell.endpoints.send(request, within, PUSH_ANSWER_BYTES).await;
         let sent = SentRecords { is_partial: plan.settings.is_partial, partition, offsets: &offsets };
         let answer = Answer::of(response, &sent, shell.clock().wall.0);

@@ -86,7 +86,8 @@ impl Supervisor {
         self.remove_deleted(image);
         for subscription in image.subscriptions() {
             for topic in subscription.topics.iter().filter_map(|name| image.topic(name)) {
-                let (key, partitions) = ((subscription.id, topic.id), &led[&topic.id]);
+                let key = (subscription.id, topic.id);
+                let partitions = &led[&topic.id];
                 if partitions.is_empty() && !self.topics.contains_key(&key) {
                     continue;
                 }

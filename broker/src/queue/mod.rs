@@ -217,7 +217,8 @@ impl Queue {
         &self,
         claims: Vec<(Offset, Claim)>,
     ) -> Result<Vec<Result<(), QueueError>>, QueueError> {
-        let (mut results, mut checked) = (Vec::new(), Vec::new());
+        let mut results = Vec::new();
+        let mut checked = Vec::new();
         for (offset, claim) in claims {
             let result = self.check_claim(offset, &claim).await;
             checked.extend(result.is_ok().then_some((offset, claim)));
@@ -252,7 +253,8 @@ impl Queue {
             }
             Claim::Locked(..) | Claim::Resend(_) => return Ok(()),
         };
-        let (topic, partition) = (self.topic(), self.id.partition);
+        let topic = self.topic();
+        let partition = self.id.partition;
         Err(QueueError::new(
             code,
             format!("partition {partition} of {topic} no longer has the record of offset {}", offset.0),

@@ -150,7 +150,8 @@ impl Queue {
 
     /// Reads the batches of some offsets, from the first on, as far as they fit. Empty if the log no longer has any of them.
     pub(crate) async fn read(&self, offsets: RangeInclusive<i64>, max_bytes: usize) -> Result<Bytes, QueueError> {
-        let (partition, end) = (self.partition(), Offset(offsets.end().saturating_add(1)));
+        let partition = self.partition();
+        let end = Offset(offsets.end().saturating_add(1));
         let found = retry_until_read(|| {
             let view = partition.serving().ok_or(ErrorCode::NotLeaderOrFollower)?.view;
             let offsets = Offset(*offsets.start()).max(view.log_start)..end.min(view.high_watermark);

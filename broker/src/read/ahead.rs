@@ -79,7 +79,8 @@ impl Reads {
         let bytes = slice.length + slice.length / 2;
         let Some(memory) = self.cold_memory.try_take(party, bytes) else { return };
         let Some(reached) = self.ahead.begin(partition.log_id(), slice.next) else { return };
-        let (reader, metrics) = (partition.reader().clone(), Arc::clone(&self.metrics));
+        let reader = partition.reader().clone();
+        let metrics = Arc::clone(&self.metrics);
         tokio::task::spawn_blocking(move || {
             let _memory = memory;
             for _ in 0..fetches {

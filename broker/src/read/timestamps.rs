@@ -53,7 +53,8 @@ impl Reads {
     ) -> Result<Option<TimedRecord>, ErrorCode> {
         let Range { start, end } = offsets;
         let local = self.on_disk(party, partition, move |reader| reader.max_timestamp(start, end)).await?;
-        let (local_start, manifest) = (partition.reader().first_offset(), partition.manifest().unwrap_or_default());
+        let local_start = partition.reader().first_offset();
+        let manifest = partition.manifest().unwrap_or_default();
         if start >= local_start {
             return Ok(local);
         }

@@ -56,9 +56,11 @@ impl Decoder {
         client_id: &str,
         ids: SchemaIds,
     ) -> Result<Self, RegistryError> {
-        let (mut schemas, mut for_keys) = (BTreeMap::new(), BTreeMap::new());
+        let mut schemas = BTreeMap::new();
+        let mut for_keys = BTreeMap::new();
         for (topic, ids) in ids.0 {
-            let (mut finder, mut of_topic) = (Finder::new(shell, session, client_id, &topic), HashMap::new());
+            let mut finder = Finder::new(shell, session, client_id, &topic);
+            let mut of_topic = HashMap::new();
             for id in ids {
                 match finder.locate(id).await {
                     Err(error) if error.is_temporary() => return Err(error),

@@ -63,7 +63,8 @@ impl<'a> Candidate<'a> {
 
     /// Parses a submission that is to become a new version. May take long.
     pub(super) fn parse_new(reader: &Reader, submission: &'a Submission) -> Result<Self, RegistryError> {
-        let (registry, references) = (&reader.image.registry, resolve_all(reader, submission, false)?);
+        let registry = &reader.image.registry;
+        let references = resolve_all(reader, submission, false)?;
         if submission.format == Format::Avro {
             sources::check_one_version_each(registry, &references)?;
         }
@@ -208,7 +209,8 @@ impl<'a> Candidate<'a> {
         })?;
 
         let print = |form| schema.print(form).map_err(invalid_schema);
-        let (stored, normalized) = (print(Form::Stored)?, print(Form::Normalized)?);
+        let stored = print(Form::Stored)?;
+        let normalized = print(Form::Normalized)?;
         let third = match submission.format {
             Format::Avro if !references.is_empty() => print(Form::Resolved).ok(),
             Format::Protobuf => Some(print(Form::Unordered)?),
@@ -254,7 +256,8 @@ fn resolve(
 
     let version = found.map_err(|error| invalid_schema(format!("the reference {name:?}: {error}")))?;
     if version.definition.format != submission.format.name() {
-        let (theirs, ours) = (&version.definition.format, submission.format);
+        let theirs = &version.definition.format;
+        let ours = submission.format;
         return Err(invalid_schema(format!("the reference {name:?} is {theirs}, and the schema is {ours}")));
     }
     Ok(Reference { name: name.clone(), target })

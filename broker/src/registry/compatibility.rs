@@ -65,7 +65,8 @@ fn compare(
 ) -> Result<Findings, RegistryError> {
     let registry = &reader.image.registry;
     let config = registry.config(subject);
-    let (level, policy) = (config.compatibility(), if config.is_lenient() { Policy::Lenient } else { Policy::Strict });
+    let level = config.compatibility();
+    let policy = if config.is_lenient() { Policy::Lenient } else { Policy::Strict };
     let roles = [(level.is_backward(), Role::Reader), (level.is_forward(), Role::Writer)];
     let roles: Vec<Role> = roles.into_iter().filter_map(|(counts, role)| counts.then_some(role)).collect();
     let newest_first = registry.live_versions(subject).rev();
@@ -80,7 +81,8 @@ fn compare(
     }
 
     let new_unhidden = with_newest_imports(registry, &new.schema, &new.printed, &new.references);
-    let (mut findings, mut steps) = (Findings::default(), Steps::default());
+    let mut findings = Findings::default();
+    let mut steps = Steps::default();
     for Version { number, definition, .. } in versions {
         let referenced: usize =
             sources::collect(registry, &definition.references)?.iter().map(|one| one.text.len()).sum();

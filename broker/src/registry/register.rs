@@ -39,7 +39,8 @@ pub(crate) async fn register(writer: &mut Writer, submission: Submission) -> Res
 }
 
 fn plan(writer: &Writer, submission: &Submission) -> Result<Plan<Version>, RegistryError> {
-    let (reader, subject) = (&writer.reader, &submission.subject);
+    let reader = &writer.reader;
+    let subject = &submission.subject;
     let registry = &reader.image.registry;
     reader.require(Operation::Describe, subject)?;
 

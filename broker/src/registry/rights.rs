@@ -34,7 +34,8 @@ pub(crate) struct Reader {
 
 impl Reader {
     pub(crate) fn new(shell: &Arc<Shell>, session: &Arc<Session>, client_id: &str) -> Self {
-        let (shell, session) = (Arc::clone(shell), Arc::clone(session));
+        let shell = Arc::clone(shell);
+        let session = Arc::clone(session);
         Self { image: shell.image(), shell, session, client_id: client_id.into(), is_current: false }
     }
 
@@ -149,7 +150,8 @@ impl Reader {
 
     /// Finds a subject that the user sees, among these versions and all that reference them.
     fn visible_user<'a>(&'a self, versions: impl IntoIterator<Item = &'a VersionName>) -> Option<&'a SubjectName> {
-        let (mut hidden, mut seen) = (Vec::new(), HashSet::new());
+        let mut hidden = Vec::new();
+        let mut seen = HashSet::new();
         let mut look_at = |name: &'a VersionName, hidden: &mut Vec<_>| {
             let is_visible = self.sees(&name.subject);
             if !is_visible && seen.insert(name) {
@@ -170,7 +172,9 @@ impl Reader {
     }
 
     fn require_on(&self, operation: Operation, resource: Resource<'_>) -> Result<(), RegistryError> {
-        let (shell, kind, name) = (&self.shell, resource.kind(), resource.name());
+        let shell = &self.shell;
+        let kind = resource.kind();
+        let name = resource.name();
         let is_allowed = (self.is_current || self.allows(operation, kind, name))
             && self
                 .requester(operation)

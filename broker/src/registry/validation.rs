@@ -59,7 +59,9 @@ pub(crate) fn validate(
     };
 
     let image = shell.image();
-    let (registry, cache, context) = (&image.registry, &shell.schemas.cache, rules.context.as_str());
+    let registry = &image.registry;
+    let cache = &shell.schemas.cache;
+    let context = rules.context.as_str();
     for (part, rule) in [(Part::Key, rules.key), (Part::Value, rules.value)] {
         if rule.validation != Validation::None {
             Check { registry, cache, topic, context, part, rule, passed: None }.batch(records, header.count)?;

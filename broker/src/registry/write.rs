@@ -117,8 +117,9 @@ impl Writer {
         party: Party,
         plan: impl Fn(&Self) -> Result<Plan<T>, RegistryError> + Send + Sync + 'static,
     ) -> Result<T, RegistryError> {
-        let (shell, plan, deadline) =
-            (Arc::clone(&self.reader.shell), Arc::new(plan), Instant::now() + CONTROLLER_WAIT);
+        let shell = Arc::clone(&self.reader.shell);
+        let plan = Arc::new(plan);
+        let deadline = Instant::now() + CONTROLLER_WAIT;
         let busy = || RegistryError::new(Code::TimedOut, format!("others keep changing {subject}: try again"));
         self.reader.catch_up().await;
         let _turn = match self.reader.is_current {
@@ -128,7 +129,8 @@ impl Writer {
 
         loop {
             self.reader.image = shell.image();
-            let (writer, plan) = (self.clone(), Arc::clone(&plan));
+            let writer = self.clone();
+            let plan = Arc::clone(&plan);
             let (edit, detail, answer) = match parse_with(&shell, party, move |_| plan(&writer)).await {
                 Ok(Plan::Done(answer)) => return Ok(answer),
                 _ if !self.reader.is_current => return Err(no_controller()),
@@ -158,7 +160,8 @@ pub(crate) fn max_bytes(shell: &Shell) -> u64 {
 
 /// Returns whether the controller has stored the edit. Either way, the node's image is then as new as the controller's was.
 async fn send(reader: Reader, edit: Edit, detail: String) -> Result<bool, RegistryError> {
-    let (shell, resource) = (&reader.shell, format!("subject:{}", edit.subject));
+    let shell = &reader.shell;
+    let resource = format!("subject:{}", edit.subject);
     let mut actions = Actions::default();
     let reply = shell.ask_controller(Request::EditRegistry(Box::new(edit)), CONTROLLER_WAIT * 2, &mut actions);
     actions.run(&shell.notifiers);

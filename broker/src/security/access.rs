@@ -82,7 +82,8 @@ impl Requester<'_> {
         operation: Operation,
         resource: Resource<'_>,
     ) -> Result<(), ErrorCode> {
-        let (kind, name) = (resource.kind(), resource.name());
+        let kind = resource.kind();
+        let name = resource.name();
         let event = |event_kind| {
             let resource = format!("{}:{name}", kind.name().to_lowercase());
             self.event(event_kind).with("operation", operation).with("resource", resource)

@@ -11,7 +11,8 @@ use zeroize::Zeroizing;
 pub(crate) fn credential(mechanism: ScramMechanism, password: &str) -> Credential {
     let mut random = [0; SALT_BYTES];
     getrandom::fill(&mut random).expect("the operating system gives random numbers");
-    let (salt, iterations) = (salt(random).into_bytes(), *ITERATIONS.start());
+    let salt = salt(random).into_bytes();
+    let iterations = *ITERATIONS.start();
     let salted = salted(mechanism, password.as_bytes(), &salt, iterations);
     credential_of_salted(mechanism, &salted, salt, iterations)
 }

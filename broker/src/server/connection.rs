@@ -184,8 +184,10 @@ impl Connection {
         // Created once and reused by every wait, because each request costs two waits.
         let mut stop = pin!(async move { drop(stopping.wait_for(|is_stopping| *is_stopping).await) });
         let mut alarm = pin!(tokio::time::sleep_until(self.last_input));
-        let (mut session, mut login_due) = (Arc::clone(&self.session), None);
-        let (node, notifiers) = (Arc::clone(&self.shell.node), Arc::clone(&self.shell.notifiers));
+        let mut session = Arc::clone(&self.session);
+        let mut login_due = None;
+        let node = Arc::clone(&self.shell.node);
+        let notifiers = Arc::clone(&self.shell.notifiers);
         let ended =
             |session: &Arc<Session>, due| Arc::clone(session).ended(Arc::clone(&node), Arc::clone(&notifiers), due);
         let mut session_end = pin!(ended(&session, login_due));
@@ -194,7 +196,8 @@ impl Connection {
                 return ended;
             }
             if !Arc::ptr_eq(&session, &self.session) || login_due != self.login_due {
-                (session, login_due) = (Arc::clone(&self.session), self.login_due);
+                session = Arc::clone(&self.session);
+                login_due = self.login_due;
                 session_end.set(ended(&session, login_due));
             }
             let mut ready = match self.take_responses() {
@@ -328,7 +331,8 @@ impl Connection {
             Ok(Reply::Done(response, session)) => {
                 self._counted = Some(CountedClient::new(&shell.metrics, (self.stream.is_tls(), session.proven_by())));
                 report_success(&shell, self.client, &session);
-                (self.session, self.login_due) = (Arc::new(session), None);
+                self.session = Arc::new(session);
+                self.login_due = None;
                 Ok(response)
             }
             Err(failed) => {
@@ -458,7 +462,8 @@ impl Connection {
         if self.is_closing() || alarm.is_elapsed() || deadline < alarm.deadline() {
             alarm.as_mut().reset(deadline);
         }
-        let (is_preparing, mut pending) = (self.is_preparing(), self.pending.iter_mut());
+        let is_preparing = self.is_preparing();
+        let mut pending = self.pending.iter_mut();
         let newest = PrepareNewest(if is_preparing { pending.next_back() } else { None });
         let front = FirstResponse(pending.next());
         let has_front = front.0.is_some();

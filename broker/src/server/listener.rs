@@ -50,7 +50,9 @@ pub(crate) async fn accept(
                 let follows = shell.config.listeners[listener].follows_client;
                 let reached_at = if follows { neighbour::reached_address(&stream, address) } else { None };
                 let client = RemoteClient { reached_at, ..new_client(&shell, address, listener) };
-                let (shell, mut stopping, entrance) = (Arc::clone(&shell), stopping.clone(), Arc::clone(&entrance));
+                let shell = Arc::clone(&shell);
+                let mut stopping = stopping.clone();
+                let entrance = Arc::clone(&entrance);
                 tokio::spawn(async move {
                     let entering = async {
                         if !wait.is_zero() {

@@ -295,7 +295,8 @@ impl StartedLogin {
                 refused(Some(user), LoginError::OtherUser)
             }
             Ok(Step::Done { message, user, proof, lifetime }) => {
-                let (now, longest) = (Instant::now(), settings.session_times.get(&mechanism).copied());
+                let now = Instant::now();
+                let longest = settings.session_times.get(&mechanism).copied();
                 let time = longest.into_iter().chain(lifetime).min();
                 let login = Login { mechanism, user, proof, at: now, ends: time.map(|time| now + time) };
                 shell.metrics.count_login(mechanism.name(), "ok");

@@ -39,7 +39,9 @@ impl<'a> ClientFirst<'a> {
     pub(crate) fn parse(message: &'a [u8]) -> Result<Self, LoginError> {
         let message = text(message)?;
         let mut parts = message.splitn(3, ',');
-        let (binding, other_user, bare) = (parts.next(), parts.next(), parts.next());
+        let binding = parts.next();
+        let other_user = parts.next();
+        let bare = parts.next();
         let bare = bare.ok_or(LoginError::Malformed("the first SCRAM message has fewer than four parts"))?;
         if !matches!(binding, Some("n" | "y")) {
             return Err(LoginError::Malformed("channel binding is not supported"));
@@ -66,7 +68,8 @@ impl Challenge {
     /// Creates the challenge for a client. `nonce` must be new and random.
     pub(crate) fn new(mechanism: ScramMechanism, first: &ClientFirst<'_>, credential: Credential, nonce: &str) -> Self {
         let nonce = format!("{}{nonce}", first.nonce);
-        let (salt, iterations) = (BASE64.encode(&credential.salt), credential.iterations);
+        let salt = BASE64.encode(&credential.salt);
+        let iterations = credential.iterations;
         let signed = format!("{},r={nonce},s={salt},i={iterations}", first.bare);
         let header = first.header.to_owned();
         let client_nonce_length = first.nonce.len();

@@ -48,7 +48,8 @@ pub struct Banner {
 
 impl Banner {
     pub(super) fn new(shell: &Shell, advertised: Vec<Listener>, http: SocketAddr, registry: SocketAddr) -> Self {
-        let (config, nodes) = (&shell.config, shell.node.node_addresses());
+        let config = &shell.config;
+        let nodes = shell.node.node_addresses();
         let listed = if nodes.len() > 1 {
             nodes.iter().map(|(node_id, address)| format!("{node_id}={address}")).collect()
         } else {

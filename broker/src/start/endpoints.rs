@@ -41,7 +41,8 @@ fn own_ports(config: &Config, node: &Arc<Node>, bound: &[SocketAddr]) -> OwnPort
 
 /// No node knows the HTTP ports of the others. Those reject the requests of their own cluster.
 fn advertised(node: &Node) -> Vec<(String, u16)> {
-    let (image, peers) = (node.image(), node.node_addresses());
+    let image = node.image();
+    let peers = node.node_addresses();
     let listeners = image.brokers.values().flat_map(|broker| &broker.listeners);
     let peers = peers.values().filter_map(|peer| address::split(peer)).filter_map(|(host, port)| Some((host, port?)));
     listeners.map(|listener| (listener.host.clone(), listener.port)).chain(peers).collect()

@@ -69,7 +69,8 @@ async fn request_topic(shell: &Arc<Shell>, topic: &FirstTopic) -> Result<Creatab
         ..CreatableTopic::default()
     };
     let request = CreateTopicsRequest { topics: vec![wanted], ..CreateTopicsRequest::default() };
-    let (ids, fixed) = (vec![shell.node.random_id()], Arc::clone(shell.node.static_config()));
+    let ids = vec![shell.node.random_id()];
+    let fixed = Arc::clone(shell.node.static_config());
     let mut actions = Actions::default();
     let reply = shell.ask_controller(Request::CreateTopics { request, ids, fixed }, CONTROLLER_WAIT, &mut actions);
     actions.run(&shell.notifiers);

@@ -176,7 +176,8 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
 
 fn own_clients(delegate: Delegate, peers: Option<PeerPort>) -> Arc<OwnClients> {
     Arc::new(move || {
-        let (delegate, peers) = (delegate.clone(), peers.clone());
+        let delegate = delegate.clone();
+        let peers = peers.clone();
         let node = Delegation { principal: NODE_PRINCIPAL.to_owned(), address: (Ipv4Addr::LOCALHOST, 0).into() };
         Box::pin(async move { delegate.client(peers, node, "node").await })
     })

@@ -51,7 +51,8 @@ fn settings_in_use(config: &Config, KafkaPorts { sockets, advertised }: &KafkaPo
     };
     let bound: Vec<String> = config.listeners.iter().zip(sockets).map(bound).collect();
     let advertised = advertised.iter().map(|one| format!("{}://{}", one.name, joined(&one.host, one.port)));
-    let (id, dir) = (config.node_id.to_string(), config.dir.display().to_string());
+    let id = config.node_id.to_string();
+    let dir = config.dir.display().to_string();
     let own = [
         ("advertised.listeners", advertised.collect::<Vec<_>>().join(",")),
         ("broker.id", id.clone()),

@@ -99,7 +99,8 @@ impl NodeThreads {
     /// Starts the threads of the node.
     pub(crate) fn start(&self) -> std::io::Result<Vec<std::thread::JoinHandle<()>>> {
         let spawn = |name: &str, run: fn(&Self)| {
-            let (threads, name) = (self.clone(), name.to_owned());
+            let threads = self.clone();
+            let name = name.to_owned();
             std::thread::Builder::new().name(name.clone()).spawn(events::inheriting(move || {
                 // Without this thread, the node would keep running for a while, and then hang.
                 if catch_unwind(AssertUnwindSafe(|| run(&threads))).is_err() {
@@ -143,14 +144,16 @@ impl NodeThreads {
     }
 
     fn flusher(&self) {
-        let (mut actions, mut pacer) = (Actions::default(), FlushPacer::new(self.linger));
+        let mut actions = Actions::default();
+        let mut pacer = FlushPacer::new(self.linger);
         while !self.is_stopping() {
             self.notifiers.flusher.wait(pacer.next_flush());
             let started = Instant::now();
             self.metrics.set_running_flush(Some(started));
             let flushed = self.node.flush(&mut actions).unwrap_or_else(|error| self.exit_fatal(&error));
             self.metrics.set_running_flush(None);
-            let (took, waiting_bytes) = (started.elapsed(), self.node.unflushed_bytes());
+            let took = started.elapsed();
+            let waiting_bytes = self.node.unflushed_bytes();
             actions.run(&self.notifiers);
 
             let Some(report) = flushed else { continue };
@@ -222,7 +225,8 @@ impl NodeThreads {
 
     /// Runs the jobs of the bucket. It reads and checks what they upload, and other threads send it.
     fn tiering(&self) {
-        let (mut tiering, mut actions) = (Tiering::default(), Actions::default());
+        let mut tiering = Tiering::default();
+        let mut actions = Actions::default();
         let waker = Waker::from(Arc::clone(&self.notifiers.tiering));
         while !self.is_stopping() {
             tiering.run(&self.node, self.buckets.current().as_ref(), self.clocks.read(), &waker, &mut actions);
@@ -283,7 +287,8 @@ impl NodeThreads {
 
     fn maintenance(&self) {
         let mut actions = Actions::default();
-        let (mut looked_for_idle, mut trusted) = (Instant::now(), Instant::now());
+        let mut looked_for_idle = Instant::now();
+        let mut trusted = Instant::now();
         while !self.is_stopping() {
             self.notifiers.maintenance.wait(MAINTENANCE_INTERVAL);
             if let Err(error) = self.node.maintain(&mut actions) {
@@ -316,7 +321,8 @@ impl NodeThreads {
 
     /// Compacts logs, one at a time, within the configured rate.
     fn cleaner(&self) {
-        let (mut actions, mut idle_since) = (Actions::default(), Instant::now());
+        let mut actions = Actions::default();
+        let mut idle_since = Instant::now();
         while !self.is_stopping() {
             let config = self.node.cleaner_config();
             let pause = Duration::from_millis(config.backoff_ms.max(1)).saturating_sub(idle_since.elapsed());
@@ -339,7 +345,8 @@ impl NodeThreads {
     fn cleaner_throttle(&self) -> impl FnMut(u64) -> Result<(), StorageError> {
         let step =
             || (self.node.cleaner_config().bytes_per_second.max(0.0) * THROTTLE_SLEEP.as_secs_f64(), Instant::now());
-        let (mut owed_bytes, (mut step_bytes, mut read_at)) = (0.0, step());
+        let mut owed_bytes = 0.0;
+        let (mut step_bytes, mut read_at) = step();
         move |bytes| {
             owed_bytes += bytes as f64;
             while !self.is_stopping() {

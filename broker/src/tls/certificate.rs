@@ -212,7 +212,8 @@ impl Certificate {
         let file = &self.settings.certificate;
         match files.and_then(|files| Credentials::new(&self.settings, &files, self.nodes.as_ref())) {
             Ok(credentials) => {
-                (last.is_settled, last.problem) = (true, None);
+                last.is_settled = true;
+                last.problem = None;
                 *self.current.lock() = Arc::new(credentials);
                 self.renewals.send_replace(());
                 tracing::info!(?file, "new connections get the new certificate");
@@ -375,7 +376,8 @@ fn certified_key(
     provider: &CryptoProvider,
 ) -> Result<CertifiedKey, String> {
     let passwords = settings.passwords.text();
-    let (chain, key) = (files.certificate.chain(&passwords), files.key.key(&passwords));
+    let chain = files.certificate.chain(&passwords);
+    let key = files.key.key(&passwords);
     let chain = chain.map_err(|why| format!("{:?}: {why}", settings.certificate))?;
     let key = key.map_err(|why| format!("{:?}: {why}", settings.key))?;
     highwater_keystore::certified_key(chain, key, provider).map_err(|why| format!("{:?}: {why}", settings.key))

@@ -51,7 +51,8 @@ fn relative_name(attributes: &RelativeDistinguishedName) -> Option<String> {
 }
 
 fn written(attribute: &AttributeTypeAndValue) -> Option<String> {
-    let (id, encoded) = (attribute.oid.to_string(), attribute.value.to_der().ok()?);
+    let id = attribute.oid.to_string();
+    let encoded = attribute.value.to_der().ok()?;
     match NAMES.iter().find(|(known, _)| *known == id) {
         Some((_, name)) if TEXTS.contains(encoded.first()?) => {
             Some(format!("{name}={}", escaped(&String::from_utf8_lossy(attribute.value.value()))))
@@ -68,7 +69,8 @@ fn written(attribute: &AttributeTypeAndValue) -> Option<String> {
 
 fn escaped(text: &str) -> String {
     let is_space = |sign: char| sign == ' ' || sign == '\r';
-    let (first, last) = (text.len() - text.trim_start_matches(is_space).len(), text.trim_end_matches(is_space).len());
+    let first = text.len() - text.trim_start_matches(is_space).len();
+    let last = text.trim_end_matches(is_space).len();
     let mut escaped = String::with_capacity(text.len());
     for (at, sign) in text.char_indices() {
         match sign {

@@ -47,12 +47,14 @@ fn describe_acls(
     // All ACLs of a resource follow each other.
     for acl in context.shell.image().security.acls.find(&filter) {
         let Acl { resource_type, resource_name, pattern_type, principal, host, operation, permission } = acl;
-        let (resource_type, pattern_type) = (resource_type.number(), pattern_type.number());
+        let resource_type = resource_type.number();
+        let pattern_type = pattern_type.number();
         let is_same = |last: &&mut DescribeAclsResource| {
             (last.resource_type, last.pattern_type) == (resource_type, pattern_type)
                 && last.resource_name == resource_name
         };
-        let (operation, permission_type) = (operation.number(), permission.number());
+        let operation = operation.number();
+        let permission_type = permission.number();
         let description = AclDescription { principal, host, operation, permission_type };
         match resources.last_mut().filter(is_same) {
             Some(last) => last.acls.push(description),

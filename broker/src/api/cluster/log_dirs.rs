@@ -67,7 +67,8 @@ fn describe_log_dirs(context: &RequestContext, request: &DescribeLogDirsRequest)
 
 pub(crate) fn alter(context: &RequestContext, request: AlterReplicaLogDirsRequest, _: &mut Actions) -> Answer {
     let denied = context.require(Operation::Alter, Resource::Cluster).err();
-    let (image, node) = (context.shell.image(), &context.shell.node);
+    let image = context.shell.image();
+    let node = &context.shell.node;
     let absolute = std::path::absolute(node.data_dir()).ok();
     let mut codes = Vec::new();
     for dir in &request.dirs {

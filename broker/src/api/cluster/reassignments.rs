@@ -48,7 +48,8 @@ pub(crate) fn alter(
 
 pub(crate) fn list(context: &RequestContext, request: ListPartitionReassignmentsRequest, _: &mut Actions) -> Answer {
     if let Err(code) = context.require(Operation::Describe, Resource::Cluster) {
-        let (error_code, error_message) = (code.number(), Some(missing_right(Operation::Describe)));
+        let error_code = code.number();
+        let error_message = Some(missing_right(Operation::Describe));
         return context.respond(&ListPartitionReassignmentsResponse {
             error_code,
             error_message,

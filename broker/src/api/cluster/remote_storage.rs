@@ -130,7 +130,8 @@ impl<'a> RemoteView<'a> {
             let Some(serving) = replica.serving() else { continue };
             let config = replica.config().tiering;
             if config.is_enabled || self.backup_ms.is_some() || serving.view.is_restoring {
-                (described.is_tiered, described.is_copy_disabled) = (config.is_enabled, config.is_copy_disabled);
+                described.is_tiered = config.is_enabled;
+                described.is_copy_disabled = config.is_copy_disabled;
                 described.partitions.push(self.partition(partition.index, node.remote_status(&replica)));
             }
         }

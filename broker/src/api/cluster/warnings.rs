@@ -74,7 +74,8 @@ pub(crate) fn log_unenforced(shell: &Shell) {
 
 /// Finds what a start without `--tls`, or without the right file of settings, leaves open.
 fn unenforced(shell: &Shell) -> Vec<String> {
-    let (config, image) = (&shell.config, shell.image());
+    let config = &shell.config;
+    let image = shell.image();
     let mut warnings = Vec::new();
 
     if !config.security.has_acls && !image.security.acls.is_empty() {

@@ -177,7 +177,8 @@ fn entry(
     let source = first.as_ref().map_or(Source::Default, |first| first.source);
     let shown = |value: Option<String>| if def.sensitive { None } else { value };
     let synonym = |described: ConfigValue| {
-        let (value, source) = (shown(described.value), described.source.number());
+        let value = shown(described.value);
+        let source = described.source.number();
         described.name.map(|name| DescribeConfigsSynonym { name, value, source })
     };
     DescribeConfigsResourceResult {
@@ -211,7 +212,8 @@ macro_rules! change_settings {
             let rights = context.rights(&image);
             let mut answered = Vec::new();
             request.resources.retain(|resource| {
-                let (resource_type, resource_name) = (resource.resource_type, resource.resource_name.clone());
+                let resource_type = resource.resource_type;
+                let resource_name = resource.resource_name.clone();
                 let denied = denial(&rights, resource_type, &resource_name).map(Err);
                 let (error_code, error_message) =
                     match denied.or_else(|| $own(&rights, resource, request.validate_only)) {
@@ -226,7 +228,9 @@ macro_rules! change_settings {
             let mut test = BucketTest::default();
             for (position, one) in request.resources.iter().enumerate() {
                 for config in &one.configs {
-                    let (resource_type, resource, name) = (one.resource_type, &*one.resource_name, &*config.name);
+                    let resource_type = one.resource_type;
+                    let resource = &*one.resource_name;
+                    let name = &*config.name;
                     let Some(value) = config.value.as_deref() else { continue };
                     if !$is_set(config) {
                         continue;

@@ -68,7 +68,8 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeGroupsRequest,
         Request::Describe,
         actions,
         move |waiting| async move {
-            let (version, image) = (owned_context.version, owned_context.shell.image());
+            let version = owned_context.version;
+            let image = owned_context.shell.image();
             let rights = owned_context.rights(&image);
             let mut groups = Vec::new();
             for (group_id, waiting) in waiting {

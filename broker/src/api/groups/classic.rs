@@ -23,7 +23,8 @@ const MANY_LEAVE: i16 = 3;
 const MAX_PREFIX_BYTES: usize = 249;
 
 pub(crate) fn join(context: &RequestContext, request: JoinGroupRequest, actions: &mut Actions) -> Answer {
-    let (group, member) = (request.group_id.clone(), request.member_id.clone());
+    let group = request.group_id.clone();
+    let member = request.member_id.clone();
     let client_id = context.client_id.clone().unwrap_or_default();
     let name = request.group_instance_id.as_ref().unwrap_or(&client_id);
     let new_member_id = format!("{}-{}", prefix(name), context.shell.node.random_id());
@@ -94,7 +95,8 @@ pub(crate) fn heartbeat(context: &RequestContext, request: HeartbeatRequest, act
 }
 
 pub(crate) fn leave(context: &RequestContext, mut request: LeaveGroupRequest, actions: &mut Actions) -> Answer {
-    let (group, version) = (request.group_id.clone(), context.version);
+    let group = request.group_id.clone();
+    let version = context.version;
     if version < MANY_LEAVE {
         let member_id = std::mem::take(&mut request.member_id);
         request.members = vec![MemberIdentity { member_id, ..MemberIdentity::default() }];

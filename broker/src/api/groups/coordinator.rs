@@ -79,7 +79,8 @@ fn coordinator_topic(image: &Image, key_type: i8) -> Option<&'static str> {
 /// Creates the topic of the coordinators. On success, it is in the image afterwards.
 pub(in crate::api) async fn create_topic(shell: &Arc<Shell>, topic: &'static str) {
     let mut actions = Actions::default();
-    let (id, fixed) = (shell.node.random_id(), Arc::clone(shell.node.static_config()));
+    let id = shell.node.random_id();
+    let fixed = Arc::clone(shell.node.static_config());
     let request = if topic == OFFSETS_TOPIC {
         Request::CreateOffsetsTopic { id, fixed }
     } else {

@@ -87,7 +87,10 @@ fn describe_delayed(context: &RequestContext, group: &str, actions: &mut Actions
                 }
             }
             Ok(other) => unreachable!("unexpected reply to a request for queues: {other:?}"),
-            Err(code) => (response.error_code, response.error_message) = (code.number(), message_of(code)),
+            Err(code) => {
+                response.error_code = code.number();
+                response.error_message = message_of(code);
+            }
         }
         response
     })

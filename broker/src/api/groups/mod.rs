@@ -50,7 +50,8 @@ pub(super) fn submit_to<M: Machine>(
     actions: &mut Actions,
 ) -> Result<highwater_node::Reply<M::Reply>, ErrorCode> {
     if coordinator.serving().is_none() {
-        let (topic, partition) = (coordinator.key().topic_id, coordinator.key().partition);
+        let topic = coordinator.key().topic_id;
+        let partition = coordinator.key().partition;
         let leader = context.shell.node.leader(topic, partition).map(|leader| leader.node_id);
         return Err(match coordinator.state().offline {
             Some(_) => ErrorCode::CoordinatorNotAvailable,

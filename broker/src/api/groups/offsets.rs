@@ -159,7 +159,8 @@ fn decide_commit(
             }
         }
         let all = topics.into_iter().flat_map(|topic| {
-            let (name, id) = (topic.name, topic.topic_id);
+            let name = topic.name;
+            let id = topic.topic_id;
             topic.partitions.into_iter().map(move |one| (name.clone(), id, one.partition_index, one))
         });
         let topics = by_topic(all).into_iter().map(|(name, topic_id, partitions)| OffsetCommitResponseTopic {
@@ -186,7 +187,8 @@ fn resolve_topic(
         may_read(&topic.name)?;
         rights.image.topic(&topic.name).ok_or(ErrorCode::UnknownTopicOrPartition)?
     };
-    (topic.name, topic.topic_id) = (found.name.clone(), found.id);
+    topic.name = found.name.clone();
+    topic.topic_id = found.id;
     Ok(found.partitions.len())
 }
 
@@ -199,7 +201,8 @@ fn commit_failed(topic: &OffsetCommitRequestTopic, code: ErrorCode) -> OffsetCom
 }
 
 pub(crate) fn fetch(context: &RequestContext, request: OffsetFetchRequest, actions: &mut Actions) -> Answer {
-    let (version, requires_stable) = (context.version, request.require_stable);
+    let version = context.version;
+    let requires_stable = request.require_stable;
     let mut groups = if version >= MANY_GROUPS { request.groups } else { vec![group_of_old_version(request)] };
     let image = context.shell.image();
     let rights = context.rights(&image);

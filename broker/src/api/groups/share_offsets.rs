@@ -67,7 +67,10 @@ pub(crate) fn describe(
                     group.topics = describe_topics(&owned_context, topics, queues).await
                 }
                 Ok(other) => unreachable!("unexpected reply to a request for queues: {other:?}"),
-                Err(code) => (group.error_code, group.error_message) = (code.number(), message_of(code)),
+                Err(code) => {
+                    group.error_code = code.number();
+                    group.error_message = message_of(code);
+                }
             }
             groups.push(group);
         }
@@ -186,7 +189,8 @@ pub(crate) fn alter(
 }
 
 fn leader_epochs(shell: &Shell, request: &AlterShareGroupOffsetsRequest) -> BTreeMap<(Uuid, i32), i32> {
-    let (image, mut epochs) = (shell.image(), BTreeMap::new());
+    let image = shell.image();
+    let mut epochs = BTreeMap::new();
     for topic in &request.topics {
         let Some(id) = image.topic(&topic.topic_name).map(|topic| topic.id) else { continue };
         for index in topic.partitions.iter().map(|partition| partition.partition_index) {

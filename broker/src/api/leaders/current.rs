@@ -28,7 +28,8 @@ impl ReplicaNodes {
         in_sync.retain(|node_id| !joining.contains(node_id) && !leader.behind.contains(node_id));
         if !leader.error.is_none() {
             // Without a leader, no replica is in sync.
-            (in_sync, offline) = (Vec::new(), replicas.clone());
+            in_sync = Vec::new();
+            offline = replicas.clone();
         }
         Self { replicas, in_sync, offline }
     }

@@ -63,7 +63,8 @@ async fn operate(
 
     let mirror = &stored(shell, &request.name)?;
     response.source_cluster_id.clone_from(&mirror.source_cluster_id);
-    let (topics, is_dry_run) = (&request.topics[..], request.validate_only);
+    let topics = &request.topics[..];
+    let is_dry_run = request.validate_only;
     let mut attempt = Attempt { shell, mirror, topics, is_dry_run, ends: &mut response.ends };
     match operation {
         Create | Alter => settings::alter(shell, request, mirror, response).await,

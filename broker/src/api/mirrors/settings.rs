@@ -50,8 +50,10 @@ fn add_report(report: Report, response: &mut AlterMirrorsResponse) {
     };
     response.findings = report.findings.into_iter().map(finding).collect();
     response.topics = report.topics;
-    (response.groups, response.acls) = (count(report.groups), count(report.acls));
-    (response.quotas, response.schemas) = (count(report.quotas), count(report.schemas));
+    response.groups = count(report.groups);
+    response.acls = count(report.acls);
+    response.quotas = count(report.quotas);
+    response.schemas = count(report.schemas);
     response.free_bytes = report.free_bytes.unwrap_or(-1);
 }
 

@@ -102,7 +102,8 @@ pub(super) fn for_share_consumer(error: QueueError) -> QueueError {
 
 /// Checks the batches of one partition, and returns a settlement for each stretch of offsets with the same type.
 fn settlements(batches: &[Batch], may_renew: bool) -> Result<Vec<Settlement>, QueueError> {
-    let (mut settlements, mut previous) = (Vec::new(), -1);
+    let mut settlements = Vec::new();
+    let mut previous = -1;
     for &(first, last, ref types) in batches {
         if first > last || first <= previous {
             return Err(invalid(format!("offsets {first} to {last} are not in ascending order")));

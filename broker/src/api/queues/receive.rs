@@ -39,7 +39,8 @@ async fn receive(
     context: &RequestContext,
     request: &ReceiveRecordsRequest,
 ) -> Result<ReceiveRecordsResponse, QueueError> {
-    let (shell, group) = (&context.shell, request.group_id.as_str());
+    let shell = &context.shell;
+    let group = request.group_id.as_str();
     let image = shell.image();
     check_group(&context.rights(&image), Some(group))?;
     let lock = if request.lock_ms == 0 { LockTime::OfGroup } else { lock_time(request.lock_ms.into())? };
@@ -94,7 +95,9 @@ fn received(((topic_id, partition), result): (PartitionId, Result<Taken, QueueEr
                 last_offset: range.last,
                 attempt: i32::try_from(range.attempts.saturating_add(1)).unwrap_or(i32::MAX),
             });
-            (received.lock, received.records, received.locked) = (lock.to_bytes().into(), records, locked.collect());
+            received.lock = lock.to_bytes().into();
+            received.records = records;
+            received.locked = locked.collect();
         }
         Err(error) => (received.error_code, received.error_message) = error_fields(Err(error)),
     }

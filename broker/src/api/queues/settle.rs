@@ -44,7 +44,8 @@ async fn settle(
     context: &RequestContext,
     request: &SettleRecordsRequest,
 ) -> Result<Vec<Result<(), QueueError>>, QueueError> {
-    let (image, group) = (context.shell.image(), request.group_id.as_str());
+    let image = context.shell.image();
+    let group = request.group_id.as_str();
     let rights = context.rights(&image);
     check_group(&rights, Some(group))?;
     if request.records.len() > SETTLE_RECORDS {

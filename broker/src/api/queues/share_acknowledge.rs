@@ -31,7 +31,8 @@ pub(crate) fn handle(context: &RequestContext, request: ShareAcknowledgeRequest,
 }
 
 fn submit(context: &RequestContext, request: ShareAcknowledgeRequest) -> Result<(Acknowledgements, i32), QueueError> {
-    let (shell, epoch) = (&context.shell, request.share_session_epoch);
+    let shell = &context.shell;
+    let epoch = request.share_session_epoch;
     let image = shell.image();
     let rights = context.rights(&image);
     let member = check_member(&rights, request.group_id.as_deref(), request.member_id.as_deref())?;

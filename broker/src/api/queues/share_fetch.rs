@@ -45,7 +45,8 @@ struct Fetch {
 }
 
 pub(crate) fn handle(context: &RequestContext, mut request: ShareFetchRequest, _: &mut Actions) -> Answer {
-    let (begun, owned_context) = (begin(context, &mut request), context.clone());
+    let begun = begin(context, &mut request);
+    let owned_context = context.clone();
     context.respond_later(async move {
         let error = match begun {
             Ok(fetch) => return answer(&owned_context, &request, fetch).await,
@@ -61,7 +62,8 @@ pub(crate) fn handle(context: &RequestContext, mut request: ShareFetchRequest, _
 
 /// Checks a request, finds its session, and submits its acknowledgements.
 fn begin(context: &RequestContext, request: &mut ShareFetchRequest) -> Result<Fetch, QueueError> {
-    let (shell, epoch) = (&context.shell, request.share_session_epoch);
+    let shell = &context.shell;
+    let epoch = request.share_session_epoch;
     let image = shell.image();
     let rights = context.rights(&image);
     let member = check_member(&rights, request.group_id.as_deref(), request.member_id.as_deref())?;
@@ -70,7 +72,8 @@ fn begin(context: &RequestContext, request: &mut ShareFetchRequest) -> Result<Fe
         return Err(invalid("with IsRenewAck, MaxWaitMs, MinBytes, MaxBytes and MaxRecords must be 0"));
     }
 
-    let (mut named, mut acknowledged) = (Vec::new(), Vec::new());
+    let mut named = Vec::new();
+    let mut acknowledged = Vec::new();
     for topic in std::mem::take(&mut request.topics) {
         for partition in topic.partitions {
             let batches = partition.acknowledgement_batches.into_iter();

@@ -90,7 +90,8 @@ impl Taking<'_> {
 
     /// Takes what is there now. Rights and quotas count as they are now, and before anything is locked.
     async fn take_once(&self, watch: Option<&Watch>) -> Result<Takings, QueueError> {
-        let (context, mut takings) = (self.context, Takings::default());
+        let context = self.context;
+        let mut takings = Takings::default();
         let image = context.shell.image();
         let rights = context.rights(&image);
         check_group(&rights, Some(self.group))?;
@@ -181,8 +182,8 @@ impl Taking<'_> {
     async fn wait_for_bytes(&self) {
         let image = self.context.shell.image();
         let rights = self.context.rights(&image);
-        let (mut missing, mut queues) =
-            (self.min_bytes.min(self.limits.max_bytes).min(QUEUE_RESPONSE_BYTES), Vec::new());
+        let mut missing = self.min_bytes.min(self.limits.max_bytes).min(QUEUE_RESPONSE_BYTES);
+        let mut queues = Vec::new();
         for &partition in &self.partitions {
             let Ok(queue) = open(&rights, self.group, partition, self.origin) else { return };
             let Ok(()) = queue.loaded().await else { return };

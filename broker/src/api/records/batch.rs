@@ -62,7 +62,8 @@ pub(super) fn prepare(
             return Ok(PreparedBatch::Heavy(batch, header));
         }
         let whole = Batch { header, bytes: Bytes::from(batch) };
-        let (inflated, packed) = (config.max_decompressed_bytes, config.max_message_bytes);
+        let inflated = config.max_decompressed_bytes;
+        let packed = config.max_message_bytes;
         batch = recompress(&whole, codec, config.level(codec), inflated, packed)?;
         header = validate(&batch)?;
     }
@@ -200,7 +201,10 @@ fn check_records(
     if !is_timed && !config.compacts() {
         return Ok(RecordCheck { newest, bad_times: Vec::new() });
     }
-    let (mut number, mut highest, mut keyless, mut bad_times) = (0, -1, Vec::new(), Vec::new());
+    let mut number = 0;
+    let mut highest = -1;
+    let mut keyless = Vec::new();
+    let mut bad_times = Vec::new();
     outlines_of(header, batch.get(HEADER_BYTES..).unwrap_or_default(), limit, |record| {
         highest = highest.max(record.timestamp);
         // -1 means that the record has no timestamp.

@@ -45,7 +45,10 @@ pub(crate) fn handle(context: &RequestContext, request: OffsetForLeaderEpochRequ
 fn answer(context: &RequestContext, topic: &str, wanted: &OffsetForLeaderPartition) -> EpochEndOffset {
     let mut answer = EpochEndOffset { partition: wanted.partition, ..EpochEndOffset::default() };
     match end(context, topic, wanted) {
-        Ok(Some((epoch, offset))) => (answer.leader_epoch, answer.end_offset) = (epoch, offset),
+        Ok(Some((epoch, offset))) => {
+            answer.leader_epoch = epoch;
+            answer.end_offset = offset;
+        }
         Ok(None) => {}
         Err(code) => answer.error_code = code.number(),
     }

@@ -89,7 +89,8 @@ pub(crate) fn handle(context: &RequestContext, request: ProduceRequest, actions:
     let bytes: usize = records.map(BytesMut::len).sum();
     let throttle_time_ms = context.charge(QuotaKey::ProducerByteRate, bytes as f64);
     let named = request.topic_data.into_iter().flat_map(|topic| {
-        let (name, id) = (topic.name, topic.topic_id);
+        let name = topic.name;
+        let id = topic.topic_id;
         topic.partition_data.into_iter().map(move |partition| (name.clone(), id, partition.index, partition.records))
     });
     let parts = map_partitions(by_topic(named), |name, id, partition, records| {
@@ -168,7 +169,8 @@ fn submit(
         };
         let mut volume = Volume { topic_id: replica.key().topic_id, ..Volume::default() };
         if let Request::Produce { header, batch, .. } = &request {
-            (volume.bytes, volume.records) = (batch.len() as u64, header.count.unsigned_abs().into());
+            volume.bytes = batch.len() as u64;
+            volume.records = header.count.unsigned_abs().into();
             context.shell.metrics.records_in.fetch_add(volume.records, Ordering::Relaxed);
         }
         Ok((actions.submit_batch(&replica, request, submission.options.clock), volume))

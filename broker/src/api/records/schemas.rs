@@ -21,7 +21,8 @@ const FIRST_LIMIT: usize = 16 << 20;
 
 /// Whether a batch passes without slow work.
 pub(super) fn passes_at_once(shell: &Shell, topic: &str, config: &TopicConfig, batch: (&BatchHeader, &[u8])) -> bool {
-    let (rules, limit) = (&config.schemas, config.max_decompressed_bytes.min(INFLATED_HERE));
+    let rules = &config.schemas;
+    let limit = config.max_decompressed_bytes.min(INFLATED_HERE);
     !rules.key.needs_parsing() && !rules.value.needs_parsing() && validate(shell, topic, rules, batch, limit).is_ok()
 }
 
@@ -48,7 +49,9 @@ impl<'a> Validator<'a> {
         let mut limit = config.max_decompressed_bytes.min(FIRST_LIMIT);
         let party = self.context.party(topic);
         loop {
-            let (shell, topic, own_config) = (Arc::clone(&self.context.shell), Arc::clone(topic), Arc::clone(config));
+            let shell = Arc::clone(&self.context.shell);
+            let topic = Arc::clone(topic);
+            let own_config = Arc::clone(config);
             let lent = std::mem::take(batch);
             let work = move || (validate(&shell, &topic, &own_config.schemas, (&header, &lent), limit), lent);
             // A panic there closes the connection, as it does on this thread.

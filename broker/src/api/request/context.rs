@@ -93,7 +93,9 @@ impl RequestContext {
     ) -> Self {
         let image = shell.image();
         let is_limited = shell.authorizer.has_acls() && !shell.authorizer.allows_everything(&image, session);
-        let (shell, session, rights_checked) = (Arc::clone(shell), Arc::clone(session), RightsChecked::not_yet());
+        let shell = Arc::clone(shell);
+        let session = Arc::clone(session);
+        let rights_checked = RightsChecked::not_yet();
         let mute = Arc::clone(mute);
         Self(Arc::new(RequestParts {
             shell,
@@ -199,7 +201,8 @@ impl RequestContext {
         &self,
         body: impl Future<Output = Option<M>> + Send + 'static,
     ) -> Answer {
-        let (context, started) = (self.clone(), Instant::now());
+        let context = self.clone();
+        let started = Instant::now();
         Answer::Preparing(Box::pin(body.map(move |body| {
             context.shell.metrics.record_response(M::KEY, started.elapsed());
             body.map_or(Answer::Reconnect, |body| context.respond(&body))

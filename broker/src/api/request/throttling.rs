@@ -82,7 +82,8 @@ impl RequestContext {
         if !self.has_quotas {
             return None;
         }
-        let (shell, client) = (&self.shell, (self.session.user(), self.client_id.as_deref().unwrap_or_default()));
+        let shell = &self.shell;
+        let client = (self.session.user(), self.client_id.as_deref().unwrap_or_default());
         shell.meters.charge_client(&shell.image().security.quotas, client, key, used, shell.clocks.uptime())
     }
 }

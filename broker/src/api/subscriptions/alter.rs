@@ -62,7 +62,8 @@ async fn operate(
     let change = match operation {
         Create | Alter => {
             let Edited { subscription, secret, changed } = edit(context, request, operation == Create).await?;
-            (response.secret, response.changed) = (if request.validate_only { None } else { secret }, changed);
+            response.secret = if request.validate_only { None } else { secret };
+            response.changed = changed;
             Request::PutSubscription(Box::new(subscription))
         }
         _ if !request.settings.is_empty() => {
@@ -87,7 +88,8 @@ async fn edit(
     request: &AlterSubscriptionsRequest,
     creates: bool,
 ) -> Result<Edited, Rejection> {
-    let (shell, name) = (&context.shell, &request.name);
+    let shell = &context.shell;
+    let name = &request.name;
     require(context, Operation::Read, Resource::Group(name))?;
     let image = shell.image();
     subscriptions::check_level(&image)?;

@@ -72,7 +72,8 @@ fn described(subscription: &Subscription, leader: Option<&Shell>) -> DescribedSu
 }
 
 fn partitions(shell: &Shell, subscription: &Subscription) -> Vec<DescribedDelivery> {
-    let (image, mut partitions) = (shell.image(), Vec::new());
+    let image = shell.image();
+    let mut partitions = Vec::new();
     for topic in subscription.topics.iter().filter_map(|name| image.topic(name)) {
         for (partition, mut status) in shell.deliveries.partitions(&subscription.name, &topic.name) {
             // Records that wait for their letters fill the window, as blocked ones do.

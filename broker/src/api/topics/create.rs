@@ -27,10 +27,12 @@ const CREATE_TOPICS_WITH_CONFIGS: i16 = 5;
 
 pub(crate) fn handle(context: &RequestContext, mut request: CreateTopicsRequest, actions: &mut Actions) -> Answer {
     let mut denied = take_denied_topics(context, &mut request);
-    let (image, mut test) = (context.shell.image(), BucketTest::default());
+    let image = context.shell.image();
+    let mut test = BucketTest::default();
     for (position, topic) in request.topics.iter().enumerate() {
         for config in &topic.configs {
-            let (resource_type, value) = (ResourceType::Topic.number(), config.value.as_deref().unwrap_or_default());
+            let resource_type = ResourceType::Topic.number();
+            let value = config.value.as_deref().unwrap_or_default();
             let setting = NewSetting { resource_type, resource: &topic.name, name: &config.name, value };
             test.add(&context.shell.buckets, &image, position, &setting);
         }
@@ -122,7 +124,9 @@ fn hide_settings(context: &RequestContext, topic: &mut CreatableTopicResult) {
         return;
     }
     let CreatableTopicResult { num_partitions, replication_factor, configs, .. } = CreatableTopicResult::default();
-    (topic.num_partitions, topic.replication_factor, topic.configs) = (num_partitions, replication_factor, configs);
+    topic.num_partitions = num_partitions;
+    topic.replication_factor = replication_factor;
+    topic.configs = configs;
     topic.topic_config_error_code = ErrorCode::TopicAuthorizationFailed.number();
 }
 

@@ -157,7 +157,8 @@ fn check_names(arguments: &CertificatesArguments) -> Result<(), CertificatesErro
 impl Authority {
     /// Reads the CA of a directory, or creates one.
     fn open(dir: &Path) -> Result<Self, CertificatesError> {
-        let (certificate, key) = (dir.join("ca.crt"), dir.join("ca.key"));
+        let certificate = dir.join("ca.crt");
+        let key = dir.join("ca.key");
         match (certificate.exists(), key.exists()) {
             (false, false) => {}
             (true, true) => return Self::read(&certificate, &key),
@@ -224,7 +225,9 @@ impl Authority {
 
     /// Creates a directory with `ca.crt`, `tls.crt` and `tls.key`.
     fn create(&self, dir: &Path, name: &str, hosts: Vec<String>, purpose: Purpose) -> Result<(), CertificatesError> {
-        let (ca, certificate, key) = (dir.join("ca.crt"), dir.join("tls.crt"), dir.join("tls.key"));
+        let ca = dir.join("ca.crt");
+        let certificate = dir.join("tls.crt");
+        let key = dir.join("tls.key");
         if ca.exists() && read(&ca)? != self.certificate {
             return Err(CertificatesError::Ca(format!(
                 "{} is from another CA: delete the directory, and run this again",

@@ -62,7 +62,8 @@ fn add_ca(dir: &Path) -> Result<(), CertificatesError> {
 }
 
 fn renew(dir: &Path, more_hosts: &[String]) -> Result<(), CertificatesError> {
-    let (next, key) = (dir.join(NEXT_KEY), dir.join("ca.key"));
+    let next = dir.join(NEXT_KEY);
+    let key = dir.join("ca.key");
     if next.exists() {
         std::fs::rename(&next, &key).map_err(|source| CertificatesError::File { path: next, source })?;
     }

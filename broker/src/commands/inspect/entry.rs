@@ -87,12 +87,14 @@ fn within(path: &Path, depth: usize) -> Line {
 }
 
 fn record_line(line: Line, record: &Record) -> Line {
-    let (key, value) = (text(record.key.as_ref()), text(record.value.as_ref()));
+    let key = text(record.key.as_ref());
+    let value = text(record.value.as_ref());
     let headers: Vec<Value> = record
         .headers
         .iter()
         .map(|header| {
-            let (key, value) = (text(Some(&header.key)), text(header.value.as_ref()));
+            let key = text(Some(&header.key));
+            let value = text(header.value.as_ref());
             json!({ key.name("key"): key.value, value.name("value"): value.value })
         })
         .collect();
@@ -223,6 +225,7 @@ fn hard_state(state: &HardState) -> Value {
 }
 
 fn segment_position(segment_position: SegmentPosition) -> Value {
-    let (segment, position) = (segment_position.segment.0, segment_position.position.0);
+    let segment = segment_position.segment.0;
+    let position = segment_position.position.0;
     json!({ "first_index": segment, "base_offset": segment_position.base_offset.0, "position": position })
 }

@@ -69,7 +69,8 @@ pub(super) fn print(journal: &JournalReport, dir: &Path, shown: &Selection, out:
 
 /// Prints one file.
 pub(super) fn print_file(file: &JournalFile, depth: usize, with_records: bool, out: &mut LineWriter) {
-    let (first, last) = (file.records.first(), file.records.last());
+    let first = file.records.first();
+    let last = file.records.last();
     let line = Line::new("journal_file", depth)
         .with("path", file.path.display().to_string())
         .with("bytes", file.length)

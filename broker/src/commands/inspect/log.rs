@@ -83,7 +83,8 @@ impl LogDir<'_> {
         replayed: &Option<ReplayedLog>,
         tally: &mut Summary,
     ) -> Option<RecoveredLog> {
-        let (journal, replayed) = (self.journal?, replayed.as_ref().filter(|log| !log.is_dropped)?);
+        let journal = self.journal?;
+        let replayed = replayed.as_ref().filter(|log| !log.is_dropped)?;
         let all_damaged = journal.all_damaged || journal.sequence == 0;
         let id = id?;
         // Recovery may panic on bytes that have a valid CRC, but were not written by Highwater.

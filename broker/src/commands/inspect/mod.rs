@@ -489,7 +489,8 @@ impl Selection {
 
     /// Whether a segment may contain selected offsets. `behind` is the base offset of the next one.
     pub(crate) fn has(&self, base: Option<Offset>, behind: Option<Offset>) -> bool {
-        let (first, end) = (base.unwrap_or(Offset(0)).0, behind.map_or(i64::MAX, |behind| behind.0));
+        let first = base.unwrap_or(Offset(0)).0;
+        let end = behind.map_or(i64::MAX, |behind| behind.0);
         self.from.is_none_or(|from| end > from) && self.to.is_none_or(|to| first < to)
     }
 

@@ -20,7 +20,8 @@ pub(super) enum Usage {
 pub(super) fn usage(dir: &Path) -> Usage {
     let Ok(lock) = fs::metadata(dir.join("lock")) else { return Usage::Free };
     let Ok(locks) = fs::read_to_string("/proc/locks") else { return Usage::Unknown };
-    let (major, minor) = (rustix::fs::major(lock.dev()), rustix::fs::minor(lock.dev()));
+    let major = rustix::fs::major(lock.dev());
+    let minor = rustix::fs::minor(lock.dev());
     let name = format!("{major:02x}:{minor:02x}:{}", lock.ino());
     match locks.lines().find_map(|line| holder(line, &name)) {
         Some(process) => Usage::By(process),
@@ -31,7 +32,9 @@ pub(super) fn usage(dir: &Path) -> Usage {
 /// `1: FLOCK  ADVISORY  WRITE 4242 fe:00:131077 0 EOF`
 fn holder(line: &str, name: &str) -> Option<u32> {
     let mut words = line.split_whitespace().skip(1);
-    let (kind, process, file) = (words.next()?, words.nth(2)?, words.next()?);
+    let kind = words.next()?;
+    let process = words.nth(2)?;
+    let file = words.next()?;
     (kind == "FLOCK" && file == name).then(|| process.parse().unwrap_or_default())
 }
 

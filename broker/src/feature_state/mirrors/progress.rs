@@ -61,7 +61,8 @@ impl Progress {
     pub(crate) fn note_source(&self, end: i64, stable_end: i64, now: Instant) {
         let copied_end = self.replica.committed().map_or(0, |view| view.high_watermark.0);
         let mut status = self.status.lock();
-        (status.described.source_end, status.described.source_stable_end) = (end, stable_end);
+        status.described.source_end = end;
+        status.described.source_stable_end = stable_end;
         status.lag.add(end, now);
         status.lag.advance(copied_end);
     }
@@ -114,7 +115,8 @@ impl Lag {
 
     fn advance(&mut self, copied_end: i64) {
         while let Some((_, reported_at)) = self.ends.pop_front_if(|(end, _)| *end <= copied_end) {
-            (self.complete_at, self.earlier_ms) = (reported_at, Some(0));
+            self.complete_at = reported_at;
+            self.earlier_ms = Some(0);
         }
     }
 }

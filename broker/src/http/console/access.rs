@@ -134,7 +134,8 @@ pub(super) async fn rights(caller: Caller, query: Query) -> Answer {
     let kind = known(ResourceType::from_name, "resource type", required(&query, "resource_type")?)?;
     let mut session = Session::anonymous(query.parse("host")?.unwrap_or(Ipv4Addr::UNSPECIFIED.into()));
     required(&query, "principal")?.clone_into(&mut session.principal);
-    let (image, name) = (caller.shell.image(), required(&query, "resource_name")?);
+    let image = caller.shell.image();
+    let name = required(&query, "resource_name")?;
     let is_allowed =
         |operation| caller.shell.authorizer.decide(&image, &session, operation, kind, name) == Access::Allowed;
     Ok(Json(Operation::ALL.iter().filter(|operation| is_allowed(**operation)).map(|one| one.name()).collect()))

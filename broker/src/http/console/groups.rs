@@ -22,7 +22,8 @@ use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, part
 type Group = (GroupDescription, Vec<Progress>);
 
 async fn load(admin: &Admin, listing: &GroupListing) -> highwater_client::Result<Group> {
-    let (group, is_share) = (&listing.group, listing.is_share_group());
+    let group = &listing.group;
+    let is_share = listing.is_share_group();
     let describe =
         async { if is_share { admin.describe_share_group(group).await } else { admin.describe_group(group).await } };
     tokio::try_join!(describe, progress::load(admin, group, is_share))
@@ -60,7 +61,8 @@ pub(super) async fn list(caller: Caller) -> Answer {
     let loaded: Vec<Option<Group>> =
         answers.into_iter().map(|answer| answer?.map_err(|why| missing.insert(why)).ok()).collect();
     let offsets: Vec<_> = loaded.iter().flatten().flat_map(|(_, offsets)| offsets).collect();
-    let (mut lags, now) = (measure(&caller, &offsets).await.into_iter(), caller.shell.clock().wall.0);
+    let mut lags = measure(&caller, &offsets).await.into_iter();
+    let now = caller.shell.clock().wall.0;
     let groups = listed.groups.iter().zip(&loaded).map(|(listing, loaded)| {
         let mut topics: BTreeMap<&str, Behind> = BTreeMap::new();
         for offset in loaded.iter().flat_map(|(_, offsets)| offsets) {
@@ -193,7 +195,8 @@ impl Reset {
 
 /// Sets the offsets of a preview. The coordinator rejects that while the group has members.
 pub(super) async fn reset(caller: Caller, Json(reset): Json<Reset>) -> Changed {
-    let (offsets, admin) = (reset.offsets()?, caller.client().await?.admin());
+    let offsets = reset.offsets()?;
+    let admin = caller.client().await?.admin();
     if is_share_group(&admin, &reset.group).await? {
         admin.alter_share_group_offsets(&reset.group, &offsets).await?;
     } else {

@@ -38,7 +38,9 @@ pub(super) async fn list(caller: Caller, query: Query) -> Answer {
     let mut reader =
         source.read(if query.get("all").is_some() { &Selection::All } else { &Selection::Waiting }).await?;
 
-    let (deadline, mut letters, mut missing) = (Instant::now() + LETTER_READ_TIME, Vec::new(), Vec::new());
+    let deadline = Instant::now() + LETTER_READ_TIME;
+    let mut letters = Vec::new();
+    let mut missing = Vec::new();
     let mut json_bytes = 0;
     while letters.len() <= LETTERS && json_bytes < DECODING_BYTES {
         let Ok(step) = timeout_at(deadline, reader.next()).await else {
@@ -78,7 +80,9 @@ async fn describe_all(caller: &Caller, letters: Vec<Letter>, room: usize) -> Res
 }
 
 fn describe(letter: Letter, decoder: &mut Decoder) -> Value {
-    let (id, topic, partition) = (letter.id().to_string(), letter.record.topic.clone(), letter.record.partition);
+    let id = letter.id().to_string();
+    let topic = letter.record.topic.clone();
+    let partition = letter.record.partition;
     let format = Format { encoding: Encoding::SchemaText, preview: LETTER_PREVIEW_BYTES };
     let record = format.json(&topic, partition, &decoder.decode(&letter.topic, stored(letter.record)));
     json!({
@@ -108,7 +112,9 @@ pub(super) async fn resend(caller: Caller, Json(Resend { group, letter, may_copy
     let source = DeadLetters::find(&caller.client().await?, &group, None).await?;
     let mut resender = source.resend(&selection, may_copy).await?;
 
-    let (deadline, mut counts, mut unsent) = (Instant::now() + RESEND_TIME, BTreeMap::<_, u64>::new(), Vec::new());
+    let deadline = Instant::now() + RESEND_TIME;
+    let mut counts = BTreeMap::<_, u64>::new();
+    let mut unsent = Vec::new();
     // The caller has to learn what was sent before an error.
     let stopped = loop {
         let step = match resender.next().await {

@@ -52,19 +52,22 @@ pub(super) async fn list(caller: Caller) -> Answer {
         answers.into_iter().map(|answer| answer.map_err(|why| missing.insert(why)).unwrap_or_default()).collect();
 
     let mut lags = progress::measure(&caller, &offsets.iter().flatten().collect::<Vec<_>>()).await.into_iter();
-    let (now, mut rows) = (caller.shell.clock().wall.0, Vec::new());
+    let now = caller.shell.clock().wall.0;
+    let mut rows = Vec::new();
     for (subscription, offsets) in all.iter().zip(&offsets) {
         let mut behind = Behind::default();
         lags.by_ref().take(offsets.len()).for_each(|lag| behind.add(lag, now));
         let mut row = summary(subscription);
-        (row["records"], row["ms"]) = (json!(behind.records), json!(behind.ms));
+        row["records"] = json!(behind.records);
+        row["ms"] = json!(behind.ms);
         rows.push(row);
     }
     Ok(Json(json!({ "subscriptions": rows, "missing": missing })))
 }
 
 pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
-    let (admin, name) = (caller.client().await?.admin(), required(&query, "name")?);
+    let admin = caller.client().await?.admin();
+    let name = required(&query, "name")?;
     let subscription = admin.describe_subscription(name).await?;
     let mut missing: BTreeSet<String> = unanswered(&subscription).collect();
     let offsets = part(Instant::now() + PART_WAIT, "its lag", load_progress(&admin, name)).await;
@@ -183,7 +186,8 @@ pub(super) async fn resume(caller: Caller, Json(Name { name }): Json<Name>) -> C
 
 /// Returns the offsets that `highwater subscription replay` would set.
 pub(super) async fn preview_replay(caller: Caller, query: Query) -> Answer {
-    let (admin, name) = (caller.client().await?.admin(), required(&query, "group")?);
+    let admin = caller.client().await?.admin();
+    let name = required(&query, "group")?;
     let from = subscription::replay_position(required(&query, "to")?, jiff::Timestamp::now().as_millisecond());
     let from = from.map_err(HttpError::invalid)?;
     let new = subscription::replay_offsets(&admin, &admin.describe_subscription(name).await?, from).await?;

@@ -46,7 +46,8 @@ impl Queues {
             self.0.clear();
             return Ok(caller.client().await?.queue(group));
         }
-        let (principal, host) = (caller.session.principal.clone(), caller.session.host.clone());
+        let principal = caller.session.principal.clone();
+        let host = caller.session.host.clone();
         let key = QueueKey { principal, host, group: group.to_owned() };
         if let Some(known) = self.0.get(&key) {
             return Ok(known);
@@ -80,7 +81,8 @@ fn check_group(caller: &Caller, key: ApiKey, group: &str) -> Result<(), HttpErro
 fn number(name: &str, value: Option<Value>, limits: RangeInclusive<u64>) -> Result<Option<u64>, HttpError> {
     let Some(value) = value else { return Ok(None) };
     let number = value.as_u64().filter(|number| limits.contains(number));
-    let (value, (lowest, highest)) = (value.to_string(), limits.into_inner());
+    let value = value.to_string();
+    let (lowest, highest) = limits.into_inner();
     let wrong =
         || HttpError::invalid(format!("{name} is {value:.30}: write a whole number from {lowest} to {highest}"));
     number.map(Some).ok_or_else(wrong)

@@ -65,7 +65,8 @@ pub(in crate::http) async fn receive(
     check_group(&caller, ApiKey::ReceiveRecords, &group)?;
     // There is no `preview`: a worker would finish records of which it has seen a part.
     query.allow(&[&["as"]])?;
-    let (format, wanted) = (format::of(&query)?, body.parse(&caller)?);
+    let format = format::of(&query)?;
+    let wanted = body.parse(&caller)?;
     let queue = port.queues.get(&caller, &group).await?;
     // Once records are locked, it is too late to reject the request. While it waits, it holds no memory.
     drop(caller.memory.take(HTTP_RECEIVE_BYTES).await?);
@@ -145,7 +146,9 @@ fn schema_ids(received: Received) -> SchemaIds {
 /// tombstone and finishes it.
 fn answer(received: Received, format: Format, mut decoder: Option<Decoder>, room: usize) -> Vec<u8> {
     let lock_ms = (!received.is_empty()).then(|| received.lock().as_millis());
-    let (mut body, mut count, mut unreadable) = (b"{\"records\":[".to_vec(), 0, Vec::new());
+    let mut body = b"{\"records\":[".to_vec();
+    let mut count = 0;
+    let mut unreadable = Vec::new();
     for ReceivedRecord { topic, receipt, attempt, record, .. } in received.into_records() {
         let record = match record {
             Ok(_) if body.len().max(decoder.as_ref().map_or(0, Decoder::json_bytes)) >= room => {

@@ -85,7 +85,8 @@ impl SettleBody {
             return Err(HttpError::invalid(format!("{count} receipts: send at most {SETTLE_RECORDS} in one request")));
         }
 
-        let (mut items, mut seen) = (Vec::with_capacity(count), HashSet::new());
+        let mut items = Vec::with_capacity(count);
+        let mut seen = HashSet::new();
         for (outcome, list) in lists {
             for (value, number) in list.into_iter().flatten().zip(1..) {
                 let wrong = |why: &str| HttpError::invalid(format!("item {number} of {}: {why}", outcome.name()));

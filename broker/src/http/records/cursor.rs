@@ -53,7 +53,8 @@ fn parse(text: &str) -> Option<Cursor> {
     let mut offsets = BTreeMap::new();
     for of_topic in text.split('.') {
         let (topic, pairs) = of_topic.split_once('_')?;
-        let (topic, mut numbers) = (u32::from_str_radix(topic, 16).ok()?, pairs.split('_'));
+        let topic = u32::from_str_radix(topic, 16).ok()?;
+        let mut numbers = pairs.split('_');
         while let Some(partition) = numbers.next() {
             offsets.insert((topic, partition.parse().ok()?), numbers.next()?.parse().ok()?);
         }

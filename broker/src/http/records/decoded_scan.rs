@@ -31,10 +31,13 @@ impl Scan<'_> {
         if !format.decodes() || chunk.batches.is_empty() {
             return Ok(None);
         }
-        let (partition, range, direction) = (self.partition.clone(), self.range.clone(), self.direction);
+        let partition = self.partition.clone();
+        let range = self.range.clone();
+        let direction = self.direction;
         let max = self.most_decoded();
         let collect = move |chunk| {
-            let (mut ids, mut bytes) = (SchemaIds::default(), 0);
+            let mut ids = SchemaIds::default();
+            let mut bytes = 0;
             let scan = Scan { partition: &partition, range, direction, filter: &Filter::default(), max };
             let scanned = scan.run(chunk, |record| {
                 ids.add(&partition.topic.name, &record);
@@ -59,7 +62,8 @@ impl Scan<'_> {
         let Some(ScanSchemas { mut decoder, range }) = schemas else {
             return self.run(chunk, |record| take(record.into()));
         };
-        let (mut left, mut undecoded) = (self.max, 0);
+        let mut left = self.max;
+        let mut undecoded = 0;
         let of_all = Scan { range, filter: &Filter::default(), max: self.most_decoded(), ..*self };
         let scanned = of_all.run(chunk, |record| {
             let decoded = decoder.decode(&self.partition.topic.name, record);

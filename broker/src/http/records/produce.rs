@@ -42,7 +42,8 @@ pub(in crate::http) async fn produce(
     body: Body,
 ) -> Result<Response, HttpError> {
     let topic = find_topic(&caller, ApiKey::Produce, Operation::Write, &topic)?;
-    let (body_type, charset) = (BodyType::of(&headers)?, Charset::of(&headers));
+    let body_type = BodyType::of(&headers)?;
+    let charset = Charset::of(&headers);
     let own: &[&str] = if body_type == BodyType::Value { &["key", "partition"] } else { &[] };
     query.allow(&[own, &encoding::OF_VALUES, &encoding::OF_KEYS])?;
     let schemas = WriteSchemas::of(&caller, &topic.name, &query).await?;
@@ -72,7 +73,8 @@ pub(in crate::http) async fn produce(
         }
         (BodyType::Value, schemas) => {
             let record = query.number("partition")?.into_iter().fold(Record::new(&topic.name), Record::partition);
-            let (key, value) = (query.get("key").map(str::to_owned), whole_body(body, HTTP_BODY_BYTES).await?);
+            let key = query.get("key").map(str::to_owned);
+            let value = whole_body(body, HTTP_BODY_BYTES).await?;
             let record = match schemas {
                 None => key.into_iter().fold(record, Record::key).value(value),
                 Some(schemas) => schemas.encode(move |all| encode_one(record, key, value, &charset, all)).await?,
@@ -110,7 +112,8 @@ struct Lines<'a> {
 impl Lines<'_> {
     async fn parse(&self, text: &str) -> Result<Record, HttpError> {
         let Some(schemas) = &self.schemas else { return PARSER.parse(self.topic, text).map_err(HttpError::invalid) };
-        let (topic, text) = (self.topic.to_owned(), text.to_owned());
+        let topic = self.topic.to_owned();
+        let text = text.to_owned();
         schemas.encode(move |encoders| PARSER.encode(&topic, &text, encoders).map_err(HttpError::invalid)).await
     }
 }
@@ -132,7 +135,8 @@ impl Writer {
 
     /// Writes each line as soon as it has arrived. An error ends the reading.
     async fn write_lines(&mut self, lines: &Lines<'_>, mut body: Body) -> Result<(), HttpError> {
-        let (mut line, mut number) = (Vec::new(), 1);
+        let mut line = Vec::new();
+        let mut number = 1;
         while let Some(piece) = next_piece(&mut body).await? {
             for part in piece.split_inclusive(|byte| *byte == b'\n') {
                 line.extend_from_slice(part);
@@ -211,7 +215,8 @@ impl Producers {
     }
 
     async fn get(&self, caller: &Caller, topic: &Topic) -> Result<Producer, HttpError> {
-        let (principal, host) = (caller.session.principal.clone(), caller.session.host.clone());
+        let principal = caller.session.principal.clone();
+        let host = caller.session.host.clone();
         let key = ProducerKey { principal, host, topic: topic.id, partitions: topic.partitions.len() };
         if let Some(known) = self.0.get(&key) {
             return Ok(known);

@@ -36,7 +36,8 @@ pub(in crate::http) async fn records(
     query: Query,
 ) -> Result<Response, HttpError> {
     query.allow(&[&["from", "max", "wait_ms"], filter::PARAMETERS, format::PARAMETERS, reader::PARAMETERS])?;
-    let (format, from) = (format::of(&query)?, query.parse("from")?.unwrap_or(Position::Earliest));
+    let format = format::of(&query)?;
+    let from = query.parse("from")?.unwrap_or(Position::Earliest);
     let max = query.within("max", 1..=HTTP_RECORDS)?.unwrap_or(DEFAULT_MAX);
     let deadline = Instant::now() + Duration::from_millis(query.within("wait_ms", 0..=HTTP_READ_WAIT_MS)?.unwrap_or(0));
     let filter = Arc::new(filter::of(&query)?);
@@ -44,7 +45,9 @@ pub(in crate::http) async fn records(
     let partition = find_partition(&reader, &topic, &partition)?;
     let located = reader.locate(std::slice::from_ref(&partition), from, HTTP_LEADER_WAIT).await.remove(0);
     let Located { offset: mut next, mut log } = located?;
-    let (mut body, mut count, mut scanned_bytes) = (b"{\"records\":[".to_vec(), 0, 0);
+    let mut body = b"{\"records\":[".to_vec();
+    let mut count = 0;
+    let mut scanned_bytes = 0;
     let mut memory = reader.caller.memory.take_reserved();
     let mut undecoded = 0;
     loop {
@@ -68,7 +71,9 @@ pub(in crate::http) async fn records(
             Err(_) if count > 0 => break,
             schemas => schemas?,
         };
-        let (partition, filter, has_schemas) = (partition.clone(), Arc::clone(&filter), schemas.is_some());
+        let partition = partition.clone();
+        let filter = Arc::clone(&filter);
+        let has_schemas = schemas.is_some();
         let room = if port.memory.is_plentiful() { HTTP_BODY_BYTES } else { needed.min(HTTP_BODY_BYTES) };
         let decode = move |chunk| {
             let scanned = Scan::forward(&partition, next, &filter, max - count).run_with(schemas, chunk, |record| {
@@ -126,7 +131,9 @@ pub(in crate::http) async fn value(
     };
     let disposition = format!("attachment; filename=\"{partition}-{offset}.bin\"");
     let decode = move |chunk| {
-        let (range, filter, mut found) = (offset..offset.saturating_add(1), &Filter::default(), None);
+        let range = offset..offset.saturating_add(1);
+        let filter = &Filter::default();
+        let mut found = None;
         let scan = Scan { partition: &partition, range, direction: Direction::Forward, filter, max: 1 };
         let failure = scan.run(chunk, |record| found.replace(record).is_none()).failure;
         found.ok_or(failure.unwrap_or(missing))

@@ -210,7 +210,8 @@ impl Reader {
         position: Position,
     ) -> Vec<Result<Located, HttpError>> {
         let list = |timestamp| self.list_offsets(leader, led, timestamp);
-        let (starts, ends) = (list(EARLIEST).await, list(LATEST).await);
+        let starts = list(EARLIEST).await;
+        let ends = list(LATEST).await;
         let mut at_times = if let Position::Time(time) = position { list(time).await } else { Vec::new() }.into_iter();
         let located = |(start, end): (Result<_, _>, Result<_, _>)| {
             let at_time = at_times.next().transpose()?;
@@ -224,7 +225,8 @@ impl Reader {
             let wanted = ListOffsetsPartition { partition_index: one.index, timestamp, ..Default::default() };
             ListOffsetsTopic { name: one.topic.name.clone(), partitions: vec![wanted] }
         };
-        let (isolation_level, topics) = (i8::from(self.reads_committed), led.iter().map(topic).collect());
+        let isolation_level = i8::from(self.reads_committed);
+        let topics = led.iter().map(topic).collect();
         let request = ListOffsetsRequest { replica_id: -1, isolation_level, topics, ..Default::default() };
         let response = match self.call(leader, false, &request, LIST_OFFSETS).await {
             Ok(response) => response,
@@ -251,7 +253,9 @@ impl Reader {
     ) -> Vec<Result<Chunk, HttpError>> {
         let max_bytes = i32::try_from(HTTP_CHUNK_BYTES).unwrap_or(i32::MAX);
         let topic = |(one, offset): &(TopicPartition, i64)| {
-            let (partition, fetch_offset, partition_max_bytes) = (one.index, *offset, max_bytes);
+            let partition = one.index;
+            let fetch_offset = *offset;
+            let partition_max_bytes = max_bytes;
             let partitions =
                 vec![FetchPartition { partition, fetch_offset, partition_max_bytes, ..Default::default() }];
             FetchTopic { topic: one.topic.name.clone(), partitions, ..Default::default() }
@@ -318,7 +322,8 @@ impl Reader {
 
     /// Fetches from one partition. Tries again for some time while its leader is missing, or waits for the bucket.
     pub(super) async fn fetch_one(&self, one: &TopicPartition, from: i64, wait: Duration) -> Result<Chunk, HttpError> {
-        let (deadline, bucket_deadline) = (Instant::now() + wait + HTTP_LEADER_WAIT, Instant::now() + HTTP_BUCKET_WAIT);
+        let deadline = Instant::now() + wait + HTTP_LEADER_WAIT;
+        let bucket_deadline = Instant::now() + HTTP_BUCKET_WAIT;
         loop {
             let fetched = match self.leader(one) {
                 Ok(leader) => self.fetch(leader, &[(one.clone(), from)], wait).await.remove(0),
@@ -371,7 +376,8 @@ impl Reader {
         }
 
         let reads = &self.caller.shell.reads;
-        let (from, below) = (Offset(offsets.start), Offset(offsets.end.min(log.end)));
+        let from = Offset(offsets.start);
+        let below = Offset(offsets.end.min(log.end));
         // Only the leader downloads a block, however many nodes are asked to search.
         let slice = reads.find_local(&replica, from..below, HTTP_CHUNK_BYTES, self.isolation())?;
         let mut bytes = reads.bytes(&replica, &slice).ok()?;
@@ -411,8 +417,10 @@ impl Reader {
     }
 
     async fn keep_to_quota(&self, bytes: usize) {
-        let (shell, key) = (&self.caller.shell, QuotaKey::ConsumerByteRate);
-        let (client, now) = ((self.caller.name(), CLIENT_ID), shell.clocks.uptime());
+        let shell = &self.caller.shell;
+        let key = QuotaKey::ConsumerByteRate;
+        let client = (self.caller.name(), CLIENT_ID);
+        let now = shell.clocks.uptime();
         let charged = shell.meters.charge_client(&shell.image().security.quotas, client, key, bytes as f64, now);
         if let Some((wait, _)) = charged.filter(|(wait, _)| !wait.is_zero()) {
             shell.metrics.count_throttled(key, wait);

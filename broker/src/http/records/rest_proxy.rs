@@ -68,7 +68,8 @@ async fn produce(
         Ok(_) => Err(HttpError::new(ErrorCode::ResourceNotFound, format!("partition {number} is not a number"))),
         Err(error) => Err(HttpError::new(ErrorCode::ResourceNotFound, error.message)),
     };
-    let (partition, embedded) = (target.partition.map(partition).transpose()?, embedded(&headers)?);
+    let partition = target.partition.map(partition).transpose()?;
+    let embedded = embedded(&headers)?;
     query.allow(&[])?;
 
     let body = whole_body(body, HTTP_BODY_BYTES).await?;

@@ -120,7 +120,9 @@ impl<'a> Scan<'a> {
     }
 
     fn unreadable(&self, offsets: &Range<i64>, error: &RecordsError) -> HttpError {
-        let (partition, first, last) = (self.partition, offsets.start, offsets.end - 1);
+        let partition = self.partition;
+        let first = offsets.start;
+        let last = offsets.end - 1;
         HttpError::new(
             ErrorCode::CorruptMessage,
             format!("{partition}: cannot read offsets {first} to {last}: {error}"),

@@ -75,7 +75,8 @@ pub(in crate::http) async fn search(
     };
     let busy = || HttpError::busy(format!("this node runs {SEARCHES} searches, its limit: try again"));
     let slot = port.records.searches.claim_place(search.reader.caller.memory.party()).await.ok_or_else(busy)?;
-    let ((stream, response), runtime) = (EventStream::open(&search.reader.caller), tokio::runtime::Handle::current());
+    let (stream, response) = EventStream::open(&search.reader.caller);
+    let runtime = tokio::runtime::Handle::current();
     let run = move || {
         // This thread only. Without it, the search is merely less polite.
         let _ = rustix::process::setpriority_process(None, NICENESS);
@@ -135,7 +136,8 @@ impl Search {
                     let offset = offset.clamp(log.start, log.end);
                     let left = if self.direction == Direction::Forward { offset..log.end } else { log.start..offset };
                     self.total += left.end - left.start;
-                    let (window, matches) = (FIRST_WINDOW, VecDeque::new());
+                    let window = FIRST_WINDOW;
+                    let matches = VecDeque::new();
                     self.partitions.push(PartitionSearch { partition, left, timestamp: None, window, matches });
                 }
                 Err(error) => self.events.named("failure", &partition.failure(&error)),
@@ -204,7 +206,9 @@ impl Search {
                 return Ok(());
             }
         };
-        let (partition, range, max) = (&one.partition, one.left.clone(), self.max - self.matched);
+        let partition = &one.partition;
+        let range = one.left.clone();
+        let max = self.max - self.matched;
         let scan = Scan { partition, range, direction: self.direction, filter: &self.filter, max };
         let schemas = scan.find_schemas(&self.reader.caller, self.format, &chunk).await?;
         let _core = self.records.search_cores.take(self.reader.caller.memory.party(), 1).await;

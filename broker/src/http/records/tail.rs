@@ -65,8 +65,10 @@ pub(in crate::http) async fn tail(
     let topics = topics.collect::<Result<Vec<_>, _>>()?;
     let party = Party::new(reader.caller.name(), topics.first().map(|topic| topic.id), ());
     reader.caller.memory.set_party(party);
-    let (filter, format) = (Arc::new(filter::of(&query)?), format::of(&query)?);
-    let (partitions, now) = (partitions(&topics, &query, &headers)?, Instant::now());
+    let filter = Arc::new(filter::of(&query)?);
+    let format = format::of(&query)?;
+    let partitions = partitions(&topics, &query, &headers)?;
+    let now = Instant::now();
     let mut tail = Tail {
         records: Arc::clone(&port.records),
         reader,
@@ -199,7 +201,8 @@ struct Failure {
 
 impl Tail {
     async fn run(&mut self, stream: &EventStream) -> Result<(), HttpError> {
-        let (mut fetches, mut running) = (FuturesUnordered::new(), BTreeSet::new());
+        let mut fetches = FuturesUnordered::new();
+        let mut running = BTreeSet::new();
         for round in 0_usize.. {
             self.follow_topics()?;
             self.end_waits();
@@ -247,7 +250,8 @@ impl Tail {
 
     /// Takes up the partitions that have waited long enough.
     fn end_waits(&mut self) {
-        let (now, before) = (Instant::now(), self.unplaced.len());
+        let now = Instant::now();
+        let before = self.unplaced.len();
         if now >= self.pause_end {
             self.unplaced.append(&mut self.paused);
         }
@@ -386,10 +390,14 @@ impl Tail {
             Err(error) => Err(error),
         };
         let Some((chunk, schemas)) = one.note(fetched, &mut self.events)? else { return Ok(()) };
-        let (mut next, end) = (chunk.offsets.end, chunk.end);
+        let mut next = chunk.offsets.end;
+        let end = chunk.end;
         if !chunk.batches.is_empty() {
-            let (partition, filter, format) = (one.partition.clone(), Arc::clone(&self.filter), self.format);
-            let (mut events, has_schemas) = (std::mem::take(&mut self.events), schemas.is_some());
+            let partition = one.partition.clone();
+            let filter = Arc::clone(&self.filter);
+            let format = self.format;
+            let mut events = std::mem::take(&mut self.events);
+            let has_schemas = schemas.is_some();
             let decode = move |chunk| {
                 let TopicPartition { topic, index } = &partition;
                 let scanned =
@@ -443,7 +451,8 @@ impl Tail {
         if !self.id_due.is_some_and(|due| is_paid_for || due <= Instant::now()) {
             return;
         }
-        (self.id_due, self.offsets_since_id) = (None, 0);
+        self.id_due = None;
+        self.offsets_since_id = 0;
         if self.events.len() == 0 && self.is_event_source {
             self.events.named("position", &json!({}));
         }

@@ -27,8 +27,9 @@ pub(super) enum Part {
 }
 
 pub(super) async fn list(mut call: Call) -> Answer {
-    let ((shows_live, shows_deleted), only_latest, (offset, limit)) =
-        (call.shown()?, call.flag("latestOnly")?, call.page()?);
+    let (shows_live, shows_deleted) = call.shown()?;
+    let only_latest = call.flag("latestOnly")?;
+    let (offset, limit) = call.page()?;
     call.refuse("ruleType")?;
     call.writer.reader.catch_up().await;
     let prefixes = prefixes(&call, "")?;
@@ -40,7 +41,8 @@ pub(super) async fn list(mut call: Call) -> Answer {
         shown().filter(move |version| version.number >= first).map(move |version| (name, version))
     });
 
-    let (mut page, mut bytes) = (Vec::new(), 0);
+    let mut page = Vec::new();
+    let mut bytes = 0;
     for (name, version) in all.skip(offset).take(limit.unwrap_or(usize::MAX)) {
         bytes += prost::Message::encoded_len(version.definition.as_ref());
         if page.len() < LISTED_SCHEMAS && bytes <= LISTED_SCHEMA_BYTES {
@@ -67,13 +69,15 @@ pub(super) async fn by_id(mut call: Call, id: &str, part: Part) -> Answer {
     let id = id.trim().parse().map_err(|_| missing())?;
     let subject = subject_of_id(&mut call, id).await?;
     let find = |reader: &Reader| reader.schema(&subject.context, SchemaId::Id(id)).map(|(_, _, schema)| schema.clone());
-    let (wants_max_id, or_deleted) = (call.flag("fetchMaxId")?, call.flag("deleted")?);
+    let wants_max_id = call.flag("fetchMaxId")?;
+    let or_deleted = call.flag("deleted")?;
     let is_fixed = matches!(part, Part::Object | Part::Text) && !wants_max_id;
     let reader = &mut call.writer.reader;
     fetch_from_source(reader, &subject.context, SchemaId::Id(id)).await?;
     let schema = if is_fixed { reader.known(find).await? } else { reader.newest(find).await? };
 
-    let (reader, image) = (&call.writer.reader, Arc::clone(&call.writer.reader.image));
+    let reader = &call.writer.reader;
+    let image = Arc::clone(&call.writer.reader.image);
     let is_shown =
         |holder: &&VersionName| reader.sees(&holder.subject) && (or_deleted || image.registry.is_live(holder));
     match part {
@@ -136,7 +140,8 @@ fn has_id(reader: &Reader, subject: &SubjectName, id: i32) -> bool {
 }
 
 pub(super) async fn by_guid(mut call: Call, guid: &str) -> Answer {
-    let (guid, own_context) = (SchemaId::Guid(parse_guid(guid)?), call.context.clone());
+    let guid = SchemaId::Guid(parse_guid(guid)?);
+    let own_context = call.context.clone();
     fetch_from_source(&mut call.writer.reader, &own_context, guid).await?;
     let found = call.writer.reader.known(|reader| {
         let (context, id, schema) = reader.schema(&own_context, guid)?;

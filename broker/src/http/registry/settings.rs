@@ -15,7 +15,8 @@ pub(super) enum Setting {
 }
 
 pub(super) async fn get(mut call: Call, setting: Setting, subject: Option<&str>) -> Answer {
-    let (name, wants_in_force) = (name_of(&call, subject)?, subject.is_none() || call.flag("defaultToGlobal")?);
+    let name = name_of(&call, subject)?;
+    let wants_in_force = subject.is_none() || call.flag("defaultToGlobal")?;
     let settings = call.writer.reader.newest(|reader| {
         if !name.is_context() {
             reader.require(Operation::Describe, &name)?;
@@ -27,7 +28,8 @@ pub(super) async fn get(mut call: Call, setting: Setting, subject: Option<&str>)
 }
 
 pub(super) async fn put(mut call: Call, setting: Setting, subject: Option<&str>) -> Answer {
-    let (name, is_forced) = (name_of(&call, subject)?, call.flag("force")?);
+    let name = name_of(&call, subject)?;
+    let is_forced = call.flag("force")?;
     let body: Map<String, Value> = call.json(SCHEMA_EXTRA_BYTES).await?;
     let given = match setting {
         Setting::Config => SubjectSettings { config: read_config(&body)?, mode: None },

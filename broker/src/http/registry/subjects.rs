@@ -55,7 +55,8 @@ pub(super) fn visible<'a>(
 }
 
 pub(super) async fn versions(mut call: Call, subject: &str) -> Answer {
-    let (subject, (shows_live, shows_deleted)) = (call.subject(subject)?, call.shown()?);
+    let subject = call.subject(subject)?;
+    let (shows_live, shows_deleted) = call.shown()?;
     let numbers = call.writer.reader.newest(|reader| {
         reader.require(Operation::Describe, &subject)?;
         reader.image.registry.find(&subject, None, shows_deleted)?;
@@ -68,7 +69,9 @@ pub(super) async fn versions(mut call: Call, subject: &str) -> Answer {
 }
 
 pub(super) async fn version(mut call: Call, subject: &str, number: &str, only_text: bool) -> Answer {
-    let (subject, number, or_deleted) = (call.subject(subject)?, version_number(number)?, call.flag("deleted")?);
+    let subject = call.subject(subject)?;
+    let number = version_number(number)?;
+    let or_deleted = call.flag("deleted")?;
     let find = |reader: &Reader| {
         match number {
             Some(number) => reader.require_version(&subject.version(number))?,
@@ -82,7 +85,9 @@ pub(super) async fn version(mut call: Call, subject: &str, number: &str, only_te
 }
 
 pub(super) async fn referrers(mut call: Call, subject: &str, number: &str) -> Answer {
-    let (subject, number, or_deleted) = (call.subject(subject)?, version_number(number)?, call.flag("deleted")?);
+    let subject = call.subject(subject)?;
+    let number = version_number(number)?;
+    let or_deleted = call.flag("deleted")?;
     let ids = call.writer.reader.newest(|reader| {
         reader.require(Operation::Describe, &subject)?;
         let registry = &reader.image.registry;
@@ -96,8 +101,10 @@ pub(super) async fn referrers(mut call: Call, subject: &str, number: &str) -> An
 }
 
 pub(super) async fn by_metadata(mut call: Call, subject: &str) -> Answer {
-    let (subject, or_deleted) = (call.subject(subject)?, call.flag("deleted")?);
-    let (keys, values): (Vec<_>, Vec<_>) = (call.query.all("key").collect(), call.query.all("value").collect());
+    let subject = call.subject(subject)?;
+    let or_deleted = call.flag("deleted")?;
+    let keys: Vec<_> = call.query.all("key").collect();
+    let values: Vec<_> = call.query.all("value").collect();
     if keys.len() != values.len() {
         return Err(HttpError::invalid("each key in the query needs one value").into());
     }
@@ -124,7 +131,8 @@ pub(super) async fn register(mut call: Call, subject: &str) -> Answer {
 }
 
 pub(super) async fn look_up(mut call: Call, subject: &str) -> Answer {
-    let (submission, or_deleted) = (call.submission(subject).await?, call.flag("deleted")?);
+    let submission = call.submission(subject).await?;
+    let or_deleted = call.flag("deleted")?;
     let subject = submission.subject.clone();
     let version = registry::register::look_up(&mut call.writer.reader, submission, or_deleted).await?;
     SchemaObject::of_version(&call, &subject, &version).reply(call, false).await
@@ -132,7 +140,8 @@ pub(super) async fn look_up(mut call: Call, subject: &str) -> Answer {
 
 pub(super) async fn test(mut call: Call, subject: &str, number: Option<&str>) -> Answer {
     let scope = number.map(version_number).transpose()?.map_or(Scope::Level, Scope::Version);
-    let (submission, is_verbose) = (call.submission(subject).await?, call.flag("verbose")?);
+    let submission = call.submission(subject).await?;
+    let is_verbose = call.flag("verbose")?;
     let (problems, warnings) = match registry::test(call.writer.reader, submission, scope).await {
         Ok(findings) => (findings.problems, findings.warnings),
         Err(error) if is_verbose && error.code == Code::InvalidSchema => (vec![error.message], Vec::new()),
@@ -150,13 +159,16 @@ pub(super) async fn test(mut call: Call, subject: &str, number: Option<&str>) ->
 }
 
 pub(super) async fn delete(mut call: Call, subject: &str) -> Answer {
-    let (subject, is_permanent) = (call.subject(subject)?, call.flag("permanent")?);
+    let subject = call.subject(subject)?;
+    let is_permanent = call.flag("permanent")?;
     let deleted = call.writer.delete(&subject, move |registry, name| registry.subject_deletion(name, is_permanent));
     Ok(reply(&deleted.await?))
 }
 
 pub(super) async fn delete_version(mut call: Call, subject: &str, number: &str) -> Answer {
-    let (subject, number, is_permanent) = (call.subject(subject)?, version_number(number)?, call.flag("permanent")?);
+    let subject = call.subject(subject)?;
+    let number = version_number(number)?;
+    let is_permanent = call.flag("permanent")?;
     let deleted =
         call.writer.delete(&subject, move |registry, name| registry.version_deletion(name, number, is_permanent));
     Ok(reply(&deleted.await?.first()))

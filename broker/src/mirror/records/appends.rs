@@ -52,7 +52,8 @@ impl Appends {
             tokio::task::coop::consume_budget().await;
         }
 
-        let (key, progress) = (key(partition), Arc::clone(&partition.progress));
+        let key = key(partition);
+        let progress = Arc::clone(&partition.progress);
         self.bytes += bytes;
         self.pending.push(Box::pin(async move {
             for reply in replies {

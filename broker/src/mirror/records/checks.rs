@@ -117,7 +117,8 @@ impl Checks<'_> {
         let firsts = self.list_offsets(from_ms, READ_COMMITTED, is_new).await?;
         self.keep(|following| {
             if is_new(following) {
-                let (end, first) = (ends.offset(&following.partition)?, firsts.offset(&following.partition)?);
+                let end = ends.offset(&following.partition)?;
+                let first = firsts.offset(&following.partition)?;
                 following.start = following.start.max(if first.0 < 0 { end } else { first });
             }
             Ok(())

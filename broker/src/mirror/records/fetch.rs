@@ -76,7 +76,8 @@ impl Session {
         let version = version(connection, partitions.iter().map(|following| &following.partition));
         let version = version.map_err(|error| error.to_string())?;
         let mut request = request(max_bytes as i32);
-        (request.session_id, request.session_epoch) = (self.id, self.epoch);
+        request.session_id = self.id;
+        request.session_epoch = self.epoch;
         for following in partitions {
             let offset = following.position.next_offset.max(following.start);
             if following.sent.replace(offset) != Some(offset) || self.epoch == 0 {
@@ -184,7 +185,8 @@ fn add(request: &mut FetchRequest, partition: &LedPartition, offset: Offset) {
     match request.topics.last_mut().filter(|topic| *topic.topic == *partition.topic) {
         Some(topic) => topic.partitions.push(part),
         None => {
-            let (topic, topic_id) = (partition.topic.to_string(), partition.source_id);
+            let topic = partition.topic.to_string();
+            let topic_id = partition.source_id;
             request.topics.push(FetchTopic { topic, topic_id, partitions: vec![part] });
         }
     }

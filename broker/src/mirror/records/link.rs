@@ -166,7 +166,8 @@ impl<'a> Link<'a> {
         // Records are in memory twice while they are appended.
         self.appends.settle((memory / 2).saturating_sub(2 * max_bytes)).await;
 
-        let (started, asked_at) = (Instant::now(), self.shared.shell.clock().wall);
+        let started = Instant::now();
+        let asked_at = self.shared.shell.clock().wall;
         let answers = self.session.fetch(&self.connection, &mut self.partitions, max_bytes).await?;
         self.busy = answers.has_records.then(|| Arc::clone(&self.shared.shell.mirrors.links));
         if answers.has_records {
@@ -190,7 +191,8 @@ impl<'a> Link<'a> {
     /// Returns whether any partition has got further.
     async fn append_all(&mut self, round: &mut Round) -> bool {
         self.appends.settle(usize::MAX).await;
-        let (count, mut advanced) = (self.partitions.len(), Vec::new());
+        let count = self.partitions.len();
+        let mut advanced = Vec::new();
         for mut following in std::mem::replace(&mut self.partitions, Vec::with_capacity(count)) {
             if !following.partition.is_wanted() {
                 continue;
@@ -230,7 +232,8 @@ impl<'a> Link<'a> {
         let Fetched { log_start, last_stable_offset, high_watermark, .. } = fetched;
         let without_records = Fetched { log_start, last_stable_offset, high_watermark, ..Fetched::default() };
         let is_first = last.replace((without_records, round.answered_at)).is_none();
-        let (bytes, missed) = (fetched.records.len(), position.missed_offsets);
+        let bytes = fetched.records.len();
+        let missed = position.missed_offsets;
         round.bytes += bytes;
         if bytes > 0 {
             partition.check_room(shell)?;
@@ -258,7 +261,8 @@ impl<'a> Link<'a> {
 
         if position.missed_offsets > missed {
             partition.progress.set_missed_offsets(position.missed_offsets);
-            let (topic, offsets) = (&partition.topic, position.missed_offsets - missed);
+            let topic = &partition.topic;
+            let offsets = position.missed_offsets - missed;
             tracing::warn!(%topic, partition = partition.index, offsets, "the source has deleted records before the mirror copied them");
         }
         match is_first {

@@ -75,7 +75,8 @@ impl Task {
     async fn run(mut self, mut arrivals: UnboundedReceiver<(LedPartition, Step)>) {
         let (back, mut returns) = unbounded_channel();
         loop {
-            let (mut arrived, mut failures) = (Vec::new(), Vec::new());
+            let mut arrived = Vec::new();
+            let mut failures = Vec::new();
             tokio::select! {
                 1.. = arrivals.recv_many(&mut arrived, usize::MAX) => {}
                 1.. = returns.recv_many(&mut failures, usize::MAX) => {}
@@ -123,7 +124,8 @@ impl Task {
             Err(error) => return self.retry_all(partitions, &error.to_string()),
         };
 
-        let (mut by_leader, mut failures) = (BTreeMap::<i32, Vec<LedPartition>>::new(), Vec::new());
+        let mut by_leader = BTreeMap::<i32, Vec<LedPartition>>::new();
+        let mut failures = Vec::new();
         for partition in partitions {
             match leader(&metadata, &errors, &partition) {
                 Ok((leader, source_epoch)) => {
@@ -188,7 +190,8 @@ impl Task {
             self.waiting.push((due, partition, step));
         }
         if let Some((topic, error)) = lasting.first() {
-            let (mirror, partitions) = (&self.mirror.name, lasting.len());
+            let mirror = &self.mirror.name;
+            let partitions = lasting.len();
             tracing::warn!(mirror, partitions, %topic, error, "a mirror cannot copy some partitions; retrying");
         }
     }
@@ -200,7 +203,9 @@ async fn local_step(shell: &Shell, mirror: &str, partition: &LedPartition, step:
         Step::Route => Ok(true),
         Step::Stop(stop) => {
             partition.submit(shell, RemoteRequest::Stop(Some(stop.clone()))).await?;
-            let (topic, reason, error) = (&partition.topic, stop.reason().name(), &stop.message);
+            let topic = &partition.topic;
+            let reason = stop.reason().name();
+            let error = &stop.message;
             tracing::warn!(mirror, %topic, partition = partition.index, reason, error, "a mirror has stopped copying a partition");
             Ok(false)
         }

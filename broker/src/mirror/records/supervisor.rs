@@ -22,7 +22,8 @@ use crate::shell::Shell;
 pub(crate) async fn copy_records(shell: Arc<Shell>) {
     let mut supervisor = Supervisor { shell: Arc::clone(&shell), routers: BTreeMap::new(), jobs: BTreeMap::new() };
     loop {
-        let (started, image) = (Instant::now(), shell.image());
+        let started = Instant::now();
+        let image = shell.image();
         supervisor.reconcile(&image);
         let has_work = image.mirrors.topics().any(|topic| topic.is_copied());
         drop(image);

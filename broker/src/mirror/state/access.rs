@@ -135,7 +135,8 @@ impl Pass<'_> {
                 read.acls.push(acl);
                 continue;
             };
-            let (Acl { permission, principal, .. }, rule) = (&acl, described(&acl));
+            let Acl { permission, principal, .. } = &acl;
+            let rule = described(&acl);
             // Without its only ALLOW, a resource may be open to all.
             if *permission == Permission::Deny || self.shell.config.security.allows_without_rules {
                 let message = format!("{rule} cannot be copied ({why}): replace it on the source, or {WITHOUT_ACLS}");
@@ -188,7 +189,8 @@ impl Pass<'_> {
             }
         };
 
-        let (image, mut quotas) = (self.shell.image(), Vec::new());
+        let image = self.shell.image();
+        let mut quotas = Vec::new();
         for Quota { entity, limits } in all {
             for (key, value) in limits {
                 match storable_quota(&image, &entity, &key, value) {
@@ -227,7 +229,8 @@ impl Pass<'_> {
             }
         };
 
-        let (image, own_user) = (self.shell.image(), self.mirror.settings.get("source.sasl.username"));
+        let image = self.shell.image();
+        let own_user = self.mirror.settings.get("source.sasl.username");
         let severity = if self.shell.authorizer.has_acls() { Severity::Warning } else { Severity::Info };
         for user in users.iter().filter(|user| Some(&user.name) != own_user) {
             let has = |ours: &ScramMechanism| user.mechanisms.iter().any(|(theirs, _)| theirs.name() == ours.name());

@@ -75,7 +75,8 @@ impl Pass<'_> {
             self.fail(format_args!("broker {broker} of the source answers {code} when asked for its groups"));
         }
 
-        let (mut consumers, mut shares) = (Vec::new(), Vec::new());
+        let mut consumers = Vec::new();
+        let mut shares = Vec::new();
         for ListedGroup { group_id, group_type, .. } in listed.groups {
             if !self.source.settings.wants_group(&group_id) {
                 continue;
@@ -91,7 +92,8 @@ impl Pass<'_> {
         }
 
         let mut groups = Vec::new();
-        let (chunks, mut singles) = (consumers.chunks(MIRROR_FETCHED_GROUPS), Vec::new());
+        let chunks = consumers.chunks(MIRROR_FETCHED_GROUPS);
+        let mut singles = Vec::new();
         let requests = chunks.clone().map(|ids| self.fetch_offsets(client, broker, ids)).collect();
         for (ids, answer) in chunks.zip(concurrently(requests).await) {
             let (fetched, takes_several) = answer?;
@@ -164,7 +166,8 @@ impl Pass<'_> {
             let after = self.queue_details(client, broker, ids, subscriptions.is_some()).await?;
 
             for answer in answers.into_iter().filter(|answer| self.is_answered(&answer.group_id, answer.error_code)) {
-                let (id, mut offsets) = (answer.group_id, Vec::new());
+                let id = answer.group_id;
+                let mut offsets = Vec::new();
                 let Some(before) = before.get(&id) else { continue };
                 let Some(after) = after.get(&id) else { continue };
                 for topic in answer.topics {

@@ -161,7 +161,8 @@ impl LocalRanges {
     /// Reads the ranges that these offsets need. After an error, it has all those that could be read.
     async fn update(&mut self, shell: &Shell, groups: &[SavedGroup]) -> Result<(), String> {
         if self.since.is_none_or(|since| since.elapsed() >= MIRROR_STATE_INTERVAL) {
-            (self.ranges, self.since) = (HashMap::new(), Some(Instant::now()));
+            self.ranges = HashMap::new();
+            self.since = Some(Instant::now());
         }
         let mut wanted = BTreeSet::new();
         for saved in groups.iter().flat_map(|group| &group.offsets) {

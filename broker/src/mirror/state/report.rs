@@ -35,7 +35,8 @@ pub(crate) struct Report {
 
 /// Fails only if the source's topics cannot be listed.
 pub(crate) async fn dry_run(shell: &Arc<Shell>, mirror: &Mirror, source: &Source) -> Result<Report, String> {
-    let (pass, client) = (Pass::new(shell, mirror, source), source.client().await?);
+    let pass = Pass::new(shell, mirror, source);
+    let client = source.client().await?;
     let topics = pass.list_topics(&client).await?;
     let mut report = Report::default();
 
@@ -90,7 +91,8 @@ impl Pass<'_> {
         let response = call(client, Target::Any, i16::MAX, request).await.map_err(|error| error.to_string())?;
         let names: BTreeSet<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
         for topic in &response.topics {
-            let (name, rights) = (topic.name.as_deref().unwrap_or_default(), topic.topic_authorized_operations);
+            let name = topic.name.as_deref().unwrap_or_default();
+            let rights = topic.topic_authorized_operations;
             // A negative number means that the source does not say.
             if names.contains(name) && rights >= 0 && rights & (1 << Operation::Read.number()) == 0 {
                 self.note_right(Severity::Blocking, name, &format!("READ on topic {name}"), LEAVE_OUT);

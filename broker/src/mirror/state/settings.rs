@@ -146,7 +146,8 @@ pub(super) mod tests {
 
     #[test]
     fn a_value_in_force_is_copied_wherever_it_comes_from() {
-        let (none, fixed) = (Settings::new(), Settings::from([("log.retention.bytes".to_owned(), "5".to_owned())]));
+        let none = Settings::new();
+        let fixed = Settings::from([("log.retention.bytes".to_owned(), "5".to_owned())]);
         let defaults = BrokerSettings { broker: &none, default_broker: &none, fixed: &fixed };
         for (line, is_copied, finding) in [
             ("broker retention.ms=-1", true, ""),

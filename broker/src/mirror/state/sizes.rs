@@ -32,7 +32,8 @@ impl Pass<'_> {
         let sizes = known("the sizes of partitions", sizes(client).await);
 
         let plan = |topic: &Topic| {
-            let (mut records, mut bytes) = (Some(0_i64), Some(0_i64));
+            let mut records = Some(0_i64);
+            let mut bytes = Some(0_i64);
             for partition in &topic.partitions {
                 let key = (topic.name.clone(), partition.index);
                 // No record is as new as `from` if there is no offset for it.
@@ -114,9 +115,11 @@ async fn sizes(client: &Client) -> Result<ByPartition, Error> {
 
 /// Returns the free space of all nodes, divided by the replicas that a new topic gets.
 pub(super) async fn free_bytes(shell: &Shell) -> Result<i64, String> {
-    let (image, admin) = (shell.image(), shell.own_client().await?.admin());
+    let image = shell.image();
+    let admin = shell.own_client().await?.admin();
     let floor = shell.setting("log.free.space.floor.bytes").parse().unwrap_or(0);
-    let (mut free, mut nodes) = (0_i64, 0);
+    let mut free = 0_i64;
+    let mut nodes = 0;
     for broker in image.brokers.values().filter(|broker| !broker.is_fenced) {
         let dirs = admin.describe_log_dirs(broker.node_id).await.map_err(|error| error.to_string())?;
         free = dirs
@@ -132,7 +135,8 @@ pub(super) async fn free_bytes(shell: &Shell) -> Result<i64, String> {
 /// Returns the replicas of a new topic, if there are enough nodes.
 pub(super) fn replicas(shell: &Shell) -> usize {
     const DEFAULT_REPLICAS: usize = 3;
-    let (node, image) = (&shell.node, shell.image());
+    let node = &shell.node;
+    let image = shell.image();
     let set = image.broker_settings(node.identity().node_id, node.static_config()).get("default.replication.factor");
     set.and_then(|value| value.trim().parse().ok()).unwrap_or(DEFAULT_REPLICAS)
 }

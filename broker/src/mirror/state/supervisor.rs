@@ -137,11 +137,13 @@ fn start(shell: &Arc<Shell>, mirror: &Arc<Mirror>) -> JoinSet<()> {
 }
 
 async fn repeat(shell: Arc<Shell>, mirror: Arc<Mirror>, source: Arc<Source>, part: Part) {
-    let (mut ranges, compared) = (LocalRanges::default(), shell.mirrors.compared(&shell.image(), &mirror));
+    let mut ranges = LocalRanges::default();
+    let compared = shell.mirrors.compared(&shell.image(), &mirror);
     let mut of_whole_pass = Vec::new();
     let mut failing_since: Option<Instant> = None;
     loop {
-        let (pass, began) = (Pass::new(&shell, &mirror, &source), Instant::now());
+        let pass = Pass::new(&shell, &mirror, &source);
+        let began = Instant::now();
         let result = match part {
             Part::Topics => pass.copy_topics().await,
             Part::Settings => pass.copy_settings().await,

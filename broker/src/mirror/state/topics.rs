@@ -33,7 +33,8 @@ impl Pass<'_> {
     /// Updates the topics that are here.
     pub(super) async fn copy_settings(&self) -> Result<(), String> {
         let client = self.source.client().await?;
-        let (mut listed, image) = (self.list_topics(&client).await?, self.shell.image());
+        let mut listed = self.list_topics(&client).await?;
+        let image = self.shell.image();
         listed.retain(|topic| self.own_topic(&image, &topic.name).is_some());
         self.put_topics(&client, &listed).await
     }
@@ -106,9 +107,11 @@ impl Pass<'_> {
 
     /// Reads the settings of topics. One whose settings are unknown is left out: our defaults might delete its records.
     pub(super) async fn plan_topics(&self, client: &Client, listed: &[Topic]) -> Result<Vec<SourceTopic>, String> {
-        let (node, image) = (&self.shell.node, self.shell.image());
+        let node = &self.shell.node;
+        let image = self.shell.image();
         let defaults = image.broker_settings(node.identity().node_id, node.static_config());
-        let (mut planned, mut left_out) = (Vec::new(), LeftOut::default());
+        let mut planned = Vec::new();
+        let mut left_out = LeftOut::default();
         for topics in listed.chunks(MIRROR_DESCRIBED_TOPICS) {
             let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
             let described = client.admin().describe_topic_configs(&names).await.map_err(|error| error.to_string())?;

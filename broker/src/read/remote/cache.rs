@@ -155,9 +155,14 @@ impl Cache {
         match result {
             Ok(content) => {
                 entry.state = State::Ready { content, since: now, progress: Progress::Unread };
-                (entry.touched, entry.tried_since, entry.failure) = (now, None, None);
+                entry.touched = now;
+                entry.tried_since = None;
+                entry.failure = None;
             }
-            Err(error) => (entry.state, entry.failure) = (State::Failed(now), Some(error)),
+            Err(error) => {
+                entry.state = State::Failed(now);
+                entry.failure = Some(error);
+            }
         }
     }
 

@@ -107,7 +107,8 @@ impl Part<'_> {
     }
 
     fn download(&self) -> Download {
-        let (object, block) = (self.folder.key_of(self.row), self.block.copied());
+        let object = self.folder.key_of(self.row);
+        let block = self.block.copied();
         Download { key: self.key(), object, range: self.range(), block, crc: self.row.crc }
     }
 }

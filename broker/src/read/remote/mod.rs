@@ -138,7 +138,8 @@ impl RemoteReads {
         of: &ReplicaKey,
         range: &RemoteRange,
     ) -> Result<Option<RemoteSlice>, Unread> {
-        let (folder, row) = (self.folder(of), &range.rows[0]);
+        let folder = self.folder(of);
+        let row = &range.rows[0];
         let trailer = self.trailer(party, folder, row)?;
         let info = trailer.blocks_from(range.offsets.start).first().expect("a row ends with its last block");
         let part = Part { party, folder, row, block: Some(info) };

@@ -25,7 +25,8 @@ impl RemoteReads {
         offsets: Range<Offset>,
         timestamp: Timestamp,
     ) -> Result<Option<TimedRecord>, ErrorCode> {
-        let (folder, from) = (self.folder(of), offsets.start);
+        let folder = self.folder(of);
+        let from = offsets.start;
         for row in rows(manifest, &offsets).into_iter().filter(|row| row.newest >= timestamp.0) {
             let trailer = retry_until_read(|| self.trailer(party, folder, row)).await?;
             for info in trailer.blocks_from(from).iter().filter(|info| info.newest >= timestamp) {
@@ -47,7 +48,9 @@ impl RemoteReads {
         manifest: &Manifest,
         offsets: Range<Offset>,
     ) -> Result<Option<Timestamp>, ErrorCode> {
-        let (folder, from, rows) = (self.folder(of), offsets.start, rows(manifest, &offsets));
+        let folder = self.folder(of);
+        let from = offsets.start;
+        let rows = rows(manifest, &offsets);
         let newest = rows.iter().filter(|row| row.base_offset >= from.0).map(|row| Timestamp(row.newest)).max();
         // The newest record of the first object may be below the log start.
         let Some(cut) = rows.first().filter(|row| row.base_offset < from.0 && Some(Timestamp(row.newest)) > newest)

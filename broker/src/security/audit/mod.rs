@@ -102,7 +102,8 @@ impl Audit {
 
 impl Events {
     fn take_due(&mut self, now: Instant) -> Vec<(Timestamp, AuditEvent, u64)> {
-        let (mut lines, is_stopping) = (take(&mut self.queue), self.is_stopping);
+        let mut lines = take(&mut self.queue);
+        let is_stopping = self.is_stopping;
         if self.lost > 0 {
             lines.insert(0, (Timestamp::now(), AuditEvent::lost(), take(&mut self.lost)));
         }

@@ -22,7 +22,8 @@ pub(crate) struct Resets {
 impl Resets {
     /// Counts a commit without a member, and returns whether it is a reset.
     pub(crate) fn count(&self, connection: u64, group: &str) -> bool {
-        let (mut series, now) = (self.series.lock(), Instant::now());
+        let mut series = self.series.lock();
+        let now = Instant::now();
         if series.len() >= COMMIT_SERIES {
             series.clear();
         }

@@ -63,7 +63,8 @@ impl KeyStore {
             match source::read(&self.settings).await.and_then(|text| KeySet::parse(&text)) {
                 Ok(keys) => *self.keys.lock() = Arc::new(keys),
                 Err(reason) => {
-                    let (source, known) = (&self.settings.keys, self.keys.lock().len());
+                    let source = &self.settings.keys;
+                    let known = self.keys.lock().len();
                     tracing::warn!(%source, %reason, known, "failed to read the keys for tokens; the node keeps those it has");
                 }
             }

@@ -66,7 +66,8 @@ impl TokenSettings {
             let time = claims.get(claim).and_then(Value::as_f64);
             time.ok_or_else(|| format!("the token has no time in its claim {claim}"))
         };
-        let (issued, expires) = (seconds("iat")?, seconds("exp")?);
+        let issued = seconds("iat")?;
+        let expires = seconds("exp")?;
         let begins = if claims.contains_key("nbf") { seconds("nbf")?.max(issued) } else { issued };
         if expires + skew <= now {
             return Err("the token has expired".to_owned());

@@ -114,7 +114,8 @@ impl ChangeRequest for AlterNodesRequest {
             return Vec::new();
         }
 
-        let (code, broker) = (response.map(|response| response.error_code), format!("broker:{}", self.node_id));
+        let code = response.map(|response| response.error_code);
+        let broker = format!("broker:{}", self.node_id);
         let of_partitions = |verb: &str| {
             let what = |index: i32| format!("{verb} partition {index} on broker {}", self.node_id);
             self.partitions

@@ -23,7 +23,8 @@ pub(crate) fn handle(context: &RequestContext, request: DescribeNodesRequest, _:
     if request.only_http_port {
         // Every client may learn where the schema registry is.
         context.rights(&context.shell.image());
-        let (http_port, has_https) = (context.shell.http_port.into(), context.shell.config.tls.is_some());
+        let http_port = context.shell.http_port.into();
+        let has_https = context.shell.config.tls.is_some();
         return context.respond(&DescribeNodesResponse {
             error_message: None,
             http_port,
@@ -49,7 +50,8 @@ pub(crate) fn handle(context: &RequestContext, request: DescribeNodesRequest, _:
             DescribeNodesResponse { error_message: None, warnings, stuck_flush_ms, ..Default::default() }
         });
     }
-    let (shell, include_moves) = (Arc::clone(&context.shell), request.include_moves);
+    let shell = Arc::clone(&context.shell);
+    let include_moves = request.include_moves;
     context.respond_later(async move {
         let usage = usage(&shell, false).await;
         let image = shell.image();
@@ -65,11 +67,14 @@ pub(crate) fn handle(context: &RequestContext, request: DescribeNodesRequest, _:
 }
 
 fn nodes(node: &Node, image: &Image, usage: &BTreeMap<i32, NodeUsage>) -> Vec<DescribedNode> {
-    let (addresses, voters, operations) = (node.node_addresses(), image.controller_voters(), &image.operations);
+    let addresses = node.node_addresses();
+    let voters = image.controller_voters();
+    let operations = &image.operations;
     let members = image.controllers.iter().flat_map(Partition::nodes);
     let ids: BTreeSet<i32> = image.brokers.keys().chain(operations.nodes.keys()).copied().chain(members).collect();
     let described = |node_id: i32| {
-        let (broker, usage) = (image.brokers.get(&node_id), usage.get(&node_id));
+        let broker = image.brokers.get(&node_id);
+        let usage = usage.get(&node_id);
         let mode = match operations.mode(node_id) {
             Mode::Removed => return None,
             Mode::Leaving | Mode::Stopping => "leaving",
@@ -127,7 +132,9 @@ fn unusable_replicas(image: &Image, usage: &BTreeMap<i32, NodeUsage>) -> Vec<Des
                 None if is_lost && partition.joining.contains(&raft_id) => "replaced",
                 None => continue,
             };
-            let (topic, partition, state) = (topic.name.clone(), partition.index, state.to_owned());
+            let topic = topic.name.clone();
+            let partition = partition.index;
+            let state = state.to_owned();
             unusable.push(DescribedReplica { topic, partition, node_id, state });
         }
     }

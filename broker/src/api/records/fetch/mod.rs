@@ -103,7 +103,8 @@ async fn run(context: &RequestContext, request: FetchRequest) -> Response {
         found = FetchResult::read(&rights, &session_request.partitions, &limits);
         if found.bytes == here && !found.is_sufficient(&limits) {
             // Whether woken or timed out, return what there is now, and what the client may still read.
-            let (deadline, download) = (started + found.max_wait(shell, &limits), found.download.take());
+            let deadline = started + found.max_wait(shell, &limits);
+            let download = found.download.take();
             let has_download = download.is_some();
             match download {
                 Some(change) => {
@@ -213,7 +214,8 @@ impl FetchResult {
         for PartitionSlice { partition, records, .. } in
             self.partitions.iter().filter_map(|(_, _, range)| range.as_ref())
         {
-            let (bytes, offsets) = (records.length() as u64, records.offsets());
+            let bytes = records.length() as u64;
+            let offsets = records.offsets();
             let records = offsets.end.0.abs_diff(offsets.start.0);
             let volume = Volume { topic_id: partition.key().topic_id, bytes, records };
             shell.metrics.traffic.count(&shell.node, Direction::Out, volume);

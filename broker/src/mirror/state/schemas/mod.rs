@@ -239,7 +239,8 @@ impl<'a> SchemaPass<'a> {
             }
         }
 
-        let (mut writer, mut before) = (writer(self.pass.shell), usize::MAX);
+        let mut writer = writer(self.pass.shell);
+        let mut before = usize::MAX;
         while !self.is_dry_run && left.len() < std::mem::replace(&mut before, left.len()) {
             for version in std::mem::take(&mut left) {
                 let deletion = Deletion { numbers: vec![version.number], is_permanent: false };

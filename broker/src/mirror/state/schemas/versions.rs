@@ -88,7 +88,8 @@ impl SchemaPass<'_> {
 
     /// Checks that neither the id nor the number means something else here.
     async fn check_free(&self, name: &VersionName, submission: &Submission) -> Result<(), Obstacle> {
-        let (image, id) = (self.pass.shell.image(), submission.id.unwrap_or_default());
+        let image = self.pass.shell.image();
+        let id = submission.id.unwrap_or_default();
         match image.registry.version(name) {
             Some(own) if own.id != id => {
                 return Err(Obstacle::Conflict(format!(
