@@ -336,7 +336,7 @@ fn fit_groups(saved: Option<GroupsObject>, survey: &Survey, old_ms: i64, report:
     }
 
     let mut groups: Vec<SavedGroup> =
-        saved.into_iter().flat_map(|saved| saved.coordinators).flat_map(|one| one.groups).collect();
+        saved.into_iter().flat_map(|saved| saved.coordinators).flat_map(|coordinator| coordinator.groups).collect();
     let mut ahead = BTreeSet::new();
     for group in &mut groups {
         group.offsets.retain_mut(|saved: &mut SavedOffset| {

@@ -62,7 +62,8 @@ impl Report {
     /// Adds a warning if it is about anything.
     pub(super) fn warn_about(&mut self, kind: &str, message: &str, subjects: impl IntoIterator<Item = String>) {
         let mut all = subjects.into_iter();
-        let mut subjects: Vec<String> = all.by_ref().take(RESTORE_SUBJECTS).map(|one| format!("{one:.500}")).collect();
+        let mut subjects: Vec<String> =
+            all.by_ref().take(RESTORE_SUBJECTS).map(|subject| format!("{subject:.500}")).collect();
         match all.count() {
             0 => {}
             more => subjects.push(format!("and {more} more")),

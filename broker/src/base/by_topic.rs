@@ -28,7 +28,7 @@ pub(crate) fn by_topic<T>(named: impl IntoIterator<Item = (String, Uuid, i32, T)
         let known = &mut merged[topic].2;
         let position = *partitions.entry((topic, partition)).or_insert(known.len());
         match known.get_mut(position) {
-            Some(one) => one.1 = value,
+            Some(earlier) => earlier.1 = value,
             None => known.push((partition, value)),
         }
     }

@@ -67,8 +67,9 @@ impl Traffic {
         let own = node.identity().node_id;
         let mut rows = Vec::new();
         for topic in image.topics() {
-            let load =
-                |counters: &Counters| counters.as_flattened().iter().map(|one| one.load(Ordering::Relaxed)).collect();
+            let load = |counters: &Counters| {
+                counters.as_flattened().iter().map(|counter| counter.load(Ordering::Relaxed)).collect()
+            };
             let counted: Option<Vec<u64>> = self.0.read().get(&topic.id).map(load);
             if counted.is_some() || topic.partitions.iter().any(|partition| partition.has_replica_on(own)) {
                 rows.push((format!("topic=\"{}\"", topic.name), counted.unwrap_or_else(|| vec![0; METRICS.len()])));

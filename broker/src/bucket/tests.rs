@@ -44,7 +44,8 @@ fn once(operation: Operation, fault: Fault) -> impl FnMut(&Call) -> Fault {
 }
 
 async fn keys(bucket: &OpenBucket, folder: &str) -> Vec<String> {
-    let mut keys: Vec<String> = bucket.list(folder).await.expect("lists").into_iter().map(|one| one.key).collect();
+    let mut keys: Vec<String> =
+        bucket.list(folder).await.expect("lists").into_iter().map(|object| object.key).collect();
     keys.sort();
     keys
 }

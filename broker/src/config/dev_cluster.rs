@@ -16,7 +16,7 @@ impl RawConfig {
     pub fn dev_nodes(&self, count: u16) -> Result<Vec<Self>, ConfigError> {
         let peers = free_ports(count).map_err(|error| ConfigError::BadValue(format!("{count} nodes: {error}")))?;
         let nodes = (1..).zip(&peers).map(|(id, port)| format!("{id}={HOST}:{port}")).collect::<Vec<_>>().join(",");
-        let one = |position: u16| {
+        let node_at = |position: u16| {
             let mut given = self.clone();
             let id = position + 1;
             let dir = self.own.get("node.dir").map_or("highwater-data", String::as_str);
@@ -36,7 +36,7 @@ impl RawConfig {
             given.own.extend(own.map(|(key, value)| (key.to_owned(), value)));
             Ok(given)
         };
-        (0..count).map(one).collect()
+        (0..count).map(node_at).collect()
     }
 
     /// Returns an address with a higher port. Port 0 stays 0.

@@ -74,10 +74,12 @@ pub(super) struct ThisHost<'a> {
 
 /// Returns the listeners for clients.
 pub(super) fn for_clients(given: &RawConfig, this: &ThisHost<'_>) -> Result<Vec<KafkaListener>, ConfigError> {
-    let of_kafka: Vec<ListenerAddress> =
-        kafka_listeners(given, "listeners")?.into_iter().filter(|one| !is_for_peers(given, &one.name)).collect();
+    let of_kafka: Vec<ListenerAddress> = kafka_listeners(given, "listeners")?
+        .into_iter()
+        .filter(|listener| !is_for_peers(given, &listener.name))
+        .collect();
     let own = own_address(given, "node.kafka")?;
-    let secured = of_kafka.iter().find(|one| one.is_tls || one.has_login);
+    let secured = of_kafka.iter().find(|listener| listener.is_tls || listener.has_login);
     if let Some(secured) = secured
         && let Some((host, port)) = &own
         && !given.own.contains_key("tls.dir")
@@ -90,8 +92,8 @@ pub(super) fn for_clients(given: &RawConfig, this: &ThisHost<'_>) -> Result<Vec<
         )));
     }
     let is_of_node = own.is_some() || of_kafka.is_empty();
-    if !is_of_node && given.own.contains_key("tls.dir") && of_kafka.iter().all(|one| !one.is_tls) {
-        let names: Vec<&str> = of_kafka.iter().map(|one| one.name.as_str()).collect();
+    if !is_of_node && given.own.contains_key("tls.dir") && of_kafka.iter().all(|listener| !listener.is_tls) {
+        let names: Vec<&str> = of_kafka.iter().map(|listener| listener.name.as_str()).collect();
         return Err(ConfigError::BadValue(format!(
             "tls.dir (--tls) has no effect on the listeners {}, which have no TLS: remove listeners and use --kafka, or write SASL_SSL://",
             names.join(", ")
@@ -108,7 +110,7 @@ pub(super) fn for_clients(given: &RawConfig, this: &ThisHost<'_>) -> Result<Vec<
     let external = own_address(given, "node.external")?;
     if external.is_some()
         && of_directory.is_none()
-        && let Some(secured) = bound.iter().find(|one| one.is_tls || one.has_login)
+        && let Some(secured) = bound.iter().find(|listener| listener.is_tls || listener.has_login)
     {
         return Err(ConfigError::BadValue(format!(
             "node.external (--external) opens a port on every address, where clients would need neither the TLS nor the login \
@@ -119,9 +121,9 @@ pub(super) fn for_clients(given: &RawConfig, this: &ThisHost<'_>) -> Result<Vec<
     let advertised = advertised(given, &bound)?;
     let is_only = this.is_alone && bound.len() == 1 && external.is_none();
     let mut listeners: Vec<KafkaListener> = Vec::new();
-    for one in &bound {
-        let advertise = advertised.iter().find(|advertise| advertise.name == one.name);
-        let host = match advertise.map_or(one.host.as_str(), |advertise| &advertise.host) {
+    for listener in &bound {
+        let advertise = advertised.iter().find(|advertise| advertise.name == listener.name);
+        let host = match advertise.map_or(listener.host.as_str(), |advertise| &advertise.host) {
             "" => this.name,
             // Most likely this is a container with a published port, or a test. Nothing better than `localhost` is
             // known.
@@ -134,21 +136,21 @@ pub(super) fn for_clients(given: &RawConfig, this: &ThisHost<'_>) -> Result<Vec<
             }
             host => host,
         };
-        let bind = if one.host.is_empty() { EVERY_ADDRESS } else { &one.host };
+        let bind = if listener.host.is_empty() { EVERY_ADDRESS } else { &listener.host };
         listeners.push(KafkaListener {
-            name: one.name.clone(),
-            bind: joined(bind, one.port),
+            name: listener.name.clone(),
+            bind: joined(bind, listener.port),
             host: host.to_owned(),
             port: advertise.map(|advertise| advertise.port),
             follows_client: this.is_alone && is_this_host(host) && !given.own.contains_key("node.advertise"),
             tls: match &of_directory {
-                _ if !one.is_tls => None,
+                _ if !listener.is_tls => None,
                 Some(settings) if is_of_node => Some(settings.clone()),
-                _ => Some(tls::for_listener(given, &one.name, one.has_login)?),
+                _ => Some(tls::for_listener(given, &listener.name, listener.has_login)?),
             },
-            login: match one.has_login {
-                true if is_of_node => Some(security::login_of_node(given, &one.name)?),
-                true => Some(security::login(given, &one.name, one.is_tls)?),
+            login: match listener.has_login {
+                true if is_of_node => Some(security::login_of_node(given, &listener.name)?),
+                true => Some(security::login(given, &listener.name, listener.is_tls)?),
                 false => None,
             },
         });
@@ -156,12 +158,12 @@ pub(super) fn for_clients(given: &RawConfig, this: &ThisHost<'_>) -> Result<Vec<
     if let Some((host, port)) = external {
         check_reachable("node.external", &host)?;
         let address = joined(&host, port);
-        if bound.iter().any(|one| one.name == EXTERNAL) {
+        if bound.iter().any(|listener| listener.name == EXTERNAL) {
             return Err(ConfigError::BadValue(format!(
                 "node.external {address} is a listener named {EXTERNAL}, and listeners has one with this name: remove one of them"
             )));
         }
-        if let Some(other) = bound.iter().find(|one| one.port == port && port != 0) {
+        if let Some(other) = bound.iter().find(|listener| listener.port == port && port != 0) {
             return Err(ConfigError::BadValue(format!(
                 "node.external {address} and listener {} have the same port: give clients outside the nodes' network their own, \
                  because they get another address",
@@ -194,14 +196,16 @@ pub(crate) fn other_name(listener: &str) -> Option<&'static str> {
 
 /// Returns the address to listen on for peers, if Kafka's settings contain one.
 pub(super) fn for_peers(given: &RawConfig) -> Result<Option<String>, ConfigError> {
-    let found = kafka_listeners(given, "listeners")?.into_iter().find(|one| is_for_peers(given, &one.name));
-    if let Some(one) = found.as_ref().filter(|one| one.has_login && !one.is_tls) {
+    let found = kafka_listeners(given, "listeners")?.into_iter().find(|listener| is_for_peers(given, &listener.name));
+    if let Some(listener) = found.as_ref().filter(|listener| listener.has_login && !listener.is_tls) {
         return Err(ConfigError::BadValue(format!(
             "listener {} uses {SASL_PLAINTEXT}: nodes know each other by their certificates, not by passwords: use SSL or PLAINTEXT",
-            one.name
+            listener.name
         )));
     }
-    let bind = |one: ListenerAddress| joined(if one.host.is_empty() { EVERY_ADDRESS } else { &one.host }, one.port);
+    let bind = |listener: ListenerAddress| {
+        joined(if listener.host.is_empty() { EVERY_ADDRESS } else { &listener.host }, listener.port)
+    };
     Ok(found.map(bind))
 }
 
@@ -214,10 +218,10 @@ pub(super) fn own_hosts(given: &RawConfig) -> Result<Vec<String>, ConfigError> {
 /// Returns the value of `listeners` for a broker that sets only `advertised.listeners`: the same names and ports, on
 /// all addresses.
 pub(super) fn bound_where_advertised(advertised: &str) -> String {
-    let bound = |one: &str| match (one.split_once("://"), one.rsplit_once(':')) {
+    let bound = |entry: &str| match (entry.split_once("://"), entry.rsplit_once(':')) {
         (Some((name, _)), Some((_, port))) => format!("{name}://{EVERY_ADDRESS}:{port}"),
         // An invalid address is reported when it is parsed.
-        _ => one.to_owned(),
+        _ => entry.to_owned(),
     };
     advertised.split(',').map(str::trim).map(bound).collect::<Vec<_>>().join(",")
 }
@@ -228,14 +232,14 @@ fn advertised(given: &RawConfig, bound: &[ListenerAddress]) -> Result<Vec<Listen
         return Ok(vec![ListenerAddress::plain(&bound[0].name, host, port)]);
     }
     let mut advertised = kafka_listeners(given, "advertised.listeners")?;
-    advertised.retain(|one| !is_for_peers(given, &one.name));
-    for one in &advertised {
-        check_reachable("advertised.listeners", &one.host)?;
-        if bound.iter().all(|bound| bound.name != one.name) {
+    advertised.retain(|listener| !is_for_peers(given, &listener.name));
+    for listener in &advertised {
+        check_reachable("advertised.listeners", &listener.host)?;
+        if bound.iter().all(|bound| bound.name != listener.name) {
             let names: Vec<&str> = bound.iter().map(|bound| bound.name.as_str()).collect();
             return Err(ConfigError::BadValue(format!(
                 "advertised.listeners contains {}, which is not in listeners ({})",
-                one.name,
+                listener.name,
                 names.join(", ")
             )));
         }
@@ -273,25 +277,25 @@ fn kafka_listeners(given: &RawConfig, key: &str) -> Result<Vec<ListenerAddress>,
     let wrong = |reason: String| ConfigError::BadValue(format!("{key} {list}: {reason}"));
     let mut all: Vec<ListenerAddress> = Vec::new();
     for text in list.split(',').map(str::trim) {
-        let mut one = parse_listener(text).ok_or_else(|| wrong(format!("{text:?} is not NAME://HOST:PORT")))?;
-        match protocol(given, &one.name) {
+        let mut listener = parse_listener(text).ok_or_else(|| wrong(format!("{text:?} is not NAME://HOST:PORT")))?;
+        match protocol(given, &listener.name) {
             Some(protocol) if protocol == PLAINTEXT => {}
             Some(protocol) if [SSL, SASL_PLAINTEXT, SASL_SSL].contains(&protocol.as_str()) => {
-                one.is_tls = protocol.ends_with(SSL);
-                one.has_login = protocol.starts_with("SASL_");
+                listener.is_tls = protocol.ends_with(SSL);
+                listener.has_login = protocol.starts_with("SASL_");
             }
             Some(protocol) => {
                 let known = [PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL].join(", ");
-                return Err(wrong(format!("{} uses {protocol}, which is not a protocol: {known}", one.name)));
+                return Err(wrong(format!("{} uses {protocol}, which is not a protocol: {known}", listener.name)));
             }
             None => {
-                return Err(wrong(format!("listener.security.protocol.map has no protocol for {}", one.name)));
+                return Err(wrong(format!("listener.security.protocol.map has no protocol for {}", listener.name)));
             }
         }
-        if all.iter().any(|other| other.name == one.name) {
-            return Err(wrong(format!("two listeners have the name {}", one.name)));
+        if all.iter().any(|other| other.name == listener.name) {
+            return Err(wrong(format!("two listeners have the name {}", listener.name)));
         }
-        all.push(one);
+        all.push(listener);
     }
     Ok(all)
 }
@@ -330,7 +334,9 @@ fn check_protocol_map(given: &RawConfig, listeners: &[KafkaListener]) -> Result<
     if let Some(item) = map_items(given).find(|item| !item.contains(':')) {
         return Err(ConfigError::BadValue(format!("{PROTOCOL_MAP}: {item:?} is not NAME:PROTOCOL")));
     }
-    for KafkaListener { name, .. } in listeners.iter().filter(|one| one.tls.is_none() && one.login.is_none()) {
+    for KafkaListener { name, .. } in
+        listeners.iter().filter(|listener| listener.tls.is_none() && listener.login.is_none())
+    {
         if let Some(protocol) = protocol(given, name).filter(|protocol| protocol != PLAINTEXT) {
             return Err(ConfigError::BadValue(format!(
                 "{PROTOCOL_MAP} has {name}:{protocol}, which counts only for what listeners defines: add {name}://HOST:PORT \
@@ -362,7 +368,7 @@ fn of_peers(given: &RawConfig, is_wanted: fn(&str) -> bool) -> Option<String> {
 
 fn is_for_peers(given: &RawConfig, name: &str) -> bool {
     let names = given.kafka.get("controller.listener.names").map_or(CONTROLLER, String::as_str);
-    names.split(',').any(|one| one.trim().eq_ignore_ascii_case(name))
+    names.split(',').any(|listed| listed.trim().eq_ignore_ascii_case(name))
 }
 
 #[cfg(test)]

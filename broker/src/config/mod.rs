@@ -441,8 +441,9 @@ impl Config {
     fn log_unused_listeners(&self) {
         let peers = self.kafka_settings.get("controller.listener.names").map_or("CONTROLLER", String::as_str);
         let is_listener = |name: &str| {
-            let mut names = self.listeners.iter().map(|one| one.name.as_str()).chain(peers.split(',').map(str::trim));
-            names.any(|one| one.eq_ignore_ascii_case(name))
+            let mut names =
+                self.listeners.iter().map(|listener| listener.name.as_str()).chain(peers.split(',').map(str::trim));
+            names.any(|known| known.eq_ignore_ascii_case(name))
         };
         for key in self.kafka_settings.keys().filter(|key| listener_of(key).is_some_and(|name| !is_listener(name))) {
             tracing::warn!(setting = key, "ignoring a setting of a listener that does not exist; see listeners");
@@ -519,7 +520,9 @@ fn node_addresses(given: &RawConfig, id: Option<i32>) -> Result<NodeAddresses, C
         return Ok(NodeAddresses { node_id, nodes: Vec::new(), peer: None, future_peer, listeners });
     }
     let peer = peer?;
-    if let Some(taken) = listeners.iter().find(|one| !one.bind.ends_with(":0") && peer.as_ref() == Some(&one.bind)) {
+    if let Some(taken) =
+        listeners.iter().find(|listener| !listener.bind.ends_with(":0") && peer.as_ref() == Some(&listener.bind))
+    {
         return Err(ConfigError::BadValue(format!(
             "{} is used for clients ({}) and for other nodes: set another port in cluster.nodes, on all nodes",
             taken.bind, taken.name

@@ -64,7 +64,7 @@ impl<'a> OfListener<'a> {
     pub(super) fn list(&self, key: &str) -> Vec<&'a str> {
         let default = || find(table::BROKER, key).and_then(|def| def.default).unwrap_or_default();
         let value = self.get(key).unwrap_or_else(default);
-        value.split(',').map(str::trim).filter(|one| !one.is_empty()).collect()
+        value.split(',').map(str::trim).filter(|item| !item.is_empty()).collect()
     }
 
     /// Returns a secret, which may be in a file.

@@ -130,9 +130,9 @@ impl SecuritySettings {
     pub(crate) fn open_listeners<'a>(&self, listeners: &'a [KafkaListener]) -> impl Iterator<Item = &'a KafkaListener> {
         let is_open = self.has_acls && self.super_users.contains(ANONYMOUS);
         let needs_certificate = |tls: &TlsSettings| tls.client_auth == ClientAuth::Required;
-        listeners
-            .iter()
-            .filter(move |one| is_open && one.login.is_none() && !one.tls.as_ref().is_some_and(needs_certificate))
+        listeners.iter().filter(move |listener| {
+            is_open && listener.login.is_none() && !listener.tls.as_ref().is_some_and(needs_certificate)
+        })
     }
 
     /// Logs what makes ACLs pointless.
@@ -179,7 +179,7 @@ pub(super) fn login(given: &RawConfig, listener: &str, is_tls: bool) -> Result<L
     };
     let has_tokens = mechanisms.contains(&SaslMechanism::OauthBearer);
     let tokens = has_tokens.then(|| tokens(given, listener)).transpose()?;
-    let session_times = mechanisms.iter().filter_map(|one| session_time(&settings, *one).transpose());
+    let session_times = mechanisms.iter().filter_map(|mechanism| session_time(&settings, *mechanism).transpose());
     let session_times = session_times.collect::<Result<_, _>>().map_err(wrong)?;
     Ok(LoginSettings { mechanisms, users, tokens, session_times, accepts_certificates: false })
 }
@@ -203,7 +203,7 @@ fn session_time(
 }
 
 fn mechanism(name: &str) -> Result<SaslMechanism, String> {
-    let found = SaslMechanism::ALL.into_iter().find(|one| one.name().eq_ignore_ascii_case(name));
+    let found = SaslMechanism::ALL.into_iter().find(|mechanism| mechanism.name().eq_ignore_ascii_case(name));
     found.ok_or_else(|| {
         let kerberos = if name.eq_ignore_ascii_case("GSSAPI") { " (Kerberos)" } else { "" };
         let known = SaslMechanism::ALL.map(SaslMechanism::name).join(", ");
@@ -214,8 +214,9 @@ fn mechanism(name: &str) -> Result<SaslMechanism, String> {
 /// Rejects classes that would have to be loaded. Kafka's own do what Highwater does.
 fn check_classes(settings: &OfListener<'_>, mechanisms: &[SaslMechanism]) -> Result<(), String> {
     for key in LOGIN_CLASSES {
-        let mut classes =
-            mechanisms.iter().filter_map(|one| settings.of_mechanism(one.name(), key).or_else(|| settings.get(key)));
+        let mut classes = mechanisms
+            .iter()
+            .filter_map(|mechanism| settings.of_mechanism(mechanism.name(), key).or_else(|| settings.get(key)));
         if let Some(class) = classes.find(|class| !is_kafkas(class)) {
             return Err(format!("{key} {class} cannot be loaded, because there is no JVM here; remove it"));
         }

@@ -101,7 +101,7 @@ pub(super) fn tokens(given: &RawConfig, listener: &str) -> Result<TokenSettings,
     if issuer.is_none() && !is_allowed("sasl.oauthbearer.allow.unverified.issuer") {
         return Err(wrong(format!("set {ISSUER} to the iss of your identity provider's tokens")));
     }
-    let audiences = value(AUDIENCE).split(',').map(str::trim).filter(|one| !one.is_empty());
+    let audiences = value(AUDIENCE).split(',').map(str::trim).filter(|audience| !audience.is_empty());
     let audiences: Vec<String> = audiences.map(str::to_owned).collect();
     if audiences.is_empty() && !is_allowed("sasl.oauthbearer.allow.unverified.audience") {
         return Err(wrong(format!(

@@ -45,7 +45,8 @@ pub(super) fn check(given: &RawConfig, listeners: &[KafkaListener]) -> Result<()
     // The listeners of `tls.dir` take a password in place of a certificate.
     let are_all_of_directory = listeners.iter().all(is_of_directory);
     let has_authorizer = given.kafka.get("authorizer.class.name").is_some_and(|class| !class.trim().is_empty());
-    let has_users = has_authorizer || listeners.iter().any(|one| one.tls.is_some() || one.login.is_some());
+    let has_users =
+        has_authorizer || listeners.iter().any(|listener| listener.tls.is_some() || listener.login.is_some());
     for listener in listeners {
         let settings = OfListener::new(given, &listener.name);
         if let Some(class) = settings.get("principal.builder.class").filter(|class| has_users && !is_kafkas(class)) {

@@ -75,14 +75,14 @@ impl Activity {
             {
                 return Err("the caller reads slowly, and others wait for the memory that it holds");
             }
-            let patience = if port.memory.is_short() || port.probe_memory.is_short() {
+            let stall_limit = if port.memory.is_short() || port.probe_memory.is_short() {
                 SHORTAGE_STALL
             } else if progress.is_stream {
                 self.max_idle
             } else {
                 WRITE_STALL
             };
-            let is_overdue = now >= since + patience;
+            let is_overdue = now >= since + stall_limit;
             return if is_overdue {
                 Err("the caller does not read its answer")
             } else {

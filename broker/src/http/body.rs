@@ -74,7 +74,7 @@ pub(super) fn encoding(headers: &HeaderMap) -> Result<Compression, HttpError> {
     let codings = |name, plain: &str| {
         let lines = headers.get_all(name).iter().map(|line| String::from_utf8_lossy(line.as_bytes()).to_lowercase());
         let all = lines.collect::<Vec<_>>().join(",");
-        all.split(',').map(str::trim).filter(|one| !["", plain].contains(one)).collect::<Vec<_>>().join(", ")
+        all.split(',').map(str::trim).filter(|coding| !["", plain].contains(coding)).collect::<Vec<_>>().join(", ")
     };
     let transfer = codings(TRANSFER_ENCODING, "chunked");
     if !transfer.is_empty() {

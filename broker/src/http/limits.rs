@@ -75,7 +75,7 @@ pub(super) const EVENT_KEEPALIVE: Duration = Duration::from_secs(15);
 /// Tails of a node, the partitions that one may ask for, and how long its reader may hold it up before it skips records.
 pub(super) const TAILS: usize = 1000;
 pub(super) const TAIL_PARTITIONS: usize = 1000;
-pub(super) const TAIL_PATIENCE: Duration = Duration::from_secs(1);
+pub(super) const TAIL_SKIP_TIME: Duration = Duration::from_secs(1);
 /// Searches of a node, and the bytes of matches that wait in one of them for those of other partitions.
 pub(super) const SEARCHES: usize = 16;
 pub(super) const SEARCH_MATCH_BYTES: usize = 8 << 20;

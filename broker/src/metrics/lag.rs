@@ -107,20 +107,22 @@ pub(crate) fn write(page: &mut Page, shell: &Shell, groups: &GroupLags) {
     }
     let mut each = |name: &str, help: &str, value: &dyn Fn(&PartitionLag) -> Option<String>| {
         page.family(name, "gauge", help);
-        for one in &behind {
-            value(one).into_iter().for_each(|value| page.sample(name, &one.labels, value));
+        for lag in &behind {
+            value(lag).into_iter().for_each(|value| page.sample(name, &lag.labels, value));
         }
     };
-    each("kafka_consumergroup_current_offset", "Offset that the group has committed.", &|one| {
-        Some(one.committed.to_string())
+    each("kafka_consumergroup_current_offset", "Offset that the group has committed.", &|partition| {
+        Some(partition.committed.to_string())
     });
-    each("kafka_consumergroup_lag", "Records after the committed offset, without markers and aborted ones.", &|one| {
-        Some(one.lag?.records.to_string())
-    });
+    each(
+        "kafka_consumergroup_lag",
+        "Records after the committed offset, without markers and aborted ones.",
+        &|partition| Some(partition.lag?.records.to_string()),
+    );
     each(
         "highwater_consumergroup_lag_seconds",
         "Age of the oldest record that the group has not committed. 0 if there is none; missing if the record has no timestamp.",
-        &|one| Some(format!("{:.3}", one.seconds(now)?)),
+        &|partition| Some(format!("{:.3}", partition.seconds(now)?)),
     );
     page.family(
         "kafka_consumergroup_current_offset_sum",

@@ -31,32 +31,35 @@ fn write_partitions(page: &mut Page, shell: &Shell) {
     let image = shell.image();
     let mut led: Vec<(String, MirroredPartition)> = Vec::new();
     for topic in image.mirrors.topics().filter(|topic| topic.is_copied()) {
-        for one in shell.mirrors.progress.partitions(topic.uuid()) {
-            led.push((format!("mirror=\"{}\",{}", topic.mirror, labels(&topic.name, one.partition)), one));
+        for partition in shell.mirrors.progress.partitions(topic.uuid()) {
+            led.push((format!("mirror=\"{}\",{}", topic.mirror, labels(&topic.name, partition.partition)), partition));
         }
     }
 
-    page.each("highwater_mirror_lag_records", "The source's last known high watermark, minus ours.", &led, |one| {
-        (one.source_end >= 0).then(|| (one.source_end - one.copied_end).max(0))
-    });
+    page.each(
+        "highwater_mirror_lag_records",
+        "The source's last known high watermark, minus ours.",
+        &led,
+        |partition| (partition.source_end >= 0).then(|| (partition.source_end - partition.copied_end).max(0)),
+    );
     page.family("highwater_mirror_lag_seconds", "gauge", "Time since the source last reported an end that is copied.");
-    for (labels, one) in &led {
-        page.sample("highwater_mirror_lag_seconds", labels, one.lag_ms as f64 / 1000.0);
+    for (labels, partition) in &led {
+        page.sample("highwater_mirror_lag_seconds", labels, partition.lag_ms as f64 / 1000.0);
     }
     page.family("highwater_mirror_partition_state", "gauge", "1 for the state that a mirrored partition is in.");
-    for (labels, one) in &led {
-        page.sample("highwater_mirror_partition_state", &format!("{labels},state=\"{}\"", one.state), 1);
+    for (labels, partition) in &led {
+        page.sample("highwater_mirror_partition_state", &format!("{labels},state=\"{}\"", partition.state), 1);
     }
     page.family("highwater_mirror_copied_bytes_total", "counter", "Bytes that were copied since this node leads.");
-    for (labels, one) in &led {
-        page.sample("highwater_mirror_copied_bytes_total", labels, one.copied_bytes);
+    for (labels, partition) in &led {
+        page.sample("highwater_mirror_copied_bytes_total", labels, partition.copied_bytes);
     }
     page.family(
         "highwater_mirror_missed_offsets_total",
         "counter",
         "Offsets that the source deleted before they were copied.",
     );
-    for (labels, one) in &led {
-        page.sample("highwater_mirror_missed_offsets_total", labels, one.missed_offsets);
+    for (labels, partition) in &led {
+        page.sample("highwater_mirror_missed_offsets_total", labels, partition.missed_offsets);
     }
 }

@@ -95,7 +95,7 @@ fn write_partitions(page: &mut Page, shell: &Shell) {
     }
     let partitions = shell.node.partitions().into_iter();
     let replicas: Vec<(String, Arc<dyn Partition>)> =
-        partitions.map(|one| (labels(&one.key().topic, one.key().partition), one)).collect();
+        partitions.map(|replica| (labels(&replica.key().topic, replica.key().partition), replica)).collect();
     write_replicas(page, shell, &replicas);
     write_leadership(page, shell, &image, &replicas);
 }
@@ -107,23 +107,23 @@ fn labels(topic: &str, partition: i32) -> String {
 /// Writes metrics of the replicas on this node.
 fn write_replicas(page: &mut Page, shell: &Shell, replicas: &[(String, Arc<dyn Partition>)]) {
     let node_id = i64::from(shell.node.identity().node_id);
-    page.each("kafka_topic_partition_current_offset", "High watermark of the partition.", replicas, |one| {
-        Some(one.serving()?.view.high_watermark.0)
+    page.each("kafka_topic_partition_current_offset", "High watermark of the partition.", replicas, |replica| {
+        Some(replica.serving()?.view.high_watermark.0)
     });
-    page.each("kafka_topic_partition_oldest_offset", "Log start of the partition.", replicas, |one| {
-        Some(one.serving()?.view.log_start.0)
+    page.each("kafka_topic_partition_oldest_offset", "Log start of the partition.", replicas, |replica| {
+        Some(replica.serving()?.view.log_start.0)
     });
-    page.each("kafka_topic_partition_leader", "Node id of the partition's leader.", replicas, |one| {
-        one.serving().map(|_| node_id)
+    page.each("kafka_topic_partition_leader", "Node id of the partition's leader.", replicas, |replica| {
+        replica.serving().map(|_| node_id)
     });
     page.each(
         "highwater_partition_lost_page_cache",
         "1 if this replica has lost records that were acknowledged from the page cache (flush.mode=os).",
         replicas,
-        |one| Some(i64::from(Arc::clone(one).state().has_lost_records)),
+        |replica| Some(i64::from(Arc::clone(replica).state().has_lost_records)),
     );
-    page.each("highwater_log_bytes", "Size of the partition's segments here.", replicas, |one| {
-        i64::try_from(one.reader().bytes()).ok()
+    page.each("highwater_log_bytes", "Size of the partition's segments here.", replicas, |replica| {
+        i64::try_from(replica.reader().bytes()).ok()
     });
 }
 

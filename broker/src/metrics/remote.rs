@@ -60,24 +60,34 @@ fn write_bucket(page: &mut Page, bucket: &DescribedBucket, is_owned: bool, topic
 fn oldest_backup_ms(bucket: &DescribedBucket, topics: &[RemoteTopic]) -> i64 {
     let age = |age_ms: i64, led_ms: i64| if age_ms >= 0 { age_ms } else { led_ms.max(0) };
     let partitions = topics.iter().filter(|topic| topic.backup_interval_ms >= 0).flat_map(|topic| &topic.partitions);
-    let ages = partitions.filter(|one| !one.is_restoring).map(|one| age(one.backup_age_ms, one.led_ms));
+    let ages = partitions
+        .filter(|partition| !partition.is_restoring)
+        .map(|partition| age(partition.backup_age_ms, partition.led_ms));
     ages.fold(age(bucket.backup_age_ms, bucket.led_ms), i64::max)
 }
 
 fn write_partitions(page: &mut Page, topics: &[RemoteTopic]) {
     let mut tiered: Vec<(String, &RemotePartition)> = Vec::new();
     for topic in topics.iter().filter(|topic| topic.is_tiered) {
-        tiered.extend(topic.partitions.iter().map(|one| (labels(&topic.name, one.partition), one)));
+        tiered.extend(topic.partitions.iter().map(|partition| (labels(&topic.name, partition.partition), partition)));
     }
-    page.each("highwater_remote_bytes", "Size of the tiered segments.", &tiered, |one| Some(one.remote_bytes));
-    page.each("highwater_remote_objects", "Tiered segments.", &tiered, |one| Some(i64::from(one.objects)));
-    page.each("highwater_remote_waiting_bytes", "Size of the sealed segments that are not tiered.", &tiered, |one| {
-        Some(one.waiting_bytes)
+    page.each("highwater_remote_bytes", "Size of the tiered segments.", &tiered, |partition| {
+        Some(partition.remote_bytes)
     });
-    page.each("highwater_remote_waiting_seconds", "How long a segment has been ready for upload.", &tiered, |one| {
-        Some(one.waiting_ms.max(0) / 1000)
-    });
+    page.each("highwater_remote_objects", "Tiered segments.", &tiered, |partition| Some(i64::from(partition.objects)));
+    page.each(
+        "highwater_remote_waiting_bytes",
+        "Size of the sealed segments that are not tiered.",
+        &tiered,
+        |partition| Some(partition.waiting_bytes),
+    );
+    page.each(
+        "highwater_remote_waiting_seconds",
+        "How long a segment has been ready for upload.",
+        &tiered,
+        |partition| Some(partition.waiting_ms.max(0) / 1000),
+    );
 
-    let restoring = topics.iter().flat_map(|topic| &topic.partitions).filter(|one| one.is_restoring);
+    let restoring = topics.iter().flat_map(|topic| &topic.partitions).filter(|partition| partition.is_restoring);
     page.gauge("highwater_restoring_partitions", "Partitions led here that are being restored.", restoring.count());
 }

@@ -16,8 +16,8 @@ pub(crate) async fn collect(shell: &Shell) -> Vec<Description> {
 
 pub(crate) fn write(page: &mut Page, shell: &Shell, unfinished: &[Description]) {
     let now = shell.clock().wall.0;
-    let oldest = unfinished.iter().filter_map(|one| Some(one.started?.0)).fold(now, i64::min);
-    let (open, decided): (Vec<_>, Vec<_>) = unfinished.iter().partition(|one| one.is_ongoing());
+    let oldest = unfinished.iter().filter_map(|transaction| Some(transaction.started?.0)).fold(now, i64::min);
+    let (open, decided): (Vec<_>, Vec<_>) = unfinished.iter().partition(|transaction| transaction.is_ongoing());
     page.gauge("highwater_transactions_open", "Transactions that are neither committed nor aborted yet.", open.len());
     page.gauge(
         "highwater_transaction_oldest_seconds",
@@ -27,7 +27,7 @@ pub(crate) fn write(page: &mut Page, shell: &Shell, unfinished: &[Description]) 
     page.gauge(
         "highwater_transaction_markers_pending",
         "Markers of committed or aborted transactions that their partitions have not confirmed yet.",
-        decided.iter().map(|one| one.partitions.len()).sum::<usize>(),
+        decided.iter().map(|transaction| transaction.partitions.len()).sum::<usize>(),
     );
     page.counter(
         "highwater_hanging_transactions_aborted_total",

@@ -15,7 +15,7 @@ use crate::config::PeerAddress;
 /// Shortest time from the end of a lookup to the start of the next.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a connection waits for a lookup, if there is the result of an earlier one.
-const LOOKUP_PATIENCE: Duration = Duration::from_millis(100);
+const LOOKUP_WAIT: Duration = Duration::from_millis(100);
 
 type Lookup = Pin<Box<dyn Future<Output = io::Result<Vec<SocketAddr>>> + Send>>;
 
@@ -63,8 +63,8 @@ impl Resolver {
     pub(super) async fn addresses(&self) -> io::Result<Vec<SocketAddr>> {
         self.start_lookup_if_due();
         let mut known = self.known.subscribe();
-        let patience = if known.borrow().result.is_some() { LOOKUP_PATIENCE } else { Duration::MAX };
-        drop(timeout(patience, known.wait_for(|known| !known.is_running)).await);
+        let longest_wait = if known.borrow().result.is_some() { LOOKUP_WAIT } else { Duration::MAX };
+        drop(timeout(longest_wait, known.wait_for(|known| !known.is_running)).await);
         let result = known.borrow().result.clone();
         result.unwrap_or_else(|| Ok(Vec::new())).map_err(io::Error::other)
     }

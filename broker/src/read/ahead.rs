@@ -37,7 +37,8 @@ impl ReadAhead {
 impl ReadAheads {
     /// Waits if a slice is just being read ahead, so that it is not read twice.
     pub(super) async fn wait_for(&self, log: LogId, slice: &Slice) {
-        let found = self.0.lock().iter().find(|one| one.has_come_to(log, slice.first)).map(|one| one.reached.clone());
+        let found =
+            self.0.lock().iter().find(|read| read.has_come_to(log, slice.first)).map(|read| read.reached.clone());
         if let Some(mut reached) = found {
             // If it ends earlier, the caller reads the slice.
             drop(reached.wait_for(|reached| *reached >= slice.next).await);
@@ -47,8 +48,8 @@ impl ReadAheads {
     /// Registers a read, unless it is not needed or too many run.
     fn begin(&self, log: LogId, start: Offset) -> Option<watch::Sender<Offset>> {
         let mut running = self.0.lock();
-        running.retain(|one| one.reached.has_changed().is_ok());
-        if running.len() >= READ_AHEADS || running.iter().any(|one| one.has_come_to(log, start)) {
+        running.retain(|read| read.reached.has_changed().is_ok());
+        if running.len() >= READ_AHEADS || running.iter().any(|read| read.has_come_to(log, start)) {
             return None;
         }
         let (sender, reached) = watch::channel(start);

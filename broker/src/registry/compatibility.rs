@@ -85,7 +85,7 @@ fn compare(
     let mut steps = Steps::default();
     for Version { number, definition, .. } in versions {
         let referenced: usize =
-            sources::collect(registry, &definition.references)?.iter().map(|one| one.text.len()).sum();
+            sources::collect(registry, &definition.references)?.iter().map(|source| source.text.len()).sum();
         steps.take((definition.text.len() + referenced) / BYTES_PER_STEP).map_err(invalid_schema)?;
         let old = reader.shell.schemas.cache.parsed(registry, definition)?;
 

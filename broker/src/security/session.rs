@@ -128,7 +128,7 @@ impl Session {
     /// Whether the user that logged in still exists. A changed password does not end a session.
     fn is_valid(&self, image: &Image) -> bool {
         let Some(Login { user, proof: Proof::Password { credential, since }, .. }) = &self.login else { return true };
-        image.security.credentials.get(user, *credential).is_some_and(|one| one.since == *since)
+        image.security.credentials.get(user, *credential).is_some_and(|stored| stored.since == *since)
     }
 }
 

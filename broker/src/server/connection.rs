@@ -379,7 +379,7 @@ impl Connection {
 
     /// Whether another request may start. Small requests may have large responses, so these count as well.
     fn has_room(&self) -> bool {
-        let answers = self.pending.iter().map(|one| match &one.answer {
+        let answers = self.pending.iter().map(|pending| match &pending.answer {
             Answer::Ready(response) => response.len(),
             Answer::Preparing(_) | Answer::Pending(_) | Answer::ErrorOnly(_) => 0,
             Answer::Exclusive(_) | Answer::Reconnect => UNSENT_RESPONSE_BYTES,

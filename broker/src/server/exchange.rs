@@ -94,7 +94,7 @@ impl Exchange {
                 let first = ClientFirst::parse(message).map_err(|error| (None, error))?;
                 let image = shell.image();
                 let credential = image.security.credentials.get(&first.user, mechanism).cloned();
-                let proof = credential.as_ref().map(|one| password_proof(mechanism, one));
+                let proof = credential.as_ref().map(|credential| password_proof(mechanism, credential));
                 // A cluster without a secret has no users that could be told from others.
                 let secret = || image.security.secret.clone().unwrap_or(ClusterSecret([0; SECRET_BYTES]));
                 let credential =

@@ -235,8 +235,10 @@ impl<'a> Unfinished<'a> {
             return None;
         }
         if unfinished.values().map(VecDeque::len).sum::<usize>() >= HANDSHAKES {
-            let most =
-                unfinished.values_mut().max_by_key(|one| one.len()).filter(|one| one.len() > from_address + 1)?;
+            let most = unfinished
+                .values_mut()
+                .max_by_key(|of_address| of_address.len())
+                .filter(|of_address| of_address.len() > from_address + 1)?;
             most.pop_front()?.notify_one();
         }
         let ended = Arc::new(Notify::new());
@@ -249,7 +251,7 @@ impl Drop for Unfinished<'_> {
     fn drop(&mut self) {
         let mut unfinished = self.entrance.unfinished.lock();
         if let Some(of_address) = unfinished.get_mut(&self.address) {
-            of_address.retain(|one| !Arc::ptr_eq(one, &self.ended));
+            of_address.retain(|ended| !Arc::ptr_eq(ended, &self.ended));
             if of_address.is_empty() {
                 unfinished.remove(&self.address);
             }

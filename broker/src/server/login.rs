@@ -246,11 +246,11 @@ impl StartedLogin {
         mut reader: Reader,
     ) -> Result<Reply, FailedLogin> {
         let request = SaslHandshakeRequest::decode(&mut reader, header.version)?;
-        let mechanism = settings.mechanisms.iter().find(|one| one.name() == request.mechanism).copied();
+        let mechanism = settings.mechanisms.iter().find(|mechanism| mechanism.name() == request.mechanism).copied();
         let error = if mechanism.is_some() { ErrorCode::None } else { ErrorCode::UnsupportedSaslMechanism };
         let body = SaslHandshakeResponse {
             error_code: error.number(),
-            mechanisms: settings.mechanisms.iter().map(|one| one.name().to_owned()).collect(),
+            mechanisms: settings.mechanisms.iter().map(|mechanism| mechanism.name().to_owned()).collect(),
         };
         let response = encode(header, &body);
         match mechanism {

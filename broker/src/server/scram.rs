@@ -47,12 +47,12 @@ impl<'a> ClientFirst<'a> {
             return Err(LoginError::Malformed("channel binding is not supported"));
         }
         let mut attributes = bare.split(',');
-        let user = attributes.next().and_then(|one| one.strip_prefix("n="));
+        let user = attributes.next().and_then(|attribute| attribute.strip_prefix("n="));
         let user = user.and_then(name).ok_or(LoginError::Malformed("no valid user name"))?;
-        let nonce = attributes.next().and_then(|one| one.strip_prefix("r="));
+        let nonce = attributes.next().and_then(|attribute| attribute.strip_prefix("r="));
         let is_nonce = |nonce: &&str| !nonce.is_empty() && nonce.bytes().all(|byte| byte.is_ascii_graphic());
         let nonce = nonce.filter(is_nonce).ok_or(LoginError::Malformed("no valid nonce"))?;
-        if attributes.any(|one| one.eq_ignore_ascii_case("tokenauth=true")) {
+        if attributes.any(|attribute| attribute.eq_ignore_ascii_case("tokenauth=true")) {
             return Err(LoginError::Malformed("delegation tokens are not supported"));
         }
         match other_user {
@@ -90,11 +90,11 @@ impl Challenge {
         let (unproven, proof) =
             text(message)?.rsplit_once(",p=").ok_or(LoginError::Malformed("the last SCRAM message has no proof"))?;
         let mut attributes = unproven.split(',');
-        let header = attributes.next().and_then(|one| one.strip_prefix("c="));
+        let header = attributes.next().and_then(|attribute| attribute.strip_prefix("c="));
         if header != Some(&BASE64.encode(&self.header)) {
             return Err(LoginError::Malformed("another channel binding than in the first message"));
         }
-        let nonce = attributes.next().and_then(|one| one.strip_prefix("r=")).unwrap_or_default();
+        let nonce = attributes.next().and_then(|attribute| attribute.strip_prefix("r=")).unwrap_or_default();
         // librdkafka before 2.6.1 repeats its own part. Apache Kafka before 4.0 accepts that, too.
         if nonce != self.nonce && nonce.strip_prefix(self.client_nonce()) != Some(&self.nonce) {
             return Err(LoginError::Malformed("another nonce than in the first message"));

@@ -84,7 +84,7 @@ impl Banner {
     pub fn text(&self) -> String {
         let mut text = format!("highwater is ready: node {} of cluster {}\n", self.node_id, self.cluster_id);
         let mut line = |what: &str, value: &str| writeln!(text, "  {what:<15} {value}").expect("a text takes a line");
-        let has_outside = self.listeners.iter().any(|one| one.name == EXTERNAL);
+        let has_outside = self.listeners.iter().any(|listener| listener.name == EXTERNAL);
         for AdvertisedListener { name, address } in &self.listeners {
             match name.as_str() {
                 EXTERNAL => line("clients outside", address),

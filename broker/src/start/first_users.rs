@@ -49,7 +49,9 @@ async fn create_user(shell: &Arc<Shell>, user: &str, password: &Password) -> boo
         return false;
     }
     let password = password.clone();
-    let derived = spawn_blocking(move || ScramMechanism::ALL.map(|one| (one, credential(one, password.text()))));
+    let derived = spawn_blocking(move || {
+        ScramMechanism::ALL.map(|mechanism| (mechanism, credential(mechanism, password.text())))
+    });
     let Ok(derived) = derived.await else { return false };
     let edit = |(mechanism, credential): (ScramMechanism, _)| CredentialEdit {
         user: user.to_owned(),

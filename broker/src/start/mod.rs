@@ -321,7 +321,8 @@ fn accept_clients(
 }
 
 fn log_ready(banner: &Banner, node: &Node) {
-    let listeners: Vec<_> = banner.listeners.iter().map(|one| format!("{}://{}", one.name, one.address)).collect();
+    let listeners: Vec<_> =
+        banner.listeners.iter().map(|listener| format!("{}://{}", listener.name, listener.address)).collect();
     tracing::info!(
         node_id = banner.node_id,
         cluster_id = banner.cluster_id,

@@ -50,7 +50,8 @@ fn settings_in_use(config: &Config, KafkaPorts { sockets, advertised }: &KafkaPo
         socket.local_addr().map_or_else(|_| listener.bind.clone(), |address| format!("{}://{address}", listener.name))
     };
     let bound: Vec<String> = config.listeners.iter().zip(sockets).map(bound).collect();
-    let advertised = advertised.iter().map(|one| format!("{}://{}", one.name, joined(&one.host, one.port)));
+    let advertised =
+        advertised.iter().map(|listener| format!("{}://{}", listener.name, joined(&listener.host, listener.port)));
     let id = config.node_id.to_string();
     let dir = config.dir.display().to_string();
     let own = [

@@ -87,12 +87,12 @@ impl Certificates {
     }
 
     pub(crate) fn get(&self, settings: &TlsSettings) -> Option<Arc<Certificate>> {
-        self.0.iter().find(|one| one.settings == *settings).cloned()
+        self.0.iter().find(|certificate| certificate.settings == *settings).cloned()
     }
 
     /// Returns why new files are not used, for each certificate that has such files.
     pub(crate) fn unusable(&self) -> impl Iterator<Item = String> {
-        self.0.iter().filter_map(|one| one.last.lock().problem.clone())
+        self.0.iter().filter_map(|certificate| certificate.last.lock().problem.clone())
     }
 
     pub(crate) fn write_metrics(&self, page: &mut Page) {
@@ -101,18 +101,19 @@ impl Certificates {
         }
         let name = "highwater_tls_certificate_expiry_seconds";
         page.family(name, "gauge", "Unix time at which the certificates in a file expire.");
-        let expiries: BTreeMap<String, UnixTime> = self.0.iter().flat_map(|one| one.expiries()).collect();
+        let expiries: BTreeMap<String, UnixTime> =
+            self.0.iter().flat_map(|certificate| certificate.expiries()).collect();
         for (file, expiry) in expiries {
             page.sample(name, &format!("file=\"{file}\""), expiry.as_secs());
         }
-        let count = |one: &Arc<Certificate>| one.current.lock().authorities.len();
+        let count = |certificate: &Arc<Certificate>| certificate.current.lock().authorities.len();
         page.family(
             "highwater_tls_authorities",
             "gauge",
             "CAs that this node trusts: two while a new one replaces another.",
         );
         page.sample("highwater_tls_authorities", "", self.0.iter().map(count).max().unwrap_or_default());
-        let failures: u64 = self.0.iter().map(|one| one.failures.load(Ordering::Relaxed)).sum();
+        let failures: u64 = self.0.iter().map(|certificate| certificate.failures.load(Ordering::Relaxed)).sum();
         let name = "highwater_tls_reload_failures_total";
         page.family(name, "counter", "New certificates that could not be used. The log has the reasons.");
         page.sample(name, "", failures);
@@ -385,7 +386,7 @@ fn certified_key(
 
 fn allowed_versions(names: &[String]) -> Result<Vec<&'static SupportedProtocolVersion>, String> {
     let known = [("TLSv1.2", &rustls::version::TLS12), ("TLSv1.3", &rustls::version::TLS13)];
-    let is_allowed = |name: &str| names.iter().any(|one| one.eq_ignore_ascii_case(name));
+    let is_allowed = |name: &str| names.iter().any(|allowed| allowed.eq_ignore_ascii_case(name));
     let versions: Vec<_> = known.into_iter().filter(|(name, _)| is_allowed(name)).map(|(_, version)| version).collect();
     if versions.is_empty() {
         return Err(format!("ssl.enabled.protocols {}: TLSv1.2 and TLSv1.3 are supported", names.join(",")));
@@ -397,9 +398,10 @@ fn allowed_ciphers(names: &[String]) -> Result<CryptoProvider, String> {
     let mut provider = crypto_provider();
     // Java's names differ from these in the prefix of TLS 1.3 only.
     let java_name = |suite: rustls::CipherSuite| format!("{suite:?}").replace("TLS13_", "TLS_");
-    provider.cipher_suites.retain(|one| names.is_empty() || names.contains(&java_name(one.suite())));
+    provider.cipher_suites.retain(|suite| names.is_empty() || names.contains(&java_name(suite.suite())));
     if provider.cipher_suites.is_empty() {
-        let supported: Vec<String> = crypto_provider().cipher_suites.iter().map(|one| java_name(one.suite())).collect();
+        let supported: Vec<String> =
+            crypto_provider().cipher_suites.iter().map(|suite| java_name(suite.suite())).collect();
         return Err(format!("ssl.cipher.suites {}: supported are {}", names.join(","), supported.join(", ")));
     }
     Ok(provider)

@@ -126,9 +126,13 @@ fn with_message((code, message): (ErrorCode, String)) -> Failure {
 impl ChangeRequest for CreateAclsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
         let code = |at: usize| Some(response?.results.get(at)?.error_code);
-        let created = self.creations.iter().enumerate().map(|(at, one)| {
-            let detail = rule(one.permission_type, one.operation, &one.principal, &one.host);
-            change(acl_resource(one.resource_type, one.resource_pattern_type, &one.resource_name), detail, code(at))
+        let created = self.creations.iter().enumerate().map(|(at, creation)| {
+            let detail = rule(creation.permission_type, creation.operation, &creation.principal, &creation.host);
+            change(
+                acl_resource(creation.resource_type, creation.resource_pattern_type, &creation.resource_name),
+                detail,
+                code(at),
+            )
         });
         created.collect()
     }
@@ -137,12 +141,12 @@ impl ChangeRequest for CreateAclsRequest {
 impl ChangeRequest for DeleteAclsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
         let Some(response) = response else { return vec![change("cluster", "delete ACLs", None)] };
-        let failed = response.filter_results.iter().filter(|one| one.error_code != 0);
-        let failed = failed.map(|one| change("cluster", "delete ACLs", Some(one.error_code)));
-        let deleted = response.filter_results.iter().flat_map(|one| &one.matching_acls).map(|one| {
-            let rule = rule(one.permission_type, one.operation, &one.principal, &one.host);
-            let resource = acl_resource(one.resource_type, one.pattern_type, &one.resource_name);
-            change(resource, format!("delete {rule}"), Some(one.error_code))
+        let failed = response.filter_results.iter().filter(|result| result.error_code != 0);
+        let failed = failed.map(|result| change("cluster", "delete ACLs", Some(result.error_code)));
+        let deleted = response.filter_results.iter().flat_map(|result| &result.matching_acls).map(|acl| {
+            let rule = rule(acl.permission_type, acl.operation, &acl.principal, &acl.host);
+            let resource = acl_resource(acl.resource_type, acl.pattern_type, &acl.resource_name);
+            change(resource, format!("delete {rule}"), Some(acl.error_code))
         });
         failed.chain(deleted).collect()
     }

@@ -158,10 +158,11 @@ impl ChangeRequest for AlterClientQuotasRequest {
         }
 
         let changed = self.entries.iter().enumerate().map(|(at, entry)| {
-            let name =
-                |one: &asked::EntityData| format!("{}:{}", one.entity_type, one.entity_name.as_deref().unwrap_or("*"));
-            let operation = |one: &OpData| {
-                if one.remove { format!("remove {}", one.key) } else { format!("{}={}", one.key, one.value) }
+            let name = |entity: &asked::EntityData| {
+                format!("{}:{}", entity.entity_type, entity.entity_name.as_deref().unwrap_or("*"))
+            };
+            let operation = |op: &OpData| {
+                if op.remove { format!("remove {}", op.key) } else { format!("{}={}", op.key, op.value) }
             };
             let resource = entry.entity.iter().map(name).collect::<Vec<_>>().join(",");
             let detail = entry.ops.iter().map(operation).collect::<Vec<_>>().join(" ");

@@ -85,9 +85,9 @@ pub(crate) fn alter(
     request: AlterUserScramCredentialsRequest,
     actions: &mut Actions,
 ) -> Answer {
-    let removed = request.deletions.into_iter().map(|one| CredentialEdit {
-        user: one.name,
-        mechanism: one.mechanism,
+    let removed = request.deletions.into_iter().map(|deletion| CredentialEdit {
+        user: deletion.name,
+        mechanism: deletion.mechanism,
         credential: None,
         only_if_new: false,
     });
@@ -116,11 +116,11 @@ pub(crate) fn alter(
     })
 }
 
-fn upsertion(one: ScramCredentialUpsertion) -> CredentialEdit {
+fn upsertion(given: ScramCredentialUpsertion) -> CredentialEdit {
     // The controller rejects an unknown mechanism, whatever the keys are.
-    let mechanism = ScramMechanism::from_number(one.mechanism).unwrap_or(ScramMechanism::Sha256);
-    let credential = credential_of_salted(mechanism, &one.salted_password, one.salt.to_vec(), one.iterations);
-    CredentialEdit { user: one.name, mechanism: one.mechanism, credential: Some(credential), only_if_new: false }
+    let mechanism = ScramMechanism::from_number(given.mechanism).unwrap_or(ScramMechanism::Sha256);
+    let credential = credential_of_salted(mechanism, &given.salted_password, given.salt.to_vec(), given.iterations);
+    CredentialEdit { user: given.name, mechanism: given.mechanism, credential: Some(credential), only_if_new: false }
 }
 
 fn check(context: &RequestContext, operation: Operation) -> Result<(), Failure> {
@@ -130,10 +130,10 @@ fn check(context: &RequestContext, operation: Operation) -> Result<(), Failure> 
 
 impl ChangeRequest for AlterUserScramCredentialsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
-        let codes = codes(response, |all| all.results.iter().map(|one| (one.user.as_str(), one.error_code)));
+        let codes = codes(response, |all| all.results.iter().map(|result| (result.user.as_str(), result.error_code)));
         let code = |name: &str| codes.get(name).copied();
-        let deleted = self.deletions.iter().map(|one| (&one.name, "delete the password"));
-        let set = self.upsertions.iter().map(|one| (&one.name, "set the password"));
+        let deleted = self.deletions.iter().map(|deletion| (&deletion.name, "delete the password"));
+        let set = self.upsertions.iter().map(|upsertion| (&upsertion.name, "set the password"));
         deleted.chain(set).map(|(user, detail)| change(format!("user:{user}"), detail, code(user))).collect()
     }
 }

@@ -82,12 +82,15 @@ pub(crate) fn elect(context: &RequestContext, request: ElectLeadersRequest, _: &
     };
     let mut topics = match &request.topic_partitions {
         Some(topics) => by_topic(
-            topics.iter().flat_map(|one| one.partitions.iter().map(|index| (one.topic.as_str(), *index))).map(seek),
+            topics
+                .iter()
+                .flat_map(|named| named.partitions.iter().map(|index| (named.topic.as_str(), *index)))
+                .map(seek),
         ),
         None => by_topic(
             image
                 .topics()
-                .flat_map(|one| (0..).zip(&one.partitions).map(|(index, _)| (one.name.as_str(), index)))
+                .flat_map(|topic| (0..).zip(&topic.partitions).map(|(index, _)| (topic.name.as_str(), index)))
                 .map(seek),
         ),
     };
@@ -138,9 +141,9 @@ fn failed(request: &ElectLeadersRequest, version: i16, code: ErrorCode, message:
         error_code,
         error_message: Some(message.to_owned()),
     };
-    let topics = request.topic_partitions.iter().flatten().map(|one| ReplicaElectionResult {
-        topic: one.topic.clone(),
-        partition_result: one.partitions.iter().map(partition).collect(),
+    let topics = request.topic_partitions.iter().flatten().map(|named| ReplicaElectionResult {
+        topic: named.topic.clone(),
+        partition_result: named.partitions.iter().map(partition).collect(),
     });
     ElectLeadersResponse {
         error_code: if version > 0 { error_code } else { 0 },
@@ -170,7 +173,7 @@ fn choose_leader(
         if partition.has_majority(is_alive) {
             return Err(HAS_MAJORITY);
         }
-        return recoverable_replica(shell, partition).map(|one| to(one.raft_id)).ok_or(NO_LIVE_REPLICA);
+        return recoverable_replica(shell, partition).map(|replica| to(replica.raft_id)).ok_or(NO_LIVE_REPLICA);
     }
     if !shell.node.is_alive(first.node_id) {
         return Err(PREFERRED_OFFLINE);
@@ -202,7 +205,7 @@ async fn recover(shell: &Arc<Shell>, chosen: Vec<LeaderTransfer>, deadline: Inst
             }
         }
     }
-    let done = shell.node.when(move |node| chosen.iter().all(|one| is_done(node, one)));
+    let done = shell.node.when(move |node| chosen.iter().all(|election| is_done(node, election)));
     // Partitions whose replica does not lead by then get an error in the response.
     drop(tokio::time::timeout_at(deadline, done).await);
 }
@@ -238,8 +241,9 @@ impl ChangeRequest for ElectLeadersRequest {
         let detail =
             if self.election_type == 0 { "elect preferred leaders" } else { "elect leaders that may lack records" };
         let named = self.topic_partitions.iter().flatten();
-        let named =
-            named.map(|one| change(topic_resource(&one.topic), detail, response.map(|response| response.error_code)));
+        let named = named.map(|named_topic| {
+            change(topic_resource(&named_topic.topic), detail, response.map(|response| response.error_code))
+        });
         let all = self
             .topic_partitions
             .is_none()

@@ -41,7 +41,7 @@ impl ChangeRequest for UpdateFeaturesRequest {
         let code = response.map(|response| response.error_code);
         self.feature_updates
             .iter()
-            .map(|one| change("cluster", format!("{}={}", one.feature, one.max_version_level), code))
+            .map(|update| change("cluster", format!("{}={}", update.feature, update.max_version_level), code))
             .collect()
     }
 }

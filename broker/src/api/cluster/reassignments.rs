@@ -66,14 +66,14 @@ fn rejected(
     error_message: Option<String>,
 ) -> AlterPartitionReassignmentsResponse {
     let error_code = code.number();
-    let partition = |one: &ReassignablePartition| ReassignablePartitionResponse {
-        partition_index: one.partition_index,
+    let partition = |requested: &ReassignablePartition| ReassignablePartitionResponse {
+        partition_index: requested.partition_index,
         error_code,
         error_message: error_message.clone(),
     };
-    let topic = |one: &ReassignableTopic| ReassignableTopicResponse {
-        name: one.name.clone(),
-        partitions: one.partitions.iter().map(partition).collect(),
+    let topic = |requested: &ReassignableTopic| ReassignableTopicResponse {
+        name: requested.name.clone(),
+        partitions: requested.partitions.iter().map(partition).collect(),
     };
     let responses = request.topics.iter().map(topic).collect();
     AlterPartitionReassignmentsResponse { responses, error_message: error_message.clone(), ..failed(code) }
@@ -87,16 +87,19 @@ impl ChangeRequest for AlterPartitionReassignmentsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
         let codes = codes(response, |all| {
             all.responses.iter().flat_map(|topic| {
-                topic.partitions.iter().map(|one| ((&topic.name, one.partition_index), one.error_code))
+                topic
+                    .partitions
+                    .iter()
+                    .map(|partition| ((&topic.name, partition.partition_index), partition.error_code))
             })
         });
         let of_all = response.map(|response| response.error_code);
         let partitions =
-            self.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |one| (&topic.name, one)));
-        let moved = partitions.map(|(name, one)| {
-            let target = one.replicas.as_ref().map_or("cancel".to_owned(), |replicas| format!("to {replicas:?}"));
-            let detail = format!("move partition {}: {target}", one.partition_index);
-            change(topic_resource(name), detail, codes.get(&(name, one.partition_index)).copied().or(of_all))
+            self.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |partition| (&topic.name, partition)));
+        let moved = partitions.map(|(name, partition)| {
+            let target = partition.replicas.as_ref().map_or("cancel".to_owned(), |replicas| format!("to {replicas:?}"));
+            let detail = format!("move partition {}: {target}", partition.partition_index);
+            change(topic_resource(name), detail, codes.get(&(name, partition.partition_index)).copied().or(of_all))
         });
         moved.collect()
     }

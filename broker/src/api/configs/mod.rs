@@ -49,11 +49,11 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeConfigsRequest
 fn describe_resources(context: &RequestContext, request: &DescribeConfigsRequest) -> DescribeConfigsResponse {
     let image = context.shell.image();
     let rights = context.rights(&image);
-    let unknown = request.resources.iter().find(|one| !is_known(one.resource_type));
+    let unknown = request.resources.iter().find(|resource| !is_known(resource.resource_type));
     let results = request.resources.iter().map(|resource| {
         // As in Kafka, one unknown resource type rejects the whole request.
         let described = unknown
-            .map_or(Ok(()), |one| Err(unknown_resource_type(one.resource_type)))
+            .map_or(Ok(()), |resource| Err(unknown_resource_type(resource.resource_type)))
             .and_then(|()| entries(&rights, resource, request));
         let mut result = DescribeConfigsResult {
             resource_type: resource.resource_type,
@@ -159,8 +159,8 @@ fn entries(
 }
 
 fn only_set(def: &ConfigDef, own: &Settings, source: Source) -> Vec<ConfigValue> {
-    let one = |value: &String| ConfigValue { name: Some(def.name.to_owned()), value: Some(value.clone()), source };
-    own.get(def.name).map(one).into_iter().collect()
+    let single = |value: &String| ConfigValue { name: Some(def.name.to_owned()), value: Some(value.clone()), source };
+    own.get(def.name).map(single).into_iter().collect()
 }
 
 fn unknown_resource_type(number: i8) -> (ErrorCode, String) {
@@ -226,10 +226,10 @@ macro_rules! change_settings {
             });
 
             let mut test = BucketTest::default();
-            for (position, one) in request.resources.iter().enumerate() {
-                for config in &one.configs {
-                    let resource_type = one.resource_type;
-                    let resource = &*one.resource_name;
+            for (position, altered) in request.resources.iter().enumerate() {
+                for config in &altered.configs {
+                    let resource_type = altered.resource_type;
+                    let resource = &*altered.resource_name;
                     let name = &*config.name;
                     let Some(value) = config.value.as_deref() else { continue };
                     if !$is_set(config) {
@@ -239,11 +239,11 @@ macro_rules! change_settings {
                 }
             }
             test.before(context, actions, move |context, rejected, actions| {
-                answered.extend(rejected.take(&mut request.resources).into_iter().map(|one| $result {
+                answered.extend(rejected.take(&mut request.resources).into_iter().map(|resource| $result {
                     error_code: ErrorCode::InvalidConfig.number(),
                     error_message: Some(rejected.cause.clone()),
-                    resource_type: one.resource_type,
-                    resource_name: one.resource_name,
+                    resource_type: resource.resource_type,
+                    resource_name: resource.resource_name,
                 }));
                 $forward(context, request, answered, actions)
             })
@@ -262,7 +262,8 @@ macro_rules! change_settings {
                 return context.respond(&$response { responses: answered, ..$response::default() });
             }
             let resources = request.resources.iter();
-            let named: Vec<_> = resources.map(|one| (one.resource_type, one.resource_name.clone())).collect();
+            let named: Vec<_> =
+                resources.map(|resource| (resource.resource_type, resource.resource_name.clone())).collect();
             let request = Request::$variant(request, std::sync::Arc::clone(shell.node.static_config()));
             let reply = shell.ask_controller(request, CONTROLLER_WAIT, actions);
             let owned_context = context.clone();
@@ -354,12 +355,15 @@ impl ChangeRequest for AlterConfigsRequest {
         }
 
         let codes = codes(response, |all| {
-            all.responses.iter().map(|one| ((one.resource_type, &one.resource_name), one.error_code))
+            all.responses.iter().map(|result| ((result.resource_type, &result.resource_name), result.error_code))
         });
-        let changed = self.resources.iter().map(|one| {
-            let detail = format!("replace all: {}", settings(one.configs.iter().map(|one| (&one.name, &one.value))));
-            let resource = config_resource(one.resource_type, &one.resource_name);
-            change(resource, detail, codes.get(&(one.resource_type, &one.resource_name)).copied())
+        let changed = self.resources.iter().map(|altered| {
+            let detail = format!(
+                "replace all: {}",
+                settings(altered.configs.iter().map(|config| (&config.name, &config.value)))
+            );
+            let resource = config_resource(altered.resource_type, &altered.resource_name);
+            change(resource, detail, codes.get(&(altered.resource_type, &altered.resource_name)).copied())
         });
         changed.collect()
     }
@@ -372,20 +376,20 @@ impl ChangeRequest for IncrementalAlterConfigsRequest {
         }
 
         let codes = codes(response, |all| {
-            all.responses.iter().map(|one| ((one.resource_type, &one.resource_name), one.error_code))
+            all.responses.iter().map(|result| ((result.resource_type, &result.resource_name), result.error_code))
         });
-        let changed = self.resources.iter().map(|one| {
-            let configs = one.configs.iter().map(|config| {
+        let changed = self.resources.iter().map(|altered| {
+            let configs = altered.configs.iter().map(|config| {
                 let verb =
                     ["set", "reset", "append", "subtract"].get(usize::try_from(config.config_operation).unwrap_or(4));
                 let verb = verb.copied().unwrap_or("unknown");
                 format!("{verb} {}", settings(std::iter::once((&config.name, &config.value))))
             });
-            let resource = config_resource(one.resource_type, &one.resource_name);
+            let resource = config_resource(altered.resource_type, &altered.resource_name);
             change(
                 resource,
                 configs.collect::<Vec<_>>().join(", "),
-                codes.get(&(one.resource_type, &one.resource_name)).copied(),
+                codes.get(&(altered.resource_type, &altered.resource_name)).copied(),
             )
         });
         changed.collect()

@@ -143,7 +143,8 @@ pub(crate) fn delete(context: &RequestContext, request: DeleteGroupsRequest, act
 
 impl ChangeRequest for DeleteGroupsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
-        let codes = codes(response, |all| all.results.iter().map(|one| (one.group_id.as_str(), one.error_code)));
+        let codes =
+            codes(response, |all| all.results.iter().map(|result| (result.group_id.as_str(), result.error_code)));
         let code = |name: &str| codes.get(name).copied();
         self.groups_names.iter().map(|name| change(format!("group:{name}"), "delete", code(name))).collect()
     }

@@ -128,7 +128,7 @@ fn coordinator_partitions<'a>(
 fn answer(context: &RequestContext, request: &FindCoordinatorRequest) -> FindCoordinatorResponse {
     let image = context.shell.image();
     let rights = context.rights(&image);
-    let one = |key: &String| match look_up_coordinator(&rights, request.key_type, key) {
+    let look_up = |key: &String| match look_up_coordinator(&rights, request.key_type, key) {
         Ok(found) => Coordinator { key: key.clone(), ..found },
         Err((code, message)) => Coordinator {
             key: key.clone(),
@@ -140,10 +140,10 @@ fn answer(context: &RequestContext, request: &FindCoordinatorRequest) -> FindCoo
         },
     };
     if context.version >= BATCHED {
-        let coordinators = request.coordinator_keys.iter().map(one).collect();
+        let coordinators = request.coordinator_keys.iter().map(look_up).collect();
         return FindCoordinatorResponse { coordinators, ..FindCoordinatorResponse::default() };
     }
-    let Coordinator { node_id, host, port, error_code, error_message, .. } = one(&request.key);
+    let Coordinator { node_id, host, port, error_code, error_message, .. } = look_up(&request.key);
     // Kafka sends this text in these versions.
     let error_message = if error_code == 0 { Some("NONE".to_owned()) } else { error_message };
     FindCoordinatorResponse { node_id, host, port, error_code, error_message, ..FindCoordinatorResponse::default() }
@@ -198,7 +198,7 @@ fn substitute(shell: &Shell, image: &Image, topic: Uuid, partition: i32) -> Opti
     if is_offline {
         return None;
     }
-    let nodes = image.partition(topic, partition)?.replicas.iter().map(|one| one.node_id);
+    let nodes = image.partition(topic, partition)?.replicas.iter().map(|replica| replica.node_id);
     nodes
         .filter(|node_id| *node_id != shell.node.identity().node_id)
         .max_by_key(|node_id| shell.node.is_alive(*node_id))

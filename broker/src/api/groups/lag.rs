@@ -32,7 +32,13 @@ impl Lags {
         actions.run(&shell.notifiers);
         let answers = join_all(replies.into_iter().map(|reply| tokio::time::timeout(LAG_WAIT, reply))).await;
         let measured = answers.into_iter().flatten().flatten().flat_map(|lags| lags.lags);
-        Self(measured.filter_map(|one| Some((one.position?, Lag { records: one.records, since: one.since }))).collect())
+        Self(
+            measured
+                .filter_map(|measured| {
+                    Some((measured.position?, Lag { records: measured.records, since: measured.since }))
+                })
+                .collect(),
+        )
     }
 
     /// Returns the lag of a position that was given to [`Self::fetch`]. It may read from the disk.

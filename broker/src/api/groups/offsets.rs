@@ -66,11 +66,11 @@ pub(crate) fn commit_in_transaction(
         adds: version >= ADDS_PARTITION,
     };
     let topic = |topic: TxnOffsetCommitRequestTopic| {
-        let partitions = topic.partitions.into_iter().map(|one| OffsetCommitRequestPartition {
-            partition_index: one.partition_index,
-            committed_offset: one.committed_offset,
-            committed_leader_epoch: one.committed_leader_epoch,
-            committed_metadata: one.committed_metadata,
+        let partitions = topic.partitions.into_iter().map(|partition| OffsetCommitRequestPartition {
+            partition_index: partition.partition_index,
+            committed_offset: partition.committed_offset,
+            committed_leader_epoch: partition.committed_leader_epoch,
+            committed_metadata: partition.committed_metadata,
             ..OffsetCommitRequestPartition::default()
         });
         OffsetCommitRequestTopic { name: topic.name, topic_id: topic.topic_id, partitions: partitions.collect() }
@@ -85,10 +85,10 @@ pub(crate) fn commit_in_transaction(
     };
     let decided = decide_commit(context, commit, Some(transaction), actions);
     context.respond_later(async move {
-        let partition = |one: OffsetCommitResponsePartition| {
-            let is_unknown = version < KNOWS_ABORTABLE && one.error_code == ErrorCode::TransactionAbortable.number();
-            let error_code = if is_unknown { ErrorCode::InvalidTxnState.number() } else { one.error_code };
-            TxnOffsetCommitResponsePartition { partition_index: one.partition_index, error_code }
+        let partition = |result: OffsetCommitResponsePartition| {
+            let is_unknown = version < KNOWS_ABORTABLE && result.error_code == ErrorCode::TransactionAbortable.number();
+            let error_code = if is_unknown { ErrorCode::InvalidTxnState.number() } else { result.error_code };
+            TxnOffsetCommitResponsePartition { partition_index: result.partition_index, error_code }
         };
         let topics = decided.await.into_iter().map(|topic| TxnOffsetCommitResponseTopic {
             name: topic.name,
@@ -161,7 +161,7 @@ fn decide_commit(
         let all = topics.into_iter().flat_map(|topic| {
             let name = topic.name;
             let id = topic.topic_id;
-            topic.partitions.into_iter().map(move |one| (name.clone(), id, one.partition_index, one))
+            topic.partitions.into_iter().map(move |partition| (name.clone(), id, partition.partition_index, partition))
         });
         let topics = by_topic(all).into_iter().map(|(name, topic_id, partitions)| OffsetCommitResponseTopic {
             name,
@@ -367,7 +367,10 @@ pub(crate) fn delete_offsets(
         if response.error_code == 0 {
             let done = std::mem::take(&mut response.topics).into_iter().flat_map(|topic| {
                 let name = topic.name;
-                topic.partitions.into_iter().map(move |one| (name.clone(), one.partition_index, one.error_code))
+                topic
+                    .partitions
+                    .into_iter()
+                    .map(move |partition| (name.clone(), partition.partition_index, partition.error_code))
             });
             let rejected = rejected
                 .into_iter()
@@ -388,14 +391,17 @@ impl ChangeRequest for OffsetDeleteRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
         let codes = codes(response, |all| {
             all.topics.iter().flat_map(|topic| {
-                topic.partitions.iter().map(|one| ((&topic.name, one.partition_index), one.error_code))
+                topic
+                    .partitions
+                    .iter()
+                    .map(|partition| ((&topic.name, partition.partition_index), partition.error_code))
             })
         });
         let of_all = response.map(|response| response.error_code).filter(|code| *code != 0);
         let partitions = self
             .topics
             .iter()
-            .flat_map(|topic| topic.partitions.iter().map(move |one| (&topic.name, one.partition_index)));
+            .flat_map(|topic| topic.partitions.iter().map(move |partition| (&topic.name, partition.partition_index)));
         let deleted = partitions.map(|(name, index)| {
             let detail = format!("delete the offset of {name}-{index}");
             change(format!("group:{}", self.group_id), detail, of_all.or_else(|| codes.get(&(name, index)).copied()))

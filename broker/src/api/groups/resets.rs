@@ -17,9 +17,10 @@ pub(super) fn report(
     let by_name: HashMap<&str, _> = results.iter().map(|topic| (topic.name.as_str(), &topic.partitions)).collect();
     for topic in sent {
         let results = by_name.get(topic.name.as_str()).into_iter().copied().flatten();
-        let codes: HashMap<i32, i16> = results.map(|one| (one.partition_index, one.error_code)).collect();
-        let set = topic.partitions.iter().filter(|one| codes.get(&one.partition_index) == Some(&0));
-        let set: Vec<String> = set.map(|one| format!("{}:{}", one.partition_index, one.committed_offset)).collect();
+        let codes: HashMap<i32, i16> = results.map(|result| (result.partition_index, result.error_code)).collect();
+        let set = topic.partitions.iter().filter(|partition| codes.get(&partition.partition_index) == Some(&0));
+        let set: Vec<String> =
+            set.map(|partition| format!("{}:{}", partition.partition_index, partition.committed_offset)).collect();
         if !set.is_empty() {
             changes::report_reset(context, group, format!("set offsets of {} to {}", topic.name, set.join(" ")));
         }

@@ -240,7 +240,10 @@ impl ChangeRequest for AlterShareGroupOffsetsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
         let codes = codes(response, |all| {
             all.responses.iter().flat_map(|topic| {
-                topic.partitions.iter().map(|one| ((&topic.topic_name, one.partition_index), one.error_code))
+                topic
+                    .partitions
+                    .iter()
+                    .map(|partition| ((&topic.topic_name, partition.partition_index), partition.error_code))
             })
         });
         let of_all = response.map(|response| response.error_code).filter(|code| *code != 0);

@@ -8,13 +8,15 @@ use crate::shell::Shell;
 
 /// Whether enough replicas of a partition are available to elect a leader.
 pub(crate) fn has_majority(shell: &Shell, image: &Image, topic: Uuid, partition: i32) -> bool {
-    image.partition(topic, partition).is_some_and(|one| one.has_majority(|node_id| shell.node.is_alive(node_id)))
+    image
+        .partition(topic, partition)
+        .is_some_and(|partition| partition.has_majority(|node_id| shell.node.is_alive(node_id)))
 }
 
 /// Returns the first live replica with a complete log. It can continue alone if an operator allows that.
 pub(crate) fn recoverable_replica(shell: &Shell, partition: &Partition) -> Option<ReplicaId> {
-    let is_complete = |one: &&ReplicaId| !partition.joining.contains(&one.raft_id);
-    partition.replicas.iter().filter(is_complete).find(|one| shell.node.is_alive(one.node_id)).copied()
+    let is_complete = |replica: &&ReplicaId| !partition.joining.contains(&replica.raft_id);
+    partition.replicas.iter().filter(is_complete).find(|replica| shell.node.is_alive(replica.node_id)).copied()
 }
 
 /// Returns why a partition has no leader, and what to do. `None` if it has one.

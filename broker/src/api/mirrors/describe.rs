@@ -53,7 +53,7 @@ fn described(shell: &Shell, image: &Image, mirror: &Mirror, has_partitions: bool
         source_cluster_id: mirror.source_cluster_id.clone(),
         is_paused: mirror.is_paused,
         settings: settings::describe(mirror),
-        topics: image.mirrors.topics_of(&mirror.name).map(|one| topic(one)).collect(),
+        topics: image.mirrors.topics_of(&mirror.name).map(|mirrored| topic(mirrored)).collect(),
         findings: shell.mirrors.findings_of(mirror.uuid()).into_iter().map(finding).collect(),
     }
 }

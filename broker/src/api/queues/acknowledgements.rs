@@ -114,7 +114,7 @@ fn settlements(batches: &[Batch], may_renew: bool) -> Result<Vec<Settlement>, Qu
         previous = last;
 
         let mut next = first;
-        for same in types.chunk_by(|one, other| one == other) {
+        for same in types.chunk_by(|kind, other| kind == other) {
             let end = if types.len() == 1 { last } else { next.saturating_add_unsigned(same.len() as u64 - 1) };
             settlements.push(Settlement { first: next, last: end, verdict: verdict(same[0], may_renew)? });
             next = end.saturating_add(1);

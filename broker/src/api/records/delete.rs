@@ -24,7 +24,10 @@ pub(crate) fn handle(context: &RequestContext, request: DeleteRecordsRequest, ac
     let rights = context.rights(&image);
     let named = request.topics.into_iter().flat_map(|topic| {
         let name = topic.name;
-        topic.partitions.into_iter().map(move |one| (name.clone(), Uuid::nil(), one.partition_index, one.offset))
+        topic
+            .partitions
+            .into_iter()
+            .map(move |partition| (name.clone(), Uuid::nil(), partition.partition_index, partition.offset))
     });
     let mut topics = Vec::new();
     for (name, _, wanted) in by_topic(named) {
@@ -85,14 +88,18 @@ impl ChangeRequest for DeleteRecordsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
         let codes = codes(response, |all| {
             all.topics.iter().flat_map(|topic| {
-                topic.partitions.iter().map(|one| ((&topic.name, one.partition_index), one.error_code))
+                topic
+                    .partitions
+                    .iter()
+                    .map(|partition| ((&topic.name, partition.partition_index), partition.error_code))
             })
         });
         let partitions =
-            self.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |one| (&topic.name, one)));
-        let deleted = partitions.map(|(name, one)| {
-            let detail = format!("delete records of partition {} before {}", one.partition_index, one.offset);
-            change(topic_resource(name), detail, codes.get(&(name, one.partition_index)).copied())
+            self.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |partition| (&topic.name, partition)));
+        let deleted = partitions.map(|(name, partition)| {
+            let detail =
+                format!("delete records of partition {} before {}", partition.partition_index, partition.offset);
+            change(topic_resource(name), detail, codes.get(&(name, partition.partition_index)).copied())
         });
         deleted.collect()
     }

@@ -177,9 +177,10 @@ fn replica_offset(rights: &Rights<'_>, topic: &str, wanted: &ListOffsetsPartitio
     let reader = partition.reader();
     let offset = match wanted.timestamp {
         LATEST => reader.next_offset(),
-        EARLIEST => {
-            partition.manifest().filter(|one| !one.rows().is_empty()).map_or(reader.first_offset(), |one| one.log_start)
-        }
+        EARLIEST => partition
+            .manifest()
+            .filter(|manifest| !manifest.rows().is_empty())
+            .map_or(reader.first_offset(), |manifest| manifest.log_start),
         EARLIEST_LOCAL => reader.first_offset(),
         _ => return Err(ErrorCode::UnsupportedVersion),
     };
@@ -213,7 +214,8 @@ fn leader_offset(
         timestamp: -1,
         epoch: partition.epoch_of(offset).unwrap_or(serving.epoch).0,
     };
-    let tiered_to = || partition.manifest().filter(|one| !one.rows().is_empty()).map(|one| one.tiered_to);
+    let tiered_to =
+        || partition.manifest().filter(|manifest| !manifest.rows().is_empty()).map(|manifest| manifest.tiered_to);
     Ok(Lookup::Known(match wanted.timestamp {
         LATEST => FoundOffset { offset: offsets.end.0, timestamp: -1, epoch: serving.epoch.0 },
         EARLIEST => at(offsets.start),

@@ -25,7 +25,8 @@ pub(crate) fn handle(context: &RequestContext, request: OffsetForLeaderEpochRequ
     let may_grow = |partition: &Arc<dyn Partition>, wanted: &OffsetForLeaderPartition| {
         partition.serving().is_none_or(|serving| wanted.leader_epoch >= serving.epoch.0)
     };
-    let named = request.topics.iter().flat_map(|topic| topic.partitions.iter().map(|one| (&topic.topic, one)));
+    let named =
+        request.topics.iter().flat_map(|topic| topic.partitions.iter().map(|partition| (&topic.topic, partition)));
     let found = named.filter_map(|(topic, wanted)| {
         let partition = rights.partition(Operation::Describe, topic, Uuid::nil(), wanted.partition).ok()?;
         may_grow(&partition, wanted).then_some(partition)
@@ -36,7 +37,11 @@ pub(crate) fn handle(context: &RequestContext, request: OffsetForLeaderEpochRequ
         owned_context.shell.reads.confirm_leadership(&growing).await;
         let topics = request.topics.iter().map(|topic| OffsetForLeaderTopicResult {
             topic: topic.topic.clone(),
-            partitions: topic.partitions.iter().map(|one| answer(&owned_context, &topic.topic, one)).collect(),
+            partitions: topic
+                .partitions
+                .iter()
+                .map(|partition| answer(&owned_context, &topic.topic, partition))
+                .collect(),
         });
         OffsetForLeaderEpochResponse { topics: topics.collect(), ..OffsetForLeaderEpochResponse::default() }
     })

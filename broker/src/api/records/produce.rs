@@ -85,7 +85,7 @@ pub(crate) fn handle(context: &RequestContext, request: ProduceRequest, actions:
     let image = shell.image();
     let rights = context.rights(&image);
     let options = ProduceOptions::of(&rights, &request);
-    let records = request.topic_data.iter().flat_map(|topic| &topic.partition_data).flat_map(|one| &one.records);
+    let records = request.topic_data.iter().flat_map(|topic| &topic.partition_data).flat_map(|data| &data.records);
     let bytes: usize = records.map(BytesMut::len).sum();
     let throttle_time_ms = context.charge(QuotaKey::ProducerByteRate, bytes as f64);
     let named = request.topic_data.into_iter().flat_map(|topic| {
@@ -185,7 +185,7 @@ fn submit(
 fn map_partitions<T, U>(topics: ByTopic<T>, mut make: impl FnMut(&str, Uuid, i32, T) -> U) -> ByTopic<U> {
     let topics = topics.into_iter().map(|(name, id, partitions)| {
         let made =
-            partitions.into_iter().map(|(partition, one)| (partition, make(&name, id, partition, one))).collect();
+            partitions.into_iter().map(|(partition, data)| (partition, make(&name, id, partition, data))).collect();
         (name, id, made)
     });
     topics.collect()
@@ -215,7 +215,7 @@ impl ProduceOptions {
             other => Err((ErrorCode::InvalidRequiredAcks, format!("acks must be -1, 0 or 1, not {other}"))),
         };
         let partitions = request.topic_data.iter().flat_map(|topic| &topic.partition_data);
-        let headers = partitions.filter_map(|one| BatchHeader::decode(one.records.as_ref()?).ok());
+        let headers = partitions.filter_map(|data| BatchHeader::decode(data.records.as_ref()?).ok());
         let mut producers = headers.filter(BatchHeader::is_transactional).map(|header| header.producer_id);
         let first = producers.next();
         let may_use = |id: &&str| rights.may(Operation::Write, Resource::TransactionalId(id));

@@ -102,7 +102,10 @@ impl Rights<'_> {
         match self.context.is_limited {
             false => resource.operations(),
             true if !is_allowed(&Operation::Describe) => 0,
-            true => Operation::ALL.iter().filter(|one| is_allowed(one)).map(bit).sum::<i32>() & resource.operations(),
+            true => {
+                Operation::ALL.iter().filter(|operation| is_allowed(operation)).map(bit).sum::<i32>()
+                    & resource.operations()
+            }
         }
     }
 

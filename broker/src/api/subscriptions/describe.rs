@@ -28,7 +28,9 @@ pub(crate) fn handle(context: &RequestContext, request: DescribeSubscriptionsReq
             Some(names) if names.len() > DESCRIBED_SUBSCRIPTIONS => return too_many(names.len()),
             Some(names) => names.into_iter().map(|name| named(&rights, name, leader)).collect(),
             None => {
-                let visible = image.subscriptions().filter(|one| rights.may(Describe, Resource::Group(&one.name)));
+                let visible = image
+                    .subscriptions()
+                    .filter(|subscription| rights.may(Describe, Resource::Group(&subscription.name)));
                 visible.map(|subscription| described(subscription, leader)).collect()
             }
         };

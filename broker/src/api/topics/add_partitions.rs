@@ -78,11 +78,11 @@ impl ChangeRequest for CreatePartitionsRequest {
             return Vec::new();
         }
 
-        let codes = codes(response, |all| all.results.iter().map(|one| (one.name.as_str(), one.error_code)));
+        let codes = codes(response, |all| all.results.iter().map(|result| (result.name.as_str(), result.error_code)));
         let code = |name: &str| codes.get(name).copied();
         self.topics
             .iter()
-            .map(|one| change(topic_resource(&one.name), format!("partitions={}", one.count), code(&one.name)))
+            .map(|topic| change(topic_resource(&topic.name), format!("partitions={}", topic.count), code(&topic.name)))
             .collect()
     }
 }

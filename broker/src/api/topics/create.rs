@@ -141,13 +141,13 @@ impl ChangeRequest for CreateTopicsRequest {
             return Vec::new();
         }
 
-        let codes = codes(response, |all| all.topics.iter().map(|one| (one.name.as_str(), one.error_code)));
+        let codes = codes(response, |all| all.topics.iter().map(|result| (result.name.as_str(), result.error_code)));
         let code = |name: &str| codes.get(name).copied();
-        let created = self.topics.iter().map(|one| {
-            let configs = settings(one.configs.iter().map(|config| (&config.name, &config.value)));
+        let created = self.topics.iter().map(|topic| {
+            let configs = settings(topic.configs.iter().map(|config| (&config.name, &config.value)));
             let detail =
-                format!("create partitions={} replicas={} {configs}", one.num_partitions, one.replication_factor);
-            change(topic_resource(&one.name), detail.trim_end().to_owned(), code(&one.name))
+                format!("create partitions={} replicas={} {configs}", topic.num_partitions, topic.replication_factor);
+            change(topic_resource(&topic.name), detail.trim_end().to_owned(), code(&topic.name))
         });
         created.collect()
     }

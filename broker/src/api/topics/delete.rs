@@ -106,10 +106,12 @@ impl ChangeRequest for DeleteTopicsRequest {
             let name = |name: &Option<String>, id| name.clone().unwrap_or_else(|| format!("{id}"));
             let deleted = response.responses.iter();
             return deleted
-                .map(|one| change(topic_resource(&name(&one.name, one.topic_id)), "delete", Some(one.error_code)))
+                .map(|result| {
+                    change(topic_resource(&name(&result.name, result.topic_id)), "delete", Some(result.error_code))
+                })
                 .collect();
         }
-        let names = self.topics.iter().map(|one| one.name.clone().unwrap_or_else(|| one.topic_id.to_string()));
+        let names = self.topics.iter().map(|topic| topic.name.clone().unwrap_or_else(|| topic.topic_id.to_string()));
         names
             .chain(self.topic_names.iter().cloned())
             .map(|name| change(topic_resource(&name), "delete", None))

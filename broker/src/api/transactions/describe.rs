@@ -103,18 +103,19 @@ pub(crate) fn list(context: &RequestContext, request: ListTransactionsRequest, _
         let image = context_later.shell.image();
         let rights = context_later.rights(&image);
         // As in Kafka, ids without a transaction are old.
-        let age = |one: &Description| now.0.saturating_sub(one.started.map_or(-1, |started| started.0));
-        let is_wanted = |one: &Description| {
-            (!filters_states || known.iter().any(|state| state == one.state))
-                && (request.producer_id_filters.is_empty() || request.producer_id_filters.contains(&one.producer.id))
-                && (request.duration_filter < 0 || age(one) > request.duration_filter)
-                && pattern.as_ref().is_none_or(|pattern| pattern.is_match(one.id.as_bytes()))
-                && rights.may(Operation::Describe, Resource::TransactionalId(&one.id))
+        let age = |transaction: &Description| now.0.saturating_sub(transaction.started.map_or(-1, |started| started.0));
+        let is_wanted = |transaction: &Description| {
+            (!filters_states || known.iter().any(|state| state == transaction.state))
+                && (request.producer_id_filters.is_empty()
+                    || request.producer_id_filters.contains(&transaction.producer.id))
+                && (request.duration_filter < 0 || age(transaction) > request.duration_filter)
+                && pattern.as_ref().is_none_or(|pattern| pattern.is_match(transaction.id.as_bytes()))
+                && rights.may(Operation::Describe, Resource::TransactionalId(&transaction.id))
         };
-        let state = |one: Description| list_transactions_response::TransactionState {
-            transactional_id: one.id,
-            producer_id: one.producer.id,
-            transaction_state: one.state.to_owned(),
+        let state = |transaction: Description| list_transactions_response::TransactionState {
+            transactional_id: transaction.id,
+            producer_id: transaction.producer.id,
+            transaction_state: transaction.state.to_owned(),
         };
         ListTransactionsResponse {
             transaction_states: found.into_iter().filter(is_wanted).map(state).collect(),

@@ -76,11 +76,11 @@ impl ChangeRequest for WriteTxnMarkersRequest {
         let mut changes = Vec::new();
         for marker in &self.markers {
             let verb = if marker.transaction_result { "commit" } else { "abort" };
-            for one in &marker.topics {
-                changes.extend(one.partition_indexes.iter().map(|partition| {
+            for topic in &marker.topics {
+                changes.extend(topic.partition_indexes.iter().map(|partition| {
                     let detail =
                         format!("{verb} the transaction of producer {} in partition {partition}", marker.producer_id);
-                    change(topic_resource(&one.name), detail, codes.next())
+                    change(topic_resource(&topic.name), detail, codes.next())
                 }));
             }
         }

@@ -199,13 +199,13 @@ async fn add_to_one(
     };
     let code = known_code(code, context.version, ADD_KNOWS_FENCED);
     let result = |topic: &AddPartitionsToTxnTopic| {
-        let one = |partition: &i32| AddPartitionsToTxnPartitionResult {
+        let result_of = |partition: &i32| AddPartitionsToTxnPartitionResult {
             partition_index: *partition,
             partition_error_code: found(topic, *partition).err().unwrap_or(code).number(),
         };
         AddPartitionsToTxnTopicResult {
             name: topic.name.clone(),
-            results_by_partition: topic.partitions.iter().map(one).collect(),
+            results_by_partition: topic.partitions.iter().map(result_of).collect(),
         }
     };
     (code != RECONNECT).then(|| transaction.topics.iter().map(result).collect())
@@ -226,8 +226,8 @@ async fn decide(
         let request = Request::Add { id: shared, producer, partitions, renews_epoch: false };
         return ask(context, id, request).await.map(drop);
     }
-    for one in partitions {
-        let partition = (one.topic_id, one.partition);
+    for named in partitions {
+        let partition = (named.topic_id, named.partition);
         ask(context, id, Request::Verify { id: Arc::clone(&shared), producer, partition }).await?;
     }
     Ok(())

@@ -138,7 +138,9 @@ pub(super) async fn rights(caller: Caller, query: Query) -> Answer {
     let name = required(&query, "resource_name")?;
     let is_allowed =
         |operation| caller.shell.authorizer.decide(&image, &session, operation, kind, name) == Access::Allowed;
-    Ok(Json(Operation::ALL.iter().filter(|operation| is_allowed(**operation)).map(|one| one.name()).collect()))
+    Ok(Json(
+        Operation::ALL.iter().filter(|operation| is_allowed(**operation)).map(|operation| operation.name()).collect(),
+    ))
 }
 
 pub(super) async fn quotas(caller: Caller) -> Answer {

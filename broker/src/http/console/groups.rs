@@ -95,7 +95,7 @@ pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
     }
     // A partition without a commit has no lag, but may have unread records.
     let image = caller.shell.image();
-    for name in offsets.iter().map(|one| one.topic.as_str()).collect::<BTreeSet<_>>() {
+    for name in offsets.iter().map(|offset| offset.topic.as_str()).collect::<BTreeSet<_>>() {
         let count = image.topic(name).map_or(0, |topic| topic.partitions.len());
         partitions.extend((0..).take(count).map(|number| ((name, number), Default::default())));
     }
@@ -107,9 +107,9 @@ pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
     let partitions = partitions.iter().map(|((topic, partition), (offset, lag))| {
         json!({ "topic": topic, "partition": partition, "offset": offset, "records": lag.records, "ms": lag.ms })
     });
-    let members = group.members.iter().map(|one| {
+    let members = group.members.iter().map(|member| {
         json!({
-            "id": one.member, "instance": one.instance, "client": one.client, "host": one.host, "partitions": one.partitions,
+            "id": member.member, "instance": member.instance, "client": member.client, "host": member.host, "partitions": member.partitions,
         })
     });
     Ok(Json(json!({
@@ -141,7 +141,7 @@ pub(super) async fn preview_reset(caller: Caller, query: Query) -> Answer {
     let old = progress::load(&admin, group, is_share_group(&admin, group).await?).await?;
     let topics: BTreeSet<&str> = match query.get("topic") {
         Some(topic) => BTreeSet::from([topic]),
-        None => old.iter().map(|one| one.topic.as_str()).collect(),
+        None => old.iter().map(|offset| offset.topic.as_str()).collect(),
     };
     let mut new = Vec::new();
     for topic in topics {
@@ -153,7 +153,8 @@ pub(super) async fn preview_reset(caller: Caller, query: Query) -> Answer {
 
 /// Returns each new offset beside the old one.
 pub(super) fn preview_rows(old: &[Progress], new: &[CommittedOffset]) -> Value {
-    let old: BTreeMap<_, _> = old.iter().map(|one| ((&one.topic, one.partition), one.offset.to_string())).collect();
+    let old: BTreeMap<_, _> =
+        old.iter().map(|offset| ((&offset.topic, offset.partition), offset.offset.to_string())).collect();
     let row = |CommittedOffset { topic, partition, offset }: &CommittedOffset| json!({ "topic": topic, "partition": partition, "old": old.get(&(topic, *partition)), "offset": offset.to_string() });
     new.iter().map(row).collect()
 }

@@ -26,13 +26,13 @@ pub(super) async fn list(caller: Caller) -> Answer {
 
 pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
     let mirror = caller.client().await?.admin().describe_mirror(required(&query, "name")?).await?;
-    let findings = mirror.findings.iter().map(|one| {
-        json!({ "severity": mirror::severity(one.severity), "kind": one.kind, "name": one.name, "message": one.message })
+    let findings = mirror.findings.iter().map(|finding| {
+        json!({ "severity": mirror::severity(finding.severity), "kind": finding.kind, "name": finding.name, "message": finding.message })
     });
-    let settings = mirror.settings.iter().map(|one| {
-        let source = if one.is_default { "default" } else { "mirror" };
-        let value = one.value.as_deref().map(|value| if one.name.ends_with(".pem") { "(PEM text)" } else { value });
-        json!({ "name": one.name, "value": value, "source": source, "documentation": null, "is_secret": one.is_secret })
+    let settings = mirror.settings.iter().map(|setting| {
+        let source = if setting.is_default { "default" } else { "mirror" };
+        let value = setting.value.as_deref().map(|value| if setting.name.ends_with(".pem") { "(PEM text)" } else { value });
+        json!({ "name": setting.name, "value": value, "source": source, "documentation": null, "is_secret": setting.is_secret })
     });
 
     let mut answer = summary(&mirror);
@@ -45,10 +45,10 @@ pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
 }
 
 fn topic(topic: &MirroredTopic) -> Value {
-    let partitions = topic.partitions.iter().map(|one| {
+    let partitions = topic.partitions.iter().map(|partition| {
         json!({
-            "partition": one.partition, "state": mirror::partition_state(topic, one), "node": one.node, "lag": one.lag(),
-            "lag_ms": one.lag_ms, "copied_end": one.copied_end.map(|end| end.to_string()), "error": one.error,
+            "partition": partition.partition, "state": mirror::partition_state(topic, partition), "node": partition.node, "lag": partition.lag(),
+            "lag_ms": partition.lag_ms, "copied_end": partition.copied_end.map(|end| end.to_string()), "error": partition.error,
         })
     });
     let mut answer = json!(Progress::of_topic(topic));

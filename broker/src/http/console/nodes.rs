@@ -12,7 +12,8 @@ pub(super) async fn list(caller: Caller) -> Answer {
     let image = caller.shell.image();
     let nodes = found.nodes.iter().map(|node| {
         let listeners = image.brokers.get(&node.id).into_iter().flat_map(|broker| &broker.listeners);
-        let listeners = listeners.map(|one| json!({ "name": one.name, "address": joined(&one.host, one.port) }));
+        let listeners = listeners
+            .map(|listener| json!({ "name": listener.name, "address": joined(&listener.host, listener.port) }));
         json!({
             "id": node.id,
             "address": node.peer_address,
@@ -40,10 +41,10 @@ pub(super) async fn settings(caller: Caller, query: Query) -> Answer {
 }
 
 fn describe_moves(moves: &[PartitionMove]) -> Value {
-    let describe = |one: &PartitionMove| {
+    let describe = |planned: &PartitionMove| {
         json!({
-            "topic": one.partition.topic, "partition": one.partition.partition, "from": one.from, "to": one.to,
-            "bytes": one.bytes, "bytes_left": one.bytes_left, "is_running": one.is_running, "obstacle": one.obstacle,
+            "topic": planned.partition.topic, "partition": planned.partition.partition, "from": planned.from, "to": planned.to,
+            "bytes": planned.bytes, "bytes_left": planned.bytes_left, "is_running": planned.is_running, "obstacle": planned.obstacle,
         })
     };
     moves.iter().map(describe).collect()

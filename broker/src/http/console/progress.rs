@@ -53,8 +53,13 @@ pub(super) async fn load(admin: &Admin, group: &str, is_share: bool) -> highwate
             });
         }
     } else {
-        for one in admin.group_offsets(group).await? {
-            all.push(Progress { topic: one.topic, partition: one.partition, offset: one.offset, lag: LagSource::Log });
+        for committed in admin.group_offsets(group).await? {
+            all.push(Progress {
+                topic: committed.topic,
+                partition: committed.partition,
+                offset: committed.offset,
+                lag: LagSource::Log,
+            });
         }
     }
     Ok(all)
@@ -62,10 +67,13 @@ pub(super) async fn load(admin: &Admin, group: &str, is_share: bool) -> highwate
 
 /// Returns the lag of each.
 pub(super) async fn measure(caller: &Caller, all: &[&Progress]) -> Vec<Option<Lag>> {
-    let reported =
-        |one: &&Progress| ReportedOffset { topic: one.topic.clone(), partition: one.partition, committed: one.offset };
+    let reported = |progress: &&Progress| ReportedOffset {
+        topic: progress.topic.clone(),
+        partition: progress.partition,
+        committed: progress.offset,
+    };
     let in_logs = lag::measure(&caller.shell, all.iter().map(reported).collect()).await;
-    let lags = all.iter().zip(in_logs).map(|(one, in_log)| match one.lag {
+    let lags = all.iter().zip(in_logs).map(|(progress, in_log)| match progress.lag {
         LagSource::Log => in_log,
         LagSource::Queue(records) => Some(Lag { records: records?, since: in_log.and_then(|lag| lag.since) }),
     });

@@ -46,7 +46,8 @@ pub(super) async fn list(caller: Caller) -> Answer {
     };
     let mut missing: BTreeSet<String> = all.iter().flat_map(unanswered).collect();
     let deadline = Instant::now() + PART_WAIT;
-    let requests = all.iter().map(|one| part(deadline, "the lag of some", load_progress(&admin, &one.name)));
+    let requests =
+        all.iter().map(|subscription| part(deadline, "the lag of some", load_progress(&admin, &subscription.name)));
     let answers: Vec<_> = stream::iter(requests.collect::<Vec<_>>()).buffered(CONCURRENT_GROUPS).collect().await;
     let offsets: Vec<Vec<Progress>> =
         answers.into_iter().map(|answer| answer.map_err(|why| missing.insert(why)).unwrap_or_default()).collect();
@@ -75,16 +76,16 @@ pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
     let lags = progress::measure(&caller, &offsets.iter().collect::<Vec<_>>()).await;
 
     let mut partitions: BTreeMap<(&str, i32), (Option<i64>, Behind, Value)> = BTreeMap::new();
-    for (one, lag) in offsets.iter().zip(lags) {
-        let (offset, behind, _) = partitions.entry((&one.topic, one.partition)).or_default();
-        *offset = Some(one.offset);
+    for (progress, lag) in offsets.iter().zip(lags) {
+        let (offset, behind, _) = partitions.entry((&progress.topic, progress.partition)).or_default();
+        *offset = Some(progress.offset);
         behind.add(lag, caller.shell.clock().wall.0);
     }
-    for one in &subscription.partitions {
-        let (_, _, delivery) = partitions.entry((&one.topic, one.partition)).or_default();
+    for partition in &subscription.partitions {
+        let (_, _, delivery) = partitions.entry((&partition.topic, partition.partition)).or_default();
         *delivery = json!({
-            "node": one.node, "state": one.state.name(), "in_flight": one.in_flight, "last_error": one.last_error,
-            "last_error_time": one.last_error_ms,
+            "node": partition.node, "state": partition.state.name(), "in_flight": partition.in_flight, "last_error": partition.last_error,
+            "last_error_time": partition.last_error_ms,
         });
     }
     let partitions = partitions.iter().map(|((topic, partition), (offset, lag, delivery))| {
@@ -93,9 +94,9 @@ pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
             "ms": lag.ms, "delivery": delivery,
         })
     });
-    let settings = subscription.settings.iter().map(|one| {
-        let source = if one.is_default { "default" } else { "subscription" };
-        json!({ "name": one.name, "value": one.value, "source": source, "documentation": null, "is_secret": one.is_secret })
+    let settings = subscription.settings.iter().map(|setting| {
+        let source = if setting.is_default { "default" } else { "subscription" };
+        json!({ "name": setting.name, "value": setting.value, "source": source, "documentation": null, "is_secret": setting.is_secret })
     });
 
     let mut answer = summary(&subscription);

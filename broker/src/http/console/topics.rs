@@ -61,8 +61,10 @@ impl Logs {
             let Ok((offsets, dirs)) = answer.map_err(|why| logs.missing.insert(why)) else { continue };
             let ranges = offsets.chunks_exact(2).map(|ends| (ends[0].offset, ends[1].offset));
             logs.offsets.extend(partitions.iter().cloned().zip(ranges));
-            let sizes =
-                dirs.into_iter().flat_map(|dir| dir.replicas).map(|one| ((one.topic, one.partition), one.bytes));
+            let sizes = dirs
+                .into_iter()
+                .flat_map(|dir| dir.replicas)
+                .map(|replica| ((replica.topic, replica.partition), replica.bytes));
             logs.bytes.extend(sizes.filter(|(partition, _)| partitions.contains(partition)));
         }
         logs
@@ -98,7 +100,7 @@ pub(super) async fn list(caller: Caller) -> Answer {
     let logs = Logs::of(&caller, &admin, &topics).await;
     let describe = |topic: &Topic| {
         let keys = || topic.partitions.iter().map(|partition| (topic.name.clone(), partition.index));
-        let count = |has: fn(&Partition) -> bool| topic.partitions.iter().filter(|one| has(one)).count();
+        let count = |has: fn(&Partition) -> bool| topic.partitions.iter().filter(|partition| has(partition)).count();
         json!({
             "name": topic.name,
             "id": topic.id.to_string(),
@@ -225,10 +227,10 @@ pub(super) async fn settings_of(caller: &Caller, resource: &ConfigResource) -> A
 }
 
 pub(super) fn describe_settings(settings: Vec<ConfigEntry>) -> Json<Value> {
-    let settings = settings.into_iter().map(|one| {
+    let settings = settings.into_iter().map(|setting| {
         json!({
-            "name": one.name, "value": one.value, "source": one.source, "documentation": one.documentation,
-            "is_secret": one.is_sensitive,
+            "name": setting.name, "value": setting.value, "source": setting.source, "documentation": setting.documentation,
+            "is_secret": setting.is_sensitive,
         })
     });
     Json(settings.collect())

@@ -177,10 +177,11 @@ impl Reader {
         &self,
         partitions: &[TopicPartition],
         position: Position,
-        patience: Duration,
+        retry_time: Duration,
     ) -> Vec<Result<Located, HttpError>> {
-        let deadline = Instant::now() + patience;
-        let mut found: Vec<_> = partitions.iter().map(|one| Err(one.error(ErrorCode::LeaderNotAvailable))).collect();
+        let deadline = Instant::now() + retry_time;
+        let mut found: Vec<_> =
+            partitions.iter().map(|partition| Err(partition.error(ErrorCode::LeaderNotAvailable))).collect();
         loop {
             let mut by_leader: BTreeMap<i32, Vec<usize>> = BTreeMap::new();
             for (at, outcome) in found.iter_mut().enumerate().filter(|(_, outcome)| may_pass(outcome)) {
@@ -221,9 +222,9 @@ impl Reader {
     }
 
     async fn list_offsets(&self, leader: i32, led: &[TopicPartition], timestamp: i64) -> Vec<Result<i64, HttpError>> {
-        let topic = |one: &TopicPartition| {
-            let wanted = ListOffsetsPartition { partition_index: one.index, timestamp, ..Default::default() };
-            ListOffsetsTopic { name: one.topic.name.clone(), partitions: vec![wanted] }
+        let topic = |partition: &TopicPartition| {
+            let wanted = ListOffsetsPartition { partition_index: partition.index, timestamp, ..Default::default() };
+            ListOffsetsTopic { name: partition.topic.name.clone(), partitions: vec![wanted] }
         };
         let isolation_level = i8::from(self.reads_committed);
         let topics = led.iter().map(topic).collect();
@@ -234,12 +235,12 @@ impl Reader {
         };
         let mut answers = BTreeMap::new();
         for topic in &response.topics {
-            answers.extend(topic.partitions.iter().map(|one| ((&topic.name, one.partition_index), one)));
+            answers.extend(topic.partitions.iter().map(|answer| ((&topic.name, answer.partition_index), answer)));
         }
-        let offset = |one: &TopicPartition| {
-            let answer = answers.get(&(&one.topic.name, one.index));
-            let answer = answer.ok_or_else(|| one.error(ErrorCode::UnknownServerError))?;
-            one.check(answer.error_code).map(|()| answer.offset)
+        let offset = |partition: &TopicPartition| {
+            let answer = answers.get(&(&partition.topic.name, partition.index));
+            let answer = answer.ok_or_else(|| partition.error(ErrorCode::UnknownServerError))?;
+            partition.check(answer.error_code).map(|()| answer.offset)
         };
         led.iter().map(offset).collect()
     }
@@ -252,13 +253,13 @@ impl Reader {
         wait: Duration,
     ) -> Vec<Result<Chunk, HttpError>> {
         let max_bytes = i32::try_from(HTTP_CHUNK_BYTES).unwrap_or(i32::MAX);
-        let topic = |(one, offset): &(TopicPartition, i64)| {
-            let partition = one.index;
+        let topic = |(target, offset): &(TopicPartition, i64)| {
+            let partition = target.index;
             let fetch_offset = *offset;
             let partition_max_bytes = max_bytes;
             let partitions =
                 vec![FetchPartition { partition, fetch_offset, partition_max_bytes, ..Default::default() }];
-            FetchTopic { topic: one.topic.name.clone(), partitions, ..Default::default() }
+            FetchTopic { topic: target.topic.name.clone(), partitions, ..Default::default() }
         };
         let request = FetchRequest {
             max_wait_ms: i32::try_from(wait.as_millis()).unwrap_or(i32::MAX),
@@ -278,24 +279,26 @@ impl Reader {
         };
         let mut answers = BTreeMap::new();
         for topic in response.responses {
-            answers.extend(topic.partitions.into_iter().map(|one| ((topic.topic.clone(), one.partition_index), one)));
+            answers.extend(
+                topic.partitions.into_iter().map(|answer| ((topic.topic.clone(), answer.partition_index), answer)),
+            );
         }
         let has_records = answers.values().any(|data| !records(data).is_empty());
         let local_starts =
             if has_records { BTreeMap::new() } else { self.local_starts(leader, wanted, &answers).await };
-        let is_in_bucket = |one: &TopicPartition, from| {
-            local_starts.get(&(one.topic.id, one.index)).is_some_and(|start| from < *start)
+        let is_in_bucket = |partition: &TopicPartition, from| {
+            local_starts.get(&(partition.topic.id, partition.index)).is_some_and(|start| from < *start)
         };
-        let chunk = |(one, from): &(TopicPartition, i64)| {
-            let data = answers.remove(&(one.topic.name.clone(), one.index));
-            let data = data.ok_or_else(|| one.error(ErrorCode::UnknownServerError))?;
-            one.check(data.error_code)?;
+        let chunk = |(partition, from): &(TopicPartition, i64)| {
+            let data = answers.remove(&(partition.topic.name.clone(), partition.index));
+            let data = data.ok_or_else(|| partition.error(ErrorCode::UnknownServerError))?;
+            partition.check(data.error_code)?;
             let end = if self.reads_committed { data.last_stable_offset } else { data.high_watermark };
-            if records(&data).is_empty() && (has_records || is_in_bucket(one, *from)) {
+            if records(&data).is_empty() && (has_records || is_in_bucket(partition, *from)) {
                 // Others may have filled the response, or the block has not arrived yet.
                 return Ok(Chunk { batches: Vec::new(), offsets: *from..*from, bytes: 0, end });
             }
-            let batches = Batch::all(records(&data)).map_err(|_| one.error(ErrorCode::CorruptMessage))?;
+            let batches = Batch::all(records(&data)).map_err(|_| partition.error(ErrorCode::CorruptMessage))?;
             Ok(Chunk::new(batches, data.aborted_transactions.unwrap_or_default(), *from, end))
         };
         wanted.iter().map(chunk).collect()
@@ -309,29 +312,41 @@ impl Reader {
         wanted: &[(TopicPartition, i64)],
         answers: &BTreeMap<(String, i32), PartitionData>,
     ) -> BTreeMap<(Uuid, i32), i64> {
-        let is_behind = |(one, from): &&(TopicPartition, i64)| {
-            answers.get(&(one.topic.name.clone(), one.index)).is_some_and(|data| *from < data.last_stable_offset)
+        let is_behind = |(partition, from): &&(TopicPartition, i64)| {
+            answers
+                .get(&(partition.topic.name.clone(), partition.index))
+                .is_some_and(|data| *from < data.last_stable_offset)
         };
-        let behind: Vec<_> = wanted.iter().filter(is_behind).map(|(one, _)| one.clone()).collect();
+        let behind: Vec<_> = wanted.iter().filter(is_behind).map(|(partition, _)| partition.clone()).collect();
         if behind.is_empty() || !self.caller.shell.image().has_tiering() {
             return BTreeMap::new();
         }
         let starts = self.list_offsets(leader, &behind, EARLIEST_LOCAL).await.into_iter();
-        behind.iter().zip(starts).map(|(one, start)| ((one.topic.id, one.index), start.unwrap_or(i64::MAX))).collect()
+        behind
+            .iter()
+            .zip(starts)
+            .map(|(partition, start)| ((partition.topic.id, partition.index), start.unwrap_or(i64::MAX)))
+            .collect()
     }
 
     /// Fetches from one partition. Tries again for some time while its leader is missing, or waits for the bucket.
-    pub(super) async fn fetch_one(&self, one: &TopicPartition, from: i64, wait: Duration) -> Result<Chunk, HttpError> {
+    pub(super) async fn fetch_one(
+        &self,
+        partition: &TopicPartition,
+        from: i64,
+        wait: Duration,
+    ) -> Result<Chunk, HttpError> {
         let deadline = Instant::now() + wait + HTTP_LEADER_WAIT;
         let bucket_deadline = Instant::now() + HTTP_BUCKET_WAIT;
         loop {
-            let fetched = match self.leader(one) {
-                Ok(leader) => self.fetch(leader, &[(one.clone(), from)], wait).await.remove(0),
+            let fetched = match self.leader(partition) {
+                Ok(leader) => self.fetch(leader, &[(partition.clone(), from)], wait).await.remove(0),
                 Err(error) => Err(error),
             };
             if fetched.as_ref().is_ok_and(|chunk| chunk.offsets.end <= from && from < chunk.end) {
                 if Instant::now() >= bucket_deadline {
-                    let message = format!("{one}: offset {from} is in the bucket, and has not arrived yet: try again");
+                    let message =
+                        format!("{partition}: offset {from} is in the bucket, and has not arrived yet: try again");
                     return Err(HttpError::new(ErrorCode::KafkaStorageError, message));
                 }
             } else if !may_pass(&fetched) || Instant::now() >= deadline {
@@ -359,8 +374,8 @@ impl Reader {
     }
 
     /// Like [`Self::locate`], with what this node's replica knows to be committed. Waits for the disk.
-    pub(super) fn locate_here(&self, one: &TopicPartition, position: Position) -> Option<Located> {
-        let (replica, log) = self.replica(one)?;
+    pub(super) fn locate_here(&self, partition: &TopicPartition, position: Position) -> Option<Located> {
+        let (replica, log) = self.replica(partition)?;
         let Position::Time(time) = position else { return Some(Located::new(position, log, None)) };
         let offsets = Offset(log.start)..Offset(log.end);
         let found = self.caller.shell.reads.find_local_timestamp(&replica, offsets, Timestamp(time))?;
@@ -369,9 +384,9 @@ impl Reader {
 
     /// Reads from this node's replica, with the checks of a Fetch. Waits for the disk. Returns nothing if the leader has to
     /// answer, also with an error.
-    pub(super) async fn read_here(&self, one: &TopicPartition, offsets: Range<i64>) -> Option<Chunk> {
-        let (replica, log) = self.replica(one).filter(|(_, log)| log.contains(&offsets.start))?;
-        if !self.caller.allows(Operation::Read, ResourceType::Topic, &one.topic.name) {
+    pub(super) async fn read_here(&self, partition: &TopicPartition, offsets: Range<i64>) -> Option<Chunk> {
+        let (replica, log) = self.replica(partition).filter(|(_, log)| log.contains(&offsets.start))?;
+        if !self.caller.allows(Operation::Read, ResourceType::Topic, &partition.topic.name) {
             return None;
         }
 
@@ -387,17 +402,17 @@ impl Reader {
     }
 
     /// Returns the end of what may be read in this node's replica.
-    pub(super) fn end_here(&self, one: &TopicPartition) -> Option<i64> {
-        self.replica(one).map(|(_, log)| log.end)
+    pub(super) fn end_here(&self, partition: &TopicPartition) -> Option<i64> {
+        self.replica(partition).map(|(_, log)| log.end)
     }
 
     /// Returns a future that completes when this node's replica no longer ends at `end`, or stops serving. It never completes for a
     /// replica that is deleted.
-    pub(super) fn change_here(&self, one: &TopicPartition, end: i64) -> impl Future<Output = ()> + use<> {
+    pub(super) fn change_here(&self, partition: &TopicPartition, end: i64) -> impl Future<Output = ()> + use<> {
         let waiter = FetchWaiter::new(1, self.reads_committed);
-        self.replica(one).iter().for_each(|(replica, _)| replica.waiters().register(&waiter));
+        self.replica(partition).iter().for_each(|(replica, _)| replica.waiters().register(&waiter));
         // Records may have arrived before the waiter was registered.
-        let has_changed = self.end_here(one) != Some(end);
+        let has_changed = self.end_here(partition) != Some(end);
         async move {
             if !has_changed {
                 waiter.arrived().await;
@@ -406,8 +421,8 @@ impl Reader {
     }
 
     /// Returns this node's replica, and the offsets that may be read of it.
-    fn replica(&self, one: &TopicPartition) -> Option<(Arc<dyn Partition>, Range<i64>)> {
-        let replica = self.caller.shell.node.partition(one.topic.id, one.index)?;
+    fn replica(&self, partition: &TopicPartition) -> Option<(Arc<dyn Partition>, Range<i64>)> {
+        let replica = self.caller.shell.node.partition(partition.topic.id, partition.index)?;
         let offsets = read::readable(&replica.committed()?, self.isolation());
         Some((replica, offsets.start.0..offsets.end.0))
     }

@@ -179,35 +179,35 @@ impl Search {
 
     /// Returns the partition whose next match, or else whose next record, is the first in time.
     fn next_partition(&self) -> Option<usize> {
-        let rank = |one: &PartitionSearch| {
-            let timestamp = one.matches.front().map(|found| found.timestamp).or(one.timestamp);
+        let rank = |search: &PartitionSearch| {
+            let timestamp = search.matches.front().map(|found| found.timestamp).or(search.timestamp);
             let in_direction =
                 |time: i64| if self.direction == Direction::Forward { time } else { time.saturating_neg() };
-            (timestamp.map(in_direction), one.matches.is_empty())
+            (timestamp.map(in_direction), search.matches.is_empty())
         };
-        let unfinished = self.partitions.iter().enumerate().filter(|(_, one)| !one.is_finished());
-        unfinished.min_by_key(|(_, one)| rank(one)).map(|(at, _)| at)
+        let unfinished = self.partitions.iter().enumerate().filter(|(_, search)| !search.is_finished());
+        unfinished.min_by_key(|(_, search)| rank(search)).map(|(at, _)| at)
     }
 
     /// Reads and scans one chunk of a partition.
     async fn scan(&mut self, at: usize) -> Result<(), HttpError> {
         let mut room = SEARCH_MATCH_BYTES / self.partitions.len();
-        let one = &mut self.partitions[at];
-        if self.reader.topic(&one.partition.topic.name)?.id != one.partition.topic.id {
-            return Err(no_topic(&one.partition.topic.name));
+        let search = &mut self.partitions[at];
+        if self.reader.topic(&search.partition.topic.name)?.id != search.partition.topic.id {
+            return Err(no_topic(&search.partition.topic.name));
         }
-        let chunk = match one.read(&self.reader, self.direction).await {
+        let chunk = match search.read(&self.reader, self.direction).await {
             Ok(Some(chunk)) => chunk,
             Ok(None) => return Ok(()),
             Err(error) => {
-                self.events.named("failure", &one.partition.failure(&error));
-                self.total -= one.left.end - one.left.start;
-                one.left.end = one.left.start;
+                self.events.named("failure", &search.partition.failure(&error));
+                self.total -= search.left.end - search.left.start;
+                search.left.end = search.left.start;
                 return Ok(());
             }
         };
-        let partition = &one.partition;
-        let range = one.left.clone();
+        let partition = &search.partition;
+        let range = search.left.clone();
         let max = self.max - self.matched;
         let scan = Scan { partition, range, direction: self.direction, filter: &self.filter, max };
         let schemas = scan.find_schemas(&self.reader.caller, self.format, &chunk).await?;
@@ -215,26 +215,31 @@ impl Search {
         let scanned = scan.run_with(schemas, chunk, |decoded| {
             let json = self.format.json(&partition.topic.name, partition.index, &decoded);
             room = room.saturating_sub(json.len());
-            one.matches.push_back(Match { offset: decoded.record.offset, timestamp: decoded.record.timestamp, json });
+            search.matches.push_back(Match {
+                offset: decoded.record.offset,
+                timestamp: decoded.record.timestamp,
+                json,
+            });
             room > 0
         });
         if let Some(error) = scanned.failure {
             self.events.named("failure", &partition.failure(&error));
         }
         match self.direction {
-            Direction::Forward => one.left.start = scanned.position,
-            Direction::Backward => one.left.end = scanned.position,
+            Direction::Forward => search.left.start = scanned.position,
+            Direction::Backward => search.left.end = scanned.position,
         }
-        one.timestamp = scanned.timestamp.or(one.timestamp);
+        search.timestamp = scanned.timestamp.or(search.timestamp);
         self.bytes += scanned.bytes;
         self.undecoded += scanned.undecoded;
         Ok(())
     }
 
     fn progress(&self) -> Value {
-        let left: i64 = self.partitions.iter().map(|one| one.left.end - one.left.start).sum();
-        let unfinished = self.partitions.iter().filter(|one| !one.is_finished());
-        let cursor = Cursor::of(unfinished.map(|one| (&one.partition, one.position(self.direction)))).to_string();
+        let left: i64 = self.partitions.iter().map(|search| search.left.end - search.left.start).sum();
+        let unfinished = self.partitions.iter().filter(|search| !search.is_finished());
+        let cursor =
+            Cursor::of(unfinished.map(|search| (&search.partition, search.position(self.direction)))).to_string();
         let mut progress = json!({
             "scanned": self.total - left,
             "matched": self.matched,

@@ -36,7 +36,7 @@ use crate::http::events::{EventStream, Events, LAST_EVENT_ID, is_event_source};
 use crate::http::extract::{Query, header};
 use crate::http::limits::{
     EVENT_BYTES, HTTP_CHUNK_BYTES, HTTP_FETCH_WAIT, HTTP_LEADER_RETRY, HTTP_LEADER_WAIT, HTTP_RECORDS, TAIL_PARTITIONS,
-    TAIL_PATIENCE, TAILS,
+    TAIL_SKIP_TIME, TAILS,
 };
 use crate::http::ticket::ReadingCaller;
 
@@ -275,28 +275,28 @@ impl Tail {
 
     /// Decides the next step of a partition.
     fn place(&mut self, at: usize) -> Result<(), HttpError> {
-        let one = &mut self.partitions[at];
-        let leader = match self.reader.leader(&one.partition) {
-            _ if !one.is_due() || one.seek.is_some() => None,
+        let tail = &mut self.partitions[at];
+        let leader = match self.reader.leader(&tail.partition) {
+            _ if !tail.is_due() || tail.seek.is_some() => None,
             Ok(leader) => Some(leader),
-            Err(error) => one.note(Err(error), &mut self.events)?,
+            Err(error) => tail.note(Err(error), &mut self.events)?,
         };
-        let Some((leader, next)) = leader.zip(one.next) else {
+        let Some((leader, next)) = leader.zip(tail.next) else {
             self.pause(at);
             return Ok(());
         };
-        let Some(end) = self.reader.end_here(&one.partition) else {
+        let Some(end) = self.reader.end_here(&tail.partition) else {
             self.queued.entry(Lane { leader, waits: true }).or_default().push(at);
             return Ok(());
         };
 
         let is_certain = end == next && leader == self.reader.caller.shell.node.identity().node_id;
-        let is_doubted = std::mem::take(&mut one.is_doubted) && !is_certain || one.failure.is_some();
-        if is_doubted || self.behind.contains(&at) || end > next && !one.got_nothing {
+        let is_doubted = std::mem::take(&mut tail.is_doubted) && !is_certain || tail.failure.is_some();
+        if is_doubted || self.behind.contains(&at) || end > next && !tail.got_nothing {
             self.queued.entry(Lane { leader, waits: false }).or_default().push(at);
         } else if end == next {
             self.watched.insert(at);
-            self.watches.push(self.reader.change_here(&one.partition, end).map(move |()| at).boxed());
+            self.watches.push(self.reader.change_here(&tail.partition, end).map(move |()| at).boxed());
         } else {
             // The replica and its leader disagree, usually for a moment.
             self.pause(at);
@@ -315,7 +315,7 @@ impl Tail {
         // The first partitions may fill a response, so they take turns. Each keeps its own, because all lanes share the rounds.
         places.sort_by_key(|at| self.partitions[*at].last_first);
         self.partitions[places[0]].last_first = Some(round);
-        let start = |one: &PartitionTail| (one.partition.clone(), one.next.unwrap_or_default());
+        let start = |tail: &PartitionTail| (tail.partition.clone(), tail.next.unwrap_or_default());
         let wanted: Vec<_> = places.iter().map(|at| start(&self.partitions[*at])).collect();
         let wait = if lane.waits { HTTP_FETCH_WAIT } else { Duration::ZERO };
         let is_idle = lane.waits && !places.iter().any(|at| self.behind.contains(at));
@@ -353,19 +353,20 @@ impl Tail {
     }
 
     /// Looks up the positions that partitions have to go to.
-    async fn locate(&mut self, patience: Duration) -> Result<(), HttpError> {
+    async fn locate(&mut self, retry_time: Duration) -> Result<(), HttpError> {
         let mut seeks: BTreeMap<Position, Vec<usize>> = BTreeMap::new();
-        for (at, one) in self.unplaced.iter().map(|at| (*at, &self.partitions[*at])).filter(|(_, one)| one.is_due()) {
+        for (at, tail) in self.unplaced.iter().map(|at| (*at, &self.partitions[*at])).filter(|(_, tail)| tail.is_due())
+        {
             // An offset only needs the start and the end of the log, so all of them share a request.
             let shared = |seek| if let Position::Offset(_) = seek { Position::Earliest } else { seek };
-            one.seek.into_iter().for_each(|seek| seeks.entry(shared(seek)).or_default().push(at));
+            tail.seek.into_iter().for_each(|seek| seeks.entry(shared(seek)).or_default().push(at));
         }
         for (position, places) in seeks {
             let partitions: Vec<_> = places.iter().map(|at| self.partitions[*at].partition.clone()).collect();
-            for (at, located) in places.into_iter().zip(self.reader.locate(&partitions, position, patience).await) {
-                let one = &mut self.partitions[at];
-                if let Some(located) = one.note(located, &mut self.events)? {
-                    one.arrive(located, &mut self.events);
+            for (at, located) in places.into_iter().zip(self.reader.locate(&partitions, position, retry_time).await) {
+                let tail = &mut self.partitions[at];
+                if let Some(located) = tail.note(located, &mut self.events)? {
+                    tail.arrive(located, &mut self.events);
                     self.id_due = Some(Instant::now());
                 }
             }
@@ -376,24 +377,24 @@ impl Tail {
     /// Turns what was fetched from an offset into events.
     async fn take(&mut self, at: usize, from: i64, fetched: Result<Chunk, HttpError>) -> Result<(), HttpError> {
         self.unplaced.push(at);
-        let one = &mut self.partitions[at];
-        if one.next != Some(from) || one.seek.is_some() {
+        let tail = &mut self.partitions[at];
+        if tail.next != Some(from) || tail.seek.is_some() {
             return Ok(());
         }
         if fetched.as_ref().is_err_and(|error| error.code == ErrorCode::OffsetOutOfRange) {
-            one.seek = Some(Position::Offset(from));
+            tail.seek = Some(Position::Offset(from));
             return Ok(());
         }
-        let scan = Scan::forward(&one.partition, from, &self.filter, HTTP_RECORDS);
+        let scan = Scan::forward(&tail.partition, from, &self.filter, HTTP_RECORDS);
         let fetched = match fetched {
             Ok(chunk) => scan.find_schemas(&self.reader.caller, self.format, &chunk).await.map(|found| (chunk, found)),
             Err(error) => Err(error),
         };
-        let Some((chunk, schemas)) = one.note(fetched, &mut self.events)? else { return Ok(()) };
+        let Some((chunk, schemas)) = tail.note(fetched, &mut self.events)? else { return Ok(()) };
         let mut next = chunk.offsets.end;
         let end = chunk.end;
         if !chunk.batches.is_empty() {
-            let partition = one.partition.clone();
+            let partition = tail.partition.clone();
             let filter = Arc::clone(&self.filter);
             let format = self.format;
             let mut events = std::mem::take(&mut self.events);
@@ -416,8 +417,8 @@ impl Tail {
             (self.events, next) =
                 self.records.decode(self.reader.caller.memory.party(), chunk, has_schemas, decode).await?;
         }
-        one.next = Some(next);
-        one.got_nothing = next == from;
+        tail.next = Some(next);
+        tail.got_nothing = next == from;
         _ = if next < end { self.behind.insert(at) } else { self.behind.remove(&at) };
         if next != from {
             self.offsets_since_id = self.offsets_since_id.saturating_add(next - from);
@@ -433,10 +434,10 @@ impl Tail {
             self.waited = Duration::ZERO;
         }
         self.waited += stream.send(&mut self.events).await?;
-        if self.waited > TAIL_PATIENCE && !self.is_lossless {
+        if self.waited > TAIL_SKIP_TIME && !self.is_lossless {
             self.waited = Duration::ZERO;
-            for one in &mut self.partitions {
-                one.seek.get_or_insert(Position::Latest);
+            for tail in &mut self.partitions {
+                tail.seek.get_or_insert(Position::Latest);
             }
             self.stop_watching();
             self.unplaced.extend(std::mem::take(&mut self.queued).into_values().flatten());
@@ -456,7 +457,7 @@ impl Tail {
         if self.events.len() == 0 && self.is_event_source {
             self.events.named("position", &json!({}));
         }
-        let offsets = self.partitions.iter().map(|one| (&one.partition, one.next.unwrap_or(UNKNOWN)));
+        let offsets = self.partitions.iter().map(|tail| (&tail.partition, tail.next.unwrap_or(UNKNOWN)));
         self.events.id(&Cursor::of(offsets).to_string());
     }
 }

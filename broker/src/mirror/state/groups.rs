@@ -171,10 +171,12 @@ impl Pass<'_> {
                 let Some(before) = before.get(&id) else { continue };
                 let Some(after) = after.get(&id) else { continue };
                 for topic in answer.topics {
-                    for one in topic.partitions.iter().filter(|one| self.is_answered(&id, one.error_code)) {
-                        let key = (topic.topic_name.clone(), one.partition_index);
+                    for partition in
+                        topic.partitions.iter().filter(|partition| self.is_answered(&id, partition.error_code))
+                    {
+                        let key = (topic.topic_name.clone(), partition.partition_index);
                         let delayed = [before, after].map(|details| details.first_delayed.get(&key).copied());
-                        let offset = delayed.into_iter().flatten().fold(one.start_offset, i64::min);
+                        let offset = delayed.into_iter().flatten().fold(partition.start_offset, i64::min);
                         offsets.push(SourceOffset { topic: key.0, partition: key.1, offset, metadata: String::new() });
                     }
                 }
@@ -212,7 +214,10 @@ impl Pass<'_> {
         for (id, response) in ids.iter().zip(concurrently(requests).await) {
             let response = response?;
             if self.is_answered(id, response.error_code) {
-                let delayed = response.delayed.into_iter().map(|one| ((one.topic, one.partition), one.first_offset));
+                let delayed = response
+                    .delayed
+                    .into_iter()
+                    .map(|delayed| ((delayed.topic, delayed.partition), delayed.first_offset));
                 let origin = if response.is_http_queue { Origin::Http } else { Origin::Members };
                 groups.insert(id.clone(), QueueDetails { origin, first_delayed: delayed.collect() });
             }
@@ -246,8 +251,8 @@ async fn starts_in_kafka(client: &Client, broker: i32, ids: &[String]) -> Result
     let first = queue_starts(client, broker, ids, i16::MAX).await?;
     let mut drained = BTreeSet::new();
     for topic in first.iter().flat_map(|group| &group.topics) {
-        let partitions = topic.partitions.iter().filter(|one| one.lag == 0);
-        drained.extend(partitions.map(|one| (topic.topic_name.clone(), one.partition_index)));
+        let partitions = topic.partitions.iter().filter(|partition| partition.lag == 0);
+        drained.extend(partitions.map(|partition| (topic.topic_name.clone(), partition.partition_index)));
     }
     if drained.is_empty() {
         return Ok(first);
@@ -258,9 +263,11 @@ async fn starts_in_kafka(client: &Client, broker: i32, ids: &[String]) -> Result
 
     let mut groups = queue_starts(client, broker, ids, i16::MAX).await?;
     for topic in groups.iter_mut().flat_map(|group| &mut group.topics) {
-        for one in topic.partitions.iter_mut().filter(|one| one.lag == 0 && one.start_offset >= 0) {
-            if let Some(Ok(end)) = ends.get(&(topic.topic_name.clone(), one.partition_index)) {
-                one.start_offset = one.start_offset.max(end.offset);
+        for partition in
+            topic.partitions.iter_mut().filter(|partition| partition.lag == 0 && partition.start_offset >= 0)
+        {
+            if let Some(Ok(end)) = ends.get(&(topic.topic_name.clone(), partition.partition_index)) {
+                partition.start_offset = partition.start_offset.max(end.offset);
             }
         }
     }

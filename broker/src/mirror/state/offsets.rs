@@ -103,7 +103,7 @@ impl Pass<'_> {
     async fn in_local_topics(&self, client: &Client, groups: Vec<SourceGroup>) -> Result<Vec<SavedGroup>, String> {
         let image = self.shell.image();
         let used: BTreeSet<&str> =
-            groups.iter().flat_map(|group| &group.offsets).map(|one| one.topic.as_str()).collect();
+            groups.iter().flat_map(|group| &group.offsets).map(|offset| offset.topic.as_str()).collect();
         let own = image.mirrors.topics_of(&self.mirror.name).map(|own| own.name.as_str());
         let names: Vec<&str> = own.filter(|name| used.contains(name)).collect();
         if names.is_empty() {

@@ -105,20 +105,20 @@ impl Pass<'_> {
     async fn count_groups(&self, client: &Client, topics: &[Topic]) -> Result<usize, String> {
         let names: BTreeSet<&String> = topics.iter().map(|topic| &topic.name).collect();
         let mut groups = self.read_groups(client).await?;
-        groups.retain(|group| group.offsets.iter().any(|one| names.contains(&one.topic)));
+        groups.retain(|group| group.offsets.iter().any(|offset| names.contains(&offset.topic)));
         Ok(groups.len())
     }
 
     /// A former active site may still have its subscriptions.
     fn check_subscriptions(&self, topics: &[Topic]) {
         let names: BTreeSet<&String> = topics.iter().map(|topic| &topic.name).collect();
-        for one in self.shell.image().subscriptions().filter(|one| !one.is_paused) {
-            if let Some(topic) = one.topics.iter().find(|topic| names.contains(topic)) {
+        for subscription in self.shell.image().subscriptions().filter(|subscription| !subscription.is_paused) {
+            if let Some(topic) = subscription.topics.iter().find(|topic| names.contains(topic)) {
                 let message = format!(
                     "subscription {} would push all copied records of {topic}: pause or delete it here",
-                    one.name
+                    subscription.name
                 );
-                self.note(Severity::Blocking, FindingKind::Subscription, &one.name, &message);
+                self.note(Severity::Blocking, FindingKind::Subscription, &subscription.name, &message);
             }
         }
     }

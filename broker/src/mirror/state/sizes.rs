@@ -70,7 +70,7 @@ async fn offsets(client: &Client, topics: &[Topic], at: StartFrom) -> Result<ByP
         lookups.extend(topic.partitions.iter().map(|partition| (topic.name.clone(), partition.index, at)));
     }
     let listed = client.admin().list_offsets_each(&lookups).await?;
-    Ok(listed.into_iter().flatten().map(|one| ((one.topic, one.partition), one.offset)).collect())
+    Ok(listed.into_iter().flatten().map(|listed| ((listed.topic, listed.partition), listed.offset)).collect())
 }
 
 async fn local_starts(client: &Client, topics: &[Topic]) -> Result<ByPartition, Error> {
@@ -94,8 +94,9 @@ async fn local_starts(client: &Client, topics: &[Topic]) -> Result<ByPartition, 
             ListOffsetsRequest { replica_id: -1, topics: topics.collect(), ..ListOffsetsRequest::default() }
         };
         for topic in call(client, Target::Broker(leader), i16::MAX, request).await?.topics {
-            let answered = topic.partitions.iter().filter(|one| one.error_code == 0);
-            starts.extend(answered.map(|one| ((topic.name.clone(), one.partition_index), one.offset)));
+            let answered = topic.partitions.iter().filter(|partition| partition.error_code == 0);
+            starts
+                .extend(answered.map(|partition| ((topic.name.clone(), partition.partition_index), partition.offset)));
         }
     }
     Ok(starts)

@@ -101,7 +101,7 @@ impl Pass<'_> {
 
         let mut topics: Vec<Topic> = metadata.topics.into_values().filter(|topic| is_wanted(&topic.name)).collect();
         topics.retain(|topic| !topic.partitions.is_empty() && self.fits(&image, topic));
-        topics.sort_by(|one, other| one.name.cmp(&other.name));
+        topics.sort_by(|left, other| left.name.cmp(&other.name));
         Ok(topics)
     }
 

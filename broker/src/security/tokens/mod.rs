@@ -40,12 +40,12 @@ impl TokenCheckers {
     }
 
     pub(crate) fn get(&self, settings: &TokenSettings) -> Option<&TokenChecker> {
-        self.0.iter().find(|one| one.0.settings == *settings)
+        self.0.iter().find(|checker| checker.0.settings == *settings)
     }
 
     /// Starts the tasks that keep the keys up to date.
     pub(crate) fn start(&self) -> impl Iterator<Item = JoinHandle<()>> {
-        self.0.iter().map(|one| tokio::spawn(Arc::clone(&one.0).keep_current()))
+        self.0.iter().map(|checker| tokio::spawn(Arc::clone(&checker.0).keep_current()))
     }
 }
 
@@ -78,10 +78,10 @@ impl TokenSettings {
         if self.issuer.is_some() && claims.get("iss").and_then(Value::as_str) != self.issuer.as_deref() {
             return Err(differs(claims, "iss", "sasl.oauthbearer.expected.issuer"));
         }
-        let is_expected = |one: &Value| self.audiences.iter().any(|audience| one == audience);
+        let is_expected = |claimed: &Value| self.audiences.iter().any(|audience| claimed == audience);
         let is_for_us = match claims.get("aud") {
             Some(Value::Array(all)) => all.iter().any(is_expected),
-            one => one.is_some_and(is_expected),
+            single => single.is_some_and(is_expected),
         };
         if !is_for_us && !self.audiences.is_empty() {
             return Err(differs(claims, "aud", "sasl.oauthbearer.expected.audience"));

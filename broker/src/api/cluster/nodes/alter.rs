@@ -67,13 +67,13 @@ async fn operate(shell: &Arc<Shell>, request: &AlterNodesRequest) -> Result<Vec<
         None => return Err(invalid(format!("unknown operation {}: upgrade the nodes", request.operation))),
     };
     let image = shell.image();
-    let planned = |one: &Move| {
+    let planned = |planned_move: &Move| {
         Some(PlannedMove {
-            topic: image.topic_by_id(one.partition_id().0)?.name.clone(),
-            partition: one.partition,
-            source_nodes: one.from.clone(),
-            target_nodes: one.to.clone(),
-            bytes: signed(one.replica_bytes.saturating_mul(one.receivers().count() as u64)),
+            topic: image.topic_by_id(planned_move.partition_id().0)?.name.clone(),
+            partition: planned_move.partition,
+            source_nodes: planned_move.from.clone(),
+            target_nodes: planned_move.to.clone(),
+            bytes: signed(planned_move.replica_bytes.saturating_mul(planned_move.receivers().count() as u64)),
         })
     };
     let moves = match &operation {
@@ -120,7 +120,7 @@ impl ChangeRequest for AlterNodesRequest {
             let what = |index: i32| format!("{verb} partition {index} on broker {}", self.node_id);
             self.partitions
                 .iter()
-                .map(|one| change(format!("topic:{}", one.topic), what(one.partition), code))
+                .map(|named| change(format!("topic:{}", named.topic), what(named.partition), code))
                 .collect()
         };
         vec![match NodeOperation::from_number(self.operation) {

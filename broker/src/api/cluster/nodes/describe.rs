@@ -104,10 +104,10 @@ fn nodes(node: &Node, image: &Image, usage: &BTreeMap<i32, NodeUsage>) -> Vec<De
     let could_lead = |node_id: i32| node.is_alive(node_id) && operations.mode(node_id) == Mode::Active;
     for (topic, partition) in partitions(image) {
         for replica in partition.replicas.iter().chain(&partition.leaving) {
-            if let Some(one) = nodes.get_mut(&replica.node_id)
+            if let Some(described) = nodes.get_mut(&replica.node_id)
                 && !partition.lost.contains(&replica.raft_id)
             {
-                one.replicas += 1;
+                described.replicas += 1;
             }
         }
         if let Some(leader) = leader(node, topic, partition).and_then(|leader| nodes.get_mut(&leader)) {
@@ -159,19 +159,19 @@ fn moves(node: &Node, image: &Image, usage: &BTreeMap<i32, NodeUsage>) -> Vec<De
     }
     let described = |(topic, partition): (&Topic, &Partition)| {
         let id = (topic.id, partition.index);
-        let waiting = image.operations.moves.get(&id).filter(|one| one.is_waiting(image));
-        let (one, receivers): (Move, Vec<i32>) = match waiting {
-            Some(one) => (one.clone(), one.receivers().collect()),
+        let waiting = image.operations.moves.get(&id).filter(|planned| planned.is_waiting(image));
+        let (planned, receivers): (Move, Vec<i32>) = match waiting {
+            Some(planned) => (planned.clone(), planned.receivers().collect()),
             None if partition.joining.is_empty() && partition.leaving.is_empty() => return None,
             None => {
                 (running(partition), partition.joining.iter().map(|id| ReplicaId::from_raft_id(*id).node_id).collect())
             }
         };
         let sizes = sizes.remove(&id).unwrap_or_default();
-        let size = sizes.values().copied().max().unwrap_or(one.replica_bytes);
+        let size = sizes.values().copied().max().unwrap_or(planned.replica_bytes);
         let left = receivers.iter().map(|node_id| size - sizes.get(node_id).copied().unwrap_or(0));
         let is_alive = |node_id| node.is_alive(node_id);
-        let obstacle = match one.missing_node(image, is_alive) {
+        let obstacle = match planned.missing_node(image, is_alive) {
             Some(missing) if !is_alive(missing) => Some(format!("node {missing} is silent")),
             Some(missing) if waiting.is_some() && image.operations.mode(missing) == Mode::Drained => {
                 Some(format!("node {missing} is drained"))
@@ -185,8 +185,8 @@ fn moves(node: &Node, image: &Image, usage: &BTreeMap<i32, NodeUsage>) -> Vec<De
             bytes_left: signed(left.sum()),
             is_running: waiting.is_none(),
             obstacle,
-            source_nodes: one.from,
-            target_nodes: one.to,
+            source_nodes: planned.from,
+            target_nodes: planned.to,
         })
     };
     partitions(image).filter_map(described).collect()
@@ -196,8 +196,8 @@ fn moves(node: &Node, image: &Image, usage: &BTreeMap<i32, NodeUsage>) -> Vec<De
 fn running(partition: &Partition) -> Move {
     let mut from = partition.reassigned_from.clone();
     if from.is_empty() {
-        let before = partition.replicas.iter().filter(|one| !partition.joining.contains(&one.raft_id));
-        from = before.chain(&partition.leaving).map(|one| one.node_id).collect();
+        let before = partition.replicas.iter().filter(|replica| !partition.joining.contains(&replica.raft_id));
+        from = before.chain(&partition.leaving).map(|replica| replica.node_id).collect();
     }
     Move { from, to: partition.nodes().collect(), ..Move::default() }
 }

@@ -240,7 +240,7 @@ impl FetchResult {
     async fn confirm_out_of_range(&self, rights: &Rights<'_>, limits: &FetchOptions) -> bool {
         let code = ErrorCode::OffsetOutOfRange.number();
         let said = self.partitions.iter().filter(|(_, data, _)| data.error_code == code).map(|(wanted, ..)| wanted);
-        let doubted: Vec<_> = said.filter_map(|one| find_partition(rights, one, limits).ok()).collect();
+        let doubted: Vec<_> = said.filter_map(|requested| find_partition(rights, requested, limits).ok()).collect();
         rights.context.shell.reads.confirm_leadership(&doubted).await;
         !doubted.is_empty()
     }
