@@ -44,19 +44,6 @@ pub struct Accepted {
     pub words: &'static str,
 }
 
-impl Reason {
-    /// As the documentation says it.
-    pub fn words(self) -> &'static str {
-        match self {
-            Self::OldVersion => "older version",
-            Self::Absent => "absent on purpose",
-            Self::Design => "by design",
-            Self::Defect => "Kafka's defect",
-            Self::NotYet => "not built yet",
-        }
-    }
-}
-
 impl Accepted {
     /// Whether it is this difference.
     pub fn covers(&self, case: &CaseName, difference: &Difference) -> bool {
@@ -117,7 +104,7 @@ const NO_RETRY: &str =
     "A fenced producer stays fenced. Kafka takes its request for a retry, and may give it the epoch of its successor.";
 const ONCE: &str = "A response lists each group and offset once, even if the request names it several times. Otherwise, \
     a short request could take any amount of memory.";
-const STRICT: &str = "The protocol requires tags in ascending order.";
+const STRICT: &str = "The protocol requires tags in ascending order. Otherwise, Highwater closes the connection.";
 const UNSERVED: &str = "Highwater advertises only keys that it serves.";
 const INSIDE: &str =
     "Kafka's handler fails with an exception. Highwater accepts or rejects the request by the protocol's rules.";
@@ -431,7 +418,7 @@ const ACCEPTED: &[Accepted] = &[
         "topics[*]*",
         ("*", "*"),
         Reason::Design,
-        "These names are reserved for internal topics.",
+        "Some names that begin with two underscores are reserved for internal topics.",
     ),
     stays(
         Some(ApiKey::Produce),
@@ -439,7 +426,7 @@ const ACCEPTED: &[Accepted] = &[
         "",
         ("silent", "{*"),
         Reason::Defect,
-        "Kafka never answers, and the client times out.",
+        "Kafka never answers if the records are null or a topic is named twice, and the client times out.",
     ),
     stays(
         Some(ApiKey::AlterConfigs),
@@ -447,7 +434,7 @@ const ACCEPTED: &[Accepted] = &[
         "",
         ("silent", "{*"),
         Reason::Defect,
-        "Kafka never answers, and the client times out.",
+        "Kafka never answers if the records are null or a topic is named twice, and the client times out.",
     ),
     stays(Some(ApiKey::ListOffsets), "times/isolation-2", "topics[*]*", ("*", "*"), Reason::Defect, INSIDE),
     stays(Some(ApiKey::Fetch), "offsets/isolation-*", "*", ("*", "*"), Reason::Defect, INSIDE),
