@@ -9,7 +9,7 @@ use highwater_client::admin::RemotePartition;
 use highwater_core::controller::backup::SavedState;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::topics::is_internal;
-use highwater_core::group::OFFSETS_TOPIC;
+use highwater_core::internal_topics::OFFSETS_TOPIC;
 use highwater_node::bucket::{Bucket, BucketError};
 use highwater_node::tiering::{BackupName, Ownership, RestorePoint};
 use highwater_protocol::ids::LeaderEpoch;

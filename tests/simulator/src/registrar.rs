@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use highwater_core::config::schema::DEFAULT_CONTEXT;
 use highwater_core::controller::Request;
 use highwater_core::controller::registry::{
-    Action, Configuration, DEFAULT_CONTEXT, Definition, Mode, Reference, Registration, Registry, SubjectName,
-    SubjectSettings, VersionName,
+    Action, Configuration, Definition, Mode, Reference, Registration, Registry, SubjectName, SubjectSettings,
+    VersionName,
 };
 
 use crate::chance::Chance;

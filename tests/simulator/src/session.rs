@@ -5,8 +5,10 @@ use std::sync::Arc;
 
 use futures_util::TryFutureExt;
 use highwater_core::data::{self, Acks, BatchTransaction};
+use highwater_core::effect::ListedPartition;
 use highwater_core::group::{self, OffsetsTransaction};
-use highwater_core::txn::{self, Connection, ListedPartition, ProducerIdAndEpoch};
+use highwater_core::producer::ProducerIdAndEpoch;
+use highwater_core::txn::{self, Connection};
 use highwater_node::{Clock, Node};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::records::batch::validate;

@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use highwater_core::controller::image::{Image, ResourceType, Topic};
-use highwater_core::group::OFFSETS_TOPIC;
+use highwater_core::internal_topics::OFFSETS_TOPIC;
 use uuid::Uuid;
 
 use crate::base::ids::PartitionId;

@@ -11,10 +11,11 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use highwater_core::controller::image::{Image, Topic};
 use highwater_core::data;
-use highwater_core::effect::Effect;
+use highwater_core::effect::{Effect, ListedPartition, Verify, WriteMarkers};
 use highwater_core::group::{self, partition_of};
+use highwater_core::internal_topics::TRANSACTIONS_TOPIC;
 use highwater_core::queue::StoreRequest;
-use highwater_core::txn::{self, ListedPartition, TRANSACTIONS_TOPIC, TxnMachine, Verify, WriteMarkers};
+use highwater_core::txn::{self, TxnMachine};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::DecisionNumber;
 

@@ -1,6 +1,7 @@
 //! Reads and sets the offsets of all groups of a coordinator, on whichever node it leads.
 
-use highwater_core::group::{self, OFFSETS_TOPIC, Restored};
+use highwater_core::group::{self, Restored};
+use highwater_core::internal_topics::OFFSETS_TOPIC;
 
 use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;

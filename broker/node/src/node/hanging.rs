@@ -9,7 +9,9 @@ use std::collections::BTreeSet;
 
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join_all};
-use highwater_core::txn::{self, Description, OpenTransaction, TRANSACTIONS_TOPIC};
+use highwater_core::internal_topics::TRANSACTIONS_TOPIC;
+use highwater_core::producer::OpenTransaction;
+use highwater_core::txn::{self, Description};
 use highwater_core::view::ReaderView;
 use highwater_core::{data, group};
 use highwater_protocol::ids::{Monotonic, Offset};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use highwater_core::txn::TRANSACTIONS_TOPIC;
+use highwater_core::internal_topics::TRANSACTIONS_TOPIC;
 use highwater_protocol::ids::{LeaderEpoch, Offset};
 use uuid::Uuid;
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use highwater_core::data::DataMachine;
-use highwater_core::data::manifest::Manifest;
+use highwater_core::manifest::Manifest;
 use highwater_protocol::ids::{Offset, Timestamp};
 
 use crate::base::clock::Clock;

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use highwater_core::cluster::Cluster;
 use highwater_core::data::{self, DataMachine};
-use highwater_core::group::{self, OFFSETS_TOPIC};
+use highwater_core::group;
+use highwater_core::internal_topics::OFFSETS_TOPIC;
 use highwater_core::queue::{
     Action, DropReason, Fence, LogState, Origin, QueueId, QueueRequest, StoreAnswer, StoreRequest, StoreResult,
 };

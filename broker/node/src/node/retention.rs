@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use highwater_core::data;
-use highwater_core::data::manifest::{Manifest, Row};
+use highwater_core::manifest::{Manifest, Row};
 use highwater_protocol::ids::{Index, Offset, Timestamp};
 use highwater_storage::error::StorageError;
 use highwater_storage::log::SegmentInfo;

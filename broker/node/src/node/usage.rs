@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use highwater_core::controller::operations::{Operation, Rejection, Usage, check_drain};
+use highwater_core::controller::operations::{Operation, Usage, check_drain};
+use highwater_core::rejection::Rejection;
 use uuid::Uuid;
 
 use crate::base::outbox::Outbox;

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use highwater_core::effect::Effect;
+use highwater_core::effect::{Effect, VerificationId};
+use highwater_core::producer::ProducerIdAndEpoch;
 use highwater_core::queue::{Fence, QueueId, StoreAnswer};
-use highwater_core::txn::{ProducerIdAndEpoch, VerificationId};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::DecisionNumber;
 use parking_lot::Mutex;

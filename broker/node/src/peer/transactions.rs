@@ -1,6 +1,7 @@
 //! Requests between nodes for transactions.
 
-use highwater_core::txn::{ListedPartition, ProducerIdAndEpoch, Verify, WriteMarker};
+use highwater_core::effect::{ListedPartition, Verify, WriteMarker};
+use highwater_core::producer::ProducerIdAndEpoch;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{DecisionNumber, Index, LeaderEpoch};
 use highwater_protocol::records::marker::Marker;

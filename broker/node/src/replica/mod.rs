@@ -39,9 +39,9 @@ use std::sync::atomic::{AtomicI64, Ordering};
 
 use highwater_core::cluster::Cluster;
 use highwater_core::config::topic::TopicConfig;
-use highwater_core::data::manifest::Manifest;
 use highwater_core::effect::Effect;
 use highwater_core::machine::{Machine, Outcome};
+use highwater_core::manifest::Manifest;
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Monotonic, Offset};
 use highwater_storage::error::StorageError;
 use highwater_storage::journal::record::{self, Change, LogId};

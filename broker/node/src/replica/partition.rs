@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use highwater_core::config::topic::TopicConfig;
-use highwater_core::data::manifest::Manifest;
 use highwater_core::machine::Machine;
-use highwater_core::txn::OpenTransaction;
+use highwater_core::manifest::Manifest;
+use highwater_core::producer::OpenTransaction;
 use highwater_core::view::View;
 use highwater_protocol::ids::{EntryId, Index, Offset};
 use highwater_storage::error::StorageError;

@@ -5,7 +5,7 @@
 
 use std::ops::Range;
 
-use highwater_core::data::manifest::Row;
+use highwater_core::manifest::Row;
 use highwater_core::queue::Wanted;
 use highwater_protocol::ids::{LeaderEpoch, Offset};
 use highwater_storage::error::StorageError;

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use highwater_core::data::manifest::{Manifest, Row};
+use highwater_core::manifest::{Manifest, Row};
 use highwater_core::view::View;
 use highwater_protocol::ids::{Monotonic, Offset, Timestamp};
 

@@ -1,7 +1,7 @@
 //! The keys of objects, and the small objects that list others. Fields may be added, but never changed or removed.
 
 use bytes::{BufMut, Bytes};
-use highwater_core::data::manifest::Row;
+use highwater_core::manifest::Row;
 use prost::Message;
 use uuid::Uuid;
 

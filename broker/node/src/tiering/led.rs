@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use highwater_core::controller;
-use highwater_core::data::manifest::Manifest;
 use highwater_core::data::{self, DataMachine, RemoteRequest};
+use highwater_core::manifest::Manifest;
 use highwater_core::view::View;
 use highwater_protocol::ids::{LeaderEpoch, Monotonic};
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use highwater_core::controller::bucket::Beginning;
-use highwater_core::data::manifest::Row;
+use highwater_core::manifest::Row;
 use highwater_protocol::ids::{Offset, Timestamp};
 use prost::Message;
 use uuid::Uuid;

@@ -2,8 +2,8 @@
 
 use bytes::BytesMut;
 use futures_util::future::try_join_all;
-use highwater_core::data::manifest::{Row, Tier};
 use highwater_core::data::{Copies, RemoteRequest};
+use highwater_core::manifest::{Row, Tier};
 use highwater_protocol::ids::Offset;
 use highwater_storage::object::{Block, ObjectError, Trailer};
 

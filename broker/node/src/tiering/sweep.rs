@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use highwater_core::data::manifest::{Manifest, Row};
+use highwater_core::manifest::{Manifest, Row};
 use highwater_protocol::ids::Monotonic;
 
 use super::backup::Backups;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use bytes::{Bytes, BytesMut};
 use highwater_core::config::remote::TieringConfig;
 use highwater_core::data::RemoteRequest;
-use highwater_core::data::manifest::{MAX_ROWS, Row, TermStart, Tier};
+use highwater_core::manifest::{MAX_ROWS, Row, TermStart, Tier};
 use highwater_core::view::View;
 use highwater_protocol::ids::{Offset, Timestamp};
 use highwater_storage::error::StorageError;

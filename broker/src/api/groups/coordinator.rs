@@ -6,8 +6,7 @@ use std::time::Duration;
 
 use highwater_core::controller::image::{Image, Topic};
 use highwater_core::controller::{Reply, Request};
-use highwater_core::group::OFFSETS_TOPIC;
-use highwater_core::txn::TRANSACTIONS_TOPIC;
+use highwater_core::internal_topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use highwater_node::coordinator_partition;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;

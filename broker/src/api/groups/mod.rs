@@ -14,7 +14,8 @@ pub(super) mod share_offsets;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use highwater_core::group::{OFFSETS_TOPIC, Reply, Request};
+use highwater_core::group::{Reply, Request};
+use highwater_core::internal_topics::OFFSETS_TOPIC;
 use highwater_core::machine::Machine;
 use highwater_node::{Rejection, Replica, coordinator_partition};
 use highwater_protocol::acl::Operation;

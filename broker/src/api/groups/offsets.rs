@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 
 use highwater_core::group::{OffsetsTransaction, Reply, Request};
-use highwater_core::txn::ProducerIdAndEpoch;
+use highwater_core::producer::ProducerIdAndEpoch;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use highwater_core::group::OFFSETS_TOPIC;
+use highwater_core::internal_topics::OFFSETS_TOPIC;
 use highwater_core::queue::{Limits, LockTime, Mode, Origin, QueueError};
 use highwater_protocol::message::receive_records_response::{LockedRange, ReceivedPartition};
 use highwater_protocol::message::{ReceiveRecordsRequest, ReceiveRecordsResponse};

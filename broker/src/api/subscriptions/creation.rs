@@ -10,7 +10,7 @@ use highwater_common::position::instant;
 use highwater_common::units;
 use highwater_core::controller::image::Topic;
 use highwater_core::controller::subscriptions::{START, Subscription};
-use highwater_core::group::OFFSETS_TOPIC;
+use highwater_core::internal_topics::OFFSETS_TOPIC;
 use highwater_node::coordinator_partition;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::ListGroupsRequest;

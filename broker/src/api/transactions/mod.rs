@@ -12,8 +12,10 @@ pub(crate) mod producers;
 use std::sync::Arc;
 
 use highwater_core::controller::image::Image;
-use highwater_core::group::OFFSETS_TOPIC;
-use highwater_core::txn::{ListedPartition, ProducerIdAndEpoch, Reply, Request, TRANSACTIONS_TOPIC};
+use highwater_core::effect::ListedPartition;
+use highwater_core::internal_topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use highwater_core::producer::ProducerIdAndEpoch;
+use highwater_core::txn::{Reply, Request};
 use highwater_node::coordinator_partition;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;

@@ -1,7 +1,8 @@
 //! What ACLs allow the caller, so that pages can leave out the rest. Each request is still checked when it is made.
 
 use highwater_client::admin::{CLUSTER, Operation, ResourceType};
-use highwater_core::controller::registry::{DEFAULT_CONTEXT, SubjectName};
+use highwater_core::config::schema::DEFAULT_CONTEXT;
+use highwater_core::controller::registry::SubjectName;
 use serde_json::{Value, json};
 
 use super::{Answer, Caller, Json, Query, required};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use futures_util::{StreamExt, stream};
 use highwater_client::admin::{ResourceType, TransactionDescription, TransactionListing};
-use highwater_core::txn::TRANSACTIONS_TOPIC;
+use highwater_core::internal_topics::TRANSACTIONS_TOPIC;
 use highwater_protocol::error_code::ErrorCode;
 use serde::Deserialize;
 use serde_json::json;

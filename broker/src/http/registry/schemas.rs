@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use highwater_core::controller::registry::{Code, DEFAULT_CONTEXT, RegistryError, SubjectName, VersionName};
+use highwater_core::config::schema::DEFAULT_CONTEXT;
+use highwater_core::controller::registry::{Code, RegistryError, SubjectName, VersionName};
 use highwater_schema::frame::SchemaId;
 use serde_json::json;
 use uuid::Uuid;

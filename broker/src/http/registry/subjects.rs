@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use highwater_core::controller::registry::{Code, DEFAULT_CONTEXT, RegistryError, Subject, SubjectName, Version};
+use highwater_core::config::schema::DEFAULT_CONTEXT;
+use highwater_core::controller::registry::{Code, RegistryError, Subject, SubjectName, Version};
 use highwater_protocol::acl::Operation;
 use serde_json::{Value, json};
 

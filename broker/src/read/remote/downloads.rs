@@ -9,7 +9,7 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use highwater_core::config::remote::RemoteConfig;
-use highwater_core::data::manifest::Row;
+use highwater_core::manifest::Row;
 use highwater_node::bucket::BucketError;
 use highwater_node::tiering::Folder;
 use highwater_storage::object::{Block, BlockInfo, Trailer};

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use highwater_core::config::remote::RemoteConfig;
-use highwater_core::data::manifest::Row;
+use highwater_core::manifest::Row;
 use highwater_node::bucket::BucketError;
 use highwater_node::tiering::Folder;
 use highwater_node::{Node, RemoteRange, ReplicaKey};

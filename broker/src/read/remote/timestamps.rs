@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use highwater_core::data::manifest::{Manifest, Row};
+use highwater_core::manifest::{Manifest, Row};
 use highwater_node::ReplicaKey;
 use highwater_node::tiering::Folder;
 use highwater_protocol::error_code::ErrorCode;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
-use highwater_core::data::manifest::{Manifest, Row};
+use highwater_core::manifest::{Manifest, Row};
 use highwater_node::tiering::{Ownership, SavedManifest};
 use highwater_protocol::ids::{Index, Offset};
 use uuid::Uuid;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
 use highwater_core::controller::Reply;
-use highwater_core::data::manifest::Manifest;
+use highwater_core::manifest::Manifest;
 use highwater_node::bucket::Bucket;
 use highwater_protocol::ids::Offset;
 use highwater_protocol::records::record::Record;

@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use futures_util::{FutureExt, TryFutureExt};
 use highwater_core::controller::image::ResourceType;
-use highwater_core::group::{self, OFFSETS_TOPIC, ReportedQueue};
+use highwater_core::group::{self, ReportedQueue};
+use highwater_core::internal_topics::OFFSETS_TOPIC;
 use highwater_core::queue::{
     Action, Batches, Claim, Generation, Holder, Limits, LockTime, Mode, Origin, QueueId, QueueReply, Read, Settlement,
     Verdict,

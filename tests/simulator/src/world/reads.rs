@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use highwater_core::data::manifest::Row;
+use highwater_core::manifest::Row;
 use highwater_node::bucket::BucketError;
 use highwater_node::tiering::Folder;
 use highwater_node::{Found, Partition};

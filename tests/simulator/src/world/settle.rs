@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use highwater_core::group::OFFSETS_TOPIC;
-use highwater_core::txn::TRANSACTIONS_TOPIC;
+use highwater_core::internal_topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use highwater_core::view::View;
 use highwater_node::Node;
 use highwater_protocol::ids::Offset;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use highwater_core::data::Acks;
-use highwater_core::group::OFFSETS_TOPIC;
-use highwater_core::txn::{Connection, TRANSACTIONS_TOPIC};
+use highwater_core::internal_topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use highwater_core::txn::Connection;
 use highwater_node::coordinator_partition;
 use highwater_protocol::records::marker::Marker;
 

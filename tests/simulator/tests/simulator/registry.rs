@@ -1,7 +1,8 @@
 //! Exact schedules for the rules in `docs/internals/registry.md`. Each runs as it is, and again with its rule switched off.
 
+use highwater_core::config::schema::DEFAULT_CONTEXT;
 use highwater_core::controller::image::Image;
-use highwater_core::controller::registry::{Action, DEFAULT_CONTEXT, Registration};
+use highwater_core::controller::registry::{Action, Registration};
 use highwater_core::controller::{Reply, Request};
 use highwater_core::planted::Bug as Core;
 use highwater_simulator::ledger::Violation;

@@ -4,8 +4,9 @@
 use std::sync::Arc;
 
 use highwater_core::controller::image::{Broker, Image};
-use highwater_core::controller::operations::{Move, NodeAddress, Operation, Rejection};
+use highwater_core::controller::operations::{Move, NodeAddress, Operation};
 use highwater_core::controller::{Reply, Request};
+use highwater_core::rejection::Rejection;
 use highwater_protocol::acl::Operation::Alter;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::alter_nodes_response::PlannedMove;

@@ -6,9 +6,10 @@ use std::sync::Arc;
 
 use futures_util::future::join_all;
 use highwater_core::controller::image::{Image, Partition};
-use highwater_core::controller::operations::{PartitionId, Rejection};
+use highwater_core::controller::operations::PartitionId;
 use highwater_core::controller::topics::is_internal;
 use highwater_core::controller::{Reply, Request};
+use highwater_core::rejection::Rejection;
 use highwater_node::{Node, NodeUsage};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::AlterNodesRequest;

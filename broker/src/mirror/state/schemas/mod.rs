@@ -8,7 +8,8 @@ use std::collections::{BTreeSet, HashSet};
 
 use highwater_client::Topic;
 use highwater_client::registry::{Registry, RegistryError, RegistryErrorKind};
-use highwater_core::controller::registry::{Code, DEFAULT_CONTEXT, Deletion, SubjectName, VersionName};
+use highwater_core::config::schema::DEFAULT_CONTEXT;
+use highwater_core::controller::registry::{Code, Deletion, SubjectName, VersionName};
 use highwater_protocol::mirror::Severity;
 use tokio::time::{Instant, timeout_at};
 
