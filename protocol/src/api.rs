@@ -1,6 +1,9 @@
 //! API keys, their versions, and the header versions that they use.
 
-pub use crate::message::generated::api_key::ApiKey;
+#[allow(clippy::all, reason = "generated code has the same form for every key, even if a simpler one exists")]
+pub mod generated;
+
+pub use generated::ApiKey;
 
 /// A version that this crate does not support.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]

@@ -20,9 +20,9 @@ pub fn snake_case(name: &str) -> String {
     text
 }
 
-/// Returns `message/generated/mod.rs`.
+/// Returns the `mod.rs` of a folder of messages or coordinator records.
 pub fn module(messages: &[Message]) -> String {
-    let mut text = format!("{BANNER}pub mod api_key;\n");
+    let mut text = BANNER.to_owned();
     for message in messages {
         let file = snake_case(&message.name);
         writeln!(text, "pub mod {file};").expect("writes to a string");
@@ -33,7 +33,7 @@ pub fn module(messages: &[Message]) -> String {
     text
 }
 
-/// Returns `message/generated/api_key.rs`: the API keys, their versions, the first flexible version of each, and the
+/// Returns `api/generated/mod.rs`: the API keys, their versions, the first flexible version of each, and the
 /// list of all messages.
 pub fn api_keys(messages: &[Message]) -> Result<String, String> {
     let mut requests: Vec<&Message> = messages.iter().filter(|message| message.is_request).collect();
@@ -96,11 +96,6 @@ macro_rules! with_all_messages {
         text += &format!("            {}, {response}, {origin};\n", request.name);
     }
     text + "        }\n    };\n}\n"
-}
-
-/// Returns `coordinator_record/generated/mod.rs`.
-pub fn record_module(records: &[Message]) -> String {
-    module(records).replace("pub mod api_key;\n", "")
 }
 
 /// Returns the module of a record's key or value.

@@ -1,5 +1,5 @@
 //! Generates Rust from message specs: [`spec`] reads the compact format of `protocol/specs`, [`emit`] writes the
-//! modules in `protocol/src/message/generated` and `protocol/src/coordinator_record/generated`.
+//! modules in the `generated` folders of `protocol/src/api`, `message` and `coordinator_record`.
 //!
 //! This is not a build script, so that the generated files are part of the repository and of reviews. A test compares
 //! them with the specs.
@@ -25,7 +25,7 @@ pub fn messages(specs: &Path) -> Result<Vec<Message>, String> {
     paths.iter().map(|path| parsed(path).map_err(|error| format!("{}: {error}", path.display()))).collect()
 }
 
-/// Generates the files for a folder of messages, by file name: one per message, `mod.rs`, and the table of API keys.
+/// Generates the files for a folder of messages, by file name: one per message, and `mod.rs`.
 pub fn generate(specs: &Path) -> Result<BTreeMap<String, String>, String> {
     let messages = messages(specs)?;
     let mut files = BTreeMap::new();
@@ -33,8 +33,12 @@ pub fn generate(specs: &Path) -> Result<BTreeMap<String, String>, String> {
         files.insert(format!("{}.rs", emit::snake_case(&message.name)), emit::message(message));
     }
     files.insert("mod.rs".to_owned(), emit::module(&messages));
-    files.insert("api_key.rs".to_owned(), emit::api_keys(&messages)?);
     Ok(files)
+}
+
+/// Generates the table of API keys for a folder of messages, as `mod.rs`.
+pub fn generate_api_keys(specs: &Path) -> Result<BTreeMap<String, String>, String> {
+    Ok(BTreeMap::from([("mod.rs".to_owned(), emit::api_keys(&messages(specs)?)?)]))
 }
 
 /// Generates the files for a folder of coordinator records, by file name.
@@ -42,7 +46,7 @@ pub fn generate_records(specs: &Path) -> Result<BTreeMap<String, String>, String
     let records = messages(specs)?;
     let named = |record: &Message| (format!("{}.rs", emit::snake_case(&record.name)), emit::record(record));
     let mut files: BTreeMap<String, String> = records.iter().map(named).collect();
-    files.insert("mod.rs".to_owned(), emit::record_module(&records));
+    files.insert("mod.rs".to_owned(), emit::module(&records));
     Ok(files)
 }
 

@@ -21,6 +21,8 @@ fn write(protocol: &Path) -> Result<usize, String> {
     let config = protocol.join("../rustfmt.toml");
     let messages = highwater_codegen::generate(&protocol.join("specs/messages"))?;
     let records = highwater_codegen::generate_records(&protocol.join("specs/coordinator_records"))?;
-    Ok(highwater_codegen::write(&messages, &protocol.join("src/message/generated"), &config)?
+    let api_keys = highwater_codegen::generate_api_keys(&protocol.join("specs/messages"))?;
+    Ok(highwater_codegen::write(&api_keys, &protocol.join("src/api/generated"), &config)?
+        + highwater_codegen::write(&messages, &protocol.join("src/message/generated"), &config)?
         + highwater_codegen::write(&records, &protocol.join("src/coordinator_record/generated"), &config)?)
 }

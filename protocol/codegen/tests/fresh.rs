@@ -35,6 +35,8 @@ fn generated_files_match_the_specs() {
     let specs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../specs");
     let messages = highwater_codegen::generate(&specs.join("messages")).expect("specs parse");
     is_fresh(&messages, "src/message/generated");
+    let api_keys = highwater_codegen::generate_api_keys(&specs.join("messages")).expect("specs parse");
+    is_fresh(&api_keys, "src/api/generated");
     let records = highwater_codegen::generate_records(&specs.join("coordinator_records")).expect("specs parse");
     is_fresh(&records, "src/coordinator_record/generated");
 }

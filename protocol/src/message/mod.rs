@@ -6,6 +6,7 @@ pub mod generated;
 pub use generated::*;
 
 use crate::api::ApiKey;
+pub use crate::api::generated as api_key;
 use crate::error::{DecodeError, EncodeError};
 use crate::wire::{Reader, Writer};
 

@@ -22,7 +22,6 @@ pub mod alter_subscriptions_request;
 pub mod alter_subscriptions_response;
 pub mod alter_user_scram_credentials_request;
 pub mod alter_user_scram_credentials_response;
-pub mod api_key;
 pub mod api_versions_request;
 pub mod api_versions_response;
 pub mod consumer_group_describe_request;
