@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use highwater_client::admin::{ConfigChange, ResourceType};
 use highwater_common::dead_letters::{
-    COPY_SETTING, DeadLetters, GROUP_TOPIC_SETTING, Letter, LetterError, Selection, prepare_group_topic, progress_group,
+    COPY_SETTING, DeadLetter, DeadLetterError, DeadLetters, GROUP_TOPIC_SETTING, Selection, prepare_group_topic,
+    progress_group,
 };
 use highwater_common::json::http::{Encoding, Format};
 use highwater_protocol::error_code::ErrorCode;
@@ -18,12 +19,12 @@ use crate::http::records::stored;
 use crate::record_schemas::limits::DECODING_BYTES;
 use crate::record_schemas::{Decoder, SchemaIds};
 
-impl From<LetterError> for HttpError {
-    fn from(error: LetterError) -> Self {
+impl From<DeadLetterError> for HttpError {
+    fn from(error: DeadLetterError) -> Self {
         match error {
-            LetterError::Client(error) => error.into(),
-            LetterError::NotFound(message) => Self::new(ErrorCode::ResourceNotFound, message),
-            LetterError::TimedOut(message) => Self::new(ErrorCode::RequestTimedOut, message),
+            DeadLetterError::Client(error) => error.into(),
+            DeadLetterError::NotFound(message) => Self::new(ErrorCode::ResourceNotFound, message),
+            DeadLetterError::TimedOut(message) => Self::new(ErrorCode::RequestTimedOut, message),
         }
     }
 }
@@ -32,7 +33,7 @@ impl From<LetterError> for HttpError {
 pub(super) async fn list(caller: Caller, query: Query) -> Answer {
     let group = required(&query, "group")?;
     let source = match DeadLetters::find(&caller.client().await?, group, None).await {
-        Err(LetterError::NotFound(_)) => return Ok(Json(json!({ "topic": null }))),
+        Err(DeadLetterError::NotFound(_)) => return Ok(Json(json!({ "topic": null }))),
         found => found?,
     };
     let mut reader =
@@ -66,7 +67,11 @@ pub(super) async fn list(caller: Caller, query: Query) -> Answer {
 }
 
 /// Describes letters until decoding has written `room` bytes. Also returns how many it has written.
-async fn describe_all(caller: &Caller, letters: Vec<Letter>, room: usize) -> Result<(Vec<Value>, usize), HttpError> {
+async fn describe_all(
+    caller: &Caller,
+    letters: Vec<DeadLetter>,
+    room: usize,
+) -> Result<(Vec<Value>, usize), HttpError> {
     // The ids of a copy belong to the context of its original's topic.
     let mut ids = SchemaIds::default();
     letters.iter().for_each(|letter| ids.add(&letter.topic, &stored(letter.record.clone())));
@@ -79,7 +84,7 @@ async fn describe_all(caller: &Caller, letters: Vec<Letter>, room: usize) -> Res
     caller.port.records.run_decoding(caller.memory.party(), false, work).await
 }
 
-fn describe(letter: Letter, decoder: &mut Decoder) -> Value {
+fn describe(letter: DeadLetter, decoder: &mut Decoder) -> Value {
     let id = letter.id().to_string();
     let topic = letter.record.topic.clone();
     let partition = letter.record.partition;
