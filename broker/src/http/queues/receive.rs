@@ -11,7 +11,7 @@ use highwater_common::json::http::Format;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
 
@@ -35,6 +35,15 @@ pub(in crate::http) struct ReceiveBody {
     max: Option<Value>,
     wait_ms: Option<Value>,
     lock_ms: Option<Value>,
+}
+
+/// A record in the answer.
+#[derive(Serialize)]
+struct RecordWithReceipt<Record> {
+    #[serde(flatten)]
+    record: Record,
+    attempt: i32,
+    receipt: String,
 }
 
 impl ReceiveBody {
@@ -163,10 +172,9 @@ fn answer(received: Received, format: Format, mut decoder: Option<Decoder>, room
                     None => stored(record).into(),
                 };
                 body.extend((count > 0).then_some(b','));
-                body.extend(format.json(&topic, receipt.partition(), &record));
-                // The brace that closes the record.
-                body.pop();
-                body.extend(format!(",\"attempt\":{attempt},\"receipt\":\"{receipt}\"}}").bytes());
+                let record = format.object(&topic, receipt.partition(), &record);
+                let entry = RecordWithReceipt { record, attempt, receipt: receipt.to_string() };
+                serde_json::to_writer(&mut body, &entry).expect("its keys are text");
                 count += 1;
             }
             Err(error) => unreadable.push(json!({

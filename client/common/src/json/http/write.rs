@@ -86,9 +86,14 @@ impl Format {
         matches!(self.encoding, Encoding::Schema | Encoding::SchemaText)
     }
 
+    /// Returns the object of a record for serde, so that a caller can add fields to it.
+    pub fn object<'a>(self, topic: &'a str, partition: i32, record: &'a DecodedRecord) -> impl Serialize + 'a {
+        Formatted { format: self, topic, partition, record }
+    }
+
     /// Returns the object of a record.
     pub fn json(self, topic: &str, partition: i32, record: &DecodedRecord) -> Vec<u8> {
-        serde_json::to_vec(&Formatted { format: self, topic, partition, record }).expect("its keys are text")
+        serde_json::to_vec(&self.object(topic, partition, record)).expect("its keys are text")
     }
 
     fn write_key<M: SerializeMap>(
