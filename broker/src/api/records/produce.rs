@@ -162,7 +162,7 @@ fn submit(
                 acks: submission.options.acks.clone().map_err(ProduceError::from)?,
                 bad_timestamps: bad_times,
                 bad_schema,
-                has_dead_letters: submission.options.has_dead_letters,
+                has_letters: submission.options.has_dead_letters,
                 transaction,
             },
             Records::Batch(PreparedBatch::Heavy(..)) => unreachable!("slow work is finished before submitting"),
