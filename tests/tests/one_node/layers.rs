@@ -1,6 +1,10 @@
-//! Each folder of the broker imports only those before it, so that no two depend on each other.
+//! No two folders of a crate depend on each other. Those of the broker also keep the order that docs/ARCHITECTURE.md gives.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+
+/// The modules that each module imports, with a file that does so.
+type Graph = BTreeMap<String, BTreeMap<String, String>>;
 
 /// Returns the Rust files below a folder.
 pub(crate) fn sources(folder: &Path) -> Vec<PathBuf> {
@@ -17,20 +21,34 @@ pub(crate) fn sources(folder: &Path) -> Vec<PathBuf> {
 }
 
 #[test]
+fn no_crate_has_a_circle() {
+    let mut crates = 0;
+    for folder in ["broker", "client", "protocol", "storage"] {
+        for library in sources(&project().join(folder)).iter().filter(|file| file.ends_with("src/lib.rs")) {
+            let root = library.parent().expect("a folder");
+            let circles = circles_of(graph(root, "crate"));
+            assert!(circles.is_empty(), "modules of {} import each other: {circles:#?}", root.display());
+            crates += 1;
+        }
+    }
+    assert!(crates >= 15, "only {crates} crates were found");
+}
+
+#[test]
 fn folders_of_the_process_keep_their_order() {
-    let order = "base config events tls outgoing bucket security read shell+queue+registry+backup+mirror push api server peer letters metrics http start commands testing";
-    check("broker/src", "crate", order);
+    let order = "base config events tls outgoing bucket security read queue feature_state shell registry backup mirror record_schemas push api server peer dead_letters metrics http start commands testing";
+    check_order("broker/src", "crate", order);
 }
 
 #[test]
 fn folders_of_the_api_keep_their_order() {
-    let order = "request leaders records topics configs groups queues subscriptions mirrors transactions access cluster routes+api_versions";
-    check("broker/src", "crate::api", order);
+    let order = "limits request leaders records topics configs groups queues subscriptions mirrors transactions access cluster api_versions routes";
+    check_order("broker/src", "crate::api", order);
 }
 
 #[test]
 fn folders_of_the_node_keep_their_order() {
-    check("broker/node/src", "crate", "planted limits error base peer cluster context replica node tiering");
+    check_order("broker/node/src", "crate", "planted limits error base peer cluster context replica node tiering");
 }
 
 #[test]
@@ -41,45 +59,125 @@ fn imports_are_found_in_every_form() {
     assert_eq!(imports("crate::x::y", source), expected);
 }
 
-/// Checks the modules directly below `parent`. Those that are joined by `+` may import each other.
-fn check(root: &str, parent: &str, order: &str) {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(root);
-    let child = |path: &str| Some(path.strip_prefix(parent)?.strip_prefix("::")?.split("::").next()?.to_owned());
-    let rank = |name: &str| order.split(' ').position(|names| names.split('+').any(|listed| listed == name));
+#[test]
+fn a_circle_through_an_export_of_the_crate_is_found() {
+    let root = tempfile::tempdir().expect("a folder");
+    let files = [
+        ("lib.rs", "pub use crate::error::{Error, Result};\npub use wire::Wire;"),
+        ("error.rs", "use crate::Wire;"),
+        ("wire.rs", "use crate::{Result, limits};"),
+        ("limits.rs", ""),
+        ("admin.rs", "use crate::wire::Wire;"),
+    ];
+    for (name, source) in files {
+        std::fs::write(root.path().join(name), source).expect("written");
+    }
 
-    let (mut checked, mut wrong) = (0, Vec::new());
-    for file in sources(&root) {
-        let name = file.strip_prefix(&root).expect("below the root").with_extension("").display().to_string();
-        let module = format!("crate::{}", name.trim_end_matches("/mod").replace('/', "::"));
-        let Some(own) = child(&module).filter(|own| own != "lib" && own != "main") else { continue };
-        assert!(rank(&own).is_some(), "give {parent}::{own} its place in this test and in docs/ARCHITECTURE.md");
+    let modules: Vec<String> = circles_of(graph(root.path(), "crate")).into_keys().collect();
+    assert_eq!(modules, ["error", "wire"]);
+}
 
-        let source = std::fs::read_to_string(&file).expect("text");
-        for used in imports(&module, &source).iter().filter_map(|path| child(path)) {
-            checked += 1;
-            if rank(&used).is_none_or(|used| Some(used) > rank(&own)) {
-                wrong.push(format!("{name}.rs imports {parent}::{used}"));
+fn project() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
+}
+
+/// Checks that each module directly below `parent` imports only those before it.
+fn check_order(root: &str, parent: &str, order: &str) {
+    let graph = graph(&project().join(root), parent);
+    let rank = |name: &str| order.split(' ').position(|listed| listed == name);
+
+    let mut wrong = Vec::new();
+    for (module, imported) in &graph {
+        assert!(rank(module).is_some(), "give {parent}::{module} its place in this test and in docs/ARCHITECTURE.md");
+        for (used, file) in imported {
+            if rank(used) > rank(module) {
+                wrong.push(format!("{file} imports {parent}::{used}"));
             }
         }
     }
-    assert!(checked > 100, "only {checked} imports were found");
+
+    let edges: usize = graph.values().map(BTreeMap::len).sum();
+    assert!(edges >= graph.len(), "only {edges} imports were found");
     assert!(wrong.is_empty(), "each of `{order}` may import only those before it:\n{}", wrong.join("\n"));
+}
+
+/// Returns what is left once all modules are gone that import none of the others, or that none of them imports.
+fn circles_of(mut graph: Graph) -> Graph {
+    loop {
+        let modules: BTreeSet<String> = graph.keys().cloned().collect();
+        for imported in graph.values_mut() {
+            imported.retain(|used, _| modules.contains(used));
+        }
+
+        let used: BTreeSet<String> = graph.values().flat_map(BTreeMap::keys).cloned().collect();
+        graph.retain(|module, imported| !imported.is_empty() && used.contains(module));
+        if graph.len() == modules.len() {
+            return graph;
+        }
+    }
+}
+
+/// Returns the imports between the modules directly below `parent`.
+fn graph(root: &Path, parent: &str) -> Graph {
+    let exports = exports(root);
+
+    let mut graph = Graph::new();
+    for file in sources(root) {
+        let name = file.strip_prefix(root).expect("below the root").with_extension("").display().to_string();
+        let path = format!("crate::{}", name.trim_end_matches("/mod").replace('/', "::"));
+        let Some(module) = child(parent, &path) else { continue };
+        // Unit tests may enter their module through the crate's interface, as its users do.
+        if ["lib", "main"].contains(&module) || name.split('/').any(|part| part == "tests") {
+            continue;
+        }
+
+        let imported = graph.entry(module.to_owned()).or_default();
+        for import in imports(&path, &std::fs::read_to_string(&file).expect("text")) {
+            let origin = child("crate", &import).and_then(|item| exports.get(item)).unwrap_or(&import);
+            if let Some(used) = child(parent, origin).filter(|used| *used != module) {
+                imported.insert(used.to_owned(), format!("{name}.rs"));
+            }
+        }
+    }
+    graph
+}
+
+/// Returns the part of a path that follows `parent`.
+fn child<'a>(parent: &str, path: &'a str) -> Option<&'a str> {
+    path.strip_prefix(parent)?.strip_prefix("::")?.split("::").next()
+}
+
+/// Returns the whole path of each name that `lib.rs` imports. Other modules can reach these as `crate::NAME`.
+fn exports(root: &Path) -> BTreeMap<String, String> {
+    let code = code_of(&std::fs::read_to_string(root.join("lib.rs")).expect("text"));
+    let mut paths = Vec::new();
+    for (at, keyword) in code.match_indices("use ") {
+        let mut rest = code[at + keyword.len()..].trim_start_matches("crate::").trim_start_matches("self::");
+        expand("crate::".to_owned(), &mut rest, &mut paths);
+    }
+    paths.into_iter().map(|path| (path.rsplit("::").next().expect("a name").to_owned(), path)).collect()
+}
+
+/// Returns a file without its comments, and without the tests at its end.
+fn code_of(source: &str) -> String {
+    let product = source.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
+    product.lines().map(|line| line.split("//").next().unwrap_or_default()).collect()
 }
 
 /// Returns the paths within the crate that a module names, each from the crate's root.
 fn imports(module: &str, source: &str) -> Vec<String> {
-    // In the tests at the end of a file, `super` is the file itself.
-    let lines = source.lines().filter(|line| !line.starts_with("    use super::"));
-    let code: String = lines.map(|line| line.split("//").next().unwrap_or_default()).collect();
+    let code = code_of(source);
 
     let mut paths = Vec::new();
     for (at, start) in code.match_indices("crate::").chain(code.match_indices("super::")) {
         if code[..at].ends_with("::") {
             continue;
         }
-        let (mut prefix, mut rest) = (if start == "crate::" { "" } else { module }, &code[at..]);
+        let mut prefix = if start == "crate::" { "" } else { module };
+        let mut rest = &code[at..];
         while let Some(above) = rest.strip_prefix("super::") {
-            (prefix, rest) = (prefix.rsplit_once("::").expect("a parent").0, above);
+            prefix = prefix.rsplit_once("::").expect("a parent").0;
+            rest = above;
         }
         expand(if prefix.is_empty() { String::new() } else { format!("{prefix}::") }, &mut rest, &mut paths);
     }
