@@ -5,6 +5,8 @@ set -eu
 set -- $HOSTS
 refuse() {
   echo "$*" >&2
+  # Helm leaves a rollback pending if its hook fails. The job cannot tell a rollback from an upgrade.
+  echo "If this was a rollback, Helm rejects all upgrades until you run: $FORGET_ROLLBACK" >&2
   exit 1
 }
 

@@ -45,6 +45,8 @@ spec:
             - { name: HIGHWATER_BOOTSTRAP, value: "{{ $name }}.{{ .Release.Namespace }}.svc:9092" }
             - { name: HOSTS, value: {{ include "highwater.hosts" . | replace "," " " | quote }} }
             - { name: IN_A_POD, value: "kubectl -n {{ .Release.Namespace }} exec {{ $name }}-0 --" }
+            - name: FORGET_ROLLBACK
+              value: kubectl -n {{ .Release.Namespace }} delete secret --selector owner=helm,name={{ .Release.Name }},status=pending-rollback
             - { name: PODS_BEFORE, value: "{{ ($running.spec).replicas }}" }
             {{- if .Values.tls.enabled }}
             - { name: HIGHWATER_TLS, value: /run/tls }
