@@ -25,6 +25,7 @@ HW = 'hw() { kubectl exec -i highwater-0 -- highwater "$@"; }'
 APPLY = "helm upgrade --install highwater broker/chart --values values.yaml"
 ROLLED = "kubectl rollout status statefulset/highwater"
 RESTART = "kubectl rollout restart statefulset/highwater"
+FORGET_ROLLBACK = "kubectl delete secret --selector owner=helm,name=highwater,status=pending-rollback"
 HEALTHY = "hw cluster health --wait 5m"
 CERTIFICATE = f"highwater certificates tls --nodes {SERVICE} --host={SERVICE}.cluster.local --host=highwater-{{0..5}}.highwater-nodes.default.svc"
 SECRET = f"kubectl create secret generic highwater-tls --from-file tls/{SERVICE} --dry-run=client -o yaml | kubectl apply -f -"
@@ -159,13 +160,19 @@ def resize(load: Load, values: dict[str, Any]) -> None:
         write_values(replicaCount=7, **values)
         refused(APPLY, "the certificate does not name highwater-6")
         write_values(replicaCount=4, **values)
-        from_manual(APPLY, ROLLED, "hw cluster balance --wait")
-        until("node 4 has replicas", lambda: json.loads(run("hw cluster nodes --json").splitlines()[3])["replicas"])
+        from_manual(APPLY, ROLLED)
+        until("node 4 has its share of the replicas", is_balanced)
     with step("shrinking to three", load):
         write_values(replicaCount=3, **values)
         refused(APPLY, "highwater cluster remove 4 --wait --yes")
         refused("helm rollback highwater 1", "still has node 4")
+        from_manual(FORGET_ROLLBACK)
         from_manual("hw cluster remove 4 --wait --yes", APPLY, "kubectl delete pvc data-highwater-3")
+
+
+def is_balanced() -> bool:
+    replicas: list[int] = [json.loads(node)["replicas"] for node in run("hw cluster nodes --json").splitlines()]
+    return len(replicas) == 4 and max(replicas) - min(replicas) <= 1
 
 
 def shows_new_certificate(ordinal: int) -> bool:
