@@ -158,8 +158,9 @@ impl SegmentContent {
     pub(super) fn read_timestamps_again(&mut self, start: Cursor) {
         let times = &mut self.timestamps;
         times.read_to = start;
-        times.max = None;
+        // Take the highest timestamp before `max` is cleared, because it may be that one.
         times.max_claimed = times.highest();
+        times.max = None;
         times.truncations += 1;
     }
 
@@ -248,5 +249,23 @@ impl Segment {
         if is_due {
             self.write_index();
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use highwater_protocol::ids::{Index, Offset};
+
+    use super::*;
+
+    #[test]
+    fn the_highest_timestamp_stays_known_while_records_are_read_again() {
+        let mut content = SegmentContent::new(Offset(0), Index(1));
+        content.timestamps.max = Some(7);
+
+        content.read_timestamps_again(content.timestamps.read_to);
+
+        assert_eq!(content.timestamps.max, None);
+        assert_eq!(content.max_timestamp(), Some(Timestamp(7)));
     }
 }
