@@ -67,7 +67,7 @@ impl GroupType {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]
 pub enum TransactionState {
-    /// It has begun no transaction.
+    /// It has not started a transaction.
     Empty,
     /// A transaction is open.
     Ongoing,
@@ -111,7 +111,7 @@ pub enum MirroredTopicState {
     Copying,
     /// Copying is paused.
     Paused,
-    /// Its promotion has begun.
+    /// Its promotion has started.
     Promoting,
     /// It accepts records, and is no longer copied.
     Promoted,
