@@ -11,8 +11,8 @@ use highwater_core::config::describe::broker_value;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::{Reply, Request};
 use highwater_core::txn::Connection;
+use highwater_http::HttpClient;
 use highwater_node::{Clock, Node, Rejection};
-use highwater_outgoing::HttpClient;
 use parking_lot::Mutex;
 
 use crate::base::actions::Actions;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-pub(crate) use highwater_outgoing::limits::{BUCKET_OBJECT_BYTES, BUCKET_SLOW_TIME};
+pub(crate) use highwater_bucket::limits::{BUCKET_OBJECT_BYTES, BUCKET_SLOW_TIME};
 
 use crate::base::backoff::Backoff;
 

@@ -16,7 +16,7 @@ mod tests;
 
 use std::sync::{Arc, OnceLock, Weak};
 
-use highwater_common::bucket::{BucketUrl, parse_region};
+use highwater_bucket::url::{BucketUrl, parse_region};
 use highwater_core::config::describe::broker_value;
 use highwater_core::controller::image::Image;
 use highwater_node::Node;

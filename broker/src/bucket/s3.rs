@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use highwater_bucket::s3::{self, Credentials, Failure, FailureKind, S3Settings, User, Variables};
 use highwater_core::config::Settings;
 use highwater_node::bucket::{BucketError, BucketReply, Listed};
-use highwater_outgoing::s3::{self, Credentials, Failure, FailureKind, S3Settings, User, Variables};
 use object_store::MultipartUpload;
 
 use super::store::{Parts, Result, Store};

@@ -1,6 +1,6 @@
 //! The settings of the bucket in a node's own configuration.
 
-use highwater_common::bucket::{BucketUrl, parse_endpoint, parse_region};
+use highwater_bucket::url::{BucketUrl, parse_endpoint, parse_region};
 
 use super::{Config, ConfigError, RawConfig};
 

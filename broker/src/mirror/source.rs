@@ -6,7 +6,7 @@ use highwater_client::embedded::{Gate, Resolving};
 use highwater_client::registry::{Registry, RegistryError};
 use highwater_client::{Client, ClientBuilder};
 use highwater_core::controller::mirrors::Mirror;
-use highwater_outgoing::{SystemNetwork, allowed_addresses};
+use highwater_http::{SystemNetwork, allowed_addresses};
 use tokio::sync::OnceCell;
 
 use super::settings::{MirrorSettings, properties};

@@ -3,7 +3,7 @@
 use std::net::{IpAddr, SocketAddr};
 
 use async_trait::async_trait;
-use highwater_outgoing::{AddressCheck, Network};
+use highwater_http::{AddressCheck, Network};
 
 use super::addresses::{Scope, is_in_range, is_local_range, scope};
 use crate::config::address::joined;

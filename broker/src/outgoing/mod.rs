@@ -1,11 +1,11 @@
-//! What a node adds to the HTTP client of `highwater-outgoing`: where subscriptions and mirrors may connect, and the CAs of its settings.
+//! What a node adds to the HTTP client of `highwater-http`: where subscriptions and mirrors may connect, and the CAs of its settings.
 
 mod addresses;
 mod guard;
 #[cfg(test)]
 mod tests;
 
-use highwater_outgoing::Authorities;
+use highwater_http::Authorities;
 
 pub(crate) use self::guard::{Guard, OwnPorts};
 use crate::config::{PemSource, StorePasswords};

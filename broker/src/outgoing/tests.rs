@@ -7,8 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use highwater_client::embedded::Duplex;
-use highwater_outgoing::{HttpClient, HttpResponse, Network, RequestError};
+use highwater_http::{HttpClient, HttpResponse, Network, RequestError, Socket};
 use hyper::Request;
 use parking_lot::Mutex;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, DuplexStream};
@@ -43,7 +42,7 @@ impl Network for RecordingNetwork {
         )
     }
 
-    fn dial(&self, address: SocketAddr) -> BoxFuture<'_, io::Result<Box<dyn Duplex>>> {
+    fn dial(&self, address: SocketAddr) -> BoxFuture<'_, io::Result<Box<dyn Socket>>> {
         self.dialled.lock().push(address);
         let (near, mut far) = tokio::io::duplex(4096);
         if self.answers_early {
@@ -54,10 +53,10 @@ impl Network for RecordingNetwork {
                 tokio::task::yield_now().await;
                 far.write_all(first.as_bytes()).await
             });
-            return Box::pin(async move { Ok(Box::new(tokio::io::join(near, narrow)) as Box<dyn Duplex>) });
+            return Box::pin(async move { Ok(Box::new(tokio::io::join(near, narrow)) as Box<dyn Socket>) });
         }
         tokio::spawn(answer(far, self.answers.clone()));
-        Box::pin(async move { Ok(Box::new(near) as Box<dyn Duplex>) })
+        Box::pin(async move { Ok(Box::new(near) as Box<dyn Socket>) })
     }
 
     fn is_local(&self, address: IpAddr) -> bool {

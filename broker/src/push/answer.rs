@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use highwater_outgoing::{HttpResponse, RequestError};
+use highwater_http::{HttpResponse, RequestError};
 use hyper::header::RETRY_AFTER;
 use hyper::{HeaderMap, StatusCode};
 use serde_json::Value;

@@ -3,8 +3,8 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use highwater_http::{Authorities, HttpClient, SystemNetwork};
 use highwater_node::Node;
-use highwater_outgoing::{Authorities, HttpClient, SystemNetwork};
 
 use super::StartError;
 use crate::config::{Config, MIRROR_ALLOW, PUSH_ALLOW, StorePasswords, address};

@@ -7,7 +7,6 @@
 #![forbid(unsafe_code)]
 
 pub mod archive;
-pub mod bucket;
 pub mod dead_letters;
 #[cfg(test)]
 mod differences;

@@ -1,6 +1,6 @@
 //! Tests the bucket before a request chooses it, or begins to rely on it.
 
-use highwater_common::bucket::BucketUrl;
+use highwater_bucket::url::BucketUrl;
 use highwater_core::controller::image::{Image, ResourceType};
 
 use super::{Answer, RequestContext};

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
+use highwater_http::{Authorities, HttpClient, RequestError};
 use highwater_keystore::tokens::KEY_SET_BYTES;
-use highwater_outgoing::{Authorities, HttpClient, RequestError};
 use hyper::body::Bytes;
 use hyper::header::ACCEPT;
 use hyper::{Request, StatusCode, Uri};

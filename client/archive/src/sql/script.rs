@@ -1,6 +1,6 @@
 //! The script that creates the views in DuckDB. It has no secret.
 
-use highwater_common::bucket::NAME_IN_ENDPOINT;
+use highwater_bucket::url::NAME_IN_ENDPOINT;
 
 use super::changes::{Changes, MACROS};
 

@@ -1,6 +1,6 @@
 //! The options of `generate` for the bucket. No file gets the keys: each says where they are.
 
-use highwater_common::bucket::{BucketUrl, parse_endpoint, parse_region};
+use highwater_bucket::url::{BucketUrl, parse_endpoint, parse_region};
 use highwater_common::units;
 
 use super::word;

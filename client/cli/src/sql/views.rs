@@ -6,11 +6,11 @@ use highwater_archive::reader::{Decisions, Reader, Source};
 use highwater_archive::rows::Format;
 use highwater_archive::sql::{Bucket, CURRENT, Folder, FolderError, Script, doubts, guess_format};
 use highwater_archive::{Error, RetryPolicy};
+use highwater_bucket::s3::Keys;
 use highwater_common::position::{Position, resolve};
 use highwater_common::units::human_size;
 use highwater_common::wording::count;
 use highwater_iceberg::{Offsets, Table};
-use highwater_outgoing::s3::Keys;
 
 use super::SqlArguments;
 use super::duckdb::DuckDb;

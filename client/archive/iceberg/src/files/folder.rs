@@ -5,7 +5,7 @@ use std::io::{self, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use highwater_outgoing::limits::BUCKET_OBJECT_BYTES;
+use highwater_bucket::limits::BUCKET_OBJECT_BYTES;
 use uuid::Uuid;
 
 use super::{Reply, Request};

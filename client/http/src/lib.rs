@@ -6,11 +6,10 @@
 mod authorities;
 mod client;
 mod connector;
-pub mod limits;
+mod limits;
 mod network;
-pub mod s3;
 
 pub use crate::authorities::Authorities;
-pub use crate::client::{HttpClient, HttpResponse};
+pub use crate::client::{HttpClient, HttpResponse, read_body};
 pub use crate::connector::{AddressCheck, RequestError, allowed_addresses};
-pub use crate::network::{Network, SystemNetwork};
+pub use crate::network::{Network, Socket, SystemNetwork};

@@ -3,12 +3,12 @@
 use std::error::Error;
 
 use bytes::Bytes;
-use highwater_common::bucket::NAME_IN_ENDPOINT;
 use hyper::header::IF_NONE_MATCH;
 use hyper::{Method, Request, Response, StatusCode};
 
 use self::FailureKind::{Damaged, Denied, Exists, Failed, NotFound};
 use super::user::Words;
+use crate::url::NAME_IN_ENDPOINT;
 
 /// Most characters of a server's own words that an error repeats.
 const QUOTED_CHARS: usize = 300;

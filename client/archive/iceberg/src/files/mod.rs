@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use bytes::Bytes;
-use highwater_outgoing::s3::{Failure, FailureKind, S3};
+use highwater_bucket::s3::{Failure, FailureKind, S3};
 use jiff::civil::{Date, date};
 
 use self::bucket::Bucket;

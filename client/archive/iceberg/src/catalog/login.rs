@@ -3,8 +3,8 @@
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use highwater_outgoing::s3::{FailureKind, Signer};
-use highwater_outgoing::{Authorities, HttpClient};
+use highwater_bucket::s3::{FailureKind, Signer};
+use highwater_http::{Authorities, HttpClient};
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use http::{HeaderValue, Method, Request, StatusCode, Uri};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};

@@ -3,8 +3,8 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use highwater_common::bucket::BucketUrl;
-use highwater_outgoing::s3::Credentials;
+use highwater_bucket::s3::Credentials;
+use highwater_bucket::url::BucketUrl;
 
 use crate::{Error, Result};
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
-use highwater_outgoing::s3::{Credentials, Failure, FailureKind, Keys, S3, S3Settings, User};
+use highwater_bucket::s3::{Credentials, Failure, FailureKind, Keys, S3, S3Settings, User};
 use tokio::sync::Mutex;
 
 use super::{RenewConfig, Reply, Request, settings};

@@ -86,7 +86,7 @@ impl HttpClient {
     }
 
     /// Sends a request that may arrive more than once, and returns the answer before its body is read.
-    pub(crate) async fn begin(
+    pub async fn begin(
         &self,
         mut request: Request<Bytes>,
         deadline: Instant,
@@ -125,7 +125,7 @@ impl HttpClient {
 }
 
 /// Reads a body of at most `limit` bytes into one buffer, so that it is never in memory twice.
-pub(crate) async fn read_body(body: Incoming, deadline: Instant, limit: usize) -> Result<Bytes, RequestError> {
+pub async fn read_body(body: Incoming, deadline: Instant, limit: usize) -> Result<Bytes, RequestError> {
     let mut bytes = Vec::with_capacity(body.size_hint().lower().min(limit as u64) as usize);
     let mut body = Limited::new(body, limit);
     while let Some(frame) = timeout_at(deadline, body.frame()).await.map_err(|_| RequestError::TimedOut)? {

@@ -9,7 +9,6 @@ use std::task::{Context, Poll};
 
 use async_trait::async_trait;
 use futures_util::future::BoxFuture;
-use highwater_client::embedded::Duplex;
 use highwater_keystore::Flaw;
 use hyper::Uri;
 use hyper::rt::{Read, ReadBufCursor, Write};
@@ -22,7 +21,7 @@ use tokio_rustls::TlsConnector;
 
 use crate::authorities::Authorities;
 use crate::limits::{AUTHORITIES_TIME, OUTGOING_ADDRESSES, OUTGOING_CONNECT_TIME};
-use crate::network::Network;
+use crate::network::{Network, Socket};
 
 /// Why a request got no answer.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -98,7 +97,7 @@ impl Connector {
         allowed_addresses(&*self.network, self.guard.as_deref(), &host, port).await
     }
 
-    async fn connect(&self, url: &Uri) -> Result<Box<dyn Duplex>, RequestError> {
+    async fn connect(&self, url: &Uri) -> Result<Box<dyn Socket>, RequestError> {
         let socket = self.dial(&self.addresses(url).await?).await.map_err(unconnected)?;
         if !is_https(url) {
             return Ok(socket);
@@ -109,7 +108,7 @@ impl Connector {
     }
 
     /// Tries one address after another. Each gets its part of the time, so that a silent one does not hide the others.
-    async fn dial(&self, addresses: &[SocketAddr]) -> io::Result<Box<dyn Duplex>> {
+    async fn dial(&self, addresses: &[SocketAddr]) -> io::Result<Box<dyn Socket>> {
         let time = OUTGOING_CONNECT_TIME / u32::try_from(addresses.len().max(1)).expect("there are few");
         let mut failure = io::Error::other("the name has no address");
         for address in addresses {
@@ -182,7 +181,7 @@ pub(crate) struct HasAnswered(pub(crate) Arc<AtomicBool>);
 
 /// An open connection.
 pub(crate) struct Stream {
-    io: TokioIo<Box<dyn Duplex>>,
+    io: TokioIo<Box<dyn Socket>>,
     has_answered: HasAnswered,
 }
 

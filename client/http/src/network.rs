@@ -4,15 +4,20 @@ use std::io;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 
 use futures_util::future::BoxFuture;
-use highwater_client::embedded::Duplex;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpStream, lookup_host};
+
+/// An open connection, with or without TLS.
+pub trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Socket for T {}
 
 /// All that the client does outside the process.
 pub trait Network: Send + Sync {
     /// Returns the addresses of a name.
     fn resolve<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Vec<IpAddr>>>;
     /// Opens a connection.
-    fn dial(&self, address: SocketAddr) -> BoxFuture<'_, io::Result<Box<dyn Duplex>>>;
+    fn dial(&self, address: SocketAddr) -> BoxFuture<'_, io::Result<Box<dyn Socket>>>;
     /// Whether an address belongs to this host.
     fn is_local(&self, address: IpAddr) -> bool;
 }
@@ -25,11 +30,11 @@ impl Network for SystemNetwork {
         Box::pin(async move { Ok(lookup_host((name, 0)).await?.map(|address| address.ip()).collect()) })
     }
 
-    fn dial(&self, address: SocketAddr) -> BoxFuture<'_, io::Result<Box<dyn Duplex>>> {
+    fn dial(&self, address: SocketAddr) -> BoxFuture<'_, io::Result<Box<dyn Socket>>> {
         Box::pin(async move {
             let socket = TcpStream::connect(address).await?;
             socket.set_nodelay(true)?;
-            Ok(Box::new(socket) as Box<dyn Duplex>)
+            Ok(Box::new(socket) as Box<dyn Socket>)
         })
     }
 

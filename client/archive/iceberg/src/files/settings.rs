@@ -2,8 +2,8 @@
 
 use std::net::Ipv4Addr;
 
-use highwater_common::bucket::NAME_IN_ENDPOINT;
-use highwater_outgoing::s3::Encryption;
+use highwater_bucket::s3::Encryption;
+use highwater_bucket::url::NAME_IN_ENDPOINT;
 use http::Uri;
 
 use crate::format::metadata::Properties;

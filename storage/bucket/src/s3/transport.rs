@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use highwater_http::{Authorities, HttpClient, RequestError, read_body};
 use http_body_util::BodyExt;
 use hyper::body::Body;
 use hyper::header::RANGE;
@@ -16,12 +17,10 @@ use tokio::time::{Instant, sleep};
 
 use super::answers::Failure;
 use super::user::Words;
-use crate::client::read_body;
 use crate::limits::{
     BUCKET_ERROR_BYTES, BUCKET_OBJECT_BYTES, BUCKET_REQUEST_TIME, BUCKET_RETRY_PAUSES, BUCKET_SLOW_TIME,
     BUCKET_TIME_PER_MIB,
 };
-use crate::{Authorities, HttpClient, RequestError};
 
 /// Carries the requests for a bucket, and those for its credentials. Any answer but a success is a [`Failure`].
 #[derive(Clone)]

@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use highwater_common::bucket::{NAME_IN_ENDPOINT, parse_endpoint, parse_region};
+use highwater_http::Authorities;
 use object_store::aws::{AmazonS3, AmazonS3ConfigKey};
 use object_store::path::Path;
 use object_store::{GetOptions, MultipartUpload, ObjectMeta, ObjectStore, ObjectStoreExt, PutMode, RetryConfig};
@@ -25,8 +25,8 @@ pub use self::credentials::{Credentials, Keys, Variables};
 pub use self::signer::Signer;
 use self::transport::Transport;
 pub use self::user::User;
-use crate::Authorities;
 use crate::limits::BUCKET_SLOW_TIME;
+use crate::url::{NAME_IN_ENDPOINT, parse_endpoint, parse_region};
 
 /// Where the objects are, and who asks for them.
 #[derive(Clone, Debug)]

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use http::Uri;
+use hyper::Uri;
 
 /// What stands for the bucket's name in an endpoint that wants it in the host name.
 pub const NAME_IN_ENDPOINT: &str = "{bucket}";
