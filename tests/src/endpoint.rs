@@ -1,15 +1,16 @@
 //! An HTTP endpoint for push subscriptions, which records its requests and answers as a test says.
 
 use std::collections::BTreeMap;
-use std::io::{self, BufRead, BufReader, Read, Write};
+use std::io;
 use std::net::{SocketAddr, TcpListener};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use rustls::{ServerConfig, ServerConnection, StreamOwned};
+use rustls::ServerConfig;
 use serde_json::Value;
 
 use crate::certificates::Certificates;
+use crate::http_server::{self, Connection, Request, Response};
 use crate::process::any_port;
 use crate::wait;
 
@@ -31,6 +32,14 @@ pub struct Call {
 }
 
 impl Call {
+    fn new(request: Request) -> Self {
+        let method = request.method();
+        assert!(method == "POST" || method == "GET" && request.body.is_empty(), "{}", request.line);
+
+        let path = request.target().to_owned();
+        Self { at: Instant::now(), path, headers: request.headers, body: request.body, status: 0 }
+    }
+
     /// Returns the records of a body in the format `json`.
     pub fn records(&self) -> Vec<Value> {
         let mut body: Value = serde_json::from_slice(&self.body).expect("the body is JSON");
@@ -68,12 +77,28 @@ pub enum Reply {
     Close,
 }
 
+impl Reply {
+    fn response(&self) -> Option<Response> {
+        match self {
+            Self::Status(status) => Some(Response::new(*status, "")),
+            Self::Header(status, line) => Some(Response::new(*status, "").with_header(line)),
+            Self::Body(body) => Some(Response::new(200, body.as_str())),
+            Self::Silent | Self::Close => None,
+        }
+    }
+}
+
 type Handler = Box<dyn FnMut(&Call) -> Reply + Send>;
 
 /// An endpoint on the loopback.
 pub struct Endpoint {
     address: SocketAddr,
-    state: Arc<Mutex<(Handler, Vec<Call>)>>,
+    state: Arc<Mutex<EndpointState>>,
+}
+
+struct EndpointState {
+    handler: Handler,
+    calls: Vec<Call>,
 }
 
 impl Endpoint {
@@ -105,22 +130,22 @@ impl Endpoint {
 
     /// Changes how it answers.
     pub fn set(&self, handler: impl FnMut(&Call) -> Reply + Send + 'static) {
-        self.state.lock().expect("no panic").0 = Box::new(handler);
+        self.state.lock().expect("no panic").handler = Box::new(handler);
     }
 
     /// Returns all requests so far.
     pub fn calls(&self) -> Vec<Call> {
-        self.state.lock().expect("no panic").1.clone()
+        self.state.lock().expect("no panic").calls.clone()
     }
 
     /// Returns the requests since the last call of this function, and forgets them.
     pub fn take_calls(&self) -> Vec<Call> {
-        std::mem::take(&mut self.state.lock().expect("no panic").1)
+        std::mem::take(&mut self.state.lock().expect("no panic").calls)
     }
 
     /// Waits for at least so many requests in all, and returns them.
     pub fn wait_for_calls(&self, count: usize) -> Vec<Call> {
-        let has_enough = || self.state.lock().expect("no panic").1.len() >= count;
+        let has_enough = || self.state.lock().expect("no panic").calls.len() >= count;
         wait::until(&format!("the endpoint gets {count} requests"), DEADLINE, has_enough);
         self.calls()
     }
@@ -137,60 +162,28 @@ impl Endpoint {
     }
 
     fn serve(socket: TcpListener, tls: Option<Arc<ServerConfig>>, handler: Handler) -> Self {
-        let state = Arc::new(Mutex::new((handler, Vec::new())));
-        let endpoint = Self { address: socket.local_addr().expect("is bound"), state: Arc::clone(&state) };
-        std::thread::spawn(move || {
-            for stream in socket.incoming().flatten() {
-                let (state, tls) = (Arc::clone(&state), tls.clone());
-                // A node may close a connection at any time, so errors mean nothing.
-                std::thread::spawn(move || match tls {
-                    Some(tls) => answer(StreamOwned::new(ServerConnection::new(tls).expect("TLS"), stream), &state),
-                    None => answer(stream, &state),
-                });
-            }
-        });
-        endpoint
+        let state = Arc::new(Mutex::new(EndpointState { handler, calls: Vec::new() }));
+        let shared = Arc::clone(&state);
+        let address = http_server::serve(socket, tls, move |connection| answer(connection, &shared));
+        Self { address, state }
     }
 }
 
-fn answer(stream: impl Read + Write, state: &Mutex<(Handler, Vec<Call>)>) -> io::Result<()> {
-    let mut stream = BufReader::new(stream);
+fn answer(mut connection: Connection, state: &Mutex<EndpointState>) -> io::Result<()> {
     loop {
-        let mut call = read_call(&mut stream)?;
+        let mut call = Call::new(connection.read_request()?);
+
         let mut state = state.lock().expect("no panic");
-        let reply = state.0(&call);
-        let (status, header, body) = match &reply {
-            Reply::Status(status) => (*status, String::new(), ""),
-            Reply::Header(status, line) => (*status, format!("{line}\r\n"), ""),
-            Reply::Body(body) => (200, String::new(), body.as_str()),
-            Reply::Silent | Reply::Close => (0, String::new(), ""),
-        };
-        call.status = status;
-        state.1.push(call);
+        let reply = (state.handler)(&call);
+        let response = reply.response();
+        call.status = response.as_ref().map_or(0, |response| response.status);
+        state.calls.push(call);
         drop(state);
 
-        let text = format!("HTTP/1.1 {status} X\r\n{header}content-length: {}\r\n\r\n{body}", body.len());
-        match reply {
-            Reply::Silent => return io::copy(&mut stream, &mut io::sink()).map(drop),
-            Reply::Close => return Ok(()),
-            _ => stream.get_mut().write_all(text.as_bytes())?,
+        match response {
+            Some(response) => connection.send(&response)?,
+            None if matches!(reply, Reply::Silent) => return connection.wait_for_close(),
+            None => return Ok(()),
         }
     }
-}
-
-fn read_call(stream: &mut impl BufRead) -> io::Result<Call> {
-    let mut lines = stream.by_ref().lines();
-    let mut line = || lines.next().unwrap_or_else(|| Err(io::ErrorKind::UnexpectedEof.into()));
-    let request_line = line()?;
-    let (method, rest) = request_line.split_once(' ').expect("a method");
-    let path = rest.strip_suffix(" HTTP/1.1").expect("HTTP/1.1").to_owned();
-    let mut headers = BTreeMap::new();
-    while let Some((name, value)) = line()?.split_once(':') {
-        headers.insert(name.to_ascii_lowercase(), value.trim().to_owned());
-    }
-
-    let mut body = vec![0; headers.get("content-length").map_or(0, |length| length.parse().expect("a number"))];
-    stream.read_exact(&mut body)?;
-    assert!(method == "POST" || method == "GET" && body.is_empty(), "{request_line}");
-    Ok(Call { at: Instant::now(), path, headers, body, status: 0 })
 }

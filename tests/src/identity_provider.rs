@@ -1,19 +1,19 @@
 //! An identity provider: it signs tokens for clients, and publishes its keys over HTTPS.
 
-use std::io::{self, BufRead, BufReader, Write};
-use std::net::{TcpListener, TcpStream};
-use std::sync::Arc;
+use std::io;
+use std::net::TcpListener;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD as BASE64;
 use ring::rand::SystemRandom;
 use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair};
-use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use serde_json::{Value, json};
 
 use crate::certificates::Certificates;
+use crate::http_server::{self, Connection, Response};
 use crate::wait;
 
 /// `iss` of its tokens.
@@ -83,7 +83,7 @@ pub enum Reply {
 /// A provider whose keys can be fetched.
 pub struct IdentityProvider {
     port: u16,
-    reply: Arc<std::sync::Mutex<Reply>>,
+    reply: Arc<Mutex<Reply>>,
     requests: Arc<AtomicUsize>,
 }
 
@@ -92,18 +92,17 @@ impl IdentityProvider {
     pub fn start(certificates: &Certificates, reply: Reply) -> Self {
         let config = certificates.server_config("localhost");
         let socket = TcpListener::bind("127.0.0.1:0").expect("a free port");
-        let port = socket.local_addr().expect("is bound").port();
-        let provider = Self { port, reply: Arc::new(reply.into()), requests: Arc::default() };
-        let (reply, requests) = (Arc::clone(&provider.reply), Arc::clone(&provider.requests));
-        std::thread::spawn(move || {
-            for stream in socket.incoming().flatten() {
-                requests.fetch_add(1, Ordering::Relaxed);
-                let reply = reply.lock().expect("no panic").clone();
-                // The other side may have had enough.
-                drop(answer(stream, Arc::clone(&config), reply));
-            }
+        let reply = Arc::new(Mutex::new(reply));
+        let requests = Arc::new(AtomicUsize::new(0));
+
+        let current_reply = Arc::clone(&reply);
+        let counter = Arc::clone(&requests);
+        let address = http_server::serve(socket, Some(config), move |connection| {
+            counter.fetch_add(1, Ordering::Relaxed);
+            let reply = current_reply.lock().expect("no panic").clone();
+            answer(connection, reply)
         });
-        provider
+        Self { port: address.port(), reply, requests }
     }
 
     /// Returns the address of its keys.
@@ -128,38 +127,24 @@ impl IdentityProvider {
     }
 }
 
-fn answer(stream: TcpStream, config: Arc<ServerConfig>, reply: Reply) -> io::Result<()> {
-    stream.set_read_timeout(Some(DEADLINE))?;
-    let connection = ServerConnection::new(config).map_err(io::Error::other)?;
-    let mut stream = BufReader::new(StreamOwned::new(connection, stream));
-    let (mut line, mut names_program) = (String::new(), false);
-    while line != "\r\n" {
-        line.clear();
-        if stream.read_line(&mut line)? == 0 {
-            return Ok(());
-        }
-        names_program |= line.to_lowercase().starts_with("user-agent:");
-    }
-    let head = |status: &str, more: &str| format!("HTTP/1.1 {status}\r\n{more}\r\n\r\n");
-    match reply {
+/// Answers one request.
+fn answer(mut connection: Connection, reply: Reply) -> io::Result<()> {
+    let request = connection.read_request()?;
+    if !request.headers.contains_key("user-agent") {
         // As the common rules of AWS WAF do.
-        _ if !names_program => stream.get_mut().write_all(head("403 Forbidden", "Content-Length: 0").as_bytes())?,
-        Reply::Keys(text) => {
-            let head = head("200 OK", &format!("Content-Length: {}", text.len()));
-            stream.get_mut().write_all((head + &text).as_bytes())?;
-        }
-        Reply::Redirect => {
-            let head = head("302 Found", "Location: /elsewhere\r\nContent-Length: 0");
-            stream.get_mut().write_all(head.as_bytes())?;
-        }
+        return connection.send(&Response::new(403, ""));
+    }
+
+    match reply {
+        Reply::Keys(text) => connection.send(&Response::new(200, text)),
+        Reply::Redirect => connection.send(&Response::new(302, "").with_header("Location: /elsewhere")),
         Reply::Endless => {
-            stream.get_mut().write_all(head("200 OK", "Connection: close").as_bytes())?;
+            connection.send_bytes(b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n")?;
             loop {
-                stream.get_mut().write_all(&[b' '; 1 << 14])?;
+                connection.send_bytes(&[b' '; 1 << 14])?;
             }
         }
-        Reply::Silent => drop(stream.read_line(&mut line)?),
-        Reply::Close => {}
+        Reply::Silent => connection.wait_for_close(),
+        Reply::Close => Ok(()),
     }
-    stream.get_mut().flush()
 }

@@ -8,6 +8,7 @@ pub mod cluster;
 pub mod endpoint;
 pub mod foreign;
 pub mod http;
+pub mod http_server;
 pub mod identity_provider;
 pub mod load;
 pub mod login_node;

@@ -6,8 +6,8 @@ use std::process::{Child, Command, Stdio};
 
 use tempfile::TempDir;
 
-use super::wire::Request;
 use super::{DEADLINE, KEYS, NAME};
+use crate::http_server::Request;
 use crate::loopback::Addresses;
 use crate::wait;
 
@@ -54,7 +54,7 @@ impl Drop for Minio {
 
 /// Returns the bytes of the server's answer, which tell the node to close its connection.
 pub(super) fn pass_on(request: &Request, server: SocketAddr) -> io::Result<Vec<u8>> {
-    let mut head = format!("{} HTTP/1.1\r\nconnection: close\r\n", request.line);
+    let mut head = format!("{}\r\nconnection: close\r\n", request.line);
     for (name, value) in &request.headers {
         head += &format!("{name}: {value}\r\n");
     }

@@ -15,15 +15,16 @@ mod minio;
 mod objects;
 mod wire;
 
-use std::io::{self, BufReader, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::io;
+use std::net::{SocketAddr, TcpListener};
 use std::ops::Range;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::time::Duration;
 
 use self::minio::Minio;
 use self::objects::Objects;
-use self::wire::{Answer, Request};
+use self::wire::S3Request;
+use crate::http_server::{self, Connection};
 use crate::process::any_port;
 use crate::wait;
 
@@ -136,16 +137,10 @@ impl S3 {
             released: Condvar::new(),
             minio: minio.as_ref().map(|minio| minio.address),
         });
-        let server =
-            Self { address: socket.local_addr().expect("is bound"), shared: Arc::clone(&shared), _minio: minio };
-        std::thread::spawn(move || {
-            for stream in socket.incoming().flatten() {
-                let shared = Arc::clone(&shared);
-                // A node may close a connection at any time, so errors mean nothing.
-                std::thread::spawn(move || shared.serve(stream));
-            }
-        });
-        server
+
+        let server = Arc::clone(&shared);
+        let address = http_server::serve(socket, None, move |connection| server.serve(connection));
+        Self { address, shared, _minio: minio }
     }
 
     /// Returns `remote.endpoint`.
@@ -223,23 +218,20 @@ impl Shared {
         self.state.lock().expect("no panic")
     }
 
-    fn serve(&self, stream: TcpStream) -> io::Result<()> {
-        stream.set_nodelay(true)?;
-        let mut stream = BufReader::new(stream);
+    fn serve(&self, mut connection: Connection) -> io::Result<()> {
         loop {
-            let request = Request::read(&mut stream)?;
+            let request = S3Request::new(connection.read_request()?);
             let Some(answer) = self.answer(&request) else { return Ok(()) };
-            stream.get_mut().write_all(&answer)?;
+            connection.send_bytes(&answer)?;
         }
     }
 
-    fn answer(&self, request: &Request) -> Option<Vec<u8>> {
-        let is_head = request.call.operation == Operation::Head;
+    fn answer(&self, request: &S3Request) -> Option<Vec<u8>> {
         let mut state = self.lock();
         state.calls.push(request.call.clone());
         let fault = (state.faults)(&request.call);
         let delay = match fault {
-            Fault::Fail(status, code) => return Some(Answer::error(status, code).encode(is_head)),
+            Fault::Fail(status, code) => return Some(request.encode(&wire::error(status, code))),
             Fault::Delay(delay) => delay,
             Fault::Hold => Duration::from_secs(3600),
             _ => Duration::ZERO,
@@ -249,9 +241,10 @@ impl Shared {
 
         let answer = if let Some(minio) = self.minio {
             drop(waited);
-            minio::pass_on(request, minio).ok()?
+            minio::pass_on(&request.http, minio).ok()?
         } else {
-            waited.expect("no panic").0.objects.serve(request, fault).encode(is_head)
+            let (mut state, _) = waited.expect("no panic");
+            request.encode(&state.objects.serve(request, fault))
         };
         (!matches!(fault, Fault::Lose)).then_some(answer)
     }

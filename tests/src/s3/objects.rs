@@ -5,8 +5,9 @@ use std::ops::Bound;
 
 use ring::digest::{SHA256, digest};
 
-use super::wire::{Answer, Request, elements};
+use super::wire::{S3Request, elements, error, response, xml};
 use super::{Call, Fault, NAME, Operation, PREFIX};
+use crate::http_server::Response;
 
 /// Keys in one answer to a listing. S3 has 1,000, which no quick test would reach.
 const PAGE_KEYS: usize = 20;
@@ -22,56 +23,58 @@ pub(super) struct Objects {
 }
 
 impl Objects {
-    pub(super) fn serve(&mut self, request: &Request, fault: Fault) -> Answer {
+    pub(super) fn serve(&mut self, request: &S3Request, fault: Fault) -> Response {
         if request.bucket != NAME {
-            return Answer::error(404, "NoSuchBucket");
+            return error(404, "NoSuchBucket");
         }
         let checksum: String =
-            digest(&SHA256, &request.body).as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
-        if request.headers.get("x-amz-content-sha256") != Some(&checksum) {
-            return Answer::error(400, "XAmzContentSHA256Mismatch");
+            digest(&SHA256, &request.http.body).as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
+        if request.http.headers.get("x-amz-content-sha256") != Some(&checksum) {
+            return error(400, "XAmzContentSHA256Mismatch");
         }
 
         let key = request.call.key.clone();
         match request.call.operation {
             Operation::Get | Operation::Head => self.read(&request.call, fault),
-            Operation::Put if request.headers.contains_key("if-none-match") && self.complete.contains_key(&key) => {
-                Answer::error(412, "PreconditionFailed")
+            Operation::Put
+                if request.http.headers.contains_key("if-none-match") && self.complete.contains_key(&key) =>
+            {
+                error(412, "PreconditionFailed")
             }
             Operation::Put => {
-                self.complete.insert(key, request.body.clone());
-                Answer::new(200, "")
+                self.complete.insert(key, request.http.body.clone());
+                response(200, "")
             }
             Operation::Begin => {
                 self.begun += 1;
                 self.uploads.insert(self.begun.to_string(), BTreeMap::new());
-                Answer::xml("InitiateMultipartUploadResult", &format!("<UploadId>{}</UploadId>", self.begun))
+                xml("InitiateMultipartUploadResult", &format!("<UploadId>{}</UploadId>", self.begun))
             }
             Operation::Part | Operation::Complete | Operation::Abort => self.continue_upload(request),
             Operation::Copy => {
-                let source = request.headers["x-amz-copy-source"].trim_start_matches(&format!("{NAME}/{PREFIX}"));
-                let Some(bytes) = self.complete.get(source).cloned() else { return Answer::error(404, "NoSuchKey") };
+                let source = request.http.headers["x-amz-copy-source"].trim_start_matches(&format!("{NAME}/{PREFIX}"));
+                let Some(bytes) = self.complete.get(source).cloned() else { return error(404, "NoSuchKey") };
                 self.complete.insert(key, bytes);
-                Answer::xml("CopyObjectResult", "<ETag>tag</ETag>")
+                xml("CopyObjectResult", "<ETag>tag</ETag>")
             }
             Operation::List => self.list(request),
             Operation::Delete => {
                 let mut deleted = String::new();
-                for key in elements(&request.body, "Key") {
+                for key in elements(&request.http.body, "Key") {
                     self.complete.remove(key.trim_start_matches(PREFIX));
                     deleted += &format!("<Deleted><Key>{key}</Key></Deleted>");
                 }
-                Answer::xml("DeleteResult", &deleted)
+                xml("DeleteResult", &deleted)
             }
             Operation::DeleteOne => {
                 self.complete.remove(&key);
-                Answer::new(204, "")
+                response(204, "")
             }
         }
     }
 
-    fn read(&self, call: &Call, fault: Fault) -> Answer {
-        let Some(object) = self.complete.get(&call.key) else { return Answer::error(404, "NoSuchKey") };
+    fn read(&self, call: &Call, fault: Fault) -> Response {
+        let Some(object) = self.complete.get(&call.key) else { return error(404, "NoSuchKey") };
         let (start, end) =
             call.range.as_ref().map_or((0, usize::MAX), |range| (range.start as usize, range.end as usize));
         let (mut end, mut length) = (end.min(object.len()), object.len());
@@ -80,43 +83,43 @@ impl Objects {
             length = end;
         }
         if call.range.is_some() && start >= end {
-            return Answer::error(416, "InvalidRange");
+            return error(416, "InvalidRange");
         }
 
-        let mut answer = Answer::new(200, &object[start..end]);
+        let mut answer = response(200, &object[start..end]);
         if let (Fault::Flip, Some(byte)) = (fault, answer.body.get_mut((end - start) / 2)) {
             *byte ^= 1;
         }
         if call.range.is_some() {
             answer.status = 206;
-            answer.headers += &format!("content-range: bytes {start}-{}/{length}\r\n", end - 1);
+            answer = answer.with_header(&format!("content-range: bytes {start}-{}/{length}", end - 1));
         }
         answer
     }
 
-    fn continue_upload(&mut self, request: &Request) -> Answer {
+    fn continue_upload(&mut self, request: &S3Request) -> Response {
         let id = &request.query["uploadId"];
-        let Some(parts) = self.uploads.get_mut(id) else { return Answer::error(404, "NoSuchUpload") };
+        let Some(parts) = self.uploads.get_mut(id) else { return error(404, "NoSuchUpload") };
         if request.call.operation == Operation::Part {
-            parts.insert(request.query["partNumber"].parse().expect("a number"), request.body.clone());
-            return Answer::new(200, "");
+            parts.insert(request.query["partNumber"].parse().expect("a number"), request.http.body.clone());
+            return response(200, "");
         }
 
         let parts: Vec<Vec<u8>> = self.uploads.remove(id).expect("it was there").into_values().collect();
         if request.call.operation == Operation::Abort {
-            return Answer::new(204, "");
+            return response(204, "");
         }
-        if elements(&request.body, "PartNumber").len() != parts.len() {
-            return Answer::error(400, "InvalidPart");
+        if elements(&request.http.body, "PartNumber").len() != parts.len() {
+            return error(400, "InvalidPart");
         }
         if parts.iter().rev().skip(1).any(|part| part.len() < PART_BYTES) {
-            return Answer::error(400, "EntityTooSmall");
+            return error(400, "EntityTooSmall");
         }
         self.complete.insert(request.call.key.clone(), parts.concat());
-        Answer::xml("CompleteMultipartUploadResult", "<ETag>tag</ETag>")
+        xml("CompleteMultipartUploadResult", "<ETag>tag</ETag>")
     }
 
-    fn list(&self, request: &Request) -> Answer {
+    fn list(&self, request: &S3Request) -> Response {
         let prefix = &request.call.key;
         let start_after = request.query.get("start-after").map(|key| key.trim_start_matches(PREFIX).to_owned());
         let after = request.query.get("continuation-token").or(start_after.as_ref());
@@ -142,6 +145,6 @@ impl Objects {
         if objects.peek().is_some() {
             entries.push(format!("<NextContinuationToken>{last}</NextContinuationToken>"));
         }
-        Answer::xml("ListBucketResult", &entries.concat())
+        xml("ListBucketResult", &entries.concat())
     }
 }

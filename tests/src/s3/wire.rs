@@ -1,51 +1,42 @@
 //! S3's requests and answers in HTTP.
 
 use std::collections::BTreeMap;
-use std::io::{self, BufRead};
 
 use super::{Call, Operation, PREFIX};
+use crate::http_server::{Request, Response};
 
-pub(super) struct Request {
+pub(super) struct S3Request {
+    pub(super) http: Request,
     pub(super) call: Call,
-    /// The method and the target, as in `GET /logs/key`.
-    pub(super) line: String,
     pub(super) bucket: String,
     pub(super) query: BTreeMap<String, String>,
-    /// With names in lower case.
-    pub(super) headers: BTreeMap<String, String>,
-    pub(super) body: Vec<u8>,
 }
 
-impl Request {
-    pub(super) fn read(stream: &mut impl BufRead) -> io::Result<Self> {
-        let mut lines = stream.by_ref().lines();
-        let mut line = || lines.next().unwrap_or_else(|| Err(io::ErrorKind::UnexpectedEof.into()));
-        let first = line()?;
-        let mut headers = BTreeMap::new();
-        while let Some((name, value)) = line()?.split_once(':') {
-            headers.insert(name.to_ascii_lowercase(), value.trim().to_owned());
-        }
-        let mut body = vec![0; headers.get("content-length").map_or(0, |length| length.parse().expect("a number"))];
-        stream.read_exact(&mut body)?;
-
-        let line = first.trim_end_matches(" HTTP/1.1");
-        let (method, target) = line.split_once(" /").expect("a request");
+impl S3Request {
+    pub(super) fn new(http: Request) -> Self {
+        let target = http.target().strip_prefix('/').expect("a path");
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
         let (bucket, key) = path.split_once('/').unwrap_or((path, ""));
         let pairs = query.split('&').map(|pair| pair.split_once('=').unwrap_or((pair, "")));
         let query: BTreeMap<_, _> = pairs.map(|(name, value)| (name.to_owned(), decoded(value))).collect();
 
-        let operation = operation(method, &query, &headers);
+        let operation = operation(http.method(), &query, &http.headers);
         let key = match operation {
             Operation::List => query.get("prefix").cloned().unwrap_or_default(),
-            Operation::Delete => elements(&body, "Key").swap_remove(0),
+            Operation::Delete => elements(&http.body, "Key").swap_remove(0),
             _ => decoded(key),
         };
-        let range = headers.get("range").and_then(|range| range.strip_prefix("bytes=")?.split_once('-'));
+        let range = http.headers.get("range").and_then(|range| range.strip_prefix("bytes=")?.split_once('-'));
         let number = |text: &str| text.parse::<u64>().expect("a position");
         let range = range.map(|(first, last)| number(first)..number(last) + 1);
-        let call = Call { operation, key: key.trim_start_matches(PREFIX).to_owned(), range, bytes: body.len() };
-        Ok(Self { call, line: line.to_owned(), bucket: bucket.to_owned(), query, headers, body })
+        let call = Call { operation, key: key.trim_start_matches(PREFIX).to_owned(), range, bytes: http.body.len() };
+        let bucket = bucket.to_owned();
+        Self { http, call, bucket, query }
+    }
+
+    /// Returns the bytes of a response to this request.
+    pub(super) fn encode(&self, response: &Response) -> Vec<u8> {
+        if self.call.operation == Operation::Head { response.encode_head() } else { response.encode() }
     }
 }
 
@@ -77,32 +68,17 @@ pub(super) fn elements(xml: &[u8], name: &str) -> Vec<String> {
     String::from_utf8_lossy(xml).split(&format!("<{name}>")).skip(1).map(text).collect()
 }
 
-pub(super) struct Answer {
-    pub(super) status: u16,
-    /// Lines, each with its end.
-    pub(super) headers: String,
-    pub(super) body: Vec<u8>,
+pub(super) fn response(status: u16, body: impl Into<Vec<u8>>) -> Response {
+    Response::new(status, body).with_header("etag: \"tag\"")
 }
 
-impl Answer {
-    pub(super) fn new(status: u16, body: impl Into<Vec<u8>>) -> Self {
-        Self { status, headers: "etag: \"tag\"\r\n".to_owned(), body: body.into() }
-    }
+pub(super) fn xml(element: &str, content: &str) -> Response {
+    response(200, format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<{element}>{content}</{element}>"))
+}
 
-    pub(super) fn xml(element: &str, content: &str) -> Self {
-        Self::new(200, format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<{element}>{content}</{element}>"))
-    }
-
-    pub(super) fn error(status: u16, code: &str) -> Self {
-        let region = if code == "AuthorizationHeaderMalformed" { "<Region>eu-north-1</Region>" } else { "" };
-        Self {
-            status,
-            ..Self::xml("Error", &format!("<Code>{code}</Code><Message>As the test says.</Message>{region}"))
-        }
-    }
-
-    pub(super) fn encode(&self, is_head: bool) -> Vec<u8> {
-        let head = format!("HTTP/1.1 {} X\r\n{}content-length: {}\r\n\r\n", self.status, self.headers, self.body.len());
-        [head.as_bytes(), if is_head { &[] } else { &self.body }].concat()
-    }
+pub(super) fn error(status: u16, code: &str) -> Response {
+    let region = if code == "AuthorizationHeaderMalformed" { "<Region>eu-north-1</Region>" } else { "" };
+    let mut response = xml("Error", &format!("<Code>{code}</Code><Message>As the test says.</Message>{region}"));
+    response.status = status;
+    response
 }

@@ -1,11 +1,8 @@
 //! `highwater subscription`, and subscriptions in `apply`, `export` and `cluster health`.
 
-use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{TcpListener, TcpStream};
-use std::sync::atomic::{AtomicU16, Ordering};
-use std::sync::{Arc, mpsc};
+use std::cell::Cell;
 
-use highwater_tests::process::any_port;
+use highwater_tests::endpoint::{Endpoint, Reply};
 use highwater_tests::wait;
 use serde_json::{Value, json};
 
@@ -17,26 +14,18 @@ const TOKEN: &str = "Bearer t0ken";
 struct Stand {
     broker: TestBroker,
     url: String,
-    /// What the endpoint answers.
-    status: Arc<AtomicU16>,
-    /// The head and the body of each request that it has answered with 200.
-    requests: mpsc::Receiver<(String, Value)>,
+    endpoint: Endpoint,
+    /// How many accepted requests [`Stand::delivery`] has returned.
+    deliveries: Cell<usize>,
 }
 
 impl Stand {
     fn new() -> Self {
-        let listener = TcpListener::bind(any_port()).expect("a port");
-        let address = listener.local_addr().expect("an address").to_string();
-        let (status, (sender, requests)) = (Arc::new(AtomicU16::new(200)), mpsc::channel());
-        let answer = Arc::clone(&status);
-        std::thread::spawn(move || {
-            for stream in listener.incoming().flatten() {
-                let _abandoned = serve(&stream, &answer, &sender);
-            }
-        });
+        let endpoint = Endpoint::start(|_| closing(200));
+        let address = endpoint.address().to_string();
         let broker = TestBroker::with_settings(&[("offsets.topic.num.partitions", "1"), ("push.allow", &address)]);
         broker.ok(&["topic", "create", "orders"], "");
-        Self { broker, url: format!("http://{address}/orders"), status, requests }
+        Self { broker, url: format!("http://{address}/orders"), endpoint, deliveries: Cell::new(0) }
     }
 
     /// Runs a command with the variable TOKEN, which no output may show.
@@ -62,27 +51,23 @@ impl Stand {
         self.run(OK, &["subscription", "describe", "billing", "--json"]).objects().remove(0)
     }
 
-    /// Waits for a request, and returns whether it has the token, and the value of its first record.
+    /// Waits for the next accepted request, and returns whether it has the token, and the value of its first record.
     fn delivery(&self) -> (bool, Value) {
-        let (head, body) = self.requests.recv_timeout(DEADLINE).expect("a request");
+        let earlier = self.deliveries.get();
+        let call = wait::until_some("the endpoint accepts a request", DEADLINE, || {
+            self.endpoint.calls().into_iter().filter(|call| call.status == 200).nth(earlier)
+        });
+        self.deliveries.set(earlier + 1);
+
         wait::until("the answer is saved", DEADLINE, || self.describe()["lag"] == json!(0));
-        (head.contains(TOKEN), body["records"][0]["value_text"].clone())
+        let has_token = call.headers.values().any(|value| value.contains(TOKEN));
+        (has_token, call.records()[0]["value_text"].clone())
     }
 }
 
-/// Answers one request.
-fn serve(mut stream: &TcpStream, status: &AtomicU16, requests: &mpsc::Sender<(String, Value)>) -> Option<()> {
-    let (mut reader, mut head) = (BufReader::new(stream), String::new());
-    while reader.read_line(&mut head).ok()? > "\r\n".len() {}
-    let length =
-        head.lines().find_map(|line| line.to_lowercase().strip_prefix("content-length:")?.trim().parse().ok())?;
-    let mut body = vec![0; length];
-    reader.read_exact(&mut body).ok()?;
-    let status = status.load(Ordering::Relaxed);
-    if status == 200 {
-        requests.send((head, serde_json::from_slice(&body).ok()?)).ok()?;
-    }
-    write!(stream, "HTTP/1.1 {status} X\r\ncontent-length: 0\r\nconnection: close\r\n\r\n").ok()
+/// Returns a reply after which the node needs a new connection.
+fn closing(status: u16) -> Reply {
+    Reply::Header(status, "connection: close".to_owned())
 }
 
 #[test]
@@ -121,7 +106,7 @@ fn a_subscription_is_created_changed_replayed_and_deleted() {
 #[test]
 fn a_blocked_subscription_is_explained_and_its_letter_is_sent_again() {
     let stand = Stand::new();
-    stand.status.store(500, Ordering::Relaxed);
+    stand.endpoint.set(|_| closing(500));
     stand.create(OK, &["--retries", "0", "--set", "retry.min_ms=50", "--set", "retry.max_ms=200"]);
     stand.broker.ok(&["produce", "orders"], "a\n");
     let warns = || stand.run(OK, &["cluster", "health"]).stderr.contains("subscription billing is blocked");
@@ -135,7 +120,7 @@ fn a_blocked_subscription_is_explained_and_its_letter_is_sent_again() {
     stand.run(OK, &["subscription", "alter", "billing", "--dead-letter", "failed"]);
     let has_letter = || stand.run(OK, &["dead-letter", "list", "billing"]).text().contains("500");
     wait::until("the letter is written", DEADLINE, has_letter);
-    stand.status.store(200, Ordering::Relaxed);
+    stand.endpoint.set(|_| closing(200));
     stand.run(OK, &["dead-letter", "resend", "billing"]);
     assert_eq!(stand.delivery(), (false, json!("a")));
 }

@@ -1,10 +1,10 @@
 //! How commands find a registry, what they send it, and what they make of its failures.
 
-use std::io::{BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 
 use highwater_tests::certificates::Certificates;
+use highwater_tests::http_server::{self, Request, Response};
 use highwater_tests::process::any_port;
 
 use super::{ORDER, Stand};
@@ -12,10 +12,10 @@ use crate::test_broker::{ERROR, OK, TestBroker, USAGE};
 
 const SCHEMA: &str = r#"{"schema":"\"int\""}"#;
 
-/// Answers requests without a body, each on a connection of its own.
+/// Answers requests, each on a connection of its own.
 pub(super) struct FakeRegistry {
     pub(super) url: String,
-    heads: Arc<Mutex<Vec<String>>>,
+    requests: Arc<Mutex<Vec<Request>>>,
 }
 
 impl FakeRegistry {
@@ -24,40 +24,41 @@ impl FakeRegistry {
         Self::start_on(TcpListener::bind(any_port()).expect("a port"), move |earlier, _| answer(earlier))
     }
 
-    /// Answers with the body of the first text that the request has.
+    /// Answers with the body of the first text that the request line has.
     pub(super) fn with_routes(routes: &'static [(&'static str, &'static str)]) -> Self {
-        Self::start_on(TcpListener::bind(any_port()).expect("a port"), move |_, head| {
-            routes.iter().find(|(text, _)| head.contains(text)).map_or((404, ""), |(_, body)| (200, *body))
+        Self::start_on(TcpListener::bind(any_port()).expect("a port"), move |_, request| {
+            routes.iter().find(|(text, _)| request.line.contains(text)).map_or((404, ""), |(_, body)| (200, *body))
         })
     }
 
-    fn start_on(socket: TcpListener, answer: impl Fn(usize, &str) -> (u16, &'static str) + Send + 'static) -> Self {
-        let fake = Self { url: format!("http://{}", socket.local_addr().expect("an address")), heads: Arc::default() };
-        let heads = Arc::clone(&fake.heads);
-        std::thread::spawn(move || {
-            for mut stream in socket.incoming().flatten() {
-                let lines = BufReader::new(&stream).lines().map_while(Result::ok).take_while(|line| !line.is_empty());
-                let head = lines.collect::<Vec<_>>().join("\n");
-                let mut heads = heads.lock().expect("no panic");
-                let (status, body) = answer(heads.len(), &head);
-                heads.push(head);
-                let length = body.len();
-                let text = format!(
-                    "HTTP/1.1 {status} X\r\nlocation: /moved\r\nconnection: close\r\ncontent-length: {length}\r\n\r\n{body}"
-                );
-                let _gone = stream.write_all(text.as_bytes());
-            }
+    fn start_on(
+        socket: TcpListener,
+        answer: impl Fn(usize, &Request) -> (u16, &'static str) + Send + Sync + 'static,
+    ) -> Self {
+        let requests: Arc<Mutex<Vec<Request>>> = Arc::default();
+        let recorded = Arc::clone(&requests);
+        let address = http_server::serve(socket, None, move |mut connection| {
+            // A connection without a request counts, too.
+            let request = connection.read_request().unwrap_or_default();
+
+            let mut recorded = recorded.lock().expect("no panic");
+            let (status, body) = answer(recorded.len(), &request);
+            recorded.push(request);
+
+            let response = Response::new(status, body).with_header("location: /moved").with_header("connection: close");
+            connection.send(&response)
         });
-        fake
+        Self { url: format!("http://{address}"), requests }
     }
 
+    /// Returns the first line of each request.
     pub(super) fn requests(&self) -> Vec<String> {
-        self.heads.lock().expect("no panic").clone()
+        self.requests.lock().expect("no panic").iter().map(|request| request.line.clone()).collect()
     }
 
     /// Returns the header `Authorization` of the last request.
     fn login(&self) -> Option<String> {
-        self.requests().pop()?.lines().find_map(|line| Some(line.strip_prefix("authorization: ")?.to_owned()))
+        self.requests.lock().expect("no panic").last()?.headers.get("authorization").cloned()
     }
 }
 
@@ -122,7 +123,7 @@ fn the_http_port_of_another_cluster_is_not_taken_for_the_registry() {
     let bootstrap = mapped(stand.broker.process.kafka());
     stand.says(ERROR, &format!("schema list -b {bootstrap}"), "name one with --registry URL");
     stand.says(OK, &format!("export -b {bootstrap}"), "belongs to another cluster");
-    assert!(other.requests().iter().all(|head| head.starts_with("GET /v1/metadata/id ")));
+    assert!(other.requests().iter().all(|line| line.starts_with("GET /v1/metadata/id ")));
 }
 
 #[test]
