@@ -17,6 +17,7 @@ mod loopback;
 pub mod lossy_proxy;
 pub mod mirror;
 pub mod network;
+pub mod node;
 pub mod process;
 pub mod recorder;
 pub mod registry;

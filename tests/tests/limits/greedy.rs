@@ -14,18 +14,11 @@ use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::calls;
+use highwater_tests::node::TestNode;
 use highwater_tests::process::{Process, Start, any_port};
 use highwater_tests::wire::Wire;
-use tempfile::TempDir;
 
 const MIB: u64 = 1 << 20;
-
-fn node() -> (TempDir, Process, Wire) {
-    let dir = tempfile::tempdir().expect("a directory");
-    let process = Process::start(&Start { dir: dir.path(), settings: &[], kafka: any_port() });
-    let wire = Wire::connect(process.kafka()).expect("connects");
-    (dir, process, wire)
-}
 
 fn create(wire: &mut Wire, topic: &str, partitions: i32, configs: &[(&str, &str)]) {
     calls::create_topic(wire, topic, partitions, configs).expect("answers").expect("creates");
@@ -84,7 +77,8 @@ fn a_compression_bomb_takes_little_memory() {
 /// A small batch may have very many invalid records.
 #[test]
 fn an_answer_lists_at_most_a_hundred_invalid_records() {
-    let (_dir, _process, mut wire) = node();
+    let node = TestNode::start(&[]);
+    let mut wire = node.connect();
     create(&mut wire, "compacted", 1, &[("cleanup.policy", "compact")]);
     let mut builder = BatchBuilder::new(Compression::Zstd);
     (0..100_000).for_each(|_| builder.push(&Record::default()));
@@ -97,7 +91,8 @@ fn an_answer_lists_at_most_a_hundred_invalid_records() {
 /// A header may claim that one record uses two billion offsets.
 #[test]
 fn an_offset_jump_is_rejected() {
-    let (_dir, _process, mut wire) = node();
+    let node = TestNode::start(&[]);
+    let mut wire = node.connect();
     create(&mut wire, "t", 1, &[]);
     for codec in Compression::ALL {
         for (last_offset_delta, count) in [(i32::MAX - 1, 1), (i32::MAX - 1, i32::MAX), (1, 1), (0, 2)] {
@@ -118,7 +113,8 @@ fn an_offset_jump_is_rejected() {
 fn a_huge_fetch_takes_little_memory() {
     const PARTITIONS: i32 = 100;
     const CONNECTIONS: usize = 8;
-    let (_dir, process, mut wire) = node();
+    let node = TestNode::start(&[]);
+    let mut wire = node.connect();
     create(&mut wire, "t", PARTITIONS, &[]);
     for partition in 0..PARTITIONS {
         let answer = calls::produce(&mut wire, "t", partition, -1, batch(Compression::None, 900_000)).expect("answers");
@@ -140,9 +136,8 @@ fn a_huge_fetch_takes_little_memory() {
     let request =
         FetchRequest { replica_id: -1, max_bytes: i32::MAX, session_epoch: -1, topics, ..FetchRequest::default() };
     let mut sizes = Vec::new();
-    let grown = process.growth_while(|| {
-        let mut wires: Vec<Wire> =
-            (0..CONNECTIONS).map(|_| Wire::connect(process.kafka()).expect("connects")).collect();
+    let grown = node.process.growth_while(|| {
+        let mut wires: Vec<Wire> = (0..CONNECTIONS).map(|_| node.connect()).collect();
         for wire in &mut wires {
             wire.send(&request, calls::FETCH).expect("sends");
         }
@@ -158,7 +153,8 @@ fn a_huge_fetch_takes_little_memory() {
 fn the_number_of_producers_is_limited() {
     const MOST: i64 = 20_000;
     const MORE: i64 = 1000;
-    let (_dir, process, mut wire) = node();
+    let node = TestNode::start(&[]);
+    let mut wire = node.connect();
     create(&mut wire, "t", 1, &[]);
     let request = |id: i64| {
         let mut builder = BatchBuilder::new(Compression::None).producer(id, 0, 0);
@@ -166,7 +162,7 @@ fn the_number_of_producers_is_limited() {
         calls::produce_request("t", 0, 1, builder.build().expect("builds"))
     };
     let mut refused = 0;
-    let grown = process.growth_while(|| {
+    let grown = node.process.growth_while(|| {
         let mut ids = 1_000_000..1_000_000 + MOST + MORE;
         while !ids.is_empty() {
             let sent = ids.by_ref().take(100).map(|id| wire.send(&request(id), calls::PRODUCE).expect("sends")).count();
@@ -193,7 +189,8 @@ fn the_number_of_producers_is_limited() {
 /// A request may name the same partition many times.
 #[test]
 fn repeated_partitions_are_answered_once() {
-    let (_dir, _process, mut wire) = node();
+    let node = TestNode::start(&[]);
+    let mut wire = node.connect();
     create(&mut wire, "t", 1, &[]);
     let find = FindCoordinatorRequest { key: "g".to_owned(), ..FindCoordinatorRequest::default() };
     assert_eq!(wire.call(&find, 3).expect("answers").error_code, 0);
@@ -216,7 +213,8 @@ fn repeated_partitions_are_answered_once() {
 /// No client may create, write, read, extend, change or delete an internal topic of the broker.
 #[test]
 fn internal_topics_are_protected() {
-    let (_dir, _process, mut wire) = node();
+    let node = TestNode::start(&[]);
+    let mut wire = node.connect();
     for topic in ["__cluster_metadata", "__consumer_offsets", "__transaction_state"] {
         assert!(calls::create_topic(&mut wire, topic, 1, &[]).expect("answers").is_err(), "{topic} is not made");
         let named = MetadataRequestTopic { name: Some(topic.to_owned()), ..Default::default() };

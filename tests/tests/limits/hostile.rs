@@ -20,11 +20,11 @@ use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::calls;
 use highwater_tests::login_node::LoginNode;
+use highwater_tests::node::TestNode;
 use highwater_tests::process::{Process, Start, any_port, raise_open_files};
 use highwater_tests::sasl::{self, Scram};
 use highwater_tests::size::{Size, scaled, skips};
 use highwater_tests::wire::Wire;
-use tempfile::TempDir;
 
 const IDLE_CONNECTIONS: usize = 10_000;
 /// Memory that an idle connection may use.
@@ -38,12 +38,6 @@ const MANY_FILES: &str = "a limit of more than 10,000 open files";
 const LOGINS: usize = 100;
 const LOG_DEADLINE: Duration = Duration::from_secs(60);
 const MIB: u64 = 1 << 20;
-
-fn node(settings: &[(&str, &str)]) -> (TempDir, Process) {
-    let dir = tempfile::tempdir().expect("a directory");
-    let process = Process::start(&Start { dir: dir.path(), settings, kafka: any_port() });
-    (dir, process)
-}
 
 /// Writes and reads a record on a new connection.
 fn assert_serves(process: &Process) {
@@ -83,38 +77,38 @@ fn assert_logged(process: &Process, text: &str) {
 #[test]
 fn impossible_lengths_close_the_connection() {
     const CONNECTIONS: usize = 1000;
-    let (_dir, process) = node(&[]);
+    let node = TestNode::start(&[]);
     let refused = |prefix: [u8; 4]| {
-        let mut wire = Wire::connect(process.kafka()).expect("connects");
+        let mut wire = node.connect();
         wire.send_bytes(&prefix).expect("sends");
         assert_closed(&mut wire);
     };
-    assert_serves(&process);
+    assert_serves(&node.process);
     let two_gigabytes = i32::MAX.to_be_bytes();
     let handshake = [0x16, 3, 1, 0];
     let lengths = [(two_gigabytes, "2147483647"), ((-5i32).to_be_bytes(), "-5"), (handshake, "started TLS")];
     for (prefix, logged) in lengths {
         refused(prefix);
-        assert_logged(&process, logged);
+        assert_logged(&node.process, logged);
     }
     for (prefix, what) in lengths {
         (0..CONNECTIONS / 10).for_each(|_| refused(prefix));
-        let before = process.resident();
+        let before = node.process.resident();
         (0..CONNECTIONS).for_each(|_| refused(prefix));
-        let grown = process.resident().saturating_sub(before);
+        let grown = node.process.resident().saturating_sub(before);
         println!("{CONNECTIONS} connections with the length {what}: {} KiB more", grown / 1024);
         assert!(grown < MIB, "{what}: {grown} bytes more for {CONNECTIONS} connections");
     }
-    assert_serves(&process);
+    assert_serves(&node.process);
 }
 
 /// Each connection kept a buffer of that size for as long as it sent anything.
 #[test]
 fn a_busy_connection_gives_back_the_memory_of_a_large_request() {
-    let (_dir, process) = node(&[]);
-    assert_serves(&process);
-    let before = process.resident();
-    let mut wires: Vec<Wire> = (0..10).map(|_| Wire::connect(process.kafka()).expect("connects")).collect();
+    let node = TestNode::start(&[]);
+    assert_serves(&node.process);
+    let before = node.process.resident();
+    let mut wires: Vec<Wire> = (0..10).map(|_| node.connect()).collect();
     let send = |wire: &mut Wire, bytes| {
         let answer = calls::produce(wire, "unknown", 0, -1, batch(1, bytes)).expect("answers");
         assert_ne!(answer.error_code, 0);
@@ -125,7 +119,7 @@ fn a_busy_connection_gives_back_the_memory_of_a_large_request() {
     }
     highwater_tests::wait::until("the memory is back", LOG_DEADLINE, || {
         wires.iter_mut().for_each(|wire| send(wire, 5000));
-        process.resident() < before + 60 * MIB
+        node.process.resident() < before + 60 * MIB
     });
 }
 
@@ -134,16 +128,16 @@ fn a_busy_connection_gives_back_the_memory_of_a_large_request() {
 fn announced_bytes_take_no_memory() {
     const CONNECTIONS: usize = 1000;
     raise_open_files(CONNECTIONS);
-    let (_dir, process) = node(&[]);
-    assert_serves(&process);
+    let node = TestNode::start(&[]);
+    assert_serves(&node.process);
     let mut announcing = Vec::new();
-    let grown = process.growth_while(|| {
+    let grown = node.process.growth_while(|| {
         for _ in 0..CONNECTIONS {
-            let mut wire = Wire::connect(process.kafka()).expect("connects");
+            let mut wire = node.connect();
             wire.send_bytes(&(100i32 << 20).to_be_bytes()).expect("sends");
             announcing.push(wire);
         }
-        assert_serves(&process);
+        assert_serves(&node.process);
     });
     println!("{CONNECTIONS} connections that announce 100 MiB each: {} KiB more", grown / 1024);
     assert!(grown < CONNECTIONS as u64 * (READ_BUFFER + IDLE_CONNECTION_BYTES), "{grown} bytes more");
@@ -155,9 +149,9 @@ fn a_very_slow_request_is_not_awaited() {
     if skips(Size::Full, "ten seconds or more") {
         return;
     }
-    let (_dir, process) = node(&[]);
+    let node = TestNode::start(&[]);
     let begun = Instant::now();
-    let mut trickling: Vec<Wire> = (0..200).map(|_| Wire::connect(process.kafka()).expect("connects")).collect();
+    let mut trickling: Vec<Wire> = (0..200).map(|_| node.connect()).collect();
     let mut sent = 0;
     while begun.elapsed() < LOG_DEADLINE && !trickling.is_empty() {
         // A byte a second each, the first four of them a length of a mebibyte.
@@ -165,21 +159,21 @@ fn a_very_slow_request_is_not_awaited() {
         trickling.retain_mut(|wire| wire.send_bytes(&[byte]).is_ok());
         sent += 1;
         let round = begun + Duration::from_secs(sent as u64);
-        assert_serves(&process);
+        assert_serves(&node.process);
         std::thread::park_timeout(round.saturating_duration_since(Instant::now()));
     }
     let took = begun.elapsed().as_secs();
     println!("200 frames of a byte a second ended after {took} s");
     assert!(trickling.is_empty(), "{} are still open after {took} s", trickling.len());
-    assert_logged(&process, "bytes per second");
+    assert_logged(&node.process, "bytes per second");
 }
 
 /// Requests over a slow link were aborted, sent again, and aborted again.
 #[test]
 fn a_slow_link_works() {
     const BYTES_A_SECOND: usize = 500;
-    let (_dir, process) = node(&[]);
-    let mut wire = Wire::connect(process.kafka()).expect("connects");
+    let node = TestNode::start(&[]);
+    let mut wire = node.connect();
     calls::create_topic(&mut wire, "t", 1, &[]).expect("answers").expect("creates");
     let request = calls::produce_request("t", 0, -1, batch(1, 7 * BYTES_A_SECOND));
     let frame = concatenated(&frame::request(1, "slow", &request, calls::PRODUCE).expect("encodes"));
@@ -196,12 +190,12 @@ fn a_slow_link_works() {
 /// Clients keep idle connections.
 #[test]
 fn an_idle_connection_is_closed_without_a_warning() {
-    let (_dir, process) = node(&[("connections.max.idle.ms", "500")]);
-    let mut idle = Wire::connect(process.kafka()).expect("connects");
+    let node = TestNode::start(&[("connections.max.idle.ms", "500")]);
+    let mut idle = node.connect();
     idle.call(&ApiVersionsRequest::default(), 0).expect("answers");
     assert_closed(&mut idle);
-    assert_serves(&process);
-    let log = process.log();
+    assert_serves(&node.process);
+    let log = node.process.log();
     assert!(!log.iter().any(|line| line.contains("WARN")), "{log:?}");
 }
 
@@ -211,21 +205,21 @@ fn an_incomplete_request_after_a_complete_one_is_not_awaited() {
     if skips(Size::Full, "ten seconds or more") {
         return;
     }
-    let (_dir, process) = node(&[]);
-    let mut wire = Wire::connect(process.kafka()).expect("connects");
+    let node = TestNode::start(&[]);
+    let mut wire = node.connect();
     let request = frame::request(1, "hostile", &ApiVersionsRequest::default(), 0).expect("encodes");
     wire.send_bytes(&[&concatenated(&request)[..], &[0]].concat()).expect("sends");
     assert_closed(&mut wire);
-    assert_logged(&process, "bytes per second");
+    assert_logged(&node.process, "bytes per second");
 }
 
 #[test]
 fn garbage_closes_only_its_own_connection() {
-    let (_dir, process) = node(&[]);
-    let mut good = Wire::connect(process.kafka()).expect("connects");
+    let node = TestNode::start(&[]);
+    let mut good = node.connect();
     let mut random = Random(7);
     for _ in 0..300 {
-        let mut wire = Wire::connect(process.kafka()).expect("connects");
+        let mut wire = node.connect();
         let length = 1 + random.below(3000);
         let bytes: Vec<u8> = (0..length).map(|_| random.draw().to_le_bytes()[0]).collect();
         let mut frame = BytesMut::new();
@@ -242,7 +236,7 @@ fn garbage_closes_only_its_own_connection() {
         assert_eq!(response.error_code, 0);
     }
     // A client id with a line break must not forge a log line.
-    let mut forger = Wire::connect(process.kafka()).expect("connects");
+    let mut forger = node.connect();
     let mut frame = BytesMut::new();
     let client = b"me\n2026-01-01T00:00:00Z ERROR forged";
     frame.put_i32(10 + i32::try_from(client.len()).expect("short") + 2);
@@ -253,24 +247,24 @@ fn garbage_closes_only_its_own_connection() {
     frame.put_slice(&[7, 7]);
     forger.send_bytes(&frame).expect("sends");
     assert_closed(&mut forger);
-    let log = process.log();
+    let log = node.process.log();
     assert!(log.iter().any(|line| line.contains("connection closed")), "the log says why: {log:?}");
     let forged: Vec<&String> = log.iter().filter(|line| line.contains("forged")).collect();
     assert!(forged.iter().all(|line| !line.starts_with("2026-01-01")), "{forged:?}");
-    assert_serves(&process);
+    assert_serves(&node.process);
 }
 
 #[test]
 fn every_truncation_of_a_request_is_survived() {
-    let (_dir, process) = node(&[]);
-    let mut wire = Wire::connect(process.kafka()).expect("connects");
+    let node = TestNode::start(&[]);
+    let mut wire = node.connect();
     calls::create_topic(&mut wire, "t", 1, &[]).expect("answers").expect("creates");
     let request = calls::produce_request("t", 0, -1, batch(3, 50));
     let chunks = frame::request(1, "test", &request, calls::PRODUCE).expect("encodes");
     let whole = concatenated(&chunks);
     for length in 0..whole.len() - 4 {
         // Even lengths are sent as a complete frame with a truncated body, odd ones as a client that disconnects.
-        let mut wire = Wire::connect(process.kafka()).expect("connects");
+        let mut wire = node.connect();
         if length % 2 == 0 {
             let mut frame = BytesMut::new();
             frame.put_i32(i32::try_from(length).expect("small"));
@@ -281,10 +275,10 @@ fn every_truncation_of_a_request_is_survived() {
             wire.send_bytes(&whole[..length]).expect("sends");
         }
     }
-    let mut wire = Wire::connect(process.kafka()).expect("connects");
+    let mut wire = node.connect();
     let end = calls::list_offset(&mut wire, "t", 0, -1).expect("answers");
     assert_eq!(end.offset, 0, "no part of a request was taken for a whole one");
-    assert_serves(&process);
+    assert_serves(&node.process);
 }
 
 #[test]
@@ -294,23 +288,28 @@ fn ten_thousand_idle_connections_take_little_memory() {
     }
     let _crowd = CROWD.lock().unwrap_or_else(PoisonError::into_inner);
     raise_open_files(IDLE_CONNECTIONS);
-    let (_dir, process) = node(&[]);
-    assert_serves(&process);
-    let before = process.resident();
+    let node = TestNode::start(&[]);
+    assert_serves(&node.process);
+    let before = node.process.resident();
     let mut idle = Vec::with_capacity(IDLE_CONNECTIONS);
     for _ in 0..IDLE_CONNECTIONS {
-        let mut wire = Wire::connect(process.kafka()).expect("connects");
+        let mut wire = node.connect();
         wire.call(&ApiVersionsRequest::default(), 0).expect("answers");
         idle.push(wire);
     }
-    assert_serves(&process);
+    assert_serves(&node.process);
     let allowed = before + IDLE_CONNECTIONS as u64 * IDLE_CONNECTION_BYTES;
     let deadline = Instant::now() + LOG_DEADLINE;
-    while process.resident() > allowed {
-        assert!(Instant::now() < deadline, "{} MiB resident, {} MiB before", process.resident() / MIB, before / MIB);
-        assert_serves(&process);
+    while node.process.resident() > allowed {
+        assert!(
+            Instant::now() < deadline,
+            "{} MiB resident, {} MiB before",
+            node.process.resident() / MIB,
+            before / MIB
+        );
+        assert_serves(&node.process);
     }
-    println!("{IDLE_CONNECTIONS} idle connections: {} MiB, {} MiB before", process.resident() / MIB, before / MIB);
+    println!("{IDLE_CONNECTIONS} idle connections: {} MiB, {} MiB before", node.process.resident() / MIB, before / MIB);
     for wire in idle.iter_mut().step_by(1000) {
         wire.call(&ApiVersionsRequest::default(), 0).expect("an idle connection is still served");
     }
@@ -320,8 +319,8 @@ fn ten_thousand_idle_connections_take_little_memory() {
 #[test]
 fn a_burst_without_acknowledgements_is_stored() {
     const REQUESTS: i32 = 400;
-    let (_dir, process) = node(&[]);
-    let mut wire = Wire::connect(process.kafka()).expect("connects");
+    let node = TestNode::start(&[]);
+    let mut wire = node.connect();
     calls::create_topic(&mut wire, "t", 1, &[]).expect("answers").expect("creates");
     let mut burst = BytesMut::new();
     for number in 0..REQUESTS {
@@ -329,7 +328,7 @@ fn a_burst_without_acknowledgements_is_stored() {
         let chunks = frame::request(number, "test", &request, calls::PRODUCE).expect("encodes");
         burst.put(concatenated(&chunks));
     }
-    let mut silent = Wire::connect(process.kafka()).expect("connects");
+    let mut silent = node.connect();
     silent.send_bytes(&burst).expect("sends");
     let deadline = Instant::now() + LOG_DEADLINE;
     let end = loop {
@@ -350,19 +349,19 @@ fn idle_connections_do_not_make_other_requests_dearer() {
     }
     let _crowd = CROWD.lock().unwrap_or_else(PoisonError::into_inner);
     raise_open_files(IDLE_CONNECTIONS);
-    let (_dir, process) = node(&[]);
+    let node = TestNode::start(&[]);
     let cost = || {
         // This is answered after the node has accepted all earlier connections.
-        assert_serves(&process);
-        let before = process.processor_time();
+        assert_serves(&node.process);
+        let before = node.process.processor_time();
         for _ in 0..REQUESTS {
-            produce(&mut Wire::connect(process.kafka()).expect("connects"));
+            produce(&mut node.connect());
         }
-        process.processor_time() - before
+        node.process.processor_time() - before
     };
 
     let alone = cost();
-    let _idle: Vec<Wire> = (0..IDLE_CONNECTIONS).map(|_| Wire::connect(process.kafka()).expect("connects")).collect();
+    let _idle: Vec<Wire> = (0..IDLE_CONNECTIONS).map(|_| node.connect()).collect();
     let beside = cost();
     println!(
         "processor time of {REQUESTS} connections with a record each: {alone:?} alone, {beside:?} beside idle ones"
@@ -447,37 +446,37 @@ fn a_client_that_never_reads_is_closed() {
     if skips(Size::Full, "ten seconds or more") {
         return;
     }
-    let (_dir, process) = node(&[]);
-    let mut wire = Wire::connect(process.kafka()).expect("connects");
+    let node = TestNode::start(&[]);
+    let mut wire = node.connect();
     calls::create_topic(&mut wire, "large", 1, &[]).expect("answers").expect("creates");
     for _ in 0..100 {
         let answer = calls::produce(&mut wire, "large", 0, 1, batch(10, 90_000)).expect("answers");
         assert_eq!(answer.error_code, 0);
     }
-    let before = process.resident();
-    let mut mute = Wire::connect(process.kafka()).expect("connects");
+    let before = node.process.resident();
+    let mut mute = node.connect();
     mute.stream().set_write_timeout(Some(Duration::from_secs(1))).expect("a deadline");
     // Far more than its pipeline takes: at some point the broker stops reading.
     let asked = (0..1000).take_while(|_| mute.send(&fetch_all("large"), calls::FETCH).is_ok()).count();
     assert!(asked > 0, "it asked");
-    assert_serves(&process);
-    assert_logged(&process, "read none of its response");
-    assert_serves(&process);
-    let grown = process.resident().saturating_sub(before);
+    assert_serves(&node.process);
+    assert_logged(&node.process, "read none of its response");
+    assert_serves(&node.process);
+    let grown = node.process.resident().saturating_sub(before);
     assert!(grown < 128 * MIB, "{} MiB more than before", grown / MIB);
 }
 
 /// Small requests on many connections ask for 100 MB each, and the clients never read.
 #[test]
 fn large_answers_are_built_one_after_the_other() {
-    let (_dir, process) = node(&[]);
-    let mut wire = Wire::connect(process.kafka()).expect("connects");
+    let node = TestNode::start(&[]);
+    let mut wire = node.connect();
     calls::create_topic(&mut wire, "wide", 1000, &[]).expect("answers").expect("creates");
     let request = MetadataRequest { topics: None, ..MetadataRequest::default() };
     let chunks = frame::request(1, "test", &request, 12).expect("encodes");
     let burst = concatenated(&chunks).repeat(128);
-    let before = process.resident();
-    let mut mute: Vec<Wire> = (0..50).map(|_| Wire::connect(process.kafka()).expect("connects")).collect();
+    let before = node.process.resident();
+    let mut mute: Vec<Wire> = (0..50).map(|_| node.connect()).collect();
     for wire in &mut mute {
         wire.send_bytes(&burst).expect("sends");
     }
@@ -485,7 +484,7 @@ fn large_answers_are_built_one_after_the_other() {
     for wire in &mut mute {
         wire.stream().peek(&mut [0]).expect("an answer");
     }
-    let grown = process.resident().saturating_sub(before);
+    let grown = node.process.resident().saturating_sub(before);
     println!("{} connections that ask and do not read: {} MiB more", mute.len(), grown / MIB);
     assert!(grown < 160 * MIB, "{} MiB more than before", grown / MIB);
 }
@@ -494,7 +493,7 @@ fn large_answers_are_built_one_after_the_other() {
 #[test]
 fn readers_of_old_records_take_little_memory() {
     const RECORDS: u64 = 40 * MIB;
-    let (dir, process) = node(&[]);
+    let TestNode { process, dir } = TestNode::start(&[]);
     let mut wire = Wire::connect(process.kafka()).expect("connects");
     calls::create_topic(&mut wire, "old", 1, &[]).expect("answers").expect("creates");
     for _ in 0..RECORDS / 1_000_000 {
@@ -532,10 +531,10 @@ fn fetch_all(topic: &str) -> FetchRequest {
 #[test]
 fn unfinished_requests_keep_to_the_memory_limit() {
     const BUDGET: u64 = 64 * MIB;
-    let (_dir, process) = node(&[("queued.max.request.bytes", "67108864")]);
-    assert_serves(&process);
-    let before = process.resident();
-    let mut senders: Vec<Wire> = (0..16).map(|_| Wire::connect(process.kafka()).expect("connects")).collect();
+    let node = TestNode::start(&[("queued.max.request.bytes", "67108864")]);
+    assert_serves(&node.process);
+    let before = node.process.resident();
+    let mut senders: Vec<Wire> = (0..16).map(|_| node.connect()).collect();
     let piece = vec![0; 1 << 20];
     for sender in &mut senders {
         sender.stream().set_nonblocking(true).expect("nonblocking");
@@ -548,21 +547,21 @@ fn unfinished_requests_keep_to_the_memory_limit() {
             // Full, or closed by the broker: both are what is tested.
             drop(sender.stream().write(&piece));
         }
-        let grown = process.resident().saturating_sub(before);
+        let grown = node.process.resident().saturating_sub(before);
         assert!(grown < 2 * BUDGET, "{} MiB more than before", grown / MIB);
     }
     // Those with small requests are served while others hold all the memory, and the others hear why they do not get more.
-    assert_serves(&process);
-    assert_logged(&process, "queued.max.request.bytes");
+    assert_serves(&node.process);
+    assert_logged(&node.process, "queued.max.request.bytes");
     drop(senders);
-    assert_serves(&process);
+    assert_serves(&node.process);
 }
 
 /// Requests in a pipeline could wait for each other: the last one for memory of the others, and their answers for the last one.
 #[test]
 fn answers_do_not_wait_for_memory() {
-    let (_dir, process) = node(&[("queued.max.request.bytes", "67108864")]);
-    let mut wire = Wire::connect(process.kafka()).expect("connects");
+    let node = TestNode::start(&[("queued.max.request.bytes", "67108864")]);
+    let mut wire = node.connect();
     calls::create_topic(&mut wire, "t", 1, &[]).expect("answers").expect("creates");
     let waits = FetchRequest { max_wait_ms: 1000, min_bytes: 1, ..fetch_all("t") };
     wire.send(&waits, calls::FETCH).expect("sends");

@@ -13,10 +13,10 @@ use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::calls;
-use highwater_tests::process::{Process, Start, any_port, pause, raise_open_files};
+use highwater_tests::node::TestNode;
+use highwater_tests::process::{pause, raise_open_files};
 use highwater_tests::size::scaled;
 use highwater_tests::wire::Wire;
-use tempfile::TempDir;
 
 const MIB: u64 = 1 << 20;
 /// What a client may use at once after a pause, in seconds of its rate.
@@ -24,12 +24,11 @@ const BURST: usize = 10;
 /// The longest time for which a connection is not read.
 const LONGEST_MUTE_MS: i32 = 10_000;
 
-fn node() -> (TempDir, Process, Wire) {
-    let dir = tempfile::tempdir().expect("a directory");
-    let process = Process::start(&Start { dir: dir.path(), settings: &[], kafka: any_port() });
-    let mut wire = Wire::connect(process.kafka()).expect("connects");
+fn start_with_topic() -> (TestNode, Wire) {
+    let node = TestNode::start(&[]);
+    let mut wire = node.connect();
     calls::create_topic(&mut wire, "t", 1, &[]).expect("answers").expect("creates");
-    (dir, process, wire)
+    (node, wire)
 }
 
 fn set_quota(wire: &mut Wire, entity: (&str, &str), key: &str, value: f64) {
@@ -62,8 +61,8 @@ fn a_thousand_connections_of_a_user_share_its_quota() {
     const BYTES: usize = 10_000;
     const RATE: usize = 1_500_000;
     raise_open_files(CONNECTIONS);
-    let (_dir, process, mut wire) = node();
-    let kafka = process.kafka();
+    let (node, mut wire) = start_with_topic();
+    let kafka = node.process.kafka();
     set_quota(&mut wire, ("user", "ANONYMOUS"), "producer_byte_rate", RATE as f64);
     let (written, muted, is_done) = (AtomicUsize::new(0), AtomicUsize::new(0), AtomicBool::new(false));
     let (batch, longest_ms) = (batch(BYTES), AtomicI32::new(0));
@@ -105,13 +104,13 @@ fn a_thousand_connections_of_a_user_share_its_quota() {
 
 #[test]
 fn a_client_that_ignores_its_throttling_fills_only_its_own_socket() {
-    let (_dir, process, mut wire) = node();
+    let (node, mut wire) = start_with_topic();
     set_quota(&mut wire, ("client-id", "greedy"), "producer_byte_rate", 1.0);
     let batch = batch(100_000);
-    let mut greedy = client(process.kafka(), "greedy");
+    let mut greedy = client(node.process.kafka(), "greedy");
     greedy.stream().set_write_timeout(Some(Duration::from_secs(1))).expect("a deadline");
     let mut sent = 0;
-    let grown = process.growth_while(|| {
+    let grown = node.process.growth_while(|| {
         let request = calls::produce_request("t", 0, 1, batch.clone());
         sent = (0..1000).take_while(|_| greedy.send(&request, calls::PRODUCE).is_ok()).count();
     });
@@ -123,19 +122,19 @@ fn a_client_that_ignores_its_throttling_fills_only_its_own_socket() {
 
     // The debt was a day at the old rate.
     set_quota(&mut wire, ("client-id", "greedy"), "producer_byte_rate", 1e6);
-    assert!(produce(&mut client(process.kafka(), "greedy"), batch) < 1000, "the new quota counts at once");
+    assert!(produce(&mut client(node.process.kafka(), "greedy"), batch) < 1000, "the new quota counts at once");
 }
 
 #[test]
 fn a_consumer_over_its_quota_gets_no_records_until_it_has_waited() {
-    let (_dir, process, mut wire) = node();
+    let (node, mut wire) = start_with_topic();
     produce(&mut wire, batch(30_000));
     set_quota(&mut wire, ("client-id", "reader"), "consumer_byte_rate", 1000.0);
     let partition = FetchPartition { partition_max_bytes: 1 << 20, ..FetchPartition::default() };
     let topic = FetchTopic { topic: "t".to_owned(), partitions: vec![partition], ..FetchTopic::default() };
     // Starts a session.
     let request = FetchRequest { session_epoch: 0, topics: vec![topic], ..FetchRequest::default() };
-    let fetch = || client(process.kafka(), "reader").call(&request, calls::FETCH).expect("answers");
+    let fetch = || client(node.process.kafka(), "reader").call(&request, calls::FETCH).expect("answers");
     let first = fetch();
     assert!(first.session_id > 0 && first.responses.len() == 1, "the first batch is returned whole: {first:?}");
     assert!(first.throttle_time_ms > 0);
@@ -147,13 +146,13 @@ fn a_consumer_over_its_quota_gets_no_records_until_it_has_waited() {
 
 #[test]
 fn partitions_beyond_a_quota_are_rejected() {
-    let (_dir, process, mut wire) = node();
+    let (node, mut wire) = start_with_topic();
     set_quota(&mut wire, ("client-id", "builder"), "controller_mutation_rate", 0.5);
     let create = |name: &str, version| {
         let topic =
             CreatableTopic { name: name.to_owned(), num_partitions: 9, replication_factor: 1, ..Default::default() };
         let request = CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, validate_only: false };
-        let response = client(process.kafka(), "builder").call(&request, version).expect("answers");
+        let response = client(node.process.kafka(), "builder").call(&request, version).expect("answers");
         (ErrorCode::from_number(response.topics[0].error_code), response.throttle_time_ms)
     };
     assert_eq!(create("a", 7), (ErrorCode::None, 0));
@@ -165,12 +164,12 @@ fn partitions_beyond_a_quota_are_rejected() {
 #[test]
 fn an_address_opens_connections_at_the_rate_of_its_quota() {
     const RATE: f64 = 4.0;
-    let (_dir, process, mut wire) = node();
+    let (node, mut wire) = start_with_topic();
     let host = IpAddr::V4(Ipv4Addr::new(127, 3, 2, 1));
     set_quota(&mut wire, ("ip", &host.to_string()), "connection_creation_rate", RATE);
     let begun = Instant::now();
     let connect = |_| {
-        let mut wire = Wire::connect_from(host, process.kafka())?;
+        let mut wire = Wire::connect_from(host, node.process.kafka())?;
         wire.call(&ApiVersionsRequest::default(), 0)
     };
     let more = 8;

@@ -14,22 +14,15 @@ use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::calls;
+use highwater_tests::node::TestNode;
 use highwater_tests::process::{Process, Start, any_port};
 use highwater_tests::wire::Wire;
-use tempfile::TempDir;
 
 const TOPIC_RESOURCE: i8 = 2;
 const BROKER_RESOURCE: i8 = 4;
 const STATIC_BROKER: i8 = 4;
 const DEFAULT: i8 = 5;
 const DYNAMIC_TOPIC: i8 = 1;
-
-fn node(settings: &[(&str, &str)]) -> (TempDir, Process, Wire) {
-    let dir = tempfile::tempdir().expect("a directory");
-    let process = Process::start(&Start { dir: dir.path(), settings, kafka: any_port() });
-    let wire = Wire::connect(process.kafka()).expect("connects");
-    (dir, process, wire)
-}
 
 fn append(wire: &mut Wire, topic: &str, timestamps: &[i64]) {
     let mut builder = BatchBuilder::new(Compression::Lz4);
@@ -49,7 +42,8 @@ fn metadata_creates_a_topic_if_allowed() {
         allow_auto_topic_creation,
         ..MetadataRequest::default()
     };
-    let (_dir, _process, mut wire) = node(&[("num.partitions", "3")]);
+    let node = TestNode::start(&[("num.partitions", "3")]);
+    let mut wire = node.connect();
     let refused = wire.call(&named("wanted", false), 12).expect("answers");
     assert_eq!(code(refused.topics[0].error_code), ErrorCode::UnknownTopicOrPartition);
     let made = wire.call(&named("wanted", true), 12).expect("answers");
@@ -58,14 +52,16 @@ fn metadata_creates_a_topic_if_allowed() {
     let illegal = wire.call(&named("no/slash", true), 12).expect("answers");
     assert_eq!(code(illegal.topics[0].error_code), ErrorCode::InvalidTopicException);
 
-    let (_dir, _process, mut wire) = node(&[("auto.create.topics.enable", "false")]);
+    let node = TestNode::start(&[("auto.create.topics.enable", "false")]);
+    let mut wire = node.connect();
     let refused = wire.call(&named("wanted", true), 12).expect("answers");
     assert_eq!(code(refused.topics[0].error_code), ErrorCode::UnknownTopicOrPartition);
 }
 
 #[test]
 fn topics_are_created_extended_and_deleted_by_name_and_id() {
-    let (_dir, _process, mut wire) = node(&[]);
+    let node = TestNode::start(&[]);
+    let mut wire = node.connect();
     let creation = |validate_only| CreateTopicsRequest {
         topics: vec![CreatableTopic {
             name: "t".to_owned(),
@@ -117,7 +113,8 @@ fn topics_are_created_extended_and_deleted_by_name_and_id() {
 
 #[test]
 fn offsets_are_found_by_time_and_by_name() {
-    let (_dir, _process, mut wire) = node(&[]);
+    let node = TestNode::start(&[]);
+    let mut wire = node.connect();
     calls::create_topic(&mut wire, "t", 1, &[]).expect("answers").expect("creates");
     let found = |wire: &mut Wire, timestamp| {
         let answer = calls::list_offset(wire, "t", 0, timestamp).expect("answers");
@@ -197,7 +194,8 @@ fn described(wire: &mut Wire, resource_type: i8, name: &str) -> Vec<DescribeConf
 
 #[test]
 fn every_setting_of_kafka_is_described_with_its_source() {
-    let (_dir, _process, mut wire) = node(&[("log.retention.hours", "2"), ("num.partitions", "3")]);
+    let node = TestNode::start(&[("log.retention.hours", "2"), ("num.partitions", "3")]);
+    let mut wire = node.connect();
     calls::create_topic(&mut wire, "t", 1, &[("segment.bytes", "2000000")]).expect("answers").expect("creates");
     let topic = described(&mut wire, TOPIC_RESOURCE, "t");
     let broker = described(&mut wire, BROKER_RESOURCE, "1");
@@ -231,7 +229,8 @@ fn every_setting_of_kafka_is_described_with_its_source() {
 
 #[test]
 fn partitions_are_described_in_pages() {
-    let (_dir, _process, mut wire) = node(&[]);
+    let node = TestNode::start(&[]);
+    let mut wire = node.connect();
     calls::create_topic(&mut wire, "a", 3, &[]).expect("answers").expect("creates");
     calls::create_topic(&mut wire, "b", 4, &[]).expect("answers").expect("creates");
     let mut seen = Vec::new();
@@ -264,17 +263,18 @@ fn partitions_are_described_in_pages() {
 
 #[test]
 fn cluster_and_log_dirs_say_what_there_is() {
-    let (dir, process, mut wire) = node(&[("broker.rack", "r1")]);
+    let node = TestNode::start(&[("broker.rack", "r1")]);
+    let mut wire = node.connect();
     calls::create_topic(&mut wire, "t", 2, &[]).expect("answers").expect("creates");
     append(&mut wire, "t", &[1]);
     let cluster = wire.call(&DescribeClusterRequest { endpoint_type: 1, ..Default::default() }, 2).expect("answers");
     assert_eq!((cluster.error_code, cluster.controller_id), (0, 1));
     let broker = &cluster.brokers[0];
     assert_eq!((broker.broker_id, broker.rack.as_deref()), (1, Some("r1")));
-    assert_eq!(i32::from(process.kafka().port()), broker.port);
+    assert_eq!(i32::from(node.process.kafka().port()), broker.port);
     let dirs = wire.call(&DescribeLogDirsRequest { topics: None }, 4).expect("answers");
     let log_dir = &dirs.results[0];
-    assert_eq!((log_dir.error_code, log_dir.log_dir.as_str()), (0, dir.path().to_str().expect("text")));
+    assert_eq!((log_dir.error_code, log_dir.log_dir.as_str()), (0, node.dir.path().to_str().expect("text")));
     assert!(log_dir.total_bytes > log_dir.usable_bytes && log_dir.usable_bytes > 0);
     let topic = log_dir.topics.iter().find(|topic| topic.name == "t").expect("the topic");
     let size = |index: usize| topic.partitions[index].partition_size;
@@ -285,7 +285,8 @@ fn cluster_and_log_dirs_say_what_there_is() {
 #[test]
 fn one_replica_needs_no_timeout() {
     use highwater_protocol::message::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
-    let (_dir, _process, mut wire) = node(&[]);
+    let node = TestNode::start(&[]);
+    let mut wire = node.connect();
     calls::create_topic(&mut wire, "t", 1, &[]).expect("answers").expect("creates");
     for (offset, timeout_ms) in (1..=30).zip([0, -1, 1].into_iter().cycle()) {
         let mut builder = BatchBuilder::new(Compression::None);

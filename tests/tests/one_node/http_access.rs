@@ -8,11 +8,10 @@ use highwater_tests::calls;
 use highwater_tests::certificates::Certificates;
 use highwater_tests::identity_provider::{AUDIENCE, ISSUER, SigningKey, published};
 use highwater_tests::login_node::LoginNode;
-use highwater_tests::process::{Process, Start, any_port, binary};
+use highwater_tests::node::TestNode;
+use highwater_tests::process::{Process, binary};
 use highwater_tests::sasl::{self, Scram};
-use highwater_tests::wire::Wire;
 use serde_json::json;
-use tempfile::TempDir;
 
 const SESSION: &str = "/v1/session";
 const WRITE: &str = "/v1/topics/t/records";
@@ -21,12 +20,8 @@ const TAIL: &str = "/v1/tail?topic=t";
 const AUTHORIZER: (&str, &str) = ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
 const FIRST_TOPICS: (&str, &str) = ("cluster.topics", "t:1:1,other:1:1");
 
-fn start(variables: &[&str], settings: &[(&str, &str)]) -> (Process, Caller, TempDir) {
-    let (dir, settings) = (tempfile::tempdir().expect("a directory"), [&[FIRST_TOPICS], settings].concat());
-    let start = Start { dir: dir.path(), settings: &settings, kafka: any_port() };
-    let process = Process::start_under(&[&["env"], variables].concat(), &start);
-    let caller = Caller::new(process.http());
-    (process, caller, dir)
+fn start(variables: &[&str], settings: &[(&str, &str)]) -> TestNode {
+    TestNode::start_under(&[&["env"], variables].concat(), &[&[FIRST_TOPICS], settings].concat())
 }
 
 /// Returns a browser that has logged in as `orders`, and its CSRF token.
@@ -41,9 +36,10 @@ fn log_in(http: &Caller, password: &str) -> (Caller, String) {
 #[test]
 fn without_logins_other_hosts_get_what_http_open_says() {
     for (open, reading, writing) in [("", 403, 403), ("Read", 200, 403), ("all", 200, 200)] {
-        let (process, local, _dir) = start(&[&format!("HIGHWATER_HTTP__OPEN={open}")], &[]);
+        let node = start(&[&format!("HIGHWATER_HTTP__OPEN={open}")], &[]);
+        let local = node.caller();
         // A user changes nothing while no listener has logins.
-        let mut wire = Wire::connect(process.kafka()).expect("connects");
+        let mut wire = node.connect();
         assert_eq!(sasl::set_password(&mut wire, Scram::Sha256, "orders", "secret").expect("answers"), 0);
         assert_eq!(local.with_password("orders", "secret").get(SESSION).json(200)["user"], "ANONYMOUS");
         local.post(SESSION, r#"{"user":"orders","password":"secret"}"#).fails(400, "no logins");
@@ -60,12 +56,14 @@ fn without_logins_other_hosts_get_what_http_open_says() {
 /// Behind a proxy on the same host that adds none of three headers, every caller could do everything.
 #[test]
 fn callers_behind_a_local_proxy_are_not_trusted() {
-    let (_process, local, _dir) = start(&[], &[]);
+    let node = start(&[], &[]);
+    let local = node.caller();
     for header in ["X-Forwarded-Proto", "X-Forwarded-Host", "Via", "CF-Connecting-IP", "True-Client-IP"] {
         local.with(header, "x").get(READ).fails(403, "behind a proxy");
     }
     for (open, reading) in [("none", 403), ("read", 200)] {
-        let (_process, local, _dir) = start(&["HIGHWATER_HTTP__TRUST_LOCAL=False"], &[("http.open", open)]);
+        let node = start(&["HIGHWATER_HTTP__TRUST_LOCAL=False"], &[("http.open", open)]);
+        let local = node.caller();
         local.get(READ).json(reading);
         local.post(WRITE, "{}").fails(403, "http.trust.local=false");
         local.get("/readyz").bytes(200);
@@ -75,7 +73,8 @@ fn callers_behind_a_local_proxy_are_not_trusted() {
 #[test]
 fn pages_of_other_sites_get_nothing_unless_they_are_listed() {
     let origins = "HIGHWATER_HTTP__CORS_ORIGINS=https://Shop.example:443/, http://localhost:3000";
-    let (process, http, _dir) = start(&[origins], &[("http.hosts", "Kafka.example")]);
+    let node = start(&[origins], &[("http.hosts", "Kafka.example")]);
+    let http = node.caller();
     for host in ["localhost:80", "[::1]:8080", "kafka.EXAMPLE"] {
         http.with("Host", host).with("Origin", &format!("http://{host}")).post(WRITE, "{}").json(200);
     }
@@ -97,13 +96,14 @@ fn pages_of_other_sites_get_nothing_unless_they_are_listed() {
         );
         assert_eq!(answer.header("access-control-allow-credentials"), None);
     }
-    let mut wire = Wire::connect(process.kafka()).expect("connects");
+    let mut wire = node.connect();
     assert_eq!(calls::read_all(&mut wire, "t", 0, 0).expect("reads").len(), 4);
 }
 
 #[test]
 fn acls_decide_as_on_the_kafka_port() {
-    let (_process, anonymous, _dir) = start(&[], &[AUTHORIZER]);
+    let without_logins = start(&[], &[AUTHORIZER]);
+    let anonymous = without_logins.caller();
     anonymous.get(READ).fails(403, "ANONYMOUS may not read topic t");
 
     let node = LoginNode::start(&[AUTHORIZER, FIRST_TOPICS, ("super.users", "User:ANONYMOUS"), ("http.open", "all")]);

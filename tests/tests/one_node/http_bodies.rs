@@ -2,22 +2,13 @@
 
 use highwater_protocol::records::compression::{Compression, compress};
 use highwater_tests::caller::Caller;
-use highwater_tests::process::{Process, Start, any_port};
+use highwater_tests::node::TestNode;
 use serde_json::{Value, json};
-use tempfile::TempDir;
 
 const WRITE: &str = "/v1/topics/t/records";
 const JSON: &str = "application/json";
 const BYTES: &str = "application/octet-stream";
 const LINES: &str = "\u{feff}{\"value\":1}\r\n{\"value\":\"ü\"}\r\n";
-
-fn start() -> (Process, Caller, TempDir) {
-    let dir = tempfile::tempdir().expect("a directory");
-    let process =
-        Process::start(&Start { dir: dir.path(), settings: &[("cluster.topics", "t:1:1")], kafka: any_port() });
-    let caller = Caller::new(process.http());
-    (process, caller, dir)
-}
 
 /// Writes a body, and returns the values that it has become.
 fn stored(http: &Caller, content_type: &str, body: &[u8]) -> Value {
@@ -34,7 +25,8 @@ fn packed(codec: Compression, text: &str) -> Vec<u8> {
 /// `application/jsonl` was stored as one record, and a timestamp in seconds as a day in 1970.
 #[test]
 fn the_content_type_is_honoured() {
-    let (_process, http, _dir) = start();
+    let node = TestNode::start(&[("cluster.topics", "t:1:1")]);
+    let http = node.caller();
     for name in ["jsonl", "ndjson", "X-JSONL; charset=\"UTF-8\"", "jsonlines", "x-json-lines", "vnd.shop+x-ndjson"] {
         assert_eq!(stored(&http, &format!("application/{name}"), LINES.as_bytes()), json!(["1", "\"ü\""]), "{name}");
     }
@@ -63,7 +55,8 @@ fn the_content_type_is_honoured() {
 /// A body in gzip was stored as it came.
 #[test]
 fn the_content_encoding_is_honoured() {
-    let (_process, http, _dir) = start();
+    let node = TestNode::start(&[("cluster.topics", "t:1:1")]);
+    let http = node.caller();
     let large = "x".repeat(100_000);
     for (name, codec) in [("GZIP", Compression::Gzip), ("zstd", Compression::Zstd), ("identity", Compression::None)] {
         let http = http.with("Content-Encoding", name);

@@ -10,11 +10,10 @@ use highwater_protocol::records::record::Record;
 use highwater_tests::caller::{Caller, Request};
 use highwater_tests::calls;
 use highwater_tests::login_node::LoginNode;
-use highwater_tests::process::{Process, Start, any_port, binary};
+use highwater_tests::node::TestNode;
+use highwater_tests::process::binary;
 use highwater_tests::sasl::{self, Scram};
-use highwater_tests::wire::Wire;
 use serde_json::{Value, json};
-use tempfile::TempDir;
 
 const WRITE: &str = "/v1/topics/t/records";
 const RECEIVE: &str = "/v1/queues/billing/receive";
@@ -22,11 +21,8 @@ const SETTLE: &str = "/v1/queues/billing/settle";
 const WAITING: &str = r#"{"topics":["t"],"max":10,"wait_ms":20000}"#;
 const SETTINGS: [(&str, &str); 2] = [("cluster.topics", "t:1:1,other:3:1"), ("offsets.topic.num.partitions", "1")];
 
-fn start(settings: &[(&str, &str)]) -> (Process, Caller, TempDir) {
-    let (dir, settings) = (tempfile::tempdir().expect("a directory"), [&SETTINGS, settings].concat());
-    let process = Process::start(&Start { dir: dir.path(), settings: &settings, kafka: any_port() });
-    let http = Caller::new(process.http());
-    (process, http, dir)
+fn start(settings: &[(&str, &str)]) -> TestNode {
+    TestNode::start(&[&SETTINGS, settings].concat())
 }
 
 fn records(answer: Value) -> Vec<Value> {
@@ -56,7 +52,8 @@ fn begin_waiting(http: &Caller) -> Request {
 
 #[test]
 fn a_record_comes_until_it_is_done_or_rejected() {
-    let (_process, http, _dir) = start(&[]);
+    let node = start(&[]);
+    let http = node.caller();
     http.post(WRITE, r#"[{"key":"a","value":{"price":412.50}},{"key":"b"},{"key":"c"},{"key":"d"},{"key":"e"}]"#)
         .json(200);
     let first = receive(&http, "\u{feff}{\"topics\":[\"t\",\"t\"],\r\n\"wait_ms\":20000,\"lock_ms\":null}");
@@ -90,7 +87,8 @@ fn a_record_comes_until_it_is_done_or_rejected() {
 
 #[test]
 fn a_backlog_in_one_partition_does_not_starve_the_others() {
-    let (_process, http, _dir) = start(&[]);
+    let node = start(&[]);
+    let http = node.caller();
     let backlog = |partition| vec![json!({ "key": "k", "partition": partition }); 20];
     http.post("/v1/topics/other/records", &json!([backlog(0), backlog(1), backlog(2)].concat()).to_string()).json(200);
     http.post(WRITE, &json!(backlog(0)).to_string()).json(200);
@@ -101,7 +99,8 @@ fn a_backlog_in_one_partition_does_not_starve_the_others() {
 
 #[test]
 fn a_request_with_a_mistake_changes_nothing() {
-    let (_process, http, _dir) = start(&[]);
+    let node = start(&[]);
+    let http = node.caller();
     http.post(WRITE, r#"[{"key":"a"},{"key":"b"}]"#).json(200);
     for (body, status, said) in [
         (r#"{"topics":["t"],"wait":5}"#, 400, "unknown field `wait`"),
@@ -141,13 +140,14 @@ fn a_request_with_a_mistake_changes_nothing() {
 
 #[test]
 fn a_record_that_cannot_be_decoded_is_listed_apart_and_comes_again() {
-    let (process, http, _dir) = start(&[]);
+    let node = start(&[]);
+    let http = node.caller();
     let mut batch = BatchBuilder::new(Compression::Zstd);
     batch.push(&Record::new(Some("a"), Some(&"long ".repeat(100)), 1_700_000_000_000));
     let mut batch = batch.build().expect("a batch");
     batch[HEADER_BYTES..].fill(0xff);
     stamp_crc(&mut batch);
-    let mut wire = Wire::connect(process.kafka()).expect("connects");
+    let mut wire = node.connect();
     assert_eq!(calls::produce(&mut wire, "t", 0, -1, batch).expect("answers").error_code, 0);
     http.post(WRITE, r#"{"key":"b","value":1}"#).json(200);
 
@@ -161,7 +161,8 @@ fn a_record_that_cannot_be_decoded_is_listed_apart_and_comes_again() {
 
 #[test]
 fn a_worker_that_hangs_up_while_it_waits_locks_nothing() {
-    let (_process, http, _dir) = start(&[]);
+    let node = start(&[]);
+    let http = node.caller();
     drop([(); 3].map(|()| begin_waiting(&http)));
     let patient = begin_waiting(&http);
     http.post(WRITE, r#"{"key":"a"}"#).json(200);
@@ -170,7 +171,8 @@ fn a_worker_that_hangs_up_while_it_waits_locks_nothing() {
 
 #[test]
 fn callers_that_may_only_read_are_no_workers() {
-    let (_process, local, _dir) = start(&[("http.open", "read")]);
+    let node = start(&[("http.open", "read")]);
+    let local = node.caller();
     let remote = local.with("X-Forwarded-For", "192.0.2.1");
     remote.post(RECEIVE, WAITING).fails(403, "may only read");
     remote.post(SETTLE, "{}").fails(403, "may only read");
@@ -234,8 +236,9 @@ fn settle_all<'a>(http: &Caller, outcome: &str, records: impl IntoIterator<Item 
 
 #[test]
 fn a_job_writes_no_more_beside_many_unfinished_records() {
-    let (process, http, _dir) = start(&[]);
-    let stored = || process.metric(r#"highwater_log_bytes{topic="__consumer_offsets""#);
+    let node = start(&[]);
+    let http = node.caller();
+    let stored = || node.process.metric(r#"highwater_log_bytes{topic="__consumer_offsets""#);
     let bytes_of_a_job = || {
         http.post(WRITE, "{}").json(200);
         let job = receive(&http, WAITING);
@@ -254,7 +257,8 @@ fn a_job_writes_no_more_beside_many_unfinished_records() {
 
 #[test]
 fn a_last_attempt_has_no_records_of_other_partitions_beside_it() {
-    let (_process, http, _dir) = start(&[]);
+    let node = start(&[]);
+    let http = node.caller();
     http.post("/v1/topics/other/records", r#"[{"partition":0},{"partition":1},{"partition":2}]"#).json(200);
     let mut last_attempts = 0;
     while last_attempts < 3 {
@@ -270,7 +274,8 @@ fn a_last_attempt_has_no_records_of_other_partitions_beside_it() {
 
 #[test]
 fn workers_on_many_partitions_share_one_wait_and_miss_no_record() {
-    let (process, http, _dir) = start(&[("cluster.topics", "t:40:1")]);
+    let node = start(&[("cluster.topics", "t:40:1")]);
+    let http = node.caller();
     let at_once = r#"{"topics":["t"]}"#;
     for partition in (0..40).step_by(7) {
         assert_eq!(summary(&receive(&http, at_once)), "");
@@ -283,7 +288,7 @@ fn workers_on_many_partitions_share_one_wait_and_miss_no_record() {
         settle_all(&http, "done", &second);
     }
 
-    let requests = || process.metric(r#"highwater_requests_total{api="ReceiveRecords""#);
+    let requests = || node.process.metric(r#"highwater_requests_total{api="ReceiveRecords""#);
     let first = begin_waiting(&http);
     let before = requests();
     let others: Vec<Request> = (0..10).map(|_| begin_waiting(&http)).collect();

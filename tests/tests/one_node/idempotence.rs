@@ -1,6 +1,5 @@
 //! Bugs of other brokers with retries of producers, each reproduced by its requests.
 
-use std::path::Path;
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
@@ -11,7 +10,8 @@ use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::calls;
-use highwater_tests::process::{Process, Start, any_port};
+use highwater_tests::node::start_and_connect;
+use highwater_tests::process::Process;
 use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 
@@ -21,15 +21,9 @@ const PARTITIONS: i32 = 3;
 const WINDOW: i32 = 5;
 const DEADLINE: Duration = Duration::from_secs(20);
 
-fn start(dir: &Path, settings: &[(&str, &str)]) -> (Process, Wire) {
-    let process = Process::start(&Start { dir, settings, kafka: any_port() });
-    let wire = Wire::connect(process.kafka()).expect("connects");
-    (process, wire)
-}
-
 fn started(settings: &[(&str, &str)]) -> (tempfile::TempDir, Process, Wire) {
     let dir = tempfile::tempdir().expect("a directory");
-    let (process, mut wire) = start(dir.path(), settings);
+    let (process, mut wire) = start_and_connect(dir.path(), settings);
     calls::create_topic(&mut wire, TOPIC, PARTITIONS, &[]).expect("answers").expect("creates");
     (dir, process, wire)
 }
@@ -105,7 +99,7 @@ fn a_duplicate_hears_its_offset_although_its_record_is_gone_and_the_broker_is_a_
     assert_eq!(calls::delete_records(&mut wire, TOPIC, 0, 4).expect("answers"), Ok(4));
     assert_eq!(append(&mut wire, producer, 0, 1), Ok(1), "before the broker is killed");
     process.kill();
-    let (_process, mut wire) = start(dir.path(), &[]);
+    let (_process, mut wire) = start_and_connect(dir.path(), &[]);
     for sequence in 0..WINDOW {
         assert_eq!(append(&mut wire, producer, 0, sequence), Ok(i64::from(sequence)), "sequence {sequence} again");
     }

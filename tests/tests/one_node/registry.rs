@@ -5,21 +5,14 @@ use std::process::Command;
 use highwater_tests::caller::Caller;
 use highwater_tests::calls;
 use highwater_tests::login_node::LoginNode;
-use highwater_tests::process::{Process, Start, any_port, binary};
+use highwater_tests::node::TestNode;
+use highwater_tests::process::binary;
 use highwater_tests::registry::{order, with};
 use serde_json::{Value, json};
-use tempfile::TempDir;
 
 const NO_BODY: &Value = &Value::Null;
 const MONEY: &str = r#"{"type":"record","name":"Money","namespace":"shop","fields":[{"name":"cents","type":"long"}]}"#;
 const PRICE: &str = r#"{"type":"record","name":"Price","fields":[{"name":"net","type":"shop.Money"}]}"#;
-
-pub(crate) fn start(settings: &[(&str, &str)]) -> (Process, Caller, TempDir) {
-    let dir = tempfile::tempdir().expect("a directory");
-    let process = Process::start(&Start { dir: dir.path(), settings, kafka: any_port() });
-    let caller = Caller::new(process.http());
-    (process, caller, dir)
-}
 
 fn price(subject: &str, version: i32) -> Value {
     json!({ "schema": PRICE, "references": [{ "name": "shop.Money", "subject": subject, "version": version }] })
@@ -31,7 +24,8 @@ fn set(http: &Caller, path: &str, field: &str, value: &str) {
 
 #[test]
 fn a_schema_has_one_id_however_it_is_written() {
-    let (_process, http, _dir) = start(&[]);
+    let node = TestNode::start(&[]);
+    let http = node.caller();
     assert_eq!(http.register("orders-value", &json!({ "schema": MONEY })), (1, 1));
     let saved = format!("\u{feff}// Money\r\n{}\r\n", MONEY.replace(',', ",\r\n  "));
     let body = json!({ "schema": saved, "schemaType": "avro", "id": -1, "version": 0, "newer": 1, "metadata": null });
@@ -80,7 +74,8 @@ fn a_schema_has_one_id_however_it_is_written() {
 /// Java's serialiser prints the text of our answer with its fields first, and looks that up. It got 40403, and could not send.
 #[test]
 fn protobuf_is_found_in_the_order_in_which_clients_print_it() {
-    let (_process, http, _dir) = start(&[]);
+    let node = TestNode::start(&[]);
+    let http = node.caller();
     let proto = |body: &str| json!({ "schemaType": "PROTOBUF", "schema": format!("syntax = \"proto3\"; message M {{ {body} }}") });
     let written = http.register("m", &proto("message N {} oneof o { int32 a = 2; } map<string, N> m = 1;"));
     assert_eq!(http.register("m", &proto("map<string, N> m = 1; oneof o { int32 a = 2; } message N {}")), written);
@@ -99,7 +94,8 @@ fn protobuf_is_found_in_the_order_in_which_clients_print_it() {
 /// Connect's converter looks up each schema that it reads. It got 40403 for normalized Avro with a namespace.
 #[test]
 fn the_text_of_an_answer_finds_its_version() {
-    let (_process, http, _dir) = start(&[]);
+    let node = TestNode::start(&[]);
+    let http = node.caller();
     let proto = "syntax = \"proto3\"; message M { int32 b = 2; int32 a = 1; }";
     for (format, text) in [("AVRO", MONEY), ("PROTOBUF", proto), ("JSON", r#"{"type":"string","title":"t"}"#)] {
         let body = json!({ "schemaType": format, "schema": text });
@@ -111,7 +107,8 @@ fn the_text_of_an_answer_finds_its_version() {
 
 #[test]
 fn each_level_compares_with_its_versions() {
-    let (_process, http, _dir) = start(&[]);
+    let node = TestNode::start(&[]);
+    let http = node.caller();
     // Against the versions `a` and `a? b?`: reads both, reads only the latest, is read only by the latest, and so on.
     let candidates = ["a? c?", "b", "a? b? c", "b?", "a c?"];
     for (level, expected) in [
@@ -145,7 +142,8 @@ fn each_level_compares_with_its_versions() {
 
 #[test]
 fn references_keep_their_versions_and_deletion_takes_two_steps() {
-    let (_process, http, _dir) = start(&[]);
+    let node = TestNode::start(&[]);
+    let http = node.caller();
     http.registry("POST /subjects/prices/versions", &price("money", 1)).has_code(42201, "money does not exist");
     http.register("money", &json!({ "schema": MONEY }));
     assert_eq!(http.register("prices", &price("money", -1)), (2, 1));
@@ -179,7 +177,8 @@ fn references_keep_their_versions_and_deletion_takes_two_steps() {
 
 #[test]
 fn a_rule_set_stays_with_the_next_version() {
-    let (_process, http, _dir) = start(&[("cluster.topics", "t:1:1")]);
+    let node = TestNode::start(&[("cluster.topics", "t:1:1")]);
+    let http = node.caller();
     let (rules, metadata) =
         (json!({ "domainRules": [{ "name": "encrypt" }] }), json!({ "properties": { "app": "1" } }));
     http.register("s", &with(with(order("a"), "ruleSet", rules.clone()), "metadata", metadata.clone()));
@@ -202,7 +201,8 @@ fn a_rule_set_stays_with_the_next_version() {
 
 #[test]
 fn settings_come_from_the_subject_its_context_or_all_contexts() {
-    let (_process, http, _dir) = start(&[]);
+    let node = TestNode::start(&[]);
+    let http = node.caller();
     let level = |path: &str| http.get(path).json(200)["compatibilityLevel"].clone();
     assert_eq!(level("/config"), "BACKWARD");
     set(&http, "/config/:.__GLOBAL:", "compatibility", "FULL");
@@ -243,7 +243,8 @@ fn settings_come_from_the_subject_its_context_or_all_contexts() {
 
 #[test]
 fn an_import_keeps_ids_and_never_gives_one_a_second_schema() {
-    let (_process, http, _dir) = start(&[]);
+    let node = TestNode::start(&[]);
+    let http = node.caller();
     let old = r#"{ "type": "record", "name": "Old", "fields": [{ "name": "a", "type": "int", "default": "x" }] }"#;
     let import = json!({ "schema": old, "id": 100, "version": 7, "guid": "00000000-0000-0000-0000-000000000007" });
     http.registry("POST /subjects/old/versions", &import).has_code(42205, "to IMPORT");
@@ -280,7 +281,8 @@ fn an_import_keeps_ids_and_never_gives_one_a_second_schema() {
 /// The node read `Money` by version 2, and Python's serialiser wrote it by version 1.
 #[test]
 fn an_avro_schema_cannot_lead_to_two_versions_of_a_type() {
-    let (_process, http, _dir) = start(&[]);
+    let node = TestNode::start(&[]);
+    let http = node.caller();
     http.register("money", &json!({ "schema": MONEY.replace("long", "int") }));
     http.register("money", &json!({ "schema": MONEY }));
     http.register("prices", &price("money", 1));
@@ -294,18 +296,20 @@ fn an_avro_schema_cannot_lead_to_two_versions_of_a_type() {
 
 #[test]
 fn a_full_registry_says_how_to_go_on() {
-    let (process, http, _dir) = start(&[("registry.max.bytes", "600")]);
+    let node = TestNode::start(&[("registry.max.bytes", "600")]);
+    let http = node.caller();
     http.register("a", &order("a"));
     http.registry("POST /subjects/b/versions", &order("b")).has_code(42209, "registry.max.bytes=600");
     assert_eq!(http.register("a", &order("a")), (1, 1));
-    let raise = ["cluster", "config", "--set", "registry.max.bytes=2000", "-b", &process.kafka().to_string()];
+    let raise = ["cluster", "config", "--set", "registry.max.bytes=2000", "-b", &node.process.kafka().to_string()];
     assert!(Command::new(binary()).args(raise).output().expect("runs").status.success());
     assert_eq!(http.register("b", &order("b")), (2, 1));
 }
 
 #[test]
 fn without_logins_other_hosts_get_what_http_open_says_or_use_the_second_port() {
-    let (process, local, _dir) = start(&[("http.open", "read"), ("node.registry", "127.0.0.1:0")]);
+    let node = TestNode::start(&[("http.open", "read"), ("node.registry", "127.0.0.1:0")]);
+    let local = node.caller();
     local.register("a", &order("a"));
     let remote = local.with("X-Forwarded-For", "192.0.2.1");
     assert_eq!(remote.register("a", &order("a")), (1, 1));
@@ -314,7 +318,7 @@ fn without_logins_other_hosts_get_what_http_open_says_or_use_the_second_port() {
     remote.registry("DELETE /subjects/a", NO_BODY).has_code(40301, "may only read");
     remote.registry("PUT /mode", &json!({ "mode": "READONLY" })).has_code(40301, "may only read");
 
-    let second = Caller::new(process.registry()).with("X-Forwarded-For", "192.0.2.1");
+    let second = Caller::new(node.process.registry()).with("X-Forwarded-For", "192.0.2.1");
     assert_eq!(second.register("a", &order("a b?")), (2, 2));
     second.get("/v1/session").has_code(404, "no route");
     second.with("Origin", "https://other.example").get("/subjects").has_code(40301, "http.cors.origins");
@@ -371,14 +375,16 @@ fn a_subject_has_the_acls_of_its_topic() {
 
 #[test]
 fn a_namespace_may_come_from_the_name_of_a_topic() {
-    let (_process, http, _dir) = start(&[]);
+    let node = TestNode::start(&[]);
+    let http = node.caller();
     let schema = MONEY.replace("shop", "shop-db.2024.order$lines");
     assert_eq!(http.register("orders-value", &json!({ "schema": schema })), (1, 1));
 }
 
 #[test]
 fn the_import_of_a_deleted_version_is_refused() {
-    let (_process, http, _dir) = start(&[]);
+    let node = TestNode::start(&[]);
+    let http = node.caller();
     http.register("s", &order("a"));
     http.registry("DELETE /subjects/s", NO_BODY).json(200);
     set(&http, "/mode/s", "mode", "IMPORT");
@@ -389,7 +395,8 @@ fn the_import_of_a_deleted_version_is_refused() {
 
 #[test]
 fn a_read_by_id_follows_its_subject_into_another_context() {
-    let (_process, http, _dir) = start(&[]);
+    let node = TestNode::start(&[]);
+    let http = node.caller();
     http.register(":.old:orders-value", &json!({ "schema": MONEY }));
     http.register("users-value", &order("age"));
     assert_eq!(http.get("/schemas/ids/1?subject=orders-value").json(200)["schema"], MONEY);
@@ -401,7 +408,8 @@ fn a_read_by_id_follows_its_subject_into_another_context() {
 
 #[test]
 fn the_check_of_new_schemas_cannot_be_turned_off() {
-    let (_process, http, _dir) = start(&[]);
+    let node = TestNode::start(&[]);
+    let http = node.caller();
     let config = json!({ "compatibility": "FULL" });
     http.registry("PUT /config", &with(config.clone(), "validateNewSchemas", false))
         .has_code(42203, "validateNewSchemas");
@@ -410,7 +418,8 @@ fn the_check_of_new_schemas_cannot_be_turned_off() {
 
 #[test]
 fn an_older_import_does_not_hide_the_change_of_a_newer_one() {
-    let (_process, http, _dir) = start(&[]);
+    let node = TestNode::start(&[]);
+    let http = node.caller();
     let file = |text: &str, imports: &[(&str, i32)]| {
         let references: Vec<_> = imports
             .iter()

@@ -18,19 +18,14 @@ use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::calls;
-use highwater_tests::process::{Process, Start, any_port, binary, pause};
+use highwater_tests::node::start_and_connect;
+use highwater_tests::process::{Process, binary, pause};
 use highwater_tests::wire::Wire;
 
 const TOPIC_RESOURCE: i8 = 2;
 const HOUR: i64 = 3_600_000;
 const VALUE_BYTES: usize = 12_000;
 const DEADLINE: Duration = Duration::from_secs(20);
-
-fn start(dir: &Path, settings: &[(&str, &str)]) -> (Process, Wire) {
-    let process = Process::start(&Start { dir, settings, kafka: any_port() });
-    let wire = Wire::connect(process.kafka()).expect("connects");
-    (process, wire)
-}
 
 /// Ten records, an hour apart from batch to batch.
 fn batch(number: i64, producer: Option<(i64, i32)>) -> BytesMut {
@@ -115,7 +110,7 @@ fn see(wire: &mut Wire) -> Seen {
 
 fn a_restart_changes_nothing(stop: impl Fn(Process)) {
     let dir = tempfile::tempdir().expect("a directory");
-    let (process, mut wire) = start(dir.path(), &[]);
+    let (process, mut wire) = start_and_connect(dir.path(), &[]);
     for (name, partitions) in [("kept", 3), ("other", 1), ("gone", 2)] {
         calls::create_topic(&mut wire, name, partitions, &[("retention.ms", "-1")]).expect("answers").expect("creates");
     }
@@ -135,7 +130,7 @@ fn a_restart_changes_nothing(stop: impl Fn(Process)) {
     assert_eq!(before.producers.len(), 1);
     stop(process);
 
-    let (process, mut wire) = start(dir.path(), &[]);
+    let (process, mut wire) = start_and_connect(dir.path(), &[]);
     assert_eq!(see(&mut wire), before);
     // The window: a batch that is there is acknowledged as itself, a gap and an older epoch are refused, the next is taken.
     assert_eq!(append(&mut wire, "kept", 1, batch(7, Some((id, 70)))), Ok(70), "a duplicate of the last batch");
@@ -146,7 +141,7 @@ fn a_restart_changes_nothing(stop: impl Fn(Process)) {
     assert!(next > id, "producer id {next} was given before");
     assert_eq!(append(&mut wire, "kept", 1, batch(8, Some((id, 80)))), Ok(80), "the next batch");
     stop(process);
-    let (_process, mut wire) = start(dir.path(), &[]);
+    let (_process, mut wire) = start_and_connect(dir.path(), &[]);
     assert_eq!(see(&mut wire).end, 90);
 }
 
@@ -168,7 +163,7 @@ fn journal_files(dir: &Path) -> usize {
 #[test]
 fn a_clean_stop_does_not_wait_for_the_next_journal_file() {
     let dir = tempfile::tempdir().expect("a directory");
-    let (process, mut wire) = start(dir.path(), &[("log.journal.file.bytes", "1073741824")]);
+    let (process, mut wire) = start_and_connect(dir.path(), &[("log.journal.file.bytes", "1073741824")]);
     calls::create_topic(&mut wire, "t", 1, &[]).expect("answers").expect("creates");
     let (before, deadline) = (journal_files(dir.path()), Instant::now() + DEADLINE);
     // More than a quarter of the first file, and less than all of it.
@@ -224,13 +219,13 @@ fn assert_only_the_start_moved(wire: &mut Wire, topic: &str, start: i64, before:
 
 fn moves_only_the_start(topic: &str, act: impl Fn(&mut Wire) -> i64) {
     let dir = tempfile::tempdir().expect("a directory");
-    let (mut process, mut wire) = start(dir.path(), CHECK_OFTEN);
+    let (mut process, mut wire) = start_and_connect(dir.path(), CHECK_OFTEN);
     let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).expect("after 1970");
     let before = fill(&mut wire, topic, i64::try_from(now.as_millis()).expect("fits"));
     let start_offset = act(&mut wire);
     assert_only_the_start_moved(&mut wire, topic, start_offset, &before);
     process.kill();
-    let (process, mut wire) = start(dir.path(), &[]);
+    let (process, mut wire) = start_and_connect(dir.path(), &[]);
     assert_eq!(calls::list_offset(&mut wire, topic, 0, -2).expect("answers").offset, start_offset);
     assert_only_the_start_moved(&mut wire, topic, start_offset, &before);
     drop(process);
@@ -273,7 +268,7 @@ fn delete_records_moves_only_the_start() {
 #[test]
 fn a_compacted_topic_is_never_trimmed() {
     let dir = tempfile::tempdir().expect("a directory");
-    let (_process, mut wire) = start(dir.path(), CHECK_OFTEN);
+    let (_process, mut wire) = start_and_connect(dir.path(), CHECK_OFTEN);
     let before = fill(&mut wire, "deleted", 100 * HOUR);
     let kept = fill(&mut wire, "compacted", 100 * HOUR);
     calls::set_config(&mut wire, "compacted", "cleanup.policy", "compact").expect("answers").expect("is taken");
@@ -293,7 +288,7 @@ fn a_compacted_topic_is_never_trimmed() {
 #[test]
 fn foreign_files_among_the_logs_do_no_harm() {
     let dir = tempfile::tempdir().expect("a directory");
-    let (mut process, mut wire) = start(dir.path(), &[]);
+    let (mut process, mut wire) = start_and_connect(dir.path(), &[]);
     calls::create_topic(&mut wire, "kept", 1, &[]).expect("answers").expect("creates");
     append(&mut wire, "kept", 0, batch(0, None)).expect("is taken");
     let written = calls::read_all(&mut wire, "kept", 0, 0).expect("answers");
@@ -319,20 +314,20 @@ fn foreign_files_among_the_logs_do_no_harm() {
         expected.insert(other.to_owned());
     }
     for _ in 0..3 {
-        let (mut process, mut wire) = start(dir.path(), &[]);
+        let (mut process, mut wire) = start_and_connect(dir.path(), &[]);
         assert_eq!(calls::read_all(&mut wire, "kept", 0, 0).expect("answers"), written);
         assert_eq!(folders(), expected, "nothing is removed");
         process.kill();
     }
 
     fs::rename(logs.join(&log), logs.join("elsewhere")).expect("renames");
-    let (mut process, mut wire) = start(dir.path(), &[]);
+    let (mut process, mut wire) = start_and_connect(dir.path(), &[]);
     assert_eq!(append(&mut wire, "kept", 0, batch(1, None)), Err(ErrorCode::KafkaStorageError));
     calls::create_topic(&mut wire, "new", 1, &[]).expect("answers").expect("creates");
     append(&mut wire, "new", 0, batch(0, None)).expect("is taken");
     process.kill();
     fs::rename(logs.join("elsewhere"), logs.join(&log)).expect("renames");
-    let (_process, mut wire) = start(dir.path(), &[]);
+    let (_process, mut wire) = start_and_connect(dir.path(), &[]);
     for topic in ["kept", "new"] {
         assert_eq!(calls::read_all(&mut wire, topic, 0, 0).expect("answers"), written, "{topic}");
     }
@@ -342,7 +337,7 @@ fn foreign_files_among_the_logs_do_no_harm() {
 #[test]
 fn a_folder_in_that_of_a_log_goes_with_its_topic() {
     let dir = tempfile::tempdir().expect("a directory");
-    let (mut process, mut wire) = start(dir.path(), &[]);
+    let (mut process, mut wire) = start_and_connect(dir.path(), &[]);
     calls::create_topic(&mut wire, "gone", 1, &[]).expect("answers").expect("creates");
     let folders =
         || fs::read_dir(dir.path().join("logs")).expect("a directory").map(|entry| entry.expect("an entry").path());
@@ -350,7 +345,7 @@ fn a_folder_in_that_of_a_log_goes_with_its_topic() {
     fs::create_dir_all(log.join("old").join("older")).expect("creates");
     calls::delete_topic(&mut wire, "gone").expect("answers").expect("deletes");
     process.kill();
-    let _started = start(dir.path(), &[]);
+    let _started = start_and_connect(dir.path(), &[]);
     assert_eq!(folders().count(), 1, "the controller's");
 }
 
@@ -358,7 +353,7 @@ fn a_folder_in_that_of_a_log_goes_with_its_topic() {
 #[test]
 fn a_directory_without_its_identity_is_refused() {
     let dir = tempfile::tempdir().expect("a directory");
-    let (mut process, _) = start(dir.path(), &[]);
+    let (mut process, _) = start_and_connect(dir.path(), &[]);
     process.kill();
     let (identity, aside) = (dir.path().join("identity"), dir.path().join("aside"));
     fs::rename(&identity, &aside).expect("renames");
@@ -371,7 +366,7 @@ fn a_directory_without_its_identity_is_refused() {
         "{said}"
     );
     fs::rename(&aside, &identity).expect("renames");
-    start(dir.path(), &[]);
+    start_and_connect(dir.path(), &[]);
 }
 
 /// A start held all journal files and every append in them in memory, so a node that ran well could not start again.
@@ -379,7 +374,7 @@ fn a_directory_without_its_identity_is_refused() {
 fn a_start_needs_no_more_memory_than_the_running_node() {
     const BATCHES: i64 = 200;
     let dir = tempfile::tempdir().expect("a directory");
-    let (mut process, mut wire) = start(dir.path(), &[]);
+    let (mut process, mut wire) = start_and_connect(dir.path(), &[]);
     calls::create_topic(&mut wire, "t", 1, &[]).expect("answers").expect("creates");
     let mut builder = BatchBuilder::new(Compression::None);
     // Small enough to go through the journal.
@@ -391,7 +386,7 @@ fn a_start_needs_no_more_memory_than_the_running_node() {
     let running = process.peak();
 
     process.kill();
-    let (process, mut wire) = start(dir.path(), &[]);
+    let (process, mut wire) = start_and_connect(dir.path(), &[]);
     assert_eq!(calls::list_offset(&mut wire, "t", 0, -1).expect("answers").offset, BATCHES);
     assert!(process.peak() < running + (16 << 20), "{} bytes, after {running} while it ran", process.peak());
 }

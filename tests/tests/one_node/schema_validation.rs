@@ -7,11 +7,10 @@ use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::{Header, Record};
 use highwater_tests::calls;
+use highwater_tests::node::TestNode;
 use highwater_tests::registry::order;
 use highwater_tests::wire::Wire;
 use serde_json::{Value, json};
-
-use crate::registry::start;
 
 /// A record of `order("a")` with the id 1.
 const FIRST: &[u8] = b"\0\0\0\0\x01\x02";
@@ -52,8 +51,9 @@ fn create(wire: &mut Wire, topic: &str, settings: &[(&str, &str)]) {
 
 #[test]
 fn an_id_has_to_be_that_of_a_live_version_of_the_topic() {
-    let (process, http, _dir) = start(&[]);
-    let wire = &mut Wire::connect(process.kafka()).expect("connects");
+    let node = TestNode::start(&[]);
+    let http = node.caller();
+    let wire = &mut node.connect();
     create(wire, "t", &[("confluent.value.schema.validation", "true")]);
     check(wire, "t", record(FIRST), Err("there is no schema with id 1"));
     http.register("t-value", &order("a"));
@@ -79,8 +79,9 @@ fn an_id_has_to_be_that_of_a_live_version_of_the_topic() {
 
 #[test]
 fn full_validation_decodes_and_a_strategy_names_the_subject() {
-    let (process, http, _dir) = start(&[]);
-    let wire = &mut Wire::connect(process.kafka()).expect("connects");
+    let node = TestNode::start(&[]);
+    let http = node.caller();
+    let wire = &mut node.connect();
     let full = ("value.schema.validation", "full");
     create(wire, "avro", &[full, ("value.subject.name.strategy", "record"), ("compression.type", "gzip")]);
     http.register("Order", &order("a"));
@@ -116,8 +117,9 @@ fn full_validation_decodes_and_a_strategy_names_the_subject() {
 /// The producer has not heard that its batch is stored, and the schema is deleted before it sends it again.
 #[test]
 fn the_retry_of_a_stored_batch_succeeds() {
-    let (process, http, _dir) = start(&[]);
-    let wire = &mut Wire::connect(process.kafka()).expect("connects");
+    let node = TestNode::start(&[]);
+    let http = node.caller();
+    let wire = &mut node.connect();
     create(wire, "t", &[("value.schema.validation", "id")]);
     http.register("t-value", &order("a"));
     let producer = calls::init_producer_id(wire).expect("answers");

@@ -18,7 +18,8 @@ use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::caller::Caller;
 use highwater_tests::http::get;
-use highwater_tests::process::{Process, Start, any_port};
+use highwater_tests::node::start_and_connect;
+use highwater_tests::process::Process;
 use highwater_tests::wire::Wire;
 use highwater_tests::{calls, wait};
 
@@ -29,8 +30,7 @@ const SAFE_DOWNGRADE: i8 = 2;
 /// Starts a node, and waits until it coordinates the group.
 pub(crate) fn start(dir: &Path) -> (Process, Wire) {
     let settings = [("offsets.topic.num.partitions", "1"), ("push.allow", "127.0.0.1:1")];
-    let process = Process::start(&Start { dir, settings: &settings, kafka: any_port() });
-    let mut wire = Wire::connect(process.kafka()).expect("connects");
+    let (process, mut wire) = start_and_connect(dir, &settings);
     let find = FindCoordinatorRequest { key: GROUP.to_owned(), ..FindCoordinatorRequest::default() };
     wait::until("the coordinator serves", Duration::from_secs(10), || {
         let is_found = wire.call(&find, 3).expect("answers").error_code == 0;

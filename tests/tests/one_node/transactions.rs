@@ -20,7 +20,8 @@ use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::cluster::{Cluster, Setup};
-use highwater_tests::process::{Process, Start, any_port};
+use highwater_tests::node::start_and_connect;
+use highwater_tests::process::Process;
 use highwater_tests::size::{Size, skips};
 use highwater_tests::wait;
 use highwater_tests::wire::Wire;
@@ -37,9 +38,7 @@ const READ_COMMITTED: i8 = 1;
 
 fn start(dir: &Path) -> (Process, Wire) {
     // The records of the archive are old.
-    let process = Process::start(&Start { dir, settings: &[("log.retention.ms", "-1")], kafka: any_port() });
-    let wire = Wire::connect(process.kafka()).expect("connects");
-    (process, wire)
+    start_and_connect(dir, &[("log.retention.ms", "-1")])
 }
 
 fn now_ms() -> i64 {

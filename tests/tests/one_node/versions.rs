@@ -7,9 +7,8 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::*;
 use highwater_protocol::wire::Reader;
 use highwater_tests::calls;
-use highwater_tests::process::{Process, Start, any_port};
+use highwater_tests::node::TestNode;
 use highwater_tests::wire::Wire;
-use tempfile::TempDir;
 
 /// Returns the keys that the broker must advertise. `protocol/tests/proofs/coverage.rs` checks their versions against
 /// Kafka's.
@@ -17,16 +16,10 @@ fn served_keys() -> impl Iterator<Item = ApiKey> {
     ApiKey::ALL.iter().copied()
 }
 
-fn node() -> (TempDir, Process, Wire) {
-    let dir = tempfile::tempdir().expect("a directory");
-    let process = Process::start(&Start { dir: dir.path(), settings: &[], kafka: any_port() });
-    let wire = Wire::connect(process.kafka()).expect("connects");
-    (dir, process, wire)
-}
-
 #[test]
 fn the_keys_and_versions_are_those_of_kafka() {
-    let (_dir, _process, mut wire) = node();
+    let node = TestNode::start(&[]);
+    let mut wire = node.connect();
     let request = ApiVersionsRequest {
         client_software_name: "test".to_owned(),
         client_software_version: "1".to_owned(),
@@ -60,7 +53,8 @@ fn the_keys_and_versions_are_those_of_kafka() {
 
 #[test]
 fn an_unknown_version_of_api_versions_is_answered_in_version_0() {
-    let (_dir, _process, mut wire) = node();
+    let node = TestNode::start(&[]);
+    let mut wire = node.connect();
     // A header of version 2 with a client id and no tags, and a body that nobody knows.
     let frame = [0, 18, 0x7f, 0xff, 0, 0, 0, 9, 0, 1, b'x', 0, 0xff, 0xff, 0xff];
     let length = i32::try_from(frame.len()).expect("small").to_be_bytes();
@@ -76,7 +70,8 @@ fn an_unknown_version_of_api_versions_is_answered_in_version_0() {
 
 #[test]
 fn software_names_out_of_form_are_refused() {
-    let (_dir, _process, mut wire) = node();
+    let node = TestNode::start(&[]);
+    let mut wire = node.connect();
     let request = ApiVersionsRequest {
         client_software_name: "a b".to_owned(),
         client_software_version: "1".to_owned(),
@@ -114,7 +109,8 @@ impl Asker {
 
 #[test]
 fn every_version_of_every_key_is_answered() {
-    let (_dir, _process, wire) = node();
+    let node = TestNode::start(&[]);
+    let wire = node.connect();
     let mut asker = Asker { wire, asked: BTreeSet::new() };
     asker.ask(&ProduceRequest { acks: 1, ..Default::default() });
     asker.ask(&FetchRequest { session_epoch: -1, ..Default::default() });
@@ -143,15 +139,16 @@ fn every_version_of_every_key_is_answered() {
 
 #[test]
 fn the_versions_of_produce_that_are_advertised_and_refused_end_the_connection_with_a_word() {
-    let (_dir, process, _) = node();
+    let node = TestNode::start(&[]);
     for version in 0..3 {
-        let mut wire = Wire::connect(process.kafka()).expect("connects");
+        let mut wire = node.connect();
         // Key 0, the version, a correlation id, no client id, acks 1, a timeout, no topics.
         let mut frame = vec![0, 0, 0, version, 0, 0, 0, 1, 0xff, 0xff, 0, 1, 0, 0, 3, 0xe8, 0, 0, 0, 0];
         frame.splice(0..0, 20i32.to_be_bytes());
         wire.send_bytes(&frame).expect("sends");
         wire.receive_frame().expect_err("the connection is closed");
-        let line = process.wait_for_log("connection closed", std::time::Duration::from_secs(10)).expect("it says why");
+        let line =
+            node.process.wait_for_log("connection closed", std::time::Duration::from_secs(10)).expect("it says why");
         assert!(line.contains("Produce") && line.contains(&format!("version {version}")), "{line}");
     }
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use highwater_client::admin::{ConfigChange, NewTopic};
 use highwater_client::{Client, ConsumerBuilder, ConsumerRecord, Record, ShareConsumerBuilder, StartFrom};
-use highwater_tests::process::{Process, Start, any_port};
+use highwater_tests::node::TestNode;
 
 const DEADLINE: Duration = Duration::from_secs(120);
 const SETTINGS: &[(&str, &str)] = &[
@@ -21,7 +21,7 @@ const SETTINGS: &[(&str, &str)] = &[
 
 /// A topic, and a group of the same name that reads it from its start.
 struct Stand {
-    _node: Option<(Process, tempfile::TempDir)>,
+    _node: Option<TestNode>,
     client: Client,
     name: String,
 }
@@ -33,8 +33,8 @@ impl Stand {
 
     async fn with_partitions(partitions: i32) -> Self {
         let mut node = None;
-        let bootstrap =
-            std::env::var("KAFKA_BOOTSTRAP").unwrap_or_else(|_| node.insert(start_node()).0.kafka().to_string());
+        let bootstrap = std::env::var("KAFKA_BOOTSTRAP")
+            .unwrap_or_else(|_| node.insert(TestNode::start(SETTINGS)).process.kafka().to_string());
         let client = Client::builder(bootstrap).connect().await.expect("connects");
         let name = uuid::Uuid::new_v4().to_string();
         let topic = NewTopic::new(&name).partitions(partitions).config("max.message.bytes", "20000");
@@ -80,11 +80,6 @@ impl Stand {
         let member = self.client.consumer().group(&self.name).topic(&self.name).start_from(StartFrom::Earliest);
         member.heartbeat_interval(Duration::from_millis(100))
     }
-}
-
-fn start_node() -> (Process, tempfile::TempDir) {
-    let dir = tempfile::tempdir().expect("a directory");
-    (Process::start(&Start { dir: dir.path(), settings: SETTINGS, kafka: any_port() }), dir)
 }
 
 async fn in_time<T>(future: impl Future<Output = T>) -> T {

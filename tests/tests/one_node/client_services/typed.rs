@@ -1,9 +1,10 @@
 //! The application's own types as values.
 
 use highwater_client::registry::{Codec, Definition, Format, Part, Registry};
+use highwater_tests::node::TestNode;
 use serde::{Deserialize, Serialize};
 
-use super::{Stand, start_node};
+use super::{SETTINGS, Stand};
 
 #[derive(Serialize, Deserialize, prost::Message, Clone, PartialEq)]
 struct Order {
@@ -49,8 +50,9 @@ async fn a_bad_record_has_its_place_and_bytes_and_the_next_ones_follow() {
 
 #[tokio::test]
 async fn types_pass_through_the_registry_in_each_format() {
-    let (node, _dir) = start_node();
-    let registry = Registry::builder(&format!("http://{}", node.http())).expect("a URL").build().expect("builds");
+    let node = TestNode::start(SETTINGS);
+    let registry =
+        Registry::builder(&format!("http://{}", node.process.http())).expect("a URL").build().expect("builds");
     let avro = r#"{"type":"record","name":"Order","fields":[{"name":"city","type":"string"},{"name":"cents","type":["null","int"]}]}"#;
     let proto = r#"syntax = "proto3"; message Other {} message Order { string city = 1; optional int32 cents = 2; }"#;
     let codec = Codec::new(registry.clone());
