@@ -4,6 +4,7 @@
 pub mod caller;
 pub mod calls;
 pub mod certificates;
+pub mod clock;
 pub mod cluster;
 pub mod endpoint;
 pub mod foreign;

@@ -1,12 +1,13 @@
 //! Earlier backups, left histories and pins: no step of a recovery destroys a better copy, or gives a schema id a second meaning.
 
 use highwater_tests::caller::Caller;
+use highwater_tests::clock::now_ms;
 use highwater_tests::registry::order;
 use highwater_tests::wait;
 use serde_json::json;
 
 use crate::restore::{
-    Bucket, TIERED, copy_of, fails, id_of, now_ms, object, records, run, subjects, topic_id, wait_for_backup,
+    Bucket, TIERED, copy_of, fails, id_of, object, records, run, subjects, topic_id, wait_for_backup,
 };
 use crate::test_broker::{DEADLINE, ERROR, NOT_FOUND, TestBroker, USAGE};
 

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use highwater_client::{Client, Record};
 use highwater_tests::caller::Caller;
+use highwater_tests::clock::now_ms;
 use highwater_tests::endpoint::{Endpoint, Reply};
 use highwater_tests::process::{Process, Start, any_port};
 use highwater_tests::registry::order;
@@ -92,11 +93,6 @@ pub(crate) fn records(broker: &TestBroker, topic: &str) -> String {
 pub(crate) fn subjects(report: &Value, kind: &str) -> Value {
     let warnings = report["warnings"].as_array().expect("warnings");
     warnings.iter().find(|warning| warning["kind"] == kind).map_or(Value::Null, |warning| warning["subjects"].clone())
-}
-
-pub(crate) fn now_ms() -> i64 {
-    let since = std::time::UNIX_EPOCH.elapsed().expect("after 1970");
-    since.as_millis().try_into().expect("fits")
 }
 
 /// Waits until the bucket has all that a cluster has now.

@@ -2,7 +2,7 @@
 
 use std::io::Read as _;
 use std::net::{IpAddr, Ipv4Addr};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use highwater_protocol::acl::{Acl, Operation, Permission, ResourceType};
 use highwater_protocol::error_code::ErrorCode;
@@ -12,6 +12,7 @@ use highwater_protocol::queue::{AcknowledgeType, DELIVER_AT, letter};
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::{Header, Record};
+use highwater_tests::clock::now_ms;
 use highwater_tests::process::{Process, Start, any_port};
 use highwater_tests::rights::{allow, creation, everything};
 use highwater_tests::wire::Wire;
@@ -167,10 +168,6 @@ impl Member {
 fn acquired(response: &ShareFetchResponse) -> Vec<(i64, i64, i16)> {
     let ranges = response.responses.iter().flat_map(|topic| &topic.partitions).flat_map(|data| &data.acquired_records);
     ranges.map(|range| (range.first_offset, range.last_offset, range.delivery_count)).collect()
-}
-
-fn now_ms() -> i64 {
-    i64::try_from(SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970").as_millis()).expect("soon")
 }
 
 fn job(value: &str) -> Record {

@@ -1,7 +1,5 @@
 //! Topic settings for accepting and storing records.
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
 use bytes::BytesMut;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::produce_response::PartitionProduceResponse;
@@ -9,6 +7,7 @@ use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::calls;
+use highwater_tests::clock::now_ms;
 use highwater_tests::process::{Process, Start, any_port};
 use highwater_tests::wire::Wire;
 use tempfile::TempDir;
@@ -47,11 +46,6 @@ impl Node {
     }
 }
 
-fn now() -> i64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).expect("a clock behind 1970");
-    i64::try_from(since.as_millis()).expect("this century")
-}
-
 fn batch(codec: Compression, records: &[Record]) -> BytesMut {
     let mut builder = BatchBuilder::new(codec);
     records.iter().for_each(|record| builder.push(record));
@@ -66,7 +60,7 @@ fn at(timestamp: i64) -> Record {
 fn compression_type_compresses_anew_unless_it_is_the_producers() {
     let codecs = [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
     let mut node = Node::with(&[]);
-    let sent = [at(now()), at(now() + 1)];
+    let sent = [at(now_ms()), at(now_ms() + 1)];
     for producers in codecs {
         node.produce(batch(producers, &sent)).expect("taken");
         let stored = calls::batches(&mut node.wire, TOPIC, 0, 0).expect("reads").pop().expect("a batch");
@@ -96,17 +90,17 @@ fn compression_type_compresses_anew_unless_it_is_the_producers() {
 #[test]
 fn max_message_bytes_refuses_and_a_change_acts_at_once() {
     let mut node = Node::with(&[("max.message.bytes", "500")]);
-    assert_eq!(node.produce(batch(Compression::None, &[at(now())])).map(|_| ()), Err(ErrorCode::MessageTooLarge));
+    assert_eq!(node.produce(batch(Compression::None, &[at(now_ms())])).map(|_| ()), Err(ErrorCode::MessageTooLarge));
     assert!(node.records().is_empty(), "nothing of it is kept");
     node.set("max.message.bytes", "1000");
-    assert_eq!(node.produce(batch(Compression::None, &[at(now())])).expect("taken").base_offset, 0);
+    assert_eq!(node.produce(batch(Compression::None, &[at(now_ms())])).expect("taken").base_offset, 0);
 }
 
 /// As Apache Kafka has it: a batch is measured as it was sent, and once more as it is stored.
 #[test]
 fn max_message_bytes_holds_before_a_batch_is_compressed_anew() {
     let mut node = Node::with(&[("max.message.bytes", "2000"), ("compression.type", "gzip")]);
-    let zeros = |bytes| Record { value: Some(vec![0; bytes].into()), ..at(now()) };
+    let zeros = |bytes| Record { value: Some(vec![0; bytes].into()), ..at(now_ms()) };
     assert_eq!(node.produce(batch(Compression::None, &[zeros(5000)])).map(|_| ()), Err(ErrorCode::MessageTooLarge));
     node.produce(batch(Compression::None, &[zeros(1500)])).expect("taken");
     assert_eq!(node.records().len(), 1);
@@ -115,10 +109,10 @@ fn max_message_bytes_holds_before_a_batch_is_compressed_anew() {
 #[test]
 fn log_append_time_stamps_the_brokers_clock() {
     let mut node = Node::with(&[("message.timestamp.type", "LogAppendTime")]);
-    let before = now();
+    let before = now_ms();
     let answer = node.produce(batch(Compression::Lz4, &[at(1), at(2)])).expect("taken");
     let stamp = answer.log_append_time_ms;
-    assert!((before..=now()).contains(&stamp), "{stamp}");
+    assert!((before..=now_ms()).contains(&stamp), "{stamp}");
     assert_eq!(node.records().iter().map(|record| record.timestamp).collect::<Vec<_>>(), [stamp, stamp]);
 }
 
@@ -126,21 +120,21 @@ fn log_append_time_stamps_the_brokers_clock() {
 fn timestamps_out_of_range_are_refused() {
     let mut node = Node::with(&[("message.timestamp.before.max.ms", "3600000")]);
     let outcome = |node: &mut Node, timestamp| node.produce(batch(Compression::None, &[at(timestamp)])).map(|_| ());
-    assert_eq!(outcome(&mut node, now() - 2 * HOUR), Err(ErrorCode::InvalidTimestamp));
-    assert_eq!(outcome(&mut node, now() + 2 * HOUR), Err(ErrorCode::InvalidTimestamp));
-    assert_eq!(outcome(&mut node, now()), Ok(()));
+    assert_eq!(outcome(&mut node, now_ms() - 2 * HOUR), Err(ErrorCode::InvalidTimestamp));
+    assert_eq!(outcome(&mut node, now_ms() + 2 * HOUR), Err(ErrorCode::InvalidTimestamp));
+    assert_eq!(outcome(&mut node, now_ms()), Ok(()));
     node.set("message.timestamp.after.max.ms", "100000000");
-    assert_eq!(outcome(&mut node, now() + 2 * HOUR), Ok(()));
+    assert_eq!(outcome(&mut node, now_ms() + 2 * HOUR), Ok(()));
 }
 
 #[test]
 fn a_compacted_topic_takes_no_record_without_a_key() {
     let mut node = Node::with(&[("cleanup.policy", "compact")]);
-    let keyless = Record { key: None, ..at(now()) };
+    let keyless = Record { key: None, ..at(now_ms()) };
     for codec in [Compression::None, Compression::Zstd] {
-        let refused = node.produce(batch(codec, &[at(now()), keyless.clone()])).map(|_| ());
+        let refused = node.produce(batch(codec, &[at(now_ms()), keyless.clone()])).map(|_| ());
         assert_eq!(refused, Err(ErrorCode::InvalidRecord));
-        node.produce(batch(codec, &[at(now()), at(now())])).expect("taken");
+        node.produce(batch(codec, &[at(now_ms()), at(now_ms())])).expect("taken");
     }
     assert_eq!(node.records().len(), 4);
     node.set("cleanup.policy", "delete");
@@ -150,7 +144,7 @@ fn a_compacted_topic_takes_no_record_without_a_key() {
 #[test]
 fn a_protected_topic_can_be_trimmed_but_not_deleted() {
     let mut node = Node::with(&[("delete.protection", "true")]);
-    node.produce(batch(Compression::None, &[Record::new(Some("key"), Some("value"), now())])).expect("is accepted");
+    node.produce(batch(Compression::None, &[Record::new(Some("key"), Some("value"), now_ms())])).expect("is accepted");
     assert_eq!(calls::delete_topic(&mut node.wire, TOPIC).expect("answers"), Err(ErrorCode::PolicyViolation));
     assert_eq!(node.records().len(), 1);
     assert_eq!(calls::delete_records(&mut node.wire, TOPIC, 0, 1).expect("answers"), Ok(1));

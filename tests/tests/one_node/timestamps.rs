@@ -1,6 +1,6 @@
 //! Batches whose header has a wrong newest timestamp, as those of sarama and KafkaJS.
 
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
 use highwater_protocol::error_code::ErrorCode;
@@ -10,17 +10,13 @@ use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::calls;
+use highwater_tests::clock::now_ms;
 use highwater_tests::process::{Process, Start, any_port, pause};
 use highwater_tests::wire::Wire;
 
 const HOUR: i64 = 3_600_000;
 const DEADLINE: Duration = Duration::from_secs(30);
 const EARLIEST: i64 = -2;
-
-fn now() -> i64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).expect("the clock is past 1970");
-    i64::try_from(since.as_millis()).expect("the clock is sane")
-}
 
 /// Builds a batch with these timestamps, whose header says `claimed`.
 fn batch(codec: Compression, timestamps: &[i64], claimed: i64) -> BytesMut {
@@ -46,7 +42,7 @@ fn retention_uses_the_timestamps_of_records() {
         let answer = calls::produce(&mut other, topic, 0, -1, batch(codec, timestamps, claimed)).expect("answers");
         assert_eq!(answer.error_code, 0, "{topic}");
     };
-    let now = now();
+    let now = now_ms();
     for codec in [Compression::None, Compression::Gzip] {
         begin(&format!("new-{}", codec.name()), codec, &[now - 9 * HOUR, now], now - 9 * HOUR);
         begin(&format!("old-{}", codec.name()), codec, &[now - 9 * HOUR, now - 2 * HOUR], -1);
@@ -72,7 +68,7 @@ fn timestamp_limits_apply_to_records() {
     let mut wire = Wire::connect(process.kafka()).expect("connects");
     let limits = [("message.timestamp.after.max.ms", "60000")];
     assert_eq!(calls::create_topic(&mut wire, "limited", 1, &limits).expect("answers"), Ok(()));
-    let now = now();
+    let now = now_ms();
     for codec in Compression::ALL {
         for claimed in [-1, now, now + 9 * HOUR] {
             let mut produce = |timestamps: &[i64]| {

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 use std::process::Command;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::fetch_request::{FetchPartition, FetchTopic};
@@ -19,6 +19,7 @@ use highwater_protocol::message::{
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
+use highwater_tests::clock::now_ms;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::node::start_and_connect;
 use highwater_tests::process::Process;
@@ -39,11 +40,6 @@ const READ_COMMITTED: i8 = 1;
 fn start(dir: &Path) -> (Process, Wire) {
     // The records of the archive are old.
     start_and_connect(dir, &[("log.retention.ms", "-1")])
-}
-
-fn now_ms() -> i64 {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970");
-    i64::try_from(now.as_millis()).expect("soon")
 }
 
 /// Writes a value in a new transaction, which also commits an offset. Returns the producer id and epoch.

@@ -4,7 +4,7 @@ mod bad_records;
 
 use std::net::{IpAddr, Ipv4Addr, TcpListener};
 use std::process::Command;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -25,6 +25,7 @@ use highwater_protocol::records::record::{Header, Record};
 use highwater_protocol::subscription::SubscriptionOperation;
 use highwater_tests::caller::Caller;
 use highwater_tests::certificates::Certificates;
+use highwater_tests::clock::now_ms;
 use highwater_tests::endpoint::{Call, Endpoint, Reply};
 use highwater_tests::process::{Process, Start, any_port, binary};
 use highwater_tests::rights::{self, Place, allow};
@@ -152,10 +153,6 @@ impl Stand {
 
 fn pairs(settings: &str) -> Vec<(&str, &str)> {
     settings.split_whitespace().map(|pair| pair.split_once('=').expect("NAME=VALUE")).collect()
-}
-
-fn now_ms() -> i64 {
-    i64::try_from(SystemTime::UNIX_EPOCH.elapsed().expect("after 1970").as_millis()).expect("fits")
 }
 
 fn numbered(pattern: &str, count: usize) -> String {
