@@ -5,6 +5,7 @@ use std::io::{BufRead, BufReader, Read};
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
+use std::str::FromStr;
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
@@ -219,6 +220,13 @@ impl Process {
         let page = crate::http::get(self.http(), "/metrics").expect("answers").1;
         let samples = page.lines().filter(|line| line.starts_with(start));
         samples.filter_map(|line| line.rsplit(' ').next()?.parse::<f64>().ok()).sum()
+    }
+
+    /// Returns the value of the first metric whose line begins with a text. A space at its end makes it a whole name.
+    pub fn first_metric<T: FromStr>(&self, start: &str) -> Option<T> {
+        let (_, page) = crate::http::get(self.http(), "/metrics").expect("answers");
+        let line = page.lines().find(|line| line.starts_with(start))?;
+        line.rsplit(' ').next()?.parse().ok()
     }
 
     /// Returns by how many bytes the resident memory grew at its peak while `act` ran.

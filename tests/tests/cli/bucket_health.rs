@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use highwater_tests::cluster::{Cluster, Setup};
-use highwater_tests::{http, wait};
+use highwater_tests::wait;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -42,8 +42,7 @@ fn remote(broker: &TestBroker, topic: &str) -> Value {
 }
 
 fn metric(broker: &TestBroker, sample: &str) -> Option<i64> {
-    let (_, page) = http::get(broker.process.http(), "/metrics").expect("answers");
-    page.lines().find_map(|line| line.strip_prefix(sample)?.strip_prefix(' ')?.parse().ok())
+    broker.process.first_metric(&format!("{sample} "))
 }
 
 /// Waits until `cluster health` has a problem with this text, and returns all that it prints.

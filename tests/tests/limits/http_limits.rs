@@ -61,9 +61,7 @@ impl Node {
     }
 
     fn request_bytes(&self) -> u64 {
-        let page = http::get(self.process.http(), "/metrics").expect("answers").1;
-        let value = page.lines().find_map(|line| line.strip_prefix("highwater_request_bytes_total "));
-        value.and_then(|value| value.parse().ok()).expect("a metric")
+        self.process.first_metric("highwater_request_bytes_total ").expect("a metric")
     }
 }
 

@@ -12,7 +12,7 @@ use highwater_protocol::records::record::Record;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::process::{Process, Start, any_port, binary, segment_of};
 use highwater_tests::wire::Wire;
-use highwater_tests::{calls, http, wait};
+use highwater_tests::{calls, wait};
 
 const KEYS: u64 = 1_000;
 const A_BATCH: u64 = 100;
@@ -50,9 +50,7 @@ impl Reader {
 }
 
 fn log_bytes(process: &Process) -> u64 {
-    let (_, page) = http::get(process.http(), "/metrics").expect("answers");
-    let line = page.lines().find(|line| line.starts_with("highwater_log_bytes{topic=\"t\"")).expect("a figure");
-    line.rsplit(' ').next().and_then(|number| number.parse().ok()).expect("a number")
+    process.first_metric("highwater_log_bytes{topic=\"t\"").expect("a figure")
 }
 
 fn wait_until_logs_fit(process: &Process, limit: u64) {

@@ -14,10 +14,10 @@ use highwater_protocol::message::{
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
+use highwater_tests::calls;
 use highwater_tests::process::{Process, Start, any_port, binary};
 use highwater_tests::wait;
 use highwater_tests::wire::Wire;
-use highwater_tests::{calls, http};
 use tempfile::TempDir;
 
 const WITHIN: Duration = Duration::from_secs(20);
@@ -78,8 +78,7 @@ impl Node {
     }
 
     fn metric(&self, name: &str) -> u64 {
-        let (_, page) = http::get(self.process.http(), "/metrics").expect("answers");
-        page.lines().find_map(|line| line.strip_prefix(name)?.trim().parse().ok()).expect("the metric")
+        self.process.first_metric(name).expect("the metric")
     }
 }
 

@@ -63,10 +63,7 @@ impl Node {
 
     /// Returns how many requests of an API it has got.
     fn requests(&self, api: &str) -> u64 {
-        let (_, page) = highwater_tests::http::get(self.process.http(), "/metrics").expect("answers");
-        let name = format!("highwater_requests_total{{api=\"{api}\"");
-        let line = page.lines().find(|line| line.starts_with(&name)).expect("it has got some");
-        line.rsplit(' ').next().and_then(|count| count.parse().ok()).expect("a count")
+        self.process.first_metric(&format!("highwater_requests_total{{api=\"{api}\"")).expect("it has got some")
     }
 
     async fn wait_for_finding(&self, text: &str) {

@@ -19,7 +19,7 @@ use highwater_tests::process::{Process, Start, any_port};
 use highwater_tests::s3::{Call, Fault, Operation, S3};
 use highwater_tests::size::scaled;
 use highwater_tests::wire::Wire;
-use highwater_tests::{calls, http, wait};
+use highwater_tests::{calls, wait};
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -125,8 +125,7 @@ impl Node {
     }
 
     fn metric(&self, name: &str) -> Option<f64> {
-        let (_, page) = http::get(self.process.http(), "/metrics").expect("answers");
-        page.lines().find(|line| line.starts_with(name))?.rsplit(' ').next()?.parse().ok()
+        self.process.first_metric(name)
     }
 }
 

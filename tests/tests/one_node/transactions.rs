@@ -19,6 +19,7 @@ use highwater_protocol::message::{
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
+use highwater_tests::calls;
 use highwater_tests::clock::now_ms;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::node::start_and_connect;
@@ -26,7 +27,6 @@ use highwater_tests::process::Process;
 use highwater_tests::size::{Size, skips};
 use highwater_tests::wait;
 use highwater_tests::wire::Wire;
-use highwater_tests::{calls, http};
 
 use crate::released::{archive, unpacked};
 
@@ -219,8 +219,7 @@ fn transactions_of_level_3_are_complete() {
 }
 
 fn metric(process: &Process, name: &str) -> f64 {
-    let (_, page) = http::get(process.http(), "/metrics").expect("answers");
-    page.lines().find_map(|line| line.strip_prefix(name)?.trim().parse().ok()).expect("the metric exists")
+    process.first_metric(&format!("{name} ")).expect("the metric exists")
 }
 
 /// Aborts a transaction in one partition, as `kafka-transactions.sh abort` does.
