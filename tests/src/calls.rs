@@ -70,6 +70,11 @@ pub fn metadata(wire: &mut Wire, names: Option<&[&str]>) -> io::Result<Vec<Metad
     Ok(wire.call(&request, 12)?.topics)
 }
 
+/// Whether a single node answers a request for metadata on this connection.
+pub fn serves(wire: &mut Wire) -> bool {
+    wire.call(&MetadataRequest::default(), 12).is_ok_and(|metadata| metadata.brokers.len() == 1)
+}
+
 /// Requests a producer id.
 pub fn init_producer_id(wire: &mut Wire) -> io::Result<i64> {
     let request =

@@ -17,8 +17,8 @@ fn save(dir: &Path, name: &str, bytes: impl AsRef<[u8]>) -> String {
     path.display().to_string()
 }
 
-/// As `>` in PowerShell 5 writes it.
-fn utf_16(text: &str) -> Vec<u8> {
+/// As `>` in PowerShell 5 writes it, and as Notepad saves "Unicode".
+pub(crate) fn utf_16(text: &str) -> Vec<u8> {
     format!("\u{feff}{}", text.replace('\n', "\r\n")).encode_utf16().flat_map(u16::to_le_bytes).collect()
 }
 

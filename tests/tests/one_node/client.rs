@@ -63,7 +63,7 @@ fn started(dir: PathBuf, kafka: SocketAddr) -> Process {
     Process::start(&Start { dir: &dir, settings: &[], kafka })
 }
 
-async fn within<T>(what: &str, future: impl Future<Output = T>) -> T {
+pub(crate) async fn within<T>(what: &str, future: impl Future<Output = T>) -> T {
     timeout(DEADLINE, future).await.unwrap_or_else(|_| panic!("{what}: not within {DEADLINE:?}"))
 }
 

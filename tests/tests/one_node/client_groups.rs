@@ -19,7 +19,9 @@ use highwater_tests::wait;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
+
+use crate::client::within;
 
 const DEADLINE: Duration = Duration::from_secs(60);
 /// How long a reader polls before it checks whether to stop.
@@ -96,10 +98,6 @@ fn started(dir: &tempfile::TempDir, kafka: SocketAddr) -> Process {
 
 async fn connected(kafka: SocketAddr) -> Client {
     Client::builder(kafka.to_string()).connect().await.expect("connects")
-}
-
-async fn within<T>(what: &str, future: impl Future<Output = T>) -> T {
-    timeout(DEADLINE, future).await.unwrap_or_else(|_| panic!("{what}: not within {DEADLINE:?}"))
 }
 
 type Seen = BTreeSet<(i32, i64)>;

@@ -14,6 +14,7 @@ use highwater_protocol::message::{
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
+use highwater_tests::calls::serves;
 use highwater_tests::certificates::Certificates;
 use highwater_tests::login_node::{LoginNode, is_closed};
 use highwater_tests::sasl::{self, Scram};
@@ -22,10 +23,6 @@ use highwater_tests::wire::Wire;
 use highwater_tests::{calls, http};
 
 const BOTH: [Scram; 2] = [Scram::Sha256, Scram::Sha512];
-
-fn serves(wire: &mut Wire) -> bool {
-    wire.call(&MetadataRequest::default(), 12).is_ok_and(|metadata| metadata.brokers.len() == 1)
-}
 
 #[test]
 fn a_password_is_all_that_a_client_needs() {

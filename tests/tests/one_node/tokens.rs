@@ -3,14 +3,13 @@
 use std::time::{Duration, Instant};
 
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::message::MetadataRequest;
+use highwater_tests::calls::serves;
 use highwater_tests::certificates::Certificates;
 use highwater_tests::identity_provider::{AUDIENCE, ISSUER, IdentityProvider, Reply, SigningKey, published};
 use highwater_tests::login_node::{LoginNode, is_closed};
 use highwater_tests::sasl;
 use highwater_tests::size::scaled;
 use highwater_tests::wait;
-use highwater_tests::wire::Wire;
 use serde_json::json;
 
 const HOUR: Duration = Duration::from_secs(3600);
@@ -32,10 +31,6 @@ fn is_good(node: &LoginNode, token: &str) -> bool {
     let answer = sasl::log_in_with_token(&mut wire, token).expect("answers");
     assert_eq!(answer.error_code, 0);
     answer.auth_bytes.is_empty()
-}
-
-fn serves(wire: &mut Wire) -> bool {
-    wire.call(&MetadataRequest::default(), 12).is_ok_and(|metadata| metadata.brokers.len() == 1)
 }
 
 #[test]

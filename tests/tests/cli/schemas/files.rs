@@ -4,11 +4,7 @@ use serde_json::json;
 
 use super::{ORDER, Stand, WITH_NOTE, WITH_TOTAL};
 use crate::test_broker::{ERROR, NOT_FOUND, OK, UNHEALTHY, USAGE};
-
-/// As Notepad saves "Unicode".
-fn utf_16(text: &str) -> Vec<u8> {
-    format!("\u{feff}{}", text.replace('\n', "\r\n")).encode_utf16().flat_map(u16::to_le_bytes).collect()
-}
+use crate::text_files::utf_16;
 
 fn record(name: &str, field_type: &str) -> String {
     format!(
