@@ -6,12 +6,15 @@ waits for the one before it, so that none shares a flush or a system call with a
 """
 
 import json
+import os
 import pathlib
 import re
 import subprocess
 import sys
 import tempfile
 import time
+
+import node_process
 
 PROFILES = pathlib.Path(__file__).resolve().parent.parent / "target" / "instructions"
 SECONDS = 3
@@ -30,10 +33,12 @@ def run(*command: str) -> str:
 
 def count(binary: str, client: str, profile: pathlib.Path) -> list[float]:
     """Returns the instructions per request of each load, without those that an idle node runs meanwhile."""
-    with tempfile.TemporaryDirectory() as directory:
-        serve = [binary, "serve", "--json", "--dir", directory, "--kafka", "127.0.0.1:0", "--http", "127.0.0.1:0"]
-        valgrind = ["valgrind", "--tool=callgrind", "--fair-sched=yes", f"--callgrind-out-file={profile}"]
-        node = subprocess.Popen(valgrind + serve, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+    valgrind = ["valgrind", "--tool=callgrind", "--fair-sched=yes", f"--callgrind-out-file={profile}"]
+    with (
+        tempfile.TemporaryDirectory() as directory,
+        node_process.serve(binary, pathlib.Path(directory), wrapper=valgrind, log=pathlib.Path(os.devnull)) as node,
+    ):
+        address = node.banner["kafka"]
         dumps, since = 0, time.monotonic()
 
         def dump() -> tuple[int, float]:
@@ -49,22 +54,16 @@ def count(binary: str, client: str, profile: pathlib.Path) -> list[float]:
             common = ["--json", "-b", address, "--depth", "1", "--for", f"{seconds}s"]
             return json.loads(run(client, "bench", *load.split(), *common))["requests"]
 
-        try:
-            assert node.stdout
-            address = json.loads(node.stdout.readline())["kafka"]
-            run(client, "topic", "create", "unflushed", "-c", "flush.mode=os", "-b", address)
-            counts = []
-            for load in LOADS.values():
-                bench(load, 1)
-                dump()
-                requests = bench(load, SECONDS)
-                counts.append((*dump(), requests))
-            time.sleep(SECONDS)
-            idle, idle_seconds = dump()
-            return [(total - idle / idle_seconds * seconds) / requests for total, seconds, requests in counts]
-        finally:
-            node.kill()
-            node.wait()
+        run(client, "topic", "create", "unflushed", "-c", "flush.mode=os", "-b", address)
+        counts = []
+        for load in LOADS.values():
+            bench(load, 1)
+            dump()
+            requests = bench(load, SECONDS)
+            counts.append((*dump(), requests))
+        time.sleep(SECONDS)
+        idle, idle_seconds = dump()
+        return [(total - idle / idle_seconds * seconds) / requests for total, seconds, requests in counts]
 
 
 def main() -> None:

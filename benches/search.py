@@ -21,6 +21,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
+import node_process
+
 PAIRS = 7
 # Records are written in blocks of this many. One of each block contains RARE, and none contains ABSENT.
 BLOCK = 100_000
@@ -74,14 +76,8 @@ def events(response: http.client.HTTPResponse) -> Iterator[tuple[str, dict[str, 
 @contextlib.contextmanager
 def start(program: str) -> Iterator[Node]:
     with tempfile.TemporaryDirectory() as directory:
-        addresses = ["--kafka", "127.0.0.1:0", "--http", "127.0.0.1:0"]
-        command = [program, "serve", "--dir", directory, *addresses, "--json", "-D", "log.level=warn"]
-        with subprocess.Popen(command, stdout=subprocess.PIPE) as process:
-            try:
-                assert process.stdout
-                yield Node(program, process.pid, json.loads(process.stdout.readline()))
-            finally:
-                process.kill()
+        with node_process.serve(program, Path(directory), "-Dlog.level=warn") as ready:
+            yield Node(program, ready.pid, ready.banner)
 
 
 def fill(node: Node, blocks: int, codec: str) -> None:

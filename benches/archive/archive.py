@@ -23,6 +23,8 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
+import node_process
+
 MB, DAY_MS = 10**6, 86_400_000
 GOAL_MB_PER_SECOND, GOAL_MIB = 40, 512
 # The number of partitions, and the time that the timestamps span.
@@ -59,13 +61,9 @@ def write_orders(path: Path, size: int) -> int:
 @contextlib.contextmanager
 def node(program: str, directory: Path) -> Iterator[str]:
     """Runs a node, and yields its address."""
-    command = [program, "serve", "--json", "--dir", str(directory), "--kafka", "127.0.0.1:0", "--http", "127.0.0.1:0", "-Dlog.level=warn"]
-    with subprocess.Popen(["taskset", "-c", ",".join(map(str, CORES[1:] or CORES)), *command], stdout=subprocess.PIPE) as process:
-        try:
-            assert process.stdout
-            yield json.loads(process.stdout.readline() or sys.exit("the node has not started"))["kafka"]
-        finally:
-            process.kill()
+    taskset = ["taskset", "-c", ",".join(map(str, CORES[1:] or CORES))]
+    with node_process.serve(program, directory, "-Dlog.level=warn", wrapper=taskset) as ready:
+        yield ready.banner["kafka"]
 
 
 def fill(program: str, address: str, orders: Path, partitions: int, span_ms: int) -> None:

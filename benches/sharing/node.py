@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
+import node_process
 from clients import HOST, Http
 
 MEMORY_BYTES = 1 << 30
@@ -63,16 +64,11 @@ def started(binary: Path, has_logins: bool) -> Iterator[Node]:
         kafka, http, login = free_port(), free_port(), free_port()
         Path(folder, "bucket").mkdir()
         listeners = f"PLAINTEXT://{HOST}:{kafka}" + (f",SASL_PLAINTEXT://{HOST}:{login}" if has_logins else "")
-        command = ["sh", "-c", 'echo $$ > "$0/cgroup.procs" && exec "$@"', str(group), str(binary), "serve", "--json"]
-        command += ["--dir", f"{folder}/data", "--http", f"{HOST}:{http}", "--bucket", f"file://{folder}/bucket"]
-        command += ["--push-allow", f"{HOST}:*", "-D", f"listeners={listeners}", "-D", "log.retention.check.interval.ms=1000"]
-        command += ["-D", "sasl.enabled.mechanisms=PLAIN"] if has_logins else []
+        addresses = ["--http", f"{HOST}:{http}", "-D", f"listeners={listeners}"]
+        flags = ["--bucket", f"file://{folder}/bucket", "--push-allow", f"{HOST}:*", "-D", "log.retention.check.interval.ms=1000"]
+        flags += ["-D", "sasl.enabled.mechanisms=PLAIN"] if has_logins else []
+        in_cgroup = ["sh", "-c", 'echo $$ > "$0/cgroup.procs" && exec "$@"', str(group)]
 
-        log = Path(folder, "log")
-        with log.open("w") as errors, subprocess.Popen(command, stdout=subprocess.PIPE, stderr=errors) as process:
-            try:
-                if not (process.stdout and process.stdout.readline()):
-                    raise SystemExit(log.read_text())
-                yield Node(binary, process.pid, kafka, http, login)
-            finally:
-                process.kill()
+        data, log = Path(folder, "data"), Path(folder, "log")
+        with node_process.serve(str(binary), data, *flags, addresses=addresses, wrapper=in_cgroup, log=log) as ready:
+            yield Node(binary, ready.pid, kafka, http, login)

@@ -8,6 +8,7 @@ import http.client
 import json
 import os
 import re
+import signal
 import socket
 import subprocess
 import sys
@@ -18,6 +19,8 @@ import urllib.request
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
+
+import node_process
 
 KEY, SECRET, BUCKET = "bench-key", "bench-secret", "bench"
 # The benchmark has a network namespace of its own, so all ports are free.
@@ -174,11 +177,10 @@ class Node:
 @contextlib.contextmanager
 def node(program: str, directory: Path, *flags: str, port: int = MINIO_PORT) -> Iterator[Node]:
     settings = [f"remote.endpoint=http://127.0.0.1:{port}", "log.level=warn", "log.retention.check.interval.ms=500"]
-    command = [program, "serve", "--json", "--dir", str(directory), "--kafka", "127.0.0.1:0", "--http", "127.0.0.1:0"]
-    command += ["--bucket", f"s3://{BUCKET}", *(f"-D{setting}" for setting in settings), *flags]
-    with running(command, env={"AWS_ACCESS_KEY_ID": KEY, "AWS_SECRET_ACCESS_KEY": SECRET}, stdout=subprocess.PIPE) as process:
-        assert process.stdout
-        yield Node(program, process.pid, directory, json.loads(process.stdout.readline() or sys.exit("a node has not started")))
+    arguments = ["--bucket", f"s3://{BUCKET}", *(f"-D{setting}" for setting in settings), *flags]
+    keys = {"AWS_ACCESS_KEY_ID": KEY, "AWS_SECRET_ACCESS_KEY": SECRET}
+    with node_process.serve(program, directory, *arguments, env=keys, end=signal.SIGTERM) as ready:
+        yield Node(program, ready.pid, directory, ready.banner)
 
 
 @contextlib.contextmanager

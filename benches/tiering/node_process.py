@@ -1,0 +1,1 @@
+../node_process.py
