@@ -493,7 +493,7 @@ fn large_answers_are_built_one_after_the_other() {
 #[test]
 fn readers_of_old_records_take_little_memory() {
     const RECORDS: u64 = 40 * MIB;
-    let TestNode { process, dir } = TestNode::start(&[]);
+    let TestNode { dir, process } = TestNode::start(&[]);
     let mut wire = Wire::connect(process.kafka()).expect("connects");
     calls::create_topic(&mut wire, "old", 1, &[]).expect("answers").expect("creates");
     for _ in 0..RECORDS / 1_000_000 {
