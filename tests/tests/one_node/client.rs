@@ -51,10 +51,10 @@ impl Stand {
     }
 
     /// Checks that the broker logged no warning.
-    fn assert_content(&self) {
+    fn assert_no_warning(&self) {
         let log = self.process.log();
         let complaints: Vec<&String> =
-            log.iter().filter(|line| line.contains(" WARN ") || line.contains("ERROR ")).collect();
+            log.iter().filter(|line| line.contains("\"WARN\"") || line.contains("\"ERROR\"")).collect();
         assert!(complaints.is_empty(), "{complaints:#?}");
     }
 }
@@ -145,7 +145,7 @@ async fn every_codec_and_every_acks_bring_records_as_they_were() {
             producer.close().await;
         }
     }
-    stand.assert_content();
+    stand.assert_no_warning();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -168,7 +168,7 @@ async fn a_batch_lingers_until_its_time_or_a_flush() {
         assert_eq!(within("a delivery", delivery).await.expect("is written").offset, offset);
     }
     within("a flush of nothing", producer.flush()).await;
-    stand.assert_content();
+    stand.assert_no_warning();
 }
 
 /// A record with an impossible timestamp ended the sending task, and callers waited forever.
@@ -268,7 +268,7 @@ async fn a_record_over_a_limit_fails_alone_and_says_why() {
     assert!(error.to_string().contains("there is no partition 2"), "{error}");
     let error = producer.send(Record::new("")).await.expect_err("no topic");
     assert_eq!(error.kind(), Kind::Config);
-    stand.assert_content();
+    stand.assert_no_warning();
 }
 
 /// A topic may allow only smaller batches: the client halves a batch until it fits. Only a record that is too large by itself fails.
@@ -320,7 +320,7 @@ async fn closing_sends_what_is_left_and_ends_the_clones() {
     drop(producer);
     within("the delivery", delivery).await.expect("is written");
     assert_eq!(texts(&all(&stand.client, "t", 201).await)[200], "last");
-    stand.assert_content();
+    stand.assert_no_warning();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -408,7 +408,7 @@ async fn a_consumer_begins_where_it_is_told() {
     assert_eq!(missing.code(), Some(ErrorCode::UnknownTopicOrPartition));
     let missing = stand.client.consumer().assign("t", [9]).build().await.expect_err("no such partition");
     assert!(missing.to_string().contains("there is no partition 9"), "{missing}");
-    stand.assert_content();
+    stand.assert_no_warning();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -431,7 +431,7 @@ async fn a_consumer_moves_pauses_and_resumes() {
     consumer.resume("t", 1).expect("is assigned");
     assert_eq!(texts(&take(&mut consumer, 2).await), ["98", "99"]);
     assert!(consumer.seek("t", 7, 0).is_err() && consumer.pause("other", 0).is_err());
-    stand.assert_content();
+    stand.assert_no_warning();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -445,7 +445,7 @@ async fn an_offset_that_is_gone_is_told_and_left_behind() {
     assert_eq!(error.code(), Some(ErrorCode::OffsetOutOfRange));
     assert!(error.to_string().contains("offset 2 does not exist; continuing at 6"), "{error}");
     assert_eq!(texts(&take(&mut consumer, 4).await), ["6", "7", "8", "9"]);
-    stand.assert_content();
+    stand.assert_no_warning();
 }
 
 /// Offsets and epochs of a deleted topic were taken for those of the next one of that name, whose first records were skipped.
@@ -466,7 +466,7 @@ async fn a_topic_that_is_made_anew_is_read_from_its_beginning() {
         other.admin().delete_topic("t").await.expect("is deleted");
         other.admin().create_topic(NewTopic::new("t").partitions(1), false).await.expect("is created");
     }
-    stand.assert_content();
+    stand.assert_no_warning();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -489,7 +489,7 @@ async fn a_consumer_that_is_slow_holds_no_more_than_it_may() {
     for (number, record) in found.iter().enumerate() {
         assert_eq!(text(record)[..5], format!("{number:05}"));
     }
-    stand.assert_content();
+    stand.assert_no_warning();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -562,7 +562,7 @@ async fn an_admin_changes_topics_and_tells_of_them() {
     for error in [admin.describe_topic("t").await.err(), admin.delete_topic("t").await.err()] {
         assert_eq!(error.expect("it is gone").code(), Some(ErrorCode::UnknownTopicOrPartition));
     }
-    stand.assert_content();
+    stand.assert_no_warning();
 }
 
 #[tokio::test(flavor = "multi_thread")]
