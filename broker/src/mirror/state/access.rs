@@ -124,17 +124,11 @@ impl Pass<'_> {
         let mut read = SourceAcls { acls: Vec::new(), is_safe: true };
         for acl in all {
             let Err(why) = acl.check() else {
-                if acl.permission == Permission::Allow && acl.host.contains('/') {
-                    let message = format!(
-                        "{} names the network {}, which matches nobody in older releases of Kafka",
-                        described(&acl),
-                        acl.host
-                    );
-                    self.note(Severity::Warning, FindingKind::Acl, &acl.principal, &message);
-                }
+                self.check_host(&acl);
                 read.acls.push(acl);
                 continue;
             };
+
             let Acl { permission, principal, .. } = &acl;
             let rule = described(&acl);
             // Without its only ALLOW, a resource may be open to all.
@@ -149,6 +143,15 @@ impl Pass<'_> {
         read
     }
 
+    fn check_host(&self, acl: &Acl) {
+        if acl.permission == Permission::Allow && acl.host.contains('/') {
+            let rule = described(acl);
+            let message =
+                format!("{rule} names the network {}, which matches nobody in older releases of Kafka", acl.host);
+            self.note(Severity::Warning, FindingKind::Acl, &acl.principal, &message);
+        }
+    }
+
     /// Copies quotas, and looks at what else the source's clients need.
     pub(super) async fn copy_clients(&self) -> Result<(), String> {
         self.copy_quotas().await?;
@@ -160,7 +163,8 @@ impl Pass<'_> {
     pub(super) async fn copy_quotas(&self) -> Result<(), String> {
         let Some(quotas) = self.read_quotas(&self.source.client().await?).await? else { return Ok(()) };
         let Some(action) = Action::quotas(&self.shell.image(), self.mirror, &quotas) else { return Ok(()) };
-        self.edit(action).await.map(drop)
+        self.edit(action).await?;
+        Ok(())
     }
 
     /// Returns nothing if there are no quotas to follow.
@@ -196,15 +200,9 @@ impl Pass<'_> {
                 match storable_quota(&image, &entity, &key, value) {
                     Ok(quota) => quotas.push(quota),
                     Err(why) => {
-                        let parts =
-                            entity.iter().map(|(kind, name)| format!("{kind}:{}", name.as_deref().unwrap_or("*")));
-                        let name = parts.collect::<Vec<_>>().join(",");
-                        self.note(
-                            Severity::Warning,
-                            FindingKind::Quota,
-                            &name,
-                            &format!("the quota {key} of {name} is not copied: {why}"),
-                        );
+                        let name = entity_name(&entity);
+                        let message = format!("the quota {key} of {name} is not copied: {why}");
+                        self.note(Severity::Warning, FindingKind::Quota, &name, &message);
                     }
                 }
             }
@@ -233,11 +231,14 @@ impl Pass<'_> {
         let own_user = self.mirror.settings.get("source.sasl.username");
         let severity = if self.shell.authorizer.has_acls() { Severity::Warning } else { Severity::Info };
         for user in users.iter().filter(|user| Some(&user.name) != own_user) {
-            let has = |ours: &ScramMechanism| user.mechanisms.iter().any(|(theirs, _)| theirs.name() == ours.name());
-            let mechanisms = ScramMechanism::ALL.into_iter().filter(has);
-            let missing =
-                mechanisms.filter(|mechanism| image.security.credentials.get(&user.name, *mechanism).is_none());
-            let missing: Vec<&str> = missing.map(ScramMechanism::name).collect();
+            let mut missing = Vec::new();
+            for mechanism in ScramMechanism::ALL {
+                let is_on_source = user.mechanisms.iter().any(|(theirs, _)| theirs.name() == mechanism.name());
+                if is_on_source && image.security.credentials.get(&user.name, mechanism).is_none() {
+                    missing.push(mechanism.name());
+                }
+            }
+
             if !missing.is_empty() {
                 let message = format!(
                     "user {} has no password for {} here, and no source reveals one: see `highwater user import` for Kafka, or `user create`",
@@ -267,8 +268,19 @@ fn storable_quota(
         };
         *part = Some(name.map_or(Name::Default, Name::Only));
     }
+
     let key = QuotaKey::from_name(key).ok_or("Highwater has no such quota")?;
-    check_quota(image, &entity, key, value).map(|()| (entity, key, value))
+    check_quota(image, &entity, key, value)?;
+    Ok((entity, key, value))
+}
+
+/// Returns a name such as `client-id:*,user:alice`.
+fn entity_name(entity: &QuotaEntity) -> String {
+    let mut parts = Vec::new();
+    for (kind, name) in entity {
+        parts.push(format!("{kind}:{}", name.as_deref().unwrap_or("*")));
+    }
+    parts.join(",")
 }
 
 fn described(Acl { permission, operation, principal, resource_type, resource_name, .. }: &Acl) -> String {

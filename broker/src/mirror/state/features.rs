@@ -124,38 +124,49 @@ impl Pass<'_> {
 
 /// Returns the findings about the settings of a broker. `ours` returns a value in force here.
 fn judge(entries: &[ConfigEntry], ours: impl Fn(&str) -> String) -> Vec<(Severity, FindingKind, &str, String)> {
-    let mut found = Vec::new();
+    let mut findings = Vec::new();
     for ConfigEntry { name, value, .. } in entries.iter().filter(|entry| !entry.is_default) {
         let value = value.as_deref().unwrap_or_default();
-        // A listener may have its own, as in listener.name.outside.sasl.enabled.mechanisms.
-        let is = |setting: &str| name.ends_with(setting);
-        let is_foreign = !value.is_empty() && !value.starts_with("org.apache.kafka.") && !value.starts_with("kafka.");
-        let missing = match PLUG_INS.iter().find(|(setting, _)| is(setting)) {
-            Some((_, purpose)) if is_foreign => format!("{value} {purpose} on the source, and Highwater runs no Java classes"),
-            _ if is("sasl.enabled.mechanisms") && value.contains("GSSAPI") => {
-                "the source accepts Kerberos, and Highwater does not: give those clients a password, a certificate or a token".to_owned()
-            }
-            _ if is("delegation.token.secret.key") || is("delegation.token.master.key") => {
-                "the source issues delegation tokens, and Highwater does not: give those clients a password or a certificate".to_owned()
-            }
-            _ if is("transaction.two.phase.commit.enable") && value == "true" => {
-                "the source allows two-phase commit, and Highwater does not: such producers will fail here".to_owned()
-            }
-            _ => String::new(),
-        };
-        if !missing.is_empty() {
-            found.push((Severity::Warning, FindingKind::Feature, name.as_str(), missing));
+        if let Some(message) = missing_feature(name, value) {
+            findings.push((Severity::Warning, FindingKind::Feature, name.as_str(), message));
         }
 
         let has_effect = find(table::BROKER, name).is_some_and(|def| !def.doc.starts_with("Has no effect"));
-        if has_effect && NOTICED.iter().any(|start| name.starts_with(start)) && ours(name) != value {
-            let here = Some(ours(name)).filter(|ours| !ours.is_empty()).unwrap_or_else(|| "not set".to_owned());
+        let is_noticed = has_effect && NOTICED.iter().any(|start| name.starts_with(start));
+        if !is_noticed {
+            continue;
+        }
+
+        let our_value = ours(name);
+        if our_value != value {
+            let here = if our_value.is_empty() { "not set" } else { &our_value };
             let message =
                 format!("{name} is {value} on the source and {here} here: the settings of brokers are not copied");
-            found.push((Severity::Info, FindingKind::Setting, name.as_str(), message));
+            findings.push((Severity::Info, FindingKind::Setting, name.as_str(), message));
         }
     }
-    found
+    findings
+}
+
+/// Says what Highwater lacks, if a setting of the source turns on such a feature.
+fn missing_feature(name: &str, value: &str) -> Option<String> {
+    // Only the end of the name counts, because a listener may have its own setting, as in
+    // listener.name.outside.sasl.enabled.mechanisms.
+    let is_foreign = !value.is_empty() && !value.starts_with("org.apache.kafka.") && !value.starts_with("kafka.");
+    if is_foreign && let Some((_, purpose)) = PLUG_INS.iter().find(|(setting, _)| name.ends_with(setting)) {
+        return Some(format!("{value} {purpose} on the source, and Highwater runs no Java classes"));
+    }
+
+    let message = if name.ends_with("sasl.enabled.mechanisms") && value.contains("GSSAPI") {
+        "the source accepts Kerberos, and Highwater does not: give those clients a password, a certificate or a token"
+    } else if name.ends_with("delegation.token.secret.key") || name.ends_with("delegation.token.master.key") {
+        "the source issues delegation tokens, and Highwater does not: give those clients a password or a certificate"
+    } else if name.ends_with("transaction.two.phase.commit.enable") && value == "true" {
+        "the source allows two-phase commit, and Highwater does not: such producers will fail here"
+    } else {
+        return None;
+    };
+    Some(message.to_owned())
 }
 
 #[cfg(test)]

@@ -44,6 +44,13 @@ pub(super) struct SourceOffset {
     pub(super) metadata: String,
 }
 
+/// The answer to one OffsetFetch.
+struct FetchedOffsets {
+    groups: Vec<SourceGroup>,
+    /// Whether the source has answered for all groups, and not just for the first.
+    takes_several: bool,
+}
+
 /// What only Highwater says about a share group.
 #[derive(Default)]
 struct QueueDetails {
@@ -57,8 +64,15 @@ impl Pass<'_> {
     pub(super) async fn read_groups(&self, client: &Client) -> Result<Vec<SourceGroup>, String> {
         let (metadata, _) = embedded::metadata(client, Some(&[])).await.map_err(|error| error.to_string())?;
         let requests = metadata.brokers.iter().map(|broker| self.read_coordinator(client, broker.id)).collect();
-        let answers = concurrently(requests).await;
-        Ok(answers.into_iter().filter_map(|groups| groups.map_err(|why| self.fail(why)).ok()).flatten().collect())
+
+        let mut groups = Vec::new();
+        for answer in concurrently(requests).await {
+            match answer {
+                Ok(coordinated) => groups.extend(coordinated),
+                Err(error) => self.fail(error),
+            }
+        }
+        Ok(groups)
     }
 
     async fn read_coordinator(&self, client: &Client, broker: i32) -> Result<Vec<SourceGroup>, Error> {
@@ -88,43 +102,51 @@ impl Pass<'_> {
                 );
                 self.note(Severity::Warning, FindingKind::Feature, &group_id, &message);
             }
-            if group_type.eq_ignore_ascii_case("share") { shares.push(group_id) } else { consumers.push(group_id) }
-        }
-
-        let mut groups = Vec::new();
-        let chunks = consumers.chunks(MIRROR_FETCHED_GROUPS);
-        let mut singles = Vec::new();
-        let requests = chunks.clone().map(|ids| self.fetch_offsets(client, broker, ids)).collect();
-        for (ids, answer) in chunks.zip(concurrently(requests).await) {
-            let (fetched, takes_several) = answer?;
-            groups.extend(fetched);
-            if !takes_several {
-                singles.extend(ids[1..].chunks(1));
+            if group_type.eq_ignore_ascii_case("share") {
+                shares.push(group_id);
+            } else {
+                consumers.push(group_id);
             }
         }
-        for answer in concurrently(singles.into_iter().map(|id| self.fetch_offsets(client, broker, id)).collect()).await
-        {
-            groups.extend(answer?.0);
-        }
+
+        let mut groups = self.read_consumer_groups(client, broker, &consumers).await?;
         if !shares.is_empty() {
             groups.extend(self.read_queues(client, broker, shares).await?);
         }
         Ok(groups)
     }
 
-    /// Returns the offsets, and whether the source has answered for all groups, and not just for the first. An offset in an open
-    /// transaction is not among them: the source answers with the one before it.
-    async fn fetch_offsets(
+    async fn read_consumer_groups(
         &self,
         client: &Client,
         broker: i32,
         ids: &[String],
-    ) -> Result<(Vec<SourceGroup>, bool), Error> {
-        let group = |id: &String| OffsetFetchRequestGroup { group_id: id.clone(), topics: None, ..Default::default() };
-        let request = |version| match version >= WITH_GROUPS {
-            true => OffsetFetchRequest { groups: ids.iter().map(group).collect(), ..OffsetFetchRequest::default() },
-            false => OffsetFetchRequest { group_id: ids[0].clone(), topics: None, ..OffsetFetchRequest::default() },
-        };
+    ) -> Result<Vec<SourceGroup>, Error> {
+        let chunks = ids.chunks(MIRROR_FETCHED_GROUPS);
+        let requests = chunks.clone().map(|chunk| self.fetch_offsets(client, broker, chunk)).collect();
+        let answers = concurrently(requests).await;
+
+        let mut groups = Vec::new();
+        let mut singles = Vec::new();
+        for (chunk, answer) in chunks.zip(answers) {
+            let fetched = answer?;
+            groups.extend(fetched.groups);
+            if !fetched.takes_several {
+                singles.extend(chunk[1..].chunks(1));
+            }
+        }
+
+        // An older source takes one group in each request.
+        let requests = singles.into_iter().map(|id| self.fetch_offsets(client, broker, id)).collect();
+        for answer in concurrently(requests).await {
+            groups.extend(answer?.groups);
+        }
+        Ok(groups)
+    }
+
+    /// An offset in an open transaction is not in the answer: the source answers with the one before it.
+    async fn fetch_offsets(&self, client: &Client, broker: i32, ids: &[String]) -> Result<FetchedOffsets, Error> {
+        let request = |version| offset_fetch_request(ids, version);
         let response = call(client, Target::Broker(broker), WITH_NAMES, request).await?;
         let takes_several = !response.groups.is_empty();
         let answers = if takes_several { response.groups } else { vec![embedded::offset_fetch_group(response)] };
@@ -149,47 +171,66 @@ impl Pass<'_> {
                 groups.push(SourceGroup { id, origin: None, offsets });
             }
         }
-        Ok((groups, takes_several))
+        Ok(FetchedOffsets { groups, takes_several })
     }
 
     async fn read_queues(&self, client: &Client, broker: i32, ids: Vec<String>) -> Result<Vec<SourceGroup>, Error> {
         let subscriptions = subscriptions(client).await?;
+        let is_highwater = subscriptions.is_some();
 
         let mut groups = Vec::new();
         for ids in ids.chunks(MIRROR_FETCHED_GROUPS) {
             // Delayed records are read on both sides of the starts, because one may be put off or become due in between.
-            let before = self.queue_details(client, broker, ids, subscriptions.is_some()).await?;
-            let answers = match subscriptions {
-                Some(_) => queue_starts(client, broker, ids, WITHOUT_LAG).await?,
-                None => starts_in_kafka(client, broker, ids).await?,
+            let before = self.queue_details(client, broker, ids, is_highwater).await?;
+            let answers = if is_highwater {
+                queue_starts(client, broker, ids, WITHOUT_LAG).await?
+            } else {
+                starts_in_kafka(client, broker, ids).await?
             };
-            let after = self.queue_details(client, broker, ids, subscriptions.is_some()).await?;
+            let after = self.queue_details(client, broker, ids, is_highwater).await?;
 
-            for answer in answers.into_iter().filter(|answer| self.is_answered(&answer.group_id, answer.error_code)) {
-                let id = answer.group_id;
-                let mut offsets = Vec::new();
-                let Some(before) = before.get(&id) else { continue };
-                let Some(after) = after.get(&id) else { continue };
-                for topic in answer.topics {
-                    for partition in
-                        topic.partitions.iter().filter(|partition| self.is_answered(&id, partition.error_code))
-                    {
-                        let key = (topic.topic_name.clone(), partition.partition_index);
-                        let delayed = [before, after].map(|details| details.first_delayed.get(&key).copied());
-                        let offset = delayed.into_iter().flatten().fold(partition.start_offset, i64::min);
-                        offsets.push(SourceOffset { topic: key.0, partition: key.1, offset, metadata: String::new() });
-                    }
+            for answer in answers {
+                if !self.is_answered(&answer.group_id, answer.error_code) {
+                    continue;
                 }
-                // A subscription here needs its name, and no group may have that.
-                groups.push(match &subscriptions {
-                    Some(names) if names.contains(&id) => {
-                        SourceGroup { id: position_group(&id), origin: None, offsets }
-                    }
-                    _ => SourceGroup { id, origin: Some(after.origin), offsets },
-                });
+                let Some(before) = before.get(&answer.group_id) else { continue };
+                let Some(after) = after.get(&answer.group_id) else { continue };
+                let offsets = self.queue_offsets(&answer, before, after);
+
+                let id = answer.group_id;
+                if subscriptions.as_ref().is_some_and(|names| names.contains(&id)) {
+                    // A subscription here needs its name, and no group may have that.
+                    groups.push(SourceGroup { id: position_group(&id), origin: None, offsets });
+                } else {
+                    groups.push(SourceGroup { id, origin: Some(after.origin), offsets });
+                }
             }
         }
         Ok(groups)
+    }
+
+    /// Returns where each queue of a group continues: at its start, or at an earlier record that is delayed.
+    fn queue_offsets(&self, group: &QueueGroup, before: &QueueDetails, after: &QueueDetails) -> Vec<SourceOffset> {
+        let mut offsets = Vec::new();
+        for topic in &group.topics {
+            for partition in &topic.partitions {
+                if !self.is_answered(&group.group_id, partition.error_code) {
+                    continue;
+                }
+
+                let key = (topic.topic_name.clone(), partition.partition_index);
+                let mut offset = partition.start_offset;
+                for details in [before, after] {
+                    if let Some(first_delayed) = details.first_delayed.get(&key) {
+                        offset = offset.min(*first_delayed);
+                    }
+                }
+
+                let (topic, partition) = key;
+                offsets.push(SourceOffset { topic, partition, offset, metadata: String::new() });
+            }
+        }
+        offsets
     }
 
     /// Returns the details of the groups that the source answers for. An older release does not say which records are delayed, so its
@@ -214,12 +255,12 @@ impl Pass<'_> {
         for (id, response) in ids.iter().zip(concurrently(requests).await) {
             let response = response?;
             if self.is_answered(id, response.error_code) {
-                let delayed = response
-                    .delayed
-                    .into_iter()
-                    .map(|delayed| ((delayed.topic, delayed.partition), delayed.first_offset));
+                let mut first_delayed = HashMap::new();
+                for delayed in response.delayed {
+                    first_delayed.insert((delayed.topic, delayed.partition), delayed.first_offset);
+                }
                 let origin = if response.is_http_queue { Origin::Http } else { Origin::Members };
-                groups.insert(id.clone(), QueueDetails { origin, first_delayed: delayed.collect() });
+                groups.insert(id.clone(), QueueDetails { origin, first_delayed });
             }
         }
         Ok(groups)
@@ -240,6 +281,15 @@ impl Pass<'_> {
     }
 }
 
+fn offset_fetch_request(ids: &[String], version: i16) -> OffsetFetchRequest {
+    if version < WITH_GROUPS {
+        return OffsetFetchRequest { group_id: ids[0].clone(), topics: None, ..OffsetFetchRequest::default() };
+    }
+    let groups =
+        ids.iter().map(|id| OffsetFetchRequestGroup { group_id: id.clone(), topics: None, ..Default::default() });
+    OffsetFetchRequest { groups: groups.collect(), ..OffsetFetchRequest::default() }
+}
+
 async fn queue_starts(client: &Client, broker: i32, ids: &[String], highest: i16) -> Result<Vec<QueueGroup>, Error> {
     let group = |id: &String| DescribeShareGroupOffsetsRequestGroup { group_id: id.clone(), topics: None };
     let request = |_| DescribeShareGroupOffsetsRequest { groups: ids.iter().map(group).collect() };
@@ -257,16 +307,17 @@ async fn starts_in_kafka(client: &Client, broker: i32, ids: &[String]) -> Result
     if drained.is_empty() {
         return Ok(first);
     }
-    let wanted: Vec<_> =
+
+    let lookups: Vec<_> =
         drained.iter().map(|(topic, partition)| (topic.clone(), *partition, StartFrom::Latest)).collect();
-    let ends: HashMap<_, _> = drained.into_iter().zip(client.admin().list_offsets_each(&wanted).await?).collect();
+    let listed = client.admin().list_offsets_each(&lookups).await?;
+    let ends: HashMap<_, _> = drained.into_iter().zip(listed).collect();
 
     let mut groups = queue_starts(client, broker, ids, i16::MAX).await?;
     for topic in groups.iter_mut().flat_map(|group| &mut group.topics) {
-        for partition in
-            topic.partitions.iter_mut().filter(|partition| partition.lag == 0 && partition.start_offset >= 0)
-        {
-            if let Some(Ok(end)) = ends.get(&(topic.topic_name.clone(), partition.partition_index)) {
+        for partition in &mut topic.partitions {
+            let is_drained = partition.lag == 0 && partition.start_offset >= 0;
+            if is_drained && let Some(Ok(end)) = ends.get(&(topic.topic_name.clone(), partition.partition_index)) {
                 partition.start_offset = partition.start_offset.max(end.offset);
             }
         }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::ops::RangeInclusive;
 
-use highwater_client::{Client, StartFrom, embedded};
+use highwater_client::{Client, StartFrom, Topic, embedded};
 use highwater_core::controller::holdings::Holding;
 use highwater_core::controller::image::Image;
 use highwater_core::group::{SavedGroup, SavedOffset};
@@ -57,7 +57,8 @@ impl Pass<'_> {
         }
 
         let batches = batches(self.shell, groups).await.map_err(|(_, why)| why)?;
-        concurrently(batches.into_iter().map(|(partition, copied)| self.store(partition, copied)).collect()).await;
+        let requests = batches.into_iter().map(|(partition, copied)| self.store(partition, copied)).collect();
+        concurrently(requests).await;
         Ok(())
     }
 
@@ -109,28 +110,28 @@ impl Pass<'_> {
         if names.is_empty() {
             return Ok(Vec::new());
         }
+
         // The ids are read after the offsets, so that none of those belongs to a topic that was created again.
         let (metadata, _) = embedded::metadata(client, Some(&names)).await.map_err(|error| error.to_string())?;
 
-        let saved = |SourceOffset { topic, partition, offset, metadata: text }| {
-            let theirs = metadata.topics.get(&topic)?;
-            let own = image.mirrors.topic(&theirs.name).filter(|own| is_same_topic(own, theirs.id))?;
-            if offset < 0 || image.partition(own.uuid(), partition).is_none() {
-                return None;
+        let mut saved_groups = Vec::new();
+        for SourceGroup { id, origin, offsets } in groups {
+            let mut saved_offsets = Vec::new();
+            for offset in offsets {
+                if let Some(source_topic) = metadata.topics.get(&offset.topic) {
+                    saved_offsets.extend(in_local_topic(&image, source_topic, offset));
+                }
             }
-            Some(SavedOffset { topic_id: own.id.clone(), topic, partition, offset, leader_epoch: -1, metadata: text })
-        };
-        let groups = groups.into_iter().map(|SourceGroup { id, origin, offsets }| SavedGroup {
-            id,
-            share_origin: origin.map(i32::from),
-            offsets: offsets.into_iter().filter_map(saved).collect(),
-        });
-        Ok(groups.filter(|group| !group.offsets.is_empty()).collect())
+            if !saved_offsets.is_empty() {
+                saved_groups.push(SavedGroup { id, share_origin: origin.map(i32::from), offsets: saved_offsets });
+            }
+        }
+        Ok(saved_groups)
     }
 
     async fn store(&self, partition: i32, copied: Vec<SavedGroup>) {
-        let Some(response) = ask(self.shell, GroupsRequest { partition, copied, ..GroupsRequest::default() }).await
-        else {
+        let request = GroupsRequest { partition, copied, ..GroupsRequest::default() };
+        let Some(response) = ask(self.shell, request).await else {
             return self.fail(format_args!("the leader of __consumer_offsets-{partition} does not answer"));
         };
         for id in &response.moved {
@@ -164,15 +165,16 @@ impl LocalRanges {
             self.ranges = HashMap::new();
             self.since = Some(Instant::now());
         }
-        let mut wanted = BTreeSet::new();
+
+        let mut unknown = BTreeSet::new();
         for saved in groups.iter().flat_map(|group| &group.offsets) {
             // An end that is too old would move the group back.
             if self.ranges.get(&key(saved)).is_none_or(|range| saved.offset > *range.end()) {
                 self.ranges.remove(&key(saved));
-                wanted.insert((key(saved), saved.topic.as_str()));
+                unknown.insert((key(saved), saved.topic.as_str()));
             }
         }
-        if wanted.is_empty() {
+        if unknown.is_empty() {
             return Ok(());
         }
 
@@ -181,20 +183,33 @@ impl LocalRanges {
             None => self.client.insert(shell.own_client().await?).admin(),
         };
         let mut lookups = Vec::new();
-        for ((_, partition), topic) in &wanted {
-            lookups.extend([StartFrom::Earliest, StartFrom::Latest].map(|at| ((*topic).to_owned(), *partition, at)));
+        for &((_, partition), topic) in &unknown {
+            lookups.push((topic.to_owned(), partition, StartFrom::Earliest));
+            lookups.push((topic.to_owned(), partition, StartFrom::Latest));
         }
         let listed = admin.list_offsets_each(&lookups).await.map_err(|error| error.to_string())?;
 
         let mut result = Ok(());
-        for ((key, _), ends) in wanted.into_iter().zip(listed.chunks(2)) {
+        for ((key, _), ends) in unknown.into_iter().zip(listed.chunks(2)) {
             match (&ends[0], &ends[1]) {
-                (Ok(start), Ok(end)) => _ = self.ranges.insert(key, start.offset.min(end.offset)..=end.offset),
+                (Ok(start), Ok(end)) => {
+                    self.ranges.insert(key, start.offset.min(end.offset)..=end.offset);
+                }
                 (Err(error), _) | (_, Err(error)) => result = Err(format!("in this cluster, {error}")),
             }
         }
         result
     }
+}
+
+/// Returns an offset with the id of its topic's copy, if it is set and this cluster has its partition.
+fn in_local_topic(image: &Image, source_topic: &Topic, source_offset: SourceOffset) -> Option<SavedOffset> {
+    let SourceOffset { topic, partition, offset, metadata } = source_offset;
+    let own = image.mirrors.topic(&source_topic.name)?;
+    if !is_same_topic(own, source_topic.id) || offset < 0 || image.partition(own.uuid(), partition).is_none() {
+        return None;
+    }
+    Some(SavedOffset { topic_id: own.id.clone(), topic, partition, offset, leader_epoch: -1, metadata })
 }
 
 fn key(saved: &SavedOffset) -> (Uuid, i32) {

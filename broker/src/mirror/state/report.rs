@@ -42,12 +42,15 @@ pub(crate) async fn dry_run(shell: &Arc<Shell>, mirror: &Mirror, source: &Source
 
     pass.needed("the settings of topics", pass.plan_topics(&client, &topics).await);
     pass.needed("the rights on topics", pass.check_reading(&client, &topics).await);
-    report.acls =
-        pass.needed("ACLs", Ok(pass.read_acls(&client).await.ok().flatten())).flatten().map(|read| read.acls.len());
+    // If the ACLs cannot be read, the pass has noted why. It may have a failure, which `needed` reports.
+    let acls = pass.read_acls(&client).await.unwrap_or(None);
+    pass.needed("ACLs", Ok(()));
+    report.acls = acls.map(|read| read.acls.len());
     report.groups = pass.needed("groups", pass.count_groups(&client, &topics).await);
     report.schemas = pass.needed("schemas", pass.check_schemas(&topics).await).flatten();
 
-    report.quotas = pass.optional("quotas", pass.read_quotas(&client).await).flatten().map(|quotas| quotas.len());
+    let quotas = pass.optional("quotas", pass.read_quotas(&client).await).flatten();
+    report.quotas = quotas.map(|quotas| quotas.len());
     pass.optional("users, subscriptions or mirrors", pass.check_left_out(&client).await);
     pass.optional("the settings of brokers", pass.check_broker(&client).await.map_err(|error| error.to_string()));
     report.topics = pass.measure(&client, &topics).await;
@@ -75,7 +78,9 @@ impl Pass<'_> {
     }
 
     fn read<T>(&self, severity: Severity, what: &str, result: Result<T, String>) -> Option<T> {
-        if let Some(why) = result.as_ref().err().or(self.take_failure().as_ref()) {
+        // The failure is taken in any case, so that the next step does not report it.
+        let failure = self.take_failure();
+        if let Some(why) = result.as_ref().err().or(failure.as_ref()) {
             self.note(severity, FindingKind::Source, "", &format!("failed to read {what}: {why}"));
         }
         result.ok()
@@ -145,12 +150,17 @@ impl Pass<'_> {
     }
 
     fn check_space(&self, report: &Report) {
-        let bytes = report.topics.iter().fold(0, |sum: i64, topic| sum.saturating_add(topic.bytes.max(0)));
-        if self.source.settings.is_tiered && self.shell.buckets.current().is_none() {
+        let is_tiered = self.source.settings.is_tiered;
+        if is_tiered && self.shell.buckets.current().is_none() {
             let message = "--tier needs a bucket, and this cluster has none that works: start all nodes with --bucket";
             self.note(Severity::Blocking, FindingKind::Space, "", message);
         }
-        if let Some(free) = report.free_bytes.filter(|free| bytes > *free && !self.source.settings.is_tiered) {
+
+        let bytes = report.topics.iter().fold(0, |sum: i64, topic| sum.saturating_add(topic.bytes.max(0)));
+        if !is_tiered
+            && let Some(free) = report.free_bytes
+            && bytes > free
+        {
             let message = format!(
                 "the topics have about {}, and this cluster has room for {}: add disks, or use --tier, --from or fewer --topics",
                 human_size(bytes),

@@ -67,10 +67,14 @@ pub(super) fn choose(
             continue;
         };
         let ours = topic_values(def, &Settings::new(), defaults).swap_remove(0).value;
-        let is_needed = *source == "topic" || ours.as_ref() != Some(value) && !(name == ONLY_IF_SET && *is_default);
+        let is_set_on_topic = *source == "topic";
+        let keeps_our_default = name == ONLY_IF_SET && *is_default;
+        let is_needed = is_set_on_topic || (ours.as_ref() != Some(value) && !keeps_our_default);
         if is_needed && !def.doc.starts_with("Has no effect") {
             match check(def, value) {
-                Ok(()) => _ = chosen.settings.insert(name.clone(), value.clone()),
+                Ok(()) => {
+                    chosen.settings.insert(name.clone(), value.clone());
+                }
                 Err(why) => leave_out(Reason::Invalid(why)),
             }
         }

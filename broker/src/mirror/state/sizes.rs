@@ -20,40 +20,72 @@ const UNKNOWN: i64 = -1;
 /// A number for each topic and partition.
 type ByPartition = HashMap<(String, i32), i64>;
 
+/// What the source has said about its partitions. One that it has not answered for is missing.
+struct Measurements {
+    /// Where the mirror would begin.
+    starts: ByPartition,
+    ends: ByPartition,
+    /// The first offsets on the source's disks.
+    local_starts: ByPartition,
+    sizes: ByPartition,
+}
+
 impl Pass<'_> {
     pub(super) async fn measure(&self, client: &Client, topics: &[Topic]) -> Vec<PlannedTopic> {
-        let known = |what, result: Result<ByPartition, Error>| {
-            self.optional(what, result.map_err(|error| error.to_string())).unwrap_or_default()
-        };
         let from = self.source.settings.from_ms.map_or(StartFrom::Earliest, StartFrom::Timestamp);
-        let starts = known("where partitions start", offsets(client, topics, from).await);
-        let ends = known("where partitions end", offsets(client, topics, StartFrom::Latest).await);
-        let local_starts = known("where partitions start", local_starts(client, topics).await);
-        let sizes = known("the sizes of partitions", sizes(client).await);
+        let starts = self.known("where partitions start", offsets(client, topics, from).await);
+        let ends = self.known("where partitions end", offsets(client, topics, StartFrom::Latest).await);
+        let local_starts = self.known("where partitions start", local_starts(client, topics).await);
+        let sizes = self.known("the sizes of partitions", sizes(client).await);
 
-        let plan = |topic: &Topic| {
-            let mut records = Some(0_i64);
-            let mut bytes = Some(0_i64);
-            for partition in &topic.partitions {
-                let key = (topic.name.clone(), partition.index);
-                // No record is as new as `from` if there is no offset for it.
-                let after = |starts: &ByPartition| match (*starts.get(&key)?, *ends.get(&key)?) {
-                    (..0, _) => Some(0),
-                    (start, end) => Some(end.saturating_sub(start).max(0)),
-                };
-                let estimate = || estimate(after(&starts)?, after(&local_starts)?, *sizes.get(&key)?);
-                records = records.zip(after(&starts)).map(|(sum, more)| sum.saturating_add(more));
-                bytes = bytes.zip(estimate()).map(|(sum, more)| sum.saturating_add(more));
-            }
-            PlannedTopic {
-                name: topic.name.clone(),
-                partitions: i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX),
-                records: records.unwrap_or(UNKNOWN),
-                bytes: bytes.unwrap_or(UNKNOWN),
-            }
-        };
-        topics.iter().map(plan).collect()
+        let measurements = Measurements { starts, ends, local_starts, sizes };
+        topics.iter().map(|topic| measurements.plan(topic)).collect()
     }
+
+    /// Notes an error, and then returns no numbers.
+    fn known(&self, what: &str, result: Result<ByPartition, Error>) -> ByPartition {
+        self.optional(what, result.map_err(|error| error.to_string())).unwrap_or_default()
+    }
+}
+
+impl Measurements {
+    /// A sum is unknown if it is for any partition.
+    fn plan(&self, topic: &Topic) -> PlannedTopic {
+        let mut records = Some(0);
+        let mut bytes = Some(0);
+        for partition in &topic.partitions {
+            let key = (topic.name.clone(), partition.index);
+            records = add(records, self.offsets_after(&self.starts, &key));
+            bytes = add(bytes, self.bytes(&key));
+        }
+
+        PlannedTopic {
+            name: topic.name.clone(),
+            partitions: i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX),
+            records: records.unwrap_or(UNKNOWN),
+            bytes: bytes.unwrap_or(UNKNOWN),
+        }
+    }
+
+    fn bytes(&self, key: &(String, i32)) -> Option<i64> {
+        let offsets = self.offsets_after(&self.starts, key)?;
+        let local_offsets = self.offsets_after(&self.local_starts, key)?;
+        estimate(offsets, local_offsets, *self.sizes.get(key)?)
+    }
+
+    fn offsets_after(&self, starts: &ByPartition, key: &(String, i32)) -> Option<i64> {
+        let start = *starts.get(key)?;
+        let end = *self.ends.get(key)?;
+        if start < 0 {
+            // No record is as new as `--from`.
+            return Some(0);
+        }
+        Some(end.saturating_sub(start).max(0))
+    }
+}
+
+fn add(sum: Option<i64>, more: Option<i64>) -> Option<i64> {
+    Some(sum?.saturating_add(more?))
 }
 
 /// Returns the bytes of `offsets` offsets, if they are like those on the source's disks. No source tells what it has tiered.
@@ -61,7 +93,8 @@ fn estimate(offsets: i64, local_offsets: i64, local_bytes: i64) -> Option<i64> {
     if offsets == 0 {
         return Some(0);
     }
-    i64::try_from((i128::from(local_bytes) * i128::from(offsets)).checked_div(i128::from(local_offsets))?).ok()
+    let bytes = (i128::from(local_bytes) * i128::from(offsets)).checked_div(i128::from(local_offsets))?;
+    i64::try_from(bytes).ok()
 }
 
 async fn offsets(client: &Client, topics: &[Topic], at: StartFrom) -> Result<ByPartition, Error> {
@@ -83,30 +116,38 @@ async fn local_starts(client: &Client, topics: &[Topic]) -> Result<ByPartition, 
 
     let mut starts = ByPartition::new();
     for (leader, topics) in led {
-        let request = |version| {
-            let timestamp = if version >= WITH_EARLIEST_LOCAL { EARLIEST_LOCAL } else { EARLIEST };
-            let partition =
-                |index: &i32| ListOffsetsPartition { partition_index: *index, timestamp, ..Default::default() };
-            let topics = topics.iter().map(|(name, indexes)| ListOffsetsTopic {
-                name: (*name).to_owned(),
-                partitions: indexes.iter().map(partition).collect(),
-            });
-            ListOffsetsRequest { replica_id: -1, topics: topics.collect(), ..ListOffsetsRequest::default() }
-        };
-        for topic in call(client, Target::Broker(leader), i16::MAX, request).await?.topics {
-            let answered = topic.partitions.iter().filter(|partition| partition.error_code == 0);
-            starts
-                .extend(answered.map(|partition| ((topic.name.clone(), partition.partition_index), partition.offset)));
+        let request = |version| local_starts_request(&topics, version);
+        let response = call(client, Target::Broker(leader), i16::MAX, request).await?;
+        for topic in response.topics {
+            for partition in topic.partitions.iter().filter(|partition| partition.error_code == 0) {
+                starts.insert((topic.name.clone(), partition.partition_index), partition.offset);
+            }
         }
     }
     Ok(starts)
 }
 
+fn local_starts_request(topics: &BTreeMap<&str, Vec<i32>>, version: i16) -> ListOffsetsRequest {
+    let timestamp = if version >= WITH_EARLIEST_LOCAL { EARLIEST_LOCAL } else { EARLIEST };
+    let mut request = ListOffsetsRequest { replica_id: -1, ..ListOffsetsRequest::default() };
+    for (&name, indexes) in topics {
+        let partitions = indexes.iter().map(|&partition_index| ListOffsetsPartition {
+            partition_index,
+            timestamp,
+            ..Default::default()
+        });
+        request.topics.push(ListOffsetsTopic { name: name.to_owned(), partitions: partitions.collect() });
+    }
+    request
+}
+
 /// Returns the size of each partition's largest replica.
 async fn sizes(client: &Client) -> Result<ByPartition, Error> {
     let mut sizes = ByPartition::new();
-    for broker in embedded::metadata(client, Some(&[])).await?.0.brokers {
-        for replica in client.admin().describe_log_dirs(broker.id).await?.into_iter().flat_map(|dir| dir.replicas) {
+    let (metadata, _) = embedded::metadata(client, Some(&[])).await?;
+    for broker in metadata.brokers {
+        let dirs = client.admin().describe_log_dirs(broker.id).await?;
+        for replica in dirs.into_iter().flat_map(|dir| dir.replicas) {
             let size = sizes.entry((replica.topic, replica.partition)).or_default();
             *size = replica.bytes.max(*size);
         }
@@ -123,11 +164,9 @@ pub(super) async fn free_bytes(shell: &Shell) -> Result<i64, String> {
     let mut nodes = 0;
     for broker in image.brokers.values().filter(|broker| !broker.is_fenced) {
         let dirs = admin.describe_log_dirs(broker.node_id).await.map_err(|error| error.to_string())?;
-        free = dirs
-            .iter()
-            .filter_map(|dir| dir.usable_bytes)
-            .map(|bytes| (bytes - floor).max(0))
-            .fold(free, i64::saturating_add);
+        for usable_bytes in dirs.iter().filter_map(|dir| dir.usable_bytes) {
+            free = free.saturating_add((usable_bytes - floor).max(0));
+        }
         nodes += 1;
     }
     Ok(free / replicas(shell).min(nodes).max(1) as i64)

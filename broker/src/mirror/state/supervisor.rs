@@ -54,10 +54,12 @@ impl Part {
 
     /// Consumers may move after the promotion. All else is this cluster's own from then on.
     fn of(mirror: &Mirror) -> &'static [Self] {
-        match (mirror.is_paused, mirror.is_promoted) {
-            (true, _) => &[],
-            (false, true) => &[Self::Offsets],
-            (false, false) => &[Self::Topics, Self::Settings, Self::Clients, Self::Schemas, Self::Offsets],
+        if mirror.is_paused {
+            &[]
+        } else if mirror.is_promoted {
+            &[Self::Offsets]
+        } else {
+            &[Self::Topics, Self::Settings, Self::Clients, Self::Schemas, Self::Offsets]
         }
     }
 }
@@ -124,16 +126,16 @@ async fn keep_findings(shell: &Arc<Shell>, mirror: &Mirror) {
 }
 
 fn start(shell: &Arc<Shell>, mirror: &Arc<Mirror>) -> JoinSet<()> {
+    let mut tasks = JoinSet::new();
     match Source::new(shell, mirror).map(Arc::new) {
         Ok(source) => {
-            let task = |part: &Part| repeat(Arc::clone(shell), Arc::clone(mirror), Arc::clone(&source), *part);
-            Part::of(mirror).iter().map(task).collect()
+            for &part in Part::of(mirror) {
+                tasks.spawn(repeat(Arc::clone(shell), Arc::clone(mirror), Arc::clone(&source), part));
+            }
         }
-        Err(why) => {
-            publish(shell, mirror, Part::Topics, vec![failure(Part::Topics, &why)]);
-            JoinSet::new()
-        }
+        Err(why) => publish(shell, mirror, Part::Topics, vec![failure(Part::Topics, &why)]),
     }
+    tasks
 }
 
 async fn repeat(shell: Arc<Shell>, mirror: Arc<Mirror>, source: Arc<Source>, part: Part) {
@@ -153,22 +155,22 @@ async fn repeat(shell: Arc<Shell>, mirror: Arc<Mirror>, source: Arc<Source>, par
         };
 
         let mut interval = part.interval(&shell.image(), &mirror);
-        match result.err().or(pass.take_failure()) {
-            None => {
-                failing_since = None;
-                of_whole_pass = pass.findings();
-                publish(&shell, &mirror, part, of_whole_pass.clone());
-            }
-            // An election on either side is no news.
-            Some(_) if failing_since.get_or_insert(began).elapsed() < MIRROR_STATE_INTERVAL => {
+        if let Some(why) = result.err().or(pass.take_failure()) {
+            let failing_for = failing_since.get_or_insert(began).elapsed();
+            if failing_for < MIRROR_STATE_INTERVAL {
+                // An election on either side is no news.
                 interval = MIRROR_STATE_RETRY;
-            }
-            // Keep the earlier findings: the operator needs them for a forced promotion.
-            Some(why) => {
+            } else {
+                // Keep the earlier findings: the operator needs them for a forced promotion.
                 let findings = [vec![failure(part, &why)], pass.findings(), of_whole_pass.clone()];
                 publish(&shell, &mirror, part, findings.concat());
             }
+        } else {
+            failing_since = None;
+            of_whole_pass = pass.findings();
+            publish(&shell, &mirror, part, of_whole_pass.clone());
         }
+
         sleep((began.elapsed() * 2).clamp(interval, interval * LONGEST_PAUSE)).await;
     }
 }

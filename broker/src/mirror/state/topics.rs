@@ -24,8 +24,9 @@ impl Pass<'_> {
         // The ACLs are read after the topics and stored before them, so no topic is ever here without those that it began with.
         let may_create = self.copy_acls(&client).await;
         let image = self.shell.image();
-        listed.retain(|theirs| {
-            image.topic(&theirs.name).map_or(may_create, |ours| ours.partitions.len() < theirs.partitions.len())
+        listed.retain(|theirs| match image.topic(&theirs.name) {
+            Some(ours) => ours.partitions.len() < theirs.partitions.len(),
+            None => may_create,
         });
         self.put_topics(&client, &listed).await
     }
@@ -63,15 +64,7 @@ impl Pass<'_> {
     pub(super) async fn list_topics(&self, client: &Client) -> Result<Vec<Topic>, String> {
         let (metadata, errors) = embedded::metadata(client, None).await.map_err(|error| error.to_string())?;
         let image = self.shell.image();
-        let is_wanted = |name: &str| match self.own_topic(&image, name) {
-            Some(own) => own.is_copied(),
-            // No topic is added to a promoted mirror, and none again that was promoted and deleted.
-            None => {
-                let new = SourceTopic { name: name.to_owned(), ..SourceTopic::default() };
-                self.source.settings.wants_topic(name) && !new.is_copied(&image, self.mirror)
-            }
-        };
-        for (name, code) in errors.iter().filter(|(name, _)| is_wanted(name)) {
+        for (name, code) in errors.iter().filter(|(name, _)| self.copies_topic(&image, name)) {
             self.fail(format_args!("the source answers {code} for topic {name}"));
         }
 
@@ -99,10 +92,24 @@ impl Pass<'_> {
             self.note(Severity::Warning, FindingKind::Topic, name, &message);
         }
 
-        let mut topics: Vec<Topic> = metadata.topics.into_values().filter(|topic| is_wanted(&topic.name)).collect();
-        topics.retain(|topic| !topic.partitions.is_empty() && self.fits(&image, topic));
-        topics.sort_by(|left, other| left.name.cmp(&other.name));
+        let mut topics = Vec::new();
+        for topic in metadata.topics.into_values() {
+            if self.copies_topic(&image, &topic.name) && !topic.partitions.is_empty() && self.fits(&image, &topic) {
+                topics.push(topic);
+            }
+        }
+        topics.sort_by(|left, right| left.name.cmp(&right.name));
         Ok(topics)
+    }
+
+    /// Whether the mirror has to create a topic of the source, or to keep it up.
+    fn copies_topic(&self, image: &Image, name: &str) -> bool {
+        if let Some(own) = self.own_topic(image, name) {
+            return own.is_copied();
+        }
+        // No topic is added to a promoted mirror, and none again that was promoted and deleted.
+        let new = SourceTopic { name: name.to_owned(), ..SourceTopic::default() };
+        self.source.settings.wants_topic(name) && !new.is_copied(image, self.mirror)
     }
 
     /// Reads the settings of topics. One whose settings are unknown is left out: our defaults might delete its records.
@@ -132,7 +139,7 @@ impl Pass<'_> {
                 // Switching tiering off again is the operator's decision, because it deletes records.
                 let was_tiered = self.own_topic(&image, name).is_some_and(|own| own.settings.contains_key(TIERING));
                 let Chosen { mut settings, is_compacted } = choose(name, &entries, &defaults, &mut left_out);
-                if was_tiered || self.source.settings.is_tiered && !is_compacted {
+                if was_tiered || (self.source.settings.is_tiered && !is_compacted) {
                     settings.insert(TIERING.to_owned(), "true".to_owned());
                 }
                 if is_compacted && image.is_tiered(name) {

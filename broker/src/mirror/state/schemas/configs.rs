@@ -19,7 +19,10 @@ impl SchemaPass<'_> {
         let inherited = self.copy_config(&SubjectName::new(context, ""), None).await?;
         let live = subjects.iter().filter(|subject| !subject.live.is_empty());
         let requests = live.map(|subject| self.copy_config(&subject.name, inherited.as_ref())).collect();
-        concurrently(requests).await.into_iter().try_for_each(|result| result.map(drop))
+        for result in concurrently(requests).await {
+            result?;
+        }
+        Ok(())
     }
 
     async fn copy_config(
@@ -36,25 +39,25 @@ impl SchemaPass<'_> {
         // An older registry answers only with a subject's own.
         let Some(in_force) = fields.as_ref().or(inherited) else { return Ok(None) };
 
-        let note = |why: String| {
-            self.pass.note(
-                Severity::Warning,
-                FindingKind::Schema,
-                &name.to_string(),
-                &format!("the config of {name} {why}"),
-            )
-        };
         if Some(in_force) != inherited
             && let Some(field) = unsupported_field(in_force)
         {
-            note(format!("has {field}, which Highwater lacks: new versions will be registered without it"));
+            self.warn_about_config(
+                name,
+                &format!("has {field}, which Highwater lacks: new versions will be registered without it"),
+            );
         }
         match supported_fields(in_force) {
             Ok(_) if self.is_dry_run => {}
-            Ok(wanted) => self.set_config(name, wanted).await,
-            Err(why) => note(format!("is not copied: {why}")),
+            Ok(config) => self.set_config(name, config).await,
+            Err(why) => self.warn_about_config(name, &format!("is not copied: {why}")),
         }
         Ok(fields)
+    }
+
+    fn warn_about_config(&self, name: &SubjectName, problem: &str) {
+        let message = format!("the config of {name} {problem}");
+        self.pass.note(Severity::Warning, FindingKind::Schema, &name.to_string(), &message);
     }
 
     /// No registry lists its aliases, so this asks for the subjects that serializers derive from the names of topics.
@@ -65,7 +68,9 @@ impl SchemaPass<'_> {
         let listed = BTreeSet::from_iter(self.registry.subjects(None, false).await?);
         let derived = topics.iter().flat_map(|topic| ["key", "value"].map(|part| format!("{}-{part}", topic.name)));
         let unlisted: Vec<String> = derived.filter(|subject| !listed.contains(subject)).collect();
-        concurrently(unlisted.iter().map(|subject| self.check_alias(subject)).collect()).await.into_iter().collect()
+
+        let requests = unlisted.iter().map(|subject| self.check_alias(subject)).collect();
+        concurrently(requests).await.into_iter().collect()
     }
 
     async fn check_alias(&self, subject: &str) -> Result<(), RegistryError> {
@@ -81,21 +86,21 @@ impl SchemaPass<'_> {
     }
 
     /// Sets the fields whose values in force differ.
-    async fn set_config(&self, name: &SubjectName, wanted: Config) {
+    async fn set_config(&self, name: &SubjectName, theirs: Config) {
         let ours = self.pass.shell.image().registry.config(name);
         let differing = Config {
-            compatibility: (wanted.compatibility() != ours.compatibility()).then(|| wanted.compatibility().into()),
-            normalize: (wanted.normalize() != ours.normalize()).then(|| wanted.normalize()),
-            is_lenient: (wanted.is_lenient() != ours.is_lenient()).then(|| wanted.is_lenient()),
+            compatibility: (theirs.compatibility() != ours.compatibility()).then(|| theirs.compatibility().into()),
+            normalize: (theirs.normalize() != ours.normalize()).then(|| theirs.normalize()),
+            is_lenient: (theirs.is_lenient() != ours.is_lenient()).then(|| theirs.is_lenient()),
         };
         if differing == Config::default() {
             return;
         }
+
         let change =
             move |before: SubjectSettings| Ok(SubjectSettings { config: differing.or(before.config), ..before });
-        if let Err(error) =
-            writer(self.pass.shell).configure(name, "copy the source's config".to_owned(), false, change).await
-        {
+        let detail = "copy the source's config".to_owned();
+        if let Err(error) = writer(self.pass.shell).configure(name, detail, false, change).await {
             self.pass.fail(error);
         }
     }

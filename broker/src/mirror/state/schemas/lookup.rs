@@ -33,20 +33,23 @@ pub(crate) async fn fetch_from_source(
 }
 
 /// Copies a schema if a source has it. The error is one that readers try again after: it says nothing about their record.
-async fn fetch_schema(shell: &Arc<Shell>, context: &str, wanted: SchemaId) -> Result<(), RegistryError> {
-    let looked = timeout(MIRROR_SCHEMA_WAIT, look_in_sources(shell, context, wanted)).await;
-    looked.unwrap_or_else(|_| Err("no answer in time".to_owned())).map_err(|why| {
-        // The reason names the source, which the reader need not know.
-        tracing::debug!(reason = why, "failed to look for a schema on the source of a mirror");
-        let message = format!(
-            "the schema with {wanted} is not here, and a mirror cannot tell whether its source has it: try again, and see `highwater \
-             mirror status` if that lasts"
-        );
-        RegistryError::new(Code::NoController, message)
-    })
+async fn fetch_schema(shell: &Arc<Shell>, context: &str, schema_id: SchemaId) -> Result<(), RegistryError> {
+    let reason = match timeout(MIRROR_SCHEMA_WAIT, look_in_sources(shell, context, schema_id)).await {
+        Ok(Ok(())) => return Ok(()),
+        Ok(Err(reason)) => reason,
+        Err(_) => "no answer in time".to_owned(),
+    };
+
+    // The reason names the source, which the reader need not know.
+    tracing::debug!(reason, "failed to look for a schema on the source of a mirror");
+    let message = format!(
+        "the schema with {schema_id} is not here, and a mirror cannot tell whether its source has it: try again, and see `highwater \
+         mirror status` if that lasts"
+    );
+    Err(RegistryError::new(Code::NoController, message))
 }
 
-async fn look_in_sources(shell: &Arc<Shell>, context: &str, wanted: SchemaId) -> Result<(), String> {
+async fn look_in_sources(shell: &Arc<Shell>, context: &str, schema_id: SchemaId) -> Result<(), String> {
     let _turn = shell.mirrors.lookups.acquire().await;
     let image = shell.image();
     for mirror in image.mirrors.iter().filter(|mirror| mirror.copies_schemas()) {
@@ -55,9 +58,14 @@ async fn look_in_sources(shell: &Arc<Shell>, context: &str, wanted: SchemaId) ->
         let compared = shell.mirrors.compared(&image, mirror);
         let pass = Pass::new(shell, mirror, &source);
         let Some(schemas) = SchemaPass::new(&pass, &compared, false) else { continue };
-        match schemas.copy_holders(context, wanted).await {
-            Err(error) if error.kind() != RegistryErrorKind::NotFound => return Err(error.to_string()),
-            _ => pass.take_failure().map_or(Ok(()), Err)?,
+
+        if let Err(error) = schemas.copy_holders(context, schema_id).await
+            && error.kind() != RegistryErrorKind::NotFound
+        {
+            return Err(error.to_string());
+        }
+        if let Some(why) = pass.take_failure() {
+            return Err(why);
         }
     }
     Ok(())
@@ -65,15 +73,16 @@ async fn look_in_sources(shell: &Arc<Shell>, context: &str, wanted: SchemaId) ->
 
 impl SchemaPass<'_> {
     /// Copies all subjects that have the schema, because a reader may have the rights for only one of them.
-    async fn copy_holders(&self, context: &str, wanted: SchemaId) -> Result<(), SourceError> {
-        let (context, id) = match wanted {
+    async fn copy_holders(&self, context: &str, schema_id: SchemaId) -> Result<(), SourceError> {
+        let (context, id) = match schema_id {
             SchemaId::Id(id) => (context.to_owned(), id),
             SchemaId::Guid(guid) => self.registry.id_of_guid(&guid.to_string(), Some(context)).await?,
         };
         if context != self.context && self.registry.context().is_some() {
             return Ok(());
         }
-        let named = Some(context.as_str()).filter(|context| *context != self.context);
+
+        let named = if context == self.context { None } else { Some(context.as_str()) };
         // Every registry has this route, and says "not found" in it.
         self.registry.schema(named, id).await?;
 

@@ -40,7 +40,8 @@ struct Subject {
 impl Pass<'_> {
     pub(super) async fn copy_schemas(&self, compared: &Compared) -> Result<(), String> {
         let Some(pass) = SchemaPass::new(self, compared, false) else { return Ok(()) };
-        pass.copy_all().await.map(drop).map_err(explained)
+        pass.copy_all().await.map_err(explained)?;
+        Ok(())
     }
 
     /// Leaves room for the registry's other clients. Highwater's own has no rate limit, and a standby needs its schemas soon.
@@ -49,7 +50,8 @@ impl Pass<'_> {
         if !pass.is_highwater().await {
             pass.registry = pass.registry.in_background();
         }
-        pass.copy_all().await.map(drop).map_err(explained)
+        pass.copy_all().await.map_err(explained)?;
+        Ok(())
     }
 
     /// Takes a sign that the source has schemas.
@@ -101,7 +103,8 @@ impl Pass<'_> {
     }
 }
 
-/// The client's advice is for the commands of this cluster.
+/// Returns the error's text, with advice that fits a mirror. For an unknown CA, the client names the flags of the
+/// command line (`explain_certificate` in `client/src/tls.rs`), and its error has no kind for that case.
 fn explained(error: RegistryError) -> String {
     error.to_string().replace("--tls DIR or ssl.ca.location", "schema.registry.ssl.ca.location in --source-config")
 }
@@ -179,7 +182,9 @@ impl<'a> SchemaPass<'a> {
         };
         // In this order, a version that is registered in between does not seem deleted.
         let versions = self.numbers(text, true).await?;
-        let subject = Subject { name, versions, live: self.numbers(text, false).await? };
+        let live = self.numbers(text, false).await?;
+        let subject = Subject { name, versions, live };
+
         if Registry::may_be_cut(subject.live.len()) {
             self.check_latest(text, &subject).await?;
         }
@@ -222,15 +227,15 @@ impl<'a> SchemaPass<'a> {
         }
     }
 
-    /// Soft-deletes the copies of what the source has soft-deleted. A version can go only after those that reference it.
+    /// Soft-deletes the copies of what the source has soft-deleted.
     async fn copy_deletions(&self, subjects: &[Subject]) {
         let image = self.pass.shell.image();
-        let mut left = Vec::new();
+        let mut deleted = Vec::new();
         for Subject { name, versions, live } in subjects {
             for version in image.registry.live_versions(name).filter(|version| !live.contains(&version.number)) {
                 let version = name.version(version.number);
                 if self.compared.0.lock().contains(&version) {
-                    left.push(version);
+                    deleted.push(version);
                 } else if !versions.contains(&version.number) {
                     let message = format!(
                         "{version} is live here, and the source does not have it: see `highwater schema delete`"
@@ -240,9 +245,16 @@ impl<'a> SchemaPass<'a> {
             }
         }
 
+        if !self.is_dry_run {
+            self.soft_delete(deleted).await;
+        }
+    }
+
+    /// A version can go only after those that reference it. So this repeats until a round gets no further.
+    async fn soft_delete(&self, mut left: Vec<VersionName>) {
         let mut writer = writer(self.pass.shell);
-        let mut before = usize::MAX;
-        while !self.is_dry_run && left.len() < std::mem::replace(&mut before, left.len()) {
+        loop {
+            let count_before = left.len();
             for version in std::mem::take(&mut left) {
                 let deletion = Deletion { numbers: vec![version.number], is_permanent: false };
                 match writer.delete(&version.subject, move |_, _| Ok(deletion.clone())).await {
@@ -250,6 +262,9 @@ impl<'a> SchemaPass<'a> {
                     Err(error) if error.code == Code::Referenced => left.push(version),
                     Err(error) => self.pass.fail(error),
                 }
+            }
+            if left.len() == count_before {
+                return;
             }
         }
     }

@@ -115,6 +115,9 @@ impl SchemaPass<'_> {
             let sources: Vec<_> = texts.iter().map(|(name, text)| Source { name, text }).collect();
             Ok(Schema::parse(definition.format, &definition.text, &sources, Checks::Syntax).err())
         });
-        parsed.await?.map_or(Ok(()), |why| Err(Obstacle::Unsupported(why.to_string())))
+        match parsed.await? {
+            Some(error) => Err(Obstacle::Unsupported(error.to_string())),
+            None => Ok(()),
+        }
     }
 }
