@@ -67,14 +67,20 @@ pub(super) async fn source_ends(
         return Err(format!("the source answers {code} for topic {topic}"));
     }
 
-    let mut wanted = Vec::new();
+    let mut lookups = Vec::new();
     for topic in metadata.topics.values() {
-        wanted
-            .extend(topic.partitions.iter().map(|partition| (topic.name.clone(), partition.index, StartFrom::Latest)));
+        for partition in &topic.partitions {
+            lookups.push((topic.name.clone(), partition.index, StartFrom::Latest));
+        }
     }
-    let listed = client.admin().list_offsets_each(&wanted).await.map_err(|error| error.to_string())?;
-    let ends = listed.into_iter().map(|listed| listed.map(|listed| listed.offset).map_err(|error| error.to_string()));
-    Ok(wanted.into_iter().map(|(topic, partition, _)| (topic, partition)).zip(ends).collect())
+    let listed = client.admin().list_offsets_each(&lookups).await.map_err(|error| error.to_string())?;
+
+    let mut ends = ByPartition::new();
+    for ((topic, partition, _), listed) in lookups.into_iter().zip(listed) {
+        let end = listed.map(|listed| listed.offset).map_err(|error| error.to_string());
+        ends.insert((topic, partition), end);
+    }
+    Ok(ends)
 }
 
 /// Returns the topics of the source that the mirror selects, and has not created.

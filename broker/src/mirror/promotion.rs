@@ -39,17 +39,19 @@ impl Attempt<'_> {
     /// Promotes the topics once they have everything, and then reads the source again.
     pub(crate) async fn planned(&mut self) -> Result<(), Rejection> {
         let source = Source::new(self.shell, self.mirror).map_err(|why| (ErrorCode::InvalidConfig, why))?;
-        let is_begun =
+        let has_started =
             self.copied_topics(&self.shell.image())?.is_empty() && (self.mirror.is_promoted || !self.topics.is_empty());
-        if !is_begun {
+        if !has_started {
             // Nothing may be promoted once the client has given up.
-            let promotion =
-                timeout(PROMOTION_CHECK_TIME, self.wait_for_standstill(&source)).await.map_err(|_| {
-                    let advice =
-                        "if its registry is large, run `mirror alter --unset registry` once the producers have stopped";
-                    (NOT_YET, format!("the source has not been read within {PROMOTION_CHECK_TIME:?}: {advice}"))
-                })??;
-            self.begin(promotion).await?;
+            let Ok(checked) = timeout(PROMOTION_CHECK_TIME, self.wait_for_standstill(&source)).await else {
+                let advice =
+                    "if its registry is large, run `mirror alter --unset registry` once the producers have stopped";
+                return Err((
+                    NOT_YET,
+                    format!("the source has not been read within {PROMOTION_CHECK_TIME:?}: {advice}"),
+                ));
+            };
+            self.begin(checked?).await?;
         }
         if self.is_dry_run {
             return Ok(());
@@ -57,7 +59,9 @@ impl Attempt<'_> {
 
         let mut ends = self.wait_until_promoted().await?;
         if let Err(why) = self.add_source_ends(&source, &mut ends).await {
-            ends.values_mut().for_each(|end| end.obstacle = Some(why.clone()));
+            for end in ends.values_mut() {
+                end.obstacle = Some(why.clone());
+            }
         }
         self.ends.extend(ends.into_values());
         Ok(())
@@ -66,10 +70,13 @@ impl Attempt<'_> {
     /// Promotes the topics as they are. It needs no source, and returns the last ends that the leaders have heard of.
     pub(crate) async fn forced(&mut self) -> Result<(), Rejection> {
         let reports = local_reports(self.shell, self.mirror).await.unwrap_or_default();
-        self.begin(self.promotion(&self.shell.image())?).await?;
-        let mut ends = match self.is_dry_run {
-            true => self.partitions(&self.shell.image(), |_| true)?,
-            false => self.wait_until_promoted().await?,
+        let promotion = self.promotion(&self.shell.image())?;
+        self.begin(promotion).await?;
+
+        let mut ends = if self.is_dry_run {
+            self.partitions(&self.shell.image(), |_| true)?
+        } else {
+            self.wait_until_promoted().await?
         };
         for (key, end) in &mut ends {
             let Some(report) = reports.get(key) else { continue };
@@ -87,16 +94,17 @@ impl Attempt<'_> {
     /// Returns the promotion of what it has checked. The controller rejects it if the mirror has got more since.
     async fn wait_for_standstill(&mut self, source: &Source) -> Result<Promotion, Rejection> {
         let image = self.shell.image();
-        if let Some(topic) =
-            self.copied_topics(&image)?.iter().find(|topic| self.mirror.is_paused || topic.phase() == Phase::Paused)
-        {
+        let copied = self.copied_topics(&image)?;
+        if let Some(topic) = copied.iter().find(|topic| self.mirror.is_paused || topic.phase() == Phase::Paused) {
             let advice =
                 format!("run `highwater mirror resume {}`, or promote what it has with --force", self.mirror.name);
             return Err((ErrorCode::PolicyViolation, format!("topic {} is paused: {advice}", topic.name)));
         }
-        let prepared = match self.is_dry_run {
-            true => check_findings(self.shell, self.mirror, self.topics).await,
-            false => state::copy_topics(self.shell, self.mirror, source, self.topics).await,
+
+        let prepared = if self.is_dry_run {
+            check_findings(self.shell, self.mirror, self.topics).await
+        } else {
+            state::copy_topics(self.shell, self.mirror, source, self.topics).await
         };
         prepared.map_err(|why| (NOT_YET, why))?;
         let before = self.check_complete(source, &self.shell.image(), None).await?;
@@ -105,6 +113,8 @@ impl Attempt<'_> {
         if !self.is_dry_run {
             state::copy_now(self.shell, self.mirror, source, self.topics).await.map_err(|why| (NOT_YET, why))?;
         }
+
+        // The controller gets the topics and partitions of the very image that was checked (mirror rule 8).
         let image = self.shell.image();
         self.check_complete(source, &image, Some(&before)).await?;
         self.promotion(&image)
@@ -155,10 +165,12 @@ impl Attempt<'_> {
     }
 
     async fn begin(&self, promotion: Promotion) -> Result<(), Rejection> {
-        if !self.is_dry_run {
-            return edit(self.shell, self.mirror, Action::Promote(promotion)).await.map(drop);
+        let action = Action::Promote(promotion);
+        if self.is_dry_run {
+            return Edit::new(self.mirror, action).check(&self.shell.image(), self.shell.node.static_config());
         }
-        Edit::new(self.mirror, Action::Promote(promotion)).check(&self.shell.image(), self.shell.node.static_config())
+        edit(self.shell, self.mirror, action).await?;
+        Ok(())
     }
 
     /// Returns all partitions with their copied ends.
@@ -227,7 +239,8 @@ impl Attempt<'_> {
         let mut ends = ByPartition::new();
         for topic in self.named_topics(image)?.into_iter().filter(|topic| is_meant(topic)) {
             let local = image.topic(&topic.name).map_or(0, |local| local.partitions.len());
-            for partition in (0..).take(if topic.is_copied() { local } else { topic.ends.len() }) {
+            let count = if topic.is_copied() { local } else { topic.ends.len() };
+            for partition in (0..).take(count) {
                 let end = partition_end(&topic.name, partition, topic.end(partition).unwrap_or(-1));
                 ends.insert((topic.name.clone(), partition), end);
             }
@@ -259,22 +272,25 @@ fn obstacle(end: &PartitionEnd, report: Option<&MirroredPartition>, has_grown: b
     let PartitionEnd { copied_end, source_end, .. } = *end;
     let state = state_of(report);
     let error = report.error.as_deref().unwrap_or("its leader has just started");
-    Some(match state {
-        _ if state.is_stopped() => {
-            format!(
-                "it is {}, because {error}: keep its records by promoting only this topic with --force, or see `highwater mirror status` for the ways that delete them",
-                state.name()
-            )
-        }
-        CopyState::Copying if end.obstacle.is_some() => return end.obstacle.clone(),
-        CopyState::Copying if has_grown => {
-            format!("it has grown to offset {source_end}: stop its producers at the source")
-        }
-        CopyState::Copying if copied_end == source_end => return None,
-        CopyState::Copying if report.source_stable_end == copied_end && report.source_end > copied_end => {
-            format!("a transaction is open at offset {copied_end}: end it at the source")
-        }
-        CopyState::Copying => format!("it is copied up to offset {copied_end}, and the source ends at {source_end}"),
-        _ => format!("it is {}: {error}", state.name()),
-    })
+    if state.is_stopped() {
+        return Some(format!(
+            "it is {}, because {error}: keep its records by promoting only this topic with --force, or see `highwater mirror status` for the ways that delete them",
+            state.name()
+        ));
+    }
+    if state != CopyState::Copying {
+        return Some(format!("it is {}: {error}", state.name()));
+    }
+
+    if end.obstacle.is_some() {
+        end.obstacle.clone()
+    } else if has_grown {
+        Some(format!("it has grown to offset {source_end}: stop its producers at the source"))
+    } else if copied_end == source_end {
+        None
+    } else if report.source_stable_end == copied_end && report.source_end > copied_end {
+        Some(format!("a transaction is open at offset {copied_end}: end it at the source"))
+    } else {
+        Some(format!("it is copied up to offset {copied_end}, and the source ends at {source_end}"))
+    }
 }

@@ -53,7 +53,10 @@ async fn position(shell: &Shell, partition: &LedPartition) -> Result<Position, C
     if position.has_ended {
         return Err(CopyFailure::Retry("the topic is being promoted".to_owned()));
     }
-    position.stop.clone().map_or(Ok(position), |stop| Err(stop.into()))
+    if let Some(stop) = position.stop {
+        return Err(stop.into());
+    }
+    Ok(position)
 }
 
 struct Checks<'a> {
@@ -126,7 +129,8 @@ impl Checks<'_> {
         Ok(())
     }
 
-    /// The last batch must still be there: a source that is started from a copy of its disks repeats ids and epochs.
+    /// The last batch must still be there: a source that is started from a copy of its disks repeats ids and epochs
+    /// (mirror rule 5).
     async fn compare_last_batches(&mut self) -> highwater_client::Result<()> {
         let version = fetch::version(self.connection, self.passed.iter().map(|following| &following.partition))?;
         let mut outcomes = Vec::new();
@@ -230,6 +234,8 @@ fn check_offsets(
     let Following { partition, position, start, .. } = following;
     let end = ends.offset(partition)?;
     *start = starts.offset(partition)?;
+
+    // Mirror rule 5: in the source, the last copied epoch has to reach our end.
     if *start <= position.next_offset && position.source_epoch >= 0 {
         let (epoch, epoch_end) = epoch_ends.epoch_and_offset(partition)?;
         position.check_epoch(epoch, epoch_end)?;

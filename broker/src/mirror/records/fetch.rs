@@ -80,7 +80,8 @@ impl Session {
         request.session_epoch = self.epoch;
         for following in partitions {
             let offset = following.position.next_offset.max(following.start);
-            if following.sent.replace(offset) != Some(offset) || self.epoch == 0 {
+            let sent_before = following.sent.replace(offset);
+            if sent_before != Some(offset) || self.epoch == 0 {
                 add(&mut request, &following.partition, offset);
             }
         }
@@ -108,20 +109,21 @@ impl Answers {
         let mut answers = Self { is_by_id: version >= BY_ID, ..Self::default() };
         for FetchableTopicResponse { topic, topic_id, partitions } in topics {
             let name: Arc<str> = topic.into();
-            let bytes =
-                |data: &PartitionData| data.records.as_ref().and_then(|records| records.bytes()).map_or(0, Bytes::len);
-            answers.has_records |= partitions.iter().any(|data| bytes(data) > 0);
-            let keyed = |data: PartitionData| ((topic_id, Arc::clone(&name), data.partition_index), data);
-            answers.partitions.extend(partitions.into_iter().map(keyed));
+            for data in partitions {
+                let records = data.records.as_ref().and_then(|records| records.bytes());
+                answers.has_records |= records.is_some_and(|bytes| !bytes.is_empty());
+                answers.partitions.insert((topic_id, Arc::clone(&name), data.partition_index), data);
+            }
         }
         answers
     }
 
     /// Takes the answer for a partition, if there is one.
     pub(super) fn take(&mut self, partition: &LedPartition) -> Result<Option<Fetched>, CopyFailure> {
-        let key = match self.is_by_id {
-            true => (partition.source_id, Arc::default(), partition.index),
-            false => (Uuid::nil(), Arc::clone(&partition.topic), partition.index),
+        let key = if self.is_by_id {
+            (partition.source_id, Arc::default(), partition.index)
+        } else {
+            (Uuid::nil(), Arc::clone(&partition.topic), partition.index)
         };
         let Some(data) = self.partitions.remove(&key) else { return Ok(None) };
         check_code(data.error_code)?;
@@ -162,10 +164,11 @@ pub(super) async fn one_batch(
     add(&mut request, partition, offset);
     let response = connection.call(&request, version).await.map_err(|error| CopyFailure::Retry(error.to_string()))?;
     check_code(response.error_code)?;
-    let fetched = Answers::of(response.responses, version).take(partition)?;
-    fetched
-        .map(|fetched| fetched.records)
-        .ok_or_else(|| CopyFailure::Retry("the source throttles the mirror".to_owned()))
+
+    match Answers::of(response.responses, version).take(partition)? {
+        Some(fetched) => Ok(fetched.records),
+        None => Err(CopyFailure::Retry("the source throttles the mirror".to_owned())),
+    }
 }
 
 fn request(max_bytes: i32) -> FetchRequest {

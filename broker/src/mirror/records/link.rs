@@ -129,7 +129,9 @@ impl<'a> Link<'a> {
         arrivals: &mut UnboundedReceiver<Vec<LedPartition>>,
     ) -> Result<(), String> {
         loop {
-            arrived.extend(std::iter::from_fn(|| arrivals.try_recv().ok()).flatten());
+            while let Ok(more) = arrivals.try_recv() {
+                arrived.extend(more);
+            }
             arrived.retain(LedPartition::is_wanted);
             if !arrived.is_empty() {
                 self.admit(std::mem::take(&mut arrived)).await;
@@ -156,13 +158,8 @@ impl<'a> Link<'a> {
     }
 
     async fn copy_once(&mut self) -> Result<(), String> {
-        let memory = self
-            .busy
-            .as_ref()
-            .map_or(FETCHES * MIRROR_MIN_FETCH_BYTES, |links| scaled(MIRROR_BYTES) / (Arc::strong_count(links) - 1));
-        let rate = self.shared.source.settings.rate.map_or(usize::MAX, |rate| rate as usize);
-        let max_bytes =
-            ((memory.min(rate) / FETCHES).min(MIRROR_MAX_FETCH_BYTES) >> self.halvings).max(MIRROR_MIN_FETCH_BYTES);
+        let memory = self.memory();
+        let max_bytes = self.fetch_bytes(memory);
         // Records are in memory twice while they are appended.
         self.appends.settle((memory / 2).saturating_sub(2 * max_bytes)).await;
 
@@ -178,7 +175,8 @@ impl<'a> Link<'a> {
         let mut round = Round { answers, asked_at, answered_at: Instant::now(), bytes: 0 };
         let has_advanced = self.append_all(&mut round).await;
 
-        let pause = MIRROR_PARTITION_PAUSE * if round.bytes < max_bytes / 2 { self.partitions.len() as u32 } else { 0 };
+        let is_small = round.bytes < max_bytes / 2;
+        let pause = if is_small { MIRROR_PARTITION_PAUSE * self.partitions.len() as u32 } else { Duration::ZERO };
         let earliest = started + if has_advanced { pause } else { pause.max(MIRROR_IDLE_PAUSE) };
         let next_at = self.shared.charge(round.bytes, started).max(earliest);
         drop(round);
@@ -186,6 +184,21 @@ impl<'a> Link<'a> {
             sleep_until(next_at).await;
         }
         Ok(())
+    }
+
+    /// Returns this link's part of the node's memory for copied records.
+    fn memory(&self) -> usize {
+        let Some(links) = &self.busy else { return FETCHES * MIRROR_MIN_FETCH_BYTES };
+        // One reference is the shell's.
+        let busy_links = Arc::strong_count(links) - 1;
+        scaled(MIRROR_BYTES) / busy_links
+    }
+
+    /// Returns the size of the next fetch.
+    fn fetch_bytes(&self, memory: usize) -> usize {
+        let rate = self.shared.source.settings.rate.map_or(usize::MAX, |rate| rate as usize);
+        let full_size = (memory.min(rate) / FETCHES).min(MIRROR_MAX_FETCH_BYTES);
+        (full_size >> self.halvings).max(MIRROR_MIN_FETCH_BYTES)
     }
 
     /// Returns whether any partition has got further.
@@ -244,19 +257,20 @@ impl<'a> Link<'a> {
             self.appends.submit(shell, partition, requests, bytes).await;
         }
 
-        let wanted = position.next_offset.max(*start);
-        if bytes > 0 && stalled_since.take().is_some() {
+        let next_offset = position.next_offset.max(*start);
+        if bytes > 0 && stalled_since.is_some() {
+            *stalled_since = None;
             partition.set_state(CopyState::Copying, None);
-        } else if !round.answers.has_records
-            && wanted < last_stable_offset
-            && stalled_since.get_or_insert(round.answered_at).elapsed() >= MIRROR_STALL_TIME
-        {
-            // Kafka's cleaner may have removed the last batch. An empty answer does not prove that.
-            let why = format!(
-                "the source sends no records at offset {}: check its quotas, or write one record to the partition there",
-                wanted.0
-            );
-            partition.set_state(CopyState::Retrying, Some(&why));
+        } else if !round.answers.has_records && next_offset < last_stable_offset {
+            let stalled_for = stalled_since.get_or_insert(round.answered_at).elapsed();
+            if stalled_for >= MIRROR_STALL_TIME {
+                // Kafka's cleaner may have removed the last batch. An empty answer does not prove that.
+                let why = format!(
+                    "the source sends no records at offset {}: check its quotas, or write one record to the partition there",
+                    next_offset.0
+                );
+                partition.set_state(CopyState::Retrying, Some(&why));
+            }
         }
 
         if position.missed_offsets > missed {
@@ -265,9 +279,11 @@ impl<'a> Link<'a> {
             let offsets = position.missed_offsets - missed;
             tracing::warn!(%topic, partition = partition.index, offsets, "the source has deleted records before the mirror copied them");
         }
-        match is_first {
-            true => partition.set_state(CopyState::Copying, None),
-            false => partition.failures = 0,
+
+        if is_first {
+            partition.set_state(CopyState::Copying, None);
+        } else {
+            partition.failures = 0;
         }
         Ok(())
     }

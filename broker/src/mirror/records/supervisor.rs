@@ -69,8 +69,9 @@ impl Supervisor {
             let Some(mirror) = image.mirrors.get(&topic.mirror) else { continue };
             let Some(local) = image.topic(&topic.name) else { continue };
             let is_paused = mirror.is_paused || topic.phase() == Phase::Paused;
-            for key in local.partitions.iter().map(|partition| (local.id, partition.index)) {
-                let Some(replica) = self.shell.node.data(key.0, key.1) else { continue };
+            for partition in &local.partitions {
+                let key = (local.id, partition.index);
+                let Some(replica) = self.shell.node.data(local.id, partition.index) else { continue };
                 let Some(serving) = replica.serving() else { continue };
                 let conditions = Conditions { term: serving.epoch, revision: mirror.revision, is_paused };
                 let job = match ended.remove(&key) {
