@@ -154,42 +154,62 @@ impl<'a> Driver<'a> {
         self.settle(expired.into_iter().map(|offset| (offset, Verdict::Expired)).collect());
 
         while self.send_at().is_some_and(|at| at <= time.now) {
-            let pick = match () {
-                () if self.pacing.wants_sample() => Pick::Sample,
-                () if self.pacing.fails_always() => Pick::OneRecord,
-                () if self.pacing.is_probing() => Pick::LeastRefused,
-                () => Pick::Oldest,
-            };
-            let batch = self.lanes.start(time.now, pick).expect("a batch is ready");
+            let batch = self.lanes.start(time.now, self.pick()).expect("a batch is ready");
             self.send(batch);
         }
+        debug_assert!(self.lanes.in_flight() <= self.source.plan.settings.lanes, "more requests than lanes");
 
         // Records that have to wait are read again, so that they take no memory from those that need not.
         self.lanes.drop_payloads(time.now);
-        if self.pacing.is_probing()
-            || self.pacing.resume_at() > time.now
-            || !self.kept.try_resize(self.lanes.kept_bytes())
-        {
+        if self.is_slowed(time) || !self.kept.try_resize(self.lanes.kept_bytes()) {
             self.lanes.drop_payloads(i64::MIN);
             self.kept.resize(0);
         }
 
-        let has_probe = || self.lanes.in_flight() > 0 || self.lanes.ready_at().is_some_and(|at| at <= time.now);
-        let wants_more = if self.pacing.is_in_doubt() {
-            // The good records may be far behind.
-            self.lanes.room() > 0
-        } else {
-            self.lanes.wants_more() && !(self.pacing.is_probing() && has_probe())
-        };
-        if self.taking.is_none() && wants_more {
+        if self.taking.is_none() && self.wants_more(time) {
             let settings = &self.source.plan.settings;
             let records = (settings.max_records * settings.lanes).max(PUSH_TAKEN_RECORDS).min(self.lanes.room());
             self.taking = Some(Box::pin(self.source.take(records)));
         }
 
-        self.released_until = self.released_until.filter(|until| *until > time.now);
-        self.stopped_until = self.stopped_until.filter(|until| *until > time.now && !self.has_taken());
+        self.released_until.take_if(|until| *until <= time.now);
+        self.stopped_until.take_if(|until| *until <= time.now);
+        if self.has_taken() {
+            self.stopped_until = None;
+        }
         self.publish(time);
+    }
+
+    fn pick(&self) -> Pick {
+        if self.pacing.wants_sample() {
+            Pick::Sample
+        } else if self.pacing.fails_always() {
+            Pick::OneRecord
+        } else if self.pacing.is_probing() {
+            Pick::LeastRefused
+        } else {
+            Pick::Oldest
+        }
+    }
+
+    /// Whether the endpoint gets one request at a time, or none for now.
+    fn is_slowed(&self, time: Time) -> bool {
+        self.pacing.is_probing() || self.pacing.resume_at() > time.now
+    }
+
+    /// Whether to take more records from the queue.
+    fn wants_more(&self, time: Time) -> bool {
+        if self.pacing.is_in_doubt() {
+            // The good records may be far behind.
+            return self.lanes.room() > 0;
+        }
+        if self.pacing.is_probing() {
+            let has_probe = self.lanes.in_flight() > 0 || self.lanes.ready_at().is_some_and(|at| at <= time.now);
+            if has_probe {
+                return false;
+            }
+        }
+        self.lanes.wants_more()
     }
 
     /// Returns when the next request may start, unless that depends on an answer.
@@ -205,21 +225,25 @@ impl<'a> Driver<'a> {
     }
 
     fn publish(&self, time: Time) {
-        let is_slowed = self.pacing.is_probing() || self.pacing.resume_at() > time.now;
         let blocks = self.source.plan.settings.exhausted == Exhausted::Block;
-        let state = match () {
-            () if self.is_forbidden || self.stopped_until.is_some() => DeliveryState::Stopped,
-            () if self.lanes.has_exhausted() && blocks => DeliveryState::Blocked,
-            () if self.lanes.has_retried() || (is_slowed && !self.lanes.is_empty()) => DeliveryState::BackingOff,
-            () if self.released_until.is_some() => DeliveryState::BackingOff,
-            () => DeliveryState::Delivering,
+        let is_backing_off = self.lanes.has_retried()
+            || (self.is_slowed(time) && !self.lanes.is_empty())
+            || self.released_until.is_some();
+
+        let state = if self.is_forbidden || self.stopped_until.is_some() {
+            DeliveryState::Stopped
+        } else if self.lanes.has_exhausted() && blocks {
+            DeliveryState::Blocked
+        } else if is_backing_off {
+            DeliveryState::BackingOff
+        } else {
+            DeliveryState::Delivering
         };
         self.source.plan.delivery.set_state(self.source.partition, state, self.lanes.in_flight(), time.wall);
     }
 
     fn send(&mut self, batch: LaneBatch) {
-        let is_missing = |record: &Held| record.payload.is_none() && !record.is_undecoded;
-        let reads_ahead = !self.pacing.is_probing() && batch.records.iter().any(is_missing);
+        let reads_ahead = !self.pacing.is_probing() && batch.records.iter().any(Held::lacks_payload);
         let attempt = Attempt {
             source: self.source,
             generation: self.lock.expect("its records were taken").generation,
@@ -232,7 +256,8 @@ impl<'a> Driver<'a> {
 
     /// Puts records that were taken into their lanes.
     fn hold(&mut self, Intake { lock, ranges, records }: Intake) -> Result<(), QueueError> {
-        if *self.lock.get_or_insert(lock) != lock {
+        let first_lock = *self.lock.get_or_insert(lock);
+        if first_lock != lock {
             return Err(QueueError::new(
                 ErrorCode::InvalidRecordState,
                 "the queue was reset, or its leader has changed",
@@ -242,8 +267,10 @@ impl<'a> Driver<'a> {
         let time = time(self.source);
         let mut filtered = Vec::new();
         let offsets = ranges.iter().flat_map(|range| (range.first..=range.last).map(move |offset| (offset, range)));
-        for ((offset, range), found) in offsets.zip(records) {
-            match found {
+        // A locked offset without a result would never be settled.
+        debug_assert_eq!(offsets.clone().count(), records.len());
+        for ((offset, range), record) in offsets.zip(records) {
+            match record {
                 Found::Record { lane, key, timestamp, bytes, payload } => {
                     self.lanes.add(lane, Held { key, bytes, payload, ..self.held(offset, range, timestamp, time) });
                 }
@@ -397,7 +424,9 @@ impl<'a> Driver<'a> {
         self.pacing.note_outage(retry_after_ms, time.now);
         let refusals = records.first().map_or(0, |first| first.refusals).saturating_add(1);
         let due_at = time.now + self.pacing.refusal_backoff_ms(refusals);
-        records.into_iter().for_each(|record| self.lanes.add(lane, Held { refusals, due_at, ..record }));
+        for record in records {
+            self.lanes.add(lane, Held { refusals, due_at, ..record });
+        }
     }
 
     /// Settles the records of an attempt.

@@ -78,6 +78,7 @@ impl Source<'_> {
     async fn take_available(self, max_records: usize) -> Result<Option<Intake>, QueueError> {
         let max_bytes = self.wait_for_quota().await;
         let _memory = self.plan.resources.reading.take(self.plan.party, PUSH_READ_BYTES + PUSH_KEPT_BYTES).await;
+
         let limits =
             Limits { max_records, max_bytes, mode: Mode::Driver, lock: LockTime::Unlimited, has_others: false };
         let queue::Found::Records(taken) = self.queue.take(self.holder, limits, true).await? else { return Ok(None) };
@@ -108,16 +109,17 @@ impl Source<'_> {
 
     /// Reads records that are locked already. Returns one result for each of the offsets, which are in ascending order.
     pub(super) async fn read_again(self, offsets: &[i64]) -> Result<Vec<Found>, QueueError> {
-        let mut found = Vec::with_capacity(offsets.len());
-        while let rest @ [first, ..] = &offsets[found.len()..] {
-            let batches = self.queue.read(*first..=rest[rest.len() - 1], PUSH_READ_BYTES).await?;
+        let mut records = Vec::with_capacity(offsets.len());
+        while records.len() < offsets.len() {
+            let rest = &offsets[records.len()..];
+            let batches = self.queue.read(rest[0]..=rest[rest.len() - 1], PUSH_READ_BYTES).await?;
             let decoded = self.decode(batches, rest.to_vec(), usize::MAX).await?;
             if decoded.is_empty() {
-                found.resize_with(offsets.len(), || Found::Gone);
+                records.resize_with(offsets.len(), || Found::Gone);
             }
-            found.extend(decoded);
+            records.extend(decoded);
         }
-        Ok(found)
+        Ok(records)
     }
 
     /// Decodes outside the threads that serve sockets, unless that costs more than the work.
@@ -248,10 +250,13 @@ impl RecordSearch {
             if record.offset < end {
                 self.fill_below(record.offset, &missing);
             }
-            match self.next_offset().filter(|offset| *offset < end && self.json_bytes() < self.turn_end) {
-                Some(offset) if offset == record.offset => self.add(record),
-                Some(_) => {}
-                None => break,
+
+            let Some(offset) = self.next_offset() else { break };
+            if offset >= end || self.json_bytes() >= self.turn_end {
+                break;
+            }
+            if offset == record.offset {
+                self.add(record);
             }
         }
         Ok(())
@@ -259,7 +264,7 @@ impl RecordSearch {
 
     fn add(&mut self, record: Record) {
         // The age of a delayed record counts from when it is due.
-        let due = self.config.delays_delivery.then(|| deliver_at(&record.headers).ok().flatten()).flatten();
+        let due = if self.config.delays_delivery { deliver_at(&record.headers).unwrap_or(None) } else { None };
         let timestamp = record.timestamp.max(due.unwrap_or(i64::MIN));
         let key = self.hash_of_key(&record);
         let lane = self.lane_of(key, record.offset);

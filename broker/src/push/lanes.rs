@@ -38,6 +38,13 @@ pub(super) struct Held {
     pub(super) is_undecoded: bool,
 }
 
+impl Held {
+    /// Whether it has to be read again before it can be sent.
+    pub(super) fn lacks_payload(&self) -> bool {
+        self.payload.is_none() && !self.is_undecoded
+    }
+}
+
 /// Records of one lane with the same number of attempts, for one request.
 pub(super) struct LaneBatch {
     pub(super) lane: usize,
@@ -82,6 +89,13 @@ struct Lane {
     in_flight: usize,
     /// The size of the payloads in `waiting`.
     kept_bytes: usize,
+}
+
+/// Where a record waits.
+#[derive(Clone, Copy)]
+struct Slot {
+    lane: usize,
+    index: usize,
 }
 
 /// The first records of a lane.
@@ -145,12 +159,19 @@ impl<'a> Lanes<'a> {
         self.count(&record, 1);
         self.next_expiry = self.next_expiry.min(record.expires_at);
         let is_unordered = self.settings.order == Order::None;
-        let number = if is_unordered { usize::from(record.due_at > 0) * ASIDE } else { lane };
-        let place = |record: &Held| (if is_unordered { record.due_at } else { 0 }, record.offset);
+        let number = if !is_unordered {
+            lane
+        } else if record.due_at > 0 {
+            ASIDE
+        } else {
+            0
+        };
+        let sort_key = |record: &Held| (if is_unordered { record.due_at } else { 0 }, record.offset);
 
         let lane = self.lanes.entry(number).or_default();
         lane.kept_bytes += kept_bytes(&record);
-        lane.waiting.insert(lane.waiting.partition_point(|other| place(other) < place(&record)), record);
+        let index = lane.waiting.partition_point(|other| sort_key(other) < sort_key(&record));
+        lane.waiting.insert(index, record);
     }
 
     /// Returns when the next batch is ready, unless that depends on an answer.
@@ -162,7 +183,7 @@ impl<'a> Lanes<'a> {
     pub(super) fn start(&mut self, now: i64, pick: Pick) -> Option<LaneBatch> {
         if pick == Pick::Sample {
             return match self.sample() {
-                Some((number, index)) => Some(self.remove(number, index..index + 1, pick)),
+                Some(Slot { lane, index }) => Some(self.remove(lane, index..index + 1, pick)),
                 None => self.start(now, Pick::OneRecord),
             };
         }
@@ -184,22 +205,24 @@ impl<'a> Lanes<'a> {
     }
 
     /// Chooses the newest record that may overtake. Once that has failed, it spreads its choices: at 1/2, 3/4, 1/4, 7/8, …
-    fn sample(&mut self) -> Option<(usize, usize)> {
+    fn sample(&mut self) -> Option<Slot> {
         let mut candidates = self.overtakers();
         candidates.sort_unstable_by_key(|(record, _)| -record.offset);
-        let (newest, place) = candidates.first()?;
+        let (newest, slot) = candidates.first()?;
         if newest.refusals == 0 {
-            return Some(*place);
+            return Some(*slot);
         }
 
+        // With its bits reversed, the counter is a fraction of 2^16 that falls into one of the largest gaps so far.
         let samples = self.samples.wrapping_add(1);
-        let (_, place) = candidates[(candidates.len() * usize::from(samples.reverse_bits())) >> u16::BITS];
+        let fraction = usize::from(samples.reverse_bits());
+        let (_, slot) = candidates[(candidates.len() * fraction) >> u16::BITS];
         self.samples = samples;
-        Some(place)
+        Some(slot)
     }
 
-    /// Returns the records behind the front that may overtake all before them, each with its lane and its place there.
-    fn overtakers(&self) -> Vec<(&Held, (usize, usize))> {
+    /// Returns the records behind the front that may overtake all before them.
+    fn overtakers(&self) -> Vec<(&Held, Slot)> {
         if self.settings.order == Order::Partition {
             return Vec::new();
         }
@@ -210,7 +233,7 @@ impl<'a> Lanes<'a> {
                 let is_first_of_key = record.key.is_none_or(|key| keys.insert(key));
                 let may_be_good = !record.is_undecoded && !self.settings.retry.is_exhausted(record.attempts);
                 if index > 0 && is_first_of_key && may_be_good {
-                    candidates.push((record, (*number, index)));
+                    candidates.push((record, Slot { lane: *number, index }));
                 }
             }
         }
@@ -240,7 +263,9 @@ impl<'a> Lanes<'a> {
 
     /// Ends a request. Its records that are not finished have to be added again.
     pub(super) fn finish(&mut self, batch: &LaneBatch) {
-        batch.records.iter().for_each(|record| self.count(record, -1));
+        for record in &batch.records {
+            self.count(record, -1);
+        }
         self.in_flight -= 1;
         self.lanes.get_mut(&batch.lane).expect("a lane with a request stays").in_flight -= 1;
         self.remove_empty();
@@ -250,8 +275,7 @@ impl<'a> Lanes<'a> {
     pub(super) fn missing_after(&self, batch: &LaneBatch) -> Vec<i64> {
         let mut offsets = Vec::new();
         let mut bytes = 0;
-        let is_missing = |record: &&Held| record.payload.is_none() && !record.is_undecoded;
-        for record in self.lanes[&batch.lane].waiting.iter().take_while(is_missing) {
+        for record in self.lanes[&batch.lane].waiting.iter().take_while(|record| record.lacks_payload()) {
             bytes += record.bytes;
             let last = offsets.last().or(batch.records.last().map(|last| &last.offset));
             if bytes > PUSH_KEPT_BYTES || last.is_some_and(|last| *last > record.offset) {
@@ -275,17 +299,22 @@ impl<'a> Lanes<'a> {
 
     /// Drops the payloads of the lanes whose back-off ends after a time.
     pub(super) fn drop_payloads(&mut self, after: i64) {
-        let waits =
-            |lane: &&mut Lane| lane.kept_bytes > 0 && lane.waiting.front().is_some_and(|first| first.due_at > after);
-        for lane in self.lanes.values_mut().filter(waits) {
-            lane.waiting.iter_mut().for_each(|record| record.payload = None);
-            lane.kept_bytes = 0;
+        for lane in self.lanes.values_mut() {
+            if lane.kept_bytes > 0 && lane.waiting.front().is_some_and(|first| first.due_at > after) {
+                for record in &mut lane.waiting {
+                    record.payload = None;
+                }
+                lane.kept_bytes = 0;
+            }
         }
     }
 
     /// Returns when a record that waits may be too old.
     pub(super) fn next_expiry(&self) -> Option<i64> {
-        Some(self.next_expiry).filter(|time| *time < i64::MAX && !self.is_empty())
+        if self.next_expiry == i64::MAX || self.is_empty() {
+            return None;
+        }
+        Some(self.next_expiry)
     }
 
     /// Removes the records that wait and are too old, and returns their offsets. Also forgets an old limit of size.
@@ -311,7 +340,9 @@ impl<'a> Lanes<'a> {
         }
 
         self.remove_empty();
-        expired.iter().for_each(|record| self.count(record, -1));
+        for record in &expired {
+            self.count(record, -1);
+        }
         expired.into_iter().map(|record| record.offset).collect()
     }
 
@@ -325,21 +356,11 @@ impl<'a> Lanes<'a> {
 
     fn next_batch(&self, lane: &Lane) -> Option<NextBatch> {
         let first = lane.waiting.front()?;
-        let settings = self.settings;
-        // Each failure halves the batch, and the last attempt is made alone. So a bad record takes no others with it.
-        let is_last = settings.retry.is_exhausted(first.attempts.saturating_add(1));
-        let most = if is_last && (first.attempts > 0 || first.is_undecoded) {
-            1
-        } else if first.is_undecoded {
-            // They are all bad, and only share their back-offs.
-            settings.max_records
-        } else {
-            settings.max_records.checked_shr(first.attempts).unwrap_or(0).clamp(1, first.batch_limit)
-        };
+        let max_records = self.max_records(first);
 
         let mut records = 1;
         let mut bytes = BODY_OVERHEAD + first.bytes;
-        for record in lane.waiting.iter().take(most).skip(1) {
+        for record in lane.waiting.iter().take(max_records).skip(1) {
             bytes += record.bytes;
             let is_alike = record.attempts == first.attempts
                 && record.due_at <= first.due_at
@@ -351,23 +372,42 @@ impl<'a> Lanes<'a> {
             records += 1;
         }
 
-        let is_cut = records == most || records < lane.waiting.len() || bytes >= self.max_bytes;
+        let is_cut = records == max_records || records < lane.waiting.len() || bytes >= self.max_bytes;
         let is_full =
             is_cut || first.is_undecoded || first.attempts > 0 || first.batch_limit < usize::MAX || self.room() == 0;
-        // A record spends at most half of the time that it has left on waiting for others.
-        let waits_until = |record: &Held| {
-            record.taken_at + settings.window_ms.min(record.expires_at.saturating_sub(record.taken_at) / 2)
-        };
-        let filled_at = if is_full { None } else { lane.waiting.iter().map(waits_until).min() };
+        let filled_at = if is_full { None } else { lane.waiting.iter().map(|record| self.waits_until(record)).min() };
         Some(NextBatch { records, is_full, ready_at: first.due_at.max(filled_at.unwrap_or(0)) })
     }
 
+    /// Returns the limit of a batch that begins with this record. Each failure halves the batch, and the last attempt
+    /// is made alone. So a bad record takes no others with it.
+    fn max_records(&self, first: &Held) -> usize {
+        let settings = self.settings;
+        let is_last = settings.retry.is_exhausted(first.attempts.saturating_add(1));
+        if is_last && (first.attempts > 0 || first.is_undecoded) {
+            1
+        } else if first.is_undecoded {
+            // They are all bad, and only share their back-offs.
+            settings.max_records
+        } else {
+            settings.max_records.checked_shr(first.attempts).unwrap_or(0).clamp(1, first.batch_limit)
+        }
+    }
+
+    /// A record spends at most half of the time that it has left on waiting for others.
+    fn waits_until(&self, record: &Held) -> i64 {
+        let left_ms = record.expires_at.saturating_sub(record.taken_at);
+        record.taken_at + self.settings.window_ms.min(left_ms / 2)
+    }
+
     fn count(&mut self, record: &Held, change: isize) {
-        let is_exhausted = self.settings.retry.is_exhausted(record.attempts);
-        let is_retried = record.attempts > 0 || record.refusals > 0;
-        let counts = [(&mut self.records, true), (&mut self.retried, is_retried), (&mut self.exhausted, is_exhausted)];
-        for (count, _) in counts.into_iter().filter(|(_, applies)| *applies) {
-            *count = count.checked_add_signed(change).expect("a record is removed once");
+        let changed = |count: usize| count.checked_add_signed(change).expect("a record is removed once");
+        self.records = changed(self.records);
+        if record.attempts > 0 || record.refusals > 0 {
+            self.retried = changed(self.retried);
+        }
+        if self.settings.retry.is_exhausted(record.attempts) {
+            self.exhausted = changed(self.exhausted);
         }
     }
 

@@ -48,7 +48,8 @@ impl Attempt<'_> {
             return Ok(Some(Answer::failed(unreadable, Cause::Unreadable)));
         }
 
-        if !memory.try_resize(self.bytes() + following.iter().map(|(_, payload)| payload.bytes()).sum::<usize>()) {
+        let following_bytes: usize = following.iter().map(|(_, payload)| payload.bytes()).sum();
+        if !memory.try_resize(self.bytes() + following_bytes) {
             following.clear();
         }
 
@@ -94,12 +95,20 @@ impl Attempt<'_> {
             return Some((request, bytes));
         }
 
-        self.batch.records.iter_mut().for_each(|record| record.payload = None);
+        for record in &mut self.batch.records {
+            record.payload = None;
+        }
+
         let bytes = self.bytes();
+        let permits = async {
+            let request = resources.requests.take(party, 1).await;
+            let memory = resources.bytes.take(party, bytes).await;
+            (request, memory)
+        };
         tokio::select! {
             biased;
             _ = self.is_ending.wait_for(|is_ending| *is_ending) => None,
-            permits = async { (resources.requests.take(party, 1).await, resources.bytes.take(party, bytes).await) } => Some(permits),
+            permits = permits => Some(permits),
         }
     }
 
@@ -116,12 +125,12 @@ impl Attempt<'_> {
         }
         let offsets: Vec<i64> =
             missing.iter().map(|record| record.offset).chain(self.following.iter().copied()).collect();
-        let _memory =
-            self.source.plan.resources.reading.take(self.source.plan.party, PUSH_READ_BYTES + PUSH_KEPT_BYTES).await;
-        let mut found = self.source.read_again(&offsets).await?.into_iter();
+        let plan = self.source.plan;
+        let _memory = plan.resources.reading.take(plan.party, PUSH_READ_BYTES + PUSH_KEPT_BYTES).await;
+        let mut results = self.source.read_again(&offsets).await?.into_iter();
 
-        for (record, found) in missing.into_iter().zip(&mut found) {
-            match found {
+        for (record, result) in missing.into_iter().zip(&mut results) {
+            match result {
                 Found::Record { payload, .. } if !record.is_undecoded => record.payload = payload,
                 Found::Undecoded { why, .. } if record.is_undecoded => {
                     return Ok(Some(format!("offset {}: {why}", record.offset)));
@@ -138,8 +147,9 @@ impl Attempt<'_> {
                 Found::Gone | Found::Filtered => return Err(gone(record.offset)),
             }
         }
-        for (offset, found) in self.following.iter().zip(found) {
-            if let Found::Record { payload: Some(payload), .. } = found {
+
+        for (offset, result) in self.following.iter().zip(results) {
+            if let Found::Record { payload: Some(payload), .. } = result {
                 following.push((*offset, payload));
             }
         }

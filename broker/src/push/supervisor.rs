@@ -40,15 +40,26 @@ pub(crate) async fn supervise(shell: Arc<Shell>) {
 
 /// Returns the number of partitions of each topic that has a subscription.
 fn subscribed_topics(image: &Image) -> BTreeMap<Uuid, i32> {
-    let names = image.subscriptions().flat_map(|subscription| &subscription.topics);
-    let count = |topic: &Topic| i32::try_from(topic.partitions.len()).expect("partitions have numbers");
-    names.filter_map(|name| image.topic(name)).map(|topic| (topic.id, count(topic))).collect()
+    let mut counts = BTreeMap::new();
+    for name in image.subscriptions().flat_map(|subscription| &subscription.topics) {
+        if let Some(topic) = image.topic(name) {
+            counts.insert(topic.id, i32::try_from(topic.partitions.len()).expect("partitions have numbers"));
+        }
+    }
+    counts
 }
 
 fn led_partitions(node: &Node, topics: &BTreeMap<Uuid, i32>) -> Led {
-    let leads =
-        |topic: Uuid, partition: i32| node.data(topic, partition).is_some_and(|replica| replica.serving().is_some());
-    topics.iter().map(|(topic, count)| (*topic, (0..*count).filter(|index| leads(*topic, *index)).collect())).collect()
+    let mut led = Led::new();
+    for (&topic_id, &count) in topics {
+        let partitions = led.entry(topic_id).or_default();
+        for index in 0..count {
+            if node.data(topic_id, index).is_some_and(|replica| replica.serving().is_some()) {
+                partitions.insert(index);
+            }
+        }
+    }
+    led
 }
 
 struct Supervisor {

@@ -65,24 +65,26 @@ async fn deliver(
     loop {
         let started = Instant::now();
         let mut has_worked = false;
-        let driven =
-            match Queue::open(&shell.queues, &plan.subscription.name, plan.topic_id, partition, Origin::Subscription) {
-                Ok(queue) => {
-                    let queue = queue.for_user(plan.owner.user());
-                    let locks = Locks { queue, holder: shell.queues.new_holder() };
-                    let source = Source { shell, plan, partition, queue: &locks.queue, holder: locks.holder };
-                    let mut driver = Driver::new(source, &mut pacing, skips_backoff, is_stopped);
-                    let driven = driver.run(&mut next).await;
-                    has_worked = driver.has_taken();
-                    driven
-                }
-                Err(error) => Err(error),
-            };
+        let opened =
+            Queue::open(&shell.queues, &plan.subscription.name, plan.topic_id, partition, Origin::Subscription);
+        let driven = match opened {
+            Ok(queue) => {
+                let queue = queue.for_user(plan.owner.user());
+                let locks = Locks { queue, holder: shell.queues.new_holder() };
+                let source = Source { shell, plan, partition, queue: &locks.queue, holder: locks.holder };
+                let mut driver = Driver::new(source, &mut pacing, skips_backoff, is_stopped);
+                let driven = driver.run(&mut next).await;
+                has_worked = driver.has_taken();
+                driven
+            }
+            Err(error) => Err(error),
+        };
         let Err(QueueError { message, .. }) = driven else { return };
         tracing::debug!(subscription = plan.subscription.name, topic = plan.topic, partition, %message, "delivery begins again");
 
-        // An election takes a moment, and is nothing to report.
         skips_backoff &= !has_worked;
+
+        // An election takes a moment, and is nothing to report.
         if has_worked || started.elapsed() >= PUSH_QUEUE_RETRY_TIME {
             failing_since = None;
             restarts = 0;
