@@ -143,7 +143,12 @@ impl Attempt<'_> {
             }
         }
         self.ends.extend(ends.values().filter(|end| end.obstacle.is_some()).cloned());
-        if self.ends.is_empty() { Ok(ends) } else { Err(self.blocked(code)) }
+        if !self.ends.is_empty() {
+            return Err(self.blocked(code));
+        }
+
+        debug_assert!(ends.values().all(|end| end.copied_end == end.source_end), "a planned promotion loses no record");
+        Ok(ends)
     }
 
     /// Adds the source's ends, also those of the partitions and the topics that it has and the mirror lacks.

@@ -156,7 +156,9 @@ impl LocalRanges {
     fn copied_offset(&self, image: &Image, saved: &SavedOffset) -> Option<i64> {
         let topic = image.mirrors.topic(&saved.topic).filter(|topic| topic.uuid() == saved.topic_uuid())?;
         let range = self.ranges.get(&key(saved))?;
-        topic.copied_offset(saved.partition, saved.offset, range.clone())
+        let offset = topic.copied_offset(saved.partition, saved.offset, range.clone())?;
+        debug_assert!(offset <= *range.end(), "a group would skip records (mirror rule 9)");
+        Some(offset)
     }
 
     /// Reads the ranges that these offsets need. After an error, it has all those that could be read.
