@@ -107,6 +107,7 @@ impl Restore {
             Ok((backup, groups, self.successor(cluster_id).await?))
         };
         let (backup, groups, successor) = match read.await {
+            // A listing also shows the clusters that cannot be read.
             Err(BucketError::Damaged(_)) => return Ok(ClusterState::Damaged.row(cluster_id)),
             read => read?,
         };
@@ -119,13 +120,14 @@ impl Restore {
             Some(backup) if backup.is_recent(self.shell.clock().wall.0) => ClusterState::Recent,
             Some(_) => ClusterState::Stopped,
         };
-        let count = |number: usize| i32::try_from(number).unwrap_or(i32::MAX);
+        let topics = backup.as_ref().map_or(0, |backup| backup.state.topics.len());
+        let groups: usize = groups.coordinators.iter().map(|coordinator| coordinator.groups.len()).sum();
         let mut cluster = BackedUpCluster {
             earliest_ms: backup.as_ref().map_or(-1, |backup| index.earliest_ms(backup)),
             saved_at_ms: backup.as_ref().map_or(-1, |backup| backup.saved_at),
             taken_over_by: successor.unwrap_or_default(),
-            topics: count(backup.map_or(0, |backup| backup.state.topics.len())),
-            groups: count(groups.coordinators.iter().map(|coordinator| coordinator.groups.len()).sum()),
+            topics: i32::try_from(topics).unwrap_or(i32::MAX),
+            groups: i32::try_from(groups).unwrap_or(i32::MAX),
             ..state.row(cluster_id)
         };
         self.describe_kept(&index, &mut cluster).await?;
@@ -144,12 +146,15 @@ impl Restore {
             unread.iter().map(|topic| topic.name.clone()),
         );
 
-        let source = |topic: &DeletedTopic| {
-            Source::of(image.cluster_id, SavedTopic::from(topic).uuid(), true, &image.bucket.origins)
-        };
-        let sources: Vec<Source> = deleted.iter().map(|topic| source(topic)).collect();
-        let folders = stream::iter(sources).map(|source| self.first_backup(source)).buffered(RESTORE_REQUESTS);
-        for (topic, first_backup) in deleted.iter().zip(folders.try_collect::<Vec<_>>().await?) {
+        let mut sources = Vec::new();
+        for topic in &deleted {
+            let topic_id = SavedTopic::from(&**topic).uuid();
+            sources.push(Source::of(image.cluster_id, topic_id, true, &image.bucket.origins));
+        }
+        let lookups = stream::iter(sources).map(|source| self.first_backup(source));
+        let first_backups: Vec<_> = lookups.buffered(RESTORE_REQUESTS).try_collect().await?;
+
+        for (topic, first_backup) in deleted.iter().zip(first_backups) {
             let Some(first_ms) = first_backup else { continue };
             report.topics.push(ReportedTopic {
                 cluster_id: image.cluster_id.as_bytes().to_vec(),
@@ -192,14 +197,15 @@ impl Restore {
         index: &Index,
         point: RestorePoint,
     ) -> Result<StateObject, Rejection> {
-        index.state(&*self.bucket, point).await.map_err(bucket_failed)?.ok_or_else(|| {
-            let when = point.at_ms.map(|at_ms| format!(" from {} or before", time(at_ms))).unwrap_or_default();
-            let message = format!(
-                "{} has no backup of cluster {cluster_id}{when}: `highwater restore` lists those it has",
-                self.url()
-            );
-            (ErrorCode::ResourceNotFound, message)
-        })
+        if let Some(state) = index.state(&*self.bucket, point).await.map_err(bucket_failed)? {
+            return Ok(state);
+        }
+
+        let when = point.at_ms.map(|at_ms| format!(" from {} or before", time(at_ms))).unwrap_or_default();
+        let url = self.url();
+        let message =
+            format!("{url} has no backup of cluster {cluster_id}{when}: `highwater restore` lists those it has");
+        Err((ErrorCode::ResourceNotFound, message))
     }
 
     /// Warns if backups of the time that is asked for may have been deleted.

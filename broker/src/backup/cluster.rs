@@ -26,6 +26,8 @@ use crate::security::{Access, Session};
 /// What to do with a cluster that cannot take a backup.
 const START_AGAIN: &str =
     "start the nodes on empty data directories, and keep clients away until the restore has begun";
+/// How many topics the error names that says that this cluster is not empty.
+const NAMED_TOPICS: usize = 10;
 
 impl Restore {
     /// Begins or continues the restore of a cluster. When this returns, only the partitions are still at work.
@@ -73,6 +75,7 @@ impl Restore {
             let advice = "restore it into a new cluster, or add --topic OLD --as NEW for one topic";
             return Err(invalid(format!("{source} is this cluster itself: {advice}")));
         }
+
         let index = Index::list(&*self.bucket, source).await.map_err(bucket_failed)?;
         let newest = self.state_of(source, &index, RestorePoint::default()).await?;
         let mut backup = self.read_backup(source, &index, &newest, &mut report).await?;
@@ -86,8 +89,10 @@ impl Restore {
         let (after, skipped) = self.rehearse(first, run, backup.state.clone()).await?;
         // A successor deletes the backups that its own have replaced.
         let cluster_ids: Vec<Uuid> = [source].into_iter().chain(successor).collect();
-        let source_of = |topic_id| Source { cluster_ids: cluster_ids.clone(), topic_id };
-        let topics: Vec<_> = backup.state.topics.iter().map(|topic| (source_of(topic.uuid()), topic)).collect();
+        let mut topics = Vec::new();
+        for topic in &backup.state.topics {
+            topics.push((Source { cluster_ids: cluster_ids.clone(), topic_id: topic.uuid() }, topic));
+        }
         let survey = self.survey(&topics, &after).await?;
 
         survey.report(source, &backup.state.topics, &mut report);
@@ -98,7 +103,9 @@ impl Restore {
             return Ok(report);
         }
 
-        backup.state.topics.iter_mut().for_each(|topic| topic.beginnings = survey.beginnings(topic.uuid()));
+        for topic in &mut backup.state.topics {
+            topic.beginnings = survey.beginnings(topic.uuid());
+        }
         let state = backup.state.clone();
         let clamp = move |topic_id, partition, offset| survey.clamp(topic_id, partition, offset).unwrap_or(0);
         let steps = compute(move || Step::after_begin(run, state, clamp)).await;
@@ -110,11 +117,14 @@ impl Restore {
             at_ms: self.point.at_ms,
             history: self.point.history,
         };
+
+        // The script is in the bucket before the first step, because a second attempt continues with it.
         let key = script_key(after.cluster_id, run);
         let script = objects::write(&*self.bucket, &key, script).await.map_err(bucket_failed)?;
 
         // Clients may have written since the first look.
-        make_step(&self.shell, self.first_step(run, source, &backup.state).await?).await?;
+        let first = self.first_step(run, source, &backup.state).await?;
+        make_step(&self.shell, first).await?;
         tracing::info!(%source, "began to restore a cluster");
         self.carry_out(script).await
     }
@@ -234,11 +244,13 @@ impl Restore {
     async fn first_step(&self, run: u64, source: Uuid, state: &SavedState) -> Result<Step, Rejection> {
         let image = self.shell.image();
         let mut contents: Vec<String> = self.topics_with_records(&image).await?.into_iter().collect();
-        if contents.len() > 10 {
-            let more = contents.split_off(10).len();
+        if contents.len() > NAMED_TOPICS {
+            let more = contents.split_off(NAMED_TOPICS).len();
             contents.push(format!("{more} more topics"));
         }
-        contents.extend(image.registry.contexts().next().map(|_| "schemas".to_owned()));
+        if image.registry.contexts().next().is_some() {
+            contents.push("schemas".to_owned());
+        }
         if !contents.is_empty() {
             return Err(invalid(format!(
                 "a whole cluster can only be restored into an empty one, and this one has {}: {START_AGAIN}. To add one topic \
@@ -251,25 +263,30 @@ impl Restore {
         let mut kept = Vec::new();
         let mut replaced = Vec::new();
         for topic in image.topics().filter(|topic| !is_internal(&topic.name)) {
-            if names.contains(topic.name.as_str()) { &mut replaced } else { &mut kept }.push(topic.id);
+            if names.contains(topic.name.as_str()) {
+                replaced.push(topic.id);
+            } else {
+                kept.push(topic.id);
+            }
         }
         Ok(Step::begin(run, source, state, &kept, &replaced))
     }
 
     async fn topics_with_records(&self, image: &Image) -> Result<BTreeSet<String>, Rejection> {
-        let mut wanted = Vec::new();
+        let mut lookups = Vec::new();
         for topic in image.topics().filter(|topic| !is_internal(&topic.name)) {
-            wanted.extend(
-                topic.partitions.iter().map(|partition| (topic.name.clone(), partition.index, StartFrom::Latest)),
-            );
+            for partition in &topic.partitions {
+                lookups.push((topic.name.clone(), partition.index, StartFrom::Latest));
+            }
         }
-        if wanted.is_empty() {
+        if lookups.is_empty() {
             return Ok(BTreeSet::new());
         }
+
         let unknown =
             |why| (ErrorCode::LeaderNotAvailable, format!("cannot tell whether this cluster is empty: {why}"));
         let client = self.shell.own_client().await.map_err(unknown)?;
-        let ends = client.admin().list_offsets(&wanted).await.map_err(|error| unknown(error.to_string()))?;
+        let ends = client.admin().list_offsets(&lookups).await.map_err(|error| unknown(error.to_string()))?;
         Ok(ends.into_iter().filter(|end| end.offset > 0).map(|end| format!("records in {}", end.topic)).collect())
     }
 
@@ -278,10 +295,9 @@ impl Restore {
         let image = self.shell.image();
         let fixed = Arc::clone(self.shell.node.static_config());
         compute(move || {
-            state
-                .topics
-                .iter_mut()
-                .for_each(|topic| topic.beginnings = vec![Beginning::default(); topic.partitions as usize]);
+            for topic in &mut state.topics {
+                topic.beginnings = vec![Beginning::default(); topic.partitions as usize];
+            }
             let steps = Step::after_begin(run, state, |_, _, offset| offset);
             image.rehearse([&first].into_iter().chain(&steps), &fixed)
         })
@@ -305,9 +321,8 @@ impl Restore {
         report.keep("not_applied", "These are not applied", state.omitted_settings.iter().cloned().chain(skipped));
         super::left_out::of_cluster(state, after, report);
 
-        if self.shell.authorizer.decide(after, session, Operation::Alter, ResourceType::Cluster, CLUSTER)
-            != Access::Allowed
-        {
+        let access = self.shell.authorizer.decide(after, session, Operation::Alter, ResourceType::Cluster, CLUSTER);
+        if access != Access::Allowed {
             let principal = &session.principal;
             let message = format!(
                 "The ACLs of the backup take ALTER on the cluster away from {principal}, who then cannot finish a restore that \

@@ -31,7 +31,8 @@ impl Restore {
         self.wait_for_own_folder().await?;
         let image = self.shell.image();
         image.check_histories()?;
-        let topic_id = choose(self.own_topics(), image.cluster_id, name, id, "--delete-backups")?.topic.uuid();
+        let candidate = choose(self.own_topics(), image.cluster_id, name, id, "--delete-backups")?;
+        let topic_id = candidate.topic.uuid();
 
         let mut erasure = Erasure::default();
         for cluster_id in owned_clusters(&self.shell) {
@@ -83,10 +84,14 @@ impl Restore {
             if is_deleted {
                 erasure.keys.push(folder.manifest_key(name));
             }
-            let markers = if is_deleted { &mut erasure.ended } else { &mut erasure.remaining };
             for &(_, holder) in contents.holds.iter().filter(|(held, _)| *held == name) {
-                erasure.holds.extend(is_deleted.then(|| holder.key(folder, name)));
-                markers.insert(Marker { cluster_id: folder.cluster_id, holder, topic_id: folder.topic_id });
+                let marker = Marker { cluster_id: folder.cluster_id, holder, topic_id: folder.topic_id };
+                if is_deleted {
+                    erasure.holds.push(holder.key(folder, name));
+                    erasure.ended.insert(marker);
+                } else {
+                    erasure.remaining.insert(marker);
+                }
             }
         }
         Ok(())

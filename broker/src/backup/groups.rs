@@ -25,10 +25,12 @@ use crate::shell::Shell;
 pub(crate) async fn gather(shell: &Shell, image: &Image) -> Vec<Option<Vec<SavedGroup>>> {
     let partitions = image.topic(OFFSETS_TOPIC).into_iter().flat_map(|topic| &topic.partitions);
     let partitions: Vec<i32> = partitions.map(|partition| partition.index).collect();
-    let ask = |partition| async move {
-        Some(ask(shell, GroupsRequest { partition, ..GroupsRequest::default() }).await?.groups)
-    };
-    stream::iter(partitions).map(ask).buffered(COORDINATOR_REQUESTS).collect().await
+    stream::iter(partitions).map(|partition| groups_of(shell, partition)).buffered(COORDINATOR_REQUESTS).collect().await
+}
+
+async fn groups_of(shell: &Shell, partition: i32) -> Option<Vec<SavedGroup>> {
+    let response = ask(shell, GroupsRequest { partition, ..GroupsRequest::default() }).await?;
+    Some(response.groups)
 }
 
 impl Restore {
@@ -38,8 +40,12 @@ impl Restore {
         if groups.is_empty() {
             return Ok(Vec::new());
         }
-        let request = |(partition, restored)| GroupsRequest { partition, restored, copied: Vec::new() };
-        let requests: Vec<_> = batches(&self.shell, groups).await?.into_iter().map(request).collect();
+
+        let mut requests = Vec::new();
+        for (partition, restored) in batches(&self.shell, groups).await? {
+            requests.push(GroupsRequest { partition, restored, copied: Vec::new() });
+        }
+
         let mut answers =
             stream::iter(requests).map(|request| self.insist(request)).buffer_unordered(COORDINATOR_REQUESTS);
         let mut taken = Vec::new();
@@ -75,8 +81,14 @@ pub(crate) async fn batches(
     for group in groups {
         by_partition.entry(coordinator_partition(topic, &group.id)).or_default().push(group);
     }
-    let of_coordinator = |(partition, groups)| pack(groups).into_iter().map(move |batch| (partition, batch));
-    Ok(by_partition.into_iter().flat_map(of_coordinator).collect())
+
+    let mut batches = Vec::new();
+    for (partition, groups) in by_partition {
+        for batch in pack(groups) {
+            batches.push((partition, batch));
+        }
+    }
+    Ok(batches)
 }
 
 pub(crate) async fn ask(shell: &Shell, request: GroupsRequest) -> Option<GroupsResponse> {
@@ -123,7 +135,9 @@ fn pack(groups: Vec<SavedGroup>) -> Vec<Vec<SavedGroup>> {
             }
         }
     }
-    batches.extend((!batch.is_empty()).then_some(batch));
+    if !batch.is_empty() {
+        batches.push(batch);
+    }
     batches
 }
 

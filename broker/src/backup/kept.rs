@@ -186,7 +186,8 @@ impl Restore {
                 ask_controller(&self.shell, Request::EditBucket(edit)).await?;
             }
         }
-        self.delete_markers(&markers).await.map(|()| report)
+        self.delete_markers(&markers).await?;
+        Ok(report)
     }
 
     /// Ends the pins of a cluster that was restored from this one.

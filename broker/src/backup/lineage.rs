@@ -75,29 +75,33 @@ impl Lineage {
         index: &Index,
     ) -> Result<(), Rejection> {
         let newest = index.states.last().copied().unwrap_or_default();
-        self.sequence =
-            index.states.iter().chain(&index.groups).map(|name| name.sequence).fold(self.sequence, u64::max);
+        for name in index.states.iter().chain(&index.groups) {
+            self.sequence = self.sequence.max(name.sequence);
+        }
+
         let image = shell.image();
         let known = image.bucket.history;
         let has_later_term = newest.term > self.term.0;
         let is_unknown = newest.sequence > known.saved_state || newest.history > known.number;
 
         // A copy has higher terms than its original. If this is the copy, the original goes on writing, and has to win.
-        let is_foreign = has_later_term || is_unknown && !self.has_written;
-        if is_foreign && self.left != Some(newest) {
-            // The confirmation comes after the listing, which therefore has nothing of a successor.
-            self.confirm_leadership(shell).await?;
-            if self.has_written {
-                tracing::warn!(
-                    bucket = bucket.url(),
-                    "a cluster on a copy of these disks has written a backup; replacing it. Stop that cluster, or give it another bucket"
-                );
-                ask_controller(shell, Request::EditBucket(BucketEdit::ShutOut(random()))).await?;
-            }
-            if image.has_histories() {
-                leave(shell, bucket, newest).await?;
-                self.left = Some(newest);
-            }
+        let is_foreign = has_later_term || (is_unknown && !self.has_written);
+        if !is_foreign || self.left == Some(newest) {
+            return Ok(());
+        }
+
+        // The confirmation comes after the listing, which therefore has nothing of a successor.
+        self.confirm_leadership(shell).await?;
+        if self.has_written {
+            tracing::warn!(
+                bucket = bucket.url(),
+                "a cluster on a copy of these disks has written a backup; replacing it. Stop that cluster, or give it another bucket"
+            );
+            ask_controller(shell, Request::EditBucket(BucketEdit::ShutOut(random()))).await?;
+        }
+        if image.has_histories() {
+            leave(shell, bucket, newest).await?;
+            self.left = Some(newest);
         }
         Ok(())
     }
@@ -150,6 +154,8 @@ async fn leave(shell: &Arc<Shell>, bucket: &dyn Bucket, name: BackupName) -> Res
         Err(error) => return Err(bucket_failed(error)),
     };
     let used_ids = left.used_ids();
+
+    // The holds come before the new history (tiering rule 13).
     hold_differences(shell, bucket, name, left).await.map_err(bucket_failed)?;
     ask_controller(shell, Request::EditBucket(BucketEdit::begin_history(name.history.saturating_add(1)))).await?;
     make_step(shell, Step::skip_ids(used_ids, random())).await

@@ -58,25 +58,35 @@ impl Restore {
     pub(super) async fn survey(&self, topics: &[(Source, &SavedTopic)], image: &Image) -> Result<Survey, Rejection> {
         let config = |name| image.topic_config(name, self.shell.config.node_id, self.shell.node.static_config());
         let configs: Vec<TopicConfig> = topics.iter().map(|(_, topic)| config(&topic.name)).collect();
-        let mut wanted = Vec::new();
-        for (place, (_, topic)) in topics.iter().enumerate() {
-            wanted.extend((0..topic.partitions.cast_signed()).map(|partition| (place, partition)));
+        let mut partitions = Vec::new();
+        for (topic_index, (_, topic)) in topics.iter().enumerate() {
+            partitions.extend((0..topic.partitions.cast_signed()).map(|partition| (topic_index, partition)));
         }
 
-        let find = |(place, partition): (usize, i32)| {
-            let (source, topic) = &topics[place];
+        let searches = stream::iter(partitions).map(|(topic_index, partition): (usize, i32)| {
+            let (source, topic) = &topics[topic_index];
             let target = Folder { cluster_id: image.cluster_id, topic_id: topic.uuid(), partition };
-            self.find(source, target, &configs[place])
-        };
-        let found = stream::iter(wanted).map(find).buffered(RESTORE_REQUESTS).try_collect::<Vec<_>>().await;
-        let mut found = found.map_err(bucket_failed)?.into_iter();
-        let of_topic = |topic: &SavedTopic| (topic.uuid(), found.by_ref().take(topic.partitions as usize).collect());
-        Ok(Survey(topics.iter().map(|(_, topic)| *topic).map(of_topic).collect()))
+            self.find(source, target, &configs[topic_index])
+        });
+        let backups: Vec<_> = searches.buffered(RESTORE_REQUESTS).try_collect().await.map_err(bucket_failed)?;
+
+        let mut backups = backups.into_iter();
+        let mut by_topic = BTreeMap::new();
+        for (_, topic) in topics {
+            by_topic.insert(topic.uuid(), backups.by_ref().take(topic.partitions as usize).collect());
+        }
+        Ok(Survey(by_topic))
     }
 
     async fn find(&self, source: &Source, target: Folder, config: &TopicConfig) -> Result<Option<Found>, BucketError> {
+        debug_assert_eq!(target.cluster_id, self.shell.image().cluster_id, "other clusters' folders get only pins");
+
         let Some((folder, mut plan)) = self.plan(source, target.partition).await? else { return Ok(None) };
-        let lacks_pin = !self.is_dry_run && !self.pin(&plan, source, target).await?;
+        let mut lacks_pin = false;
+        if !self.is_dry_run {
+            lacks_pin = !self.pin(&plan, source, target).await?;
+        }
+
         plan.check_objects(&*self.bucket, target).await?;
         let completeness = if plan.is_blank() {
             Completeness::Nothing
@@ -88,9 +98,11 @@ impl Restore {
         if !self.is_dry_run {
             plan.save(&*self.bucket, target).await?;
         }
+
         let now_ms = self.shell.clock().wall.0;
         let age_ms = plan.objects().first().map_or(0, |row| now_ms.saturating_sub(row.age().0));
-        let exceeds = |limit: i64, value: i64| limit >= 0 && value > limit;
+        let is_too_old = config.retention_ms >= 0 && age_ms > config.retention_ms;
+        let is_too_large = config.retention_bytes >= 0 && plan.bytes().cast_signed() > config.retention_bytes;
         Ok(Some(Found {
             beginning: plan.beginning(config.tiering.is_enabled),
             offsets: plan.log_start().0..plan.next_offset().0,
@@ -99,9 +111,7 @@ impl Restore {
             missing: plan.missing(),
             completeness,
             lacks_pin,
-            expires: config.cleanup_policy.contains("delete")
-                && (exceeds(config.retention_ms, age_ms)
-                    || exceeds(config.retention_bytes, plan.bytes().cast_signed())),
+            expires: config.cleanup_policy.contains("delete") && (is_too_old || is_too_large),
         }))
     }
 
@@ -140,81 +150,109 @@ impl Survey {
     /// Returns where the partitions of a topic begin.
     pub(super) fn beginnings(&self, topic_id: Uuid) -> Vec<Beginning> {
         let partitions = self.0.get(&topic_id).into_iter().flatten();
-        partitions.map(|found| found.as_ref().map(|found| found.beginning).unwrap_or_default()).collect()
+        partitions.map(|backup| backup.as_ref().map(|backup| backup.beginning).unwrap_or_default()).collect()
     }
 
     /// Returns the nearest offset that a restored partition has, or its end. A consumer would reset at any other, and might skip.
     pub(super) fn clamp(&self, topic_id: Uuid, partition: i32, offset: i64) -> Option<i64> {
-        let found = self.0.get(&topic_id)?.get(usize::try_from(partition).ok()?)?;
-        Some(found.as_ref().map_or(0, |found| offset.max(found.offsets.start).min(found.offsets.end)))
+        let partitions = self.0.get(&topic_id)?;
+        match partitions.get(usize::try_from(partition).ok()?)? {
+            Some(backup) => Some(offset.max(backup.offsets.start).min(backup.offsets.end)),
+            None => Some(0),
+        }
     }
 
     /// Adds the topics to a report, and what they lack.
     pub(super) fn report(&self, cluster_id: Uuid, topics: &[SavedTopic], report: &mut Report) {
-        let of = |topic: &SavedTopic| self.0[&topic.uuid()].iter().flatten();
-        report.topics.extend(topics.iter().map(|topic| ReportedTopic {
-            cluster_id: cluster_id.as_bytes().to_vec(),
-            id: topic.id.clone(),
-            name: topic.name.clone(),
-            partitions: topic.partitions,
-            bytes: Some(of(topic).map(|found| found.bytes).sum()),
-            saved_at: of(topic).map(|found| found.saved_at).max(),
-            is_deleted: false,
-            earliest: None,
-        }));
+        for topic in topics {
+            report.topics.push(ReportedTopic {
+                cluster_id: cluster_id.as_bytes().to_vec(),
+                id: topic.id.clone(),
+                name: topic.name.clone(),
+                partitions: topic.partitions,
+                bytes: Some(self.backups(topic).map(|backup| backup.bytes).sum()),
+                saved_at: self.backups(topic).map(|backup| backup.saved_at).max(),
+                is_deleted: false,
+                earliest: None,
+            });
+        }
 
-        let completeness = |found: Option<&Found>| found.map_or(Completeness::Nothing, |found| found.completeness);
         let without =
-            topics.iter().filter_map(|topic| self.name(topic, |found| completeness(found) == Completeness::Nothing));
+            self.names(topics, |backup| backup.is_none_or(|backup| backup.completeness == Completeness::Nothing));
         report.keep("no_backup", "These have no backup, and come back empty", without);
+
         let partly =
-            topics.iter().filter_map(|topic| self.name(topic, |found| completeness(found) == Completeness::Part));
+            self.names(topics, |backup| backup.is_some_and(|backup| backup.completeness == Completeness::Part));
         let message =
             "No backup of these had finished. They come back with their tiered records, or as they were last restored";
         report.keep("unfinished_backup", message, partly);
-        let unpinned =
-            topics.iter().filter_map(|topic| self.name(topic, |found| found.is_some_and(|found| found.lacks_pin)));
+
+        let unpinned = self.names(topics, |backup| backup.is_some_and(|backup| backup.lacks_pin));
         let message =
             "The backups of these cannot be pinned, so their own cluster may delete their objects while it runs";
         report.warn_about("not_pinned", message, unpinned);
+
         let missing = topics.iter().flat_map(|topic| self.missing(topic));
         report.keep("missing_objects", "The objects with these offsets are gone from the bucket", missing);
-        let expiring =
-            topics.iter().filter_map(|topic| self.name(topic, |found| found.is_some_and(|found| found.expires)));
+
+        let expiring = self.names(topics, |backup| backup.is_some_and(|backup| backup.expires));
         let message = "Retention deletes the oldest records of these at once. If that is the default of the new nodes, raise it first. \
              Otherwise get those records back with --topic, after this restore and before --take-over";
         report.warn_about("retention", message, expiring);
     }
 
     /// Warns of the partitions whose backups were overdue when the state was saved.
-    pub(super) fn report_old(&self, backup: &StateObject, topics: &[(Source, &SavedTopic)], report: &mut Report) {
-        let overdue: BTreeSet<Uuid> = backup.overdue.iter().filter_map(|id| Uuid::from_slice(id).ok()).collect();
-        let old = topics.iter().filter(|(source, _)| overdue.contains(&source.topic_id)).filter_map(|(_, topic)| {
-            let name = self.name(topic, |found| found.is_some_and(|found| found.saved_at < backup.old_ms()))?;
-            Some(format!(
-                "{name} ({})",
-                time(self.0[&topic.uuid()].iter().flatten().map(|found| found.saved_at).min()?)
-            ))
-        });
+    pub(super) fn report_old(&self, state: &StateObject, topics: &[(Source, &SavedTopic)], report: &mut Report) {
+        let overdue: BTreeSet<Uuid> = state.overdue.iter().filter_map(|id| Uuid::from_slice(id).ok()).collect();
+        let mut old = Vec::new();
+        for (source, topic) in topics {
+            if overdue.contains(&source.topic_id)
+                && let Some(name) =
+                    self.name(topic, |backup| backup.is_some_and(|backup| backup.saved_at < state.old_ms()))
+                && let Some(oldest_ms) = self.backups(topic).map(|backup| backup.saved_at).min()
+            {
+                old.push(format!("{name} ({})", time(oldest_ms)));
+            }
+        }
         report.keep("old_backup", "The backups of these were overdue, and lack the records since that time", old);
+    }
+
+    fn backups(&self, topic: &SavedTopic) -> impl Iterator<Item = &Found> {
+        self.0[&topic.uuid()].iter().flatten()
+    }
+
+    fn names(&self, topics: &[SavedTopic], is_true: fn(Option<&Found>) -> bool) -> Vec<String> {
+        topics.iter().filter_map(|topic| self.name(topic, is_true)).collect()
     }
 
     /// Names the partitions of a topic that something is true of, if there are any.
     fn name(&self, topic: &SavedTopic, is_true: impl Fn(Option<&Found>) -> bool) -> Option<String> {
         let partitions = &self.0[&topic.uuid()];
-        let numbers: Vec<i32> =
-            (0..).zip(partitions).filter(|(_, found)| is_true(found.as_ref())).map(|(at, _)| at).collect();
-        match numbers.len() {
-            0 => None,
-            all if all == partitions.len() => Some(topic.name.clone()),
-            _ => Some(format!("{} [{}]", topic.name, ranges(&numbers))),
+        let mut numbers: Vec<i32> = Vec::new();
+        for (number, backup) in (0..).zip(partitions) {
+            if is_true(backup.as_ref()) {
+                numbers.push(number);
+            }
+        }
+
+        if numbers.is_empty() {
+            None
+        } else if numbers.len() == partitions.len() {
+            Some(topic.name.clone())
+        } else {
+            Some(format!("{} [{}]", topic.name, ranges(&numbers)))
         }
     }
 
-    fn missing<'a>(&'a self, topic: &'a SavedTopic) -> impl Iterator<Item = String> + 'a {
-        self.0[&topic.uuid()].iter().enumerate().flat_map(move |(partition, found)| {
-            let holes = found.iter().flat_map(|found| &found.missing);
-            holes.map(move |hole| format!("{}-{partition}: {} to {}", topic.name, hole.start.0, hole.end.0 - 1))
-        })
+    /// Names the offsets of a topic whose objects are gone.
+    fn missing(&self, topic: &SavedTopic) -> Vec<String> {
+        let mut holes = Vec::new();
+        for (partition, backup) in self.0[&topic.uuid()].iter().enumerate() {
+            let Some(backup) = backup else { continue };
+            for hole in &backup.missing {
+                holes.push(format!("{}-{partition}: {} to {}", topic.name, hole.start.0, hole.end.0 - 1));
+            }
+        }
+        holes
     }
 }

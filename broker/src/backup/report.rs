@@ -64,9 +64,9 @@ impl Report {
         let mut all = subjects.into_iter();
         let mut subjects: Vec<String> =
             all.by_ref().take(RESTORE_SUBJECTS).map(|subject| format!("{subject:.500}")).collect();
-        match all.count() {
-            0 => {}
-            more => subjects.push(format!("and {more} more")),
+        let more = all.count();
+        if more > 0 {
+            subjects.push(format!("and {more} more"));
         }
         if !subjects.is_empty() {
             self.warnings.push(Warning { kind: kind.to_owned(), message: message.to_owned(), subjects });

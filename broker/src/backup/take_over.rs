@@ -47,35 +47,44 @@ impl Restore {
         }
         let message = "The old cluster has backed up records of these that this one lacks. They are kept as a history, which \
                        `highwater restore` lists. To have them in place, restore its newest backup on empty directories instead";
-        report.warn_about(
-            "newer_backup",
-            message,
-            newer.iter().map(|backup| backup.topic.clone()).collect::<BTreeSet<_>>(),
-        );
+        let topics: BTreeSet<String> = newer.iter().map(|backup| backup.topic.clone()).collect();
+        report.warn_about("newer_backup", message, topics);
         if self.is_dry_run {
             return Ok(report);
         }
 
-        // Leaders hold these, too, but this cluster may lack some of the partitions.
-        let holds = newer
-            .into_iter()
-            .map(|backup| Holder::History(backup.name.history).hold(&*self.bucket, backup.folder, backup.name));
-        stream::iter(holds.collect::<Vec<_>>())
-            .buffered(RESTORE_REQUESTS)
-            .try_collect::<()>()
-            .await
-            .map_err(bucket_failed)?;
+        // The holds come before the new history (tiering rule 13).
+        self.hold_all(newer).await.map_err(bucket_failed)?;
         self.pin_for_earlier_successors(&image).await.map_err(bucket_failed)?;
         if image.has_histories() && self.shell.node.bucket_status().ownership != Ownership::Ours {
             self.begin_history(&image).await?;
         }
+
         ask_controller(&self.shell, Request::EditBucket(BucketEdit::TakeOver(random()))).await?;
+        self.wait_for_all_folders().await?;
+
+        // A restored cluster holds its manifests until it has taken over (tiering rule 14).
+        let pins = self.pins_of(image.cluster_id).await?;
+        self.delete_markers(&pins).await?;
+        Ok(report)
+    }
+
+    /// Leaders hold these, too, but this cluster may lack some of the partitions.
+    async fn hold_all(&self, backups: Vec<NewerBackup>) -> Result<(), BucketError> {
+        let mut holds = Vec::new();
+        for NewerBackup { folder, name, .. } in backups {
+            holds.push(Holder::History(name.history).hold(&*self.bucket, folder, name));
+        }
+        stream::iter(holds).buffered(RESTORE_REQUESTS).try_collect().await
+    }
+
+    /// Waits until this node sees that the cluster owns its own folder, and those of its origins.
+    async fn wait_for_all_folders(&self) -> Result<(), Rejection> {
         let deadline = Instant::now() + RESTORE_RETRY_TIME;
         loop {
             let status = self.shell.node.bucket_status();
-            if matches!(status.ownership, Ownership::Ours) && status.foreign_origins.is_empty() {
-                self.delete_markers(&self.pins_of(image.cluster_id).await?).await?;
-                return Ok(report);
+            if status.ownership == Ownership::Ours && status.foreign_origins.is_empty() {
+                return Ok(());
             }
             if Instant::now() >= deadline {
                 let why = status.failure.map(|why| format!(" ({why})")).unwrap_or_default();
@@ -145,7 +154,7 @@ impl Restore {
                 None if image.bucket.beginning(folder.topic_id, folder.partition).is_restored() => false,
                 None => saved.objects().next().is_some(),
             };
-            if has_more || image.has_histories() && self.begins_later(own, &saved).await? {
+            if has_more || (image.has_histories() && self.begins_later(own, &saved).await?) {
                 newer.push(NewerBackup { topic: topic.name.clone(), folder, name });
             }
         }
@@ -177,21 +186,23 @@ impl Restore {
                 continue;
             }
             origins.push(successor.map_or(origin.to_string(), |other| format!("{origin} (now owned by {other})")));
-            let backup = newest_state(&*self.bucket, successor.unwrap_or(origin)).await.map_err(bucket_failed)?;
-            if let Some(backup) = backup.filter(|backup| backup.is_recent(self.shell.clock().wall.0)) {
-                if origin == image.restore.source()
-                    && self.restored_at(&image).await.is_some_and(|at| at < backup.saved_at)
-                {
-                    return Err(invalid(format!(
-                        "cluster {} is running: it has written a backup at {}, after the one that was restored. A take-over would \
-                         end its backups. In a rehearsal, do not take over. Otherwise stop that cluster, and run this again \
-                         once `highwater restore` shows it as stopped",
-                        successor.unwrap_or(origin),
-                        time(backup.saved_at)
-                    )));
-                }
-                running.push(format!("{} (backup of {})", successor.unwrap_or(origin), time(backup.saved_at)));
+
+            let owner = successor.unwrap_or(origin);
+            let Some(backup) = newest_state(&*self.bucket, owner).await.map_err(bucket_failed)? else { continue };
+            if !backup.is_recent(self.shell.clock().wall.0) {
+                continue;
             }
+
+            let saved_at = time(backup.saved_at);
+            if origin == image.restore.source() && self.restored_at(&image).await.is_some_and(|at| at < backup.saved_at)
+            {
+                return Err(invalid(format!(
+                    "cluster {owner} is running: it has written a backup at {saved_at}, after the one that was restored. A take-over would \
+                     end its backups. In a rehearsal, do not take over. Otherwise stop that cluster, and run this again \
+                     once `highwater restore` shows it as stopped"
+                )));
+            }
+            running.push(format!("{owner} (backup of {saved_at})"));
         }
 
         let ownership = self.shell.node.bucket_status().ownership;

@@ -32,11 +32,14 @@ impl Restore {
         let cluster_id = if cluster_id.is_nil() { image.cluster_id } else { cluster_id };
         let mut report = Report::default();
         let state = self.state_for_topic(cluster_id, &mut report).await?;
-        let Candidate { mut topic, deleted_at } =
-            choose(self.candidates(cluster_id, state.as_ref(), name), cluster_id, name, id, "--topic")?;
+        let candidates = self.candidates(cluster_id, state.as_ref(), name);
+        let Candidate { mut topic, deleted_at } = choose(candidates, cluster_id, name, id, "--topic")?;
+
         let origins = state.as_ref().map_or_else(|| image.bucket.origins.clone(), SavedState::origins);
-        let source = Source::of(cluster_id, topic.uuid(), deleted_at.is_some() || self.point.at_ms.is_some(), &origins);
+        let may_be_older = deleted_at.is_some() || self.point.at_ms.is_some();
+        let source = Source::of(cluster_id, topic.uuid(), may_be_older, &origins);
         self.check_history(cluster_id, Some(source.topic_id), &mut report).await?;
+
         let mark = mark_of(source.topic_id, self.point);
         if let Some(report) = restored_before(&image, cluster_id, mark, new_name) {
             return Ok(report);
@@ -47,6 +50,7 @@ impl Restore {
             Some(state) if has_other_registry => self.schema_steps(state, &topic.name, new_name, &mut report).await?,
             _ => Vec::new(),
         };
+
         topic.id = Uuid::from_u64_pair(random(), mark).as_bytes().to_vec();
         new_name.clone_into(&mut topic.name);
         topic.settings.extend(["retention.ms", "retention.bytes"].map(|name| (name.to_owned(), "-1".to_owned())));
@@ -55,11 +59,12 @@ impl Restore {
 
         if !self.is_dry_run {
             self.wait_for_own_folder().await?;
+            if image.bucket.deleted.contains_key(&source.topic_id) {
+                let edit = BucketEdit::Keep(source.topic_id.as_bytes().to_vec());
+                ask_controller(&self.shell, Request::EditBucket(edit)).await?;
+            }
         }
-        if image.bucket.deleted.contains_key(&source.topic_id) && !self.is_dry_run {
-            ask_controller(&self.shell, Request::EditBucket(BucketEdit::Keep(source.topic_id.as_bytes().to_vec())))
-                .await?;
-        }
+
         let surveyed = [(source, &topic)];
         let survey = self.survey(&surveyed, &after).await?;
         if survey.is_empty() {
@@ -170,10 +175,15 @@ impl Restore {
 
 /// Warns of topics that get fewer replicas than they had.
 pub(super) fn report_replicas(topics: &[SavedTopic], after: &Image, report: &mut Report) {
-    let fewer = topics.iter().filter_map(|topic| {
-        let replicas = after.partition(topic.uuid(), 0)?.replicas.len();
-        (replicas < topic.replicas as usize).then(|| format!("{} ({replicas} of {})", topic.name, topic.replicas))
-    });
+    let mut fewer = Vec::new();
+    for topic in topics {
+        let Some(partition) = after.partition(topic.uuid(), 0) else { continue };
+        let replicas = partition.replicas.len();
+        if replicas < topic.replicas as usize {
+            fewer.push(format!("{} ({replicas} of {})", topic.name, topic.replicas));
+        }
+    }
+
     let message = "These get fewer replicas than they had until more nodes join, and reject acks=all if that is below their \
                    min.insync.replicas";
     report.warn_about("replicas", message, fewer);

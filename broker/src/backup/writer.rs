@@ -54,20 +54,31 @@ struct Written<T> {
     object: T,
 }
 
+/// The last backup of a cluster that makes none any more. It is read only once.
+#[derive(Clone, Copy)]
+enum LastBackup {
+    NotRead,
+    /// There is none, or it could not be read.
+    Missing,
+    SavedAt(i64),
+}
+
 /// Runs as long as the node does.
 pub(crate) async fn back_up(shell: Arc<Shell>) {
     let mut writer: Option<Writer> = None;
     let mut pause = BACKUP_CHECK;
-    let mut last_backup = None;
+    let mut last_backup = LastBackup::NotRead;
     loop {
-        sleep(std::mem::replace(&mut pause, BACKUP_CHECK)).await;
+        sleep(pause).await;
+        pause = BACKUP_CHECK;
+
         let Some((term, interval)) = duty(&shell) else {
             let failure = forgotten_backups(&shell, &mut last_backup).await;
             writer = None;
             *shell.backups.status.lock() = BackupStatus { failure, ..BackupStatus::default() };
             continue;
         };
-        last_backup = None;
+        last_backup = LastBackup::NotRead;
         shell.backups.status.lock().led_since.get_or_insert(shell.clock().wall);
         let Some(bucket) = owned_bucket(&shell) else {
             writer = None;
@@ -88,7 +99,7 @@ pub(crate) async fn back_up(shell: Arc<Shell>) {
 }
 
 /// Says so if the cluster has had backups, and `remote.backup.ms` is no longer given. `last` remembers the time of the last one.
-async fn forgotten_backups(shell: &Shell, last: &mut Option<Option<i64>>) -> Option<String> {
+async fn forgotten_backups(shell: &Shell, last: &mut LastBackup) -> Option<String> {
     let node = &shell.node;
     let image = shell.image();
     let is_unset =
@@ -96,14 +107,18 @@ async fn forgotten_backups(shell: &Shell, last: &mut Option<Option<i64>>) -> Opt
     let is_forgotten = is_unset && node.controller().serving().is_some();
     let bucket = if is_forgotten { owned_bucket(shell) } else { None };
     let Some(bucket) = bucket else {
-        *last = None;
+        *last = LastBackup::NotRead;
         return None;
     };
-    if last.is_none() {
-        let state = newest_state(&*bucket, image.cluster_id).await;
-        *last = Some(state.ok().flatten().map(|state| state.saved_at));
+
+    if matches!(last, LastBackup::NotRead) {
+        *last = match newest_state(&*bucket, image.cluster_id).await {
+            Ok(Some(state)) => LastBackup::SavedAt(state.saved_at),
+            Ok(None) | Err(_) => LastBackup::Missing,
+        };
     }
-    last.flatten().map(|saved_at| format!("the last backup is of {}", time(saved_at)))
+    let LastBackup::SavedAt(saved_at) = *last else { return None };
+    Some(format!("the last backup is of {}", time(saved_at)))
 }
 
 /// Returns the bucket, if this cluster owns its folder there. Only then may a node change objects (tiering rule 8).
@@ -179,7 +194,9 @@ impl Writer {
         // Groups come first, so that the state has all their topics, and never ends a restore before they are saved.
         let silent = self.write_groups(shell, bucket, &image, &index).await.map_err(bucket_failed)?;
         self.overdue = overdue_topics(shell, &image, interval).await;
-        let image = Some(shell.image()).filter(|newer| newer.restore == image.restore).unwrap_or(image);
+
+        let newer_image = shell.image();
+        let image = if newer_image.restore == image.restore { newer_image } else { image };
         let key = heartbeat_key(image.cluster_id);
         let name = self.write_state(shell, bucket, image, interval).await?;
         if !name.is_reused() {
@@ -225,11 +242,11 @@ impl Writer {
         let mut object = GroupsObject { coordinators: Vec::new(), run };
         for answer in answers {
             let earlier = Coordinator { is_current: false, ..before.next().unwrap_or_default() };
-            object.coordinators.push(answer.map_or(earlier, |groups| Coordinator {
-                saved_at,
-                groups,
-                is_current: true,
-            }));
+            let coordinator = match answer {
+                Some(groups) => Coordinator { saved_at, groups, is_current: true },
+                None => earlier,
+            };
+            object.coordinators.push(coordinator);
         }
 
         // It is taken, because a write that fails may still arrive.
@@ -261,8 +278,13 @@ impl Writer {
             overdue: self.overdue.clone(),
             delete_delay_ms: shell.node.remote_config().delete_delay_ms.cast_signed(),
         };
-        let mut last = self.state.take().filter(|last| last.is_of_present_history(shell));
-        let unchanged = last.take_if(|last| last.object.has_state_of(&object));
+        let last = self.state.take().filter(|last| last.is_of_present_history(shell));
+        let mut unchanged = None;
+        if let Some(mut last) = last
+            && last.object.has_state_of(&object)
+        {
+            unchanged = Some(last);
+        }
         self.effort = started.elapsed();
 
         let written = match unchanged {
@@ -320,13 +342,18 @@ async fn overdue_topics(shell: &Shell, image: &Image, interval: Duration) -> Vec
     let mut current: BTreeMap<&str, usize> = BTreeMap::new();
     for partition in &partitions {
         let age = partition.backup.and_then(|backup| backup.age);
-        *current.entry(&partition.topic).or_default() +=
-            usize::from(age.is_some_and(|age| millis(age) < overdue_ms(millis(interval))));
+        if age.is_some_and(|age| millis(age) < overdue_ms(millis(interval))) {
+            *current.entry(&partition.topic).or_default() += 1;
+        }
     }
-    let topics = image.topics().filter(|topic| !is_internal(&topic.name));
-    let overdue =
-        topics.filter(|topic| current.get(topic.name.as_str()).is_none_or(|count| *count < topic.partitions.len()));
-    overdue.map(|topic| topic.id.as_bytes().to_vec()).collect()
+
+    let mut overdue = Vec::new();
+    for topic in image.topics().filter(|topic| !is_internal(&topic.name)) {
+        if current.get(topic.name.as_str()).is_none_or(|count| *count < topic.partitions.len()) {
+            overdue.push(topic.id.as_bytes().to_vec());
+        }
+    }
+    overdue
 }
 
 fn millis(duration: Duration) -> i64 {
