@@ -58,22 +58,13 @@ impl Destinations {
                 "they cannot go to {name}, which the group reads or which is internal: choose another topic"
             ));
         }
+
         let (principal, host) =
             settings.owner.clone().unwrap_or((NODE_PRINCIPAL.to_owned(), Ipv4Addr::LOCALHOST.into()));
         let writer = Delegation { principal, address: SocketAddr::new(host, 0) };
         let needs_consent = settings.owner.is_none();
-        let creates =
-            || shell.setting("errors.deadletterqueue.auto.create.topics.enable").trim().eq_ignore_ascii_case("true");
-        if needs_consent && shell.image().topic(name).is_none() && creates() {
-            let created = self
-                .client(&writer)
-                .await?
-                .admin()
-                .create_topic(NewTopic::new(name).config(CONSENT, "true"), false)
-                .await;
-            if let Some(error) = created.err().filter(|error| error.code() != Some(ErrorCode::TopicAlreadyExists)) {
-                return Err(error.to_string());
-            }
+        if needs_consent && shell.image().topic(name).is_none() {
+            self.create_if_allowed(name, &writer).await?;
         }
 
         let image = shell.image();
@@ -96,7 +87,22 @@ impl Destinations {
 
         let partitions = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX).max(1);
         let key = ProducerKey { writer, topic_id: topic.id, partitions };
-        Ok(Destination { topic: name.to_owned(), partitions, producer: self.producer(&key).await?, key })
+        let producer = self.producer(&key).await?;
+        Ok(Destination { topic: name.to_owned(), partitions, producer, key })
+    }
+
+    async fn create_if_allowed(&self, name: &str, writer: &Delegation) -> Result<(), String> {
+        let setting = self.delegate.shell.setting("errors.deadletterqueue.auto.create.topics.enable");
+        if !setting.trim().eq_ignore_ascii_case("true") {
+            return Ok(());
+        }
+
+        let client = self.client(writer).await?;
+        let topic = NewTopic::new(name).config(CONSENT, "true");
+        match client.admin().create_topic(topic, false).await {
+            Err(error) if error.code() != Some(ErrorCode::TopicAlreadyExists) => Err(error.to_string()),
+            _ => Ok(()),
+        }
     }
 
     /// Drops the producer of a destination after a failure.

@@ -39,15 +39,21 @@ pub(crate) async fn run(delegate: Delegate, peers: Option<PeerPort>) {
     let writer = Arc::new(Writer { shell, destinations, writes, busy: Mutex::default() });
     let mut tasks = JoinSet::new();
     loop {
-        let mut announced = writer.shell.node.queues_with_letters();
-        let mut due = tokio::time::timeout(LETTER_IDLE, &mut announced).await;
-        if due.is_err() {
-            writer.destinations.close();
-            due = Ok(announced.await);
-        }
+        let mut announcement = writer.shell.node.queues_with_letters();
+        let announced = match tokio::time::timeout(LETTER_IDLE, &mut announcement).await {
+            Ok(announced) => announced,
+            Err(_) => {
+                writer.destinations.close();
+                announcement.await
+            }
+        };
+
+        // Finished tasks stay in the set until they are joined.
         while tasks.try_join_next().is_some() {}
-        for (id, origin) in due.into_iter().flatten().flatten() {
-            if writer.busy.lock().insert(Arc::clone(&id), true).is_none() {
+
+        for (id, origin) in announced.into_iter().flatten() {
+            let has_task = writer.busy.lock().insert(Arc::clone(&id), true).is_some();
+            if !has_task {
                 tasks.spawn(Arc::clone(&writer).serve(id, origin));
             }
         }
@@ -98,11 +104,8 @@ impl Writer {
             }
             self.shell.queues.unwritten_letters.lock().insert(Arc::clone(&queue.id), (letters.records.len(), reason));
             if drops {
-                queue.finish_letters(
-                    letters.generation,
-                    letters.records.iter().map(|record| record.offset).collect(),
-                    true,
-                );
+                let offsets = letters.records.iter().map(|record| record.offset).collect();
+                queue.finish_letters(letters.generation, offsets, true);
                 failures = 0;
             }
             tokio::time::sleep(LETTER_BACKOFF.pause(failures)).await;
@@ -118,19 +121,22 @@ impl Writer {
         let mut deliveries = Vec::new();
         for (dead, copy) in letters.records.iter().zip(copies) {
             let has_copy = copy.is_some();
-            deliveries.push((
-                dead,
-                has_copy,
-                destination.producer.enqueue(record::build(queue, &destination, letters.term, dead, copy)).await,
-            ));
+            let record = record::build(queue, &destination, letters.term, dead, copy);
+            let delivery = destination.producer.enqueue(record).await;
+            deliveries.push((dead, has_copy, delivery));
         }
+
         let mut written = Vec::new();
         let mut failure = None;
         for (dead, has_copy, delivery) in deliveries {
-            let mut result = async { delivery?.await }.await;
+            let mut result = match delivery {
+                Ok(delivery) => delivery.await,
+                Err(error) => Err(error),
+            };
             if has_copy && result.as_ref().is_err_and(is_too_large) {
                 let dead = DeadRecord { reason: format!("{} (too large to copy)", dead.reason).into(), ..dead.clone() };
-                result = destination.producer.send(record::build(queue, &destination, letters.term, &dead, None)).await;
+                let record = record::build(queue, &destination, letters.term, &dead, None);
+                result = destination.producer.send(record).await;
             }
             match result {
                 Ok(_) => written.push(dead.offset),
@@ -138,9 +144,15 @@ impl Writer {
             }
         }
 
+        // A record is finished only after its dead letter is acknowledged (queue rule 10).
         self.count(&queue.id, written.len());
         queue.finish_letters(letters.generation, written, false);
-        failure.inspect(|_| self.destinations.forget(&destination)).map_or(Ok(()), Err)
+
+        if let Some(why) = failure {
+            self.destinations.forget(&destination);
+            return Err(why);
+        }
+        Ok(())
     }
 
     fn count(&self, id: &QueueId, letters: usize) {

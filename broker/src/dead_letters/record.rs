@@ -33,13 +33,17 @@ pub(super) async fn read_copies(
         let mut read = queue.read(first..=first, 0).await.map_err(|error| error.message)?;
         let batch = Batch::split_off(&mut read).ok();
         let below = batch.as_ref().map_or(first, |batch| batch.header.next_offset().0).max(first + 1);
-        let in_batch: Vec<i64> = offsets.drain(..offsets.partition_point(|offset| *offset < below)).collect();
+        let count = offsets.partition_point(|offset| *offset < below);
+        let in_batch: Vec<i64> = offsets.drain(..count).collect();
 
         let limit = queue.config().max_decompressed_bytes;
-        let found = shell.heavy.run(queue.party, QUEUE_DECODE_BYTES, move || find(batch, &in_batch, limit)).await;
-        let found = found.ok_or("the node failed to decode a batch: see its log")?;
-        bytes += found.iter().flatten().map(size).sum::<usize>();
-        copies.extend(found);
+        let decoded = shell.heavy.run(queue.party, QUEUE_DECODE_BYTES, move || find(batch, &in_batch, limit)).await;
+        let originals = decoded.ok_or("the node failed to decode a batch: see its log")?;
+        // The caller pairs copies with records by their order.
+        debug_assert_eq!(originals.len(), count);
+
+        bytes += originals.iter().flatten().map(size).sum::<usize>();
+        copies.extend(originals);
     }
     Ok(copies)
 }
@@ -55,7 +59,13 @@ pub(super) fn build(
     let mut record = Record::new(&destination.topic).partition(queue.id.partition % destination.partitions);
     let has_copy = copy.is_some();
     if let Some(Original { key, value, headers, .. }) = copy {
-        record = value.into_iter().fold(key.into_iter().fold(record, Record::key), Record::value);
+        if let Some(key) = key {
+            record = record.key(key);
+        }
+        if let Some(value) = value {
+            record = record.value(value);
+        }
+
         // A producer must not be able to say in the node's name where a letter comes from.
         for header in headers.into_iter().filter(|header| !header.key.starts_with(letter::PREFIX.as_bytes())) {
             record = match header.value {
@@ -78,14 +88,16 @@ pub(super) fn build(
 
 /// Returns the record at each of these ascending offsets, if the batch has it and decodes as far.
 fn find(batch: Option<Batch>, offsets: &[i64], limit: usize) -> Vec<Option<Original>> {
-    let mut found = vec![None; offsets.len()];
-    let decoded = batch.and_then(|batch| records(&batch, limit).ok()).map(|all| all.with_header_limit(MAX_HEADERS));
-    for record in decoded.into_iter().flatten().map_while(Result::ok) {
+    let mut originals = vec![None; offsets.len()];
+    let Some(batch) = batch else { return originals };
+    let Ok(decoded) = records(&batch, limit) else { return originals };
+
+    for record in decoded.with_header_limit(MAX_HEADERS).map_while(Result::ok) {
         if let Ok(position) = offsets.binary_search(&record.offset) {
-            found[position] = Some(detached(record));
+            originals[position] = Some(detached(record));
         }
     }
-    found
+    originals
 }
 
 /// Copies the parts of a record, each of which would keep the whole decompressed batch in memory.
