@@ -67,6 +67,13 @@ struct PartitionLag {
     lag: Option<Lag>,
 }
 
+/// The sums of a group's partitions in one topic.
+struct TopicLag {
+    committed: i64,
+    /// Unknown if the lag of any partition is.
+    records: Option<i64>,
+}
+
 impl PartitionLag {
     /// Returns the age of the oldest uncommitted record. Unknown if the record has no timestamp.
     fn seconds(&self, now: i64) -> Option<f64> {
@@ -89,8 +96,9 @@ pub(crate) fn write(page: &mut Page, shell: &Shell, groups: &GroupLags) {
             group.members,
         );
     }
-    let mut behind = Vec::new();
-    let mut sums = BTreeMap::new();
+
+    let mut partitions = Vec::new();
+    let mut topics = BTreeMap::new();
     for group in reports {
         let offsets = group.offsets.iter().map(offset_position).map(|at| (at, groups.lags.of(shell, &image, at)));
         // The start of a queue counts as its committed offset.
@@ -99,42 +107,59 @@ pub(crate) fn write(page: &mut Page, shell: &Shell, groups: &GroupLags) {
         });
         for ((topic, partition, committed, _), lag) in offsets.chain(queues) {
             let labels = format!("consumergroup=\"{}\",topic=\"{}\"", escape_label(&group.id), escape_label(topic));
-            let sum: &mut (i64, Option<i64>) = sums.entry(labels.clone()).or_insert((0, Some(0)));
-            sum.0 = sum.0.saturating_add(committed);
-            sum.1 = sum.1.zip(lag).map(|(sum, lag)| sum + lag.records);
-            behind.push(PartitionLag { labels: format!("{labels},partition=\"{partition}\""), committed, lag });
+            let sum = topics.entry(labels.clone()).or_insert(TopicLag { committed: 0, records: Some(0) });
+            sum.committed = sum.committed.saturating_add(committed);
+            sum.records = sum.records.zip(lag).map(|(sum, lag)| sum + lag.records);
+            partitions.push(PartitionLag { labels: format!("{labels},partition=\"{partition}\""), committed, lag });
         }
     }
-    let mut each = |name: &str, help: &str, value: &dyn Fn(&PartitionLag) -> Option<String>| {
-        page.family(name, "gauge", help);
-        for lag in &behind {
-            value(lag).into_iter().for_each(|value| page.sample(name, &lag.labels, value));
+
+    write_partitions(page, &partitions, now);
+    write_topics(page, &topics);
+}
+
+fn write_partitions(page: &mut Page, partitions: &[PartitionLag], now: i64) {
+    let name = "kafka_consumergroup_current_offset";
+    page.family(name, "gauge", "Offset that the group has committed.");
+    for partition in partitions {
+        page.sample(name, &partition.labels, partition.committed);
+    }
+
+    let name = "kafka_consumergroup_lag";
+    page.family(name, "gauge", "Records after the committed offset, without markers and aborted ones.");
+    for partition in partitions {
+        if let Some(lag) = partition.lag {
+            page.sample(name, &partition.labels, lag.records);
         }
-    };
-    each("kafka_consumergroup_current_offset", "Offset that the group has committed.", &|partition| {
-        Some(partition.committed.to_string())
-    });
-    each(
-        "kafka_consumergroup_lag",
-        "Records after the committed offset, without markers and aborted ones.",
-        &|partition| Some(partition.lag?.records.to_string()),
-    );
-    each(
-        "highwater_consumergroup_lag_seconds",
-        "Age of the oldest record that the group has not committed. 0 if there is none; missing if the record has no timestamp.",
-        &|partition| Some(format!("{:.3}", partition.seconds(now)?)),
-    );
+    }
+
+    let name = "highwater_consumergroup_lag_seconds";
     page.family(
-        "kafka_consumergroup_current_offset_sum",
+        name,
         "gauge",
-        "Sum of the committed offsets of a topic's partitions.",
+        "Age of the oldest record that the group has not committed. 0 if there is none; missing if the record has no timestamp.",
     );
-    for (labels, (committed, _)) in &sums {
-        page.sample("kafka_consumergroup_current_offset_sum", labels, committed);
+    for partition in partitions {
+        if let Some(seconds) = partition.seconds(now) {
+            page.sample(name, &partition.labels, format!("{seconds:.3}"));
+        }
     }
-    page.family("kafka_consumergroup_lag_sum", "gauge", "Sum of the lag in a topic's partitions.");
-    for (labels, (_, records)) in &sums {
-        records.iter().for_each(|records| page.sample("kafka_consumergroup_lag_sum", labels, records));
+}
+
+/// Takes the sums by their labels.
+fn write_topics(page: &mut Page, topics: &BTreeMap<String, TopicLag>) {
+    let name = "kafka_consumergroup_current_offset_sum";
+    page.family(name, "gauge", "Sum of the committed offsets of a topic's partitions.");
+    for (labels, topic) in topics {
+        page.sample(name, labels, topic.committed);
+    }
+
+    let name = "kafka_consumergroup_lag_sum";
+    page.family(name, "gauge", "Sum of the lag in a topic's partitions.");
+    for (labels, topic) in topics {
+        if let Some(records) = topic.records {
+            page.sample(name, labels, records);
+        }
     }
 }
 
