@@ -70,19 +70,15 @@ impl<'a> Candidate<'a> {
         }
 
         // An imported subject may have names or defaults that are no longer allowed. Its producers have to go on.
-        let is_irregular = |latest: &Version| {
-            let Definition { format, text, references, .. } = latest.definition.as_ref();
-            let sources = sources::collect(registry, references).unwrap_or_default();
-            format == submission.format.name() && Schema::parse(submission.format, text, &sources, Checks::All).is_err()
+        let error = match Self::parse_with(reader, submission, references.clone(), Checks::All) {
+            Ok(candidate) => return Ok(candidate),
+            Err(error) => error,
         };
-        Self::parse_with(reader, submission, references.clone(), Checks::All).or_else(|error| {
-            let latest = registry.live_versions(&submission.subject).next_back();
-            if latest.is_some_and(is_irregular) {
-                Self::parse_with(reader, submission, references, Checks::Syntax)
-            } else {
-                Err(error)
-            }
-        })
+        let latest = registry.live_versions(&submission.subject).next_back();
+        if latest.is_some_and(|latest| is_irregular(registry, latest, submission.format)) {
+            return Self::parse_with(reader, submission, references, Checks::Syntax);
+        }
+        Err(error)
     }
 
     /// Finds the version that a submission means, also if it breaks a rule for new schemas or leaves out its references.
@@ -104,9 +100,10 @@ impl<'a> Candidate<'a> {
                 continue;
             }
             tried.push(references);
-            let candidate = Self::parse_with(reader, submission, references.to_vec(), Checks::Syntax);
-            if let Some(found) = candidate.ok().and_then(|candidate| candidate.find(reader, or_deleted)) {
-                return Ok(Some(found));
+            if let Ok(candidate) = Self::parse_with(reader, submission, references.to_vec(), Checks::Syntax)
+                && let Some(version) = candidate.find(reader, or_deleted)
+            {
+                return Ok(Some(version));
             }
         }
         Err(error)
@@ -119,19 +116,33 @@ impl<'a> Candidate<'a> {
         if *format == Format::Protobuf && id.is_none() {
             // Clients print a file again with its fields in another order. Only `map<…>` leaves open where its entry stands.
             forms.push(NORMALIZED);
-            forms.extend((!self.submission.is_descriptor() && !text.contains("map_entry")).then_some(THIRD));
+            if !self.submission.is_descriptor() && !text.contains("map_entry") {
+                forms.push(THIRD);
+            }
         }
 
-        let versions = reader.image.registry.versions(subject).rev();
-        let versions: Vec<_> =
-            versions.filter(|version| number.is_none_or(|number| number == version.number)).collect();
-        let among = |is_deleted: bool| {
-            let fits = |version: &Version, form| {
-                version.is_deleted == is_deleted && self.matches_in(&version.definition, form)
-            };
-            forms.iter().find_map(|form| versions.iter().copied().find(|version| fits(version, *form)))
-        };
-        among(false).or_else(|| or_deleted.then(|| among(true))?).cloned()
+        let mut versions: Vec<&Version> = reader.image.registry.versions(subject).rev().collect();
+        if let Some(number) = number {
+            versions.retain(|version| version.number == *number);
+        }
+
+        let (deleted, live): (Vec<_>, Vec<_>) = versions.into_iter().partition(|version| version.is_deleted);
+        match self.first_match(&live, &forms) {
+            None if or_deleted => self.first_match(&deleted, &forms),
+            version => version,
+        }
+    }
+
+    /// A match in an earlier form counts before one with an earlier version.
+    fn first_match(&self, versions: &[&Version], forms: &[usize]) -> Option<Version> {
+        for &form in forms {
+            for &version in versions {
+                if self.matches_in(&version.definition, form) {
+                    return Some(version.clone());
+                }
+            }
+        }
+        None
     }
 
     /// Whether a stored schema is this one. What the submission leaves out may be there.
@@ -217,11 +228,11 @@ impl<'a> Candidate<'a> {
             _ => None,
         };
         // Clients look up the text that they have got, without `normalize`. So it has to be in the stored form, too.
-        let printed = match normalize && stored != normalized {
-            true => Schema::parse(submission.format, &normalized, &sources, Checks::Syntax)
-                .and_then(|schema| schema.print(Form::Stored))
-                .map_err(invalid_schema)?,
-            false => stored,
+        let printed = if normalize && stored != normalized {
+            let reparsed = Schema::parse(submission.format, &normalized, &sources, Checks::Syntax);
+            reparsed.and_then(|schema| schema.print(Form::Stored)).map_err(invalid_schema)?
+        } else {
+            stored
         };
         if printed.len() > SCHEMA_BYTES {
             let message = format!("the printed schema has {} bytes, and the limit is {SCHEMA_BYTES}", printed.len());
@@ -233,6 +244,13 @@ impl<'a> Candidate<'a> {
         let references = if normalize { sorted(references) } else { references };
         Ok(Self { submission, schema, references, normalize, printed, digests })
     }
+}
+
+/// Whether a stored version has this format, and breaks a rule for new schemas.
+fn is_irregular(registry: &Registry, version: &Version, format: Format) -> bool {
+    let definition = &version.definition;
+    let sources = sources::collect(registry, &definition.references).unwrap_or_default();
+    definition.format == format.name() && Schema::parse(format, &definition.text, &sources, Checks::All).is_err()
 }
 
 /// Only an old schema may reference a soft-deleted version.
@@ -249,12 +267,12 @@ fn resolve(
 ) -> Result<Reference, RegistryError> {
     let Reference { name, target } = reference;
     let number = Some(target.number).filter(|number| *number > 0);
-    let found = reader.image.registry.find(&target.subject, number, number.is_some() && is_old);
-    let target = target.subject.version(found.as_ref().map_or(target.number, |version| version.number));
+    let stored = reader.image.registry.find(&target.subject, number, number.is_some() && is_old);
+    let target = target.subject.version(stored.as_ref().map_or(target.number, |version| version.number));
     // Otherwise a user could read any schema by referencing it.
     reader.require_version(&target)?;
 
-    let version = found.map_err(|error| invalid_schema(format!("the reference {name:?}: {error}")))?;
+    let version = stored.map_err(|error| invalid_schema(format!("the reference {name:?}: {error}")))?;
     if version.definition.format != submission.format.name() {
         let theirs = &version.definition.format;
         let ours = submission.format;

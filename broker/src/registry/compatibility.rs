@@ -67,8 +67,14 @@ fn compare(
     let config = registry.config(subject);
     let level = config.compatibility();
     let policy = if config.is_lenient() { Policy::Lenient } else { Policy::Strict };
-    let roles = [(level.is_backward(), Role::Reader), (level.is_forward(), Role::Writer)];
-    let roles: Vec<Role> = roles.into_iter().filter_map(|(counts, role)| counts.then_some(role)).collect();
+    let mut roles = Vec::new();
+    if level.is_backward() {
+        roles.push(Role::Reader);
+    }
+    if level.is_forward() {
+        roles.push(Role::Writer);
+    }
+
     let newest_first = registry.live_versions(subject).rev();
     let versions: Vec<&Version> = match scope {
         Scope::Version(Some(number)) => vec![registry.find(subject, Some(number), false)?],
@@ -106,9 +112,8 @@ fn compare(
             }
         }
         if findings.warnings.is_empty() {
-            findings
-                .warnings
-                .extend(new.schema.warnings(&old, &mut steps).map_err(invalid_schema)?.into_iter().map(sentence));
+            let warnings = new.schema.warnings(&old, &mut steps).map_err(invalid_schema)?;
+            findings.warnings.extend(warnings.into_iter().map(sentence));
         }
         if findings.problems.len() >= PROBLEMS {
             findings.problems.truncate(PROBLEMS);

@@ -48,7 +48,8 @@ pub(crate) fn validate(
     (header, batch): (&BatchHeader, &[u8]),
     limit: usize,
 ) -> Result<(), Failure> {
-    let (payload, inflated);
+    let payload;
+    let inflated;
     let records = match (header.compression()?, batch.get(HEADER_BYTES..).unwrap_or_default()) {
         (Compression::None, plain) => plain,
         (codec, packed) => {
@@ -106,14 +107,19 @@ impl Check<'_> {
     fn batch(&mut self, records: &[u8], count: i32) -> Result<(), Failure> {
         let mut waiting = Vec::new();
         visit_records(records, count, |position, record| {
-            let last = self.passed.as_ref().filter(|passed| passed.schema.is_some()).map(|passed| passed.id);
-            let Some(id) = last.and_then(|last| self.id(&record).filter(|id| *id != last)) else {
+            let Some(id) = self.other_schema(&record) else {
                 return self.record_at(position, &record);
             };
             waiting.push((id, position, record));
             if waiting.len() < SORTED_RECORDS { Ok(()) } else { self.by_schema(&mut waiting) }
         })?;
         self.by_schema(&mut waiting)
+    }
+
+    /// Returns the id of a record's schema, if another schema is parsed at the moment.
+    fn other_schema(&self, record: &BorrowedRecord<'_>) -> Option<SchemaId> {
+        let Some(Passed { id: parsed_id, schema: Some(_), .. }) = &self.passed else { return None };
+        self.id(record).filter(|id| id != parsed_id)
     }
 
     fn by_schema(&mut self, waiting: &mut Vec<(SchemaId, i32, BorrowedRecord<'_>)>) -> Result<(), Failure> {
@@ -187,14 +193,13 @@ impl Check<'_> {
                 self.registry.ids_of(guid).filter(|(context, _)| *context == self.context).map(|(_, id)| id).collect()
             }
         };
-        let stored =
-            numbers.first().and_then(|number| self.registry.schema(self.context, *number)).ok_or_else(|| {
-                missing(format!(
-                    "there is no schema with {id}. It was removed, or the producer's schema.registry.url is no node of this cluster"
-                ))
-            })?;
+        let Some(stored) = numbers.first().and_then(|number| self.registry.schema(self.context, *number)) else {
+            return Err(missing(format!(
+                "there is no schema with {id}. It was removed, or the producer's schema.registry.url is no node of this cluster"
+            )));
+        };
 
-        let schema = self.rule.needs_parsing().then(|| self.parse(&stored.definition)).transpose()?;
+        let schema = if self.rule.needs_parsing() { Some(self.parse(&stored.definition)?) } else { None };
         let name = self.type_name(schema.as_deref(), payload)?;
         let subject = match (&name, self.rule.strategy) {
             (None, _) => format!("{}-{}", self.topic, self.part.name()),
@@ -217,7 +222,12 @@ impl Check<'_> {
             return Ok(None);
         }
         let Some(schema) = schema else { return Ok(None) };
-        let nameless = || format!("{}.subject.name.strategy needs a schema with a name or title", self.part.name());
-        schema.record_name(payload)?.map(Some).ok_or_else(|| RecordError(nameless()))
+        match schema.record_name(payload)? {
+            Some(name) => Ok(Some(name)),
+            None => Err(RecordError(format!(
+                "{}.subject.name.strategy needs a schema with a name or title",
+                self.part.name()
+            ))),
+        }
     }
 }

@@ -122,9 +122,11 @@ impl Writer {
         let deadline = Instant::now() + CONTROLLER_WAIT;
         let busy = || RegistryError::new(Code::TimedOut, format!("others keep changing {subject}: try again"));
         self.reader.catch_up().await;
-        let _turn = match self.reader.is_current {
-            true => Some(timeout_at(deadline, shell.schemas.turn(subject).lock_owned()).await.map_err(|_| busy())?),
-            false => None,
+        let _turn = if self.reader.is_current {
+            let turn = timeout_at(deadline, shell.schemas.turn(subject).lock_owned()).await;
+            Some(turn.map_err(|_| busy())?)
+        } else {
+            None
         };
 
         loop {
@@ -140,7 +142,8 @@ impl Writer {
 
             // A task of its own, so that the change is audited even if the caller does not wait.
             let sent = tokio::spawn(send(self.reader.clone(), edit, detail)).await;
-            if sent.unwrap_or_else(|_| Err(no_controller()))? {
+            let is_stored = sent.map_err(|_| no_controller())??;
+            if is_stored {
                 self.reader.image = shell.image();
                 if let Some(answer) = answer(&self.reader.image.registry) {
                     return Ok(answer);
