@@ -43,9 +43,12 @@ impl Filter {
         let mut unmatched = Vec::new();
         for (set, sign) in [(&self.included, ""), (&self.excluded, "!")] {
             let matched: BTreeSet<usize> = names.iter().flat_map(|name| set.matches(name.as_bytes())).collect();
-            let others = set.patterns().iter().enumerate().filter(|(place, _)| !matched.contains(place));
-            unmatched
-                .extend(others.map(|(_, whole)| format!("{sign}{}", &whole[OPEN.len()..whole.len() - CLOSE.len()])));
+            for (index, whole) in set.patterns().iter().enumerate() {
+                if !matched.contains(&index) {
+                    let pattern = &whole[OPEN.len()..whole.len() - CLOSE.len()];
+                    unmatched.push(format!("{sign}{pattern}"));
+                }
+            }
         }
         unmatched
     }

@@ -74,26 +74,14 @@ pub(crate) struct MirrorSettings {
 
 impl MirrorSettings {
     pub(super) fn parse(given: &Settings) -> Result<Self, String> {
-        let value = |name: &str| given.get(name).map(String::as_str).or_else(|| default_of(name));
-        let wrong = |name: &str, form: &str| format!("{name}={:.100}: write {form}", value(name).unwrap_or_default());
-        let filter =
-            |name: &str| Filter::parse(value(name).unwrap_or_default()).map_err(|why| format!("{name}: {why}"));
-        let switch = |name: &str| {
-            let parsed = value(name).and_then(|text| text.to_ascii_lowercase().parse::<bool>().ok());
-            parsed.ok_or_else(|| wrong(name, "true or false"))
-        };
-        let number = |name: &str, least: i64, form: &str| {
-            let parse = |text: &str| text.parse::<i64>().ok().filter(|number| *number >= least);
-            value(name).map(|text| parse(text).ok_or_else(|| wrong(name, form))).transpose()
-        };
         Ok(Self {
-            topics: filter("topics")?,
-            groups: filter("groups")?,
-            from_ms: number("from", 0, "a time in ms since 1970")?,
-            rate: number("rate", 1024, "bytes per second, at least 1024")?,
-            is_tiered: switch("tier")?,
-            copies_acls: switch("acls")?,
-            copies_quotas: switch("quotas")?,
+            topics: parse_filter(given, "topics")?,
+            groups: parse_filter(given, "groups")?,
+            from_ms: parse_number(given, "from", 0, "a time in ms since 1970")?,
+            rate: parse_number(given, "rate", 1024, "bytes per second, at least 1024")?,
+            is_tiered: parse_switch(given, "tier")?,
+            copies_acls: parse_switch(given, "acls")?,
+            copies_quotas: parse_switch(given, "quotas")?,
         })
     }
 
@@ -111,8 +99,34 @@ impl MirrorSettings {
     }
 }
 
-fn default_of(name: &str) -> Option<&'static str> {
-    OWN.iter().find(|(own, _)| *own == name)?.1
+fn parse_filter(given: &Settings, name: &str) -> Result<Filter, String> {
+    let text = value_in_force(given, name).unwrap_or_default();
+    Filter::parse(text).map_err(|why| format!("{name}: {why}"))
+}
+
+fn parse_number(given: &Settings, name: &str, least: i64, form: &str) -> Result<Option<i64>, String> {
+    let Some(text) = value_in_force(given, name) else { return Ok(None) };
+    match text.parse() {
+        Ok(number) if number >= least => Ok(Some(number)),
+        _ => Err(wrong_form(name, text, form)),
+    }
+}
+
+fn parse_switch(given: &Settings, name: &str) -> Result<bool, String> {
+    let text = value_in_force(given, name).unwrap_or_default();
+    text.to_ascii_lowercase().parse().map_err(|_| wrong_form(name, text, "true or false"))
+}
+
+fn wrong_form(name: &str, text: &str, form: &str) -> String {
+    format!("{name}={text:.100}: write {form}")
+}
+
+fn value_in_force<'a>(given: &'a Settings, name: &str) -> Option<&'a str> {
+    if let Some(value) = given.get(name) {
+        return Some(value);
+    }
+    let (_, default) = OWN.iter().find(|(own, _)| *own == name)?;
+    *default
 }
 
 /// Returns the properties for [`SOURCE`] or [`REGISTRY`], without their prefix.
@@ -137,8 +151,14 @@ pub(crate) fn change(mirror: &mut Mirror, changes: &[AlteredMirrorSetting]) -> R
         }
         named.push(name);
 
-        let old = mirror.settings.remove(name).or(mirror.secrets.remove(name));
-        let new = value.as_deref().map(|value| store(mirror, name, value)).transpose()?;
+        let old_setting = mirror.settings.remove(name);
+        let old_secret = mirror.secrets.remove(name);
+        let old = old_setting.or(old_secret);
+        let new = match value {
+            Some(value) => Some(store(mirror, name, value)?),
+            None => None,
+        };
+
         // A request must not show whether it has guessed a secret.
         if new != old.as_deref() || mirror.secrets.contains_key(name) {
             changed.push(name.to_owned());
@@ -146,17 +166,20 @@ pub(crate) fn change(mirror: &mut Mirror, changes: &[AlteredMirrorSetting]) -> R
     }
 
     // Otherwise a client could have the nodes send a secret, which it may not read, to a host of its own.
-    let is_affected = |secret: &str| changed.iter().any(|name| side_of(name) == side_of(secret) && !is_secret(name));
-    match mirror.secrets.keys().find(|secret| is_affected(secret) && !named.contains(&secret.as_str())) {
-        Some(secret) => Err(format!("a change of the way to the {} needs {secret} again: add it", side_of(secret))),
-        None => Ok(changed),
+    for secret in mirror.secrets.keys() {
+        let side = side_of(secret);
+        let is_affected = changed.iter().any(|name| side_of(name) == side && !is_secret(name));
+        if is_affected && !named.contains(&secret.as_str()) {
+            return Err(format!("a change of the way to the {side} needs {secret} again: add it"));
+        }
     }
+    Ok(changed)
 }
 
 /// Stores a value, and returns it as it was stored.
 fn store<'a>(mirror: &mut Mirror, name: &str, value: &'a str) -> Result<&'a str, String> {
     // The file of a certificate may have its key, too.
-    if is_secret(name) || value.contains("PRIVATE KEY") && name.ends_with(".pem") {
+    if is_secret(name) || (value.contains("PRIVATE KEY") && name.ends_with(".pem")) {
         mirror.secrets.insert(name.to_owned(), value.to_owned());
         return Ok(value);
     }
@@ -183,9 +206,10 @@ fn known_name(given: &str) -> Option<&'static str> {
 fn unknown(name: &str) -> String {
     let is_in_name = |letter: char| letter.is_ascii_alphanumeric() || "._-".contains(letter);
     let shown = name.trim().split(|letter| !is_in_name(letter)).next().unwrap_or_default();
-    let advice = match shown.ends_with(".location") {
-        true => "nodes read no files for a client, so give the text as ssl.ca.pem, ssl.certificate.pem or ssl.key.pem",
-        false => "see `highwater mirror create --help`",
+    let advice = if shown.ends_with(".location") {
+        "nodes read no files for a client, so give the text as ssl.ca.pem, ssl.certificate.pem or ssl.key.pem"
+    } else {
+        "see `highwater mirror create --help`"
     };
     format!("a mirror has no setting {shown:.100}: {advice}")
 }
