@@ -81,22 +81,23 @@ impl Deliveries {
     }
 
     pub(crate) fn write_metrics(&self, page: &mut Page) {
-        let labelled = |delivery: &Arc<TopicDelivery>| {
-            (format!("subscription=\"{}\",topic=\"{}\"", delivery.subscription, delivery.topic), Arc::clone(delivery))
-        };
-        let all: Vec<(String, Arc<TopicDelivery>)> = self.0.lock().values().map(labelled).collect();
-        let mut counters = |name, help, outcomes: [&str; 4], of: fn(&TopicDelivery) -> &[AtomicU64; 4]| {
-            page.family(name, "counter", help);
-            for (labels, delivery) in &all {
-                for (outcome, count) in outcomes.iter().zip(of(delivery)) {
-                    page.sample(name, &format!("{labels},outcome=\"{outcome}\""), count.load(Ordering::Relaxed));
-                }
-            }
-        };
-        let help = "Requests to the endpoint of a subscription.";
-        counters("highwater_subscription_deliveries_total", help, REQUEST_OUTCOMES, |delivery| &delivery.requests);
-        let help = "Records that a subscription has finished, or will try again.";
-        counters("highwater_subscription_records_total", help, RECORD_OUTCOMES, |delivery| &delivery.records);
+        let mut all = Vec::new();
+        for delivery in self.0.lock().values() {
+            let labels = format!("subscription=\"{}\",topic=\"{}\"", delivery.subscription, delivery.topic);
+            all.push((labels, Arc::clone(delivery)));
+        }
+
+        let name = "highwater_subscription_deliveries_total";
+        page.family(name, "counter", "Requests to the endpoint of a subscription.");
+        for (labels, delivery) in &all {
+            write_outcomes(page, name, labels, &REQUEST_OUTCOMES, &delivery.requests);
+        }
+
+        let name = "highwater_subscription_records_total";
+        page.family(name, "counter", "Records that a subscription has finished, or will try again.");
+        for (labels, delivery) in &all {
+            write_outcomes(page, name, labels, &RECORD_OUTCOMES, &delivery.records);
+        }
 
         let name = "highwater_subscription_delivery_seconds";
         page.family(name, "histogram", "Time from a request of a subscription to its answer or failure.");
@@ -170,6 +171,12 @@ impl TopicDelivery {
 
     fn halted(&self) -> usize {
         self.partitions.lock().values().filter(|status| is_halted(status.state)).count()
+    }
+}
+
+fn write_outcomes(page: &mut Page, name: &str, labels: &str, outcomes: &[&str], counts: &[AtomicU64]) {
+    for (outcome, count) in outcomes.iter().zip(counts) {
+        page.sample(name, &format!("{labels},outcome=\"{outcome}\""), count.load(Ordering::Relaxed));
     }
 }
 

@@ -181,12 +181,16 @@ fn retry_after_ms(headers: &HeaderMap, now_ms: i64) -> Option<i64> {
     match text.parse::<f64>() {
         // The conversion keeps to the limits of the type.
         Ok(seconds) => Some((seconds * 1000.0) as i64),
-        Err(_) => {
-            let old = |format: &&str| jiff::Timestamp::strptime(format, format!("{text} +0000")).ok();
-            let time = jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(text).ok();
-            Some(time.or_else(|| OLD_DATES.iter().find_map(old))?.as_millisecond() - now_ms)
-        }
+        Err(_) => Some(parse_date(text)?.as_millisecond() - now_ms),
     }
+}
+
+fn parse_date(text: &str) -> Option<jiff::Timestamp> {
+    if let Ok(time) = jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(text) {
+        return Some(time);
+    }
+    let with_offset = format!("{text} +0000");
+    OLD_DATES.iter().find_map(|format| jiff::Timestamp::strptime(format, &with_offset).ok())
 }
 
 #[cfg(test)]

@@ -61,9 +61,10 @@ impl Pacing {
     /// Notes that the endpoint has judged all records of a request as bad, and doubts it after `limit` such requests.
     /// `succeeded_at` is the time of the last success in any partition.
     pub(super) fn note_judged(&mut self, limit: u32, succeeded_at: i64, now: i64) {
-        if succeeded_at > std::mem::replace(&mut self.judged_at, now) {
+        if succeeded_at > self.judged_at {
             self.note_success();
         }
+        self.judged_at = now;
         self.failures = 0;
         self.outages = 0;
         self.judged = self.judged.saturating_add(1);

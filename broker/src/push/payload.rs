@@ -56,13 +56,11 @@ impl Payload {
 
     /// Returns at least what it adds to a request.
     pub(super) fn bytes(&self) -> usize {
-        self.body.len()
-            + RECORD_OVERHEAD
-            + self
-                .headers
-                .iter()
-                .map(|(name, value)| RECORD_OVERHEAD + name.as_str().len() + value.len())
-                .sum::<usize>()
+        let mut bytes = self.body.len() + RECORD_OVERHEAD;
+        for (name, value) in &self.headers {
+            bytes += RECORD_OVERHEAD + name.as_str().len() + value.len();
+        }
+        bytes
     }
 }
 
@@ -77,9 +75,13 @@ impl Message<'_> {
         };
         let id = self.id(plan);
         let timestamp = (now_ms / 1000).to_string();
-        let replaced = plan.replaced_key.iter().filter(|(_, until_ms)| now_ms < *until_ms).map(|(key, _)| key);
-        let keys = [&plan.settings.key].into_iter().chain(replaced);
-        let signatures: Vec<String> = keys.map(|key| signature(key, &id, &timestamp, &body)).collect();
+
+        let mut signatures = vec![signature(&plan.settings.key, &id, &timestamp, &body)];
+        if let Some((replaced_key, until_ms)) = &plan.replaced_key
+            && now_ms < *until_ms
+        {
+            signatures.push(signature(replaced_key, &id, &timestamp, &body));
+        }
 
         let mut request = Request::new(body);
         *request.method_mut() = Method::POST;
@@ -94,17 +96,20 @@ impl Message<'_> {
         request
     }
 
+    /// Each record was serialized when it was read, and may be sent several times. Only its id and its attempt are
+    /// written here, in front of its other fields.
     fn json(&mut self, subscription: &str) -> Bytes {
         let mut body = Vec::with_capacity(BODY_OVERHEAD + self.payloads.iter().map(Payload::bytes).sum::<usize>());
         // The name of a subscription has nothing that JSON escapes.
         body.extend_from_slice(format!("{{\"subscription\":\"{subscription}\",\"records\":[").as_bytes());
-        for (offset, payload) in self.offsets.iter().zip(self.payloads.drain(..)) {
+        for (index, (offset, payload)) in self.offsets.iter().zip(self.payloads.drain(..)).enumerate() {
+            if index > 0 {
+                body.push(b',');
+            }
             let start = format!("{{\"id\":\"{}\",\"attempt\":{},", record_id(self.partition, *offset), self.attempt);
             body.extend_from_slice(start.as_bytes());
             body.extend_from_slice(payload.body.strip_prefix(b"{").expect("a record is an object"));
-            body.push(b',');
         }
-        body.pop();
         body.extend_from_slice(b"]}");
         body.into()
     }

@@ -119,14 +119,19 @@ pub(super) fn obstacle(shell: &Shell, image: &Image, subscription: &Subscription
 
     let owner = owner_of(subscription);
     let requester = Requester { session: &owner, client_id: CLIENT_ID, key: ApiKey::ShareFetch };
-    let reads =
-        [Resource::Group(&subscription.name), Resource::Topic(topic)].map(|resource| (Operation::Read, resource));
-    let writes = settings.dead_letter.as_deref().map(|letters| (Operation::Write, Resource::Topic(letters)));
-    let (operation, resource) = reads.into_iter().chain(writes).find(|(operation, resource)| {
-        requester.require(&shell.authorizer, &shell.audit, image, *operation, *resource).is_err()
-    })?;
-    Some(format!(
-        "its owner lacks a right, so give it back, or take the subscription over with `highwater subscription alter`: {}",
-        explain_denial(owner.user(), operation, resource.kind(), resource.name())
-    ))
+    let mut rights =
+        vec![(Operation::Read, Resource::Group(&subscription.name)), (Operation::Read, Resource::Topic(topic))];
+    if let Some(dead_letter_topic) = &settings.dead_letter {
+        rights.push((Operation::Write, Resource::Topic(dead_letter_topic)));
+    }
+
+    for (operation, resource) in rights {
+        if requester.require(&shell.authorizer, &shell.audit, image, operation, resource).is_err() {
+            return Some(format!(
+                "its owner lacks a right, so give it back, or take the subscription over with `highwater subscription alter`: {}",
+                explain_denial(owner.user(), operation, resource.kind(), resource.name())
+            ));
+        }
+    }
+    None
 }
