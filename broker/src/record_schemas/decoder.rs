@@ -26,10 +26,12 @@ pub(crate) struct SchemaIds(BTreeMap<String, HashSet<SchemaId>>);
 
 impl SchemaIds {
     pub(crate) fn add(&mut self, topic: &str, record: &Record) {
-        for (id, _) in [Part::Key, Part::Value].into_iter().filter_map(|part| split(record, part)?.ok()) {
-            match self.0.get_mut(topic) {
-                Some(ids) => _ = ids.insert(id),
-                None => _ = self.0.insert(topic.to_owned(), HashSet::from([id])),
+        for part in [Part::Key, Part::Value] {
+            let Some(Ok((id, _))) = split(record, part) else { continue };
+            if let Some(ids) = self.0.get_mut(topic) {
+                ids.insert(id);
+            } else {
+                self.0.insert(topic.to_owned(), HashSet::from([id]));
             }
         }
     }
@@ -64,8 +66,8 @@ impl Decoder {
             for id in ids {
                 match finder.locate(id).await {
                     Err(error) if error.is_temporary() => return Err(error),
-                    found => _ = of_topic.insert(id, found),
-                }
+                    located => of_topic.insert(id, located),
+                };
             }
             let is_for_keys = |id: &SchemaId| matches!(id, SchemaId::Id(id) if finder.is_for_keys(*id));
             for_keys.insert(topic.clone(), of_topic.keys().copied().filter(is_for_keys).collect());
@@ -76,7 +78,7 @@ impl Decoder {
 
     /// Returns the error for one of the schemas that the user may not read.
     pub(crate) fn denial(&self) -> Option<&RegistryError> {
-        let mut errors = self.schemas.values().flat_map(HashMap::values).filter_map(|found| found.as_ref().err());
+        let mut errors = self.schemas.values().flat_map(HashMap::values).filter_map(|located| located.as_ref().err());
         errors.find(|error| error.code.status() == 403)
     }
 
@@ -87,7 +89,9 @@ impl Decoder {
     }
 
     pub(crate) fn decode(&mut self, topic: &str, mut record: Record) -> DecodedRecord {
-        let [key, value] = [Part::Key, Part::Value].map(|part| self.decode_part(topic, &record, part));
+        let key = self.decode_part(topic, &record, Part::Key);
+        let value = self.decode_part(topic, &record, Part::Value);
+
         if let Decoding::Done { json, .. } = &key {
             record.key = Some(serde_json::from_slice::<String>(json).map_or_else(|_| json.clone(), Bytes::from));
         }
@@ -110,16 +114,16 @@ impl Decoder {
         if may_be_number && !self.for_keys.get(topic).is_some_and(|ids| ids.contains(&id)) {
             return Decoding::Plain;
         }
-        let found = match self.schemas.get(topic).and_then(|of_topic| of_topic.get(&id)) {
-            Some(Ok(found)) => found,
+        let located = match self.schemas.get(topic).and_then(|of_topic| of_topic.get(&id)) {
+            Some(Ok(located)) => located,
             Some(Err(error)) => return failed(error.message.clone()),
             None => return failed(format!("the schema with {id} was not looked up")),
         };
 
         let cache = &self.shell.schemas.cache;
-        let schema = match cache.get(&found.definition) {
+        let schema = match cache.get(&located.definition) {
             Some(schema) => schema,
-            None => match cache.parsed(&found.image.registry, &found.definition) {
+            None => match cache.parsed(&located.image.registry, &located.definition) {
                 Ok(schema) => {
                     self.json_bytes += schema.memory_bytes();
                     schema
@@ -131,13 +135,13 @@ impl Decoder {
         let mut json = Vec::new();
         if let Err(why) = schema.decode(&payload, &mut json) {
             self.json_bytes += json.capacity();
-            return failed(format!("it does not fit schema {}: {why}", found.id));
+            return failed(format!("it does not fit schema {}: {why}", located.id));
         }
         self.json_bytes += json.len();
         let format = schema.format();
-        let message = (format == Format::Protobuf).then(|| schema.record_name(&payload).ok().flatten()).flatten();
+        let message = if format == Format::Protobuf { schema.record_name(&payload).unwrap_or(None) } else { None };
         let choices = Choices { message, branches: schema.branches(&payload) };
-        Decoding::Done { id: found.id, format, choices, json: json.into() }
+        Decoding::Done { id: located.id, format, choices, json: json.into() }
     }
 }
 

@@ -55,21 +55,21 @@ impl Finder {
         Self { reader, context, has_asked: false }
     }
 
-    pub(crate) async fn by_id(&mut self, wanted: SchemaId) -> Result<Found, RegistryError> {
-        let located = self.locate(wanted).await?;
+    pub(crate) async fn by_id(&mut self, schema_id: SchemaId) -> Result<Found, RegistryError> {
+        let located = self.locate(schema_id).await?;
         self.parse(located).await
     }
 
     /// Finds a schema without parsing it.
-    pub(super) async fn locate(&mut self, wanted: SchemaId) -> Result<Located, RegistryError> {
-        let mut stored = self.stored(wanted);
+    pub(super) async fn locate(&mut self, schema_id: SchemaId) -> Result<Located, RegistryError> {
+        let mut stored = self.stored(schema_id);
         if stored.is_err() && !self.has_asked {
             self.catch_up().await;
-            stored = self.stored(wanted);
+            stored = self.stored(schema_id);
         }
         if stored.is_err() {
-            fetch_from_source(&mut self.reader, &self.context, wanted).await?;
-            stored = self.stored(wanted);
+            fetch_from_source(&mut self.reader, &self.context, schema_id).await?;
+            stored = self.stored(schema_id);
         }
         unless_stale(self.reader.is_current, stored)
     }
@@ -94,19 +94,21 @@ impl Finder {
         self.catch_up().await;
 
         let registry = &self.reader.image.registry;
-        let version = self.reader.require(Operation::Describe, &subject).and(registry.find(&subject, number, false));
+        let allowed = self.reader.require(Operation::Describe, &subject);
+        let version = allowed.and(registry.find(&subject, number, false));
         let version = unless_stale(self.reader.is_current, version)?;
         self.parse(self.located(version.id, &version.definition)).await
     }
 
     async fn catch_up(&mut self) {
-        if !std::mem::replace(&mut self.has_asked, true) {
+        if !self.has_asked {
+            self.has_asked = true;
             self.reader.catch_up().await;
         }
     }
 
-    fn stored(&self, wanted: SchemaId) -> Result<Located, RegistryError> {
-        let (_, id, schema) = self.reader.schema(&self.context, wanted)?;
+    fn stored(&self, schema_id: SchemaId) -> Result<Located, RegistryError> {
+        let (_, id, schema) = self.reader.schema(&self.context, schema_id)?;
         Ok(self.located(id, &schema.definition))
     }
 

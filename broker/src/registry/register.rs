@@ -17,7 +17,7 @@ pub(crate) async fn look_up(
 ) -> Result<Version, RegistryError> {
     reader.catch_up().await;
     let own = reader.clone();
-    let found = parse_with(&reader.shell, reader.party_for(&submission), move |_| {
+    let version = parse_with(&reader.shell, reader.party_for(&submission), move |_| {
         let subject = &submission.subject;
         own.require(Operation::Describe, subject)?;
         own.image.registry.find(subject, None, or_deleted)?;
@@ -27,7 +27,7 @@ pub(crate) async fn look_up(
             RegistryError::new(Code::NoSchema, format!("no version of {subject} has this schema: {advice}"))
         })
     });
-    unless_stale(reader.is_current, found.await)
+    unless_stale(reader.is_current, version.await)
 }
 
 /// Returns the version that has a schema, and adds one if there is none.
@@ -48,10 +48,17 @@ fn plan(writer: &Writer, submission: &Submission) -> Result<Plan<Version>, Regis
     let candidate = match parse(reader, submission) {
         Ok(candidate) => candidate,
         Err(error) if submission.id.is_some() || error.code == Code::Denied => return Err(error),
-        Err(error) => return Candidate::look_up(reader, submission, false).ok().flatten().map(Plan::Done).ok_or(error),
+        Err(error) => {
+            // A version that exists may break a rule for new schemas.
+            let Ok(Some(version)) = Candidate::look_up(reader, submission, false) else { return Err(error) };
+            return Ok(Plan::Done(version));
+        }
     };
+
     let known = candidate.find(reader, false);
-    if let Some(version) = known.as_ref().filter(|version| submission.id.is_none_or(|id| id == version.id)) {
+    if let Some(version) = &known
+        && submission.id.is_none_or(|id| id == version.id)
+    {
         return Ok(Plan::Done(version.clone()));
     }
 

@@ -113,10 +113,10 @@ impl Reader {
     pub(crate) fn schema<'a>(
         &'a self,
         context: &'a str,
-        wanted: SchemaId,
+        schema_id: SchemaId,
     ) -> Result<(&'a str, i32, &'a StoredSchema), RegistryError> {
         let registry = &self.image.registry;
-        let mut places = match wanted {
+        let mut places = match schema_id {
             SchemaId::Id(id) => vec![(context, id)],
             SchemaId::Guid(guid) => registry.ids_of(guid).collect(),
         };
@@ -131,14 +131,17 @@ impl Reader {
             }
         }
         let Some(holder) = hidden else {
-            let place =
-                if matches!(wanted, SchemaId::Id(_)) { format!(" in the context {context:?}") } else { String::new() };
-            return Err(RegistryError::new(Code::NoSchema, format!("there is no schema with {wanted}{place}")));
+            let place = if matches!(schema_id, SchemaId::Id(_)) {
+                format!(" in the context {context:?}")
+            } else {
+                String::new()
+            };
+            return Err(RegistryError::new(Code::NoSchema, format!("there is no schema with {schema_id}{place}")));
         };
         // This is for the audit log. The answer does not tell the name of a subject that the user may not see.
         drop(self.require(Operation::Describe, &holder.subject));
         Err(denied(format!(
-            "{} may not read the schema with {wanted}: that needs DESCRIBE on the topic of a subject that has it",
+            "{} may not read the schema with {schema_id}: that needs DESCRIBE on the topic of a subject that has it",
             self.session.user()
         )))
     }
@@ -175,12 +178,15 @@ impl Reader {
         let shell = &self.shell;
         let kind = resource.kind();
         let name = resource.name();
-        let is_allowed = (self.is_current || self.allows(operation, kind, name))
-            && self
-                .requester(operation)
-                .require(&shell.authorizer, &shell.audit, &self.image, operation, resource)
-                .is_ok();
-        if is_allowed { Ok(()) } else { Err(denied(explain_denial(self.session.user(), operation, kind, name))) }
+        // A denial by an image that may be old is not audited.
+        let may_be_allowed = self.is_current || self.allows(operation, kind, name);
+        if may_be_allowed {
+            let requester = self.requester(operation);
+            if requester.require(&shell.authorizer, &shell.audit, &self.image, operation, resource).is_ok() {
+                return Ok(());
+            }
+        }
+        Err(denied(explain_denial(self.session.user(), operation, kind, name)))
     }
 }
 
