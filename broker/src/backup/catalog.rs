@@ -12,7 +12,7 @@ use uuid::Uuid;
 
 use super::limits::{LISTED_BACKUPS, LISTED_DELETED_TOPICS, RESTORE_REQUESTS};
 use super::objects::{Index, StateObject, next_second};
-use super::partitions::Source;
+use super::partitions::TopicSource;
 use super::report::{Report, ReportedTopic, time};
 use super::{Rejection, Restore, bucket_failed};
 
@@ -52,12 +52,12 @@ impl ClusterState {
 }
 
 /// A topic that may have records in the bucket.
-pub(super) struct Candidate {
+pub(super) struct TopicCandidate {
     pub(super) topic: SavedTopic,
     pub(super) deleted_at: Option<i64>,
 }
 
-impl Candidate {
+impl TopicCandidate {
     pub(super) fn live(topic: SavedTopic) -> Self {
         Self { topic, deleted_at: None }
     }
@@ -67,7 +67,7 @@ impl Candidate {
     }
 }
 
-impl Source {
+impl TopicSource {
     /// What a topic had before a restore is in the folder of an origin.
     pub(super) fn of(cluster_id: Uuid, topic_id: Uuid, may_be_older: bool, origins: &[Uuid]) -> Self {
         let mut cluster_ids = vec![cluster_id];
@@ -149,7 +149,7 @@ impl Restore {
         let mut sources = Vec::new();
         for topic in &deleted {
             let topic_id = SavedTopic::from(&**topic).uuid();
-            sources.push(Source::of(image.cluster_id, topic_id, true, &image.bucket.origins));
+            sources.push(TopicSource::of(image.cluster_id, topic_id, true, &image.bucket.origins));
         }
         let lookups = stream::iter(sources).map(|source| self.first_backup(source));
         let first_backups: Vec<_> = lookups.buffered(RESTORE_REQUESTS).try_collect().await?;
@@ -171,7 +171,7 @@ impl Restore {
     }
 
     /// Returns the time from which on all partitions of a topic have a backup, or 0 if that is unknown. `None` if it has no objects.
-    async fn first_backup(&self, source: Source) -> Result<Option<i64>, BucketError> {
+    async fn first_backup(&self, source: TopicSource) -> Result<Option<i64>, BucketError> {
         for cluster_id in source.cluster_ids {
             let partitions = Contents::list_topic(&*self.bucket, cluster_id, source.topic_id).await?;
             let firsts = partitions.iter().map(|contents| contents.manifests.first().map_or(0, |name| name.time_ms));
@@ -183,11 +183,11 @@ impl Restore {
     }
 
     /// Returns the topics of this cluster, deleted ones too.
-    pub(super) fn own_topics(&self) -> Vec<Candidate> {
+    pub(super) fn own_topics(&self) -> Vec<TopicCandidate> {
         let image = self.shell.image();
         let topics = image.topics().filter(|topic| !is_internal(&topic.name));
-        let live = topics.map(|topic| Candidate::live(SavedTopic::of(&image, topic)));
-        live.chain(image.bucket.deleted.values().map(|topic| Candidate::deleted(topic))).collect()
+        let live = topics.map(|topic| TopicCandidate::live(SavedTopic::of(&image, topic)));
+        live.chain(image.bucket.deleted.values().map(|topic| TopicCandidate::deleted(topic))).collect()
     }
 
     /// Reads the state of a cluster, which must have one.

@@ -17,7 +17,7 @@ use highwater_protocol::error_code::ErrorCode;
 use uuid::Uuid;
 
 use super::objects::{self, GroupsObject, Index, Script, StateObject, newest_state, script_key};
-use super::partitions::{Source, Survey};
+use super::partitions::{Survey, TopicSource};
 use super::report::{Report, time};
 use super::{Rejection, Restore, ask_controller, bucket_failed, compute, invalid, make_step};
 use crate::base::random;
@@ -91,7 +91,7 @@ impl Restore {
         let cluster_ids: Vec<Uuid> = [source].into_iter().chain(successor).collect();
         let mut topics = Vec::new();
         for topic in &backup.state.topics {
-            topics.push((Source { cluster_ids: cluster_ids.clone(), topic_id: topic.uuid() }, topic));
+            topics.push((TopicSource { cluster_ids: cluster_ids.clone(), topic_id: topic.uuid() }, topic));
         }
         let survey = self.survey(&topics, &after).await?;
 

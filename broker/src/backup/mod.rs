@@ -56,9 +56,9 @@ impl Restore {
     /// Finds the bucket. `url` is where the operator expects the backup, or empty.
     pub(crate) fn new(shell: &Arc<Shell>, url: &str, is_dry_run: bool) -> Result<Self, Rejection> {
         let url = url.trim().trim_end_matches('/');
-        let wanted = if url.is_empty() { "s3://NAME/PREFIX" } else { url };
+        let expected = if url.is_empty() { "s3://NAME/PREFIX" } else { url };
         let advice =
-            format!("start all nodes with `-D remote.bucket={wanted:.1000}`, and with the keys of that bucket");
+            format!("start all nodes with `-D remote.bucket={expected:.1000}`, and with the keys of that bucket");
         let Some(bucket) = shell.buckets.current() else {
             let problem = shell.buckets.problem().map(|why| format!("the bucket cannot be used: {why}"));
             return Err(invalid(problem.unwrap_or_else(|| format!("the cluster has no bucket: {advice}"))));

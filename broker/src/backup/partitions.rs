@@ -20,17 +20,17 @@ use super::report::{Report, ReportedTopic, time};
 use super::{Rejection, Restore, bucket_failed};
 
 /// Where the records of a topic are.
-pub(super) struct Source {
+pub(super) struct TopicSource {
     /// The clusters whose folders may have them. The first one that does counts.
     pub(super) cluster_ids: Vec<Uuid>,
     pub(super) topic_id: Uuid,
 }
 
 /// What the bucket has of each partition of some topics, by the ids that they get.
-pub(super) struct Survey(BTreeMap<Uuid, Vec<Option<Found>>>);
+pub(super) struct Survey(BTreeMap<Uuid, Vec<Option<PartitionBackup>>>);
 
 /// What the bucket has of a partition. Its plan is not kept, because all plans together may be large.
-struct Found {
+struct PartitionBackup {
     beginning: Beginning,
     offsets: Range<i64>,
     saved_at: i64,
@@ -55,7 +55,11 @@ enum Completeness {
 
 impl Restore {
     /// Finds the plans of all partitions, and saves them unless this is a dry run. `image` has the topics as they will be.
-    pub(super) async fn survey(&self, topics: &[(Source, &SavedTopic)], image: &Image) -> Result<Survey, Rejection> {
+    pub(super) async fn survey(
+        &self,
+        topics: &[(TopicSource, &SavedTopic)],
+        image: &Image,
+    ) -> Result<Survey, Rejection> {
         let config = |name| image.topic_config(name, self.shell.config.node_id, self.shell.node.static_config());
         let configs: Vec<TopicConfig> = topics.iter().map(|(_, topic)| config(&topic.name)).collect();
         let mut partitions = Vec::new();
@@ -78,7 +82,12 @@ impl Restore {
         Ok(Survey(by_topic))
     }
 
-    async fn find(&self, source: &Source, target: Folder, config: &TopicConfig) -> Result<Option<Found>, BucketError> {
+    async fn find(
+        &self,
+        source: &TopicSource,
+        target: Folder,
+        config: &TopicConfig,
+    ) -> Result<Option<PartitionBackup>, BucketError> {
         debug_assert_eq!(target.cluster_id, self.shell.image().cluster_id, "other clusters' folders get only pins");
 
         let Some((folder, mut plan)) = self.plan(source, target.partition).await? else { return Ok(None) };
@@ -103,7 +112,7 @@ impl Restore {
         let age_ms = plan.objects().first().map_or(0, |row| now_ms.saturating_sub(row.age().0));
         let is_too_old = config.retention_ms >= 0 && age_ms > config.retention_ms;
         let is_too_large = config.retention_bytes >= 0 && plan.bytes().cast_signed() > config.retention_bytes;
-        Ok(Some(Found {
+        Ok(Some(PartitionBackup {
             beginning: plan.beginning(config.tiering.is_enabled),
             offsets: plan.log_start().0..plan.next_offset().0,
             saved_at: plan.saved_at().0,
@@ -116,7 +125,7 @@ impl Restore {
     }
 
     /// Returns the plan of a partition, and the folder in which it was found.
-    async fn plan(&self, source: &Source, partition: i32) -> Result<Option<(Folder, RestorePlan)>, BucketError> {
+    async fn plan(&self, source: &TopicSource, partition: i32) -> Result<Option<(Folder, RestorePlan)>, BucketError> {
         let mut point = self.point;
         for &cluster_id in &source.cluster_ids {
             let folder = Folder { cluster_id, topic_id: source.topic_id, partition };
@@ -131,7 +140,7 @@ impl Restore {
     }
 
     /// Returns whether that was possible. The keys of this cluster may only read the folder of the other one.
-    async fn pin(&self, plan: &RestorePlan, source: &Source, target: Folder) -> Result<bool, BucketError> {
+    async fn pin(&self, plan: &RestorePlan, source: &TopicSource, target: Folder) -> Result<bool, BucketError> {
         let keeps_id = source.topic_id == target.topic_id;
         let holder = if keeps_id { Holder::Cluster(target.cluster_id) } else { Holder::Topic(target.topic_id) };
         match plan.pin(&*self.bucket, holder).await {
@@ -202,7 +211,7 @@ impl Survey {
     }
 
     /// Warns of the partitions whose backups were overdue when the state was saved.
-    pub(super) fn report_old(&self, state: &StateObject, topics: &[(Source, &SavedTopic)], report: &mut Report) {
+    pub(super) fn report_old(&self, state: &StateObject, topics: &[(TopicSource, &SavedTopic)], report: &mut Report) {
         let overdue: BTreeSet<Uuid> = state.overdue.iter().filter_map(|id| Uuid::from_slice(id).ok()).collect();
         let mut old = Vec::new();
         for (source, topic) in topics {
@@ -217,16 +226,16 @@ impl Survey {
         report.keep("old_backup", "The backups of these were overdue, and lack the records since that time", old);
     }
 
-    fn backups(&self, topic: &SavedTopic) -> impl Iterator<Item = &Found> {
+    fn backups(&self, topic: &SavedTopic) -> impl Iterator<Item = &PartitionBackup> {
         self.0[&topic.uuid()].iter().flatten()
     }
 
-    fn names(&self, topics: &[SavedTopic], is_true: fn(Option<&Found>) -> bool) -> Vec<String> {
+    fn names(&self, topics: &[SavedTopic], is_true: fn(Option<&PartitionBackup>) -> bool) -> Vec<String> {
         topics.iter().filter_map(|topic| self.name(topic, is_true)).collect()
     }
 
     /// Names the partitions of a topic that something is true of, if there are any.
-    fn name(&self, topic: &SavedTopic, is_true: impl Fn(Option<&Found>) -> bool) -> Option<String> {
+    fn name(&self, topic: &SavedTopic, is_true: impl Fn(Option<&PartitionBackup>) -> bool) -> Option<String> {
         let partitions = &self.0[&topic.uuid()];
         let mut numbers: Vec<i32> = Vec::new();
         for (number, backup) in (0..).zip(partitions) {

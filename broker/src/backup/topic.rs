@@ -9,9 +9,9 @@ use highwater_node::tiering::RestorePoint;
 use highwater_protocol::error_code::ErrorCode;
 use uuid::Uuid;
 
-use super::catalog::Candidate;
+use super::catalog::TopicCandidate;
 use super::objects::Index;
-use super::partitions::Source;
+use super::partitions::TopicSource;
 use super::report::{Report, ReportedTopic, time};
 use super::{Rejection, Restore, ask_controller, bucket_failed, compute, invalid, make_step};
 use crate::base::random;
@@ -33,11 +33,11 @@ impl Restore {
         let mut report = Report::default();
         let state = self.state_for_topic(cluster_id, &mut report).await?;
         let candidates = self.candidates(cluster_id, state.as_ref(), name);
-        let Candidate { mut topic, deleted_at } = choose(candidates, cluster_id, name, id, "--topic")?;
+        let TopicCandidate { mut topic, deleted_at } = choose(candidates, cluster_id, name, id, "--topic")?;
 
         let origins = state.as_ref().map_or_else(|| image.bucket.origins.clone(), SavedState::origins);
         let may_be_older = deleted_at.is_some() || self.point.at_ms.is_some();
-        let source = Source::of(cluster_id, topic.uuid(), may_be_older, &origins);
+        let source = TopicSource::of(cluster_id, topic.uuid(), may_be_older, &origins);
         self.check_history(cluster_id, Some(source.topic_id), &mut report).await?;
 
         let mark = mark_of(source.topic_id, self.point);
@@ -157,13 +157,13 @@ impl Restore {
     }
 
     /// Returns the topics that a name or an id may mean. At an earlier time, a name means the topic that had it then.
-    fn candidates(&self, cluster_id: Uuid, state: Option<&SavedState>, name: &str) -> Vec<Candidate> {
+    fn candidates(&self, cluster_id: Uuid, state: Option<&SavedState>, name: &str) -> Vec<TopicCandidate> {
         let Some(state) = state else { return self.own_topics() };
-        let mut candidates: Vec<Candidate> = state.topics.iter().cloned().map(Candidate::live).collect();
+        let mut candidates: Vec<TopicCandidate> = state.topics.iter().cloned().map(TopicCandidate::live).collect();
         if !self.point.is_newest() && state.topics.iter().any(|topic| topic.name == name) {
             return candidates;
         }
-        candidates.extend(state.deleted.iter().map(Candidate::deleted));
+        candidates.extend(state.deleted.iter().map(TopicCandidate::deleted));
         if cluster_id == self.shell.image().cluster_id {
             candidates.extend(self.own_topics());
             candidates.sort_by_key(|candidate| candidate.topic.uuid());
@@ -190,17 +190,17 @@ pub(super) fn report_replicas(topics: &[SavedTopic], after: &Image, report: &mut
 }
 
 pub(super) fn choose(
-    mut candidates: Vec<Candidate>,
+    mut candidates: Vec<TopicCandidate>,
     cluster_id: Uuid,
     name: &str,
     id: Uuid,
     flag: &str,
-) -> Result<Candidate, Rejection> {
+) -> Result<TopicCandidate, Rejection> {
     let has_name = candidates.iter().any(|candidate| candidate.topic.name == name);
     candidates.retain(|candidate| if has_name { candidate.topic.name == name } else { candidate.topic.uuid() == id });
     if candidates.len() > 1 {
         candidates.sort_by_key(|candidate| std::cmp::Reverse(candidate.deleted_at.unwrap_or(i64::MAX)));
-        let describe = |Candidate { topic, deleted_at }: &Candidate| match deleted_at {
+        let describe = |TopicCandidate { topic, deleted_at }: &TopicCandidate| match deleted_at {
             Some(ms) => format!("{flag} {} for the one that was deleted at {}", topic.uuid(), time(*ms)),
             None => format!("{flag} {} for the one that exists", topic.uuid()),
         };

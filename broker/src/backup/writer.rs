@@ -33,7 +33,7 @@ const PAUSE_FACTOR: u32 = 10;
 const UNSAVED_PRODUCER_IDS: i64 = 1 << 24;
 
 /// The backups of one term in one bucket.
-struct Writer {
+struct BackupWriter {
     lineage: Lineage,
     url: String,
     /// When the last complete backup began.
@@ -65,7 +65,7 @@ enum LastBackup {
 
 /// Runs as long as the node does.
 pub(crate) async fn back_up(shell: Arc<Shell>) {
-    let mut writer: Option<Writer> = None;
+    let mut writer: Option<BackupWriter> = None;
     let mut pause = BACKUP_CHECK;
     let mut last_backup = LastBackup::NotRead;
     loop {
@@ -86,7 +86,7 @@ pub(crate) async fn back_up(shell: Arc<Shell>) {
         };
 
         writer.take_if(|writer| writer.lineage.term != term || writer.url != bucket.url());
-        let writer = writer.get_or_insert_with(|| Writer::new(term, bucket.url()));
+        let writer = writer.get_or_insert_with(|| BackupWriter::new(term, bucket.url()));
         if let Err((_, why)) = writer.write_if_due(&shell, &*bucket, interval).await {
             let is_news = shell.backups.status.lock().failure.replace(why.clone()).is_none();
             if is_news && duty(&shell).is_some_and(|(now, _)| now == term) {
@@ -139,7 +139,7 @@ fn duty(shell: &Shell) -> Option<(LeaderEpoch, Duration)> {
     Some((term, Duration::from_millis(interval_ms)))
 }
 
-impl Writer {
+impl BackupWriter {
     fn new(term: LeaderEpoch, url: &str) -> Self {
         Self {
             lineage: Lineage::new(term),

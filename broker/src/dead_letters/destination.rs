@@ -22,16 +22,16 @@ use crate::server::delegated::{Delegate, Delegation, NODE_PRINCIPAL};
 const CONSENT: &str = "errors.deadletterqueue.group.enable";
 
 /// A topic for letters, with a producer that has the writer's rights.
-pub(super) struct Destination {
+pub(super) struct DeadLetterTopic {
     pub(super) topic: String,
     pub(super) partitions: i32,
     pub(super) producer: Producer,
-    key: ProducerKey,
+    key: DeadLetterProducerKey,
 }
 
 /// A topic that is created again or gets more partitions gets another producer, whose metadata is right at once.
 #[derive(Clone, PartialEq, Eq, Hash)]
-struct ProducerKey {
+struct DeadLetterProducerKey {
     writer: Delegation,
     topic_id: Uuid,
     partitions: i32,
@@ -41,7 +41,7 @@ struct ProducerKey {
 pub(super) struct Destinations {
     delegate: Delegate,
     peers: Option<PeerPort>,
-    producers: Mutex<HashMap<ProducerKey, Producer>>,
+    producers: Mutex<HashMap<DeadLetterProducerKey, Producer>>,
 }
 
 impl Destinations {
@@ -50,7 +50,7 @@ impl Destinations {
     }
 
     /// Checks that a queue's letters may go to their topic now. The error says why not, and what to do.
-    pub(super) async fn get(&self, queue: &Queue, settings: &LetterSettings) -> Result<Destination, String> {
+    pub(super) async fn get(&self, queue: &Queue, settings: &LetterSettings) -> Result<DeadLetterTopic, String> {
         let shell = &self.delegate.shell;
         let name = settings.topic.as_str();
         if name == queue.topic() || is_internal(name) {
@@ -86,9 +86,9 @@ impl Destinations {
         }
 
         let partitions = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX).max(1);
-        let key = ProducerKey { writer, topic_id: topic.id, partitions };
+        let key = DeadLetterProducerKey { writer, topic_id: topic.id, partitions };
         let producer = self.producer(&key).await?;
-        Ok(Destination { topic: name.to_owned(), partitions, producer, key })
+        Ok(DeadLetterTopic { topic: name.to_owned(), partitions, producer, key })
     }
 
     async fn create_if_allowed(&self, name: &str, writer: &Delegation) -> Result<(), String> {
@@ -106,7 +106,7 @@ impl Destinations {
     }
 
     /// Drops the producer of a destination after a failure.
-    pub(super) fn forget(&self, destination: &Destination) {
+    pub(super) fn forget(&self, destination: &DeadLetterTopic) {
         self.producers.lock().remove(&destination.key);
     }
 
@@ -115,7 +115,7 @@ impl Destinations {
         self.producers.lock().clear();
     }
 
-    async fn producer(&self, key: &ProducerKey) -> Result<Producer, String> {
+    async fn producer(&self, key: &DeadLetterProducerKey) -> Result<Producer, String> {
         if let Some(known) = self.producers.lock().get(key) {
             return Ok(known.clone());
         }

@@ -23,7 +23,7 @@ use crate::queue::Queue;
 use crate::server::delegated::Delegate;
 use crate::shell::Shell;
 
-struct Writer {
+struct DeadLetterWriter {
     shell: Arc<Shell>,
     destinations: Destinations,
     writes: Arc<Pool>,
@@ -36,7 +36,7 @@ pub(crate) async fn run(delegate: Delegate, peers: Option<PeerPort>) {
     let shell = Arc::clone(&delegate.shell);
     let destinations = Destinations::new(delegate, peers);
     let writes = shell.budget.pools.add("dead_letter_writes", LETTER_WRITES, Hold::Long);
-    let writer = Arc::new(Writer { shell, destinations, writes, busy: Mutex::default() });
+    let writer = Arc::new(DeadLetterWriter { shell, destinations, writes, busy: Mutex::default() });
     let mut tasks = JoinSet::new();
     loop {
         let mut announcement = writer.shell.node.queues_with_letters();
@@ -60,7 +60,7 @@ pub(crate) async fn run(delegate: Delegate, peers: Option<PeerPort>) {
     }
 }
 
-impl Writer {
+impl DeadLetterWriter {
     async fn serve(self: Arc<Self>, id: Arc<QueueId>, origin: Origin) {
         while self.is_announced(&id) {
             if let Ok(queue) = Queue::open(&self.shell.queues, &id.group, id.topic_id, id.partition, origin) {

@@ -7,7 +7,7 @@ use highwater_protocol::queue::letter;
 use highwater_protocol::records::batch::Batch;
 use highwater_protocol::records::record::{Record as Original, records};
 
-use super::destination::Destination;
+use super::destination::DeadLetterTopic;
 use super::limits::{LETTER_BYTES, LETTERS_AT_ONCE};
 use crate::queue::Queue;
 use crate::queue::limits::QUEUE_DECODE_BYTES;
@@ -51,7 +51,7 @@ pub(super) async fn read_copies(
 /// Builds the letter of a record.
 pub(super) fn build(
     queue: &Queue,
-    destination: &Destination,
+    destination: &DeadLetterTopic,
     term: LeaderEpoch,
     dead: &DeadRecord,
     copy: Option<Original>,

@@ -14,14 +14,14 @@ use highwater_protocol::subscription::DeliveryState;
 use tokio::sync::watch;
 
 use super::answer::{Answer, Cause};
-use super::intake::{Found, Intake, Source};
+use super::intake::{HeldQueue, ReadRecord, TakenRecords};
 use super::lanes::{Held, LaneBatch, Lanes, Pick};
 use super::limits::{
     PUSH_DRAIN_TIME, PUSH_FAILURES, PUSH_JUDGED_FAILURES, PUSH_MEMORY_MS, PUSH_QUEUE_RETRY_TIME, PUSH_TAKEN_RECORDS,
 };
 use super::pacing::{Pacing, with_jitter};
 use super::plan::Instruction;
-use super::request::{Attempt, Attempted, gone};
+use super::request::{Attempted, PushAttempt, gone};
 use crate::base::sharing::Permit;
 use crate::feature_state::deliveries::RecordOutcome;
 
@@ -31,7 +31,7 @@ const NAMED_AS_REJECTED: &str = "the endpoint named it as rejected";
 
 /// The state of one holder.
 pub(super) struct Driver<'a> {
-    source: Source<'a>,
+    source: HeldQueue<'a>,
     pacing: &'a mut Pacing,
     lanes: Lanes<'a>,
     /// Pays for the payloads in the lanes.
@@ -47,7 +47,7 @@ pub(super) struct Driver<'a> {
     released_until: Option<i64>,
     /// The highest offset that the endpoint has taken.
     last_done: Option<i64>,
-    taking: Option<BoxFuture<'a, Result<Intake, QueueError>>>,
+    taking: Option<BoxFuture<'a, Result<TakenRecords, QueueError>>>,
     requests: FuturesUnordered<BoxFuture<'a, Attempted>>,
     saves: FuturesUnordered<BoxFuture<'static, Result<(), QueueError>>>,
     is_ending: watch::Sender<bool>,
@@ -62,7 +62,7 @@ struct Time {
 
 /// How a record has failed.
 #[derive(Clone, Copy)]
-struct Failure<'a> {
+struct RecordFailure<'a> {
     reason: &'a str,
     retry_after_ms: i64,
     /// Whether the endpoint has said that it must not be sent again.
@@ -70,7 +70,7 @@ struct Failure<'a> {
 }
 
 impl<'a> Driver<'a> {
-    pub(super) fn new(source: Source<'a>, pacing: &'a mut Pacing, skips_backoff: bool, is_stopped: bool) -> Self {
+    pub(super) fn new(source: HeldQueue<'a>, pacing: &'a mut Pacing, skips_backoff: bool, is_stopped: bool) -> Self {
         let retry_ms = i64::try_from(PUSH_QUEUE_RETRY_TIME.as_millis()).expect("it is short");
         Self {
             source,
@@ -244,7 +244,7 @@ impl<'a> Driver<'a> {
 
     fn send(&mut self, batch: LaneBatch) {
         let reads_ahead = !self.pacing.is_probing() && batch.records.iter().any(Held::lacks_payload);
-        let attempt = Attempt {
+        let attempt = PushAttempt {
             source: self.source,
             generation: self.lock.expect("its records were taken").generation,
             following: if reads_ahead { self.lanes.missing_after(&batch) } else { Vec::new() },
@@ -255,7 +255,7 @@ impl<'a> Driver<'a> {
     }
 
     /// Puts records that were taken into their lanes.
-    fn hold(&mut self, Intake { lock, ranges, records }: Intake) -> Result<(), QueueError> {
+    fn hold(&mut self, TakenRecords { lock, ranges, records }: TakenRecords) -> Result<(), QueueError> {
         let first_lock = *self.lock.get_or_insert(lock);
         if first_lock != lock {
             return Err(QueueError::new(
@@ -271,16 +271,18 @@ impl<'a> Driver<'a> {
         debug_assert_eq!(offsets.clone().count(), records.len());
         for ((offset, range), record) in offsets.zip(records) {
             match record {
-                Found::Record { lane, key, timestamp, bytes, payload } => {
+                ReadRecord::Record { lane, key, timestamp, bytes, payload } => {
                     self.lanes.add(lane, Held { key, bytes, payload, ..self.held(offset, range, timestamp, time) });
                 }
-                Found::Undecoded { lane, key, timestamp, .. } => {
+                ReadRecord::Undecoded { lane, key, timestamp, .. } => {
                     self.lanes.add(lane, Held { key, is_undecoded: true, ..self.held(offset, range, timestamp, time) });
                 }
                 // It fails like a record that the endpoint does not take.
-                Found::Unreadable(_) => self.lanes.add(0, Held { batch_limit: 1, ..self.held(offset, range, 0, time) }),
-                Found::Filtered => filtered.push((offset, Verdict::Done)),
-                Found::Gone => return Err(gone(offset)),
+                ReadRecord::Unreadable(_) => {
+                    self.lanes.add(0, Held { batch_limit: 1, ..self.held(offset, range, 0, time) })
+                }
+                ReadRecord::Filtered => filtered.push((offset, Verdict::Done)),
+                ReadRecord::Gone => return Err(gone(offset)),
             }
         }
         self.source.plan.delivery.count_records(RecordOutcome::Filtered, filtered.len());
@@ -317,7 +319,7 @@ impl<'a> Driver<'a> {
     /// Handles the end of a request.
     fn receive(&mut self, Attempted { batch, answer, following }: Attempted) -> Result<(), QueueError> {
         let time = time(self.source);
-        let Source { plan, partition, .. } = self.source;
+        let HeldQueue { plan, partition, .. } = self.source;
         self.lanes.finish(&batch);
         self.lanes.keep(batch.lane, following);
         let Some(answer) = answer? else { return Ok(()) };
@@ -336,7 +338,7 @@ impl<'a> Driver<'a> {
             }
             Answer::Failed { reason, cause, retry_after_ms } => {
                 note_error(&reason);
-                let failure = Failure { reason: &reason, retry_after_ms, is_final: cause == Cause::Rejected };
+                let failure = RecordFailure { reason: &reason, retry_after_ms, is_final: cause == Cause::Rejected };
                 self.receive_failure(batch, cause, failure, time);
             }
             Answer::Unavailable { reason, retry_after_ms } => {
@@ -352,13 +354,13 @@ impl<'a> Driver<'a> {
     }
 
     fn receive_partial(&mut self, batch: LaneBatch, failed: &BTreeSet<i64>, rejected: &BTreeSet<i64>, time: Time) {
-        let failure = Failure { reason: NAMED_AS_FAILED, retry_after_ms: 0, is_final: false };
+        let failure = RecordFailure { reason: NAMED_AS_FAILED, retry_after_ms: 0, is_final: false };
         if rejected.is_empty() && failed.len() == batch.records.len() {
             self.note_judged(&batch, true, time);
             return self.fail_all(batch, failure, time);
         }
 
-        let rejection = Failure { reason: NAMED_AS_REJECTED, is_final: true, ..failure };
+        let rejection = RecordFailure { reason: NAMED_AS_REJECTED, is_final: true, ..failure };
         let failure_of = |offset| {
             if rejected.contains(&offset) { Some(rejection) } else { failed.contains(&offset).then_some(failure) }
         };
@@ -366,7 +368,7 @@ impl<'a> Driver<'a> {
         self.conclude(batch, failure_of, time);
     }
 
-    fn receive_failure(&mut self, batch: LaneBatch, cause: Cause, failure: Failure<'_>, time: Time) {
+    fn receive_failure(&mut self, batch: LaneBatch, cause: Cause, failure: RecordFailure<'_>, time: Time) {
         match cause {
             Cause::Size if batch.records.len() > 1 => {
                 self.lanes.shrink_below(&batch, time.now);
@@ -395,7 +397,7 @@ impl<'a> Driver<'a> {
     }
 
     /// Handles a failure that does not tell the records apart. It gives up a record only if that was alone.
-    fn fail_all(&mut self, batch: LaneBatch, failure: Failure<'_>, time: Time) {
+    fn fail_all(&mut self, batch: LaneBatch, failure: RecordFailure<'_>, time: Time) {
         if matches!(batch.pick, Pick::Sample | Pick::OneRecord) {
             self.pacing.note_failed_alone(time.now);
         }
@@ -430,7 +432,7 @@ impl<'a> Driver<'a> {
     }
 
     /// Settles the records of an attempt.
-    fn conclude<'f>(&mut self, batch: LaneBatch, failure_of: impl Fn(i64) -> Option<Failure<'f>>, time: Time) {
+    fn conclude<'f>(&mut self, batch: LaneBatch, failure_of: impl Fn(i64) -> Option<RecordFailure<'f>>, time: Time) {
         let plan = self.source.plan;
         let has_succeeded = batch.records.iter().any(|record| failure_of(record.offset).is_none());
 
@@ -470,7 +472,7 @@ impl<'a> Driver<'a> {
     }
 
     /// Counts a failed attempt. Keeps the record if it is tried again in its place.
-    fn fail(&mut self, lane: usize, record: Held, backoff_ms: i64, failure: Failure<'_>, time: Time) -> Verdict {
+    fn fail(&mut self, lane: usize, record: Held, backoff_ms: i64, failure: RecordFailure<'_>, time: Time) -> Verdict {
         let plan = self.source.plan;
         let attempts = record.attempts.saturating_add(1);
         let is_exhausted = plan.settings.retry.is_exhausted(attempts);
@@ -508,7 +510,7 @@ impl<'a> Driver<'a> {
     }
 }
 
-fn time(source: Source<'_>) -> Time {
+fn time(source: HeldQueue<'_>) -> Time {
     let clock = source.shell.clock();
     Time { now: clock.now.0.cast_signed(), wall: clock.wall.0 }
 }

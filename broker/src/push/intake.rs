@@ -24,7 +24,7 @@ use crate::shell::Shell;
 
 /// The queue of one partition, as one holder uses it.
 #[derive(Clone, Copy)]
-pub(super) struct Source<'a> {
+pub(super) struct HeldQueue<'a> {
     pub(super) shell: &'a Arc<Shell>,
     pub(super) plan: &'a Arc<Plan>,
     pub(super) partition: i32,
@@ -33,15 +33,15 @@ pub(super) struct Source<'a> {
 }
 
 /// Records that were just locked.
-pub(super) struct Intake {
+pub(super) struct TakenRecords {
     pub(super) lock: LockId,
     pub(super) ranges: Vec<LockedRange>,
     /// One for each offset of the ranges.
-    pub(super) records: Vec<Found>,
+    pub(super) records: Vec<ReadRecord>,
 }
 
 /// What the log has at an offset.
-pub(super) enum Found {
+pub(super) enum ReadRecord {
     Record {
         lane: usize,
         key: Option<u64>,
@@ -64,9 +64,9 @@ pub(super) enum Found {
     Gone,
 }
 
-impl Source<'_> {
+impl HeldQueue<'_> {
     /// Waits for records, and locks at most so many. While it waits, it has no timer and little memory.
-    pub(super) async fn take(self, max_records: usize) -> Result<Intake, QueueError> {
+    pub(super) async fn take(self, max_records: usize) -> Result<TakenRecords, QueueError> {
         loop {
             self.queue.wait().await?;
             if let Some(intake) = Box::pin(self.take_available(max_records)).await? {
@@ -75,7 +75,7 @@ impl Source<'_> {
         }
     }
 
-    async fn take_available(self, max_records: usize) -> Result<Option<Intake>, QueueError> {
+    async fn take_available(self, max_records: usize) -> Result<Option<TakenRecords>, QueueError> {
         let max_bytes = self.wait_for_quota().await;
         let _memory = self.plan.resources.reading.take(self.plan.party, PUSH_READ_BYTES + PUSH_KEPT_BYTES).await;
 
@@ -90,8 +90,8 @@ impl Source<'_> {
         let count = offsets.len();
         self.plan.charge(self.shell, taken.records.len());
         let mut records = self.decode(taken.records, offsets, PUSH_KEPT_BYTES).await?;
-        records.resize_with(count, || Found::Gone);
-        Ok(Some(Intake { lock: taken.lock, ranges: taken.ranges, records }))
+        records.resize_with(count, || ReadRecord::Gone);
+        Ok(Some(TakenRecords { lock: taken.lock, ranges: taken.ranges, records }))
     }
 
     /// Waits until the owner is within its quota. Returns how much to read then: what it may read in a second.
@@ -108,14 +108,14 @@ impl Source<'_> {
     }
 
     /// Reads records that are locked already. Returns one result for each of the offsets, which are in ascending order.
-    pub(super) async fn read_again(self, offsets: &[i64]) -> Result<Vec<Found>, QueueError> {
+    pub(super) async fn read_again(self, offsets: &[i64]) -> Result<Vec<ReadRecord>, QueueError> {
         let mut records = Vec::with_capacity(offsets.len());
         while records.len() < offsets.len() {
             let rest = &offsets[records.len()..];
             let batches = self.queue.read(rest[0]..=rest[rest.len() - 1], PUSH_READ_BYTES).await?;
             let decoded = self.decode(batches, rest.to_vec(), usize::MAX).await?;
             if decoded.is_empty() {
-                records.resize_with(offsets.len(), || Found::Gone);
+                records.resize_with(offsets.len(), || ReadRecord::Gone);
             }
             records.extend(decoded);
         }
@@ -123,7 +123,7 @@ impl Source<'_> {
     }
 
     /// Decodes outside the threads that serve sockets, unless that costs more than the work.
-    async fn decode(self, bytes: Bytes, offsets: Vec<i64>, keep_bytes: usize) -> Result<Vec<Found>, QueueError> {
+    async fn decode(self, bytes: Bytes, offsets: Vec<i64>, keep_bytes: usize) -> Result<Vec<ReadRecord>, QueueError> {
         let is_small = bytes.len() <= READ_BYTES;
         let batches = Batch::all(bytes).map_err(|error| failed(&error.to_string()))?;
         let is_light =
@@ -138,7 +138,7 @@ impl Source<'_> {
             keep_bytes,
             decoder: None,
             turn_end: 0,
-            found: Vec::new(),
+            results: Vec::new(),
         };
         if self.plan.settings.decodes {
             let ids;
@@ -149,7 +149,7 @@ impl Source<'_> {
             let is_done;
             (is_done, search) = self.run(is_light && search.decoder.is_none(), move || (search.run(), search)).await?;
             if is_done {
-                return Ok(search.found);
+                return Ok(search.results);
             }
         }
     }
@@ -196,7 +196,7 @@ struct RecordSearch {
     /// Once the decoder has written this many bytes, other subscriptions get the thread.
     turn_end: usize,
     /// The results for the first offsets.
-    found: Vec<Found>,
+    results: Vec<ReadRecord>,
 }
 
 impl RecordSearch {
@@ -227,23 +227,24 @@ impl RecordSearch {
         for batch in self.batches.clone() {
             let first = batch.header.base_offset;
             let end = batch.header.next_offset().0;
-            self.fill_below(first, || Found::Gone);
+            self.fill_below(first, || ReadRecord::Gone);
             if self.next_offset().is_none_or(|offset| offset >= end) {
                 continue;
             }
             // Only compaction leaves holes. In a full batch, a missing record is its producer's mistake.
             let is_full = end - first == i64::from(batch.header.count);
-            let missing = || if is_full { Found::Unreadable("its offset is wrong".to_owned()) } else { Found::Gone };
+            let missing =
+                || if is_full { ReadRecord::Unreadable("its offset is wrong".to_owned()) } else { ReadRecord::Gone };
             match self.add_batch(&batch, missing) {
                 Ok(()) if self.json_bytes() >= self.turn_end => return false,
                 Ok(()) => self.fill_below(end, missing),
-                Err(error) => self.fill_below(end, || Found::Unreadable(error.to_string())),
+                Err(error) => self.fill_below(end, || ReadRecord::Unreadable(error.to_string())),
             }
         }
         true
     }
 
-    fn add_batch(&mut self, batch: &Batch, missing: impl Fn() -> Found) -> Result<(), RecordsError> {
+    fn add_batch(&mut self, batch: &Batch, missing: impl Fn() -> ReadRecord) -> Result<(), RecordsError> {
         let end = batch.header.next_offset().0;
         for record in self.records(batch)? {
             let record = record?;
@@ -273,17 +274,17 @@ impl RecordSearch {
             None => record.into(),
         };
         if let Some(why) = decoded.failure() {
-            return self.found.push(Found::Undecoded { lane, key, timestamp, why: why.to_owned() });
+            return self.results.push(ReadRecord::Undecoded { lane, key, timestamp, why: why.to_owned() });
         }
         if !self.plan.filter.matches(&decoded.record) {
-            return self.found.push(Found::Filtered);
+            return self.results.push(ReadRecord::Filtered);
         }
 
         let payload = Payload::of(&self.plan, self.partition, &decoded);
         let bytes = payload.bytes();
         let is_kept = self.keep_bytes > 0;
         self.keep_bytes = self.keep_bytes.saturating_sub(bytes);
-        self.found.push(Found::Record { lane, key, timestamp, bytes, payload: is_kept.then_some(payload) });
+        self.results.push(ReadRecord::Record { lane, key, timestamp, bytes, payload: is_kept.then_some(payload) });
     }
 
     fn records(&self, batch: &Batch) -> Result<Records, RecordsError> {
@@ -316,12 +317,12 @@ impl RecordSearch {
     }
 
     fn next_offset(&self) -> Option<i64> {
-        self.offsets.get(self.found.len()).copied()
+        self.offsets.get(self.results.len()).copied()
     }
 
-    fn fill_below(&mut self, below: i64, result: impl Fn() -> Found) {
+    fn fill_below(&mut self, below: i64, result: impl Fn() -> ReadRecord) {
         while self.next_offset().is_some_and(|offset| offset < below) {
-            self.found.push(result());
+            self.results.push(result());
         }
     }
 }

@@ -68,7 +68,7 @@ pub(super) enum Pick {
 pub(super) struct Lanes<'a> {
     settings: &'a DeliverySettings,
     /// Only those with records or requests.
-    lanes: BTreeMap<usize, Lane>,
+    lanes: BTreeMap<usize, PushLane>,
     in_flight: usize,
     /// The numbers of records, also in requests: all, those that have failed or were refused, and those without attempts left.
     records: usize,
@@ -84,7 +84,7 @@ pub(super) struct Lanes<'a> {
 }
 
 #[derive(Default)]
-struct Lane {
+struct PushLane {
     waiting: VecDeque<Held>,
     in_flight: usize,
     /// The size of the payloads in `waiting`.
@@ -150,7 +150,7 @@ impl<'a> Lanes<'a> {
     /// Whether more records could make a batch larger, or give a lane its first.
     pub(super) fn wants_more(&self) -> bool {
         let open = if self.settings.order == Order::Key { self.settings.lanes } else { 1 };
-        let is_served = |lane: &Lane| self.next_batch(lane).is_some_and(|batch| batch.is_full);
+        let is_served = |lane: &PushLane| self.next_batch(lane).is_some_and(|batch| batch.is_full);
         self.room() > 0 && (0..open).any(|number| !self.lanes.get(&number).is_some_and(is_served))
     }
 
@@ -349,12 +349,12 @@ impl<'a> Lanes<'a> {
     /// Returns the lanes that may send, each with its first record and its next batch.
     fn candidates(&self) -> impl Iterator<Item = (usize, &Held, NextBatch)> {
         let has_room = self.in_flight < self.settings.lanes;
-        let may_send = move |lane: &Lane| has_room && (lane.in_flight == 0 || self.settings.order == Order::None);
+        let may_send = move |lane: &PushLane| has_room && (lane.in_flight == 0 || self.settings.order == Order::None);
         let free = self.lanes.iter().filter(move |(_, lane)| may_send(lane));
         free.filter_map(|(number, lane)| Some((*number, lane.waiting.front()?, self.next_batch(lane)?)))
     }
 
-    fn next_batch(&self, lane: &Lane) -> Option<NextBatch> {
+    fn next_batch(&self, lane: &PushLane) -> Option<NextBatch> {
         let first = lane.waiting.front()?;
         let max_records = self.max_records(first);
 

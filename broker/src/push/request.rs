@@ -7,7 +7,7 @@ use highwater_protocol::error_code::ErrorCode;
 use tokio::sync::watch;
 
 use super::answer::{Answer, Cause, SentRecords};
-use super::intake::{Found, Source};
+use super::intake::{HeldQueue, ReadRecord};
 use super::lanes::LaneBatch;
 use super::limits::{PUSH_ANSWER_BYTES, PUSH_KEPT_BYTES, PUSH_READ_BYTES};
 use super::payload::{Message, Payload};
@@ -15,8 +15,8 @@ use crate::base::sharing::Permit;
 use crate::feature_state::deliveries::RequestOutcome;
 
 /// A batch on its way.
-pub(super) struct Attempt<'a> {
-    pub(super) source: Source<'a>,
+pub(super) struct PushAttempt<'a> {
+    pub(super) source: HeldQueue<'a>,
     pub(super) generation: Generation,
     pub(super) batch: LaneBatch,
     /// Offsets after the batch that are read with it, if it has to be read.
@@ -35,7 +35,7 @@ pub(super) struct Attempted {
     pub(super) following: Vec<(i64, Payload)>,
 }
 
-impl Attempt<'_> {
+impl PushAttempt<'_> {
     pub(super) async fn run(mut self) -> Attempted {
         let mut following = Vec::new();
         let answer = self.send(&mut following).await;
@@ -53,7 +53,7 @@ impl Attempt<'_> {
             following.clear();
         }
 
-        let Source { shell, plan, partition, .. } = self.source;
+        let HeldQueue { shell, plan, partition, .. } = self.source;
         let _descriptor = match shell.budget.tunnel().await {
             Ok(descriptor) => descriptor,
             Err(limit) => {
@@ -131,25 +131,25 @@ impl Attempt<'_> {
 
         for (record, result) in missing.into_iter().zip(&mut results) {
             match result {
-                Found::Record { payload, .. } if !record.is_undecoded => record.payload = payload,
-                Found::Undecoded { why, .. } if record.is_undecoded => {
+                ReadRecord::Record { payload, .. } if !record.is_undecoded => record.payload = payload,
+                ReadRecord::Undecoded { why, .. } if record.is_undecoded => {
                     return Ok(Some(format!("offset {}: {why}", record.offset)));
                 }
                 // The next take gives it the right size and batch.
-                Found::Record { .. } | Found::Undecoded { .. } => {
+                ReadRecord::Record { .. } | ReadRecord::Undecoded { .. } => {
                     let message = format!("the schema of offset {} was imported or removed", record.offset);
                     return Err(QueueError::new(ErrorCode::InvalidRecordState, message));
                 }
-                Found::Unreadable(why) => {
+                ReadRecord::Unreadable(why) => {
                     return Ok(Some(format!("offset {} cannot be decoded: {why}", record.offset)));
                 }
                 // The next take learns from the queue what became of it.
-                Found::Gone | Found::Filtered => return Err(gone(record.offset)),
+                ReadRecord::Gone | ReadRecord::Filtered => return Err(gone(record.offset)),
             }
         }
 
         for (offset, result) in self.following.iter().zip(results) {
-            if let Found::Record { payload: Some(payload), .. } = result {
+            if let ReadRecord::Record { payload: Some(payload), .. } = result {
                 following.push((*offset, payload));
             }
         }

@@ -22,7 +22,7 @@ type Led = BTreeMap<Uuid, BTreeSet<i32>>;
 
 /// Starts and ends tasks as the image and the leaders change. All of them end when this future is dropped.
 pub(crate) async fn supervise(shell: Arc<Shell>) {
-    let mut supervisor = Supervisor::new(Arc::clone(&shell));
+    let mut supervisor = PushSupervisor::new(Arc::clone(&shell));
     loop {
         let image = shell.image();
         let topics = subscribed_topics(&image);
@@ -62,7 +62,7 @@ fn led_partitions(node: &Node, topics: &BTreeMap<Uuid, i32>) -> Led {
     led
 }
 
-struct Supervisor {
+struct PushSupervisor {
     shell: Arc<Shell>,
     resources: Arc<Resources>,
     /// By the ids of subscription and topic, from the first partition that this node leads.
@@ -88,7 +88,7 @@ struct CheckedVersions {
     share_version: i16,
 }
 
-impl Supervisor {
+impl PushSupervisor {
     fn new(shell: Arc<Shell>) -> Self {
         Self { resources: Arc::new(Resources::new(&shell.budget)), shell, topics: BTreeMap::new() }
     }

@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
 use super::driver::Driver;
-use super::intake::Source;
+use super::intake::HeldQueue;
 use super::limits::{PUSH_QUEUE_RETRY_TIME, PUSH_RESTART_BACKOFF};
 use super::pacing::Pacing;
 use super::plan::{Instruction, Plan};
@@ -71,7 +71,7 @@ async fn deliver(
             Ok(queue) => {
                 let queue = queue.for_user(plan.owner.user());
                 let locks = Locks { queue, holder: shell.queues.new_holder() };
-                let source = Source { shell, plan, partition, queue: &locks.queue, holder: locks.holder };
+                let source = HeldQueue { shell, plan, partition, queue: &locks.queue, holder: locks.holder };
                 let mut driver = Driver::new(source, &mut pacing, skips_backoff, is_stopped);
                 let driven = driver.run(&mut next).await;
                 has_worked = driver.has_taken();

@@ -15,7 +15,7 @@ use highwater_schema::frame::{self, Part, SchemaId};
 use highwater_schema::{Format, RecordError};
 
 use super::Finder;
-use super::finder::Located;
+use super::finder::LocatedSchema;
 use crate::registry::validation::Framed;
 use crate::security::Session;
 use crate::shell::Shell;
@@ -44,7 +44,7 @@ impl SchemaIds {
 /// Decodes the records whose schemas it was made for. Only the node's cache keeps parsed schemas, because it limits their memory.
 pub(crate) struct Decoder {
     shell: Arc<Shell>,
-    schemas: BTreeMap<String, HashMap<SchemaId, Result<Located, RegistryError>>>,
+    schemas: BTreeMap<String, HashMap<SchemaId, Result<LocatedSchema, RegistryError>>>,
     /// The ids among them that a subject for keys has, with their topics.
     for_keys: BTreeMap<String, HashSet<SchemaId>>,
     json_bytes: usize,

@@ -22,7 +22,7 @@ pub(crate) struct Finder {
 }
 
 /// A stored schema, and an image that has its references.
-pub(super) struct Located {
+pub(super) struct LocatedSchema {
     pub(super) id: i32,
     pub(super) definition: Arc<Definition>,
     pub(super) image: Arc<Image>,
@@ -30,13 +30,13 @@ pub(super) struct Located {
 
 /// A parsed schema.
 #[derive(Clone, Debug)]
-pub(crate) struct Found {
+pub(crate) struct FoundSchema {
     pub(crate) id: i32,
     pub(crate) schema: Arc<Schema>,
     definition: Arc<Definition>,
 }
 
-impl Found {
+impl FoundSchema {
     /// Checks that a node may encode records with it.
     pub(crate) fn check_rules(&self) -> Result<(), RegistryError> {
         if !has_rules_for_writers(&serde_json::from_str(&self.definition.rule_set).unwrap_or_default()) {
@@ -55,13 +55,13 @@ impl Finder {
         Self { reader, context, has_asked: false }
     }
 
-    pub(crate) async fn by_id(&mut self, schema_id: SchemaId) -> Result<Found, RegistryError> {
+    pub(crate) async fn by_id(&mut self, schema_id: SchemaId) -> Result<FoundSchema, RegistryError> {
         let located = self.locate(schema_id).await?;
         self.parse(located).await
     }
 
     /// Finds a schema without parsing it.
-    pub(super) async fn locate(&mut self, schema_id: SchemaId) -> Result<Located, RegistryError> {
+    pub(super) async fn locate(&mut self, schema_id: SchemaId) -> Result<LocatedSchema, RegistryError> {
         let mut stored = self.stored(schema_id);
         if stored.is_err() && !self.has_asked {
             self.catch_up().await;
@@ -81,7 +81,11 @@ impl Finder {
     }
 
     /// Finds a live version, or else the latest.
-    pub(crate) async fn by_subject(&mut self, subject: &str, number: Option<i32>) -> Result<Found, RegistryError> {
+    pub(crate) async fn by_subject(
+        &mut self,
+        subject: &str,
+        number: Option<i32>,
+    ) -> Result<FoundSchema, RegistryError> {
         let subject = SubjectName::parse(subject, &self.context)?;
         if subject.context != self.context {
             let message = format!(
@@ -107,16 +111,16 @@ impl Finder {
         }
     }
 
-    fn stored(&self, schema_id: SchemaId) -> Result<Located, RegistryError> {
+    fn stored(&self, schema_id: SchemaId) -> Result<LocatedSchema, RegistryError> {
         let (_, id, schema) = self.reader.schema(&self.context, schema_id)?;
         Ok(self.located(id, &schema.definition))
     }
 
-    fn located(&self, id: i32, definition: &Arc<Definition>) -> Located {
-        Located { id, definition: Arc::clone(definition), image: Arc::clone(&self.reader.image) }
+    fn located(&self, id: i32, definition: &Arc<Definition>) -> LocatedSchema {
+        LocatedSchema { id, definition: Arc::clone(definition), image: Arc::clone(&self.reader.image) }
     }
 
-    async fn parse(&self, Located { id, definition, .. }: Located) -> Result<Found, RegistryError> {
-        Ok(Found { id, schema: parsed(&self.reader, &definition).await?, definition })
+    async fn parse(&self, LocatedSchema { id, definition, .. }: LocatedSchema) -> Result<FoundSchema, RegistryError> {
+        Ok(FoundSchema { id, schema: parsed(&self.reader, &definition).await?, definition })
     }
 }

@@ -23,13 +23,17 @@ pub(crate) enum Scope {
 
 /// What a comparison has found. Each text names its version.
 #[derive(Default, Debug)]
-pub(crate) struct Findings {
+pub(crate) struct CompatibilityFindings {
     pub(crate) problems: Vec<String>,
     pub(crate) warnings: Vec<String>,
 }
 
 /// Tests a schema without registering it.
-pub(crate) async fn test(mut reader: Reader, submission: Submission, scope: Scope) -> Result<Findings, RegistryError> {
+pub(crate) async fn test(
+    mut reader: Reader,
+    submission: Submission,
+    scope: Scope,
+) -> Result<CompatibilityFindings, RegistryError> {
     // A verdict from old versions could let a bad schema through a pipeline.
     reader.catch_up().await;
     if !reader.is_current {
@@ -62,7 +66,7 @@ fn compare(
     subject: &SubjectName,
     new: &Candidate<'_>,
     scope: Scope,
-) -> Result<Findings, RegistryError> {
+) -> Result<CompatibilityFindings, RegistryError> {
     let registry = &reader.image.registry;
     let config = registry.config(subject);
     let level = config.compatibility();
@@ -83,11 +87,11 @@ fn compare(
     };
 
     if roles.is_empty() {
-        return Ok(Findings::default());
+        return Ok(CompatibilityFindings::default());
     }
 
     let new_unhidden = with_newest_imports(registry, &new.schema, &new.printed, &new.references);
-    let mut findings = Findings::default();
+    let mut findings = CompatibilityFindings::default();
     let mut steps = Steps::default();
     for Version { number, definition, .. } in versions {
         let referenced: usize =

@@ -6,7 +6,7 @@ use highwater_core::controller::registry::{Action, Code, Registration, RegistryE
 use highwater_protocol::acl::Operation;
 
 use super::candidate::Candidate;
-use super::write::{Plan, Writer};
+use super::write::{EditPlan, Writer};
 use super::{Reader, Submission, compatibility, parse_with, unless_stale};
 
 /// Finds the version of a subject that has a schema.
@@ -38,7 +38,7 @@ pub(crate) async fn register(writer: &mut Writer, submission: Submission) -> Res
     writer.change(&subject, party, move |writer| plan(writer, &submission)).await
 }
 
-fn plan(writer: &Writer, submission: &Submission) -> Result<Plan<Version>, RegistryError> {
+fn plan(writer: &Writer, submission: &Submission) -> Result<EditPlan<Version>, RegistryError> {
     let reader = &writer.reader;
     let subject = &submission.subject;
     let registry = &reader.image.registry;
@@ -51,7 +51,7 @@ fn plan(writer: &Writer, submission: &Submission) -> Result<Plan<Version>, Regis
         Err(error) => {
             // A version that exists may break a rule for new schemas.
             let Ok(Some(version)) = Candidate::look_up(reader, submission, false) else { return Err(error) };
-            return Ok(Plan::Done(version));
+            return Ok(EditPlan::Done(version));
         }
     };
 
@@ -59,7 +59,7 @@ fn plan(writer: &Writer, submission: &Submission) -> Result<Plan<Version>, Regis
     if let Some(version) = &known
         && submission.id.is_none_or(|id| id == version.id)
     {
-        return Ok(Plan::Done(version.clone()));
+        return Ok(EditPlan::Done(version.clone()));
     }
 
     let definition = match submission.id {
@@ -99,5 +99,5 @@ fn plan(writer: &Writer, submission: &Submission) -> Result<Plan<Version>, Regis
 
     let detail = format!("register the {} schema with GUID {}", submission.format, new.definition.guid());
     let subject = subject.clone();
-    Ok(Plan::edit(edit, detail, move |registry| registry.registered(&subject, &new).cloned()))
+    Ok(EditPlan::edit(edit, detail, move |registry| registry.registered(&subject, &new).cloned()))
 }

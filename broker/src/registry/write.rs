@@ -28,7 +28,7 @@ pub(crate) struct Writer {
 }
 
 /// What a request comes to in one image.
-pub(super) enum Plan<T> {
+pub(super) enum EditPlan<T> {
     Done(T),
     Edit { edit: Edit, detail: String, answer: Answer<T> },
 }
@@ -36,7 +36,7 @@ pub(super) enum Plan<T> {
 /// Finds the answer in a registry that has the edit, unless that was undone at once.
 type Answer<T> = Box<dyn FnOnce(&Registry) -> Option<T> + Send>;
 
-impl<T> Plan<T> {
+impl<T> EditPlan<T> {
     pub(super) fn edit(
         edit: Edit,
         detail: String,
@@ -72,7 +72,7 @@ impl Writer {
             })?;
             let detail =
                 format!("{} the versions {numbers:?}", if deletion.is_permanent { "remove" } else { "soft-delete" });
-            Ok(Plan::edit(edit, detail, |_| Some(numbers)))
+            Ok(EditPlan::edit(edit, detail, |_| Some(numbers)))
         })
         .await
     }
@@ -96,7 +96,7 @@ impl Writer {
             }
             let before = reader.image.registry.settings(&name);
             let action = Action::Configure(Configuration { settings: change(before)?, is_forced });
-            Ok(Plan::edit(writer.edit(&name, action)?, detail.clone(), move |_| Some(before)))
+            Ok(EditPlan::edit(writer.edit(&name, action)?, detail.clone(), move |_| Some(before)))
         })
         .await
     }
@@ -115,7 +115,7 @@ impl Writer {
         &mut self,
         subject: &SubjectName,
         party: Party,
-        plan: impl Fn(&Self) -> Result<Plan<T>, RegistryError> + Send + Sync + 'static,
+        plan: impl Fn(&Self) -> Result<EditPlan<T>, RegistryError> + Send + Sync + 'static,
     ) -> Result<T, RegistryError> {
         let shell = Arc::clone(&self.reader.shell);
         let plan = Arc::new(plan);
@@ -134,9 +134,9 @@ impl Writer {
             let writer = self.clone();
             let plan = Arc::clone(&plan);
             let (edit, detail, answer) = match parse_with(&shell, party, move |_| plan(&writer)).await {
-                Ok(Plan::Done(answer)) => return Ok(answer),
+                Ok(EditPlan::Done(answer)) => return Ok(answer),
                 _ if !self.reader.is_current => return Err(no_controller()),
-                Ok(Plan::Edit { edit, detail, answer }) => (edit, detail, answer),
+                Ok(EditPlan::Edit { edit, detail, answer }) => (edit, detail, answer),
                 Err(error) => return Err(error),
             };
 

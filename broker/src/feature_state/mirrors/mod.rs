@@ -32,7 +32,7 @@ pub(crate) struct Mirrors {
     /// The pace of each registry, by its URLs. Passes, commands and readers of unknown schemas share it.
     paces: Mutex<BTreeMap<String, Arc<Pace>>>,
     /// What the last pass of each part has found, by the id of its mirror. Only the controller's leader has any.
-    pub(crate) findings: Mutex<BTreeMap<Uuid, BTreeMap<Part, Vec<Finding>>>>,
+    pub(crate) findings: Mutex<BTreeMap<Uuid, BTreeMap<MirrorPart, Vec<Finding>>>>,
     /// What is compared of each mirror's registry.
     compared: Mutex<BTreeMap<RegistryKey, Arc<Compared>>>,
     /// Limits how many unknown schemas are looked for at once.
@@ -41,7 +41,7 @@ pub(crate) struct Mirrors {
 
 /// What is copied at its own pace, so that a slow registry does not hold up offsets.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Part {
+pub(crate) enum MirrorPart {
     Topics,
     Settings,
     Clients,

@@ -67,7 +67,7 @@ struct Checks<'a> {
 
 /// The answers of a response, by topic and partition.
 #[derive(Default)]
-struct Answers(HashMap<(String, i32), OffsetAnswer>);
+struct OffsetAnswers(HashMap<(String, i32), OffsetAnswer>);
 
 struct OffsetAnswer {
     error_code: i16,
@@ -75,7 +75,7 @@ struct OffsetAnswer {
     offset: i64,
 }
 
-impl Answers {
+impl OffsetAnswers {
     fn epoch_and_offset(&self, partition: &LedPartition) -> Result<(i32, Offset), CopyFailure> {
         let answer = self.0.get(&(partition.topic.to_string(), partition.index));
         let answer = answer.ok_or_else(|| CopyFailure::Retry("the source's answer lacks the partition".into()))?;
@@ -152,7 +152,7 @@ impl Checks<'_> {
         }))
     }
 
-    async fn epoch_ends(&self) -> highwater_client::Result<Answers> {
+    async fn epoch_ends(&self) -> highwater_client::Result<OffsetAnswers> {
         let topics = self.by_topic(|Following { partition, position, .. }| {
             (position.source_epoch >= 0).then_some(OffsetForLeaderPartition {
                 partition: partition.index,
@@ -160,7 +160,7 @@ impl Checks<'_> {
                 leader_epoch: position.source_epoch,
             })
         });
-        let mut answers = Answers::default();
+        let mut answers = OffsetAnswers::default();
         if topics.is_empty() {
             return Ok(answers);
         }
@@ -188,7 +188,7 @@ impl Checks<'_> {
         timestamp: i64,
         isolation_level: i8,
         is_asked: fn(&Following) -> bool,
-    ) -> highwater_client::Result<Answers> {
+    ) -> highwater_client::Result<OffsetAnswers> {
         let topics = self.by_topic(|following| {
             is_asked(following).then(|| ListOffsetsPartition {
                 partition_index: following.partition.index,
@@ -197,7 +197,7 @@ impl Checks<'_> {
                 ..ListOffsetsPartition::default()
             })
         });
-        let mut answers = Answers::default();
+        let mut answers = OffsetAnswers::default();
         if topics.is_empty() {
             return Ok(answers);
         }
@@ -227,9 +227,9 @@ fn values<T>(parts: Vec<(i32, T)>) -> Vec<T> {
 
 fn check_offsets(
     following: &mut Following,
-    epoch_ends: &Answers,
-    ends: &Answers,
-    starts: &Answers,
+    epoch_ends: &OffsetAnswers,
+    ends: &OffsetAnswers,
+    starts: &OffsetAnswers,
 ) -> Result<(), CopyFailure> {
     let Following { partition, position, start, .. } = following;
     let end = ends.offset(partition)?;

@@ -44,14 +44,14 @@ impl Following {
 
 /// The source's session. With epoch 0, the next request lists all partitions, and replaces the session.
 #[derive(Default)]
-pub(super) struct Session {
+pub(super) struct FetchSession {
     id: i32,
     epoch: i32,
 }
 
 /// A response, by partition.
 #[derive(Default)]
-pub(super) struct Answers {
+pub(super) struct FetchAnswers {
     /// Either the id is nil, or the name is empty.
     partitions: BTreeMap<(Uuid, Arc<str>, i32), PartitionData>,
     is_by_id: bool,
@@ -61,7 +61,7 @@ pub(super) struct Answers {
     pub(super) has_records: bool,
 }
 
-impl Session {
+impl FetchSession {
     /// Call this when a partition comes or goes.
     pub(super) fn restart(&mut self) {
         self.epoch = 0;
@@ -72,7 +72,7 @@ impl Session {
         connection: &BrokerConnection,
         partitions: &mut [Following],
         max_bytes: usize,
-    ) -> Result<Answers, String> {
+    ) -> Result<FetchAnswers, String> {
         let version = version(connection, partitions.iter().map(|following| &following.partition));
         let version = version.map_err(|error| error.to_string())?;
         let mut request = request(max_bytes as i32);
@@ -92,7 +92,7 @@ impl Session {
             // The source has evicted the session, most likely. If not, the full request fails as well.
             _ if self.epoch != 0 => {
                 self.restart();
-                return Ok(Answers::default());
+                return Ok(FetchAnswers::default());
             }
             code => return Err(format!("the source answers a fetch with {code}")),
         }
@@ -100,11 +100,11 @@ impl Session {
         let is_complete = self.epoch != 0 && response.session_id != 0 && !is_throttled;
         self.id = response.session_id;
         self.epoch = if self.id == 0 { 0 } else { self.epoch.checked_add(1).unwrap_or(1) };
-        Ok(Answers { is_complete, is_throttled, ..Answers::of(response.responses, version) })
+        Ok(FetchAnswers { is_complete, is_throttled, ..FetchAnswers::of(response.responses, version) })
     }
 }
 
-impl Answers {
+impl FetchAnswers {
     fn of(topics: Vec<FetchableTopicResponse>, version: i16) -> Self {
         let mut answers = Self { is_by_id: version >= BY_ID, ..Self::default() };
         for FetchableTopicResponse { topic, topic_id, partitions } in topics {
@@ -165,7 +165,7 @@ pub(super) async fn one_batch(
     let response = connection.call(&request, version).await.map_err(|error| CopyFailure::Retry(error.to_string()))?;
     check_code(response.error_code)?;
 
-    match Answers::of(response.responses, version).take(partition)? {
+    match FetchAnswers::of(response.responses, version).take(partition)? {
         Some(fetched) => Ok(fetched.records),
         None => Err(CopyFailure::Retry("the source throttles the mirror".to_owned())),
     }

@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::appends::Appends;
 use super::checks::check;
-use super::fetch::{Answers, Following, Session};
+use super::fetch::{FetchAnswers, FetchSession, Following};
 use super::partition::{CopyFailure, LedPartition};
 use crate::base::memory_limit::scaled;
 use crate::mirror::Source;
@@ -75,7 +75,7 @@ pub(super) async fn run(
     while let Some(arrived) = arrivals.recv().await {
         let (left, why) = match BrokerConnection::open(&client, broker).await {
             Ok(connection) => {
-                let mut link = Link::new(&shared, connection);
+                let mut link = SourceLink::new(&shared, connection);
                 let why = link.copy(arrived, &mut arrivals).await.err().unwrap_or_default();
                 (link.partitions.into_iter().map(|following| following.partition).collect(), why)
             }
@@ -87,12 +87,12 @@ pub(super) async fn run(
     }
 }
 
-struct Link<'a> {
+struct SourceLink<'a> {
     shared: &'a Shared,
     connection: BrokerConnection,
     /// Those that have got records last are at the end, so that none starves.
     partitions: Vec<Following>,
-    session: Session,
+    session: FetchSession,
     appends: Appends,
     /// The links of the node that got records with their last fetch hold this, and share its memory equally.
     busy: Option<Arc<()>>,
@@ -102,20 +102,20 @@ struct Link<'a> {
 
 /// One fetch.
 struct Round {
-    answers: Answers,
+    answers: FetchAnswers,
     asked_at: Timestamp,
     answered_at: Instant,
     /// The bytes of records that were taken from the answers.
     bytes: usize,
 }
 
-impl<'a> Link<'a> {
+impl<'a> SourceLink<'a> {
     fn new(shared: &'a Shared, connection: BrokerConnection) -> Self {
         Self {
             shared,
             connection,
             partitions: Vec::new(),
-            session: Session::default(),
+            session: FetchSession::default(),
             appends: Appends::default(),
             busy: None,
             halvings: 0,

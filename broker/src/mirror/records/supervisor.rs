@@ -20,7 +20,8 @@ use crate::shell::Shell;
 
 /// Starts and ends the copying as the image and the leaders change. All of it ends when this future is dropped.
 pub(crate) async fn copy_records(shell: Arc<Shell>) {
-    let mut supervisor = Supervisor { shell: Arc::clone(&shell), routers: BTreeMap::new(), jobs: BTreeMap::new() };
+    let mut supervisor =
+        RecordSupervisor { shell: Arc::clone(&shell), routers: BTreeMap::new(), jobs: BTreeMap::new() };
     loop {
         let started = Instant::now();
         let image = shell.image();
@@ -36,7 +37,7 @@ pub(crate) async fn copy_records(shell: Arc<Shell>) {
     }
 }
 
-struct Supervisor {
+struct RecordSupervisor {
     shell: Arc<Shell>,
     /// By the id and the revision of the mirror.
     routers: BTreeMap<(Uuid, u64), Router>,
@@ -59,7 +60,7 @@ struct Conditions {
     is_paused: bool,
 }
 
-impl Supervisor {
+impl RecordSupervisor {
     fn reconcile(&mut self, image: &Image) {
         let revisions: Vec<_> = image.mirrors.iter().map(|mirror| (mirror.uuid(), mirror.revision)).collect();
         self.routers.retain(|key, _| revisions.contains(key));

@@ -16,7 +16,7 @@ use uuid::Uuid;
 use super::offsets::LocalRanges;
 use super::pass::Pass;
 use crate::backup::make_step;
-use crate::feature_state::mirrors::Part;
+use crate::feature_state::mirrors::MirrorPart;
 use crate::feature_state::mirrors::findings::{Finding, FindingKind};
 use crate::mirror::limits::{
     MIRROR_ITEM_INTERVAL, MIRROR_LONGEST_INTERVAL, MIRROR_OFFSETS_INTERVAL, MIRROR_STATE_CHECK, MIRROR_STATE_INTERVAL,
@@ -30,7 +30,7 @@ const LONGEST_PAUSE: u32 = 6;
 /// The kinds of findings that end with the copying.
 const ABOUT_COPYING: [FindingKind; 3] = [FindingKind::Source, FindingKind::Retention, FindingKind::Pattern];
 
-impl Part {
+impl MirrorPart {
     fn name(self) -> &'static str {
         match self {
             Self::Topics => "topics and ACLs",
@@ -129,16 +129,16 @@ fn start(shell: &Arc<Shell>, mirror: &Arc<Mirror>) -> JoinSet<()> {
     let mut tasks = JoinSet::new();
     match Source::new(shell, mirror).map(Arc::new) {
         Ok(source) => {
-            for &part in Part::of(mirror) {
+            for &part in MirrorPart::of(mirror) {
                 tasks.spawn(repeat(Arc::clone(shell), Arc::clone(mirror), Arc::clone(&source), part));
             }
         }
-        Err(why) => publish(shell, mirror, Part::Topics, vec![failure(Part::Topics, &why)]),
+        Err(why) => publish(shell, mirror, MirrorPart::Topics, vec![failure(MirrorPart::Topics, &why)]),
     }
     tasks
 }
 
-async fn repeat(shell: Arc<Shell>, mirror: Arc<Mirror>, source: Arc<Source>, part: Part) {
+async fn repeat(shell: Arc<Shell>, mirror: Arc<Mirror>, source: Arc<Source>, part: MirrorPart) {
     let mut ranges = LocalRanges::default();
     let compared = shell.mirrors.compared(&shell.image(), &mirror);
     let mut of_whole_pass = Vec::new();
@@ -147,11 +147,11 @@ async fn repeat(shell: Arc<Shell>, mirror: Arc<Mirror>, source: Arc<Source>, par
         let pass = Pass::new(&shell, &mirror, &source);
         let began = Instant::now();
         let result = match part {
-            Part::Topics => pass.copy_topics().await,
-            Part::Settings => pass.copy_settings().await,
-            Part::Clients => pass.copy_clients().await,
-            Part::Schemas => pass.copy_schemas_in_background(&compared).await,
-            Part::Offsets => pass.copy_offsets(&mut ranges).await,
+            MirrorPart::Topics => pass.copy_topics().await,
+            MirrorPart::Settings => pass.copy_settings().await,
+            MirrorPart::Clients => pass.copy_clients().await,
+            MirrorPart::Schemas => pass.copy_schemas_in_background(&compared).await,
+            MirrorPart::Offsets => pass.copy_offsets(&mut ranges).await,
         };
 
         let mut interval = part.interval(&shell.image(), &mirror);
@@ -175,11 +175,11 @@ async fn repeat(shell: Arc<Shell>, mirror: Arc<Mirror>, source: Arc<Source>, par
     }
 }
 
-fn failure(part: Part, why: &str) -> Finding {
+fn failure(part: MirrorPart, why: &str) -> Finding {
     let message = format!("failed to copy {}, and will try again: {why:.2000}", part.name());
     Finding::new(Severity::Warning, FindingKind::Source, "", &message)
 }
 
-fn publish(shell: &Shell, mirror: &Mirror, part: Part, findings: Vec<Finding>) {
+fn publish(shell: &Shell, mirror: &Mirror, part: MirrorPart, findings: Vec<Finding>) {
     shell.mirrors.findings.lock().entry(mirror.uuid()).or_default().insert(part, findings);
 }
