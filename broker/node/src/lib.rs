@@ -62,6 +62,6 @@ pub use replica::membership::Membership;
 pub use replica::partition::Partition;
 pub use replica::replies::Reply;
 pub use replica::status::RaftStatus;
-pub use replica::tiers::{Found, RemoteRange};
+pub use replica::tiering::{Found, RemoteRange};
 pub use replica::view::Serving;
 pub use replica::{Replica, ReplicaState};

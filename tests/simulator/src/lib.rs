@@ -5,7 +5,6 @@
 
 pub mod administrator;
 pub mod bucket;
-pub mod bucket_plan;
 mod chance;
 pub mod client;
 pub mod committer;
@@ -25,6 +24,7 @@ pub mod queue_history;
 pub mod registrar;
 pub mod run;
 pub mod session;
+pub mod tiering_plan;
 mod tiering_thread;
 pub mod totals;
 pub mod transactor;

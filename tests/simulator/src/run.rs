@@ -2,8 +2,8 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use crate::bucket_plan::BucketPlan;
 use crate::ledger::Violation;
+use crate::tiering_plan::TieringPlan;
 use crate::world::{Report, World};
 
 /// The parameters of a run.
@@ -20,7 +20,7 @@ impl Run {
     pub fn of(self, seed: u64) -> Report {
         // Every third cluster has a spare node, so that partitions can move.
         let nodes = self.nodes.unwrap_or(if seed % 3 == 2 { 4 } else { 3 });
-        let run = || match BucketPlan::of(seed) {
+        let run = || match TieringPlan::of(seed) {
             Some(plan) => World::new(seed, nodes).with_bucket(plan).run(self.seconds),
             None => World::new(seed, nodes).run(self.seconds),
         };

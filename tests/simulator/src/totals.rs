@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::bucket_plan::BucketCounts;
 use crate::history::Counts;
 use crate::nemesis::{BUCKET_MENU, Fault, MENU};
 use crate::queue_history::QueueCounts;
+use crate::tiering_plan::BucketCounts;
 use crate::world::Report;
 
 /// After this many hours, every fault must have occurred.

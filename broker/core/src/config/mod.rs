@@ -4,10 +4,10 @@ pub mod address_limits;
 pub mod cleaner;
 pub mod describe;
 pub mod group;
-pub mod remote;
 pub mod schema;
 pub mod share;
 pub mod table;
+pub mod tiering;
 pub mod topic;
 
 use std::collections::BTreeMap;

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use highwater_protocol::records::compression::Compression;
 
-use super::remote::TieringConfig;
 use super::schema::SchemaRules;
+use super::tiering::TieringConfig;
 use super::{Settings, find, table};
 
 /// Default of `message.timestamp.after.max.ms`.

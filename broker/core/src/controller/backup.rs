@@ -14,7 +14,7 @@ use super::image::{Image, ResourceType, Topic, uuid_of};
 use super::registry::Registry;
 use super::security::acls;
 use super::topics::is_internal;
-use crate::config::remote::{ENABLE, is_true};
+use crate::config::tiering::{ENABLE, is_true};
 use crate::config::{Settings, find, table};
 
 /// The state of a cluster.

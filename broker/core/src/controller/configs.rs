@@ -23,7 +23,8 @@ use crate::config::address_limits::{ADDRESS_LIMITS, address_limits};
 use crate::config::describe::{BrokerSettings, broker_value};
 use crate::config::schema::SchemaRules;
 use crate::config::share::parse_duration_ms;
-use crate::config::{ConfigDef, ConfigType, Settings, check, check_topic, find, remote, table};
+use crate::config::tiering::ENABLE;
+use crate::config::{ConfigDef, ConfigType, Settings, check, check_topic, find, table};
 use crate::rejection::Rejection;
 
 /// Length limit of a value.
@@ -408,7 +409,7 @@ fn check_default_policy(image: &Image, broker: &Settings) -> Result<(), Rejectio
     }
     let reason = |name: &str| {
         let topic = image.settings(ResourceType::Topic, name);
-        let setting = delays(topic).then_some(DELAY).or(image.is_tiered(name).then_some(remote::ENABLE));
+        let setting = delays(topic).then_some(DELAY).or(image.is_tiered(name).then_some(ENABLE));
         let setting = setting?;
         if topic.contains_key("cleanup.policy") {
             return None;

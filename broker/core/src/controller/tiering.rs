@@ -4,7 +4,7 @@ use highwater_protocol::error_code::ErrorCode;
 
 use super::image::{Image, ResourceType};
 use crate::config::Settings;
-use crate::config::remote::{BUCKET, ENABLE, TieringConfig, is_true};
+use crate::config::tiering::{BUCKET, ENABLE, TieringConfig, is_true};
 use crate::rejection::Rejection;
 
 const DELETE_ON_DISABLE: &str = "remote.log.delete.on.disable";

@@ -10,7 +10,7 @@ mod copies;
 pub mod mirror;
 mod producers;
 mod queues;
-mod remote;
+mod tiering;
 mod transactional;
 
 use std::sync::Arc;
@@ -29,7 +29,7 @@ use self::mirror::{Mirrored, Position};
 pub use self::producers::Producer;
 use self::producers::Producers;
 use self::queues::Queues;
-pub use self::remote::RemoteRequest;
+pub use self::tiering::RemoteRequest;
 use crate::config::topic::{FlushMode, TopicConfig};
 use crate::controller::bucket::Beginning;
 use crate::effect::{VerificationId, WriteMarker};

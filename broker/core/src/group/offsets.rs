@@ -14,7 +14,7 @@ use highwater_protocol::message::offset_fetch_response::{
 };
 use uuid::Uuid;
 
-use super::copies::COPIED;
+use super::mirror::COPIED;
 use super::offset_expiry::RetentionStart;
 use super::{ReportedOffset, SavedOffset, records};
 use crate::controller::image::Image;

@@ -10,7 +10,7 @@ use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
 use crate::limits::{EARLY_ROLL_BYTES, NEW_SEGMENT_BYTES, ROLL_FREE_BYTES, SPARE_DISK_BYTES};
 use crate::node::Node;
-use crate::node::remote_status::Ownership;
+use crate::node::tiering_status::Ownership;
 use crate::replica::Replica;
 
 /// A file that the bucket has.

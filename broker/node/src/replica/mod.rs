@@ -28,7 +28,7 @@ pub(crate) mod read_index;
 pub(crate) mod rebuild;
 pub(crate) mod replies;
 pub(crate) mod status;
-pub(crate) mod tiers;
+pub(crate) mod tiering;
 pub(crate) mod unpersisted_readies;
 pub(crate) mod unstable_bytes;
 pub(crate) mod view;

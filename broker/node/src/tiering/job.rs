@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::task::Poll;
 
 use futures_channel::oneshot;
-use highwater_core::config::remote::RemoteConfig;
+use highwater_core::config::tiering::RemoteConfig;
 use highwater_core::controller;
 use highwater_core::controller::bucket::BucketEdit;
 use highwater_protocol::ids::Monotonic;

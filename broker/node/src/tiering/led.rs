@@ -15,7 +15,7 @@ use super::sweep::Sweeps;
 use super::{restore, upload};
 use crate::base::ids::PartitionId;
 use crate::limits::MANIFEST_PAUSE_MS;
-use crate::node::remote_status::JobStatus;
+use crate::node::tiering_status::JobStatus;
 use crate::replica::Replica;
 
 /// A replica in a term in which it leads.

@@ -45,7 +45,7 @@ use crate::base::ids::PartitionId;
 use crate::base::outbox::Outbox;
 use crate::limits::{BUCKET_JOBS, BUCKET_SCAN_MS};
 use crate::node::Node;
-pub use crate::node::remote_status::{BucketStatus, Ownership, RemoteStatus};
+pub use crate::node::tiering_status::{BucketStatus, Ownership, RemoteStatus};
 
 /// All jobs of a node. It stays on one thread.
 #[derive(Default)]

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
-use highwater_core::config::remote::TieringConfig;
+use highwater_core::config::tiering::TieringConfig;
 use highwater_core::data::RemoteRequest;
 use highwater_core::manifest::{MAX_ROWS, Row, TermStart, Tier};
 use highwater_core::view::View;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::Bytes;
-use highwater_core::config::remote::RemoteConfig;
+use highwater_core::config::tiering::RemoteConfig;
 use highwater_core::manifest::Row;
 use highwater_node::bucket::BucketError;
 use highwater_node::tiering::Folder;

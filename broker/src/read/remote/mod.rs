@@ -10,7 +10,7 @@ mod timestamps;
 use std::sync::Arc;
 use std::time::Instant;
 
-use highwater_core::config::remote::RemoteConfig;
+use highwater_core::config::tiering::RemoteConfig;
 use highwater_core::manifest::Row;
 use highwater_node::bucket::BucketError;
 use highwater_node::tiering::Folder;

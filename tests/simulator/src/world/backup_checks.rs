@@ -7,7 +7,7 @@ use highwater_node::tiering::{Contents, SavedManifest, unseal};
 use highwater_protocol::ids::Offset;
 
 use super::World;
-use super::bucket_checks::is_manifest;
+use super::tiering_checks::is_manifest;
 use crate::ledger::{PartitionId, Violation};
 
 /// The manifests that have reached the bucket and are not deleted, by key, each with the time of its arrival.
@@ -57,7 +57,7 @@ impl World {
         }
 
         // The operator has deleted a topic by its name. Without backups, only the rows are promised.
-        let Some(plan) = self.bucket_plan.as_ref().filter(|plan| plan.backup_ms.is_some()) else { return Ok(()) };
+        let Some(plan) = self.tiering_plan.as_ref().filter(|plan| plan.backup_ms.is_some()) else { return Ok(()) };
         if self.newest_image().is_none_or(|image| image.topic_by_id(place.0).is_none()) {
             return Ok(());
         }

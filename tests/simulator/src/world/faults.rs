@@ -44,7 +44,7 @@ impl World {
         self.inside(TICK_US, host, ProcessEvent::Tick);
         self.inside(UPKEEP_US, host, ProcessEvent::Upkeep);
         self.inside(RETENTION_US, host, ProcessEvent::Retain);
-        if self.bucket_plan.is_some() {
+        if self.tiering_plan.is_some() {
             self.hosts[host].tiering = Some(TieringThread::new());
             self.inside(SECOND, host, ProcessEvent::Tiering);
         }

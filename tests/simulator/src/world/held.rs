@@ -6,7 +6,7 @@ use highwater_node::peer_frame::PeerMessage;
 use prost::Message;
 
 use super::bucket::BucketRequest;
-use super::bucket_checks::{is_manifest, is_owner};
+use super::tiering_checks::{is_manifest, is_owner};
 use super::{Event, ProcessEvent, World};
 use crate::bucket::Operation;
 use crate::ledger::{PartitionId, Violation};

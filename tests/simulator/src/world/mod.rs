@@ -2,8 +2,6 @@
 
 mod backup_checks;
 mod bucket;
-mod bucket_checks;
-mod bucket_script;
 mod clients;
 mod faults;
 mod held;
@@ -24,6 +22,8 @@ mod script;
 mod security;
 mod settle;
 mod tiering;
+mod tiering_checks;
+mod tiering_script;
 mod transactions;
 mod wires;
 mod workers;
@@ -46,7 +46,6 @@ pub use self::queues::{Settling, queue_of};
 pub use self::tiering::UNTIERED;
 use crate::administrator::Administrator;
 use crate::bucket::{Answer, Responder};
-use crate::bucket_plan::{BucketCounts, BucketPlan};
 use crate::chance::Chance;
 use crate::client::Producer;
 use crate::committer::Committer;
@@ -58,6 +57,7 @@ use crate::nemesis::{Fault, Nemesis};
 use crate::network::Network;
 use crate::queue_history::{QueueCounts, QueueHistory};
 use crate::registrar::Registrar;
+use crate::tiering_plan::{BucketCounts, TieringPlan};
 use crate::transactor::Transactor;
 use crate::virtual_time::pass_to;
 use crate::watch::{RaftPromise, Watch};
@@ -213,9 +213,9 @@ pub struct World {
     /// The cluster's id, once it has topics.
     cluster_id: Uuid,
     /// `None` without a bucket.
-    bucket_plan: Option<BucketPlan>,
+    tiering_plan: Option<TieringPlan>,
     bucket: bucket::BucketServer,
-    bucket_watch: bucket_checks::BucketWatch,
+    bucket_watch: tiering_checks::BucketWatch,
     bucket_counts: BucketCounts,
     switches: tiering::Switches,
     /// A violation found where it could not be returned.
@@ -309,9 +309,9 @@ impl World {
             last_producer: 0,
             transfers: 0,
             cluster_id: Uuid::nil(),
-            bucket_plan: None,
+            tiering_plan: None,
             bucket: bucket::BucketServer::new(seed),
-            bucket_watch: bucket_checks::BucketWatch::default(),
+            bucket_watch: tiering_checks::BucketWatch::default(),
             bucket_counts: BucketCounts::default(),
             switches: tiering::Switches::default(),
             violation: None,
@@ -410,7 +410,7 @@ impl World {
                 self.remember_anew();
                 self.compare_first_passwords()?;
                 self.compare_schemas()?;
-                if self.bucket_plan.is_some() {
+                if self.tiering_plan.is_some() {
                     self.note_given_up();
                     self.check_rows()?;
                 }

@@ -85,7 +85,7 @@ impl World {
         let Some((view, partition)) = partition.and_then(|one| Some((one.committed()?, one))) else { return Ok(None) };
         let reader = partition.reader();
         let mut from = from.max(view.log_start).max(self.given_up(place));
-        if self.bucket_plan.is_none() {
+        if self.tiering_plan.is_none() {
             // A replica that received segment files learns only later that the leader has trimmed the beginning.
             from = from.max(reader.first_offset());
         }

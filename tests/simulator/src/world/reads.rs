@@ -89,7 +89,7 @@ impl World {
             }
             Err(error) => return Err(Violation(format!("{place:?} on host {host} from {:?}: {error}", offsets.start))),
         };
-        if self.bucket_plan.is_some() {
+        if self.tiering_plan.is_some() {
             let skipped = |violation: Violation| Violation(format!("a reader on host {host} skips: {}", violation.0));
             self.check_acknowledged(place, offsets.start..reached, &Values::new()).map_err(skipped)?;
         }

@@ -117,7 +117,7 @@ impl World {
         self.become_whole()?;
         (0..self.hosts.len()).for_each(|host| self.fall(host, false));
         self.become_whole()?;
-        if self.bucket_plan.is_some() { self.settle_bucket() } else { Ok(()) }
+        if self.tiering_plan.is_some() { self.settle_bucket() } else { Ok(()) }
     }
 
     fn become_whole(&mut self) -> Result<(), Violation> {

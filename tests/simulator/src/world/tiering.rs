@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use highwater_core::config::remote::ENABLE;
+use highwater_core::config::tiering::ENABLE;
 use highwater_core::controller::Request;
 use highwater_core::controller::image::{Image, ResourceType};
 use highwater_node::Node;
@@ -12,9 +12,9 @@ use highwater_protocol::message::IncrementalAlterConfigsRequest;
 use highwater_protocol::message::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 
 use super::{Event, ProcessEvent, SECOND, World};
-use crate::bucket_plan::BucketPlan;
 use crate::host::Effects;
 use crate::ledger::PartitionId;
+use crate::tiering_plan::TieringPlan;
 
 /// The operator changes something in one of this many rounds.
 const CHANGE_EVERY: u64 = 30;
@@ -48,9 +48,9 @@ pub(super) fn alter_topic(node: &Node, topic: &str, settings: &[(&str, &str)]) -
 
 impl World {
     /// Gives all nodes a bucket, before they start.
-    pub fn with_bucket(mut self, plan: BucketPlan) -> Self {
+    pub fn with_bucket(mut self, plan: TieringPlan) -> Self {
         self.hosts.iter_mut().for_each(|host| host.settings.extend(plan.node_settings()));
-        self.bucket_plan = Some(plan);
+        self.tiering_plan = Some(plan);
         self.at(10 * SECOND, Event::BucketFault);
         self
     }
@@ -64,7 +64,7 @@ impl World {
 
     /// Brings the topics into the state that the operator wants, and sometimes wants another.
     pub(super) fn switch_tiering(&mut self, image: &Image) {
-        let Some(plan) = self.bucket_plan.clone().filter(|plan| !plan.tiered.is_empty()) else { return };
+        let Some(plan) = self.tiering_plan.clone().filter(|plan| !plan.tiered.is_empty()) else { return };
         let every = if self.switches.is_first_off { CHANGE_EVERY / 6 } else { CHANGE_EVERY };
         if plan.switches && self.is_disturbed && self.bucket.chance.below(every) == 0 {
             self.switches.is_first_off ^= true;

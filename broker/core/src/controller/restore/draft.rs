@@ -9,7 +9,7 @@ use highwater_protocol::message::create_topics_request::{CreatableTopic, Creatab
 use super::steps::{Action, Begin, LostPartition, Schemas, SkipIds, Step};
 use super::{Phase, RestoreState};
 use crate::config::Settings;
-use crate::config::remote::BUCKET;
+use crate::config::tiering::BUCKET;
 use crate::controller::backup::SavedTopic;
 use crate::controller::bucket::{Beginnings, BucketChange, Origins, remember_deleted};
 use crate::controller::change::{Change, ConfigChange, Kind};

@@ -5,8 +5,8 @@ use highwater_protocol::ids::{Offset, Timestamp};
 use highwater_protocol::records::batch::{Batch, OUTSIDE_CRC, stamp_log_append_time};
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
-use highwater_simulator::bucket_plan::BucketPlan;
 use highwater_simulator::session::{Call, Protocol, Session};
+use highwater_simulator::tiering_plan::TieringPlan;
 use highwater_storage::reader::Isolation::ReadUncommitted;
 
 use super::*;
@@ -377,7 +377,7 @@ fn a_mirrored_topic_is_tiered() {
     check_run(&[], || {
         let settings = [("remote.storage.enable", "true"), ("retention.ms", "-1"), ("local.retention.ms", "1000")];
         let world = &mut begin(
-            World::new(1, 1).with_bucket(BucketPlan { delete_delay_ms: 60_000, ..BucketPlan::default() }),
+            World::new(1, 1).with_bucket(TieringPlan { delete_delay_ms: 60_000, ..TieringPlan::default() }),
             &settings,
         )?;
         let mut source = Source::starting_at(FAR);

@@ -18,9 +18,9 @@ use highwater_node::planted::Bug as Node;
 use highwater_node::tiering::{Contents, Folder, RestorePlan, RestorePoint};
 use highwater_protocol::ids::Offset;
 use highwater_protocol::message::DeleteTopicsRequest;
-use highwater_simulator::bucket_plan::BucketPlan;
 use highwater_simulator::ledger::{PartitionId, Violation};
 use highwater_simulator::planted::Bug;
+use highwater_simulator::tiering_plan::TieringPlan;
 use highwater_simulator::world::{Meanwhile, Traffic, World};
 use uuid::Uuid;
 
@@ -57,12 +57,12 @@ fn check_run(mistakes: &[(Bug, &str)], run: impl Fn() -> Verdict) {
     crate::schedule::check_run(test_size::scaled(&[], mistakes), run);
 }
 
-fn plan() -> BucketPlan {
-    BucketPlan { delete_delay_ms: DELAY_MS, ..BucketPlan::default() }
+fn plan() -> TieringPlan {
+    TieringPlan { delete_delay_ms: DELAY_MS, ..TieringPlan::default() }
 }
 
 fn backed_up(nodes: i32) -> World {
-    World::new(1, nodes).with_bucket(BucketPlan { backup_ms: Some(1000), ..plan() })
+    World::new(1, nodes).with_bucket(TieringPlan { backup_ms: Some(1000), ..plan() })
 }
 
 /// Starts a cluster. If it has three nodes or more, partition x is on the first three.

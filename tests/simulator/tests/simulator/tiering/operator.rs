@@ -91,7 +91,7 @@ impl Run {
 }
 
 fn run(seed: u64) -> Verdict {
-    let plan = BucketPlan { backup_ms: Some(1000), ..plan() };
+    let plan = TieringPlan { backup_ms: Some(1000), ..plan() };
     let (mut world, x) = begin(World::new(seed, HOSTS.try_into().unwrap()).with_bucket(plan))?;
     configure(&mut world, &[("retention.ms", "-1")])?;
     let mut run =

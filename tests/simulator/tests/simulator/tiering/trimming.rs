@@ -118,7 +118,7 @@ fn switching_tiering_off_keeps_what_the_leader_has_on_its_disk() {
 fn a_leader_with_an_old_image_drops_no_rows() {
     check_run(&[(Node::UntieredByOldImage.into(), "rows begin at []")], || {
         // The token of `owner` does not change meanwhile.
-        let (mut world, x) = begin(World::new(1, 3).with_bucket(BucketPlan { delete_delay_ms: DAY_MS, ..plan() }))?;
+        let (mut world, x) = begin(World::new(1, 3).with_bucket(TieringPlan { delete_delay_ms: DAY_MS, ..plan() }))?;
         let late = if world.controller()? == OTHER { 0 } else { OTHER };
         world.live(5000)?;
         configure(&mut world, &UNTIERED)?;

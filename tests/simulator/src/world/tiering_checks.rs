@@ -89,7 +89,7 @@ impl World {
             Operation::Delete(keys) => {
                 self.bucket_counts.deletions += keys.len() as u64;
                 // The leader's clock may be fast.
-                let least_us = self.bucket_plan.as_ref().map_or(0, |plan| plan.delete_delay_ms * 1000 / 2);
+                let least_us = self.tiering_plan.as_ref().map_or(0, |plan| plan.delete_delay_ms * 1000 / 2);
                 for key in keys {
                     let named_at_us = self.bucket_watch.named_at_us.remove(key);
                     if let Some(ago_us) = named_at_us.map(|at| self.now_us - at).filter(|ago| *ago < least_us) {
@@ -239,7 +239,7 @@ impl World {
             return wrong(format!("has work left: {status:?}"));
         }
 
-        let is_backed_up = self.bucket_plan.as_ref().is_some_and(|plan| plan.backup_ms.is_some());
+        let is_backed_up = self.tiering_plan.as_ref().is_some_and(|plan| plan.backup_ms.is_some());
         let mut garbage = self.objects_of(place);
         let held = self.held_keys(place)?;
         garbage.retain(|key| !held.contains(key));

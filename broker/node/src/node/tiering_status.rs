@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use highwater_core::config::remote::RemoteConfig;
+use highwater_core::config::tiering::RemoteConfig;
 use highwater_core::data::DataMachine;
 use highwater_protocol::ids::{Offset, Timestamp};
 use parking_lot::Mutex;

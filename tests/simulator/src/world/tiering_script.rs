@@ -70,7 +70,7 @@ impl World {
 
     /// Returns another cluster that has not started yet, with copies of all disks and the same bucket.
     pub fn copy_of_disks(&mut self) -> Self {
-        let plan = self.bucket_plan.clone().expect("there is a bucket");
+        let plan = self.tiering_plan.clone().expect("there is a bucket");
         let mut copy = Self::new(self.chance.draw(), self.nodes[self.nodes.len() - 1]).with_bucket(plan);
         copy.bucket.objects = Rc::clone(&self.bucket.objects);
         for (host, original) in copy.hosts.iter_mut().zip(&self.hosts) {

@@ -9,7 +9,7 @@ use crate::chance::Chance;
 
 /// The settings of a cluster with a bucket.
 #[derive(Clone, Debug, Default)]
-pub struct BucketPlan {
+pub struct TieringPlan {
     /// `remote.delete.delay.ms`
     pub delete_delay_ms: u64,
     /// `remote.backup.ms`
@@ -39,7 +39,7 @@ pub struct BucketCounts {
     pub switches: u64,
 }
 
-impl BucketPlan {
+impl TieringPlan {
     /// Returns the plan of a random run. Three of five seeds have one.
     pub fn of(seed: u64) -> Option<Self> {
         if seed % 5 < 2 {
