@@ -7,6 +7,7 @@
 mod admit;
 mod command;
 mod copies;
+mod job;
 pub mod mirror;
 mod producers;
 mod queues;
@@ -25,11 +26,11 @@ use prost::Message;
 use self::admit::ProducedBatch;
 use self::command::{Command, Snapshot};
 pub use self::copies::Copies;
-use self::mirror::{Mirrored, Position};
+use self::mirror::{MirrorRequest, Mirrored, Position};
 pub use self::producers::Producer;
 use self::producers::Producers;
 use self::queues::Queues;
-pub use self::tiering::RemoteRequest;
+pub use self::tiering::TieringRequest;
 use crate::config::topic::{FlushMode, TopicConfig};
 use crate::controller::bucket::Beginning;
 use crate::effect::{VerificationId, WriteMarker};
@@ -138,8 +139,10 @@ pub enum Request {
     UpdateConfig,
     /// Use a group's queue of this partition.
     Queue(QueueRequest),
-    /// A request of a job that began in this term.
-    Remote(LeaderEpoch, RemoteRequest),
+    /// A request of a job of the bucket that began in this term.
+    Tiering(LeaderEpoch, TieringRequest),
+    /// A request of a mirror's job that began in this term.
+    Mirror(LeaderEpoch, MirrorRequest),
 }
 
 /// The answer to a request.
@@ -261,7 +264,8 @@ impl Machine for DataMachine {
                 out.replies.push((token, Until::Committed(wait), Reply::ConfigUpdated));
             }
             Request::Queue(request) => self.queues.decide(at, self.view(), request, token, out),
-            Request::Remote(term, request) => self.decide_remote(at, term, request, token, out),
+            Request::Tiering(term, request) => job::answer(self.decide_tiering(at, term, request), token, out),
+            Request::Mirror(term, request) => job::answer(self.decide_mirror(at, term, request), token, out),
         }
         self.wake_queues(at, out);
     }

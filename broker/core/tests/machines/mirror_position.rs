@@ -3,8 +3,8 @@
 use bytes::{Bytes, BytesMut};
 use highwater_core::cluster::Cluster;
 use highwater_core::config::topic::{MirrorConfig, TopicConfig};
-use highwater_core::data::mirror::{Fetched, Position, Stop, StopReason};
-use highwater_core::data::{DataMachine, RemoteRequest, Reply, Request};
+use highwater_core::data::mirror::{Fetched, MirrorRequest, Position, Stop, StopReason};
+use highwater_core::data::{DataMachine, Reply, Request};
 use highwater_core::machine::{Append, Entry, LeaderContext, Machine, Outcome, Token};
 use highwater_protocol::ids::{EntryId, LeaderEpoch, Monotonic, Offset, Timestamp};
 use highwater_protocol::records::batch::{BatchHeader, stamp, stamp_last_offset_delta};
@@ -18,12 +18,12 @@ fn config(cleanup_policy: &str) -> TopicConfig {
 }
 
 /// Decides a request and folds its entry. The machine then continues from its snapshot.
-fn decide(machine: &mut DataMachine, request: RemoteRequest) -> Reply {
+fn decide(machine: &mut DataMachine, request: MirrorRequest) -> Reply {
     let (config, cluster, epoch, folded) = (&config("delete"), &Cluster::default(), LeaderEpoch(1), EntryId::default());
     let at =
         LeaderContext { now: Monotonic(0), wall: Timestamp(0), epoch, folded, in_sync: 1, voters: 1, config, cluster };
     let mut out = Outcome::default();
-    machine.decide(&at, Request::Remote(epoch, request), Token(0), &mut out);
+    machine.decide(&at, Request::Mirror(epoch, request), Token(0), &mut out);
     match out.append {
         Some(Append::Batch(batch)) => machine.fold(folded, Entry::Batch(&BatchHeader::decode(&batch).unwrap(), &[])),
         Some(Append::Command(command)) => machine.fold(folded, Entry::Command(&command)),
@@ -37,7 +37,7 @@ fn decide(machine: &mut DataMachine, request: RemoteRequest) -> Reply {
 }
 
 fn position(machine: &mut DataMachine) -> Position {
-    match decide(machine, RemoteRequest::Position) {
+    match decide(machine, MirrorRequest::Position) {
         Reply::Position(position) => *position,
         other => panic!("{other:?}"),
     }

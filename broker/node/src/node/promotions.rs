@@ -3,7 +3,8 @@
 use highwater_core::controller;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::mirrors::{Edit, PartitionEnd};
-use highwater_core::data::{self, RemoteRequest};
+use highwater_core::data;
+use highwater_core::data::mirror::MirrorRequest;
 use highwater_protocol::ids::Monotonic;
 
 use crate::base::clock::Clock;
@@ -59,7 +60,7 @@ impl Node {
                 let Some(serving) = replica.serving() else { continue };
                 // The same request came with the image, but a leadership transfer may have rejected it.
                 drop(replica.submit(data::Request::UpdateConfig, clock, outbox));
-                let request = data::Request::Remote(serving.epoch, RemoteRequest::Position);
+                let request = data::Request::Mirror(serving.epoch, MirrorRequest::Position);
                 asked.push(((topic.uuid(), partition), replica.submit(request, clock, outbox)));
             }
         }

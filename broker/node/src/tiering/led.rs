@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use highwater_core::controller;
-use highwater_core::data::{self, DataMachine, RemoteRequest};
+use highwater_core::data::{self, DataMachine, TieringRequest};
 use highwater_core::manifest::Manifest;
 use highwater_core::view::View;
 use highwater_protocol::ids::{LeaderEpoch, Monotonic};
@@ -56,7 +56,7 @@ impl Leadership {
 
     /// Returns the committed manifest, once a majority has confirmed that this replica still leads.
     pub(super) async fn confirmed_manifest(&self, job: &Job) -> Result<Arc<Manifest>, JobError> {
-        match self.submit(job, vec![RemoteRequest::Manifest]).await? {
+        match self.submit(job, vec![TieringRequest::Manifest]).await? {
             Some(data::Reply::Manifest(manifest)) => Ok(manifest),
             other => unreachable!("unexpected reply to a request for the manifest: {other:?}"),
         }
@@ -66,12 +66,12 @@ impl Leadership {
     pub(super) async fn submit(
         &self,
         job: &Job,
-        requests: Vec<RemoteRequest>,
+        requests: Vec<TieringRequest>,
     ) -> Result<Option<data::Reply>, JobError> {
         let replica = Arc::clone(&self.replica);
         let term = self.term;
         let submitted = job.call(move |_, clock, outbox| {
-            let submit = |request| replica.submit(data::Request::Remote(term, request), clock, outbox);
+            let submit = |request| replica.submit(data::Request::Tiering(term, request), clock, outbox);
             requests.into_iter().map(submit).collect::<Vec<_>>()
         });
         let mut last = None;
@@ -210,5 +210,5 @@ async fn untier(job: &Job, leader: &Leadership) -> Result<(), JobError> {
         return Err(JobError::Interrupted);
     }
     let log_start = leader.replica.reader().first_offset();
-    leader.submit(job, vec![RemoteRequest::Untier { log_start }]).await.map(drop)
+    leader.submit(job, vec![TieringRequest::Untier { log_start }]).await.map(drop)
 }

@@ -2,7 +2,7 @@
 
 use bytes::BytesMut;
 use futures_util::future::try_join_all;
-use highwater_core::data::{Copies, RemoteRequest};
+use highwater_core::data::{Copies, TieringRequest};
 use highwater_core::manifest::{Row, Tier};
 use highwater_protocol::ids::Offset;
 use highwater_storage::object::{Block, ObjectError, Trailer};
@@ -25,7 +25,7 @@ pub(super) async fn carry_out(job: &Job, leader: &Leadership) -> Result<(), JobE
     } else {
         add_rows(job, leader, &plan).await?;
     }
-    leader.submit(job, vec![RemoteRequest::EndRestore { log_start: plan.log_start() }]).await?;
+    leader.submit(job, vec![TieringRequest::EndRestore { log_start: plan.log_start() }]).await?;
     let log_start = plan.log_start().0;
     let next_offset = plan.next_offset().0;
     tracing::debug!(replica = %leader.replica.key(), log_start, next_offset, "partition is restored");
@@ -49,7 +49,7 @@ async fn add_rows(job: &Job, leader: &Leadership, plan: &RestorePlan) -> Result<
             objects.to_vec()
         };
         let to = rest.first().map_or(end, |next| next.base_offset);
-        leader.submit(job, vec![RemoteRequest::Tier(Tier { from, to, rows })]).await?;
+        leader.submit(job, vec![TieringRequest::Tier(Tier { from, to, rows })]).await?;
         from = to;
         left = rest;
     }
@@ -105,7 +105,7 @@ async fn append(job: &Job, leader: &Leadership, batches: Vec<BytesMut>) -> Resul
     if let Some(reason) = job.node.why_no_room(leader.replica.key()) {
         return Err(JobError::Stuck(reason));
     }
-    leader.submit(job, batches.into_iter().map(RemoteRequest::Copy).collect()).await.map(drop)
+    leader.submit(job, batches.into_iter().map(TieringRequest::Copy).collect()).await.map(drop)
 }
 
 async fn trailer(job: &Job, key: &str, row: &Row) -> Result<Trailer, BucketError> {

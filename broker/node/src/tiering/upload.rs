@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use highwater_core::config::tiering::TieringConfig;
-use highwater_core::data::RemoteRequest;
+use highwater_core::data::TieringRequest;
 use highwater_core::manifest::{MAX_ROWS, Row, TermStart, Tier};
 use highwater_core::view::View;
 use highwater_protocol::ids::{Offset, Timestamp};
@@ -79,10 +79,10 @@ pub(super) async fn tier(job: &Job, leader: &Leadership, offsets: Range<Offset>)
 
     // Whatever the result, the object stays: the next leader may still commit its row (tiering rule 1).
     let tier = Tier { from: from.0, to: offsets.end.0, rows: row.into_iter().collect() };
-    if planted!(DeletedAfterFailure) && leader.submit(job, vec![RemoteRequest::Tier(tier.clone())]).await.is_err() {
+    if planted!(DeletedAfterFailure) && leader.submit(job, vec![TieringRequest::Tier(tier.clone())]).await.is_err() {
         job.bucket.delete(tier.rows.iter().map(|row| leader.folder.key_of(row)).collect()).await?;
     }
-    leader.submit(job, vec![RemoteRequest::Tier(tier)]).await?;
+    leader.submit(job, vec![TieringRequest::Tier(tier)]).await?;
     if untiered_from < offsets.start {
         tracing::error!(
             replica = %leader.replica.key(), from = untiered_from.0, to = offsets.start.0,

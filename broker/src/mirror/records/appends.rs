@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt as _, StreamExt as _};
-use highwater_core::data::RemoteRequest;
+use highwater_core::data::mirror::MirrorRequest;
 
 use super::partition::{CopyFailure, LedPartition};
 use crate::shell::Shell;
@@ -39,7 +39,7 @@ impl Appends {
         &mut self,
         shell: &Shell,
         partition: &LedPartition,
-        requests: Vec<RemoteRequest>,
+        requests: Vec<MirrorRequest>,
         bytes: usize,
     ) {
         let mut replies = Vec::with_capacity(requests.len());

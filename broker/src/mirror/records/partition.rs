@@ -2,8 +2,8 @@
 
 use std::sync::{Arc, Weak};
 
-use highwater_core::data::mirror::{Position, Stop, StopReason};
-use highwater_core::data::{self, RemoteRequest, Reply};
+use highwater_core::data::mirror::{MirrorRequest, Position, Stop, StopReason};
+use highwater_core::data::{self, Reply};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::LeaderEpoch;
 use highwater_protocol::mirror::CopyState;
@@ -74,11 +74,11 @@ impl LedPartition {
     pub(super) fn submit(
         &self,
         shell: &Shell,
-        request: RemoteRequest,
+        request: MirrorRequest,
     ) -> impl Future<Output = Result<Reply, CopyFailure>> + use<> {
         let mut actions = Actions::default();
         let reply =
-            self.progress.replica.submit(data::Request::Remote(self.term, request), shell.clock(), &mut actions);
+            self.progress.replica.submit(data::Request::Mirror(self.term, request), shell.clock(), &mut actions);
         actions.run(&shell.notifiers);
         async move {
             match reply.await {
@@ -93,7 +93,7 @@ impl LedPartition {
 
     /// Returns how far the log is, with all requests that were submitted before.
     pub(super) async fn position(&self, shell: &Shell) -> Result<Position, CopyFailure> {
-        let Reply::Position(position) = self.submit(shell, RemoteRequest::Position).await? else {
+        let Reply::Position(position) = self.submit(shell, MirrorRequest::Position).await? else {
             unreachable!("the machine answers with its position");
         };
         self.progress.set_missed_offsets(position.missed_offsets);

@@ -6,8 +6,7 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use highwater_client::{Client, Metadata, embedded};
 use highwater_core::controller::mirrors::Mirror;
-use highwater_core::data::RemoteRequest;
-use highwater_core::data::mirror::{Stop, StopReason};
+use highwater_core::data::mirror::{MirrorRequest, Stop, StopReason};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::mirror::CopyState;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
@@ -202,7 +201,7 @@ async fn local_step(shell: &Shell, mirror: &str, partition: &LedPartition, step:
     match step {
         Step::Route => Ok(true),
         Step::Stop(stop) => {
-            partition.submit(shell, RemoteRequest::Stop(Some(stop.clone()))).await?;
+            partition.submit(shell, MirrorRequest::Stop(Some(stop.clone()))).await?;
             let topic = &partition.topic;
             let reason = stop.reason().name();
             let error = &stop.message;
@@ -212,7 +211,7 @@ async fn local_step(shell: &Shell, mirror: &str, partition: &LedPartition, step:
         Step::Begin { is_paused, forgets_failure } => {
             match partition.position(shell).await?.stop {
                 Some(stop) if *forgets_failure && stop.reason() == StopReason::Failed => {
-                    partition.submit(shell, RemoteRequest::Stop(None)).await?;
+                    partition.submit(shell, MirrorRequest::Stop(None)).await?;
                 }
                 Some(stop) => {
                     partition.show(&stop.into());

@@ -8,21 +8,49 @@
 
 mod batches;
 mod position;
+mod request;
 mod stored;
 
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::ids::Offset;
+use highwater_protocol::ids::{LeaderEpoch, Offset};
 use highwater_protocol::records::batch::BatchHeader;
 
 pub use self::position::{Fetched, Position};
+pub use self::request::MirrorRequest;
 use self::stored::LastBatch;
 pub(super) use self::stored::Mirrored;
 pub use self::stored::{Progress, Stop, StopReason};
 use super::command::Command;
+use super::job::{self, JobDecision};
 use super::{DataMachine, Reply};
 use crate::config::topic::TopicConfig;
+use crate::machine::{Append, LeaderContext};
 
 impl DataMachine {
+    /// Decides a request of a mirror's job that began in `term`.
+    pub(super) fn decide_mirror(
+        &self,
+        at: &LeaderContext<'_>,
+        term: LeaderEpoch,
+        request: MirrorRequest,
+    ) -> Result<JobDecision, String> {
+        job::check_term(at, term)?;
+
+        let command = match request {
+            MirrorRequest::Position => return Ok(JobDecision::Read(Reply::Position(Box::new(self.position())))),
+            MirrorRequest::Copy(batch) => return Ok(JobDecision::Append(Append::Batch(self.copied(at, batch)?))),
+            MirrorRequest::Progress(offset, progress) => {
+                self.check_copy(at.config, offset)?;
+                Command { progress: Some(progress), ..Command::default() }
+            }
+            MirrorRequest::Stop(stop) => {
+                self.check_copy(at.config, self.next_offset)?;
+                Command { clears_stop: stop.is_none(), stop, ..Command::default() }
+            }
+        };
+        Ok(JobDecision::Append(Append::Command(command.to_bytes())))
+    }
+
     /// Whether batches are folded as copies.
     pub(super) fn has_copies(&self) -> bool {
         self.mirror.as_ref().is_some_and(|mirror| mirror.end.is_none())

@@ -5,9 +5,9 @@ use highwater_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use highwater_protocol::records::batch::{BatchHeader, stamp, stamp_last_offset_delta};
 
 use super::batches::{Converted, convert, next_batch};
+use super::request::MirrorRequest;
 use super::stored::{LastBatch, Mirrored, Progress, Stop, StopReason};
 use crate::config::topic::TopicConfig;
-use crate::data::RemoteRequest;
 
 /// Shortest time between two commands that only say that a compacted partition has everything. Each wakes it up.
 const MIN_NOTE_PAUSE_MS: i64 = 60_000;
@@ -81,7 +81,7 @@ impl Position {
     }
 
     /// Returns the requests that copy an answer, to be submitted in order, and moves behind it. Answers without records count, too.
-    pub fn copy(&mut self, fetched: Fetched, config: &TopicConfig) -> Result<Vec<RemoteRequest>, Stop> {
+    pub fn copy(&mut self, fetched: Fetched, config: &TopicConfig) -> Result<Vec<MirrorRequest>, Stop> {
         let converted = convert(&fetched, self.next_offset, self.last_batch)?;
         if self.complete_at == 0 || self.next_offset <= self.log_start.max(fetched.log_start) {
             // No record is left here that a tombstone would have to delete.
@@ -95,7 +95,7 @@ impl Position {
         let mut requests = Vec::with_capacity(converted.batches.len() + 1);
         let progress = self.progress(&fetched, &converted);
         if self.is_worth_a_command(&progress, &converted, config) {
-            requests.push(RemoteRequest::Progress(self.next_offset, progress));
+            requests.push(MirrorRequest::Progress(self.next_offset, progress));
             self.noted = progress;
             self.source_epoch = progress.source_epoch;
             self.missed_offsets = progress.missed_offsets;
@@ -104,7 +104,7 @@ impl Position {
             let header = BatchHeader::decode(&batch).expect("it was checked or built here");
             self.last_batch = LastBatch::of(&header).or(self.last_batch);
             stamp(&mut batch, Offset(header.base_offset), LeaderEpoch(self.source_epoch));
-            requests.push(RemoteRequest::Copy(batch));
+            requests.push(MirrorRequest::Copy(batch));
         }
 
         debug_assert!(converted.end >= self.next_offset, "offsets would be copied twice (mirror rule 1)");

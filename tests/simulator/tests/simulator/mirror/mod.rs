@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 
 use highwater_core::controller::mirrors::{Action, Edit, Mirror, Phase, Promotion, SourceTopic, SourceTopics};
 use highwater_core::controller::{Reply, Request};
-use highwater_core::data::mirror::{Position, Stop};
-use highwater_core::data::{self, RemoteRequest};
+use highwater_core::data;
+use highwater_core::data::mirror::{MirrorRequest, Position, Stop};
 use highwater_core::planted::Bug as Core;
 use highwater_node::planted::Bug as Node;
 use highwater_protocol::ids::LeaderEpoch;
@@ -45,7 +45,7 @@ impl Copier {
         for _ in 0..ELECTION_MS / MOMENT_MS {
             let host = world.led(X)?;
             let term = world.node(host).data(X.0, X.1).unwrap().serving().unwrap().epoch;
-            let pending = submit(world, host, data::Request::Remote(term, RemoteRequest::Position));
+            let pending = submit(world, host, data::Request::Mirror(term, MirrorRequest::Position));
             match world.response(pending)? {
                 Some(data::Reply::Position(position)) => return Ok(Self { host, term, position: *position }),
                 _ => world.live(MOMENT_MS)?,
@@ -55,7 +55,7 @@ impl Copier {
     }
 
     /// Fetches at most so many batches, and returns the requests for them.
-    fn fetch(&mut self, world: &World, source: &Source, most: usize) -> Result<Vec<RemoteRequest>, Stop> {
+    fn fetch(&mut self, world: &World, source: &Source, most: usize) -> Result<Vec<MirrorRequest>, Stop> {
         if source.log_start <= self.position.next_offset.0 {
             let (epoch, end) = source.epoch_end(self.position.source_epoch);
             self.position.check_epoch(epoch, end)?;
@@ -65,15 +65,15 @@ impl Copier {
     }
 
     /// Submits requests without waiting for them.
-    fn send(&self, world: &mut World, requests: Vec<RemoteRequest>) -> Vec<PendingRequest<data::Reply>> {
+    fn send(&self, world: &mut World, requests: Vec<MirrorRequest>) -> Vec<PendingRequest<data::Reply>> {
         requests
             .into_iter()
-            .map(|request| submit(world, self.host, data::Request::Remote(self.term, request)))
+            .map(|request| submit(world, self.host, data::Request::Mirror(self.term, request)))
             .collect()
     }
 
     /// Submits requests, and returns how many of them are committed.
-    fn commit(&self, world: &mut World, requests: Vec<RemoteRequest>) -> Result<usize, Violation> {
+    fn commit(&self, world: &mut World, requests: Vec<MirrorRequest>) -> Result<usize, Violation> {
         let mut committed = 0;
         for pending in self.send(world, requests) {
             committed += usize::from(world.response(pending)? == Some(data::Reply::Noted));

@@ -246,7 +246,7 @@ fn a_replaced_tail_stops_the_partition_for_all_later_leaders() {
         stops(world, &source, StopReason::Diverged)?;
 
         for stop in [Some(Stop::new(StopReason::Diverged, "why".to_owned())), None] {
-            Copier::start(world)?.commit(world, vec![RemoteRequest::Stop(stop.clone())])?;
+            Copier::start(world)?.commit(world, vec![MirrorRequest::Stop(stop.clone())])?;
             replace_leader(world, X)?;
             ensure(Copier::start(world)?.position.stop == stop, "the next leader knows something else")?;
         }

@@ -1,0 +1,19 @@
+//! The requests of the job that copies a partition from another cluster.
+
+use bytes::BytesMut;
+use highwater_protocol::ids::Offset;
+
+use super::stored::{Progress, Stop};
+
+/// A request of a mirror. Each is answered with [`Noted`](crate::data::Reply::Noted) once it is committed, or as it says.
+pub enum MirrorRequest {
+    /// Append a batch of the source at the offset that it has there, which must be the next one. Its producer is not
+    /// remembered, and it opens no transaction.
+    Copy(BytesMut),
+    /// Return how far the partition is mirrored, once that is committed and a majority has confirmed that this replica leads.
+    Position,
+    /// Store what a mirror knows of its source, if this offset is the next one.
+    Progress(Offset, Progress),
+    /// Store why a mirrored partition is no longer copied, or that it is copied again.
+    Stop(Option<Stop>),
+}
