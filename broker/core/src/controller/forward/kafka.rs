@@ -1,0 +1,41 @@
+//! Kafka's messages inside a forwarded request or reply.
+
+use bytes::BytesMut;
+use highwater_protocol::api::ApiKey;
+use highwater_protocol::message::Message as KafkaMessage;
+use highwater_protocol::wire::{Reader, Writer};
+
+use super::error::ForwardError;
+
+/// Returns the version in which the messages of an API key are sent.
+pub(super) fn version(key: ApiKey) -> i16 {
+    match key {
+        ApiKey::CreateTopics => 7,
+        ApiKey::DeleteTopics => 6,
+        ApiKey::CreatePartitions => 3,
+        ApiKey::AlterConfigs => 2,
+        ApiKey::IncrementalAlterConfigs => 1,
+        ApiKey::AlterPartitionReassignments => 1,
+        ApiKey::UnregisterBroker => 0,
+        ApiKey::UpdateFeatures => 1,
+        ApiKey::CreateAcls | ApiKey::DeleteAcls => 3,
+        ApiKey::AlterUserScramCredentials | ApiKey::ImportUsers => 0,
+        ApiKey::AlterClientQuotas => 1,
+        other => unreachable!("{} is not forwarded to the controller", other.name()),
+    }
+}
+
+pub(super) fn written<M: KafkaMessage>(message: &M) -> Vec<u8> {
+    let mut writer = Writer::new();
+    message
+        .encode(&mut writer, version(M::KEY))
+        .expect("the version has all fields of a request from a client, and of its response");
+    writer.into_bytes().into()
+}
+
+pub(super) fn read<M: KafkaMessage>(bytes: &[u8]) -> Result<M, ForwardError> {
+    let mut reader = Reader::new(BytesMut::from(bytes));
+    let message = M::decode(&mut reader, version(M::KEY))?;
+    reader.finish()?;
+    Ok(message)
+}
