@@ -51,11 +51,11 @@ const SUBTRACT: i8 = 3;
 struct ResourceUpdate<'a> {
     kind: i8,
     resource: &'a str,
-    operations: Vec<Operation<'a>>,
+    operations: Vec<ConfigOperation<'a>>,
 }
 
 /// The change of one setting.
-struct Operation<'a> {
+struct ConfigOperation<'a> {
     name: &'a str,
     operation: i8,
     value: Option<&'a str>,
@@ -109,7 +109,7 @@ pub(super) fn alter(image: &Image, request: &AlterConfigsRequest, fixed: &Settin
     let mut responses = Vec::new();
     let mut rooms = Rooms::of(image);
     for resource in &request.resources {
-        let set = |name, value| Operation { name, operation: SET, value };
+        let set = |name, value| ConfigOperation { name, operation: SET, value };
         let wanted = ResourceUpdate {
             kind: resource.resource_type,
             resource: &resource.resource_name,
@@ -140,7 +140,7 @@ pub(super) fn incremental_alter(
     let mut responses = Vec::new();
     let mut rooms = Rooms::of(image);
     for resource in &request.resources {
-        let operation = |name, operation, value| Operation { name, operation, value };
+        let operation = |name, operation, value| ConfigOperation { name, operation, value };
         let wanted = ResourceUpdate {
             kind: resource.resource_type,
             resource: &resource.resource_name,
@@ -172,7 +172,7 @@ pub(super) fn set(
     name: &str,
     value: &str,
 ) -> Result<Vec<Change>, Rejection> {
-    let operations = vec![Operation { name, operation: SET, value: Some(value) }];
+    let operations = vec![ConfigOperation { name, operation: SET, value: Some(value) }];
     let wanted = ResourceUpdate { kind: kind.number(), resource, operations };
     config_changes((image, fixed), &wanted, false, &mut Rooms::of(image), Settings::clone)
 }
@@ -184,7 +184,7 @@ pub(super) fn replace_of_topic(
     topic: &str,
     settings: &Settings,
 ) -> Result<Vec<Change>, Rejection> {
-    let operations = settings.iter().map(|(name, value)| Operation { name, operation: SET, value: Some(value) });
+    let operations = settings.iter().map(|(name, value)| ConfigOperation { name, operation: SET, value: Some(value) });
     let wanted =
         ResourceUpdate { kind: ResourceType::Topic.number(), resource: topic, operations: operations.collect() };
     config_changes((image, fixed), &wanted, false, &mut Rooms::of(image), |_| Settings::new())
@@ -221,7 +221,7 @@ fn config_changes(
     if !duplicates(names()).is_empty() {
         return Err(invalid("Error due to duplicate config keys".to_owned()));
     }
-    let is_null = |edit: &&Operation<'_>| edit.value.is_none() && edit.operation != DELETE;
+    let is_null = |edit: &&ConfigOperation<'_>| edit.value.is_none() && edit.operation != DELETE;
     if let Some(null) = wanted.operations.iter().find(is_null) {
         return Err(invalid(format!("Null value not supported for : {}", null.name)));
     }
@@ -271,7 +271,7 @@ fn config_changes(
 }
 
 /// Returns the value after SET, DELETE, APPEND or SUBTRACT. DELETE also accepts unknown settings.
-fn new_value(kind: ResourceType, now: &Settings, edit: &Operation<'_>) -> Result<Option<String>, Rejection> {
+fn new_value(kind: ResourceType, now: &Settings, edit: &ConfigOperation<'_>) -> Result<Option<String>, Rejection> {
     if edit.operation == DELETE {
         return Ok(None);
     }

@@ -12,7 +12,7 @@ pub(super) type ByName = Vec<(String, Vec<i32>)>;
 
 /// The subscription of a consumer.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(super) struct Subscription {
+pub(super) struct ConsumerSubscription {
     pub(super) topics: Vec<String>,
     pub(super) owned: ByName,
     pub(super) rack_id: Option<String>,
@@ -20,7 +20,7 @@ pub(super) struct Subscription {
 
 /// The assignment of a consumer.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(super) struct Assignment {
+pub(super) struct ConsumerAssignment {
     pub(super) partitions: ByName,
     /// Whether the group's assignor added its own data.
     pub(super) has_user_data: bool,
@@ -31,7 +31,7 @@ pub(super) fn version(bytes: &[u8]) -> i16 {
     bytes.first_chunk().map_or(0, |version| i16::from_be_bytes(*version))
 }
 
-pub(super) fn read_subscription(bytes: &[u8]) -> Result<Subscription, DecodeError> {
+pub(super) fn read_subscription(bytes: &[u8]) -> Result<ConsumerSubscription, DecodeError> {
     let mut reader = Reader::new(BytesMut::from(bytes));
     let version = read_version(&mut reader)?;
     let topics = reader.array(false, 2, |reader| reader.string(false))?;
@@ -42,15 +42,15 @@ pub(super) fn read_subscription(bytes: &[u8]) -> Result<Subscription, DecodeErro
         reader.i32()?;
     }
     let rack_id = if version >= 3 { reader.nullable_string(false)? } else { None };
-    Ok(Subscription { topics, owned, rack_id: rack_id.filter(|rack| !rack.is_empty()) })
+    Ok(ConsumerSubscription { topics, owned, rack_id: rack_id.filter(|rack| !rack.is_empty()) })
 }
 
-pub(super) fn read_assignment(bytes: &[u8]) -> Result<Assignment, DecodeError> {
+pub(super) fn read_assignment(bytes: &[u8]) -> Result<ConsumerAssignment, DecodeError> {
     let mut reader = Reader::new(BytesMut::from(bytes));
     read_version(&mut reader)?;
     let partitions = read_partitions(&mut reader)?;
     let user_data = reader.nullable_bytes(false)?;
-    Ok(Assignment { partitions, has_user_data: user_data.is_some_and(|data| !data.is_empty()) })
+    Ok(ConsumerAssignment { partitions, has_user_data: user_data.is_some_and(|data| !data.is_empty()) })
 }
 
 pub(super) fn write_assignment(partitions: &ByName, version: i16) -> Bytes {
@@ -113,7 +113,7 @@ mod tests {
         ] {
             let owned = if has_owned { vec![("a".to_owned(), vec![0, 5])] } else { Vec::new() };
             let topics = vec!["a".to_owned(), "bc".to_owned()];
-            let wanted = Subscription { topics, owned, rack_id: rack.map(str::to_owned) };
+            let wanted = ConsumerSubscription { topics, owned, rack_id: rack.map(str::to_owned) };
             assert_eq!(read_subscription(&bytes), Ok(wanted), "{bytes:?}");
             for length in 0..bytes.len().min(15) {
                 assert!(read_subscription(&bytes[..length]).is_err(), "cut after {length}");
@@ -130,7 +130,7 @@ mod tests {
                 let bytes = write_assignment(&partitions, version);
                 assert_eq!(super::version(&bytes), version);
                 let read = read_assignment(&bytes).expect("reads");
-                assert_eq!(read, Assignment { partitions: partitions.clone(), has_user_data: false });
+                assert_eq!(read, ConsumerAssignment { partitions: partitions.clone(), has_user_data: false });
             }
         }
         let custom = [&write_assignment(&ByName::new(), 1)[..6], &[0, 0, 0, 1, 7]].concat();

@@ -70,7 +70,7 @@ fn upgrade(id: &str, classic: &ClassicGroup, at: Context<'_>) -> Result<Consumer
         let metadata = member.metadata(&protocol).or_else(|| member.protocols.first().map(|first| &first.metadata));
         let subscription = embedded::read_subscription(metadata.unwrap_or(&Bytes::new())).map_err(malformed)?;
         let assignment = match member.assignment.is_empty() {
-            true => embedded::Assignment::default(),
+            true => embedded::ConsumerAssignment::default(),
             false => embedded::read_assignment(&member.assignment).map_err(malformed)?,
         };
         if assignment.has_user_data {
@@ -96,7 +96,7 @@ fn upgrade(id: &str, classic: &ClassicGroup, at: Context<'_>) -> Result<Consumer
 
 fn consumer_member(
     member: &ClassicMember,
-    subscription: embedded::Subscription,
+    subscription: embedded::ConsumerSubscription,
     assigned: &Partitions,
     generation: i32,
 ) -> ConsumerMember {

@@ -51,7 +51,7 @@ pub use self::place::partition_of;
 use self::records::DecodedRecord;
 pub use self::request::{GroupReport, Reply, ReportedOffset, ReportedQueue, Request};
 pub use self::share::ShareHeartbeat;
-use self::share::{Queues, ShareGroup, ShareSoftState, Sweeps};
+use self::share::{ShareGroup, ShareSoftState, StoredQueues, Sweeps};
 pub use self::transactional::OffsetsTransaction;
 use self::transactional::TransactionalCommit;
 use crate::config::group::{ConsumerSettings, GroupConfig};
@@ -116,7 +116,7 @@ enum Group {
     Classic(ClassicGroup),
     /// Replicated state, which only `fold` changes, with soft state of the leader.
     Consumer(ConsumerGroup, ConsumerSoftState),
-    /// Replicated state. [`SoftState::shares`] has the rest.
+    /// Replicated state. [`GroupSoftState::shares`] has the rest.
     Share(ShareGroup),
 }
 
@@ -136,18 +136,18 @@ pub struct GroupMachine {
     /// The last completed generation of each classic group.
     generations: BTreeMap<String, GroupMetadataValue>,
     offsets: Offsets,
-    queues: Queues,
+    queues: StoredQueues,
     transactions: Transactions,
     pending: PendingOffsets,
     verifications: Verifications<TransactionalCommit>,
     /// Whether the last batch was about a share group.
     has_folded_share_record: bool,
-    soft: SoftState,
+    soft: GroupSoftState,
 }
 
 /// Soft state of the leader, apart from the groups.
 #[derive(Default)]
-struct SoftState {
+struct GroupSoftState {
     deadlines: Deadlines,
     /// The type change that the current decision records.
     type_change: Option<(String, TypeChange)>,
@@ -332,7 +332,7 @@ impl Machine for GroupMachine {
     }
 
     fn deposed(&mut self) {
-        self.soft = SoftState::default();
+        self.soft = GroupSoftState::default();
         self.verifications.clear();
         self.groups.retain(|_, group| match group {
             Group::Classic(_) => false,

@@ -14,7 +14,7 @@ use super::records::DecodedRecord;
 use crate::record::Change;
 
 /// A topic's partition.
-type Partition = (String, i32);
+type TopicPartition = (String, i32);
 
 struct PendingOffset {
     value: OffsetCommitValue,
@@ -25,7 +25,7 @@ struct PendingOffset {
 /// The pending offsets of all groups. It has no empty maps.
 #[derive(Default)]
 pub(super) struct PendingOffsets {
-    groups: BTreeMap<String, BTreeMap<Partition, BTreeMap<i64, PendingOffset>>>,
+    groups: BTreeMap<String, BTreeMap<TopicPartition, BTreeMap<i64, PendingOffset>>>,
     /// The groups in which each producer has pending offsets.
     producers: BTreeMap<i64, BTreeSet<String>>,
 }
@@ -131,7 +131,7 @@ impl PendingOffsets {
     }
 
     pub(super) fn save(&self) -> Vec<SavedPendingOffset> {
-        let of_group = |(group, partitions): (&String, &BTreeMap<Partition, BTreeMap<i64, PendingOffset>>)| {
+        let of_group = |(group, partitions): (&String, &BTreeMap<TopicPartition, BTreeMap<i64, PendingOffset>>)| {
             let mut saved = Vec::new();
             for ((topic, partition), offsets) in partitions {
                 let key = OffsetCommitKey { group: group.clone(), topic: topic.clone(), partition: *partition };

@@ -11,14 +11,14 @@ use highwater_protocol::records::marker::Marker;
 use uuid::Uuid;
 
 use super::request::{Description, Reply, Request};
-use super::state::{Phase, Transaction};
+use super::state::{Transaction, TxnPhase};
 use super::{MAX_PARTITIONS, TxnMachine};
 use crate::effect::ListedPartition;
 use crate::machine::LeaderContext;
 use crate::producer::ProducerIdAndEpoch;
 
 /// The result of looking at a request.
-pub(super) enum Verdict {
+pub(super) enum TxnVerdict {
     /// The state stays as it is.
     Reply(Reply),
     /// The id gets a new state, and the client the reply.
@@ -29,12 +29,12 @@ pub(super) enum Verdict {
     Wait(Arc<str>),
 }
 
-fn rejected(code: ErrorCode) -> Verdict {
-    Verdict::Reply(Reply::Rejected(code))
+fn rejected(code: ErrorCode) -> TxnVerdict {
+    TxnVerdict::Reply(Reply::Rejected(code))
 }
 
 impl TxnMachine {
-    pub(super) fn verdict(&self, at: &LeaderContext<'_>, request: &Request) -> Verdict {
+    pub(super) fn verdict(&self, at: &LeaderContext<'_>, request: &Request) -> TxnVerdict {
         match request {
             Request::Init { id, timeout_ms, producer, unused_id } => {
                 self.init(at, id, *timeout_ms, *producer, *unused_id)
@@ -42,7 +42,7 @@ impl TxnMachine {
             Request::Add { id, producer, partitions, renews_epoch } => {
                 self.add(at, id, *producer, partitions, *renews_epoch)
             }
-            Request::Verify { id, producer, partition } => Verdict::Reply(self.verify(id, *producer, partition)),
+            Request::Verify { id, producer, partition } => TxnVerdict::Reply(self.verify(id, *producer, partition)),
             Request::End { id, producer, result, renews_epoch, unused_id } => {
                 let Some(known) = self.transactions.get(&**id) else {
                     return rejected(ErrorCode::InvalidProducerIdMapping);
@@ -53,20 +53,20 @@ impl TxnMachine {
                     end_with_same_epoch(id, known, *producer, *result, at.wall)
                 }
             }
-            Request::Describe(id) => Verdict::Reply(match self.transactions.get(&**id) {
+            Request::Describe(id) => TxnVerdict::Reply(match self.transactions.get(&**id) {
                 Some(known) => Reply::Described(Box::new(self.description(id, known))),
                 None => Reply::Rejected(ErrorCode::TransactionalIdNotFound),
             }),
             Request::List => {
                 let all = self.transactions.iter().map(|(id, known)| self.description(id, known));
-                Verdict::Reply(Reply::Listed(all.collect()))
+                TxnVerdict::Reply(Reply::Listed(all.collect()))
             }
             Request::ListUnfinished => {
                 let unfinished = self
                     .transactions
                     .iter()
-                    .filter(|(_, known)| matches!(known.phase, Phase::Ongoing | Phase::Prepared(_)));
-                Verdict::Reply(Reply::Listed(unfinished.map(|(id, known)| self.description(id, known)).collect()))
+                    .filter(|(_, known)| matches!(known.phase, TxnPhase::Ongoing | TxnPhase::Prepared(_)));
+                TxnVerdict::Reply(Reply::Listed(unfinished.map(|(id, known)| self.description(id, known)).collect()))
             }
             Request::MarkersWritten { .. } | Request::OnConnection(..) => unreachable!("`decide` handles these"),
         }
@@ -81,12 +81,12 @@ impl TxnMachine {
         timeout_ms: i32,
         named: Option<ProducerIdAndEpoch>,
         unused_id: Option<i64>,
-    ) -> Verdict {
+    ) -> TxnVerdict {
         let Some(known) = self.transactions.get(&**id) else {
-            let Some(new_id) = unused_id else { return Verdict::Reply(Reply::NeedsProducerId) };
+            let Some(new_id) = unused_id else { return TxnVerdict::Reply(Reply::NeedsProducerId) };
             let producer = ProducerIdAndEpoch { id: new_id, epoch: 0 };
             let new = Transaction::new(producer, timeout_ms, at.wall);
-            return Verdict::Change(Arc::clone(id), new, Reply::Producer(producer));
+            return TxnVerdict::Change(Arc::clone(id), new, Reply::Producer(producer));
         };
 
         // A zombie is rejected before it can abort the transaction of its successor.
@@ -98,22 +98,22 @@ impl TxnMachine {
 
         match known.phase {
             // A new instance must not read before the last commit of the old one is readable (transaction rule 6).
-            Phase::Prepared(_) => return Verdict::Wait(Arc::clone(id)),
-            Phase::Ongoing => {
+            TxnPhase::Prepared(_) => return TxnVerdict::Wait(Arc::clone(id)),
+            TxnPhase::Ongoing => {
                 // Only the producer itself knows its id and epoch, and may go on with it.
                 let last = if is_current { named } else { None };
                 let fenced = known.prepare(Marker::Abort, true, None, at.wall);
                 if planted!(FenceBumpsOnce) {
-                    return Verdict::Change(Arc::clone(id), fenced.clone(), Reply::Producer(fenced.producer));
+                    return TxnVerdict::Change(Arc::clone(id), fenced.clone(), Reply::Producer(fenced.producer));
                 }
-                return Verdict::ChangeAndWait(Arc::clone(id), Transaction { last, ..fenced });
+                return TxnVerdict::ChangeAndWait(Arc::clone(id), Transaction { last, ..fenced });
             }
             // The answer to the same request was lost (transaction rule 5).
-            Phase::Empty if is_last => return Verdict::Reply(Reply::Producer(known.producer)),
-            Phase::Empty | Phase::Complete(_) => {}
+            TxnPhase::Empty if is_last => return TxnVerdict::Reply(Reply::Producer(known.producer)),
+            TxnPhase::Empty | TxnPhase::Complete(_) => {}
         }
         if planted!(InitRepeatsEnd) && is_last {
-            return Verdict::Reply(Reply::Producer(known.producer));
+            return TxnVerdict::Reply(Reply::Producer(known.producer));
         }
 
         // No client gets the last epoch, so that one is left to fence it with (transaction rule 5).
@@ -126,10 +126,10 @@ impl TxnMachine {
         if planted!(LastEpochGivenOut) && known.is_used_up() {
             producer = Some(ProducerIdAndEpoch { epoch: i16::MAX, ..known.producer });
         }
-        let Some(producer) = producer else { return Verdict::Reply(Reply::NeedsProducerId) };
+        let Some(producer) = producer else { return TxnVerdict::Reply(Reply::NeedsProducerId) };
 
         let new = Transaction { last: named, ..Transaction::new(producer, timeout_ms, at.wall) };
-        Verdict::Change(Arc::clone(id), new, Reply::Producer(producer))
+        TxnVerdict::Change(Arc::clone(id), new, Reply::Producer(producer))
     }
 
     /// Adds partitions. The first ones begin the transaction.
@@ -140,20 +140,20 @@ impl TxnMachine {
         producer: ProducerIdAndEpoch,
         partitions: &[ListedPartition],
         renews_epoch: bool,
-    ) -> Verdict {
+    ) -> TxnVerdict {
         let Some(known) = self.transactions.get(&**id) else { return rejected(ErrorCode::InvalidProducerIdMapping) };
 
         // The next transaction waits for the markers of the last one (transaction rule 6). This comes before the check
         // of the producer, which may not be in force yet.
-        if matches!(known.phase, Phase::Prepared(_)) {
-            return Verdict::Wait(Arc::clone(id));
+        if matches!(known.phase, TxnPhase::Prepared(_)) {
+            return TxnVerdict::Wait(Arc::clone(id));
         }
         if let Err(code) = check(known, producer) {
             return rejected(code);
         }
 
         // Topics are compared by id: a new topic of the same name needs a marker of its own (transaction rule 16).
-        let is_open = known.phase == Phase::Ongoing;
+        let is_open = known.phase == TxnPhase::Ongoing;
         let mut added: Vec<&ListedPartition> = partitions.iter().collect();
         if is_open {
             added.retain(|listed| !known.partitions.contains_key(&(listed.topic_id, listed.partition)));
@@ -167,14 +167,14 @@ impl TxnMachine {
             }
         }
         if is_open && added.is_empty() {
-            return Verdict::Reply(Reply::Verified(known.began.into()));
+            return TxnVerdict::Reply(Reply::Verified(known.began.into()));
         }
 
         let mut state = if is_open {
             known.clone()
         } else {
             Transaction {
-                phase: Phase::Ongoing,
+                phase: TxnPhase::Ongoing,
                 last: None,
                 renews_epoch,
                 started: Some(at.wall),
@@ -194,7 +194,7 @@ impl TxnMachine {
         // By this entry, a partition tells whether the transaction began after its last marker (transaction rule 8).
         let entry = EntryId { index: at.folded.index.next(), term: at.epoch };
         let began = if is_open { known.began } else { entry };
-        Verdict::Change(Arc::clone(id), state, Reply::Verified(began.into()))
+        TxnVerdict::Change(Arc::clone(id), state, Reply::Verified(began.into()))
     }
 
     /// Checks for a partition's leader that the client has added the partition, so that it will get a marker
@@ -203,14 +203,14 @@ impl TxnMachine {
         let Some(known) = self.transactions.get(id) else {
             return Reply::Rejected(ErrorCode::InvalidProducerIdMapping);
         };
-        if matches!(known.phase, Phase::Prepared(_)) {
+        if matches!(known.phase, TxnPhase::Prepared(_)) {
             return Reply::Rejected(ErrorCode::ConcurrentTransactions);
         }
         if let Err(code) = check(known, producer) {
             return Reply::Rejected(code);
         }
 
-        if known.phase == Phase::Ongoing && known.partitions.contains_key(partition) {
+        if known.phase == TxnPhase::Ongoing && known.partitions.contains_key(partition) {
             Reply::Verified(DecisionNumber::from(known.began))
         } else {
             Reply::Rejected(ErrorCode::TransactionAbortable)
@@ -246,11 +246,11 @@ fn end_with_same_epoch(
     producer: ProducerIdAndEpoch,
     result: Marker,
     now: Timestamp,
-) -> Verdict {
-    let ended = Verdict::Reply(Reply::Ended(producer));
+) -> TxnVerdict {
+    let ended = TxnVerdict::Reply(Reply::Ended(producer));
     // A client that was restored from a checkpoint may end a transaction that has ended with a new epoch.
     if known.last == Some(producer)
-        && let Phase::Prepared(decided) | Phase::Complete(decided) = known.phase
+        && let TxnPhase::Prepared(decided) | TxnPhase::Complete(decided) = known.phase
         && decided == result
     {
         return ended;
@@ -260,12 +260,12 @@ fn end_with_same_epoch(
         return rejected(code);
     }
     match known.phase {
-        Phase::Ongoing => {
+        TxnPhase::Ongoing => {
             let new = known.prepare(result, false, None, now);
-            Verdict::Change(Arc::clone(id), new, Reply::Ended(producer))
+            TxnVerdict::Change(Arc::clone(id), new, Reply::Ended(producer))
         }
         // A repeated request gets the first answer (transaction rule 5).
-        Phase::Prepared(decided) | Phase::Complete(decided) if decided == result => ended,
+        TxnPhase::Prepared(decided) | TxnPhase::Complete(decided) if decided == result => ended,
         _ => rejected(ErrorCode::InvalidTxnState),
     }
 }
@@ -278,30 +278,34 @@ fn end_with_new_epoch(
     result: Marker,
     unused_id: Option<i64>,
     now: Timestamp,
-) -> Verdict {
+) -> TxnVerdict {
     // A repeated request names the epoch before the current one. So it is recognized before the check below would fence
     // it, and gets the first answer (transaction rule 5).
     if known.last == Some(producer) {
         return match known.phase {
-            Phase::Prepared(decided) | Phase::Complete(decided) if decided == result => {
+            TxnPhase::Prepared(decided) | TxnPhase::Complete(decided) if decided == result => {
                 announce(id, known, unused_id, now)
             }
             // The server has aborted the transaction.
-            Phase::Prepared(Marker::Abort) | Phase::Complete(Marker::Abort) => rejected(ErrorCode::ProducerFenced),
-            Phase::Prepared(Marker::Commit) | Phase::Complete(Marker::Commit) => rejected(ErrorCode::InvalidTxnState),
-            Phase::Empty | Phase::Ongoing => rejected(ErrorCode::ProducerFenced),
+            TxnPhase::Prepared(Marker::Abort) | TxnPhase::Complete(Marker::Abort) => {
+                rejected(ErrorCode::ProducerFenced)
+            }
+            TxnPhase::Prepared(Marker::Commit) | TxnPhase::Complete(Marker::Commit) => {
+                rejected(ErrorCode::InvalidTxnState)
+            }
+            TxnPhase::Empty | TxnPhase::Ongoing => rejected(ErrorCode::ProducerFenced),
         };
     }
 
     // This ends the next transaction, which waits for the markers of the last one (transaction rule 6).
-    if matches!(known.phase, Phase::Prepared(_)) && producer == known.announced() {
-        return Verdict::Wait(Arc::clone(id));
+    if matches!(known.phase, TxnPhase::Prepared(_)) && producer == known.announced() {
+        return TxnVerdict::Wait(Arc::clone(id));
     }
     if let Err(code) = check(known, producer) {
         return rejected(code);
     }
     // A result never changes. The producer in force is that of the markers here, whose epoch no client was given.
-    if matches!(known.phase, Phase::Prepared(_)) {
+    if matches!(known.phase, TxnPhase::Prepared(_)) {
         return rejected(ErrorCode::ProducerFenced);
     }
 
@@ -309,7 +313,7 @@ fn end_with_new_epoch(
     // answer (transaction rule 5).
     let mut next = None;
     if known.is_used_up() {
-        let Some(unused_id) = unused_id else { return Verdict::Reply(Reply::NeedsProducerId) };
+        let Some(unused_id) = unused_id else { return TxnVerdict::Reply(Reply::NeedsProducerId) };
         next = Some(unused_id);
     }
 
@@ -321,20 +325,20 @@ fn end_with_new_epoch(
 
     let announced = new.announced();
     assert!(announced.epoch < i16::MAX, "transactional id {id} would get the epoch that is kept for a fence");
-    Verdict::Change(Arc::clone(id), new, Reply::Ended(announced))
+    TxnVerdict::Change(Arc::clone(id), new, Reply::Ended(announced))
 }
 
 /// Repeats the answer to an EndTxn. If the server has ended the transaction and used the last epoch for that, the producer
 /// first needs a new id.
-fn announce(id: &Arc<str>, known: &Transaction, unused_id: Option<i64>, now: Timestamp) -> Verdict {
+fn announce(id: &Arc<str>, known: &Transaction, unused_id: Option<i64>, now: Timestamp) -> TxnVerdict {
     let announced = known.announced();
     if announced.epoch < i16::MAX {
-        return Verdict::Reply(Reply::Ended(announced));
+        return TxnVerdict::Reply(Reply::Ended(announced));
     }
-    let Some(next) = unused_id else { return Verdict::Reply(Reply::NeedsProducerId) };
+    let Some(next) = unused_id else { return TxnVerdict::Reply(Reply::NeedsProducerId) };
     let renewed = Transaction { next: Some(next), ..known.clone() };
-    let new = if matches!(known.phase, Phase::Prepared(_)) { renewed } else { renewed.complete(now) };
-    Verdict::Change(Arc::clone(id), new, Reply::Ended(ProducerIdAndEpoch { id: next, epoch: 0 }))
+    let new = if matches!(known.phase, TxnPhase::Prepared(_)) { renewed } else { renewed.complete(now) };
+    TxnVerdict::Change(Arc::clone(id), new, Reply::Ended(ProducerIdAndEpoch { id: next, epoch: 0 }))
 }
 
 impl Transaction {

@@ -32,10 +32,10 @@ use prost::Message;
 
 pub use self::connections::Connection;
 use self::connections::Connections;
-use self::decide::Verdict;
+use self::decide::TxnVerdict;
 pub use self::request::{Description, Reply, Request};
-use self::soft::{SoftState, WaitingRequest};
-use self::state::{Phase, Transaction};
+use self::soft::{TxnSoftState, WaitingRequest};
+use self::state::{Transaction, TxnPhase};
 use crate::effect::{Effect, WriteMarker, WriteMarkers};
 use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
 use crate::producer::ProducerIdAndEpoch;
@@ -58,7 +58,7 @@ const MAX_PARTITIONS: usize = 10_000;
 pub struct TxnMachine {
     next_offset: Offset,
     transactions: BTreeMap<String, Transaction>,
-    soft: SoftState,
+    soft: TxnSoftState,
 }
 
 impl Machine for TxnMachine {
@@ -74,7 +74,7 @@ impl Machine for TxnMachine {
 
                 // A late answer about an earlier decision says nothing about the current one (transaction rule 3).
                 let is_current =
-                    |known: &Transaction| known.decision() == decision && matches!(known.phase, Phase::Prepared(_));
+                    |known: &Transaction| known.decision() == decision && matches!(known.phase, TxnPhase::Prepared(_));
                 if self.transactions.get(&*id).is_some_and(is_current) {
                     self.soft.note_markers(&id, &partitions);
                 }
@@ -127,9 +127,9 @@ impl Machine for TxnMachine {
         let mut prepared = Vec::new();
         for (id, known) in &self.transactions {
             match known.phase {
-                Phase::Ongoing => self.soft.timeouts.set(id, Some(inherited_timeout(known, at))),
-                Phase::Prepared(_) => prepared.push(id.clone()),
-                Phase::Empty | Phase::Complete(_) => {}
+                TxnPhase::Ongoing => self.soft.timeouts.set(id, Some(inherited_timeout(known, at))),
+                TxnPhase::Prepared(_) => prepared.push(id.clone()),
+                TxnPhase::Empty | TxnPhase::Complete(_) => {}
             }
         }
 
@@ -143,7 +143,7 @@ impl Machine for TxnMachine {
     }
 
     fn deposed(&mut self) {
-        self.soft = SoftState::default();
+        self.soft = TxnSoftState::default();
     }
 
     fn deadline(&self) -> Option<Monotonic> {
@@ -228,26 +228,26 @@ impl TxnMachine {
         let token = waiting.token;
         match self.verdict(at, &waiting.request) {
             // The state behind this reply may not be committed yet, even if it is a rejection (safety rule 8).
-            Verdict::Reply(reply) => out.replies.push((token, Until::Committed(Wait::LastFolded), reply)),
+            TxnVerdict::Reply(reply) => out.replies.push((token, Until::Committed(Wait::LastFolded), reply)),
             // A delayed request must not change the producer's next transaction (transaction rule 19).
-            Verdict::Change(id, ..) if self.may_be_delayed(&id, &waiting) => {
+            TxnVerdict::Change(id, ..) if self.may_be_delayed(&id, &waiting) => {
                 out.replies.push((token, Until::Committed(Wait::LastFolded), Reply::OutdatedConnection));
             }
-            Verdict::Change(id, new, reply) => {
+            TxnVerdict::Change(id, new, reply) => {
                 if let Some(connection) = waiting.connection {
                     self.soft.connections.note(&id, connection);
                 }
                 self.change(at, &id, &new, out);
                 out.replies.push((token, Until::Committed(Wait::NewEntry), reply));
             }
-            Verdict::ChangeAndWait(id, new) => {
+            TxnVerdict::ChangeAndWait(id, new) => {
                 self.change(at, &id, &new, out);
                 let log =
                     Effect::LogAbort(Arc::clone(&id), "a restarted producer or an operator has taken over the id");
                 out.effects.push((Until::Committed(Wait::NewEntry), log));
                 self.soft.wait(&id, waiting, at.now);
             }
-            Verdict::Wait(id) => self.soft.wait(&id, waiting, at.now),
+            TxnVerdict::Wait(id) => self.soft.wait(&id, waiting, at.now),
         }
     }
 
@@ -267,10 +267,10 @@ impl TxnMachine {
     fn change(&mut self, at: &LeaderContext<'_>, id: &str, new: &Transaction, out: &mut Outcome<Reply>) {
         // The map keeps the old state until the new entry is folded.
         let old_phase = self.transactions.get(id).map(|known| known.phase);
-        let was_prepared = matches!(old_phase, Some(Phase::Prepared(_)));
+        let was_prepared = matches!(old_phase, Some(TxnPhase::Prepared(_)));
 
         // Neither a transaction nor a producer begins before the last markers have arrived (transaction rule 6).
-        let begins = matches!(new.phase, Phase::Empty | Phase::Ongoing);
+        let begins = matches!(new.phase, TxnPhase::Empty | TxnPhase::Ongoing);
         assert!(!(was_prepared && begins), "transactional id {id} becomes {:?} while markers are missing", new.phase);
 
         debug_assert!(!was_prepared || old_phase == Some(new.phase), "a decided result changes (transaction rule 2)");
@@ -279,12 +279,12 @@ impl TxnMachine {
 
         match new.phase {
             // Adding a partition does not extend the timeout.
-            Phase::Ongoing if old_phase == Some(Phase::Ongoing) => {}
-            Phase::Ongoing => {
+            TxnPhase::Ongoing if old_phase == Some(TxnPhase::Ongoing) => {}
+            TxnPhase::Ongoing => {
                 let timeout_ms = u64::try_from(new.timeout_ms).unwrap_or(0);
                 self.soft.timeouts.set(id, Some(at.now.after_ms(timeout_ms)));
             }
-            Phase::Prepared(_) => {
+            TxnPhase::Prepared(_) => {
                 self.soft.timeouts.set(id, None);
                 if !was_prepared {
                     // The new entry is the decision, and gives the markers their number (transaction rule 3).
@@ -292,7 +292,7 @@ impl TxnMachine {
                     self.send(at, id, &Transaction { decided, ..new.clone() }, Wait::NewEntry, out);
                 }
             }
-            Phase::Empty | Phase::Complete(_) => self.soft.timeouts.set(id, None),
+            TxnPhase::Empty | TxnPhase::Complete(_) => self.soft.timeouts.set(id, None),
         }
     }
 
@@ -306,7 +306,7 @@ impl TxnMachine {
     /// Sends the markers of a transaction to the partitions that have not confirmed theirs.
     fn send_markers(&mut self, at: &LeaderContext<'_>, id: &str, wait: Wait, out: &mut Outcome<Reply>) {
         if let Some(known) = self.transactions.get(id).cloned()
-            && matches!(known.phase, Phase::Prepared(_))
+            && matches!(known.phase, TxnPhase::Prepared(_))
         {
             self.send(at, id, &known, wait, out);
         }
@@ -314,7 +314,7 @@ impl TxnMachine {
 
     /// Same as [`Self::send_markers`], for a state that may not be folded yet. `wait` must include its entry.
     fn send(&mut self, at: &LeaderContext<'_>, id: &str, known: &Transaction, wait: Wait, out: &mut Outcome<Reply>) {
-        let Phase::Prepared(result) = known.phase else {
+        let TxnPhase::Prepared(result) = known.phase else {
             unreachable!("markers are sent for transactional id {id}, whose result is not decided");
         };
         self.soft.resend.set(id, Some(at.now.after_ms(RESEND_MS)));
@@ -363,7 +363,7 @@ impl TxnMachine {
     fn abort_timed_out(&mut self, at: &LeaderContext<'_>, id: &str, out: &mut Outcome<Reply>) {
         self.soft.timeouts.set(id, None);
         if let Some(known) = self.transactions.get(id)
-            && known.phase == Phase::Ongoing
+            && known.phase == TxnPhase::Ongoing
         {
             let aborted = known.abort_by_server(at.wall);
             self.change(at, id, &aborted, out);
@@ -378,7 +378,7 @@ impl TxnMachine {
         let mut tombstones = Vec::new();
         for (id, known) in &self.transactions {
             // An id with an unfinished transaction stays, or its partitions would never get their markers.
-            let is_finished = matches!(known.phase, Phase::Empty | Phase::Complete(_));
+            let is_finished = matches!(known.phase, TxnPhase::Empty | TxnPhase::Complete(_));
             if is_finished && at.wall.0.saturating_sub(known.changed.0) >= expiration_ms {
                 let key = TransactionLogKey { transactional_id: id.clone() };
                 tombstones.push(Change::new::<_, TransactionLogValue>(&key, None));

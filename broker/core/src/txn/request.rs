@@ -8,7 +8,7 @@ use highwater_protocol::records::marker::Marker;
 use uuid::Uuid;
 
 use super::Connection;
-use super::state::Phase;
+use super::state::TxnPhase;
 use crate::effect::ListedPartition;
 use crate::producer::ProducerIdAndEpoch;
 
@@ -121,7 +121,7 @@ pub struct Description {
 impl Description {
     /// Whether a transaction is open, and its result is not decided yet.
     pub fn is_ongoing(&self) -> bool {
-        self.state == Phase::Ongoing.name()
+        self.state == TxnPhase::Ongoing.name()
     }
 
     /// All states of a transactional id, by Kafka's names.

@@ -8,7 +8,7 @@ use uuid::Uuid;
 
 use super::connections::{Connection, Connections};
 use super::request::Request;
-use super::state::{Phase, Transaction};
+use super::state::{Transaction, TxnPhase};
 use crate::machine::Token;
 use crate::time::Deadlines;
 
@@ -27,7 +27,7 @@ pub(super) struct WaitingRequest {
 }
 
 #[derive(Default)]
-pub(super) struct SoftState {
+pub(super) struct TxnSoftState {
     waiting: BTreeMap<String, VecDeque<WaitingRequest>>,
     /// Partitions that have confirmed the marker of the current decision.
     marked: BTreeMap<String, BTreeSet<(Uuid, i32)>>,
@@ -39,7 +39,7 @@ pub(super) struct SoftState {
     pub(super) next_expiry: Option<Monotonic>,
 }
 
-impl SoftState {
+impl TxnSoftState {
     /// Lets a request wait. One that has waited before keeps its place and its deadline.
     pub(super) fn wait(&mut self, id: &str, mut waiting: WaitingRequest, now: Monotonic) {
         let wait_ms = if matches!(waiting.request, Request::Init { .. }) { INIT_WAIT_MS } else { WAIT_MS };
@@ -135,5 +135,5 @@ impl SoftState {
 }
 
 fn is_prepared(known: Option<&Transaction>) -> bool {
-    known.is_some_and(|known| matches!(known.phase, Phase::Prepared(_)))
+    known.is_some_and(|known| matches!(known.phase, TxnPhase::Prepared(_)))
 }

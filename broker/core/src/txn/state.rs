@@ -21,7 +21,7 @@ const RECORD_VERSION: i16 = 1;
 
 /// Where a transactional id is in its life.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(super) enum Phase {
+pub(super) enum TxnPhase {
     /// It has a producer, and has had no transaction since.
     #[default]
     Empty,
@@ -43,7 +43,7 @@ pub(super) struct Transaction {
     /// What a repeated request would name: the producer before InitProducerId in phase Empty, and the producer whose
     /// transaction has ended in the later phases.
     pub(super) last: Option<ProducerIdAndEpoch>,
-    pub(super) phase: Phase,
+    pub(super) phase: TxnPhase,
     /// The epoch of the transaction that the markers end.
     pub(super) ended_epoch: i16,
     /// Whether the client gets a new epoch with every transaction.
@@ -68,7 +68,7 @@ impl Transaction {
             producer,
             next: None,
             last: None,
-            phase: Phase::Empty,
+            phase: TxnPhase::Empty,
             ended_epoch: -1,
             renews_epoch: false,
             timeout_ms,
@@ -100,7 +100,7 @@ impl Transaction {
             producer: ProducerIdAndEpoch { epoch, ..self.producer },
             next,
             last: renews.then_some(self.producer),
-            phase: Phase::Prepared(result),
+            phase: TxnPhase::Prepared(result),
             ended_epoch,
             changed: now,
             ..self.clone()
@@ -111,7 +111,7 @@ impl Transaction {
     /// Ends the transaction, once all partitions have their markers.
     pub(super) fn complete(&self, now: Timestamp) -> Self {
         let phase = match self.phase {
-            Phase::Prepared(result) => Phase::Complete(result),
+            TxnPhase::Prepared(result) => TxnPhase::Complete(result),
             phase => phase,
         };
         let producer = self.announced();
@@ -135,7 +135,7 @@ impl Transaction {
             });
             topic.partition_ids.push(*partition);
         }
-        let partitions = (self.phase != Phase::Empty).then(|| topics.into_values().collect());
+        let partitions = (self.phase != TxnPhase::Empty).then(|| topics.into_values().collect());
 
         // The last and the next producer are part of the record, so that a new coordinator gives a repeated request
         // the first answer (transaction rule 5).
@@ -166,7 +166,7 @@ impl Transaction {
 
     /// Reads a record. Began and decided are those of `before`, if it is about the same transaction.
     pub(super) fn from_record(value: TransactionLogValue, before: Option<&Self>, at: EntryId) -> Self {
-        let phase = Phase::from_number(value.transaction_status);
+        let phase = TxnPhase::from_number(value.transaction_status);
         let mut partitions = BTreeMap::new();
         for topic in value.transaction_partitions.into_iter().flatten() {
             let name: Arc<str> = topic.topic.as_str().into();
@@ -185,9 +185,9 @@ impl Transaction {
         let mut decided = at;
         if let Some(before) = before {
             match before.phase {
-                Phase::Ongoing => began = before.began,
-                Phase::Prepared(_) => decided = before.decided,
-                Phase::Empty | Phase::Complete(_) => {}
+                TxnPhase::Ongoing => began = before.began,
+                TxnPhase::Prepared(_) => decided = before.decided,
+                TxnPhase::Empty | TxnPhase::Complete(_) => {}
             }
         }
 
@@ -210,7 +210,7 @@ impl Transaction {
     }
 }
 
-impl Phase {
+impl TxnPhase {
     /// The number in Kafka's records.
     pub(super) fn number(self) -> i8 {
         match self {

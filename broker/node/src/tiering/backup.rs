@@ -11,7 +11,7 @@ use highwater_protocol::ids::{Monotonic, Offset, Timestamp};
 use super::continuation::last_crc;
 use super::files::{Backup, SavedManifest, seal};
 use super::job::{Job, JobError};
-use super::led::Leadership;
+use super::led::LeadingReplica;
 use super::lineage::{Lineage, Listing};
 use super::names::BackupName;
 use super::owner::confirm_owner;
@@ -79,7 +79,7 @@ struct LogEnd {
 
 impl Backups {
     /// Returns whether a job has something to do. A round without new records needs none.
-    pub(super) fn look(&mut self, job: &Job, leader: &Leadership, view: &View) -> bool {
+    pub(super) fn look(&mut self, job: &Job, leader: &LeadingReplica, view: &View) -> bool {
         let manifest = leader.manifest();
         if self.loaded != Some(Circumstances::of(job)) {
             // After a recovery, a tiered partition may lack rows that the bucket has.
@@ -101,7 +101,7 @@ impl Backups {
     }
 
     /// Finds what other writers have backed up.
-    pub(super) async fn load(&mut self, job: &Job, leader: &Leadership) -> Result<(), JobError> {
+    pub(super) async fn load(&mut self, job: &Job, leader: &LeadingReplica) -> Result<(), JobError> {
         let circumstances = Circumstances::of(job);
         if self.loaded == Some(circumstances) {
             return Ok(());
@@ -135,7 +135,7 @@ impl Backups {
     }
 
     /// Has the next round start again if the folder lacks a piece.
-    pub(super) fn check_pieces(&mut self, leader: &Leadership, keys: &BTreeSet<&str>) {
+    pub(super) fn check_pieces(&mut self, leader: &LeadingReplica, keys: &BTreeSet<&str>) {
         let is_gone = |piece: &Row| !keys.contains(leader.folder.key_of(piece).as_str());
         if self.pieces().any(is_gone) {
             self.is_broken = true;
@@ -165,7 +165,7 @@ impl Backups {
     pub(super) async fn check_manifest(
         &mut self,
         job: &Job,
-        leader: &Leadership,
+        leader: &LeadingReplica,
         manifest: &Manifest,
     ) -> Result<(), JobError> {
         if planted!(ManifestNotReadBack) {
@@ -188,7 +188,7 @@ impl Backups {
     }
 
     /// Takes the next step of a round, if one is due.
-    pub(super) async fn upload_piece(&mut self, job: &Job, leader: &Leadership) -> Result<(), JobError> {
+    pub(super) async fn upload_piece(&mut self, job: &Job, leader: &LeadingReplica) -> Result<(), JobError> {
         if !self.is_round_due(job, leader) {
             return Ok(());
         }
@@ -221,7 +221,7 @@ impl Backups {
     }
 
     /// Writes a manifest, if anything has changed.
-    pub(super) async fn save_manifest(&mut self, job: &Job, leader: &Leadership) -> Result<(), JobError> {
+    pub(super) async fn save_manifest(&mut self, job: &Job, leader: &LeadingReplica) -> Result<(), JobError> {
         if !self.needs_manifest(job, leader, &leader.manifest()) {
             return Ok(());
         }
@@ -264,13 +264,13 @@ impl Backups {
         Ok(())
     }
 
-    fn needs_manifest(&self, job: &Job, leader: &Leadership, manifest: &Manifest) -> bool {
+    fn needs_manifest(&self, job: &Job, leader: &LeadingReplica, manifest: &Manifest) -> bool {
         let is_wanted = !self.is_unused || !manifest.rows().is_empty() || interval_ms(job, leader).is_some();
         is_wanted && !self.has_saved(job, manifest) && self.is_complete(job, leader, manifest)
     }
 
     /// Whether a manifest may be written now. One that is still being uploaded must not hide one that has more (tiering rule 15).
-    fn is_complete(&self, job: &Job, leader: &Leadership, manifest: &Manifest) -> bool {
+    fn is_complete(&self, job: &Job, leader: &LeadingReplica, manifest: &Manifest) -> bool {
         if planted!(UnfinishedBackupCounts) {
             return true;
         }
@@ -283,14 +283,14 @@ impl Backups {
         reaches_far_enough && (self.has_finished_round || self.backup.complete_at > 0 || !manifest.rows().is_empty())
     }
 
-    fn is_round_due(&self, job: &Job, leader: &Leadership) -> bool {
+    fn is_round_due(&self, job: &Job, leader: &LeadingReplica) -> bool {
         let Some(interval_ms) = interval_ms(job, leader) else { return false };
         // The interval may have been shortened.
         let now = job.clock().now;
         self.round.is_some() || self.next_round.is_none_or(|due| due <= now || due > now.after_ms(interval_ms))
     }
 
-    fn begin_round(&mut self, job: &Job, leader: &Leadership, manifest: &Manifest, view: &View) -> Round {
+    fn begin_round(&mut self, job: &Job, leader: &LeadingReplica, manifest: &Manifest, view: &View) -> Round {
         self.next_round = interval_ms(job, leader).map(|ms| job.clock().now.after_ms(ms));
         let from = manifest.untiered_from().0;
         let mut backup = self.backup.clone();
@@ -313,7 +313,7 @@ impl Backups {
     }
 
     /// Returns the offset from which new pieces can continue the backup. `None` if all has to be uploaded again.
-    fn continuable(&self, leader: &Leadership, manifest: &Manifest) -> Option<Offset> {
+    fn continuable(&self, leader: &LeadingReplica, manifest: &Manifest) -> Option<Offset> {
         let from = manifest.untiered_from();
         let reader = leader.replica.reader();
         if !self.is_broken && self.backup.to <= from.0 {
@@ -369,7 +369,7 @@ impl Backup {
 }
 
 /// Returns `remote.backup.ms`, if the partition is backed up.
-fn interval_ms(job: &Job, leader: &Leadership) -> Option<u64> {
+fn interval_ms(job: &Job, leader: &LeadingReplica) -> Option<u64> {
     let interval_ms = job.config().backup_ms?;
     if leader.replica.config().tiering.is_copy_disabled {
         return None;
@@ -381,7 +381,7 @@ fn interval_ms(job: &Job, leader: &Leadership) -> Option<u64> {
 ///
 /// It replaces small pieces of the same segment that have at most as many offsets as it. So a partition with a trickle of
 /// records has few objects, and each record is uploaded a few times.
-fn next_piece(leader: &Leadership, backup: &Backup, until: Offset) -> Option<(usize, std::ops::Range<Offset>)> {
+fn next_piece(leader: &LeadingReplica, backup: &Backup, until: Offset) -> Option<(usize, std::ops::Range<Offset>)> {
     let reader = leader.replica.reader();
     let segments = reader.segments();
     let segment = segments.iter().find(|segment| segment.next_offset.0 > backup.to)?;

@@ -6,7 +6,7 @@ use highwater_storage::reader::Isolation;
 
 use super::files::{Folder, SavedManifest};
 use super::job::{Job, JobError};
-use super::led::Leadership;
+use super::led::LeadingReplica;
 use super::names::BackupName;
 use super::plan::RestorePlan;
 use super::upload::unless_unreadable;
@@ -14,7 +14,7 @@ use super::upload::unless_unreadable;
 /// Whether the log has, or has had, all records of a manifest. `plan` is the one from which the partition was restored.
 pub(super) async fn continues(
     job: &Job,
-    leader: &Leadership,
+    leader: &LeadingReplica,
     (folder, name): (Folder, BackupName),
     saved: &SavedManifest,
     plan: Option<&RestorePlan>,
@@ -56,7 +56,7 @@ pub(super) async fn continues(
     Ok(!has_other_term && !may_have_gone_back(job, leader, name))
 }
 
-fn term_of(leader: &Leadership, offset: Offset) -> Option<i32> {
+fn term_of(leader: &LeadingReplica, offset: Offset) -> Option<i32> {
     let reader = leader.replica.reader();
     if reader.first_offset() <= offset {
         return reader.epochs_of(offset..Offset(offset.0 + 1)).last().map(|(term, _)| term.0);
@@ -67,7 +67,7 @@ fn term_of(leader: &Leadership, offset: Offset) -> Option<i32> {
 }
 
 /// Whether anything has happened since a manifest was written by which a log can lose records.
-fn may_have_gone_back(job: &Job, leader: &Leadership, name: BackupName) -> bool {
+fn may_have_gone_back(job: &Job, leader: &LeadingReplica, name: BackupName) -> bool {
     let image = job.node.image();
     let Some(partition) = image.partition(leader.folder.topic_id, leader.folder.partition) else { return true };
     let recovered_in_term = partition.sole_voter.map_or(0, |alone| alone.term).max(partition.recovered_in_term);
@@ -77,7 +77,7 @@ fn may_have_gone_back(job: &Job, leader: &Leadership, name: BackupName) -> bool 
 }
 
 /// Returns the CRC of the batch that ends at an offset, if the disk has it.
-pub(super) async fn last_crc(job: &Job, leader: &Leadership, end: Offset) -> Result<Option<u32>, JobError> {
+pub(super) async fn last_crc(job: &Job, leader: &LeadingReplica, end: Offset) -> Result<Option<u32>, JobError> {
     let found = leader.replica.reader().read(Offset(end.0 - 1), end, 0, true, Isolation::ReadUncommitted);
     let read = found.and_then(|slice| slice.map(|slice| slice.read_verified()).transpose());
     let header = unless_unreadable(job, leader, read).await?.and_then(|batch| BatchHeader::decode(&batch).ok());

@@ -19,7 +19,7 @@ use crate::node::tiering_status::JobStatus;
 use crate::replica::Replica;
 
 /// A replica in a term in which it leads.
-pub(super) struct Leadership {
+pub(super) struct LeadingReplica {
     pub(super) replica: Arc<Replica<DataMachine>>,
     pub(super) term: LeaderEpoch,
     pub(super) folder: Folder,
@@ -27,7 +27,7 @@ pub(super) struct Leadership {
 
 /// The state of a partition's jobs. It is dropped when the term ends.
 pub(super) struct LedPartition {
-    leader: Leadership,
+    leader: LeadingReplica,
     backups: Backups,
     sweeps: Sweeps,
     status: JobStatus,
@@ -40,7 +40,7 @@ pub(super) struct LedPartition {
     recoveries: u64,
 }
 
-impl Leadership {
+impl LeadingReplica {
     /// Returns the committed view, unless the term is over.
     pub(super) fn view(&self) -> Result<View, JobError> {
         match self.replica.serving() {
@@ -92,7 +92,11 @@ impl LedPartition {
     pub(super) fn new(job: &Job, replica: Arc<Replica<DataMachine>>, term: LeaderEpoch) -> Self {
         let (topic_id, partition) = replica.key().partition_id();
         Self {
-            leader: Leadership { replica, term, folder: Folder { cluster_id: job.cluster_id(), topic_id, partition } },
+            leader: LeadingReplica {
+                replica,
+                term,
+                folder: Folder { cluster_id: job.cluster_id(), topic_id, partition },
+            },
             backups: Backups::default(),
             sweeps: Sweeps::new(job),
             status: JobStatus { led_since: Some(job.clock().wall), ..JobStatus::default() },
@@ -192,12 +196,12 @@ impl LedPartition {
 }
 
 /// Whether tiering was switched off, and rows are left.
-fn must_untier(leader: &Leadership) -> bool {
+fn must_untier(leader: &LeadingReplica) -> bool {
     leader.manifest().tiered_to.0 > 0 && leader.replica.config().tiering.drops_rows()
 }
 
 /// Drops the rows, unless the settings that say so are old: this node may be cut off from the controller (tiering rule 7).
-async fn untier(job: &Job, leader: &Leadership) -> Result<(), JobError> {
+async fn untier(job: &Job, leader: &LeadingReplica) -> Result<(), JobError> {
     // The reply tells this node how far the controller's log is committed.
     job.call(|node, clock, outbox| node.ask_controller(controller::Request::no_change(), clock, outbox)).await.await?;
     let node = &job.node;

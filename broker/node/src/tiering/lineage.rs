@@ -14,7 +14,7 @@ use super::continuation::continues;
 use super::files::{Folder, SavedManifest, parse_manifest_key};
 use super::holds::Holder;
 use super::job::{Job, JobError};
-use super::led::Leadership;
+use super::led::LeadingReplica;
 use super::names::BackupName;
 use super::owner::{confirm_owner, owned_clusters};
 use super::plan::RestorePlan;
@@ -85,7 +85,7 @@ impl Lineage {
     pub(super) async fn settle(
         &mut self,
         job: &Job,
-        leader: &Leadership,
+        leader: &LeadingReplica,
         listing: &Listing,
     ) -> Result<Settlement, JobError> {
         let plan = listing.plan.as_ref();
@@ -138,7 +138,7 @@ impl Lineage {
     }
 
     /// Returns a name that no object has had.
-    pub(super) fn next_name(&mut self, job: &Job, leader: &Leadership) -> BackupName {
+    pub(super) fn next_name(&mut self, job: &Job, leader: &LeadingReplica) -> BackupName {
         if !job.node.image().has_histories() {
             return BackupName::of_term(leader.term);
         }
@@ -189,7 +189,7 @@ impl Lineage {
     async fn leave(
         &mut self,
         job: &Job,
-        leader: &Leadership,
+        leader: &LeadingReplica,
         (folder, name): (Folder, BackupName),
         saved: &SavedManifest,
     ) -> Result<(), JobError> {
@@ -212,7 +212,7 @@ impl Lineage {
     }
 
     /// Makes sure that this leader's next manifest sorts after all in its folder.
-    async fn sort_after(&mut self, job: &Job, leader: &Leadership, own: &Contents) -> Result<(), JobError> {
+    async fn sort_after(&mut self, job: &Job, leader: &LeadingReplica, own: &Contents) -> Result<(), JobError> {
         let Some(newest) = own.manifests.last() else { return Ok(()) };
         self.sequence = self.sequence.max(newest.sequence);
         if !job.node.image().has_histories() {
@@ -236,7 +236,7 @@ impl Lineage {
     }
 
     /// Lets the next manifest wait until it has all that the log has below an offset.
-    fn require(&mut self, leader: &Leadership, end: Offset) -> Result<(), JobError> {
+    fn require(&mut self, leader: &LeadingReplica, end: Offset) -> Result<(), JobError> {
         self.must_reach = self.must_reach.max(end.min(leader.view()?.last_stable_offset));
         Ok(())
     }
@@ -251,7 +251,7 @@ impl Lineage {
     }
 
     /// Takes over what an earlier writer has settled. By now the disk may lack the records that it compared.
-    fn inherit(&mut self, leader: &Leadership, keys: &[String]) {
+    fn inherit(&mut self, leader: &LeadingReplica, keys: &[String]) {
         for (folder, name) in keys.iter().filter_map(|key| parse_manifest_key(key)) {
             if folder.topic_id == leader.folder.topic_id {
                 self.note_settled(folder, name);

@@ -9,12 +9,12 @@ use highwater_storage::object::{Block, ObjectError, Trailer};
 
 use super::files::Folder;
 use super::job::{Job, JobError};
-use super::led::Leadership;
+use super::led::LeadingReplica;
 use super::plan::RestorePlan;
 use crate::base::bucket::BucketError;
 use crate::limits::{COPIED_BATCHES, OBJECTS_COPIED_AT_A_TIME, ROWS_PER_COMMAND, SMALL_UPLOAD_BYTES};
 
-pub(super) async fn carry_out(job: &Job, leader: &Leadership) -> Result<(), JobError> {
+pub(super) async fn carry_out(job: &Job, leader: &LeadingReplica) -> Result<(), JobError> {
     let folder = leader.folder;
     let plan = RestorePlan::load(job.bucket.as_ref(), folder).await?;
 
@@ -33,7 +33,7 @@ pub(super) async fn carry_out(job: &Job, leader: &Leadership) -> Result<(), JobE
 }
 
 /// Gives a tiered partition its rows. Two topics never share an object, or the retention of one would delete from the other.
-async fn add_rows(job: &Job, leader: &Leadership, plan: &RestorePlan) -> Result<(), JobError> {
+async fn add_rows(job: &Job, leader: &LeadingReplica, plan: &RestorePlan) -> Result<(), JobError> {
     let source = plan.source(leader.folder);
     let end = plan.next_offset().0;
     let copies = source.topic_id != leader.folder.topic_id;
@@ -70,7 +70,7 @@ async fn copy_object(job: &Job, source: Folder, target: Folder, row: &Row) -> Re
 }
 
 /// Appends the committed records at their old offsets.
-async fn copy_records(job: &Job, leader: &Leadership, plan: &RestorePlan) -> Result<(), JobError> {
+async fn copy_records(job: &Job, leader: &LeadingReplica, plan: &RestorePlan) -> Result<(), JobError> {
     let _slot = if plan.bytes() <= SMALL_UPLOAD_BYTES as u64 { None } else { Some(job.upload_slot().await) };
     let from = leader.view()?.high_watermark;
     let mut copies = Copies::starting_at(from);
@@ -101,7 +101,7 @@ async fn copy_records(job: &Job, leader: &Leadership, plan: &RestorePlan) -> Res
     append(job, leader, copies.ready).await
 }
 
-async fn append(job: &Job, leader: &Leadership, batches: Vec<BytesMut>) -> Result<(), JobError> {
+async fn append(job: &Job, leader: &LeadingReplica, batches: Vec<BytesMut>) -> Result<(), JobError> {
     if let Some(reason) = job.node.why_no_room(leader.replica.key()) {
         return Err(JobError::Stuck(reason));
     }

@@ -13,7 +13,7 @@ use super::backup::Backups;
 use super::contents::{Contents, delete_in_order};
 use super::files::Folder;
 use super::job::{Job, JobError, back_off_ms};
-use super::led::Leadership;
+use super::led::LeadingReplica;
 use super::lineage::Listing;
 use super::names::BackupName;
 use super::owner::confirm_owner;
@@ -58,7 +58,7 @@ impl Sweeps {
         !is_needless && self.swept_at.after_ms(pause_ms) <= job.clock().now
     }
 
-    pub(super) async fn run(&mut self, job: &Job, leader: &Leadership, backups: &mut Backups) {
+    pub(super) async fn run(&mut self, job: &Job, leader: &LeadingReplica, backups: &mut Backups) {
         match self.sweep(job, leader, backups).await {
             Ok(()) => {
                 self.has_run = true;
@@ -76,7 +76,7 @@ impl Sweeps {
         self.swept_at = job.clock().now;
     }
 
-    async fn sweep(&mut self, job: &Job, leader: &Leadership, backups: &mut Backups) -> Result<(), JobError> {
+    async fn sweep(&mut self, job: &Job, leader: &LeadingReplica, backups: &mut Backups) -> Result<(), JobError> {
         let folder = leader.folder;
         let written = std::mem::take(&mut backups.written);
         self.known.entry(folder).and_modify(|known| known.extend(written));

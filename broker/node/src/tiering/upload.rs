@@ -16,13 +16,13 @@ use highwater_storage::object::{ObjectWriter, Trailer};
 use highwater_storage::reader::Isolation;
 
 use super::job::{Job, JobError};
-use super::led::Leadership;
+use super::led::LeadingReplica;
 use super::owner::confirm_owner;
 use crate::base::bucket::{BucketError, BucketReply, Upload};
 use crate::limits::{PART_BYTES, PARTS_IN_FLIGHT, SMALL_UPLOAD_BYTES};
 
 /// Returns the untiered offsets of the oldest segment, if it may be uploaded now.
-pub(super) fn ready_offsets(job: &Job, leader: &Leadership, view: &View) -> Option<Range<Offset>> {
+pub(super) fn ready_offsets(job: &Job, leader: &LeadingReplica, view: &View) -> Option<Range<Offset>> {
     let config = leader.replica.config().tiering;
     if !config.uploads() {
         return None;
@@ -62,7 +62,7 @@ fn has_lagged(config: &TieringConfig, segment: &SegmentInfo, later: &[SegmentInf
 }
 
 /// Uploads the rest of a segment, and commits its row.
-pub(super) async fn tier(job: &Job, leader: &Leadership, offsets: Range<Offset>) -> Result<(), JobError> {
+pub(super) async fn tier(job: &Job, leader: &LeadingReplica, offsets: Range<Offset>) -> Result<(), JobError> {
     let manifest = leader.manifest();
     if manifest.rows().len() >= MAX_ROWS {
         return Err(JobError::Stuck(format!(
@@ -93,7 +93,11 @@ pub(super) async fn tier(job: &Job, leader: &Leadership, offsets: Range<Offset>)
 }
 
 /// Uploads offsets of one segment under a new name, and reads the trailer back. `None` if compaction has left no batch of them.
-pub(super) async fn upload(job: &Job, leader: &Leadership, offsets: Range<Offset>) -> Result<Option<Row>, JobError> {
+pub(super) async fn upload(
+    job: &Job,
+    leader: &LeadingReplica,
+    offsets: Range<Offset>,
+) -> Result<Option<Row>, JobError> {
     let reader = leader.replica.reader();
     let first = reader.read(offsets.start, offsets.end, SMALL_UPLOAD_BYTES, true, Isolation::ReadUncommitted);
     let Some(first) = unless_unreadable(job, leader, first).await? else { return Ok(None) };
@@ -121,7 +125,12 @@ pub(super) async fn upload(job: &Job, leader: &Leadership, offsets: Range<Offset
 }
 
 /// Sends all blocks and the trailer. Returns the row with what they have shown.
-async fn send(leader: &Leadership, mut writer: ObjectWriter, row: Row, sink: &mut Sink<'_>) -> Result<Row, JobError> {
+async fn send(
+    leader: &LeadingReplica,
+    mut writer: ObjectWriter,
+    row: Row,
+    sink: &mut Sink<'_>,
+) -> Result<Row, JobError> {
     let job = sink.job;
     while let Some(block) = unless_unreadable(job, leader, writer.next_block()).await? {
         for bytes in block {
@@ -149,7 +158,7 @@ async fn send(leader: &Leadership, mut writer: ObjectWriter, row: Row, sink: &mu
 /// Reports a failure of the disk to the replica, which goes offline. Damaged bytes are never uploaded.
 pub(super) async fn unless_unreadable<T>(
     job: &Job,
-    leader: &Leadership,
+    leader: &LeadingReplica,
     read: Result<T, StorageError>,
 ) -> Result<T, JobError> {
     match read {

@@ -35,7 +35,7 @@ pub struct Access {
 }
 
 /// The changes of an edit, and the image after them.
-struct Draft<'a> {
+struct AccessDraft<'a> {
     image: Image,
     mirror: &'a str,
     changes: Vec<Change>,
@@ -104,14 +104,14 @@ pub fn check_quota(image: &Image, entity: &Entity, key: QuotaKey, value: f64) ->
 
 /// Makes all changes or none: an ALLOW without the DENY beside it would open something.
 pub(super) fn changes(image: &Image, mirror: &Mirror, wanted: Access) -> Result<Vec<Change>, Rejection> {
-    let mut draft = Draft { image: image.clone(), mirror: &mirror.name, changes: Vec::new() };
+    let mut draft = AccessDraft { image: image.clone(), mirror: &mirror.name, changes: Vec::new() };
     wanted.removed_acls.into_iter().try_for_each(|acl| draft.remove_acl(acl))?;
     wanted.acls.into_iter().try_for_each(|acl| draft.add_acl(acl))?;
     wanted.quotas.into_iter().try_for_each(|quota| draft.set_quota(quota))?;
     Ok(draft.changes)
 }
 
-impl Draft<'_> {
+impl AccessDraft<'_> {
     fn add_acl(&mut self, change: AclChange) -> Result<(), Rejection> {
         let acl = acls::read(&change).ok_or_else(unknown)?;
         acl.check().map_err(|why| (ErrorCode::InvalidRequest, format!("cannot copy an ACL of the source: {why}")))?;

@@ -48,7 +48,7 @@ pub struct SourceTopic {
 }
 
 /// The changes of one edit.
-struct Draft<'a> {
+struct TopicsDraft<'a> {
     image: &'a Image,
     mirror: &'a Mirror,
     fixed: &'a Settings,
@@ -115,7 +115,7 @@ pub(super) fn copy(
     }
 
     let placement = Placement::of(image).avoiding(full_nodes).for_any_number_of_partitions();
-    let mut draft = Draft { image, mirror, fixed, placement, changes: Vec::new() };
+    let mut draft = TopicsDraft { image, mirror, fixed, placement, changes: Vec::new() };
     let mut results = Vec::new();
     for topic in &wanted.topics {
         let copied = match topic.known(image, mirror) {
@@ -138,7 +138,7 @@ pub(super) fn copy(
     ))
 }
 
-impl Draft<'_> {
+impl TopicsDraft<'_> {
     fn create(&mut self, topic: &SourceTopic) -> Result<(), Rejection> {
         let SourceTopic { name, source_id, settings, .. } = topic.clone();
         let id = uuid_of(&topic.new_id);

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use prost::Message;
 
-use super::change::{NewVersion, Step};
+use super::change::{NewVersion, RegistryStep};
 use super::{Definition, Registry, SubjectName, VersionName};
 use crate::config::schema::DEFAULT_CONTEXT;
 use crate::controller::change::Change;
@@ -78,7 +78,7 @@ impl Registry {
         match self.version(&name) {
             Some(own) if own.id == id => Ok(None),
             Some(own) => Err(format!("{name} has schema id {} here, and not {id}", own.id)),
-            None => Ok(Some(Step::Version(version.into()).of(&subject))),
+            None => Ok(Some(RegistryStep::Version(version.into()).of(&subject))),
         }
     }
 

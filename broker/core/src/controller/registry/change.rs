@@ -6,7 +6,8 @@ use prost::{Message, Oneof};
 use rpds::RedBlackTreeSetSync;
 
 use super::{
-    Context, Definition, Deletion, Registry, StoredSchema, Subject, SubjectName, SubjectSettings, Version, VersionName,
+    Definition, Deletion, Registry, SchemaContext, StoredSchema, Subject, SubjectName, SubjectSettings, Version,
+    VersionName,
 };
 use crate::controller::change::{Change, Kind};
 use crate::controller::image::uuid_of;
@@ -18,12 +19,12 @@ const ENTRY_BYTES: usize = 256;
 pub(in crate::controller) struct RegistryChange {
     #[prost(message, required, tag = "1")]
     subject: SubjectName,
-    #[prost(oneof = "Step", tags = "2, 3, 4, 5, 6, 7")]
-    step: Option<Step>,
+    #[prost(oneof = "RegistryStep", tags = "2, 3, 4, 5, 6, 7")]
+    step: Option<RegistryStep>,
 }
 
 #[derive(Clone, PartialEq, Oneof)]
-pub(super) enum Step {
+pub(super) enum RegistryStep {
     #[prost(message, tag = "2")]
     Version(Box<NewVersion>),
     #[prost(message, tag = "3")]
@@ -86,11 +87,11 @@ pub(super) struct Counters {
 impl RegistryChange {
     /// Whether it is about no schema and no setting.
     pub(in crate::controller) fn is_counter(&self) -> bool {
-        matches!(self.step, Some(Step::IdFloor(_) | Step::Counters(_)))
+        matches!(self.step, Some(RegistryStep::IdFloor(_) | RegistryStep::Counters(_)))
     }
 }
 
-impl Step {
+impl RegistryStep {
     pub(super) fn of(self, subject: &SubjectName) -> Change {
         Kind::Registry(RegistryChange { subject: subject.clone(), step: Some(self) }).into()
     }
@@ -100,18 +101,23 @@ impl Registry {
     /// Whether a change is one that [`Self::as_changes`] makes, and replaces no version.
     pub(in crate::controller) fn may_restore(&self, change: &RegistryChange) -> bool {
         match &change.step {
-            Some(Step::Version(new)) => self.version(&change.subject.version(new.number)).is_none(),
-            Some(Step::Deleted(_)) | None => false,
-            Some(Step::Settings(_) | Step::IdFloor(_) | Step::Context(_) | Step::Counters(_)) => true,
+            Some(RegistryStep::Version(new)) => self.version(&change.subject.version(new.number)).is_none(),
+            Some(RegistryStep::Deleted(_)) | None => false,
+            Some(
+                RegistryStep::Settings(_)
+                | RegistryStep::IdFloor(_)
+                | RegistryStep::Context(_)
+                | RegistryStep::Counters(_),
+            ) => true,
         }
     }
 
     /// Returns what a step adds to [`Self::bytes`].
-    pub(super) fn cost(&self, subject: &SubjectName, step: &Step) -> u64 {
+    pub(super) fn cost(&self, subject: &SubjectName, step: &RegistryStep) -> u64 {
         let entry = ENTRY_BYTES + subject.context.len() + subject.name.len();
         let bytes = match step {
-            Step::Version(new) => entry + new.definition.as_ref().map_or(0, Message::encoded_len),
-            Step::Settings(_) if !self.subjects.contains_key(subject) => entry,
+            RegistryStep::Version(new) => entry + new.definition.as_ref().map_or(0, Message::encoded_len),
+            RegistryStep::Settings(_) if !self.subjects.contains_key(subject) => entry,
             _ => 0,
         };
         bytes as u64
@@ -122,21 +128,21 @@ impl Registry {
         self.bytes += self.cost(&subject, &step);
         self.epoch += 1;
         match step {
-            Step::Version(new) => self.add_version(subject, *new),
-            Step::Deleted(deletion) => self.delete_versions(&subject, &deletion),
-            Step::Settings(NewSettings { settings, revision }) => self.change_subject(&subject, |stored| {
+            RegistryStep::Version(new) => self.add_version(subject, *new),
+            RegistryStep::Deleted(deletion) => self.delete_versions(&subject, &deletion),
+            RegistryStep::Settings(NewSettings { settings, revision }) => self.change_subject(&subject, |stored| {
                 stored.settings = settings;
                 stored.revision = revision.unwrap_or(stored.revision);
             }),
-            Step::IdFloor(id) => self.id_floor = id,
-            Step::Context(history) => {
+            RegistryStep::IdFloor(id) => self.id_floor = id,
+            RegistryStep::Context(history) => {
                 let mut context = self.contexts.get(&subject.context).cloned().unwrap_or_default();
                 let guids = history.removed_guids.iter().map(|guid| uuid_of(guid));
                 context.removed = history.removed_ids.into_iter().zip(guids).collect();
                 context.highest_id = history.highest_id;
                 self.contexts.insert_mut(subject.context, context);
             }
-            Step::Counters(Counters { bytes, epoch }) => {
+            RegistryStep::Counters(Counters { bytes, epoch }) => {
                 self.bytes = bytes;
                 self.epoch = epoch;
             }
@@ -150,10 +156,12 @@ impl Registry {
             for &Version { number, id, time_ms, is_deleted, ref definition } in subject.versions() {
                 let first_holder = self.schema(&name.context, id).and_then(|schema| schema.holders.first());
                 let definition = (first_holder == Some(&name.version(number))).then(|| Definition::clone(definition));
-                changes.push(Step::Version(NewVersion { number, id, time_ms, definition, is_deleted }.into()).of(name));
+                changes.push(
+                    RegistryStep::Version(NewVersion { number, id, time_ms, definition, is_deleted }.into()).of(name),
+                );
             }
             let settings = NewSettings { settings: subject.settings, revision: Some(subject.revision) };
-            changes.push(Step::Settings(settings).of(name));
+            changes.push(RegistryStep::Settings(settings).of(name));
         }
 
         for (name, context) in self.contexts.iter() {
@@ -162,11 +170,12 @@ impl Registry {
                 removed_ids: context.removed.keys().copied().collect(),
                 removed_guids: context.removed.values().map(|guid| guid.as_bytes().to_vec()).collect(),
             };
-            changes.push(Step::Context(history).of(&SubjectName::new(name, "")));
+            changes.push(RegistryStep::Context(history).of(&SubjectName::new(name, "")));
         }
         if self.epoch > 0 {
-            let counters = Step::Counters(Counters { bytes: self.bytes, epoch: self.epoch });
-            changes.extend([Step::IdFloor(self.id_floor), counters].map(|step| step.of(&SubjectName::default())));
+            let counters = RegistryStep::Counters(Counters { bytes: self.bytes, epoch: self.epoch });
+            changes
+                .extend([RegistryStep::IdFloor(self.id_floor), counters].map(|step| step.of(&SubjectName::default())));
         }
         changes
     }
@@ -186,7 +195,7 @@ impl Registry {
         }
 
         if !self.contexts.contains_key(&name.subject.context) {
-            self.contexts.insert_mut(name.subject.context.clone(), Context::default());
+            self.contexts.insert_mut(name.subject.context.clone(), SchemaContext::default());
         }
         let context = self.contexts.get_mut(&name.subject.context).expect("it exists by now");
         if !is_new {

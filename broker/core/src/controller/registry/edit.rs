@@ -4,7 +4,7 @@
 use highwater_protocol::error_code::ErrorCode;
 use prost::{Message, Oneof};
 
-use super::change::{NewSettings, NewVersion, Step};
+use super::change::{NewSettings, NewVersion, RegistryStep};
 use super::{Code, Definition, Deletion, Mode, Registry, RegistryError, SubjectName, SubjectSettings, Version};
 use crate::controller::change::Change;
 use crate::controller::image::Image;
@@ -159,7 +159,7 @@ impl Registry {
     }
 
     /// Returns nothing if the edit has been made, so that a repeated request changes nothing.
-    fn step(&self, edit: &Edit) -> Result<Option<Step>, RegistryError> {
+    fn step(&self, edit: &Edit) -> Result<Option<RegistryStep>, RegistryError> {
         let subject = &edit.subject;
         let action = edit.action.as_ref().ok_or_else(|| not_permitted("the controller has an older release".into()))?;
         let is_done = match action {
@@ -180,13 +180,13 @@ impl Registry {
         }
 
         let step = match action {
-            Action::Register(new) => Step::Version(self.new_version(subject, new)?.into()),
+            Action::Register(new) => RegistryStep::Version(self.new_version(subject, new)?.into()),
             Action::Delete(deletion) => {
-                self.check_deletion(subject, deletion).map(|()| Step::Deleted(deletion.clone()))?
+                self.check_deletion(subject, deletion).map(|()| RegistryStep::Deleted(deletion.clone()))?
             }
             Action::Configure(new) => {
                 self.check_import_mode(subject, new)?;
-                Step::Settings(NewSettings { settings: new.settings, revision: None })
+                RegistryStep::Settings(NewSettings { settings: new.settings, revision: None })
             }
         };
         let cost = self.cost(subject, &step);

@@ -1,7 +1,7 @@
 //! Keeps new ids clear of those that were given out elsewhere: by lost nodes, by the source of a mirror, or by another cluster that
 //! was restored from the same backup.
 
-use super::change::Step;
+use super::change::RegistryStep;
 use super::{Registry, SubjectName};
 use crate::controller::change::Change;
 
@@ -24,7 +24,7 @@ impl Registry {
 
     /// Returns the change that lets new ids begin above this one.
     pub(in crate::controller) fn raise_ids(&self, id: i32) -> Change {
-        Step::IdFloor(id.max(self.id_floor)).of(&SubjectName::default())
+        RegistryStep::IdFloor(id.max(self.id_floor)).of(&SubjectName::default())
     }
 
     /// Whether the next id follows a skip, and not an id that was imported from far above it.

@@ -36,7 +36,7 @@ pub use self::settings::{Compatibility, Config, Mode, SubjectSettings};
 /// All schemas and subjects. A copy shares all that has not changed.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Registry {
-    contexts: RedBlackTreeMapSync<String, Context>,
+    contexts: RedBlackTreeMapSync<String, SchemaContext>,
     /// Those with a version or a setting. The settings of a context are under its empty name.
     subjects: RedBlackTreeMapSync<SubjectName, Subject>,
     /// The GUID, context and id of each schema. Numbers compare faster than bytes.
@@ -54,7 +54,7 @@ pub struct Registry {
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-struct Context {
+struct SchemaContext {
     schemas: RedBlackTreeMapSync<i32, StoredSchema>,
     /// The GUIDs that removed ids had. Records may still carry those ids.
     removed: RedBlackTreeMapSync<i32, Uuid>,

@@ -6,7 +6,7 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Timestamp;
 use highwater_protocol::message::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 
-use super::steps::{Action, Begin, LostPartition, Schemas, SkipIds, Step};
+use super::steps::{Begin, LostPartition, Schemas, SkipIds, Step, StepAction};
 use super::{Phase, RestoreState};
 use crate::config::Settings;
 use crate::config::tiering::BUCKET;
@@ -26,7 +26,7 @@ use crate::rejection::Rejection;
 const SKIPPED_PRODUCER_IDS: i64 = 1 << 32;
 
 /// The changes of a step, and the image after them.
-pub(super) struct Draft<'a> {
+pub(super) struct RestoreDraft<'a> {
     pub(super) image: Image,
     pub(super) changes: Vec<Change>,
     /// What this cluster does not accept, each with the reason.
@@ -36,7 +36,7 @@ pub(super) struct Draft<'a> {
     now: Timestamp,
 }
 
-impl<'a> Draft<'a> {
+impl<'a> RestoreDraft<'a> {
     pub(super) fn new(image: &Image, fixed: &'a Settings, full_nodes: &'a [i32], now: Timestamp) -> Self {
         Self { image: image.clone(), changes: Vec::new(), skipped: Vec::new(), fixed, full_nodes, now }
     }
@@ -46,32 +46,32 @@ impl<'a> Draft<'a> {
         tiering::check_level(&self.image)?;
         let state = self.image.restore.clone();
         let phase = match action.ok_or_else(newer_release)? {
-            Action::Topic(topic) => return self.add_single_topic(topic),
-            Action::SkipIds(skip) => return self.skip_ids(skip),
-            Action::Partition(lost) => return self.restore_partition(lost),
-            Action::Schemas(schemas) => return self.add_schemas(schemas),
-            Action::KeepFindings(new) => {
+            StepAction::Topic(topic) => return self.add_single_topic(topic),
+            StepAction::SkipIds(skip) => return self.skip_ids(skip),
+            StepAction::Partition(lost) => return self.restore_partition(lost),
+            StepAction::Schemas(schemas) => return self.add_schemas(schemas),
+            StepAction::KeepFindings(new) => {
                 return self.set_findings(KeptFindings::of(self.image.open_findings().cloned().chain(new.list)));
             }
-            Action::DismissFindings(()) => return self.set_findings(KeptFindings::default()),
-            Action::Begin(begin) if state.phase() == Phase::None => return self.begin(run, begin),
+            StepAction::DismissFindings(()) => return self.set_findings(KeptFindings::default()),
+            StepAction::Begin(begin) if state.phase() == Phase::None => return self.begin(run, begin),
             _ if state.run != run => return Err(invalid("another restore has begun at the same time")),
-            Action::Cancel(()) if state.phase() == Phase::Running => Phase::Cancelled,
-            Action::Cancel(()) | Action::Begin(_) => return Ok(()),
+            StepAction::Cancel(()) if state.phase() == Phase::Running => Phase::Cancelled,
+            StepAction::Cancel(()) | StepAction::Begin(_) => return Ok(()),
             _ if state.phase() == Phase::Cancelled => return Err(invalid("the restore was cancelled")),
             _ if number <= state.step => return Ok(()),
             _ if number > state.step + 1 || state.phase() != Phase::Running => {
                 return Err(invalid("the controller lacks an earlier step of the restore: run it again"));
             }
-            Action::Changes(command) => {
+            StepAction::Changes(command) => {
                 command.changes.into_iter().try_for_each(|change| self.add_change(change))?;
                 Phase::Running
             }
-            Action::Topics(all) => {
+            StepAction::Topics(all) => {
                 all.topics.into_iter().try_for_each(|topic| self.add_topic(topic))?;
                 Phase::Running
             }
-            Action::Finish(()) => Phase::Finished,
+            StepAction::Finish(()) => Phase::Finished,
         };
 
         if phase != Phase::Running {

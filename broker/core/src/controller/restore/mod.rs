@@ -15,7 +15,7 @@ use highwater_protocol::ids::Timestamp;
 use prost::{Enumeration, Message};
 use uuid::Uuid;
 
-use self::draft::Draft;
+use self::draft::RestoreDraft;
 pub use self::steps::Step;
 use super::change::Change;
 use super::image::{Image, uuid_of};
@@ -75,7 +75,7 @@ impl Image {
         steps: impl IntoIterator<Item = &'a Step>,
         fixed: &Settings,
     ) -> Result<(Self, Vec<String>), Rejection> {
-        let mut draft = Draft::new(self, fixed, &[], Timestamp(0));
+        let mut draft = RestoreDraft::new(self, fixed, &[], Timestamp(0));
         for step in steps {
             draft.make(step.clone())?;
             draft.changes.clear();
@@ -104,7 +104,7 @@ pub(super) fn decide(
     full_nodes: &[i32],
     now: Timestamp,
 ) -> (Vec<Change>, Reply) {
-    let mut draft = Draft::new(image, fixed, full_nodes, now);
+    let mut draft = RestoreDraft::new(image, fixed, full_nodes, now);
     match draft.make(step) {
         Ok(()) => (draft.changes, Reply::Accepted),
         Err(rejection) => {

@@ -20,12 +20,12 @@ pub struct Step {
     pub(super) run: u64,
     #[prost(uint32, tag = "2")]
     pub(super) number: u32,
-    #[prost(oneof = "Action", tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13")]
-    pub(super) action: Option<Action>,
+    #[prost(oneof = "StepAction", tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13")]
+    pub(super) action: Option<StepAction>,
 }
 
 #[derive(Clone, PartialEq, Oneof)]
-pub(super) enum Action {
+pub(super) enum StepAction {
     #[prost(message, tag = "3")]
     Begin(Begin),
     #[prost(message, tag = "4")]
@@ -112,7 +112,7 @@ impl Step {
             kept: bytes(kept),
             replaced: bytes(replaced),
         };
-        Self { run, number: 0, action: Some(Action::Begin(begin)) }
+        Self { run, number: 0, action: Some(StepAction::Begin(begin)) }
     }
 
     /// Returns all later steps; the last one opens the groups. The topics must have their beginnings. `clamp` returns the offset
@@ -128,51 +128,51 @@ impl Step {
 
         // Topics come after the ACLs that protect them, and after the schemas and the defaults that they need.
         let changes = chunks(state.changes.into_iter().map(clamped).chain(deleted), Message::encoded_len);
-        let changes = changes.into_iter().map(|changes| Action::Changes(Command { changes }));
+        let changes = changes.into_iter().map(|changes| StepAction::Changes(Command { changes }));
         let topics = chunks(state.topics, |topic| topic.encoded_len() + 16 * topic.beginnings.len());
-        let topics = topics.into_iter().map(|topics| Action::Topics(Topics { topics }));
-        let actions = changes.chain(topics).chain([Action::Finish(())]);
+        let topics = topics.into_iter().map(|topics| StepAction::Topics(Topics { topics }));
+        let actions = changes.chain(topics).chain([StepAction::Finish(())]);
         (1..).zip(actions).map(|(number, action)| Self { run, number, action: Some(action) }).collect()
     }
 
     /// Returns the request that gives a restore up, and opens the groups as they are.
     pub fn cancel(run: u64) -> Self {
-        Self { run, number: 0, action: Some(Action::Cancel(())) }
+        Self { run, number: 0, action: Some(StepAction::Cancel(())) }
     }
 
     /// Returns the request that restores one topic into a running cluster.
     pub fn topic(topic: SavedTopic) -> Self {
-        Self::single(Action::Topic(topic))
+        Self::single(StepAction::Topic(topic))
     }
 
     /// Returns the request that lets schema ids and producer ids continue far above these, and above the cluster's own.
     pub fn skip_ids(used: UsedIds, random: u64) -> Self {
-        Self::single(Action::SkipIds(SkipIds { used, random }))
+        Self::single(StepAction::SkipIds(SkipIds { used, random }))
     }
 
     /// Returns the request that restores a partition in its place, on the node of this replica. Its folder must have the plan.
     pub fn partition((topic_id, partition): (Uuid, i32), raft_id: u64, beginning: Beginning) -> Self {
         let topic_id = topic_id.as_bytes().to_vec();
-        Self::single(Action::Partition(LostPartition { topic_id, partition, raft_id, beginning }))
+        Self::single(StepAction::Partition(LostPartition { topic_id, partition, raft_id, beginning }))
     }
 
     /// Returns the requests that add the schemas of a restored topic. No new schema gets an id up to `last_id` afterwards.
     pub fn schemas(adoption: Adoption, last_id: i32) -> Vec<Self> {
         let chunks = [Vec::new()].into_iter().chain(chunks(adoption.versions, Message::encoded_len));
-        chunks.map(|versions| Self::single(Action::Schemas(Schemas { versions, last_id }))).collect()
+        chunks.map(|versions| Self::single(StepAction::Schemas(Schemas { versions, last_id }))).collect()
     }
 
     /// Returns the request that adds findings.
     pub fn keep_findings(findings: Vec<KeptFinding>) -> Self {
-        Self::single(Action::KeepFindings(KeptFindings::of(findings)))
+        Self::single(StepAction::KeepFindings(KeptFindings::of(findings)))
     }
 
     /// Returns the request that removes all findings.
     pub fn dismiss_findings() -> Self {
-        Self::single(Action::DismissFindings(()))
+        Self::single(StepAction::DismissFindings(()))
     }
 
-    fn single(action: Action) -> Self {
+    fn single(action: StepAction) -> Self {
         Self { run: 0, number: 0, action: Some(action) }
     }
 }

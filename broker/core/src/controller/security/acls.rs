@@ -32,7 +32,7 @@ const HOST_VALUES_LEVEL: i16 = 5;
 
 /// What a rule says about its resource and its principal.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-struct Entry {
+struct AclEntry {
     /// As the client wrote it: tools that manage ACLs compare the text.
     host: String,
     operation: Operation,
@@ -42,7 +42,7 @@ struct Entry {
 }
 
 /// The rules of one name or prefix, by principal.
-type Entries = RedBlackTreeMapSync<String, RedBlackTreeSetSync<Entry>>;
+type Entries = RedBlackTreeMapSync<String, RedBlackTreeSetSync<AclEntry>>;
 
 /// A name or prefix, with its rules.
 #[derive(Clone, Copy)]
@@ -115,7 +115,7 @@ pub enum Verdict {
     NoRules,
 }
 
-impl Entry {
+impl AclEntry {
     fn of(acl: &Acl) -> Self {
         Self {
             host: acl.host.clone(),
@@ -137,7 +137,7 @@ impl<'a> Pattern<'a> {
         principal: &str,
         address: Option<IpAddr>,
         operation: Operation,
-    ) -> impl Iterator<Item = (&'a String, &'a Entry)> {
+    ) -> impl Iterator<Item = (&'a String, &'a AclEntry)> {
         let principals = [EVERYONE, principal].into_iter().filter_map(move |name| self.entries.get_key_value(name));
         let entries = principals.flat_map(|(principal, entries)| entries.iter().map(move |entry| (principal, entry)));
         entries.filter(move |(_, entry)| entry.is_about(address, operation))
@@ -151,7 +151,7 @@ impl<'a> Pattern<'a> {
         principals.flat_map(move |(principal, entries)| entries.iter().map(move |entry| self.rule(principal, entry)))
     }
 
-    fn rule(self, principal: &str, entry: &Entry) -> Acl {
+    fn rule(self, principal: &str, entry: &AclEntry) -> Acl {
         Acl {
             resource_type: self.kind,
             resource_name: self.name.to_owned(),
@@ -277,7 +277,7 @@ impl Acls {
     pub(in super::super) fn contains(&self, acl: &Acl) -> bool {
         let pattern = self.pattern(acl.resource_type, acl.pattern_type, &acl.resource_name);
         let entries = pattern.and_then(|pattern| pattern.entries.get(&acl.principal));
-        entries.is_some_and(|entries| entries.contains(&Entry::of(acl)))
+        entries.is_some_and(|entries| entries.contains(&AclEntry::of(acl)))
     }
 
     pub(super) fn fold(&mut self, change: &AclChange, is_added: bool) {
@@ -288,7 +288,7 @@ impl Acls {
         let mut in_names = |names: &mut RedBlackTreeMapSync<String, Entries>| {
             update(names, &acl.resource_name, |principals| {
                 update(principals, &acl.principal, |entries| {
-                    has_principal = set_member(entries, Entry::of(&acl), is_added);
+                    has_principal = set_member(entries, AclEntry::of(&acl), is_added);
                     has_principal
                 })
             })

@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{Monotonic, Offset};
 
-use self::running::{RunningQueue, Step};
+use self::running::{QueueStep, RunningQueue};
 use super::Reply;
 use crate::controller::image::Image;
 use crate::machine::{LeaderContext, Outcome, Token, Wait};
@@ -44,7 +44,7 @@ impl Queues {
         out: &mut Outcome<Reply>,
     ) {
         let QueueRequest { id, origin, cluster, action } = request;
-        let mut step = Step { at, view, sequence: &mut self.sequence, out };
+        let mut step = QueueStep { at, view, sequence: &mut self.sequence, out };
         let group = id.group.as_str();
         let subscription = cluster.image.subscription(group).map(|subscription| subscription.id);
 
@@ -95,7 +95,7 @@ impl Queues {
         while let Some((_, group)) = self.deadlines.first().filter(|(due, _)| *due <= at.now).cloned() {
             self.deadlines.set(&group, None);
             if let Some(queue) = self.by_group.get_mut(&group) {
-                let due = queue.follow_up(&mut Step { at, view, sequence: &mut self.sequence, out });
+                let due = queue.follow_up(&mut QueueStep { at, view, sequence: &mut self.sequence, out });
                 self.schedule(&group, due.max(at.now.after_ms(1)));
             }
         }

@@ -30,7 +30,7 @@ const WAKE_MS: u64 = 50;
 const WARNING_MS: u64 = 3_600_000;
 
 /// What a step of a queue sees and changes beside the queue.
-pub(super) struct Step<'a, 'b> {
+pub(super) struct QueueStep<'a, 'b> {
     pub(super) at: &'a LeaderContext<'b>,
     /// The view as of the last folded entry.
     pub(super) view: View,
@@ -39,7 +39,7 @@ pub(super) struct Step<'a, 'b> {
     pub(super) out: &'a mut Outcome<Reply>,
 }
 
-impl Step<'_, '_> {
+impl QueueStep<'_, '_> {
     /// Replies at once: the state of a queue is in no entry of this log.
     pub(super) fn reply(&mut self, token: Token, reply: QueueReply) {
         self.out.replies.push((token, Until::Appended(Wait::LastFolded), Reply::Queue(reply)));
@@ -114,7 +114,7 @@ impl RunningQueue {
         cluster: &Cluster,
         action: Action,
         token: Token,
-        step: &mut Step<'_, '_>,
+        step: &mut QueueStep<'_, '_>,
     ) {
         if let Some(state) = &mut self.state {
             if self.image.as_ptr() != Arc::as_ptr(&cluster.image) {
@@ -249,7 +249,7 @@ impl RunningQueue {
         answer: StoreAnswer,
         log: LogState,
         cluster: &Cluster,
-        step: &mut Step<'_, '_>,
+        step: &mut QueueStep<'_, '_>,
     ) {
         let sequence = fence.sequence;
         let at = step.at;
@@ -286,7 +286,7 @@ impl RunningQueue {
     }
 
     /// Sends the replies that waited for what the coordinator has confirmed.
-    fn confirmed(&mut self, step: &mut Step<'_, '_>) {
+    fn confirmed(&mut self, step: &mut QueueStep<'_, '_>) {
         let Some(state) = &mut self.state else { return };
         debug_assert!(self.messages.saved <= state.changes, "a change is confirmed that no save held (queue rule 2)");
 
@@ -309,7 +309,7 @@ impl RunningQueue {
     }
 
     /// Gives up the queue: what is not saved is delivered again.
-    pub(super) fn end(&mut self, error: &QueueError, for_waiters: &QueueReply, step: &mut Step<'_, '_>) {
+    pub(super) fn end(&mut self, error: &QueueError, for_waiters: &QueueReply, step: &mut QueueStep<'_, '_>) {
         self.is_over = true;
         self.answer_waiters(|_| true, for_waiters, step);
         for unsaved in self.unsaved.drain(..) {
@@ -317,7 +317,7 @@ impl RunningQueue {
         }
     }
 
-    fn answer_waiters(&mut self, is_meant: impl Fn(&Waiter) -> bool, reply: &QueueReply, step: &mut Step<'_, '_>) {
+    fn answer_waiters(&mut self, is_meant: impl Fn(&Waiter) -> bool, reply: &QueueReply, step: &mut QueueStep<'_, '_>) {
         self.waiters.retain(|waiter| {
             if is_meant(waiter) {
                 step.reply(waiter.token, reply.clone());
@@ -327,7 +327,7 @@ impl RunningQueue {
     }
 
     /// Does everything that follows from a request or from the time. Returns when it has to be called again.
-    pub(super) fn follow_up(&mut self, step: &mut Step<'_, '_>) -> Monotonic {
+    pub(super) fn follow_up(&mut self, step: &mut QueueStep<'_, '_>) -> Monotonic {
         let now = step.at.now;
         if let Some(state) = &mut self.state {
             state.advance(step.at);
@@ -363,7 +363,7 @@ impl RunningQueue {
     }
 
     /// Fails the requests that have waited too long for the coordinator. Their changes may still be saved.
-    fn time_out(&mut self, step: &mut Step<'_, '_>) {
+    fn time_out(&mut self, step: &mut QueueStep<'_, '_>) {
         let now = step.at.now;
         let error = |code| {
             let seconds = COORDINATOR_WAIT_MS / 1000;
@@ -381,7 +381,7 @@ impl RunningQueue {
     }
 
     /// Sends a load, a save or a check, if one is needed and none is on its way.
-    fn send(&mut self, step: &mut Step<'_, '_>) {
+    fn send(&mut self, step: &mut QueueStep<'_, '_>) {
         if self.is_over || !self.messages.may_send(step.at.now) {
             return;
         }

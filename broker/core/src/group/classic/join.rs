@@ -5,7 +5,7 @@ use highwater_protocol::message::join_group_request::JoinGroupRequestProtocol;
 use highwater_protocol::message::join_group_response::JoinGroupResponseMember;
 use highwater_protocol::message::{JoinGroupRequest, JoinGroupResponse};
 
-use super::{ClassicGroup, ClassicMember, ClassicState, Phase, reject_join, reject_sync};
+use super::{ClassicGroup, ClassicMember, ClassicState, RebalancePhase, reject_join, reject_sync};
 use crate::config::group::GroupConfig;
 use crate::group::{Context, Decision, Reply};
 use crate::machine::Token;
@@ -214,15 +214,15 @@ impl ClassicGroup {
             let delay = at.config.initial_rebalance_delay_ms;
             let remaining_ms = self.rebalance_ms().saturating_sub(delay);
             self.has_new_member = false;
-            self.phase_deadline = Some((at.now.after_ms(delay), Phase::Initial { remaining_ms }));
+            self.phase_deadline = Some((at.now.after_ms(delay), RebalancePhase::Initial { remaining_ms }));
         } else {
-            self.phase_deadline = Some((at.now.after_ms(self.rebalance_ms()), Phase::Join));
+            self.phase_deadline = Some((at.now.after_ms(self.rebalance_ms()), RebalancePhase::Join));
             self.try_complete_join(at, out);
         }
     }
 
     pub(super) fn try_complete_join(&mut self, at: Context<'_>, out: &mut Decision) {
-        let is_initial = matches!(self.phase_deadline, Some((_, Phase::Initial { .. })));
+        let is_initial = matches!(self.phase_deadline, Some((_, RebalancePhase::Initial { .. })));
         let are_here =
             self.pending_members.is_empty() && self.members.values().all(|member| member.pending_join.is_some());
         if self.state == ClassicState::PreparingRebalance && are_here && !is_initial {
@@ -240,7 +240,7 @@ impl ClassicGroup {
         if !self.members.is_empty() && !self.elect_leader() {
             // There are only static members, and none of them has rejoined.
             let wait_ms = self.rebalance_ms().max(MIN_REJOIN_WAIT_MS);
-            self.phase_deadline = Some((at.now.after_ms(wait_ms), Phase::Join));
+            self.phase_deadline = Some((at.now.after_ms(wait_ms), RebalancePhase::Join));
             return;
         }
         self.generation += 1;
@@ -264,7 +264,7 @@ impl ClassicGroup {
                 out.reply(token, Reply::Join(response));
             }
         }
-        self.phase_deadline = Some((at.now.after_ms(self.rebalance_ms()), Phase::Sync));
+        self.phase_deadline = Some((at.now.after_ms(self.rebalance_ms()), RebalancePhase::Sync));
     }
 
     /// Makes sure that a member that has joined is the leader. Returns `false` if there is none.

@@ -55,7 +55,7 @@ impl ClassicState {
 
 /// What a rebalance waits for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Phase {
+enum RebalancePhase {
     /// More members, because the group was empty. `remaining_ms` is how much longer this may be extended.
     Initial { remaining_ms: u64 },
     /// Members that have not rejoined.
@@ -79,7 +79,7 @@ pub(super) struct ClassicGroup {
     static_members: BTreeMap<String, String>,
     /// Member ids that were given out but have not joined yet, with their deadlines.
     pending_members: BTreeMap<String, Monotonic>,
-    phase_deadline: Option<(Monotonic, Phase)>,
+    phase_deadline: Option<(Monotonic, RebalancePhase)>,
     /// Whether a member joined during the initial delay.
     has_new_member: bool,
 }
@@ -371,14 +371,14 @@ impl ClassicGroup {
         expired.iter().for_each(|id| self.remove_and_rebalance(id, at, out));
         let Some((_, phase)) = self.phase_deadline.filter(|(until, _)| *until <= at.now) else { return };
         match phase {
-            Phase::Initial { remaining_ms } if self.has_new_member && remaining_ms > 0 => {
+            RebalancePhase::Initial { remaining_ms } if self.has_new_member && remaining_ms > 0 => {
                 self.has_new_member = false;
                 let delay = at.config.initial_rebalance_delay_ms.min(remaining_ms);
                 let remaining_ms = remaining_ms.saturating_sub(delay);
-                self.phase_deadline = Some((at.now.after_ms(delay), Phase::Initial { remaining_ms }));
+                self.phase_deadline = Some((at.now.after_ms(delay), RebalancePhase::Initial { remaining_ms }));
             }
-            Phase::Initial { .. } | Phase::Join => self.complete_join(at, out),
-            Phase::Sync => {
+            RebalancePhase::Initial { .. } | RebalancePhase::Join => self.complete_join(at, out),
+            RebalancePhase::Sync => {
                 self.phase_deadline = None;
                 let absent: Vec<String> =
                     self.members.iter().filter(|(_, member)| !member.has_synced).map(|(id, _)| id.clone()).collect();

@@ -8,7 +8,7 @@ use highwater_protocol::message::consumer_group_heartbeat_response::{Assignment,
 use highwater_protocol::message::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 
 use super::member::{self, Member, MemberState, Owned, Partitions};
-use super::reconcile::{Goal, reconcile};
+use super::reconcile::{MemberGoal, reconcile};
 use super::target::{self, Membership};
 use super::{ConsumerGroup, ConsumerRecords, ConsumerSoftState, GroupError, metadata_hash, regex};
 use crate::config::group::Assignor;
@@ -323,7 +323,7 @@ impl ConsumerGroup {
         if !has_resubscribed && member.is_reconciled_to(epoch) {
             return Ok(member.clone());
         }
-        let goal = Goal {
+        let goal = MemberGoal {
             epoch,
             target,
             subscribed: self.subscribed_ids(member, at.image),

@@ -11,7 +11,7 @@ use super::GroupError;
 use super::member::{Member, MemberState, Owned, Partitions};
 
 /// The target of a member, and what may delay it.
-pub(super) struct Goal<'a> {
+pub(super) struct MemberGoal<'a> {
     /// The epoch of the target.
     pub(super) epoch: i32,
     /// The member's part of the target.
@@ -29,7 +29,7 @@ pub(super) struct Goal<'a> {
 }
 
 /// Returns the member after its next step, or unchanged.
-pub(super) fn reconcile(member: &Member, goal: &Goal<'_>) -> Result<Member, GroupError> {
+pub(super) fn reconcile(member: &Member, goal: &MemberGoal<'_>) -> Result<Member, GroupError> {
     Ok(match member.state {
         MemberState::Stable if member.epoch != goal.epoch => next(member, member.epoch, goal),
         MemberState::Unrevoked if !goal.awaits_revocation(&member.revoking) => next(member, member.epoch, goal),
@@ -45,7 +45,7 @@ pub(super) fn reconcile(member: &Member, goal: &Goal<'_>) -> Result<Member, Grou
     })
 }
 
-impl Goal<'_> {
+impl MemberGoal<'_> {
     /// Whether the member may still own some of these partitions, and another member could get them.
     fn awaits_revocation(&self, partitions: &Owned) -> bool {
         partitions.iter().filter(|(topic, _)| !self.deleted.contains(topic)).any(|(topic, partitions)| {
@@ -56,7 +56,7 @@ impl Goal<'_> {
     }
 }
 
-fn next(member: &Member, epoch: i32, goal: &Goal<'_>) -> Member {
+fn next(member: &Member, epoch: i32, goal: &MemberGoal<'_>) -> Member {
     let none = BTreeSet::new();
     let wanted = |topic: &Uuid| {
         if goal.subscribed.contains(topic) { goal.target.get(topic).unwrap_or(&none) } else { &none }
@@ -104,7 +104,7 @@ fn next(member: &Member, epoch: i32, goal: &Goal<'_>) -> Member {
 }
 
 /// Revokes partitions of topics that the member no longer subscribes to, even if they are part of its target.
-fn without_unsubscribed(member: &Member, goal: &Goal<'_>) -> Member {
+fn without_unsubscribed(member: &Member, goal: &MemberGoal<'_>) -> Member {
     let mut next = member.clone();
     let unsubscribed: Owned = next.assigned.extract_if(.., |topic, _| !goal.subscribed.contains(topic)).collect();
     if unsubscribed.is_empty() {

@@ -14,7 +14,7 @@ use crate::time::millis;
 /// Soft state of a consumer group.
 #[derive(Debug, Default)]
 pub(in crate::group) struct ConsumerSoftState {
-    members: BTreeMap<String, Deadlines>,
+    members: BTreeMap<String, MemberDeadlines>,
     /// The members that may not see every topic.
     viewers: BTreeMap<String, Viewer>,
     /// Whether the group's metadata hash is up to date with the topics.
@@ -32,7 +32,7 @@ pub(in crate::group) struct ConsumerSoftState {
 
 /// Deadlines of one member.
 #[derive(Debug, Default)]
-struct Deadlines {
+struct MemberDeadlines {
     session: Option<Monotonic>,
     /// For revoking partitions, with the epoch in which the member was told to.
     revoke: Option<(Monotonic, i32)>,
@@ -126,13 +126,13 @@ impl ConsumerSoftState {
     }
 
     pub(in crate::group) fn deadline(&self) -> Option<Monotonic> {
-        let members = self.members.values().filter_map(Deadlines::first);
+        let members = self.members.values().filter_map(MemberDeadlines::first);
         members.chain(self.match_regexes_at).min()
     }
 
     /// Returns the earliest deadline of a member or of the group as a whole.
     pub(in crate::group) fn member_deadline(&self, id: &str) -> Option<Monotonic> {
-        self.members.get(id).and_then(Deadlines::first).into_iter().chain(self.match_regexes_at).min()
+        self.members.get(id).and_then(MemberDeadlines::first).into_iter().chain(self.match_regexes_at).min()
     }
 
     /// Returns the members whose deadline has passed.
@@ -151,12 +151,12 @@ impl ConsumerSoftState {
         overdue
     }
 
-    fn member(&mut self, id: &str) -> &mut Deadlines {
+    fn member(&mut self, id: &str) -> &mut MemberDeadlines {
         self.members.entry(id.to_owned()).or_default()
     }
 }
 
-impl Deadlines {
+impl MemberDeadlines {
     fn first(&self) -> Option<Monotonic> {
         let revoke = self.revoke.map(|(until, _)| until);
         [self.session, revoke, self.join, self.sync].into_iter().flatten().min()

@@ -8,7 +8,7 @@ use super::records::PartitionId;
 use crate::group::consumer::Partitions;
 
 /// A member, as the assignor sees it.
-pub(super) struct Subscriber {
+pub(super) struct ShareSubscriber {
     /// The topics that it subscribes to, with their numbers of partitions.
     pub(super) topics: BTreeMap<Uuid, i32>,
     /// The partitions that it should keep, if it can.
@@ -17,7 +17,7 @@ pub(super) struct Subscriber {
 
 /// Returns the partitions of each member, in the same order. If the members' subscriptions differ, each topic is
 /// distributed on its own.
-pub(super) fn assign(members: &[Subscriber]) -> Vec<Partitions> {
+pub(super) fn assign(members: &[ShareSubscriber]) -> Vec<Partitions> {
     let mut target = vec![Partitions::new(); members.len()];
     let Some(first) = members.first() else { return target };
     if members.iter().all(|member| member.topics == first.topics) {
@@ -34,7 +34,7 @@ pub(super) fn assign(members: &[Subscriber]) -> Vec<Partitions> {
 }
 
 /// Distributes the partitions of topics among members that subscribe to all of them.
-fn distribute(topics: &BTreeMap<Uuid, i32>, mut members: Vec<(&Subscriber, &mut Partitions)>) {
+fn distribute(topics: &BTreeMap<Uuid, i32>, mut members: Vec<(&ShareSubscriber, &mut Partitions)>) {
     let partitions: Vec<PartitionId> =
         topics.iter().flat_map(|(topic_id, count)| (0..*count).map(|index| (*topic_id, index))).collect();
     if partitions.is_empty() {
@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     fn assign_again(before: &[Partitions], members: usize, partitions: i32) -> Vec<Partitions> {
-        let subscriber = |index: usize| Subscriber {
+        let subscriber = |index: usize| ShareSubscriber {
             topics: [(Uuid::nil(), partitions)].into(),
             assigned: before.get(index).cloned().unwrap_or_default(),
         };

@@ -10,7 +10,7 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::share_group_heartbeat_response::{Assignment, TopicPartitions};
 use highwater_protocol::message::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
 
-use super::assignor::{self, Subscriber};
+use super::assignor::{self, ShareSubscriber};
 use super::queues::{GroupQueues, topic_record};
 use super::{ShareGroup, ShareSoftState, check_id, taken_by_subscription};
 use crate::controller::image::Image;
@@ -253,9 +253,12 @@ impl<'a> Update<'a> {
             let topics = member.subscribed_topic_names.iter().filter_map(|name| at.image.topic(name));
             let topics = topics.map(|topic| (topic.id, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX)));
             let former = soft.target.as_ref().and_then(|target| target.get(*id));
-            Subscriber { topics: topics.collect(), assigned: former.cloned().unwrap_or_else(|| partitions(member)) }
+            ShareSubscriber {
+                topics: topics.collect(),
+                assigned: former.cloned().unwrap_or_else(|| partitions(member)),
+            }
         };
-        let subscribers: Vec<Subscriber> = self.members.iter().map(subscriber).collect();
+        let subscribers: Vec<ShareSubscriber> = self.members.iter().map(subscriber).collect();
         let target = assignor::assign(&subscribers);
 
         // The previous leader's target may have been another one, and an epoch must mean one assignment.

@@ -27,7 +27,7 @@ use uuid::Uuid;
 pub use self::heartbeat::ShareHeartbeat;
 use self::queues::GroupQueues;
 pub(super) use self::queues::NO_FENCE;
-pub(super) use self::queues::Queues;
+pub(super) use self::queues::StoredQueues;
 pub(super) use self::records::ShareRecord;
 pub(super) use self::sweep::Sweeps;
 use super::consumer::{FIRST_EPOCH, GroupError, Partitions};

@@ -21,7 +21,7 @@ pub(in crate::group) const NO_FENCE: Fence = Fence { term: -1, sequence: 0 };
 pub(super) const COPIED: Fence = Fence { term: -1, sequence: 1 };
 
 /// The delayed records of one generation of a queue, by offset.
-pub(super) type Delayed = BTreeMap<i64, DelayedRecordValue>;
+pub(super) type DelayedByOffset = BTreeMap<i64, DelayedRecordValue>;
 
 /// The unfinished ranges of one generation that are records of their own, by first offset. They precede those in the queue's record.
 pub(super) type Ranges = BTreeMap<i64, StoredRange>;
@@ -36,14 +36,14 @@ pub(super) struct Queue {
 
 /// The records of each group id that has any.
 #[derive(Default)]
-pub(in crate::group) struct Queues(BTreeMap<String, GroupRecords>);
+pub(in crate::group) struct StoredQueues(BTreeMap<String, GroupRecords>);
 
 #[derive(Default)]
 struct GroupRecords {
     topics: BTreeMap<Uuid, ShareTopicValue>,
     queues: BTreeMap<PartitionId, Queue>,
     ranges: BTreeMap<(PartitionId, Generation), Ranges>,
-    delayed: BTreeMap<(PartitionId, Generation), Delayed>,
+    delayed: BTreeMap<(PartitionId, Generation), DelayedByOffset>,
 }
 
 /// The records of one group id, as seen by the group that has this id now.
@@ -96,7 +96,7 @@ impl Queue {
     }
 }
 
-impl Queues {
+impl StoredQueues {
     pub(super) fn fold(&mut self, id: String, record: QueueRecord) {
         let records = self.0.entry(id.clone()).or_default();
         match record {
@@ -195,7 +195,7 @@ impl<'a> GroupQueues<'a> {
         stored.filter(move |partition| self.unfinished(*partition).any(|range| range.dead.is_some()))
     }
 
-    pub(super) fn delayed(self, partition: PartitionId) -> Option<&'a Delayed> {
+    pub(super) fn delayed(self, partition: PartitionId) -> Option<&'a DelayedByOffset> {
         self.records.delayed.get(&(partition, self.queue(partition)?.generation))
     }
 

@@ -6,14 +6,12 @@ use highwater_protocol::coordinator_record::{
 };
 use uuid::Uuid;
 
+pub(super) use crate::controller::operations::PartitionId;
 use crate::queue::{Generation, StoredRange};
 use crate::record::Change;
 
 /// The only version of all these values.
 const VERSION: i16 = 0;
-
-/// A topic id and a partition number.
-pub(super) type PartitionId = (Uuid, i32);
 
 /// A record of one share group. Without a value, it is a tombstone.
 pub(in crate::group) enum ShareRecord {

@@ -27,7 +27,7 @@ const REASON_BYTES: usize = 1024;
 const INLINE_RANGES: usize = 8;
 
 /// The changes of one decision. Later requests of that decision see them.
-struct Draft<'a> {
+struct StoreDraft<'a> {
     machine: &'a GroupMachine,
     image: &'a Image,
     /// The generation of whatever is created.
@@ -53,7 +53,7 @@ impl GroupMachine {
         at: &LeaderContext<'_>,
         out: &mut Decision,
     ) -> Vec<StoreAnswer> {
-        let mut draft = Draft {
+        let mut draft = StoreDraft {
             machine: self,
             image: &at.cluster.image,
             generation: self.next_generation(at),
@@ -68,7 +68,7 @@ impl GroupMachine {
     }
 }
 
-impl<'a> Draft<'a> {
+impl<'a> StoreDraft<'a> {
     /// Returns `None` if the leader has to ask again.
     fn decide(&mut self, StoreRequest { id, fence, operation }: StoreRequest) -> Option<StoreResult> {
         // During a restore, a queue would begin before it has its offset.

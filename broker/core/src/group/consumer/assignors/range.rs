@@ -10,7 +10,7 @@ use uuid::Uuid;
 use super::{Spec, Subscriber, Target};
 
 /// The unassigned rest of a topic.
-struct Run {
+struct UnassignedRange {
     next: i32,
     quota: i32,
     /// Number of members that get one more.
@@ -26,9 +26,9 @@ pub(super) fn assign(spec: &Spec) -> Target {
     }
     let run = |(topic, count): (&Uuid, &i32)| {
         let partitions = spec.topics.get(topic).copied().unwrap_or(0);
-        (*topic, Run { next: 0, quota: partitions / count, extra: partitions % count })
+        (*topic, UnassignedRange { next: 0, quota: partitions / count, extra: partitions % count })
     };
-    let mut runs: BTreeMap<Uuid, Run> = subscribers.iter().map(run).collect();
+    let mut runs: BTreeMap<Uuid, UnassignedRange> = subscribers.iter().map(run).collect();
     let mut target = Target::new();
     for (id, member) in members {
         let given = target.entry(id.clone()).or_default();
