@@ -57,6 +57,7 @@ impl Future for WaitForBytes {
     type Output = ();
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
+        // Register first: a wake-up between the check and the registration would be lost.
         self.0.waker.register(context.waker());
         if self.0.is_done() { Poll::Ready(()) } else { Poll::Pending }
     }
@@ -91,13 +92,17 @@ impl FetchWaiters {
     /// Counts new readable bytes for every waiter, and removes those that have enough. `stable` bytes became readable for
     /// consumers of committed records.
     pub(crate) fn add_bytes(&self, bytes: usize, stable: usize, outbox: &mut dyn Outbox) {
-        let [bytes, mut stable] = [bytes, stable].map(|bytes| i64::try_from(bytes).unwrap_or(i64::MAX));
+        let bytes = i64::try_from(bytes).unwrap_or(i64::MAX);
+        let mut stable = i64::try_from(stable).unwrap_or(i64::MAX);
         if planted!(UnstableBytesWake) {
             stable = bytes;
         }
+
         self.0.lock().waiters.retain(|waiter| {
             let Some(waiter) = waiter.upgrade() else { return false };
-            if waiter.count(if waiter.reads_committed { stable } else { bytes }) {
+            // Bytes of an open transaction wake no consumer of committed records (transaction rule 13).
+            let readable = if waiter.reads_committed { stable } else { bytes };
+            if waiter.count(readable) {
                 outbox.wake(Arc::clone(&waiter));
             }
             !waiter.is_done()

@@ -58,18 +58,21 @@ impl Formation {
         if nodes.keys().all(|other| *other == options.node_id) {
             return Ok(None);
         }
+
         let identity = Identity::open(disk.as_ref(), &root, options.node_id, random)?;
         let registration = identity.registration(options, random());
-        let is_empty = identity.cluster_id.is_nil();
-        let heard = BTreeMap::new();
-        Ok(is_empty.then(|| Self {
+        if !identity.cluster_id.is_nil() {
+            return Ok(None);
+        }
+
+        Ok(Some(Self {
             disk,
             root,
             identity,
             registration,
             nodes,
             unanswered: 0,
-            introductions: heard,
+            introductions: BTreeMap::new(),
             joining: None,
             rejected_since: None,
         }))
@@ -104,7 +107,7 @@ impl Formation {
     /// Returns the id of the node that a response says it comes from, if it does.
     pub fn responder(answer: &Bytes) -> Option<i32> {
         match ResponseEnvelope::decode(answer.clone()).ok()?.response? {
-            PeerResponse::Introduction(said) => Some(said.node_id),
+            PeerResponse::Introduction(introduction) => Some(introduction.node_id),
             _ => None,
         }
     }
@@ -117,9 +120,11 @@ impl Formation {
         random: &mut dyn FnMut() -> u64,
     ) -> Result<bool, NodeError> {
         match ResponseEnvelope::decode(answer).ok().and_then(|response| response.response) {
-            Some(PeerResponse::Introduction(said)) if self.joining.is_none() => self.receive_introduction(said, random),
-            Some(PeerResponse::Introduction(said)) if self.unanswered >= UNANSWERED_LIMIT => {
-                self.learn_nodes(&said);
+            Some(PeerResponse::Introduction(introduction)) if self.joining.is_none() => {
+                self.receive_introduction(introduction, random)
+            }
+            Some(PeerResponse::Introduction(introduction)) if self.unanswered >= UNANSWERED_LIMIT => {
+                self.learn_nodes(&introduction);
                 Ok(false)
             }
             // Only the controller's leader answers this request.
@@ -135,30 +140,40 @@ impl Formation {
     }
 
     /// Adds the nodes that a node of the cluster knows, because only the controller's leader can admit this one.
-    fn learn_nodes(&mut self, said: &Introduction) {
-        let others = said.nodes.iter().filter(|node| node.node_id != self.identity.node_id && !node.is_removed());
+    fn learn_nodes(&mut self, introduction: &Introduction) {
+        let others =
+            introduction.nodes.iter().filter(|node| node.node_id != self.identity.node_id && !node.is_removed());
         self.nodes = peer_addresses(others, &self.nodes);
         self.unanswered = 0;
     }
 
-    fn receive_introduction(&mut self, said: Introduction, random: &mut dyn FnMut() -> u64) -> Result<bool, NodeError> {
-        let cluster_id = Uuid::from_slice(&said.cluster_id).unwrap_or_default();
+    fn receive_introduction(
+        &mut self,
+        introduction: Introduction,
+        random: &mut dyn FnMut() -> u64,
+    ) -> Result<bool, NodeError> {
+        let cluster_id = Uuid::from_slice(&introduction.cluster_id).unwrap_or_default();
         // The directory has partitions of a cluster, and rejoins it under a new id.
         let rejoins = !self.identity.founders.is_empty();
+
         if !cluster_id.is_nil() {
-            if said.founders.contains(&self.identity.as_founder()) && !rejoins {
-                self.identity.found_cluster(self.disk.as_ref(), &self.root, cluster_id, said.founders)?;
+            // Only a directory that the founder has listed is an initial voter. Any other may replace a lost disk, and must get a
+            // new Raft id from the controller (safety rule 12).
+            if introduction.founders.contains(&self.identity.as_founder()) && !rejoins {
+                self.identity.found_cluster(self.disk.as_ref(), &self.root, cluster_id, introduction.founders)?;
                 return Ok(true);
             }
             tracing::info!(%cluster_id, "joining the existing cluster");
-            self.learn_nodes(&said);
-            self.joining = Some(said.founders);
+            self.learn_nodes(&introduction);
+            self.joining = Some(introduction.founders);
             return Ok(false);
         }
-        if rejoins || !said.founders.is_empty() {
+        if rejoins || !introduction.founders.is_empty() {
             return Ok(false);
         }
-        self.introductions.insert(said.node_id, said);
+
+        // Only one node forms the cluster, and only when it knows that no other has one (safety rule 14).
+        self.introductions.insert(introduction.node_id, introduction);
         let is_lowest = self.nodes.keys().min() == Some(&self.identity.node_id);
         let mut has_heard_all = self.others().all(|other| self.introductions.contains_key(&other));
         if planted!(FormedTooEarly) {
@@ -167,11 +182,11 @@ impl Formation {
         if !is_lowest || !has_heard_all {
             return Ok(false);
         }
-        let others = self
-            .introductions
-            .values()
-            .map(|said| Founder { node_id: said.node_id, directory_id: said.directory_id.clone() });
-        let founders = std::iter::once(self.identity.as_founder()).chain(others).collect();
+
+        let mut founders = vec![self.identity.as_founder()];
+        for other in self.introductions.values() {
+            founders.push(Founder { node_id: other.node_id, directory_id: other.directory_id.clone() });
+        }
         self.identity.found_cluster(self.disk.as_ref(), &self.root, random_uuid(random), founders)?;
         Ok(true)
     }

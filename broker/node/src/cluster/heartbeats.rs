@@ -96,14 +96,19 @@ impl Heartbeats {
     pub(crate) fn set_peers(&self, own: i32, others: &[i32], now: Monotonic) {
         let peers = &mut self.state.lock().peers;
         peers.retain(|node_id, _| others.contains(node_id));
-        let next = others.partition_point(|other| *other < own);
+
+        let successor = others.partition_point(|other| *other < own);
         let count = others.len();
+        // Near and far ids, so that some watchers are in other racks, whether racks have every third id or a block of them.
+        let watcher_distances = [0, 1, count / 3 + 1, count * 2 / 3];
         for (position, node_id) in others.iter().enumerate() {
-            let new = || PeerState { last_heard: now, alive_since: now, ..PeerState::default() };
-            // Near and far ids, so that some watchers are in other racks, whether racks have every third id or a block of them.
-            let distance = (position + count - next) % count;
-            peers.entry(*node_id).or_insert_with(new).is_watcher =
-                [0, 1, count / 3 + 1, count * 2 / 3].contains(&distance);
+            let peer = peers.entry(*node_id).or_insert_with(|| PeerState {
+                last_heard: now,
+                alive_since: now,
+                ..PeerState::default()
+            });
+            let distance = (position + count - successor) % count;
+            peer.is_watcher = watcher_distances.contains(&distance);
         }
     }
 
@@ -113,23 +118,27 @@ impl Heartbeats {
         let peer = state.peers.get_mut(&from)?;
         let is_new_process = peer.incarnation != heartbeat.incarnation;
         let news = HeartbeatNews { is_back: !peer.is_alive, has_restarted: is_new_process && peer.incarnation != 0 };
-        let next_in_ms = heartbeat.next_in_ms.min(SLOWEST_HEARTBEAT_MS);
-        *peer = PeerState {
-            last_heard: now,
-            silent_at: now.after_ms(next_in_ms + SILENCE_MS),
-            is_rarely_heard: next_in_ms > 0,
+
+        if news.is_back || is_new_process {
+            peer.alive_since = now;
             // A node that is back should not wait long to hear from this one.
-            next_heartbeat: if news.is_back || is_new_process { now } else { peer.next_heartbeat },
-            alive_since: if news.is_back || is_new_process { now } else { peer.alive_since },
-            incarnation: heartbeat.incarnation,
-            is_alive: true,
-            is_stopping: heartbeat.is_stopping,
-            room: heartbeat.room(),
-            full_at: if heartbeat.room() == DiskRoom::Enough { peer.full_at } else { Some(now) },
-            follower_rate: heartbeat.follower_rate,
-            is_abandoned: false,
-            ..*peer
-        };
+            peer.next_heartbeat = now;
+        }
+
+        let next_in_ms = heartbeat.next_in_ms.min(SLOWEST_HEARTBEAT_MS);
+        peer.last_heard = now;
+        peer.silent_at = now.after_ms(next_in_ms + SILENCE_MS);
+        peer.is_rarely_heard = next_in_ms > 0;
+        peer.is_alive = true;
+        peer.is_abandoned = false;
+
+        peer.incarnation = heartbeat.incarnation;
+        peer.is_stopping = heartbeat.is_stopping;
+        peer.follower_rate = heartbeat.follower_rate;
+        peer.room = heartbeat.room();
+        if peer.room != DiskRoom::Enough {
+            peer.full_at = Some(now);
+        }
         Some(news)
     }
 
@@ -137,29 +146,36 @@ impl Heartbeats {
     pub(crate) fn suspect(&self, node_id: i32, now: Monotonic) -> bool {
         let mut state = self.state.lock();
         let deadline = now.after_ms(PROBE_MS);
-        let peer = state
-            .peers
-            .get_mut(&node_id)
-            .filter(|peer| peer.is_alive && peer.is_rarely_heard && peer.silent_at > deadline);
-        peer.map(|peer| peer.silent_at = deadline).is_some()
+        let Some(peer) = state.peers.get_mut(&node_id) else { return false };
+        if !peer.is_alive || !peer.is_rarely_heard || peer.silent_at <= deadline {
+            return false;
+        }
+
+        peer.silent_at = deadline;
+        true
     }
 
     /// Marks a node as lost without waiting for its silence. Returns `None` if that was known, otherwise whether the node had
     /// announced that it would stop.
     pub(crate) fn mark_lost(&self, node_id: i32) -> Option<bool> {
         let mut state = self.state.lock();
-        let heard = state.peers.get_mut(&node_id)?;
-        std::mem::replace(&mut heard.is_alive, false).then_some(heard.is_stopping)
+        let peer = state.peers.get_mut(&node_id)?;
+        if !peer.is_alive {
+            return None;
+        }
+
+        peer.is_alive = false;
+        Some(peer.is_stopping)
     }
 
     /// Whether the node has sent a heartbeat recently.
     pub(crate) fn is_alive(&self, node_id: i32) -> bool {
-        self.state.lock().peers.get(&node_id).is_some_and(|heard| heard.is_alive)
+        self.state.lock().peers.get(&node_id).is_some_and(|peer| peer.is_alive)
     }
 
     /// Whether the node has been silent for so long that no segments are kept for it.
     pub(crate) fn is_abandoned(&self, node_id: i32) -> bool {
-        self.state.lock().peers.get(&node_id).is_some_and(|heard| heard.is_abandoned)
+        self.state.lock().peers.get(&node_id).is_some_and(|peer| peer.is_abandoned)
     }
 
     /// Whether the node is alive and not about to stop.
@@ -169,27 +185,30 @@ impl Heartbeats {
 
     /// Whether the node can lead and has been alive for so long that clients have connected to it again.
     pub(crate) fn is_stable(&self, node_id: i32) -> bool {
-        let is_settled = |heard: &PeerState| heard.alive_since.after_ms(STABLE_MS) <= heard.last_heard;
-        self.state.lock().peers.get(&node_id).is_some_and(|heard| heard.can_lead() && is_settled(heard))
+        let is_settled = |peer: &PeerState| peer.alive_since.after_ms(STABLE_MS) <= peer.last_heard;
+        self.state.lock().peers.get(&node_id).is_some_and(|peer| peer.can_lead() && is_settled(peer))
     }
 
     /// Whether the node's last heartbeat said that its disk is below its floor of free space.
     pub(crate) fn is_full(&self, node_id: i32) -> bool {
-        self.state.lock().peers.get(&node_id).is_some_and(|heard| heard.room != DiskRoom::Enough)
+        self.state.lock().peers.get(&node_id).is_some_and(|peer| peer.room != DiskRoom::Enough)
     }
 
     /// Whether that was so a short while ago. Leaderships should not go back and forth while a disk is close to its floor.
     pub(crate) fn was_full_lately(&self, node_id: i32) -> bool {
-        let is_lately = |heard: &PeerState| heard.full_at.is_some_and(|at| at.after_ms(STABLE_MS) > heard.last_heard);
+        let is_lately = |peer: &PeerState| peer.full_at.is_some_and(|at| at.after_ms(STABLE_MS) > peer.last_heard);
         self.state.lock().peers.get(&node_id).is_some_and(is_lately)
     }
 
     /// The nodes whose disks have no room even for followers; `None` if there are none.
     pub(crate) fn exhausted_nodes(&self) -> Option<Vec<i32>> {
-        self.is_any_exhausted.load(Ordering::Relaxed).then(|| {
-            let state = self.state.lock();
-            state.peers.iter().filter(|(_, heard)| heard.is_exhausted()).map(|(node_id, _)| *node_id).collect()
-        })
+        if !self.is_any_exhausted.load(Ordering::Relaxed) {
+            return None;
+        }
+
+        let state = self.state.lock();
+        let exhausted = state.peers.iter().filter(|(_, peer)| peer.is_exhausted());
+        Some(exhausted.map(|(node_id, _)| *node_id).collect())
     }
 
     /// The rate for copying to a node that it was started with.
@@ -200,14 +219,14 @@ impl Heartbeats {
     /// The nodes that recently announced that they are about to stop.
     pub(crate) fn stopping_nodes(&self, now: Monotonic) -> Vec<i32> {
         let state = self.state.lock();
-        let is_lately = |heard: &PeerState| heard.last_heard.after_ms(SILENCE_MS) > now;
-        let leaving = state.peers.iter().filter(|(_, heard)| heard.is_stopping && is_lately(heard));
+        let is_lately = |peer: &PeerState| peer.last_heard.after_ms(SILENCE_MS) > now;
+        let leaving = state.peers.iter().filter(|(_, peer)| peer.is_stopping && is_lately(peer));
         leaving.map(|(node_id, _)| *node_id).collect()
     }
 
     /// Time of the node's last heartbeat, or of this node's start if there was none.
     pub(crate) fn last_heard(&self, node_id: i32) -> Monotonic {
-        self.state.lock().peers.get(&node_id).map_or(Monotonic(0), |heard| heard.last_heard)
+        self.state.lock().peers.get(&node_id).map_or(Monotonic(0), |peer| peer.last_heard)
     }
 
     /// Returns the nodes that get a heartbeat now, each with the time until its next one, or 0 for the usual time. `may_be_rare` says
@@ -218,18 +237,23 @@ impl Heartbeats {
             return Vec::new();
         }
         state.next_heartbeat = now.after_ms(HEARTBEAT_MS);
+
         let mut rare_ms = 0;
         if state.is_large() && may_be_rare() {
             let others = state.peers.values().filter(|peer| !peer.is_watcher).count();
             rare_ms = (others.div_ceil(HEARTBEATS_AT_A_TIME / 2) as u64 * HEARTBEAT_MS).min(SLOWEST_HEARTBEAT_MS);
         }
-        let due = state.peers.iter_mut().filter(|(_, peer)| peer.next_heartbeat <= now || rare_ms == 0);
-        let send = |(node_id, peer): (&i32, &mut PeerState)| {
+
+        let mut due = Vec::new();
+        for (node_id, peer) in &mut state.peers {
+            if rare_ms > 0 && peer.next_heartbeat > now {
+                continue;
+            }
             let next_in_ms = if peer.is_watcher { 0 } else { rare_ms };
             peer.next_heartbeat = now.after_ms(next_in_ms);
-            (*node_id, next_in_ms)
-        };
-        due.map(send).collect()
+            due.push((*node_id, next_in_ms));
+        }
+        due
     }
 
     /// Returns the time until a node gets its next heartbeat, or 0 for the usual time.
@@ -241,6 +265,7 @@ impl Heartbeats {
     pub(crate) fn newly_silent(&self, now: Monotonic) -> Vec<SilentNode> {
         let mut state = self.state.lock();
         self.is_any_exhausted.store(state.peers.values().any(PeerState::is_exhausted), Ordering::Relaxed);
+
         let is_large = state.is_large();
         let mut silent = Vec::new();
         for (node_id, peer) in &mut state.peers {

@@ -64,6 +64,7 @@ impl Leaders {
         table.record_leader(key.partition_id(), leader);
         table.resigned.remove(&key.partition_id());
         table.new_leaderships.add(key);
+
         let mut behind = table.out_of_sync.get(&key.partition_id()).cloned().unwrap_or_default();
         behind.retain(|node_id| *node_id != self.node_id);
         table.record_out_of_sync(key.partition_id(), leader, &behind);
@@ -130,49 +131,46 @@ impl Leaders {
     /// Records another node's announcement. Returns the partitions whose leader resigned.
     pub(crate) fn receive(&self, from: i32, announcement: &LeaderAnnouncement) -> Vec<PartitionId> {
         let mut table = self.table.write();
-        let mut over = Vec::new();
+        let mut resigned = Vec::new();
         for led in &announcement.leaderships {
             let leader = Leader { node_id: from, epoch: LeaderEpoch(led.epoch) };
             let Ok(topic) = Uuid::from_slice(&led.topic_id) else { continue };
             let partition_id = (topic, led.partition);
             if led.has_ended {
                 table.remove_leader(partition_id, leader);
-                over.push(partition_id);
+                resigned.push(partition_id);
             } else {
+                // The leader first: only the list of the known leader is recorded.
                 table.record_leader(partition_id, leader);
                 table.record_out_of_sync(partition_id, leader, &led.out_of_sync);
             }
         }
-        let heard = table.received.entry(from).or_default();
-        if announcement.is_complete || *heard + 1 == announcement.sequence {
-            *heard = announcement.sequence;
+
+        // After a gap the number stays behind, until a complete announcement makes up for what was missed.
+        let last_received = table.received.entry(from).or_default();
+        if announcement.is_complete || *last_received + 1 == announcement.sequence {
+            *last_received = announcement.sequence;
         }
-        over
+        resigned
     }
 
     /// Sends all leaderships of this node to another one.
     pub(crate) fn send_all(&self, to: i32, peers: &PeerQueues, outbox: &mut dyn Outbox) {
         let table = self.table.read();
-        let own = table.leaders.iter().filter(|(_, leader)| leader.node_id == self.node_id);
-        let behind = |partition_id| table.out_of_sync.get(partition_id).cloned().unwrap_or_default();
-        let led_here = own.map(|(partition_id, leader)| Leadership {
-            out_of_sync: behind(partition_id),
-            ..leadership(*partition_id, leader.epoch)
-        });
-        let resigned = table
-            .resigned
-            .iter()
-            .map(|(partition_id, epoch)| Leadership { has_ended: true, ..leadership(*partition_id, *epoch) });
-        let led = led_here.chain(resigned).collect();
-        peers.send(
-            to,
-            &PeerMessage::Leaders(LeaderAnnouncement {
-                sequence: table.announcements,
-                is_complete: true,
-                leaderships: led,
-            }),
-            outbox,
-        );
+        let mut leaderships = Vec::new();
+        for (partition_id, leader) in &table.leaders {
+            if leader.node_id == self.node_id {
+                let out_of_sync = table.out_of_sync.get(partition_id).cloned().unwrap_or_default();
+                leaderships.push(Leadership { out_of_sync, ..leadership(*partition_id, leader.epoch) });
+            }
+        }
+        for (partition_id, epoch) in &table.resigned {
+            leaderships.push(Leadership { has_ended: true, ..leadership(*partition_id, *epoch) });
+        }
+
+        // The lock is still held, so no announcement with a higher number overtakes this one.
+        let announcement = LeaderAnnouncement { sequence: table.announcements, is_complete: true, leaderships };
+        peers.send(to, &PeerMessage::Leaders(announcement), outbox);
     }
 
     /// Removes deleted partitions.
@@ -186,9 +184,9 @@ impl Leaders {
 
 impl LeaderTable {
     fn record_leader(&mut self, partition_id: PartitionId, leader: Leader) {
-        let table = self.leaders.entry(partition_id).or_insert(leader);
-        if leader.epoch > table.epoch {
-            *table = leader;
+        let known = self.leaders.entry(partition_id).or_insert(leader);
+        if leader.epoch > known.epoch {
+            *known = leader;
         }
     }
 

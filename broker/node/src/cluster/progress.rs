@@ -44,6 +44,22 @@ struct ProgressState {
     is_excluded: bool,
 }
 
+impl ProgressState {
+    /// Whether no peer has been heard for the first time in the last `ms`.
+    fn has_waited(&self, ms: u64, now: Monotonic) -> bool {
+        self.last_news.after_ms(ms) <= now
+    }
+
+    /// Whether this node need not wait for a peer: it has answered, or is down and had time to come back.
+    fn is_done_with(&self, peer: i32, now: Monotonic) -> bool {
+        if self.peers.contains_key(&peer) {
+            return true;
+        }
+        let is_down = self.refused_at.get(&peer).is_some_and(|at| at.after_ms(COMPARE_DOWN_MS) > now);
+        is_down && self.has_waited(COMPARE_DOWN_MS, now)
+    }
+}
+
 /// The result of the newest comparison with a peer.
 #[derive(Clone, Copy, Default)]
 struct Comparison {
@@ -80,15 +96,17 @@ impl Progress {
     /// Decides again whether they may. Returns whether they have just begun to.
     pub(crate) fn decide(&self, peers: impl FnOnce() -> Vec<i32>, now: Monotonic) -> bool {
         let state = self.state.lock();
-        let has_waited = |ms| state.last_news.after_ms(ms) <= now;
-        let is_down = |peer| state.refused_at.get(&peer).is_some_and(|at| at.after_ms(COMPARE_DOWN_MS) > now);
-        let is_settled = |peer| state.peers.contains_key(&peer) || is_down(peer) && has_waited(COMPARE_DOWN_MS);
-        let mut is_compared = state.is_serving || has_waited(COMPARE_WAIT_MS) || peers().into_iter().all(is_settled);
+        let mut is_compared = state.is_serving
+            || state.has_waited(COMPARE_WAIT_MS, now)
+            || peers().into_iter().all(|peer| state.is_done_with(peer, now));
         if planted!(VotesBeforeComparing) {
             is_compared = true;
         }
+
+        // The flag changes under the lock, so that it cannot undo a refusal (safety rule 21).
         let may_vote = is_compared && state.file.refusal.is_none();
-        !self.may_vote.swap(may_vote, Ordering::AcqRel) && may_vote
+        let could_vote = self.may_vote.swap(may_vote, Ordering::AcqRel);
+        may_vote && !could_vote
     }
 
     /// Notes that nobody listens on the address of a peer.
@@ -106,6 +124,8 @@ impl Progress {
     /// Returns what a heartbeat to a peer says. `sequence` is that of the journal's newest durable record.
     pub(crate) fn report(&self, to: i32, sequence: u64) -> DirectoryReport {
         let state = self.state.lock();
+        debug_assert!(state.file.refusal.is_none() || !self.may_vote(), "a refused directory votes (safety rule 21)");
+
         let comparison = state.peers.get(&to).copied().unwrap_or_default();
         // An old copy that is stopped in time must leave no mark, or the newer directory would look like the old one.
         let has_mark = state.is_run_saved && state.is_serving && state.file.refusal.is_none();
@@ -216,21 +236,28 @@ impl Progress {
     /// Notes that it has, or that such a replica is gone.
     pub(crate) fn set_conflict(&self, raft_id: u64, has_conflict: bool) {
         let mut state = self.state.lock();
-        if state.file.conflicts.contains(&raft_id) != has_conflict {
-            state.file.conflicts.retain(|other| *other != raft_id);
-            state.file.conflicts.extend(has_conflict.then_some(raft_id));
-            state.is_changed = true;
+        if state.file.conflicts.contains(&raft_id) == has_conflict {
+            return;
         }
+
+        if has_conflict {
+            state.file.conflicts.push(raft_id);
+        } else {
+            state.file.conflicts.retain(|other| *other != raft_id);
+        }
+        state.is_changed = true;
     }
 
     /// Returns the file if it should be saved now. `is_due` says that it is time for what is not urgent, and `has_marks` that the
     /// cluster exchanges marks.
     pub(crate) fn unsaved(&self, is_due: bool, has_marks: bool) -> Option<ProgressFile> {
         let mut state = self.state.lock();
-        let is_changed = state.is_changed || has_marks && !state.is_run_saved;
-        if !(is_changed && (is_due || state.is_urgent)) {
+        let is_changed = state.is_changed || (has_marks && !state.is_run_saved);
+        let is_time = is_due || state.is_urgent;
+        if !is_changed || !is_time {
             return None;
         }
+
         state.is_changed = false;
         state.is_urgent = false;
         Some(state.file.clone())

@@ -49,11 +49,11 @@ impl PeerQueue {
         }
     }
 
-    /// Takes frames in order until they hold at least `most` bytes.
-    pub fn take(&self, lane: Lane, most: usize, into: &mut Vec<Frame>) {
+    /// Takes frames in order until they hold at least `max_bytes` bytes.
+    pub fn take(&self, lane: Lane, max_bytes: usize, into: &mut Vec<Frame>) {
         let mut waiting = self.lane(lane).lock();
         let mut taken = 0;
-        while taken < most {
+        while taken < max_bytes {
             let Some(frame) = waiting.frames.pop_front() else { break };
             taken += frame.length();
             into.push(frame);

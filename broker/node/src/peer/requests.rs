@@ -45,8 +45,10 @@ impl PeerRequests {
         let mut state = self.0.lock();
         state.next += 1;
         let id = state.next;
+
         let controller = matches!(request, PeerRequest::Controller(_) | PeerRequest::Quorum(_)).then_some(to);
         state.pending.insert(id, PendingRequest { handler, controller });
+
         let request = RequestEnvelope { request: Some(request) }.encode_to_vec().into();
         state.outgoing.push(OutgoingRequest { to, id, request });
         outbox.notify_requests();
@@ -58,6 +60,7 @@ impl PeerRequests {
 
     /// Handles a response. `None` means that none will come.
     pub(crate) fn receive_response(&self, id: u64, response: Option<Bytes>, outbox: &mut dyn Outbox) {
+        // The lock is released before the handler runs, so that the handler can send another request.
         let waiting = self.0.lock().pending.remove(&id);
         let response = response.and_then(|bytes| ResponseEnvelope::decode(bytes).ok());
         if let Some(PendingRequest { handler, .. }) = waiting {
