@@ -33,6 +33,7 @@ pub(super) fn create(
         } else {
             check_not_mirrored(image, &topic.name).and_then(|()| with_new_partitions(image, topic, &mut placement))
         };
+
         let mut result = CreatePartitionsTopicResult { name: topic.name.clone(), ..Default::default() };
         match grown {
             Ok(change) if !request.validate_only => changes.push(Kind::Topic(change).into()),
@@ -67,10 +68,10 @@ pub(super) fn with_new_partitions(
             format!("{} cannot get more partitions: transactional ids would lose their coordinators", wanted.name);
         return Err((ErrorCode::InvalidRequest, message));
     }
+
     let now = topic.partitions.len();
-    let Some(more) =
-        usize::try_from(wanted.count).ok().and_then(|count| count.checked_sub(now)).filter(|more| *more > 0)
-    else {
+    let more = usize::try_from(wanted.count).unwrap_or(0).saturating_sub(now);
+    if more == 0 {
         let message = if usize::try_from(wanted.count) == Ok(now) {
             format!("Topic already has {now} partition(s).")
         } else {
@@ -79,7 +80,8 @@ pub(super) fn with_new_partitions(
             format!("The topic {name} currently has {now} partition(s); {count} would not be an increase.")
         };
         return Err((ErrorCode::InvalidPartitions, message));
-    };
+    }
+
     let replication_factor = topic.partitions.first().map_or(1, |partition| partition.replicas.len());
     placement.reserve(more, replication_factor)?;
     placement.start_topic(&topic.partitions);
@@ -101,6 +103,7 @@ pub(super) fn with_new_partitions(
             added
         }
     };
+
     let mut change = topic.as_change();
     change.partitions.extend(added);
     Ok(change)

@@ -89,6 +89,7 @@ fn create_all(
         } else {
             check_name(&topic.name).and_then(|()| new_topic(image, topic, fixed, &mut placement))
         };
+
         match created {
             Ok(mut change) => {
                 let id = ids.next().copied().unwrap_or_default();
@@ -106,6 +107,7 @@ fn create_all(
             }
         }
     }
+
     if !changes.is_empty() {
         changes.push(Kind::NextReplica(placement.next_replica).into());
     }
@@ -157,6 +159,7 @@ pub(super) fn create_coordinator_topic(
         ],
         ..CreatableTopic::default()
     };
+
     let request = CreateTopicsRequest { topics: vec![topic], ..Default::default() };
     let (mut changes, reply) = create_all(image, &request, &[id], fixed, placement, |name| check_absent(image, name));
     for change in &mut changes {
@@ -183,6 +186,7 @@ fn new_topic(
     check_delay(image, &settings, fixed)?;
     check_validation(image, &settings)?;
     tiering::check_topic(image, &Settings::new(), &settings, fixed)?;
+
     placement.start_topic(&[]);
     let partitions = if topic.assignments.is_empty() {
         let (count, replication_factor) = partition_and_replica_counts(image, topic, fixed, placement)?;
@@ -194,6 +198,7 @@ fn new_topic(
         placement.reserve(topic.assignments.len(), replication_factor)?;
         assigned_partitions(image, topic, placement)?
     };
+
     let is_default = topic.assignments.is_empty() && requested_replicas(topic, fixed).is_none();
     let target_replicas = if is_default { u32::try_from(DEFAULT_REPLICAS).unwrap_or(u32::MAX) } else { 0 };
     Ok(TopicChange { name: topic.name.clone(), partitions, target_replicas, ..TopicChange::default() })
@@ -232,13 +237,17 @@ fn partition_and_replica_counts(
         let message = "Replication factor must be larger than 0, or -1 to use the default value.".to_owned();
         return Err((ErrorCode::InvalidReplicationFactor, message));
     }
+
     let wanted = match topic.num_partitions {
         -1 => broker_value("num.partitions", &broker).parse().unwrap_or(1),
         count => count,
     };
-    let count = usize::try_from(wanted).ok().filter(|count| *count > 0).ok_or_else(|| {
-        (ErrorCode::InvalidPartitions, "Number of partitions was set to an invalid non-positive value.".to_owned())
-    })?;
+    let count = usize::try_from(wanted).unwrap_or(0);
+    if count == 0 {
+        let message = "Number of partitions was set to an invalid non-positive value.".to_owned();
+        return Err((ErrorCode::InvalidPartitions, message));
+    }
+
     placement.check_replication_factor(replication_factor)?;
     Ok((count, replication_factor))
 }
@@ -253,6 +262,7 @@ fn assigned_partitions(
         let message = format!("A manual partition assignment was specified, but the {what} was not set to -1.");
         return Err((ErrorCode::InvalidRequest, message));
     }
+
     let invalid = |reason: String| (ErrorCode::InvalidReplicaAssignment, reason);
     let mut by_index = BTreeMap::new();
     let mut replication_factor = None;
@@ -266,6 +276,7 @@ fn assigned_partitions(
         check_new_partition(image, &assignment.broker_ids, replication_factor)?;
         replication_factor = Some(assignment.broker_ids.len());
     }
+
     let mut partitions = Vec::new();
     for (expected, (index, brokers)) in (0..).zip(by_index) {
         if index != expected {
@@ -288,16 +299,19 @@ fn topic_result(
     let broker = image.broker_settings(node, fixed);
     let own: Settings =
         topic.configs.iter().filter_map(|config| Some((config.name.clone(), config.value.clone()?))).collect();
-    let config = |def: &'static crate::config::ConfigDef| {
-        let first = topic_values(def, &own, &broker).into_iter().next();
-        CreatableTopicConfigs {
+
+    let mut configs = Vec::new();
+    for def in table::TOPIC {
+        let in_force = topic_values(def, &own, &broker).into_iter().next();
+        configs.push(CreatableTopicConfigs {
             name: def.name.to_owned(),
-            config_source: first.as_ref().map_or(Source::Default, |first| first.source).number(),
-            value: first.and_then(|first| first.value),
+            config_source: in_force.as_ref().map_or(Source::Default, |setting| setting.source).number(),
+            value: in_force.and_then(|setting| setting.value),
             read_only: false,
             is_sensitive: false,
-        }
-    };
+        });
+    }
+
     CreatableTopicResult {
         name: topic.name.clone(),
         topic_id: id,
@@ -308,7 +322,7 @@ fn topic_result(
             .partitions
             .first()
             .map_or(-1, |partition| i16::try_from(partition.replicas.len()).unwrap_or(i16::MAX)),
-        configs: Some(table::TOPIC.iter().map(config).collect()),
+        configs: Some(configs),
         ..CreatableTopicResult::default()
     }
 }

@@ -24,6 +24,7 @@ pub(super) fn delete(image: &Image, request: &DeleteTopicsRequest, now: Timestam
     let by_name = request.topic_names.iter().map(|name| (Some(name.as_str()), Uuid::nil()));
     let by_either = request.topics.iter().map(|topic| (topic.name.as_deref(), topic.topic_id));
     let named: Vec<(Option<&str>, Uuid)> = by_name.chain(by_either).collect();
+
     let mut times: BTreeMap<(Option<&str>, Uuid), usize> = BTreeMap::new();
     for topic in &named {
         *times.entry(*topic).or_default() += 1;
@@ -31,6 +32,7 @@ pub(super) fn delete(image: &Image, request: &DeleteTopicsRequest, now: Timestam
     let by_id: BTreeSet<Uuid> = named.iter().filter(|(name, _)| name.is_none()).map(|(_, id)| *id).collect();
     let ids_of_names: BTreeSet<Uuid> =
         named.iter().filter_map(|(name, _)| image.topic(name.as_ref()?)).map(|topic| topic.id).collect();
+
     let mut changes = Vec::new();
     let mut responses = Vec::new();
     for (name, id) in named {
@@ -49,6 +51,7 @@ pub(super) fn delete(image: &Image, request: &DeleteTopicsRequest, now: Timestam
             // The result for its name covers both.
             continue;
         }
+
         let mut response =
             DeletableTopicResult { name: name.map(str::to_owned), topic_id: id, ..DeletableTopicResult::default() };
         let verdict = match find_topic(image, name, id) {
@@ -62,8 +65,9 @@ pub(super) fn delete(image: &Image, request: &DeleteTopicsRequest, now: Timestam
                     format!("topic {} appears both by name and by id in the request", topic.name),
                 ))
             }
-            found => found,
+            result => result,
         };
+
         match verdict {
             Ok(topic) => {
                 response.name = Some(topic.name.clone());

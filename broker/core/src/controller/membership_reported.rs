@@ -15,9 +15,11 @@ pub(super) fn changes(image: &Image, topic_id: Uuid, index: i32, voters: &[u64])
         partition.leaving.retain(|replica| voters.contains(&replica.raft_id));
         partition.lost.retain(|raft_id| voters.contains(raft_id));
     }
+
     let Partition { replicas, leaving, log_ends, .. } = &mut partition;
     // The report of a replica that has left is about a log that no longer exists.
     log_ends.retain(|end| replicas.iter().chain(&*leaving).any(|replica| replica.raft_id == end.raft_id));
+
     if partition.joining.is_empty() && partition.leaving.is_empty() {
         partition.reassigned_from.clear();
         partition.sole_voter = None;

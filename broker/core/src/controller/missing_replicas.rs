@@ -12,15 +12,15 @@ pub(super) fn changes(image: &Image) -> Vec<Change> {
     for topic in image.topics().filter(|topic| topic.target_replicas > 0) {
         let replication_factor = usize::try_from(topic.target_replicas).unwrap_or(usize::MAX).min(alive);
         placement.start_topic(&topic.partitions);
-        for partition in topic
-            .partitions
-            .iter()
-            .filter(|partition| partition.replicas.len() < replication_factor && partition.reassigned_from.is_empty())
-        {
+        for partition in &topic.partitions {
+            if partition.replicas.len() >= replication_factor || !partition.reassigned_from.is_empty() {
+                continue;
+            }
             let nodes = placement.add_replicas(partition.nodes().collect(), replication_factor);
             changes.push(partition.moved_to(&nodes, &mut placement.next_replica).changed(topic.id));
         }
     }
+
     if !changes.is_empty() {
         changes.push(Kind::NextReplica(placement.next_replica).into());
     }

@@ -20,37 +20,42 @@ impl Partition {
         let mut moved = self.clone();
         moved.leaving.extend(self.replicas.iter().filter(|replica| !nodes.contains(&replica.node_id)));
         moved.joining.retain(|raft_id| nodes.contains(&ReplicaId::from_raft_id(*raft_id).node_id));
-        moved.replicas = nodes
-            .iter()
-            .map(|node_id| {
-                let there = self.replica_on(*node_id);
-                if let Some(there) = there.filter(|there| self.replicas.contains(there)) {
-                    return there;
-                }
-                let new = there.unwrap_or_else(|| new_replica(*node_id, next_replica));
-                moved.leaving.retain(|replica| *replica != new);
-                moved.joining.push(new.raft_id);
-                new
-            })
-            .collect();
+
+        moved.replicas.clear();
+        for node_id in nodes {
+            let existing = self.replica_on(*node_id);
+            if let Some(existing) = existing
+                && self.replicas.contains(&existing)
+            {
+                moved.replicas.push(existing);
+                continue;
+            }
+
+            let joining = existing.unwrap_or_else(|| new_replica(*node_id, next_replica));
+            moved.leaving.retain(|replica| *replica != joining);
+            moved.joining.push(joining.raft_id);
+            moved.replicas.push(joining);
+        }
         moved
     }
 
     /// Returns the partition with a new replica on a node that has lost its disk.
     pub(super) fn with_replica_replaced(&self, node_id: i32, next_replica: &mut u32) -> Self {
-        let mut renewed = self.clone();
-        let Some(lost) = self.replica_on(node_id) else { return renewed };
-        renewed.lost.push(lost.raft_id);
-        renewed.log_ends.retain(|end| end.raft_id != lost.raft_id);
-        if renewed.recovers_from == lost.raft_id {
-            renewed.recovers_from = 0;
+        let mut replaced = self.clone();
+        let Some(lost) = self.replica_on(node_id) else { return replaced };
+        replaced.lost.push(lost.raft_id);
+        replaced.log_ends.retain(|end| end.raft_id != lost.raft_id);
+        if replaced.recovers_from == lost.raft_id {
+            replaced.recovers_from = 0;
         }
-        if let Some(place) = renewed.replicas.iter_mut().find(|replica| **replica == lost) {
-            *place = new_replica(node_id, next_replica);
-            renewed.joining.retain(|raft_id| *raft_id != lost.raft_id);
-            renewed.joining.push(place.raft_id);
-            renewed.leaving.push(lost);
+
+        // With its old id, the empty replica could vote twice in a term (safety rule 12). One that was leaving needs no successor.
+        if let Some(assigned) = replaced.replicas.iter_mut().find(|replica| **replica == lost) {
+            *assigned = new_replica(node_id, next_replica);
+            replaced.joining.retain(|raft_id| *raft_id != lost.raft_id);
+            replaced.joining.push(assigned.raft_id);
+            replaced.leaving.push(lost);
         }
-        renewed
+        replaced
     }
 }

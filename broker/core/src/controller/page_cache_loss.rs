@@ -18,24 +18,28 @@ const SOLE_VOTER_TERMS: u64 = 1000;
 /// Withdraws a replica.
 pub(super) fn changes(image: &Image, topic_id: Uuid, index: i32, end: LogEnd) -> Vec<Change> {
     let node_id = ReplicaId::from_raft_id(end.raft_id).node_id;
-    let partition = image.partition(topic_id, index);
-    let Some(before) = partition.filter(|partition| partition.raft_id_on(node_id) == Some(end.raft_id)) else {
+    let Some(before) = image.partition(topic_id, index) else { return Vec::new() };
+    if before.raft_id_on(node_id) != Some(end.raft_id) {
         return Vec::new();
-    };
+    }
+
     let mut partition = before.clone();
     match partition.log_ends.iter_mut().find(|known| known.raft_id == end.raft_id) {
         Some(known) => *known = end,
         None => partition.log_ends.push(end),
     }
+
     let mut next_replica = image.next_replica;
     if partition.recovers_from == end.raft_id {
         partition = partition.restarted_from(&end, &mut next_replica);
     } else if partition.lacks_majority() && partition.has_all_log_ends() && !partition.has_lost_only_log() {
+        // Only with all ends is the longest log known. Any shorter one may lack acknowledged records.
         partition = partition.restarted_from_longest_log(&mut next_replica);
     }
     if partition == *before {
         return Vec::new();
     }
+
     let mut changes = vec![partition.changed(topic_id)];
     if next_replica != image.next_replica {
         changes.push(Kind::NextReplica(next_replica).into());
@@ -48,10 +52,10 @@ impl Partition {
     /// know who votes: the old replicas, the new ones, or the new ones with a leader that is about to leave. All of these
     /// must have a majority.
     pub fn lacks_majority(&self) -> bool {
-        let old = self.replicas.iter().filter(|replica| !self.joining.contains(&replica.raft_id)).chain(&self.leaving);
-        let is_able = self.has_usable_majority(old)
+        let is_able = self.has_usable_majority(self.known_voters())
             && self.has_usable_majority(self.replicas.iter())
             && self.leaving.iter().all(|leader| self.has_usable_majority(self.replicas.iter().chain([leader])));
+
         // A single replica stays the sole voter for good. If its disk is lost, no other log is left to look for.
         let has_followers = self.sole_voter.is_some() && self.replicas.len() > 1;
         let is_in_doubt = has_followers || !self.log_ends.is_empty();
@@ -60,11 +64,15 @@ impl Partition {
 
     /// Returns how many replicas vote, as far as the controller knows, and how many of them are able to on live nodes.
     pub fn voters(&self, is_alive: impl Fn(i32) -> bool) -> (usize, usize) {
-        let all = self.replicas.iter().filter(|replica| !self.joining.contains(&replica.raft_id)).chain(&self.leaving);
-        let can_vote = |replica: &&ReplicaId| {
-            is_alive(replica.node_id) && !self.lost.contains(&replica.raft_id) && !self.is_withdrawn(replica.raft_id)
-        };
-        (all.clone().count(), all.filter(can_vote).count())
+        let mut all = 0;
+        let mut able = 0;
+        for replica in self.known_voters() {
+            all += 1;
+            if is_alive(replica.node_id) && self.can_vote(replica.raft_id) {
+                able += 1;
+            }
+        }
+        (all, able)
     }
 
     /// Whether a majority of the replicas is able to vote. Without one, there is no leader.
@@ -78,9 +86,20 @@ impl Partition {
         let mut able = 0;
         for ReplicaId { raft_id, .. } in voters {
             all += 1;
-            able += usize::from(!self.lost.contains(raft_id) && !self.is_withdrawn(*raft_id));
+            if self.can_vote(*raft_id) {
+                able += 1;
+            }
         }
         able * 2 > all
+    }
+
+    /// Returns the replicas that vote, as far as the controller knows: not yet the joining ones, and still the leaving ones.
+    fn known_voters(&self) -> impl Iterator<Item = &ReplicaId> {
+        self.replicas.iter().filter(|replica| !self.joining.contains(&replica.raft_id)).chain(&self.leaving)
+    }
+
+    fn can_vote(&self, raft_id: u64) -> bool {
+        !self.lost.contains(&raft_id) && !self.is_withdrawn(raft_id)
     }
 
     fn is_withdrawn(&self, raft_id: u64) -> bool {
@@ -90,7 +109,7 @@ impl Partition {
     /// Whether all replicas have reported the ends of their logs, except those whose disk is lost.
     fn has_all_log_ends(&self) -> bool {
         let mut all = self.replicas.iter().chain(&self.leaving);
-        all.all(|replica| self.lost.contains(&replica.raft_id) || self.is_withdrawn(replica.raft_id))
+        all.all(|replica| !self.can_vote(replica.raft_id))
     }
 
     /// Whether the log of a single replica is damaged or gone. Only an operator may start such a partition empty.
@@ -104,7 +123,8 @@ impl Partition {
             return self.clone();
         };
         let known = self.log_ends.iter().map(|end| end.known_term).max().unwrap_or_default();
-        let term = known.max(self.sole_voter.map_or(0, |alone| alone.term + SOLE_VOTER_TERMS)) + 1;
+        let unnoticed = self.sole_voter.map_or(0, |alone| alone.term + SOLE_VOTER_TERMS);
+        let term = known.max(unnoticed) + 1;
         self.with_sole_voter(longest, term, next_replica)
     }
 
@@ -122,15 +142,21 @@ impl Partition {
 
     /// Returns the partition with new ids for all replicas. The one with the given log is the only voter until others join.
     pub(super) fn with_sole_voter(&self, longest: &LogEnd, term: u64, next_replica: &mut u32) -> Self {
+        debug_assert!(term > longest.known_term, "the sole voter would use a term again");
+
+        // No old id stays, so that no other log can vote again (safety rules 12 and 13).
         let node_id = ReplicaId::from_raft_id(longest.raft_id).node_id;
         let replicas: Vec<ReplicaId> = self.nodes().map(|node_id| new_replica(node_id, next_replica)).collect();
+
+        // The log may be on a node that a reassignment is leaving. Its replica then leaves again, once the others have joined.
         let stays = replicas.iter().find(|replica| replica.node_id == node_id).copied();
         let first = stays.unwrap_or_else(|| new_replica(node_id, next_replica));
         let joining: Vec<u64> =
             replicas.iter().filter(|replica| **replica != first).map(|replica| replica.raft_id).collect();
         let leaving = if stays.is_none() { vec![first] } else { Vec::new() };
+
         // If nothing has to move, the reassignment is over.
-        let is_there = joining.is_empty() && leaving.is_empty();
+        let has_arrived = joining.is_empty() && leaving.is_empty();
         Self {
             index: self.index,
             replicas,
@@ -138,7 +164,7 @@ impl Partition {
             leaving,
             lost: Vec::new(),
             founders: self.founders.clone(),
-            reassigned_from: if is_there { Vec::new() } else { self.reassigned_from.clone() },
+            reassigned_from: if has_arrived { Vec::new() } else { self.reassigned_from.clone() },
             log_ends: Vec::new(),
             sole_voter: Some(SoleVoter { raft_id: first.raft_id, term, last: longest.last }),
             recovers_from: 0,

@@ -6,7 +6,7 @@ use highwater_protocol::capacity::MAX_REPLICAS_PER_BROKER;
 use highwater_protocol::error_code::ErrorCode;
 
 use super::change::PartitionChange;
-use super::image::{Broker, Image, Partition, ReplicaId};
+use super::image::{Image, Partition, ReplicaId};
 use super::operations::Mode;
 use super::topic_summary::ReplicaCounts;
 use crate::rejection::Rejection;
@@ -45,26 +45,31 @@ struct Capacity {
 
 impl<'a> Placement<'a> {
     pub(super) fn of(image: &'a Image) -> Self {
-        let place = |broker: &'a Broker| BrokerLoad {
-            node_id: broker.node_id,
-            rack: broker.rack.as_deref(),
-            is_fenced: broker.is_fenced,
-            is_full: false,
-            is_drained: image.operations.mode(broker.node_id) == Mode::Drained,
-            of_topic: ReplicaCounts::default(),
-            of_all: image.summary.counts(broker.node_id),
-        };
-        let places: Vec<BrokerLoad<'a>> = image.staying_brokers().map(place).collect();
-        let room = Capacity {
+        let mut brokers = Vec::new();
+        for broker in image.staying_brokers() {
+            brokers.push(BrokerLoad {
+                node_id: broker.node_id,
+                rack: broker.rack.as_deref(),
+                is_fenced: broker.is_fenced,
+                is_full: false,
+                is_drained: image.operations.mode(broker.node_id) == Mode::Drained,
+                of_topic: ReplicaCounts::default(),
+                of_all: image.summary.counts(broker.node_id),
+            });
+        }
+
+        let capacity = Capacity {
             partitions: MAX_PARTITIONS_PER_REQUEST,
-            replicas: MAX_REPLICAS_PER_BROKER.saturating_mul(places.len()).saturating_sub(image.summary.replicas()),
+            replicas: MAX_REPLICAS_PER_BROKER.saturating_mul(brokers.len()).saturating_sub(image.summary.replicas()),
         };
-        Self { brokers: places, capacity: room, next_replica: image.next_replica }
+        Self { brokers, capacity, next_replica: image.next_replica }
     }
 
     /// Marks the brokers whose disks are full.
     pub(super) fn avoiding(mut self, full: &[i32]) -> Self {
-        self.brokers.iter_mut().for_each(|place| place.is_full = full.contains(&place.node_id));
+        for broker in &mut self.brokers {
+            broker.is_full = full.contains(&broker.node_id);
+        }
         self
     }
 
@@ -76,27 +81,29 @@ impl<'a> Placement<'a> {
 
     /// Starts with the next topic, which has these partitions.
     pub(super) fn start_topic(&mut self, partitions: &[Partition]) {
-        self.brokers.iter_mut().for_each(|place| place.of_topic = ReplicaCounts::default());
+        for broker in &mut self.brokers {
+            broker.of_topic = ReplicaCounts::default();
+        }
         for partition in partitions {
-            self.count(partition.nodes().enumerate(), |place| &mut place.of_topic);
+            self.count(partition.nodes().enumerate(), |broker| &mut broker.of_topic);
         }
     }
 
     /// Reserves capacity for new partitions, or returns why there is not enough.
     pub(super) fn reserve(&mut self, count: usize, replication_factor: usize) -> Result<(), Rejection> {
-        let rejection = |message| (ErrorCode::PolicyViolation, message);
-        let partitions = self.capacity.partitions.checked_sub(count).ok_or_else(|| {
-            rejection(format!(
-                "a request can create at most {MAX_PARTITIONS_PER_REQUEST} partitions: send several requests"
-            ))
-        })?;
-        let replicas =
-            self.capacity.replicas.checked_sub(count.saturating_mul(replication_factor)).ok_or_else(|| {
-                let left = self.capacity.replicas;
-                rejection(format!(
-                    "the limit is {MAX_REPLICAS_PER_BROKER} replicas per broker, which leaves room for {left}"
-                ))
-            })?;
+        let Some(partitions) = self.capacity.partitions.checked_sub(count) else {
+            let message =
+                format!("a request can create at most {MAX_PARTITIONS_PER_REQUEST} partitions: send several requests");
+            return Err((ErrorCode::PolicyViolation, message));
+        };
+
+        let left = self.capacity.replicas;
+        let Some(replicas) = left.checked_sub(count.saturating_mul(replication_factor)) else {
+            let message =
+                format!("the limit is {MAX_REPLICAS_PER_BROKER} replicas per broker, which leaves room for {left}");
+            return Err((ErrorCode::PolicyViolation, message));
+        };
+
         self.capacity = Capacity { partitions, replicas };
         Ok(())
     }
@@ -104,7 +111,7 @@ impl<'a> Placement<'a> {
     /// Checks that there are enough brokers for this many replicas, with a majority alive.
     pub(super) fn check_replication_factor(&self, replication_factor: usize) -> Result<(), Rejection> {
         let brokers = self.brokers.len();
-        let alive = self.brokers.iter().filter(|place| !place.is_fenced).count();
+        let alive = self.brokers.iter().filter(|broker| !broker.is_fenced).count();
         let reason = if replication_factor > brokers {
             format!(
                 "The target replication factor of {replication_factor} cannot be reached because only {brokers} broker(s) are registered."
@@ -132,9 +139,9 @@ impl<'a> Placement<'a> {
 
     /// Chooses more brokers for an existing partition until it has `replication_factor` replicas.
     pub(super) fn add_replicas(&mut self, nodes: Vec<i32>, replication_factor: usize) -> Vec<i32> {
-        let there = nodes.len();
+        let existing = nodes.len();
         let nodes = self.choose(nodes, replication_factor);
-        self.count_new(&nodes, there);
+        self.count_new(&nodes, existing);
         nodes
     }
 
@@ -148,28 +155,30 @@ impl<'a> Placement<'a> {
     }
 
     fn next(&self, chosen: &[i32]) -> Option<i32> {
-        let is_chosen = |place: &&BrokerLoad<'_>| chosen.contains(&place.node_id);
-        let racks: Vec<Option<&str>> = self.brokers.iter().filter(is_chosen).map(|place| place.rack).collect();
-        let least = self.brokers.iter().filter(|place| !is_chosen(place)).min_by_key(|place| {
-            let in_rack = racks.iter().filter(|rack| **rack == place.rack).count();
-            let leaders = if chosen.is_empty() { (place.of_topic.leaders, place.of_all.leaders) } else { (0, 0) };
+        let is_chosen = |broker: &&BrokerLoad<'_>| chosen.contains(&broker.node_id);
+        let racks: Vec<Option<&str>> = self.brokers.iter().filter(is_chosen).map(|broker| broker.rack).collect();
+
+        // Each part of the key counts only if all parts before it are equal.
+        let least = self.brokers.iter().filter(|broker| !is_chosen(broker)).min_by_key(|broker| {
+            let in_rack = racks.iter().filter(|rack| **rack == broker.rack).count();
+            let leaders = if chosen.is_empty() { (broker.of_topic.leaders, broker.of_all.leaders) } else { (0, 0) };
             (
-                (place.is_fenced, place.is_full, place.is_drained),
+                (broker.is_fenced, broker.is_full, broker.is_drained),
                 in_rack,
                 leaders,
-                place.of_topic.replicas,
-                place.of_all.replicas,
-                place.node_id,
+                broker.of_topic.replicas,
+                broker.of_all.replicas,
+                broker.node_id,
             )
         });
-        least.map(|place| place.node_id)
+        least.map(|broker| broker.node_id)
     }
 
-    /// Counts a partition on these brokers. The first `there` of them had it before.
-    fn count_new(&mut self, nodes: &[i32], there: usize) {
-        let new = || nodes.iter().copied().enumerate().skip(there);
-        self.count(new(), |place| &mut place.of_topic);
-        self.count(new(), |place| &mut place.of_all);
+    /// Counts a partition on these brokers. The first `existing` of them had it before.
+    fn count_new(&mut self, nodes: &[i32], existing: usize) {
+        let new = || nodes.iter().copied().enumerate().skip(existing);
+        self.count(new(), |broker| &mut broker.of_topic);
+        self.count(new(), |broker| &mut broker.of_all);
     }
 
     fn count(
@@ -178,8 +187,8 @@ impl<'a> Placement<'a> {
         held: for<'b> fn(&'b mut BrokerLoad<'a>) -> &'b mut ReplicaCounts,
     ) {
         for (position, node_id) in nodes {
-            if let Ok(place) = self.brokers.binary_search_by_key(&node_id, |place| place.node_id) {
-                let held = held(&mut self.brokers[place]);
+            if let Ok(index) = self.brokers.binary_search_by_key(&node_id, |broker| broker.node_id) {
+                let held = held(&mut self.brokers[index]);
                 held.replicas += 1;
                 held.leaders += usize::from(position == 0);
             }
@@ -227,7 +236,8 @@ pub(super) fn check_new_partition(
 ) -> Result<(), Rejection> {
     check_nodes(image, nodes)?;
     let invalid = |reason: String| Err((ErrorCode::InvalidReplicaAssignment, reason));
-    if let Some(replication_factor) = replication_factor.filter(|replication_factor| *replication_factor != nodes.len())
+    if let Some(replication_factor) = replication_factor
+        && replication_factor != nodes.len()
     {
         return invalid(format!(
             "The manual partition assignment includes a partition with {} replica(s), but this is not consistent with previous partitions, which have {replication_factor} replica(s).",

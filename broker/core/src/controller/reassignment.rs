@@ -8,7 +8,6 @@ use highwater_protocol::message::alter_partition_reassignments_request::Reassign
 use highwater_protocol::message::alter_partition_reassignments_response::{
     ReassignablePartitionResponse, ReassignableTopicResponse,
 };
-use highwater_protocol::message::list_partition_reassignments_request::ListPartitionReassignmentsTopics;
 use highwater_protocol::message::list_partition_reassignments_response::{
     OngoingPartitionReassignment, OngoingTopicReassignment,
 };
@@ -54,30 +53,39 @@ impl Partition {
 pub fn list(image: &Image, request: &ListPartitionReassignmentsRequest) -> ListPartitionReassignmentsResponse {
     let topics = match &request.topics {
         None => image.topics().filter_map(|topic| ongoing(topic, topic.partitions.iter())).collect(),
-        Some(wanted) => {
-            let describe = |wanted: &ListPartitionReassignmentsTopics| {
-                let topic = image.topic(&wanted.name)?;
-                ongoing(topic, wanted.partition_indexes.iter().filter_map(|index| image.partition(topic.id, *index)))
-            };
-            wanted.iter().filter_map(describe).collect()
+        Some(requested_topics) => {
+            let mut topics = Vec::new();
+            for requested in requested_topics {
+                let Some(topic) = image.topic(&requested.name) else { continue };
+                let partitions =
+                    requested.partition_indexes.iter().filter_map(|index| image.partition(topic.id, *index));
+                topics.extend(ongoing(topic, partitions));
+            }
+            topics
         }
     };
     ListPartitionReassignmentsResponse { topics, error_message: None, ..ListPartitionReassignmentsResponse::default() }
 }
 
 fn ongoing<'a>(topic: &Topic, partitions: impl Iterator<Item = &'a Partition>) -> Option<OngoingTopicReassignment> {
-    let describe = |partition: &Partition| {
+    let mut reassignments = Vec::new();
+    for partition in partitions {
+        if partition.reassigned_from.is_empty() {
+            continue;
+        }
         let Assignment { replicas, adding, removing } = partition.assignment();
-        OngoingPartitionReassignment {
+        reassignments.push(OngoingPartitionReassignment {
             partition_index: partition.index,
             replicas,
             adding_replicas: adding,
             removing_replicas: removing,
-        }
-    };
-    let partitions: Vec<_> =
-        partitions.filter(|partition| !partition.reassigned_from.is_empty()).map(describe).collect();
-    (!partitions.is_empty()).then(|| OngoingTopicReassignment { name: topic.name.clone(), partitions })
+        });
+    }
+
+    if reassignments.is_empty() {
+        return None;
+    }
+    Some(OngoingTopicReassignment { name: topic.name.clone(), partitions: reassignments })
 }
 
 /// Decides each partition separately. If a partition appears twice, the last one counts.
@@ -87,12 +95,12 @@ pub(super) fn alter(image: &Image, request: &AlterPartitionReassignmentsRequest)
     let mut responses = Vec::new();
     for topic in &request.topics {
         let mut partitions = Vec::new();
-        for wanted in &topic.partitions {
-            let index = wanted.partition_index;
+        for requested in &topic.partitions {
+            let index = requested.partition_index;
             let altered = find_partition(image, &topic.name, index).and_then(|(topic, partition)| {
                 let partition = moved.get(&(topic.id, index)).unwrap_or(partition);
                 let may_resize = request.allow_replication_factor_change;
-                let partition = reassign(image, partition, wanted, may_resize, &mut next_replica)?;
+                let partition = reassign(image, partition, requested, may_resize, &mut next_replica)?;
                 moved.insert((topic.id, index), partition);
                 Ok(())
             });
@@ -101,12 +109,14 @@ pub(super) fn alter(image: &Image, request: &AlterPartitionReassignmentsRequest)
         }
         responses.push(ReassignableTopicResponse { name: topic.name.clone(), partitions });
     }
+
     moved.retain(|(topic_id, index), partition| image.partition(*topic_id, *index) != Some(partition));
     let mut changes = with_fixed_replication_factor(image, &moved);
     changes.extend(moved.iter().map(|((topic_id, _), partition)| partition.changed(*topic_id)));
     if next_replica != image.next_replica {
         changes.push(Kind::NextReplica(next_replica).into());
     }
+
     let response = AlterPartitionReassignmentsResponse {
         allow_replication_factor_change: request.allow_replication_factor_change,
         error_message: None,
@@ -127,16 +137,17 @@ fn find_partition<'a>(image: &'a Image, name: &str, index: i32) -> Result<(&'a T
 fn reassign(
     image: &Image,
     partition: &Partition,
-    wanted: &ReassignablePartition,
+    requested: &ReassignablePartition,
     may_resize: bool,
     next_replica: &mut u32,
 ) -> Result<Partition, Rejection> {
-    let Some(nodes) = &wanted.replicas else {
+    let Some(nodes) = &requested.replicas else {
         if partition.reassigned_from.is_empty() {
             return Err((ErrorCode::NoReassignmentInProgress, "No reassignment of it is in progress.".to_owned()));
         }
         return Ok(partition.reassigned(&partition.reassigned_from, next_replica));
     };
+
     check_nodes(image, nodes)?;
     let now = partition.replicas.len();
     let then = nodes.len();
@@ -154,9 +165,10 @@ impl Partition {
         if moved.reassigned_from.is_empty() {
             moved.reassigned_from = self.nodes().collect();
         }
-        if moved.reassigned_from.len() == nodes.len()
-            && nodes.iter().all(|node_id| moved.reassigned_from.contains(node_id))
-        {
+
+        let is_reverted = moved.reassigned_from.len() == nodes.len()
+            && nodes.iter().all(|node_id| moved.reassigned_from.contains(node_id));
+        if is_reverted {
             moved.reassigned_from.clear();
         }
         moved
@@ -166,13 +178,14 @@ impl Partition {
 /// Returns topics that would get missing replicas when brokers join, but whose replication factor this request sets. They
 /// keep the requested one.
 fn with_fixed_replication_factor(image: &Image, moved: &BTreeMap<(Uuid, i32), Partition>) -> Vec<Change> {
-    let is_resized = |topic: &&Topic| {
-        let mut partitions = topic.partitions.iter();
-        let resized = |now: &Partition| {
-            moved.get(&(topic.id, now.index)).is_some_and(|then| then.replicas.len() != now.replicas.len())
-        };
-        topic.target_replicas > 0 && partitions.any(resized)
-    };
-    let topics = image.topics().map(|topic| &**topic).filter(is_resized);
-    topics.map(|topic| Kind::Topic(TopicChange { target_replicas: 0, ..topic.as_change() }).into()).collect()
+    let mut changes = Vec::new();
+    for topic in image.topics().filter(|topic| topic.target_replicas > 0) {
+        let is_resized = topic.partitions.iter().any(|before| {
+            moved.get(&(topic.id, before.index)).is_some_and(|after| after.replicas.len() != before.replicas.len())
+        });
+        if is_resized {
+            changes.push(Kind::Topic(TopicChange { target_replicas: 0, ..topic.as_change() }).into());
+        }
+    }
+    changes
 }

@@ -56,14 +56,23 @@ pub(super) fn begin_again(
     beginning: Beginning,
 ) -> Result<Vec<Change>, Rejection> {
     let before = chosen(image, topic_id, index, raft_id)?;
-    let of_backups = [image.bucket.beginning(topic_id, index).term, beginning.term];
-    let reported = before.log_ends.iter().map(|end| end.known_term).chain(of_backups);
-    let known = reported.chain(before.sole_voter.map(|alone| alone.term)).fold(before.recovered_in_term, u64::max);
-    let term = known + SKIPPED_TERMS;
+
+    // The highest term that anyone has reported, or that a backup or an earlier recovery has used.
+    let mut known_term = before.recovered_in_term;
+    known_term = known_term.max(image.bucket.beginning(topic_id, index).term);
+    known_term = known_term.max(beginning.term);
+    for end in &before.log_ends {
+        known_term = known_term.max(end.known_term);
+    }
+    if let Some(sole_voter) = before.sole_voter {
+        known_term = known_term.max(sole_voter.term);
+    }
+    let term = known_term + SKIPPED_TERMS;
 
     let mut next_replica = image.next_replica;
-    let nothing = LogEnd { raft_id, known_term: known, last: EntryId::default() };
-    let partition = Partition { recovered_in_term: term, ..before.with_sole_voter(&nothing, term, &mut next_replica) };
+    let empty_log = LogEnd { raft_id, known_term, last: EntryId::default() };
+    let partition =
+        Partition { recovered_in_term: term, ..before.with_sole_voter(&empty_log, term, &mut next_replica) };
     let mut changes = vec![partition.changed(topic_id), Kind::NextReplica(next_replica).into()];
     changes.extend(image.bucket.begin_at(topic_id, index, beginning));
     Ok(changes)
@@ -72,8 +81,10 @@ pub(super) fn begin_again(
 /// A replica that is still joining may be chosen, too: it can have the log of an earlier data directory of its node.
 fn chosen(image: &Image, topic_id: Uuid, index: i32, raft_id: u64) -> Result<Partition, Rejection> {
     let partition = if topic_id.is_nil() { None } else { image.partition(topic_id, index) };
-    let partition =
-        partition.ok_or_else(|| (ErrorCode::UnknownTopicOrPartition, "the partition does not exist".to_owned()))?;
+    let Some(partition) = partition else {
+        return Err((ErrorCode::UnknownTopicOrPartition, "the partition does not exist".to_owned()));
+    };
+
     let node_id = ReplicaId::from_raft_id(raft_id).node_id;
     if partition.raft_id_on(node_id) != Some(raft_id) {
         let message = format!("broker {node_id} has no replica of the partition: choose another broker");
@@ -100,7 +111,9 @@ impl Image {
             Kind::NextProducerId(self.next_producer_id.saturating_add(producer_ids)).into(),
             self.registry.skip_ids(random),
         ];
-        changes.extend((!self.operations.voters.is_empty()).then(|| Kind::voters([]).into()));
+        if !self.operations.voters.is_empty() {
+            changes.push(Kind::voters([]).into());
+        }
         Command { changes }.encode_to_vec()
     }
 }

@@ -59,6 +59,7 @@ pub(super) fn register(image: &Image, registration: &Registration) -> (Vec<Chang
     if let Err((code, message)) = check(image, registration) {
         return (Vec::new(), Reply::Rejected { code, message });
     }
+
     let mut changes = Vec::new();
     let broker = registration.broker();
     let known = image.brokers.get(&broker.node_id);
@@ -66,6 +67,7 @@ pub(super) fn register(image: &Image, registration: &Registration) -> (Vec<Chang
     if cluster_id != image.cluster_id {
         changes.push(Kind::Cluster(cluster_id.as_bytes().to_vec()).into());
     }
+
     let mut next_replica = image.next_replica.max(FOUNDERS_NUMBER);
     let has_new_disk = known.is_some_and(|known| known.directory_id != broker.directory_id);
     let controllers = controllers(image, registration, has_new_disk, &mut next_replica);
@@ -73,19 +75,25 @@ pub(super) fn register(image: &Image, registration: &Registration) -> (Vec<Chang
         changes.push(controllers.changed(Uuid::nil()));
     }
     if has_new_disk {
+        // The replicas on the old disk have forgotten their votes, so each gets a new id (safety rule 12).
         changes.extend(replace_replicas(image, broker.node_id, &mut next_replica));
     }
     if next_replica != image.next_replica {
         changes.push(Kind::NextReplica(next_replica).into());
     }
+
     if known != Some(&broker) {
         changes.push(Kind::Broker(broker.as_change()).into());
     }
     if image.brokers.is_empty() {
         changes.extend(registration.supported.initial_levels());
     }
+
+    // The rest is decided with the broker in the image, so that it can get missing replicas.
     let mut joined = image.clone();
-    changes.iter().cloned().for_each(|change| joined.fold(change));
+    for change in &changes {
+        joined.fold(change.clone());
+    }
     if known.is_none_or(|known| known.is_fenced) {
         changes.extend(missing_replicas::changes(&joined));
     }
@@ -107,6 +115,7 @@ fn check(image: &Image, registration: &Registration) -> Result<(), Rejection> {
         );
         return Err((ErrorCode::InconsistentClusterId, message));
     }
+
     operations::check_registration(image, node_id)?;
     let known = image.brokers.get(&node_id);
     let is_left_out = image.controllers.as_ref().is_some_and(|group| !group.has_replica_on(node_id));
@@ -123,6 +132,7 @@ fn check(image: &Image, registration: &Registration) -> Result<(), Rejection> {
         );
         return Err((ErrorCode::InconsistentClusterId, message));
     }
+
     match known {
         Some(known) if known.directory_id != directory_id && !known.is_fenced => {
             let message = format!(
@@ -149,6 +159,7 @@ fn controllers(image: &Image, registration: &Registration, has_new_disk: bool, n
         let is_lost = has_new_disk || group.raft_id_on(node_id) == Some(registration.given_up);
         return if is_lost { group.with_replica_replaced(node_id, next_replica) } else { group.clone() };
     }
+
     // Any replica that the group still has on this node belongs to a broker that was unregistered.
     let group = group.with_replica_replaced(node_id, next_replica);
     let nodes: Vec<i32> = group.nodes().chain([node_id]).collect();
@@ -157,9 +168,14 @@ fn controllers(image: &Image, registration: &Registration, has_new_disk: bool, n
 
 /// Replaces all replicas that were on a lost disk.
 fn replace_replicas(image: &Image, node_id: i32, next_replica: &mut u32) -> Vec<Change> {
-    let all = image.topics().flat_map(|topic| topic.partitions.iter().map(|partition| (topic.id, partition)));
-    all.map(|(topic_id, partition)| (topic_id, partition, partition.with_replica_replaced(node_id, next_replica)))
-        .filter(|(_, before, partition)| *before != partition)
-        .map(|(topic_id, _, partition)| partition.changed(topic_id))
-        .collect()
+    let mut changes = Vec::new();
+    for topic in image.topics() {
+        for before in &topic.partitions {
+            let partition = before.with_replica_replaced(node_id, next_replica);
+            if partition != *before {
+                changes.push(partition.changed(topic.id));
+            }
+        }
+    }
+    changes
 }

@@ -8,14 +8,13 @@ use super::image::{Image, ReplicaId};
 /// Replaces a damaged replica. Only one node at a time: until the new replica has joined, a voter is missing.
 pub(super) fn changes(image: &Image, topic_id: Uuid, index: i32, raft_id: u64) -> Vec<Change> {
     let node_id = ReplicaId::from_raft_id(raft_id).node_id;
-    let mut next_replica = image.next_replica;
-    let partition = image.partition(topic_id, index);
-    let damaged = partition.filter(|partition| {
-        partition.lost.iter().all(|lost| ReplicaId::from_raft_id(*lost).node_id == node_id)
-            && partition.raft_id_on(node_id) == Some(raft_id)
-    });
-    let Some(renewed) = damaged.map(|partition| partition.with_replica_replaced(node_id, &mut next_replica)) else {
+    let Some(partition) = image.partition(topic_id, index) else { return Vec::new() };
+    let has_loss_elsewhere = partition.lost.iter().any(|lost| ReplicaId::from_raft_id(*lost).node_id != node_id);
+    if has_loss_elsewhere || partition.raft_id_on(node_id) != Some(raft_id) {
         return Vec::new();
-    };
-    vec![renewed.changed(topic_id), Kind::NextReplica(next_replica).into()]
+    }
+
+    let mut next_replica = image.next_replica;
+    let replaced = partition.with_replica_replaced(node_id, &mut next_replica);
+    vec![replaced.changed(topic_id), Kind::NextReplica(next_replica).into()]
 }

@@ -17,8 +17,11 @@ pub(super) fn unregister(image: &Image, request: &UnregisterBrokerRequest) -> (V
         (response.error_code, response.error_message) = error_fields(rejection);
         return (Vec::new(), Reply::UnregisterBroker(response));
     }
+
     let mut changes = vec![Kind::BrokerRemoved(node_id).into()];
-    changes.extend(image.operations.nodes.contains_key(&node_id).then(|| Kind::NodeForgotten(node_id).into()));
+    if image.operations.nodes.contains_key(&node_id) {
+        changes.push(Kind::NodeForgotten(node_id).into());
+    }
     if let Some(group) = image.controllers.as_ref().filter(|group| group.has_replica_on(node_id)) {
         let others: Vec<i32> = group.nodes().filter(|other| *other != node_id).collect();
         // No replica joins, so no number is used.
@@ -41,10 +44,11 @@ fn check(image: &Image, node_id: i32) -> Result<(), Rejection> {
     if image.brokers.len() == 1 {
         return invalid(format!("broker {node_id} is the only broker of the cluster"));
     }
-    let is_there = |partition: &&Partition| {
+
+    let uses_node = |partition: &&Partition| {
         partition.replica_on(node_id).is_some() || partition.reassigned_from.contains(&node_id)
     };
-    match image.topics().flat_map(|topic| &topic.partitions).filter(is_there).count() {
+    match image.topics().flat_map(|topic| &topic.partitions).filter(uses_node).count() {
         0 => Ok(()),
         count => {
             let partitions = if count == 1 { "1 partition".to_owned() } else { format!("{count} partitions") };
