@@ -15,6 +15,7 @@ impl GroupMachine {
     pub(super) fn fold_record(&mut self, change: &Change) {
         match change.decode() {
             DecodedRecord::Offset(key, value) => {
+                // The younger record wins, so no open transaction may put its offset in force later (transaction rule 14).
                 self.pending.replace(&key, Offset(i64::MAX));
                 self.offsets.fold(key, value);
             }

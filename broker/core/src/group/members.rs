@@ -13,6 +13,7 @@ use super::classic::{self, ClassicGroup, Join, reject_join, reject_sync};
 use super::consumer::{
     self, ConsumerGroup, ConsumerHeartbeat, ConsumerSoftState, GroupError, JoinOutcome, LeaveOutcome,
 };
+use super::migrate::ReturningMember;
 use super::{Decision, Group, GroupMachine, Reply, TypeChange, context, migrate};
 use crate::machine::{LeaderContext, Token};
 use crate::record::Change;
@@ -37,7 +38,8 @@ impl GroupMachine {
                     Ok(JoinOutcome::Answered(response)) => out.reply(token, Reply::Join(response)),
                     Ok(JoinOutcome::Downgrades { replaced, member, response }) => {
                         out.reply(token, Reply::Join(response.clone()));
-                        let returning = Some((replaced.as_str(), response.member_id.as_str(), &*member));
+                        let returning =
+                            Some(ReturningMember { replaces: &replaced, id: &response.member_id, member: &member });
                         let classic = migrate::downgrade(group, &BTreeSet::new(), returning, context(at), out);
                         self.soft.type_change = Some((id.clone(), TypeChange::ToClassic(classic)));
                     }
@@ -121,6 +123,7 @@ impl GroupMachine {
                 error_code: code.number(),
             });
         }
+
         if !leaving.is_empty() {
             self.remove_consumers(&request.group_id, &leaving, at, out);
         }
@@ -141,6 +144,7 @@ impl GroupMachine {
         } else {
             self.join_or_stay(heartbeat, at, out)
         };
+
         let id = &heartbeat.request.group_id;
         if out.changes.is_empty() {
             self.schedule_member(id, &heartbeat.request.member_id);
@@ -162,12 +166,15 @@ impl GroupMachine {
             let message = format!("Group {id} is a share group or a subscription: use another group id.");
             return Err(GroupError::new(ErrorCode::GroupIdNotFound, message));
         }
+
         let mut changes = Vec::new();
         let classic = match self.groups.get_mut(id) {
             Some(Group::Consumer(group, soft)) => {
                 let answer = consumer::heartbeat(group, soft, heartbeat, context(at), &mut changes);
-                // The rejected heartbeat recorded nothing, so the next one must compare the hash again.
-                soft.is_hash_current &= answer.is_ok();
+                if answer.is_err() {
+                    // The rejected heartbeat recorded nothing, so the next one must compare the hash again.
+                    soft.is_hash_current = false;
+                }
                 let response = answer?;
                 out.changes.append(&mut changes);
                 return Ok(response);
@@ -175,11 +182,16 @@ impl GroupMachine {
             Some(Group::Classic(classic)) => Some(classic),
             None | Some(Group::Share(_)) => None,
         };
+
         let is_joining = heartbeat.request.member_epoch == 0;
-        changes.extend(self.generations.contains_key(id).then(|| Change::group(id, None)));
+        if self.generations.contains_key(id) {
+            changes.push(Change::group(id, None));
+        }
         let group = migrate::new_consumer_group(id, classic.as_deref(), is_joining, context(at), &mut changes)?;
         let mut soft = ConsumerSoftState::of_upgraded(&group, at.now);
         let response = consumer::heartbeat(&group, &mut soft, heartbeat, context(at), &mut changes)?;
+
+        // Only now is the heartbeat accepted. A rejected one must leave the classic group as it is.
         if let Some(classic) = classic {
             classic.reject_waiting_members(out);
         }

@@ -23,6 +23,15 @@ use crate::controller::image::Image;
 use crate::record::Change;
 use crate::time::millis;
 
+/// A static member that comes back with the classic protocol, under a new id.
+#[derive(Clone, Copy)]
+pub(super) struct ReturningMember<'a> {
+    /// Its former id.
+    pub(super) replaces: &'a str,
+    pub(super) id: &'a str,
+    pub(super) member: &'a ConsumerMember,
+}
+
 /// Returns the consumer group that the first heartbeat of a member creates. It replaces the classic group with this id, if
 /// there is one.
 pub(super) fn new_consumer_group(
@@ -62,6 +71,7 @@ fn upgrade(id: &str, classic: &ClassicGroup, at: Context<'_>) -> Result<Consumer
     if classic.members().count() > at.config.consumer.max_size {
         return Err(rejection("it has more members than group.consumer.max.size allows"));
     }
+
     let protocol = classic.protocol().map(str::to_owned).or_else(|| classic.selected_protocol()).unwrap_or_default();
     let mut members = BTreeMap::new();
     let mut given: BTreeSet<(Uuid, i32)> = BTreeSet::new();
@@ -69,9 +79,10 @@ fn upgrade(id: &str, classic: &ClassicGroup, at: Context<'_>) -> Result<Consumer
         let malformed = |_| rejection("the subscription or assignment of a member cannot be decoded");
         let metadata = member.metadata(&protocol).or_else(|| member.protocols.first().map(|first| &first.metadata));
         let subscription = embedded::read_subscription(metadata.unwrap_or(&Bytes::new())).map_err(malformed)?;
-        let assignment = match member.assignment.is_empty() {
-            true => embedded::ConsumerAssignment::default(),
-            false => embedded::read_assignment(&member.assignment).map_err(malformed)?,
+        let assignment = if member.assignment.is_empty() {
+            embedded::ConsumerAssignment::default()
+        } else {
+            embedded::read_assignment(&member.assignment).map_err(malformed)?
         };
         if assignment.has_user_data {
             return Err(rejection(
@@ -79,6 +90,7 @@ fn upgrade(id: &str, classic: &ClassicGroup, at: Context<'_>) -> Result<Consumer
                  client's standard assignors first",
             ));
         }
+
         let assigned = by_id(&assignment.partitions, at.image);
         for (topic, partitions) in &assigned {
             if !partitions.iter().all(|partition| given.insert((*topic, *partition))) {
@@ -87,6 +99,7 @@ fn upgrade(id: &str, classic: &ClassicGroup, at: Context<'_>) -> Result<Consumer
         }
         members.insert(id.clone(), (consumer_member(member, subscription, &assigned, classic.generation()), assigned));
     }
+
     let mut group = ConsumerGroup::upgraded(id, classic.generation(), members);
     if classic.state() == ClassicState::Stable {
         group.update_metadata_hash(at.image);
@@ -145,25 +158,33 @@ fn may_downgrade(members: usize, at: Context<'_>) -> bool {
     at.config.consumer.migration.downgrades() && members <= at.config.max_size
 }
 
-/// Returns the classic group that replaces a consumer group. The members `leaving` are left out, and `returning` replaces
-/// the member with the first id.
+/// Returns the classic group that replaces a consumer group. The members `leaving` are left out.
 ///
 /// All members must join again, so that one of them learns that it is the leader and watches the topics.
 pub(super) fn downgrade(
     group: &ConsumerGroup,
     leaving: &BTreeSet<String>,
-    returning: Option<(&str, &str, &ConsumerMember)>,
+    returning: Option<ReturningMember<'_>>,
     at: Context<'_>,
     out: &mut Decision,
 ) -> ClassicGroup {
-    let stays = |id: &String| !leaving.contains(id) && returning.is_none_or(|(replaced, _, _)| replaced != id);
-    let staying =
-        group.members.iter().filter(|(id, _)| stays(id)).map(|(id, member)| (id.as_str(), id.as_str(), member));
-    let members = staying.chain(returning).filter_map(|(target_of, id, member)| {
-        let target = group.target.get(target_of).cloned().unwrap_or_default();
-        Some((id.to_owned(), classic_member(member, &target, at)?))
-    });
-    let mut classic = ClassicGroup::stable(&group.id, group.epoch, members.collect(), at.wall);
+    let mut members = BTreeMap::new();
+    for (id, member) in &group.members {
+        let is_replaced = returning.is_some_and(|returning| returning.replaces == id);
+        if leaving.contains(id) || is_replaced {
+            continue;
+        }
+        if let Some(member) = classic_member(member, group.target.get(id), at) {
+            members.insert(id.clone(), member);
+        }
+    }
+    if let Some(ReturningMember { replaces, id, member }) = returning
+        && let Some(member) = classic_member(member, group.target.get(replaces), at)
+    {
+        members.insert(id.to_owned(), member);
+    }
+
+    let mut classic = ClassicGroup::stable(&group.id, group.epoch, members, at.wall);
     out.changes.extend(group.tombstones());
     // With this record, a new coordinator starts a rebalance as well, whichever generation this one reaches.
     out.changes.push(classic.next_generation_record());
@@ -171,13 +192,14 @@ pub(super) fn downgrade(
     classic
 }
 
-fn classic_member(member: &ConsumerMember, target: &Partitions, at: Context<'_>) -> Option<ClassicMember> {
+fn classic_member(member: &ConsumerMember, target: Option<&Partitions>, at: Context<'_>) -> Option<ClassicMember> {
     let classic = member.classic.as_ref()?;
     let protocol = |protocol: &ClassicProtocol| JoinGroupRequestProtocol {
         name: protocol.name.clone(),
         metadata: protocol.metadata.clone(),
     };
     let version = classic.supported_protocols.first().map_or(0, |first| embedded::version(&first.metadata));
+    let partitions = target.map(|target| by_name(target, at.image)).unwrap_or_default();
     Some(ClassicMember {
         group_instance_id: member.instance_id.clone(),
         client_id: member.client_id.clone(),
@@ -185,7 +207,7 @@ fn classic_member(member: &ConsumerMember, target: &Partitions, at: Context<'_>)
         rebalance_timeout_ms: member.rebalance_timeout_ms,
         session_timeout_ms: classic.session_timeout_ms,
         protocols: classic.supported_protocols.iter().map(protocol).collect(),
-        assignment: embedded::write_assignment(&by_name(target, at.image), version),
+        assignment: embedded::write_assignment(&partitions, version),
         pending_join: None,
         pending_sync: None,
         is_new: false,

@@ -276,6 +276,8 @@ impl Machine for GroupMachine {
         if self.soft.next_reminder.is_some_and(|due| due <= at.now) {
             self.remind(at, out);
         }
+
+        // A decision is one entry, so each step runs only if none before it has records. The others stay due.
         while let Some((due, id)) = self.soft.deadlines.first().cloned()
             && due <= at.now
             && decision.changes.is_empty()
@@ -317,14 +319,18 @@ impl Machine for GroupMachine {
                 Group::Classic(_) | Group::Share(_) => {}
             }
         }
+
         for (id, record) in &self.generations {
             let group = self.groups.entry(id.clone());
             let group = group.or_insert_with(|| Group::Classic(ClassicGroup::from_record(id, record, at.now)));
             self.soft.deadlines.set(id, group.deadline());
         }
+
+        // These come last: only a group without a record of its own is a simple one.
         for id in self.offsets.groups().chain(self.pending.groups()) {
             self.groups.entry(id.clone()).or_insert_with(|| Group::Classic(ClassicGroup::simple(id)));
         }
+
         self.soft.next_offset_expiry = Some(at.now.after_ms(at.cluster.group_config.offsets_check_interval_ms));
         self.soft.image = Arc::clone(&at.cluster.image);
         self.resume_sweeps(&at.cluster.image);
@@ -348,9 +354,10 @@ impl Machine for GroupMachine {
         let groups = self.soft.deadlines.first().map(|(due, _)| *due);
         let deleted_topics = (!self.soft.deleted_topics.is_empty()).then_some(Monotonic(0));
         let offset_expiry = if self.groups.is_empty() { None } else { self.soft.next_offset_expiry };
-        [groups, deleted_topics, offset_expiry, self.verifications.deadline(), self.soft.sweeps.deadline()]
+        let verifications = self.verifications.deadline();
+        let sweeps = self.soft.sweeps.deadline();
+        [groups, deleted_topics, offset_expiry, verifications, sweeps, self.soft.next_reminder]
             .into_iter()
-            .chain([self.soft.next_reminder])
             .flatten()
             .min()
     }
@@ -359,10 +366,12 @@ impl Machine for GroupMachine {
         let Entry::Batch(header, bytes) = entry else { return None };
         self.next_offset = header.next_offset();
         self.has_folded_share_record = false;
+
         if header.is_control() {
             let marker = TransactionMarker::read(bytes).expect("a control batch in a log is a marker");
             self.fold_marker(&marker, Offset(header.base_offset));
         } else if header.is_transactional() {
+            // These offsets are pending until their marker (transaction rule 14).
             self.transactions.fold_batch(header);
             for (position, change) in (header.base_offset..).map(Offset).zip(record::read(header, bytes)) {
                 if let DecodedRecord::Offset(key, Some(value)) = change.decode() {
@@ -370,8 +379,11 @@ impl Machine for GroupMachine {
                 }
             }
         } else {
-            record::read(header, bytes).for_each(|change| self.fold_record(&change));
+            for change in record::read(header, bytes) {
+                self.fold_record(&change);
+            }
         }
+
         if let Some((id, change)) = self.soft.type_change.take() {
             self.finish_type_change(id, change);
         }
@@ -399,6 +411,7 @@ impl Machine for GroupMachine {
         let shares = shares.chain(self.queues.records());
         let saved = |Change { key, value }| SavedRecord { key: key.into(), value: value.unwrap_or_default().into() };
         let records = generations.chain(consumers).chain(shares).chain(self.offsets.all()).map(saved).collect();
+
         let snapshot = Snapshot {
             next_offset: self.next_offset.0,
             records,
@@ -470,18 +483,20 @@ impl Group {
 impl GroupMachine {
     /// Puts all records of a decision into one entry, which its replies wait for.
     fn finish(&self, at: &LeaderContext<'_>, decision: Decision, out: &mut Outcome<Reply>) {
-        let mut wait = Wait::LastFolded;
         if !decision.changes.is_empty() {
+            debug_assert!(out.append.is_none(), "the records of a decision would replace its marker");
             let batch = record::batch(decision.changes, decision.producer, self.next_offset, at.epoch, at.wall);
             out.append = Some(Append::Batch(batch));
         }
-        if out.append.is_some() {
-            wait = Wait::NewEntry;
-        }
+
+        // A reply without an entry of its own was read from the folded state, which may not be committed yet (safety rule 8).
+        let wait = if out.append.is_some() { Wait::NewEntry } else { Wait::LastFolded };
         if !decision.replaced.is_empty() {
             out.effects.push((Until::Committed(wait), Effect::QueuesReplaced(decision.replaced)));
         }
-        out.replies.extend(decision.replies.into_iter().map(|(token, reply)| (token, Until::Committed(wait), reply)));
+        for (token, reply) in decision.replies {
+            out.replies.push((token, Until::Committed(wait), reply));
+        }
     }
 
     /// Notes deleted topics, and which groups are affected by changed topics and subscriptions.
@@ -489,30 +504,44 @@ impl GroupMachine {
         if Arc::ptr_eq(&self.soft.image, image) {
             return;
         }
+
         let before = std::mem::replace(&mut self.soft.image, Arc::clone(image));
-        let mut has_new = !Arc::ptr_eq(&before.security, &image.security);
+        // Regular expressions may match other topics after a new topic, or a change of the ACLs.
+        let mut may_match_more = !Arc::ptr_eq(&before.security, &image.security);
         let mut deleted: Vec<&Topic> = Vec::new();
         let mut changed: Vec<&str> = Vec::new();
         for (then, now) in image.topics_changed_since(&before) {
             match then.zip(now) {
                 Some((then, now)) if then.id == now.id => {
-                    changed.extend((then.partitions.len() != now.partitions.len()).then_some(now.name.as_str()));
+                    if then.partitions.len() != now.partitions.len() {
+                        changed.push(&now.name);
+                    }
                 }
                 _ => {
-                    has_new |= now.is_some();
+                    may_match_more |= now.is_some();
                     deleted.extend(then);
                     changed.extend(then.or(now).map(|topic| topic.name.as_str()));
                 }
             }
         }
+
         let deleted_ids: BTreeSet<Uuid> = deleted.iter().map(|topic| topic.id).collect();
         for group in self.groups.values_mut() {
             let Group::Consumer(group, soft) = group else { continue };
-            soft.has_matched_all &= !has_new;
-            soft.is_hash_current &= !changed.iter().any(|name| group.is_subscribed(name));
+            if may_match_more {
+                soft.has_matched_all = false;
+            }
+            if changed.iter().any(|name| group.is_subscribed(name)) {
+                soft.is_hash_current = false;
+            }
             soft.note_deleted(group, &deleted_ids);
         }
-        self.soft.shares.values_mut().for_each(|soft| soft.is_hash_current &= changed.is_empty());
+        if !changed.is_empty() {
+            for soft in self.soft.shares.values_mut() {
+                soft.is_hash_current = false;
+            }
+        }
+
         self.soft.deleted_topics.extend(deleted.into_iter().map(|topic| (topic.name.clone(), topic.id)));
         self.note_deletions(image);
     }

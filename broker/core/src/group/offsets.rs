@@ -8,7 +8,7 @@ use highwater_protocol::ids::Timestamp;
 use highwater_protocol::message::OffsetCommitRequest;
 use highwater_protocol::message::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use highwater_protocol::message::offset_commit_response::{OffsetCommitResponsePartition, OffsetCommitResponseTopic};
-use highwater_protocol::message::offset_fetch_request::OffsetFetchRequestGroup;
+use highwater_protocol::message::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
 use highwater_protocol::message::offset_fetch_response::{
     OffsetFetchResponseGroup, OffsetFetchResponsePartitions, OffsetFetchResponseTopics,
 };
@@ -65,40 +65,9 @@ impl Offsets {
     /// Returns the offsets that a request names, or all of the group.
     pub(super) fn fetch(&self, request: &OffsetFetchRequestGroup, image: &Image) -> OffsetFetchResponseGroup {
         let group = self.0.get(&request.group_id);
-        let found = |topic: &str, partition: i32| {
-            let value = group.and_then(|group| group.get(topic)?.get(&partition));
-            // Offsets of a deleted topic do not count for a new topic with the same name. But if the image lacks the topic,
-            // this node may just not have learned of it yet. Returning no offset would make the group start over.
-            value.filter(|value| {
-                value.topic_id.is_nil() || image.topic(topic).is_none_or(|now| now.id == value.topic_id)
-            })
-        };
         let topics = match &request.topics {
-            Some(topics) => topics
-                .iter()
-                .map(|topic| {
-                    let partition = |index: &i32| fetch_response(*index, found(&topic.name, *index));
-                    OffsetFetchResponseTopics {
-                        name: topic.name.clone(),
-                        topic_id: topic.topic_id,
-                        partitions: topic.partition_indexes.iter().map(partition).collect(),
-                    }
-                })
-                .collect(),
-            None => group
-                .into_iter()
-                .flatten()
-                .map(|(name, partitions)| {
-                    let all =
-                        partitions.keys().filter_map(|index| Some(fetch_response(*index, Some(found(name, *index)?))));
-                    OffsetFetchResponseTopics {
-                        name: name.clone(),
-                        topic_id: image.topic(name).map_or(Uuid::nil(), |topic| topic.id),
-                        partitions: all.collect(),
-                    }
-                })
-                .filter(|topic| !topic.partitions.is_empty())
-                .collect(),
+            Some(topics) => topics.iter().map(|topic| fetch_requested(group, topic, image)).collect(),
+            None => group.map(|group| fetch_all(group, image)).unwrap_or_default(),
         };
         OffsetFetchResponseGroup { group_id: request.group_id.clone(), topics, ..OffsetFetchResponseGroup::default() }
     }
@@ -114,18 +83,23 @@ impl Offsets {
 
     /// Returns all offsets of a group. The image may not have their topics yet.
     pub(super) fn back_up(&self, group: &str, image: &Image) -> Vec<SavedOffset> {
-        let saved = |(key, value): (OffsetCommitKey, &OffsetCommitValue)| {
-            let topic_id = if value.topic_id.is_nil() { image.topic(&key.topic)?.id } else { value.topic_id };
-            Some(SavedOffset {
+        let mut saved = Vec::new();
+        for (key, value) in self.of(group) {
+            let mut topic_id = value.topic_id;
+            if topic_id.is_nil() {
+                let Some(topic) = image.topic(&key.topic) else { continue };
+                topic_id = topic.id;
+            }
+            saved.push(SavedOffset {
                 topic_id: topic_id.as_bytes().to_vec(),
                 topic: key.topic,
                 partition: key.partition,
                 offset: value.offset,
                 leader_epoch: value.leader_epoch,
                 metadata: value.metadata.clone(),
-            })
-        };
-        self.of(group).filter_map(saved).collect()
+            });
+        }
+        saved
     }
 
     /// Returns tombstones for all offsets of a group.
@@ -143,40 +117,42 @@ impl Offsets {
         partitions.is_some_and(|partitions| partitions.contains_key(&partition))
     }
 
-    /// Returns tombstones for the offsets of a deleted topic, at most `most`.
-    pub(super) fn delete_topic(&self, topic: &str, id: Uuid, most: usize) -> Vec<Change> {
+    /// Returns tombstones for the offsets of a deleted topic, at most `limit`.
+    pub(super) fn delete_topic(&self, topic: &str, id: Uuid, limit: usize) -> Vec<Change> {
         let of_topic = self.0.iter().filter_map(|(group, topics)| Some((group, topics.get(topic)?)));
         let all = of_topic.flat_map(|(group, partitions)| {
             let deleted = partitions.iter().filter(|(_, value)| value.topic_id.is_nil() || value.topic_id == id);
             deleted.map(move |(partition, _)| Change::offset(&key(group, topic, *partition), None))
         });
-        all.take(most).collect()
+        all.take(limit).collect()
     }
 
-    /// Returns tombstones for the expired offsets of a group, at most `most`, and whether the group has no other offsets.
+    /// Returns tombstones for the expired offsets of a group, at most `limit`, and whether the group has no other offsets.
     /// The time of a copy begins when its mirror is gone.
     pub(super) fn expired(
         &self,
         id: &str,
         since: &RetentionStart,
         at: &LeaderContext<'_>,
-        most: usize,
+        limit: usize,
     ) -> (Vec<Change>, bool) {
         let wall = at.wall;
         let image = &at.cluster.image;
         let kept_ms = at.cluster.group_config.offsets_retention_ms;
+
         let mut expired = Vec::new();
         let mut remaining = 0;
         for (key, value) in self.of(id) {
             if value.commit_timestamp == COPIED {
                 let is_left = image.topic_by_id(value.topic_id).is_some() && image.mirrors.topic(&key.topic).is_none();
-                if is_left && expired.len() < most {
+                if is_left && expired.len() < limit {
                     let committed = OffsetCommitValue { commit_timestamp: wall.0, ..value.clone() };
                     expired.push(Change::offset(&key, Some(&committed)));
                 }
                 remaining += 1;
                 continue;
             }
+
             let base = match since {
                 RetentionStart::Commit => Some(value.commit_timestamp),
                 RetentionStart::Emptied(at) => Some(value.commit_timestamp.max(*at)),
@@ -188,7 +164,7 @@ impl Offsets {
                 -1 => wall.0.saturating_sub(base) >= kept_ms,
                 until => wall.0 >= until,
             });
-            if is_over && expired.len() < most {
+            if is_over && expired.len() < limit {
                 expired.push(Change::offset(&key, None));
             } else {
                 remaining += 1;
@@ -204,26 +180,29 @@ pub(super) fn commit(
     verdict: Result<(), ErrorCode>,
     at: &LeaderContext<'_>,
 ) -> (Vec<OffsetCommitResponseTopic>, Vec<Change>) {
-    let longest = at.cluster.group_config.offset_metadata_max_bytes;
-    let is_short = |partition: &&OffsetCommitRequestPartition| metadata(partition).len() <= longest;
-    let taken = request.topics.iter().flat_map(|topic| {
-        topic.partitions.iter().filter(is_short).map(|partition| commit_record(request, topic, partition, at.wall))
+    let max_metadata_bytes = at.cluster.group_config.offset_metadata_max_bytes;
+    let fits = |partition: &&OffsetCommitRequestPartition| metadata(partition).len() <= max_metadata_bytes;
+
+    let changes = verdict.and_then(|()| {
+        let accepted = request.topics.iter().flat_map(|topic| {
+            topic.partitions.iter().filter(fits).map(|partition| commit_record(request, topic, partition, at.wall))
+        });
+        records::within_limit(accepted, at.config.max_message_bytes).ok_or(ErrorCode::InvalidCommitOffsetSize)
     });
-    let fitting =
-        || records::within_limit(taken, at.config.max_message_bytes).ok_or(ErrorCode::InvalidCommitOffsetSize);
-    let changes = verdict.and_then(|()| fitting());
-    let verdict = changes.as_ref().err().copied().unwrap_or(ErrorCode::None);
-    let answer = |partition: &OffsetCommitRequestPartition| {
-        let is_too_large = verdict == ErrorCode::None && !is_short(&partition);
-        let code = if is_too_large { ErrorCode::OffsetMetadataTooLarge } else { verdict };
-        OffsetCommitResponsePartition { partition_index: partition.partition_index, error_code: code.number() }
-    };
-    let topics = request.topics.iter().map(|topic| OffsetCommitResponseTopic {
-        name: topic.name.clone(),
-        topic_id: topic.topic_id,
-        partitions: topic.partitions.iter().map(answer).collect(),
-    });
-    (topics.collect(), changes.unwrap_or_default())
+
+    let request_code = changes.as_ref().err().copied().unwrap_or(ErrorCode::None);
+    let mut topics = Vec::with_capacity(request.topics.len());
+    for topic in &request.topics {
+        let mut partitions = Vec::with_capacity(topic.partitions.len());
+        for partition in &topic.partitions {
+            let is_too_large = request_code == ErrorCode::None && !fits(&partition);
+            let code = if is_too_large { ErrorCode::OffsetMetadataTooLarge } else { request_code };
+            let partition_index = partition.partition_index;
+            partitions.push(OffsetCommitResponsePartition { partition_index, error_code: code.number() });
+        }
+        topics.push(OffsetCommitResponseTopic { name: topic.name.clone(), topic_id: topic.topic_id, partitions });
+    }
+    (topics, changes.unwrap_or_default())
 }
 
 fn commit_record(
@@ -251,6 +230,47 @@ fn metadata(partition: &OffsetCommitRequestPartition) -> &str {
 
 pub(super) fn key(group: &str, topic: &str, partition: i32) -> OffsetCommitKey {
     OffsetCommitKey { group: group.to_owned(), topic: topic.to_owned(), partition }
+}
+
+/// Returns a result for each partition that a request names in a topic.
+fn fetch_requested(
+    group: Option<&GroupOffsets>,
+    topic: &OffsetFetchRequestTopics,
+    image: &Image,
+) -> OffsetFetchResponseTopics {
+    let offsets = group.and_then(|group| group.get(&topic.name));
+    let mut partitions = Vec::with_capacity(topic.partition_indexes.len());
+    for index in &topic.partition_indexes {
+        let stored = offsets.and_then(|offsets| offsets.get(index));
+        let current = stored.filter(|value| is_current(value, &topic.name, image));
+        partitions.push(fetch_response(*index, current));
+    }
+    OffsetFetchResponseTopics { name: topic.name.clone(), topic_id: topic.topic_id, partitions }
+}
+
+/// Returns all offsets of a group that count.
+fn fetch_all(group: &GroupOffsets, image: &Image) -> Vec<OffsetFetchResponseTopics> {
+    let mut topics = Vec::new();
+    for (name, offsets) in group {
+        let mut partitions = Vec::new();
+        for (index, value) in offsets {
+            if is_current(value, name, image) {
+                partitions.push(fetch_response(*index, Some(value)));
+            }
+        }
+
+        if !partitions.is_empty() {
+            let topic_id = image.topic(name).map_or(Uuid::nil(), |topic| topic.id);
+            topics.push(OffsetFetchResponseTopics { name: name.clone(), topic_id, partitions });
+        }
+    }
+    topics
+}
+
+/// Offsets of a deleted topic do not count for a new topic with the same name. But if the image lacks the topic, this node may
+/// just not have learned of it yet. Returning no offset would make the group start over.
+fn is_current(value: &OffsetCommitValue, topic: &str, image: &Image) -> bool {
+    value.topic_id.is_nil() || image.topic(topic).is_none_or(|now| now.id == value.topic_id)
 }
 
 fn fetch_response(partition_index: i32, value: Option<&OffsetCommitValue>) -> OffsetFetchResponsePartitions {

@@ -85,6 +85,7 @@ impl PendingOffsets {
                 self.groups.remove(&group);
             }
         }
+
         let mut is_aborted = result == Marker::Abort;
         if planted!(AbortedOffsetsCount) {
             is_aborted = false;
@@ -92,6 +93,8 @@ impl PendingOffsets {
         if is_aborted {
             return Vec::new();
         }
+
+        // Older offsets of other open transactions must not replace these later (transaction rule 14).
         for (key, _, position) in &committed {
             self.replace(key, *position);
         }
@@ -131,20 +134,22 @@ impl PendingOffsets {
     }
 
     pub(super) fn save(&self) -> Vec<SavedPendingOffset> {
-        let of_group = |(group, partitions): (&String, &BTreeMap<TopicPartition, BTreeMap<i64, PendingOffset>>)| {
-            let mut saved = Vec::new();
+        let mut saved = Vec::new();
+        for (group, partitions) in &self.groups {
             for ((topic, partition), offsets) in partitions {
                 let key = OffsetCommitKey { group: group.clone(), topic: topic.clone(), partition: *partition };
-                saved.extend(offsets.iter().map(|(producer, pending)| {
-                    let Change { key, value } = Change::offset(&key, Some(&pending.value));
-                    let producer = *producer;
-                    let position = pending.position.0;
-                    SavedPendingOffset { producer, position, key: key.into(), value: value.unwrap_or_default().into() }
-                }));
+                for (producer, pending) in offsets {
+                    let record = Change::offset(&key, Some(&pending.value));
+                    saved.push(SavedPendingOffset {
+                        producer: *producer,
+                        position: pending.position.0,
+                        key: record.key.into(),
+                        value: record.value.unwrap_or_default().into(),
+                    });
+                }
             }
-            saved
-        };
-        self.groups.iter().flat_map(of_group).collect()
+        }
+        saved
     }
 
     pub(super) fn load(saved: Vec<SavedPendingOffset>) -> Self {

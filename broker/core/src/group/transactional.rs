@@ -52,10 +52,14 @@ impl GroupMachine {
         if is_open || self.check_transactional_commit(&commit, &at.cluster.image).is_err() {
             return self.append_pending(at, &commit, token, decision);
         }
+
+        // Without the verification, a late commit would open a transaction that no coordinator ends (transaction rule 7).
         let until = at.now.after_ms(VERIFICATION_TIMEOUT_MS);
         let waiting = Waiting { token, request: commit, transactional_id, adds, until };
         let verification = self.verifications.push(producer, at.epoch, waiting);
-        out.effects.extend(verification.map(|effect| (Until::Appended(Wait::LastFolded), effect)));
+        if let Some(effect) = verification {
+            out.effects.push((Until::Appended(Wait::LastFolded), effect));
+        }
     }
 
     /// Records the offsets as pending, or rejects them. The group may have changed while the request waited.
@@ -71,6 +75,7 @@ impl GroupMachine {
             let id = &commit.request.group_id;
             self.groups.entry(id.clone()).or_insert_with(|| Group::Classic(ClassicGroup::simple(id)));
         }
+
         let (topics, changes) = offsets::commit(&commit.request, verdict, at);
         if !changes.is_empty() {
             decision.changes = changes;
@@ -92,6 +97,7 @@ impl GroupMachine {
         if is_fenced {
             return Err(ErrorCode::InvalidProducerEpoch);
         }
+
         let is_anonymous = generation < 0 && member_id.is_empty() && group_instance_id.is_none();
         match self.groups.get(group_id) {
             Some(Group::Share(_)) => Err(ErrorCode::GroupIdNotFound),
@@ -119,11 +125,14 @@ impl GroupMachine {
         answer: Result<DecisionNumber, ErrorCode>,
         decision: &mut Decision,
     ) {
+        // A verification counts only if its transaction began after the last marker (transaction rule 8).
         let last_marker = self.transactions.decision(producer.id);
         match self.verifications.answer(producer, verification, answer, last_marker) {
             None => self.commit_verified(at, decision),
             Some((code, rejected)) => {
-                rejected.into_iter().for_each(|waiting| reject(at, waiting, commit_error(code), decision));
+                for waiting in rejected {
+                    reject(at, waiting, commit_error(code), decision);
+                }
             }
         }
     }
@@ -152,6 +161,8 @@ impl GroupMachine {
         decision.reply(token, Reply::MarkerWritten);
         let Some(batch) = self.transactions.marker(&marker, at, super::LOG_START, self.next_offset) else { return };
         out.append = Some(Append::Batch(batch));
+
+        // The waiting commits of this transaction must not become part of the next one (transaction rule 8).
         for waiting in self.verifications.end(marker.ends) {
             let code = if waiting.adds { ErrorCode::InvalidProducerEpoch } else { ErrorCode::InvalidTxnState };
             reject(at, waiting, code, decision);
@@ -161,8 +172,8 @@ impl GroupMachine {
 
 fn reject(at: &LeaderContext<'_>, waiting: Waiting<TransactionalCommit>, code: ErrorCode, decision: &mut Decision) {
     let (topics, _) = offsets::commit(&waiting.request.request, Err(code), at);
-    decision
-        .reply(waiting.token, Reply::CommitOffsets(OffsetCommitResponse { topics, ..OffsetCommitResponse::default() }));
+    let response = OffsetCommitResponse { topics, ..OffsetCommitResponse::default() };
+    decision.reply(waiting.token, Reply::CommitOffsets(response));
 }
 
 /// Returns the error for a producer whose transaction the coordinator does not confirm.

@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch};
-use highwater_protocol::message::{CreateTopicsRequest, DeleteTopicsRequest, Message as KafkaMessage, UpdateFeaturesRequest};
+use highwater_protocol::message::{
+    CreateTopicsRequest, DeleteTopicsRequest, Message as KafkaMessage, UpdateFeaturesRequest,
+};
 use highwater_protocol::testing::Chance;
 use proptest::prelude::*;
 use uuid::Uuid;
@@ -107,10 +109,7 @@ fn requests(chance: &mut Chance, fixed: &Arc<Settings>) -> Vec<Request> {
         Request::Operate(Operation::Drain(node(chance))),
         Request::Operate(Operation::Cancel(())),
         Request::DeleteSubscription { name: "billing".to_owned(), id: uuid(chance) },
-        Request::EditMirror(
-            Box::new(mirrors::Edit::ended(vec![mirrors::PartitionEnd::default()])),
-            Arc::clone(fixed),
-        ),
+        Request::EditMirror(Box::new(mirrors::Edit::ended(vec![mirrors::PartitionEnd::default()])), Arc::clone(fixed)),
     ]
 }
 

@@ -57,8 +57,7 @@ impl ClassicGroup {
     pub(in crate::group) fn join(&mut self, join: Join, token: Token, at: Context<'_>, out: &mut Decision) {
         let id = join.request.member_id.clone();
         if !self.has_room_for(&id, at.config.max_size) {
-            let removed = self.members.contains_key(&id);
-            if removed {
+            if self.members.contains_key(&id) {
                 self.remove_and_rebalance(&id, at, out);
             }
             return reject_join(&id, ErrorCode::GroupMaxSizeReached, token, out);
@@ -66,6 +65,7 @@ impl ClassicGroup {
         if !self.supports(&join.request.protocol_type, &join.request.protocols) {
             return reject_join(&id, ErrorCode::InconsistentGroupProtocol, token, out);
         }
+
         if id.is_empty() {
             self.join_as_new(join, token, at, out);
         } else if self.pending_members.contains_key(&id) {
@@ -125,6 +125,7 @@ impl ClassicGroup {
         }
         self.pending_members.remove(&id);
         self.leader.get_or_insert_with(|| id.clone());
+
         let mut member = ClassicMember::new(join);
         member.pending_join = Some(token);
         member.session_deadline = at.now.after_ms(NEW_MEMBER_TIMEOUT_MS);
@@ -158,11 +159,13 @@ impl ClassicGroup {
         if let Some(syncing) = member.pending_sync.take() {
             reject_sync(ErrorCode::FencedInstanceId, syncing, out);
         }
+
         let former_leader = self.leader.clone();
         let former_protocol = self.protocol.clone();
         if let Some(instance) = &member.group_instance_id {
             self.static_members.insert(instance.clone(), new.clone());
         }
+
         member.update_from_join(&join.request);
         member.client_id = join.client_id.clone();
         member.client_host = join.client_host.clone();
@@ -172,20 +175,23 @@ impl ClassicGroup {
         if self.leader.as_deref() == Some(old) {
             self.leader = Some(new.clone());
         }
+
         if self.state != ClassicState::Stable || self.selected_protocol() != former_protocol {
             return self.rebalance_or_complete(at, out);
         }
+
         // The selected protocol stays the same, so no rebalance is necessary: the member gets the current generation and
         // assignment.
         let is_leader = self.leader.as_deref() == Some(&*new);
-        let skips = join.version >= SKIP_ASSIGNMENT_VERSION;
-        let mut response = self.join_response(&new, is_leader && skips);
-        response.skip_assignment = is_leader && skips;
-        if !skips {
+        let can_skip = join.version >= SKIP_ASSIGNMENT_VERSION;
+        let mut response = self.join_response(&new, is_leader && can_skip);
+        response.skip_assignment = is_leader && can_skip;
+        if !can_skip {
             // These versions cannot skip the assignment. With the old leader id, the member does not consider itself the
             // leader.
             response.leader = former_leader.unwrap_or_default();
         }
+
         if let Some(member) = self.members.get_mut(&new) {
             member.pending_join = None;
         }
@@ -208,6 +214,7 @@ impl ClassicGroup {
                 member.session_deadline = at.now.after_ms(member.session_ms());
             }
         }
+
         let was_empty = self.state == ClassicState::Empty;
         self.set_state(ClassicState::PreparingRebalance, at.wall);
         if was_empty {
@@ -223,9 +230,9 @@ impl ClassicGroup {
 
     pub(super) fn try_complete_join(&mut self, at: Context<'_>, out: &mut Decision) {
         let is_initial = matches!(self.phase_deadline, Some((_, RebalancePhase::Initial { .. })));
-        let are_here =
+        let have_all_joined =
             self.pending_members.is_empty() && self.members.values().all(|member| member.pending_join.is_some());
-        if self.state == ClassicState::PreparingRebalance && are_here && !is_initial {
+        if self.state == ClassicState::PreparingRebalance && have_all_joined && !is_initial {
             self.complete_join(at, out);
         }
     }
@@ -233,16 +240,18 @@ impl ClassicGroup {
     /// Forms the next generation from the members that have joined.
     pub(super) fn complete_join(&mut self, at: Context<'_>, out: &mut Decision) {
         self.phase_deadline = None;
-        let absent = |member: &ClassicMember| member.pending_join.is_none() && member.group_instance_id.is_none();
-        let removed: Vec<String> =
-            self.members.iter().filter(|(_, member)| absent(member)).map(|(id, _)| id.clone()).collect();
-        removed.iter().for_each(|id| self.remove_member(id));
+
+        // Static members stay until their sessions end, even if they have not rejoined.
+        for id in self.ids_where(|member| member.pending_join.is_none() && member.group_instance_id.is_none()) {
+            self.remove_member(&id);
+        }
         if !self.members.is_empty() && !self.elect_leader() {
             // There are only static members, and none of them has rejoined.
             let wait_ms = self.rebalance_ms().max(MIN_REJOIN_WAIT_MS);
             self.phase_deadline = Some((at.now.after_ms(wait_ms), RebalancePhase::Join));
             return;
         }
+
         self.generation += 1;
         if self.members.is_empty() {
             self.protocol = None;
@@ -250,6 +259,7 @@ impl ClassicGroup {
             out.changes.push(self.record());
             return;
         }
+
         self.protocol = self.selected_protocol();
         self.set_state(ClassicState::CompletingRebalance, at.wall);
         let ids: Vec<String> = self.members.keys().cloned().collect();
@@ -269,36 +279,39 @@ impl ClassicGroup {
 
     /// Makes sure that a member that has joined is the leader. Returns `false` if there is none.
     fn elect_leader(&mut self) -> bool {
-        let has_joined = |id: &String| self.members.get(id).is_some_and(|member| member.pending_join.is_some());
-        if !self.leader.as_ref().is_some_and(has_joined) {
-            let next = self.members.iter().find(|(_, member)| member.pending_join.is_some()).map(|(id, _)| id.clone());
-            if next.is_none() {
-                return false;
-            }
-            self.leader = next;
+        let leader = self.leader.as_ref().and_then(|id| self.members.get(id));
+        if leader.is_some_and(|leader| leader.pending_join.is_some()) {
+            return true;
         }
+
+        let Some((id, _)) = self.members.iter().find(|(_, member)| member.pending_join.is_some()) else {
+            return false;
+        };
+        self.leader = Some(id.clone());
         true
     }
 
     /// Returns the response for the current generation.
     fn join_response(&self, id: &str, with_members: bool) -> JoinGroupResponse {
-        let member = |(id, member): (&String, &ClassicMember)| JoinGroupResponseMember {
-            member_id: id.clone(),
-            group_instance_id: member.group_instance_id.clone(),
-            metadata: self
-                .protocol
-                .as_deref()
-                .and_then(|protocol| member.metadata(protocol))
-                .cloned()
-                .unwrap_or_default(),
-        };
+        let mut members = Vec::new();
+        if with_members {
+            for (member_id, member) in &self.members {
+                let metadata = self.protocol.as_deref().and_then(|protocol| member.metadata(protocol));
+                members.push(JoinGroupResponseMember {
+                    member_id: member_id.clone(),
+                    group_instance_id: member.group_instance_id.clone(),
+                    metadata: metadata.cloned().unwrap_or_default(),
+                });
+            }
+        }
+
         JoinGroupResponse {
             generation_id: self.generation,
             protocol_type: self.protocol_type.clone(),
             protocol_name: self.protocol.clone(),
             leader: self.leader.clone().unwrap_or_default(),
             member_id: id.to_owned(),
-            members: if with_members { self.members.iter().map(member).collect() } else { Vec::new() },
+            members,
             ..JoinGroupResponse::default()
         }
     }
@@ -319,7 +332,6 @@ impl ClassicGroup {
         if self.state == ClassicState::Empty {
             return !kind.is_empty() && !protocols.is_empty();
         }
-        let by_all = |name: &str| self.members.values().all(|member| member.metadata(name).is_some());
-        self.protocol_type() == Some(kind) && protocols.iter().any(|protocol| by_all(&protocol.name))
+        self.protocol_type() == Some(kind) && protocols.iter().any(|protocol| self.is_supported_by_all(&protocol.name))
     }
 }

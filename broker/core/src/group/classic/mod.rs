@@ -118,9 +118,8 @@ impl ClassicGroup {
             if let Some(instance) = &member.group_instance_id {
                 group.static_members.insert(instance.clone(), member.member_id.clone());
             }
-            group
-                .members
-                .insert(member.member_id.clone(), ClassicMember::from_record(member, group.protocol.as_deref(), now));
+            let restored = ClassicMember::from_record(member, group.protocol.as_deref(), now);
+            group.members.insert(member.member_id.clone(), restored);
         }
         if !group.members.is_empty() {
             group.state = ClassicState::Stable;
@@ -213,26 +212,11 @@ impl ClassicGroup {
     // Syncing.
 
     pub(super) fn sync(&mut self, request: SyncGroupRequest, token: Token, at: Context<'_>, out: &mut Decision) {
-        let id = request.member_id;
-        let is_other = |given: &Option<String>, own: &Option<String>| given.is_some() && given != own;
-        let rejection = self.check_member(&id, request.group_instance_id.as_deref()).err().or_else(|| {
-            if request.generation_id != self.generation {
-                Some(ErrorCode::IllegalGeneration)
-            } else if is_other(&request.protocol_type, &self.protocol_type)
-                || is_other(&request.protocol_name, &self.protocol)
-            {
-                Some(ErrorCode::InconsistentGroupProtocol)
-            } else {
-                match self.state {
-                    ClassicState::Empty => Some(ErrorCode::UnknownMemberId),
-                    ClassicState::PreparingRebalance => Some(ErrorCode::RebalanceInProgress),
-                    ClassicState::CompletingRebalance | ClassicState::Stable => None,
-                }
-            }
-        });
-        if let Some(code) = rejection {
+        if let Err(code) = self.check_sync(&request) {
             return reject_sync(code, token, out);
         }
+
+        let id = request.member_id;
         let is_stable = self.state == ClassicState::Stable;
         let is_leader = self.leader.as_deref() == Some(&*id);
         if let Some(member) = self.members.get_mut(&id) {
@@ -241,6 +225,7 @@ impl ClassicGroup {
                 reject_sync(ErrorCode::RebalanceInProgress, former, out);
             }
         }
+
         if !is_stable && is_leader {
             for member in self.members.values_mut() {
                 member.assignment = Bytes::new();
@@ -253,8 +238,28 @@ impl ClassicGroup {
             self.set_state(ClassicState::Stable, at.wall);
             out.changes.push(self.record());
         }
+
         if self.state == ClassicState::Stable {
             self.send_assignments(at, out);
+        }
+    }
+
+    fn check_sync(&self, request: &SyncGroupRequest) -> Result<(), ErrorCode> {
+        self.check_member(&request.member_id, request.group_instance_id.as_deref())?;
+        if request.generation_id != self.generation {
+            return Err(ErrorCode::IllegalGeneration);
+        }
+
+        let has_other_type = request.protocol_type.is_some() && request.protocol_type != self.protocol_type;
+        let has_other_protocol = request.protocol_name.is_some() && request.protocol_name != self.protocol;
+        if has_other_type || has_other_protocol {
+            return Err(ErrorCode::InconsistentGroupProtocol);
+        }
+
+        match self.state {
+            ClassicState::Empty => Err(ErrorCode::UnknownMemberId),
+            ClassicState::PreparingRebalance => Err(ErrorCode::RebalanceInProgress),
+            ClassicState::CompletingRebalance | ClassicState::Stable => Ok(()),
         }
     }
 
@@ -318,7 +323,6 @@ impl ClassicGroup {
         }
     }
 
-    /// Checks whether a member may commit offsets, and extends its session.
     /// Checks the member that commits offsets in a transaction.
     pub(super) fn check_transactional_commit(
         &self,
@@ -333,6 +337,7 @@ impl ClassicGroup {
         if generation == self.generation { Ok(()) } else { Err(ErrorCode::IllegalGeneration) }
     }
 
+    /// Checks whether a member may commit offsets, and extends its session.
     pub(super) fn check_commit(
         &mut self,
         id: &str,
@@ -365,11 +370,16 @@ impl ClassicGroup {
         if self.pending_members.len() < pending {
             self.try_complete_join(at, out);
         }
-        let expired = |member: &ClassicMember| member.deadline().is_some_and(|until| until <= at.now);
-        let expired: Vec<String> =
-            self.members.iter().filter(|(_, member)| expired(member)).map(|(id, _)| id.clone()).collect();
-        expired.iter().for_each(|id| self.remove_and_rebalance(id, at, out));
-        let Some((_, phase)) = self.phase_deadline.filter(|(until, _)| *until <= at.now) else { return };
+
+        for id in self.ids_where(|member| member.deadline().is_some_and(|until| until <= at.now)) {
+            self.remove_and_rebalance(&id, at, out);
+        }
+
+        // The removals above may have ended the phase, or begun another.
+        let Some((until, phase)) = self.phase_deadline else { return };
+        if until > at.now {
+            return;
+        }
         match phase {
             RebalancePhase::Initial { remaining_ms } if self.has_new_member && remaining_ms > 0 => {
                 self.has_new_member = false;
@@ -380,10 +390,11 @@ impl ClassicGroup {
             RebalancePhase::Initial { .. } | RebalancePhase::Join => self.complete_join(at, out),
             RebalancePhase::Sync => {
                 self.phase_deadline = None;
-                let absent: Vec<String> =
-                    self.members.iter().filter(|(_, member)| !member.has_synced).map(|(id, _)| id.clone()).collect();
+                let absent = self.ids_where(|member| !member.has_synced);
                 if !absent.is_empty() {
-                    absent.iter().for_each(|id| self.remove_member(id));
+                    for id in &absent {
+                        self.remove_member(id);
+                    }
                     self.prepare_rebalance(at, out);
                 }
             }
@@ -423,6 +434,14 @@ impl ClassicGroup {
             current_state_timestamp: self.state_since.0,
             members: self.members.iter().map(member).collect(),
         }
+    }
+
+    fn ids_where(&self, condition: impl Fn(&ClassicMember) -> bool) -> Vec<String> {
+        self.members.iter().filter(|(_, member)| condition(member)).map(|(id, _)| id.clone()).collect()
+    }
+
+    fn is_supported_by_all(&self, protocol: &str) -> bool {
+        self.members.values().all(|member| member.metadata(protocol).is_some())
     }
 
     fn set_state(&mut self, state: ClassicState, wall: Timestamp) {
@@ -478,13 +497,13 @@ impl ClassicGroup {
     /// Selects a protocol. Each member votes for its first protocol that all members support. If there is a tie, the
     /// leader's preference decides.
     pub(super) fn selected_protocol(&self) -> Option<String> {
-        let by_all = |name: &str| self.members.values().all(|member| member.metadata(name).is_some());
         let mut votes: BTreeMap<&str, usize> = BTreeMap::new();
         for member in self.members.values() {
-            if let Some(first) = member.protocols.iter().find(|protocol| by_all(&protocol.name)) {
+            if let Some(first) = member.protocols.iter().find(|protocol| self.is_supported_by_all(&protocol.name)) {
                 *votes.entry(&first.name).or_default() += 1;
             }
         }
+
         let most = votes.values().max()?;
         let leader =
             self.leader.as_ref().and_then(|id| self.members.get(id)).or_else(|| self.members.values().next())?;

@@ -22,16 +22,19 @@ impl ConsumerGroup {
         if epoch == member.epoch {
             return Ok(());
         }
-        let partitions = request.topics.iter().flat_map(|topic| {
-            topic.partitions.iter().map(move |partition| (topic.topic_id, partition.partition_index))
-        });
-        let had_then =
-            |(topic, partition)| member.assigned_in_epoch(topic, partition).is_some_and(|since| epoch >= since);
-        if epoch < member.epoch && partitions.into_iter().all(had_then) {
-            Ok(())
-        } else {
-            Err(member.stale_epoch_error())
+        if epoch > member.epoch {
+            return Err(member.stale_epoch_error());
         }
+
+        for topic in &request.topics {
+            for partition in &topic.partitions {
+                let since = member.assigned_in_epoch(topic.topic_id, partition.partition_index);
+                if since.is_none_or(|since| epoch < since) {
+                    return Err(member.stale_epoch_error());
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Checks a fetch. A fetch without a member is always accepted.

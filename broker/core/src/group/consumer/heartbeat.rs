@@ -44,6 +44,35 @@ impl ConsumerHeartbeat {
             Err(message) => Err(rejection_response(GroupError::new(ErrorCode::InvalidRequest, message))),
         }
     }
+
+    /// Returns a member with what this heartbeat says about it. A field that the request leaves out stays as it is.
+    fn applied_to(&self, before: &Member) -> Member {
+        let request = &self.request;
+        let mut member = before.clone();
+        if request.instance_id.is_some() {
+            member.instance_id.clone_from(&request.instance_id);
+        }
+        if request.rack_id.is_some() {
+            member.rack_id.clone_from(&request.rack_id);
+        }
+        if request.server_assignor.is_some() {
+            member.assignor.clone_from(&request.server_assignor);
+        }
+        if request.rebalance_timeout_ms != -1 {
+            member.rebalance_timeout_ms = request.rebalance_timeout_ms;
+        }
+        if let Some(topics) = &request.subscribed_topic_names {
+            member.topics = topics.iter().cloned().collect();
+        }
+        if let Some(regex) = &request.subscribed_topic_regex {
+            member.regex.clone_from(regex);
+        }
+
+        member.client_id.clone_from(&self.client_id);
+        member.client_host.clone_from(&self.client_host);
+        member.classic = None;
+        member
+    }
 }
 
 /// Returns the response for a rejection.
@@ -59,9 +88,9 @@ fn check(request: &ConsumerGroupHeartbeatRequest, version: i16) -> Result<(), &'
     let is_blank = |text: &str| text.chars().all(|letter| letter <= ' ');
     let is_blank_if_given = |text: &Option<String>| text.as_deref().is_some_and(is_blank);
     let epoch = request.member_epoch;
-    if (version >= CLIENT_MEMBER_ID_VERSION || epoch > 0 || epoch == member::LEAVE_EPOCH)
-        && is_blank(&request.member_id)
-    {
+
+    let needs_member_id = version >= CLIENT_MEMBER_ID_VERSION || epoch > 0 || epoch == member::LEAVE_EPOCH;
+    if needs_member_id && is_blank(&request.member_id) {
         return Err("The member id is empty: a member must generate a UUID and keep it.");
     }
     if is_blank(&request.group_id) {
@@ -96,13 +125,13 @@ pub(in crate::group) fn check_assignor(
     request: &ConsumerGroupHeartbeatRequest,
     assignors: &[Assignor],
 ) -> Result<(), GroupError> {
-    let Some(wanted) = &request.server_assignor else { return Ok(()) };
-    if assignors.iter().any(|assignor| assignor.name() == wanted) {
+    let Some(requested) = &request.server_assignor else { return Ok(()) };
+    if assignors.iter().any(|assignor| assignor.name() == requested) {
         return Ok(());
     }
     let known: Vec<&str> = assignors.iter().map(|assignor| assignor.name()).collect();
     let message =
-        format!("Unknown assignor {wanted}: choose one of {}, or send null for the first one.", known.join(", "));
+        format!("Unknown assignor {requested}: choose one of {}, or send null for the first one.", known.join(", "));
     Err(GroupError::new(ErrorCode::UnsupportedAssignor, message))
 }
 
@@ -119,6 +148,13 @@ pub(super) struct MemberUpdate<'a> {
     pub(super) owned: Option<&'a [OwnedPartitions]>,
 }
 
+/// What follows from the recorded changes of a member.
+struct RecordedUpdate {
+    group_epoch: i32,
+    /// Whether the member's subscription has changed.
+    has_resubscribed: bool,
+}
+
 /// Handles the heartbeat of a member that joins or stays.
 pub(in crate::group) fn heartbeat(
     group: &ConsumerGroup,
@@ -127,42 +163,26 @@ pub(in crate::group) fn heartbeat(
     at: Context<'_>,
     out: &mut Vec<Change>,
 ) -> Result<ConsumerGroupHeartbeatResponse, GroupError> {
-    let ConsumerHeartbeat { request, client_id, client_host, new_member_id, viewer } = heartbeat;
+    let ConsumerHeartbeat { request, new_member_id, viewer, .. } = heartbeat;
     let instance = request.instance_id.as_deref();
     group.check_room(&request.member_id, instance, at.config.consumer.max_size)?;
+
     let id = if request.member_id.is_empty() { new_member_id } else { &request.member_id };
     let owned = request.topic_partitions.as_deref();
     let (before, replaces) = match instance {
         None => (group.find_dynamic_member(id, request, owned)?, None),
         Some(instance) => group.find_static_member(id, instance, request, owned)?,
     };
-    let mut member = before.clone();
-    let update = |field: &mut Option<String>, given: &Option<String>| {
-        if given.is_some() {
-            field.clone_from(given);
-        }
-    };
-    update(&mut member.instance_id, &request.instance_id);
-    update(&mut member.rack_id, &request.rack_id);
-    update(&mut member.assignor, &request.server_assignor);
-    if request.rebalance_timeout_ms != -1 {
-        member.rebalance_timeout_ms = request.rebalance_timeout_ms;
-    }
-    if let Some(topics) = &request.subscribed_topic_names {
-        member.topics = topics.iter().cloned().collect();
-    }
-    if let Some(regex) = &request.subscribed_topic_regex {
-        member.regex.clone_from(regex);
-    }
-    member.client_id.clone_from(client_id);
-    member.client_host.clone_from(client_host);
-    member.classic = None;
+
+    let member = heartbeat.applied_to(&before);
     soft.note_viewer(id, viewer.as_ref());
     let member_update = MemberUpdate { id, before, member, replaces, owned };
     let member = group.update_member(soft, &member_update, at, out)?;
+
     let settings = at.consumer(&group.id);
     soft.extend_session(id, at.now.after_ms(settings.session_timeout_ms));
     soft.clear_classic_deadlines(id);
+
     let is_full_request = request.rebalance_timeout_ms != -1
         && (request.subscribed_topic_names.is_some() || request.subscribed_topic_regex.is_some())
         && request.topic_partitions.is_some();
@@ -178,11 +198,12 @@ pub(in crate::group) fn heartbeat(
 }
 
 fn assignment(owned: &Owned) -> Assignment {
-    let of_topic = |(topic_id, partitions): (&uuid::Uuid, &std::collections::BTreeMap<i32, i32>)| TopicPartitions {
-        topic_id: *topic_id,
-        partitions: partitions.keys().copied().collect(),
-    };
-    Assignment { topic_partitions: owned.iter().map(of_topic).collect() }
+    let mut topic_partitions = Vec::with_capacity(owned.len());
+    for (topic_id, partitions) in owned {
+        topic_partitions
+            .push(TopicPartitions { topic_id: *topic_id, partitions: partitions.keys().copied().collect() });
+    }
+    Assignment { topic_partitions }
 }
 
 impl ConsumerGroup {
@@ -223,6 +244,7 @@ impl ConsumerGroup {
             }
             return Ok((existing.rejoining(), Some(former.clone())));
         }
+
         let existing = self.check_instance(id, instance)?;
         check_epoch(existing, request.member_epoch, owned)?;
         Ok((existing.clone(), None))
@@ -252,31 +274,41 @@ impl ConsumerGroup {
         at: Context<'_>,
         out: &mut Vec<Change>,
     ) -> Result<Member, GroupError> {
-        let (epoch, has_resubscribed) = self.record_update(soft, member_update, at, out)?;
+        let RecordedUpdate { group_epoch: epoch, has_resubscribed } =
+            self.record_update(soft, member_update, at, out)?;
+
         let replaces = member_update.replaces.as_deref();
         let settings = at.consumer(&self.id);
         let is_due = epoch > self.assignment_epoch && self.may_assign(at.wall.0, settings.assignment_interval_ms);
-        let (reached, target) = if is_due {
+        let (target_epoch, target) = if is_due {
             let membership = Membership::with(self, member_update.id, &member_update.member, replaces);
-            let mut all = target::compute(self, &membership, epoch, (at.image, &at.config.consumer, at.wall.0), out);
+            let mut all = target::compute(self, &membership, epoch, at, out);
             (epoch, all.remove(member_update.id))
         } else {
             (self.assignment_epoch, self.target.get(replaces.unwrap_or(member_update.id)).cloned())
         };
-        self.reconcile_member(soft, member_update, (reached, &target.unwrap_or_default()), has_resubscribed, at, out)
+        self.reconcile_member(
+            soft,
+            member_update,
+            (target_epoch, &target.unwrap_or_default()),
+            has_resubscribed,
+            at,
+            out,
+        )
     }
 
-    /// Records a member's changes. Returns the group's epoch, and whether the member's subscription has changed.
+    /// Records a member's changes. Starts a new group epoch if they affect the assignment.
     fn record_update(
         &self,
         soft: &mut ConsumerSoftState,
         member_update: &MemberUpdate<'_>,
         at: Context<'_>,
         out: &mut Vec<Change>,
-    ) -> Result<(i32, bool), GroupError> {
+    ) -> Result<RecordedUpdate, GroupError> {
         let change = ConsumerRecords(&self.id);
         let MemberUpdate { id, before, member, replaces, .. } = member_update;
-        let has_new_regex = regex::check_change(self, before, member)?;
+        let regex_change = regex::check_change(self, before, member)?;
+
         if let Some(former) = replaces {
             change.remove_member(former, out);
             soft.remove_member(former);
@@ -288,14 +320,16 @@ impl ConsumerGroup {
             out.push(change.member(id, Some(member)));
         }
         regex::note_change(self, soft, before, member, at, out);
+
         let has_new_topics = member.topics != before.topics;
         // Most heartbeats change nothing, so the other members need not be checked.
         if soft.is_hash_current && member == before && replaces.is_none() {
-            return Ok((self.epoch, false));
+            return Ok(RecordedUpdate { group_epoch: self.epoch, has_resubscribed: false });
         }
+
         let membership = Membership::with(self, id, member, replaces.as_deref());
         let has_changed = has_new_topics
-            || has_new_regex == regex::RegexChange::Resolved
+            || regex_change == regex::RegexChange::Resolved
             || self.changes_assignor(before, member, &membership, at.config.consumer.default_assignor().name());
         let mut epoch = self.epoch;
         if has_changed || !soft.is_hash_current {
@@ -306,7 +340,9 @@ impl ConsumerGroup {
             }
             soft.is_hash_current = true;
         }
-        Ok((epoch, has_new_topics || has_new_regex != regex::RegexChange::No))
+
+        let has_resubscribed = has_new_topics || regex_change != regex::RegexChange::No;
+        Ok(RecordedUpdate { group_epoch: epoch, has_resubscribed })
     }
 
     /// Moves a member towards its part of the target assignment.
@@ -323,6 +359,7 @@ impl ConsumerGroup {
         if !has_resubscribed && member.is_reconciled_to(epoch) {
             return Ok(member.clone());
         }
+
         let goal = MemberGoal {
             epoch,
             target,
@@ -370,24 +407,25 @@ impl Member {
 
 fn check_epoch(member: &Member, epoch: i32, owned: Option<&[OwnedPartitions]>) -> Result<(), GroupError> {
     let known = member.epoch;
-    let fenced = || {
-        let message = format!(
-            "The member sent epoch {epoch}, but its epoch is {known}: it must give up all partitions and rejoin with epoch 0."
-        );
-        Err(GroupError::new(ErrorCode::FencedMemberEpoch, message))
-    };
     if epoch == 0 || epoch == known {
         return Ok(());
     }
-    if epoch > known {
-        return fenced();
-    }
+
     // The last response was lost, and the member owns nothing beyond that response.
-    let owns_no_more = owned.is_some_and(|owned| {
-        owned.iter().all(|topic| {
-            let assigned = member.assigned.get(&topic.topic_id);
-            assigned.is_some_and(|assigned| topic.partitions.iter().all(|partition| assigned.contains_key(partition)))
-        })
-    });
-    if epoch == member.previous_epoch && owns_no_more { Ok(()) } else { fenced() }
+    let is_previous = epoch < known && epoch == member.previous_epoch;
+    if is_previous && owned.is_some_and(|owned| is_all_assigned(member, owned)) {
+        return Ok(());
+    }
+
+    let message = format!(
+        "The member sent epoch {epoch}, but its epoch is {known}: it must give up all partitions and rejoin with epoch 0."
+    );
+    Err(GroupError::new(ErrorCode::FencedMemberEpoch, message))
+}
+
+fn is_all_assigned(member: &Member, owned: &[OwnedPartitions]) -> bool {
+    owned.iter().all(|topic| {
+        let Some(assigned) = member.assigned.get(&topic.topic_id) else { return false };
+        topic.partitions.iter().all(|partition| assigned.contains_key(partition))
+    })
 }

@@ -56,19 +56,22 @@ pub(in crate::group) fn fence(
         soft.remove_member(id);
         *regexes.entry(&member.regex).or_default() += 1;
     }
+
     let forgotten: BTreeSet<&str> = regexes
         .iter()
         .filter(|(regex, count)| group.regex_subscriber_count(regex) == **count)
         .map(|(regex, _)| *regex)
         .collect();
     out.extend(forgotten.iter().filter(|regex| !regex.is_empty()).map(|regex| change.regex(regex, None)));
-    let stay = group.members.iter().filter(|(id, _)| !ids.contains(*id));
-    let mut topics: BTreeSet<&String> = stay.clone().flat_map(|(_, member)| &member.topics).collect();
+
+    let staying = group.members.iter().filter(|(id, _)| !ids.contains(*id));
+    let mut topics: BTreeSet<&String> = staying.clone().flat_map(|(_, member)| &member.topics).collect();
     let resolved = group.resolved_regexes.iter().filter(|(regex, _)| !forgotten.contains(regex.as_str()));
     topics.extend(resolved.flat_map(|(_, resolved)| &resolved.topics));
+
     let epoch = group.epoch + 1;
     out.push(change.metadata(Some((epoch, metadata_hash(topics.into_iter(), image)))));
-    if stay.count() == 0 {
+    if staying.count() == 0 {
         out.push(change.target(Some((epoch, 0))));
     }
 }
@@ -77,7 +80,9 @@ impl Member {
     /// Returns the member as it is recorded while it is away.
     fn away(&self) -> Self {
         let mut away = Self { epoch: member::STATIC_LEAVE_EPOCH, revoking: Owned::new(), ..self.clone() };
-        away.assigned.values_mut().flat_map(BTreeMap::values_mut).for_each(|since| *since = 0);
+        for since in away.assigned.values_mut().flat_map(BTreeMap::values_mut) {
+            *since = 0;
+        }
         away
     }
 }

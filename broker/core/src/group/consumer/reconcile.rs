@@ -48,28 +48,40 @@ pub(super) fn reconcile(member: &Member, goal: &MemberGoal<'_>) -> Result<Member
 impl MemberGoal<'_> {
     /// Whether the member may still own some of these partitions, and another member could get them.
     fn awaits_revocation(&self, partitions: &Owned) -> bool {
-        partitions.iter().filter(|(topic, _)| !self.deleted.contains(topic)).any(|(topic, partitions)| {
+        for (topic, revoking) in partitions {
+            if self.deleted.contains(topic) {
+                continue;
+            }
+
+            // A request without a list confirms nothing.
             let Some(owned) = self.owned else { return true };
-            let mut of_topic = owned.iter().filter(|owned| owned.topic_id == *topic);
-            of_topic.any(|owned| owned.partitions.iter().any(|partition| partitions.contains_key(partition)))
-        })
+            let mut still_owned =
+                owned.iter().filter(|owned| owned.topic_id == *topic).flat_map(|owned| &owned.partitions);
+            if still_owned.any(|partition| revoking.contains_key(partition)) {
+                return true;
+            }
+        }
+        false
     }
 }
 
 fn next(member: &Member, epoch: i32, goal: &MemberGoal<'_>) -> Member {
     let none = BTreeSet::new();
-    let wanted = |topic: &Uuid| {
+    let target_of = |topic: &Uuid| {
         if goal.subscribed.contains(topic) { goal.target.get(topic).unwrap_or(&none) } else { &none }
     };
+
     let mut kept = Owned::new();
     let mut revoked = Owned::new();
     for (topic, partitions) in &member.assigned {
-        let wanted = wanted(topic);
+        let target = target_of(topic);
         let (keep, revoke): (BTreeMap<i32, i32>, BTreeMap<i32, i32>) =
-            partitions.iter().partition(|(partition, _)| wanted.contains(partition));
+            partitions.iter().partition(|(partition, _)| target.contains(partition));
         put(&mut kept, *topic, keep);
         put(&mut revoked, *topic, revoke);
     }
+
+    // Revoking comes first. The member gets neither the new epoch nor new partitions until it has confirmed that.
     let mut next = member.clone();
     if goal.awaits_revocation(&revoked) {
         next.state = MemberState::Unrevoked;
@@ -78,13 +90,14 @@ fn next(member: &Member, epoch: i32, goal: &MemberGoal<'_>) -> Member {
         next.revoking = revoked;
         return next;
     }
+
     let is_own = |topic: Uuid, partition: i32| {
         member.revoking.get(&topic).is_some_and(|partitions| partitions.contains_key(&partition))
     };
     let mut waits = false;
     for topic in goal.target.keys() {
         let mut added = kept.remove(topic).unwrap_or_default();
-        for partition in wanted(topic) {
+        for partition in target_of(topic) {
             if added.contains_key(partition) {
                 continue;
             }
@@ -96,6 +109,7 @@ fn next(member: &Member, epoch: i32, goal: &MemberGoal<'_>) -> Member {
         }
         put(&mut kept, *topic, added);
     }
+
     next.state = if waits { MemberState::Unreleased } else { MemberState::Stable };
     next.advance_to(goal.epoch);
     next.assigned = kept;
@@ -110,6 +124,7 @@ fn without_unsubscribed(member: &Member, goal: &MemberGoal<'_>) -> Member {
     if unsubscribed.is_empty() {
         return next;
     }
+
     for (topic, partitions) in unsubscribed {
         next.revoking.entry(topic).or_default().extend(partitions);
     }

@@ -8,8 +8,7 @@ use uuid::Uuid;
 use super::assignors::{self, Spec, Subscriber};
 use super::member::{Member, Partitions};
 use super::{ConsumerGroup, ConsumerRecords, GroupError};
-use crate::config::group::ConsumerConfig;
-use crate::controller::image::Image;
+use crate::group::Context;
 use crate::record::Change;
 
 /// The members of a group, with the changes of the current request.
@@ -35,8 +34,10 @@ impl<'a> Membership<'a> {
     }
 
     fn target(&self, group: &ConsumerGroup, id: &str) -> Option<Partitions> {
-        let id = self.former.filter(|(new, _)| *new == id).map_or(id, |(_, former)| former);
-        group.target.get(id).cloned()
+        match self.former {
+            Some((successor, former)) if successor == id => group.target.get(former).cloned(),
+            _ => group.target.get(id).cloned(),
+        }
     }
 }
 
@@ -45,37 +46,41 @@ pub(super) fn compute(
     group: &ConsumerGroup,
     membership: &Membership<'_>,
     epoch: i32,
-    (image, config, wall): (&Image, &ConsumerConfig, i64),
+    at: Context<'_>,
     out: &mut Vec<Change>,
 ) -> BTreeMap<String, Partitions> {
     // Most members of a group have the same subscription.
-    let mut known: BTreeMap<(&BTreeSet<String>, &str), BTreeSet<Uuid>> = BTreeMap::new();
+    let mut subscriptions: BTreeMap<(&BTreeSet<String>, &str), BTreeSet<Uuid>> = BTreeMap::new();
     let mut members: BTreeMap<String, Subscriber> = BTreeMap::new();
     for (id, member) in &membership.members {
-        let topics = known.entry((&member.topics, &member.regex));
+        let topics = subscriptions.entry((&member.topics, &member.regex));
         let subscriber = Subscriber {
             instance_id: member.instance_id.clone(),
-            topics: topics.or_insert_with(|| group.subscribed_ids(member, image)).clone(),
+            topics: topics.or_insert_with(|| group.subscribed_ids(member, at.image)).clone(),
             assigned: membership.target(group, id).unwrap_or_default(),
         };
         members.insert((*id).to_owned(), subscriber);
     }
+
     let ids = members.values().flat_map(|member| &member.topics);
     let partitions = ids.filter_map(|id| {
-        let topic = image.topic_by_id(*id)?;
+        let topic = at.image.topic_by_id(*id)?;
         Some((*id, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX)))
     });
     let spec = Spec { topics: partitions.collect(), members };
+
+    let config = &at.config.consumer;
     let preferred = ConsumerGroup::preferred_assignor(membership.members());
     let assignor = config.assignors.iter().find(|assignor| preferred.as_deref() == Some(assignor.name()));
     let target = assignors::assign(assignor.copied().unwrap_or_else(|| config.default_assignor()), &spec);
+
     let change = ConsumerRecords(&group.id);
     for (id, partitions) in &target {
         if membership.target(group, id).as_ref() != Some(partitions) {
             out.push(change.target_member(id, Some(partitions)));
         }
     }
-    out.push(change.target(Some((epoch, wall))));
+    out.push(change.target(Some((epoch, at.wall.0))));
     target
 }
 

@@ -92,7 +92,7 @@ impl GroupMachine {
         let group = known.unwrap_or(&new);
         let queues = self.queues.of(id, known);
         let soft = self.soft.shares.entry(id.clone()).or_default();
-        let (value, member) = stay(heartbeat, (group, queues, soft), generation, context(at), &mut out.changes);
+        let (value, member) = stay(heartbeat, group, queues, soft, generation, context(at), &mut out.changes);
 
         let before = group.members.get(member_id);
         if known.is_none() || value != group.value {
@@ -183,7 +183,9 @@ impl GroupMachine {
 /// to the group.
 fn stay(
     heartbeat: &ShareHeartbeat,
-    (group, queues, soft): (&ShareGroup, GroupQueues<'_>, &mut ShareSoftState),
+    group: &ShareGroup,
+    queues: GroupQueues<'_>,
+    soft: &mut ShareSoftState,
     generation: Generation,
     at: Context<'_>,
     out: &mut Vec<Change>,
@@ -249,16 +251,14 @@ impl<'a> Update<'a> {
             return;
         }
 
-        let subscriber = |(id, member): (&&str, &&ShareMemberValue)| {
+        let mut subscribers = Vec::with_capacity(self.members.len());
+        for (id, member) in &self.members {
             let topics = member.subscribed_topic_names.iter().filter_map(|name| at.image.topic(name));
             let topics = topics.map(|topic| (topic.id, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX)));
             let former = soft.target.as_ref().and_then(|target| target.get(*id));
-            ShareSubscriber {
-                topics: topics.collect(),
-                assigned: former.cloned().unwrap_or_else(|| partitions(member)),
-            }
-        };
-        let subscribers: Vec<ShareSubscriber> = self.members.iter().map(subscriber).collect();
+            let assigned = former.cloned().unwrap_or_else(|| partitions(member));
+            subscribers.push(ShareSubscriber { topics: topics.collect(), assigned });
+        }
         let target = assignor::assign(&subscribers);
 
         // The previous leader's target may have been another one, and an epoch must mean one assignment.
