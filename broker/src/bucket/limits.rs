@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-pub(crate) use highwater_bucket::limits::{BUCKET_OBJECT_BYTES, BUCKET_SLOW_TIME};
-
 use crate::base::backoff::Backoff;
 
 /// Threads that sign and send requests to the bucket, and those that may wait for the files of a folder.
@@ -11,8 +9,6 @@ pub(super) const BUCKET_THREADS: usize = 2;
 pub(super) const BUCKET_FILE_THREADS: usize = 32;
 /// How long a read or a write in a folder may take.
 pub(super) const BUCKET_FILE_TIME: Duration = Duration::from_secs(30);
-/// A file of an upload to a folder is deleted once nobody has written to it for this long.
-pub(super) const BUCKET_STAGING_TIME: Duration = Duration::from_secs(3600);
 /// The first and the longest pause between two tests of a bucket that fails.
 pub(super) const BUCKET_TEST_BACKOFF: Backoff =
     Backoff { first: Duration::from_secs(1), longest: Duration::from_secs(60) };

@@ -13,3 +13,7 @@ pub const BUCKET_SLOW_TIME: Duration = Duration::from_secs(300);
 pub const BUCKET_OBJECT_BYTES: usize = 1 << 30;
 /// Most bytes of an answer to the read of a smaller range, which may be an error.
 pub(crate) const BUCKET_ERROR_BYTES: usize = 64 * 1024;
+/// A file of an upload to a folder is deleted once nobody has written to it for this long.
+pub(crate) const BUCKET_STAGING_TIME: Duration = Duration::from_secs(3600);
+/// How often such a file is renamed into a folder that deletions keep removing.
+pub(crate) const BUCKET_RENAME_TRIES: usize = 5;

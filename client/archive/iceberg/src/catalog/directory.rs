@@ -5,10 +5,11 @@ use std::path::Path;
 use std::time::SystemTime;
 
 use bytes::Bytes;
+use highwater_bucket::folder::files::create_root;
 use uuid::Uuid;
 
 use super::Version;
-use crate::files::{cause_in_folder, folder};
+use crate::files::cause_in_folder;
 use crate::format::metadata::{DaySpec, Metadata, Properties};
 use crate::format::update::{self, Update};
 use crate::limits::{COMMIT_TRIES, METADATA_VERSIONS};
@@ -35,7 +36,7 @@ impl Directory {
     }
 
     pub(crate) fn create_folder(path: &Path) -> Result<()> {
-        folder::create_root(path).map(drop).map_err(|error| unusable(path, error))
+        create_root(path).map(drop).map_err(|error| unusable(path, error))
     }
 
     /// Checks that the store lets only one of two writers create a file.

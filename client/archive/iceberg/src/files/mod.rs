@@ -3,7 +3,6 @@
 //! Nothing outside the table's location is written or deleted, whatever a manifest says.
 
 mod bucket;
-pub(crate) mod folder;
 pub(crate) mod settings;
 pub(crate) mod stamp;
 
@@ -14,6 +13,7 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use bytes::Bytes;
+use highwater_bucket::folder::files;
 use highwater_bucket::s3::{Failure, FailureKind, S3};
 use jiff::civil::{Date, date};
 
@@ -218,7 +218,7 @@ impl Files {
             None => {
                 let root = PathBuf::from(self.address().path);
                 let path = PathBuf::from(address.path);
-                let task = tokio::task::spawn_blocking(move || folder::run(&root, &path, request));
+                let task = tokio::task::spawn_blocking(move || run_in_folder(&root, &path, request));
                 task.await.unwrap_or_else(|error| Err(io::Error::other(error))).map_err(cause_in_folder)
             }
         };
@@ -237,6 +237,20 @@ impl<'a> Address<'a> {
         }
         let path = location.strip_prefix("file://").or(location.strip_prefix("file:")).unwrap_or(location);
         path.starts_with('/').then_some(Self { bucket: None, path })
+    }
+}
+
+/// Blocks. `root` is the table's folder.
+fn run_in_folder(root: &Path, path: &Path, request: Request) -> io::Result<Reply> {
+    match request {
+        Request::Read => files::read(path).map(Reply::Bytes),
+        Request::Write(bytes) => files::write(root, path, &bytes).map(|()| Reply::Done),
+        Request::Create(bytes) => match files::create(root, path, &bytes) {
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(Reply::Exists),
+            created => created.map(|()| Reply::Done),
+        },
+        Request::List { after } => files::list(path, &after).map(Reply::Names),
+        Request::Delete(names) => files::delete(path, &names).map(|()| Reply::Done),
     }
 }
 
