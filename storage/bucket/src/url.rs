@@ -23,40 +23,58 @@ pub enum BucketUrl {
     Folder(PathBuf),
 }
 
+/// What the errors about a bucket's URL call the user's settings.
+pub struct SettingNames {
+    /// Where the URL comes from.
+    pub bucket: &'static str,
+    /// Where the URL of a server goes.
+    pub endpoint: &'static str,
+    /// What stands between the name of a setting and its value.
+    pub separator: char,
+}
+
 impl BucketUrl {
-    /// The error says what to write instead.
+    /// Parses `remote.bucket`. The error says what to write instead.
     pub fn parse(text: &str) -> Result<Self, String> {
+        Self::parse_setting(
+            &SettingNames { bucket: "remote.bucket", endpoint: "remote.endpoint", separator: '=' },
+            text,
+        )
+    }
+
+    /// Parses a setting or a flag of another name.
+    pub fn parse_setting(names: &SettingNames, text: &str) -> Result<Self, String> {
+        let SettingNames { bucket, endpoint, separator } = names;
         let text = text.trim();
         if text.len() > URL_BYTES {
-            return Err(format!("remote.bucket has {} bytes, and may have {URL_BYTES}", text.len()));
+            return Err(format!("{bucket} has {} bytes, and may have {URL_BYTES}", text.len()));
         }
         let (scheme, rest) = text.split_once("://").unwrap_or(("", text));
         if scheme != "file" && rest.split_once(':').is_some_and(|(_, rest)| rest.contains('@')) {
-            return Err("remote.bucket must not contain keys: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY".into());
+            return Err(format!("{bucket} must not contain keys: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"));
         }
+
         let parsed = match scheme.to_ascii_lowercase().as_str() {
-            "s3" => Self::of_s3(rest),
+            "s3" => Self::of_s3(rest, endpoint),
             "file" if rest.starts_with('/') => Ok(Self::Folder(PathBuf::from(rest).components().collect())),
             "file" => Err("a folder needs an absolute path: write file:///PATH, with three slashes".to_owned()),
             "s3a" | "s3n" => Err(format!("write s3://{rest}")),
-            "http" | "https" => Err("write s3://NAME/PREFIX; the URL of a server goes into remote.endpoint".to_owned()),
-            "gs" => Err(format!("write s3://{rest}, and set remote.endpoint=https://storage.googleapis.com")),
+            "http" | "https" => Err(format!("write s3://NAME/PREFIX; the URL of a server goes into {endpoint}")),
+            "gs" => Err(format!("write s3://{rest}, and set {endpoint}{separator}https://storage.googleapis.com")),
             "" if rest.starts_with('/') => Err(format!("for a folder, write file://{rest}")),
             "" if let Some((_, name)) = rest.split_once(":s3:::") => Err(format!("write s3://{name}")),
             _ => Err("write s3://NAME/PREFIX or file:///PATH".to_owned()),
         };
         // The query of a signed URL is a secret.
-        parsed.map_err(|why| format!("remote.bucket {}: {why}", text.split('?').next().unwrap_or_default()))
+        parsed.map_err(|why| format!("{bucket} {}: {why}", text.split('?').next().unwrap_or_default()))
     }
 
-    fn of_s3(rest: &str) -> Result<Self, String> {
+    fn of_s3(rest: &str, endpoint_setting: &str) -> Result<Self, String> {
         let (name, prefix) = rest.split_once('/').unwrap_or((rest, ""));
-        if name.is_empty()
-            || !name.chars().all(|character| character.is_ascii_alphanumeric() || ".-_".contains(character))
-        {
-            return Err("the name of a bucket has only letters, digits, dots and hyphens; a server goes into \
-                        remote.endpoint"
-                .to_owned());
+        if name.is_empty() || !is_alphanumeric_or(".-_", name) {
+            return Err(format!(
+                "the name of a bucket has only letters, digits, dots and hyphens; a server goes into {endpoint_setting}"
+            ));
         }
         if name.contains(|character: char| character.is_ascii_uppercase()) {
             return Err(format!("the name of a bucket has no capitals: write {}", name.to_ascii_lowercase()));
@@ -64,9 +82,7 @@ impl BucketUrl {
 
         let mut folders = String::new();
         for folder in prefix.split('/').filter(|folder| !folder.is_empty()) {
-            let is_plain =
-                folder.chars().all(|character| character.is_ascii_alphanumeric() || ".-_=".contains(character));
-            if !is_plain || folder == "." || folder == ".." {
+            if !is_alphanumeric_or(".-_=", folder) || folder == "." || folder == ".." {
                 return Err("a prefix has only letters, digits and . - _ = between its slashes".to_owned());
             }
             folders.push_str(folder);
@@ -76,13 +92,16 @@ impl BucketUrl {
     }
 }
 
-/// Checks a region. Its capitals stay, because servers other than AWS compare it as text.
+/// Checks `remote.region`. Its capitals stay, because servers other than AWS compare it as text.
 pub fn parse_region(text: &str) -> Result<String, String> {
+    parse_region_setting("remote.region", text)
+}
+
+/// Checks the region in a setting or a flag of another name.
+pub(crate) fn parse_region_setting(setting: &str, text: &str) -> Result<String, String> {
     let region = text.trim();
-    if region.len() > 64
-        || !region.chars().all(|character| character.is_ascii_alphanumeric() || "-_".contains(character))
-    {
-        return Err(format!("remote.region {region:.64} is not a region: write its code, as in eu-central-1"));
+    if region.len() > 64 || !is_alphanumeric_or("-_", region) {
+        return Err(format!("{setting} {region:.64} is not a region: write its code, as in eu-central-1"));
     }
     Ok(region.to_owned())
 }
@@ -102,6 +121,10 @@ pub fn parse_endpoint(setting: &str, text: &str) -> Result<String, String> {
         }
         _ => Err(format!("{setting} {text} is not the URL of a server: write https://HOST:PORT or http://HOST:PORT")),
     }
+}
+
+fn is_alphanumeric_or(others: &str, text: &str) -> bool {
+    text.chars().all(|character| character.is_ascii_alphanumeric() || others.contains(character))
 }
 
 #[cfg(test)]

@@ -4,9 +4,11 @@ use std::fmt;
 use std::path::PathBuf;
 
 use highwater_bucket::s3::Credentials;
-use highwater_bucket::url::BucketUrl;
+use highwater_bucket::url::{BucketUrl, SettingNames};
 
 use crate::{Error, Result};
+
+const SETTING_NAMES: SettingNames = SettingNames { bucket: "the location", endpoint: "--s3-endpoint", separator: ' ' };
 
 #[derive(Clone, Debug)]
 pub enum Place {
@@ -89,15 +91,12 @@ impl Place {
             // Hadoop and Spark write `file:/path`.
             return Ok(Self::Folder(text.strip_prefix("file:").unwrap_or(text).into()));
         };
+
         let url = match scheme.to_ascii_lowercase().as_str() {
-            "s3" | "s3a" | "s3n" => BucketUrl::parse(&format!("s3://{rest}")),
-            _ => BucketUrl::parse(text),
+            "s3" | "s3a" | "s3n" => BucketUrl::parse_setting(&SETTING_NAMES, &format!("s3://{rest}")),
+            _ => BucketUrl::parse_setting(&SETTING_NAMES, text),
         };
-        let reworded = |why: String| {
-            let why = why.replace("remote.bucket", "the location").replace("remote.endpoint=", "--s3-endpoint ");
-            Error::Invalid(why.replace("remote.endpoint", "--s3-endpoint"))
-        };
-        Ok(match url.map_err(reworded)? {
+        Ok(match url.map_err(Error::Invalid)? {
             BucketUrl::Folder(path) => Self::Folder(path),
             BucketUrl::S3 { name, prefix } => {
                 Self::S3 { url: format!("s3://{name}/{prefix}").trim_end_matches('/').to_owned(), options }
@@ -145,5 +144,16 @@ mod tests {
             assert_eq!(parse(text).as_deref(), Ok("/lake/t"), "{text}");
         }
         assert!(["~/t", "s3:/lake", " ", "a\nb"].into_iter().all(|text| parse(text).is_err()));
+    }
+
+    /// A URL may contain the name of a node's setting.
+    #[test]
+    fn an_error_names_the_flags_and_repeats_the_url_unchanged() {
+        let error = Place::parse("gs://remote.bucket/remote.endpoint", S3Options::default()).unwrap_err();
+        assert_eq!(
+            error.to_string(),
+            "the location gs://remote.bucket/remote.endpoint: write s3://remote.bucket/remote.endpoint, and set \
+             --s3-endpoint https://storage.googleapis.com"
+        );
     }
 }

@@ -26,7 +26,7 @@ pub use self::signer::Signer;
 use self::transport::Transport;
 pub use self::user::User;
 use crate::limits::BUCKET_SLOW_TIME;
-use crate::url::{NAME_IN_ENDPOINT, parse_endpoint, parse_region};
+use crate::url::{NAME_IN_ENDPOINT, parse_endpoint, parse_region_setting};
 
 /// Where the objects are, and who asks for them.
 #[derive(Clone, Debug)]
@@ -72,8 +72,9 @@ impl S3 {
         let variable = |name: &str| filled(variable(name)?);
 
         let region = region.and_then(filled).or_else(|| variable("AWS_REGION"));
-        let region = parse_region(&region.or_else(|| variable("AWS_DEFAULT_REGION")).unwrap_or("us-east-1".into()));
-        let region = region.map_err(|why| why.replace(User::Node.words().region, words.region))?;
+        let region = region.or_else(|| variable("AWS_DEFAULT_REGION"));
+        let region = parse_region_setting(words.region, region.as_deref().unwrap_or("us-east-1"))?;
+
         let endpoint = endpoint.and_then(filled).map(|url| (words.endpoint, url));
         let of_variable = |name| Some((name, variable(name)?));
         let endpoint =
