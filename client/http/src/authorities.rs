@@ -12,31 +12,43 @@ type Certificates = Result<Vec<CertificateDer<'static>>, String>;
 
 /// The CAs that count beside those of the system.
 #[derive(Clone, Default)]
-pub struct Authorities(Option<Arc<dyn Fn() -> Certificates + Send + Sync>>);
+pub struct Authorities(Option<Source>);
+
+#[derive(Clone)]
+struct Source {
+    /// The setting or variable that an error names.
+    setting: &'static str,
+    read: Arc<dyn Fn() -> Certificates + Send + Sync>,
+}
 
 impl Authorities {
-    /// The client calls `read` again from time to time, on a thread that may block.
+    /// Takes those of `ssl.truststore`. The client calls `read` again from time to time, on a thread that may block.
     pub fn new(read: impl Fn() -> Certificates + Send + Sync + 'static) -> Self {
-        Self(Some(Arc::new(read)))
+        Self(Some(Source { setting: "ssl.truststore", read: Arc::new(read) }))
     }
 
-    /// Takes those of a file, or of `ca.crt` in a directory.
-    pub fn of_file(path: PathBuf) -> Self {
-        Self::new(move || {
+    /// Takes those of a file, or of `ca.crt` in a directory. `setting` is where the path comes from.
+    pub fn of_file(setting: &'static str, path: PathBuf) -> Self {
+        let read = move || {
             let path = if path.is_dir() { path.join("ca.crt") } else { path.clone() };
             let bytes = highwater_text::file::read_bytes(&path);
             let bytes = bytes.map_err(|error| format!("cannot read {}: {error}", path.display()))?;
             KeyStore::new(bytes).certificates(&Passwords::default())
-        })
+        };
+        Self(Some(Source { setting, read: Arc::new(read) }))
     }
 
     /// Reads all CAs.
     pub fn read(&self) -> Result<TlsConnector, String> {
         #[allow(deprecated, reason = "`ring` has no post-quantum key exchange; aws-lc is a large C build")]
         let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let given = self.0.as_ref().map_or(Ok(Vec::new()), |read| read());
-        let trust = given.and_then(|given| Trust::new(given, &provider));
-        let trust = trust.map_err(|why| format!("ssl.truststore: {why}"))?;
+        let trust = match &self.0 {
+            None => Trust::new(Vec::new(), &provider)?,
+            Some(Source { setting, read }) => {
+                let trust = read().and_then(|given| Trust::new(given, &provider));
+                trust.map_err(|why| format!("{setting}: {why}"))?
+            }
+        };
         let trust = trust.with_system(rustls_native_certs::load_native_certs().certs);
 
         let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();

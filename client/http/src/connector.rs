@@ -40,6 +40,14 @@ pub enum RequestError {
     TimedOut,
 }
 
+impl RequestError {
+    /// Whether the server's certificate is from a CA that the client does not trust.
+    pub fn is_unknown_issuer(&self) -> bool {
+        // This is how `rustls` prints it.
+        self.to_string().contains("UnknownIssuer")
+    }
+}
+
 /// Decides where requests may go. Its rules are a node's settings, which this crate does not know.
 #[async_trait]
 pub trait AddressCheck: Send + Sync {

@@ -82,7 +82,7 @@ impl S3 {
         let endpoint = endpoint.map(|(setting, url)| parse_endpoint(setting, &url)).transpose()?;
         let region = if endpoint.is_some() { region } else { region.to_ascii_lowercase() };
 
-        let authorities = variable("AWS_CA_BUNDLE").map(|path| Authorities::of_file(path.into()));
+        let authorities = variable("AWS_CA_BUNDLE").map(|path| Authorities::of_file("AWS_CA_BUNDLE", path.into()));
         let mut builder = credentials::builder(credentials, &variable, words)?
             .with_bucket_name(&bucket)
             .with_region(&region)

@@ -72,12 +72,10 @@ impl Transport {
 }
 
 fn explained(error: &RequestError) -> String {
-    match error.to_string() {
-        text if text.contains("UnknownIssuer") => {
-            "its certificate is from a CA that this host does not trust: name that CA in AWS_CA_BUNDLE".to_owned()
-        }
-        text => text.replace("ssl.truststore", "AWS_CA_BUNDLE"),
+    if error.is_unknown_issuer() {
+        return "its certificate is from a CA that this host does not trust: name that CA in AWS_CA_BUNDLE".to_owned();
     }
+    error.to_string()
 }
 
 fn range_bytes(request: &Request<Bytes>) -> Option<usize> {

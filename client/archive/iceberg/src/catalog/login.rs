@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use highwater_bucket::s3::{FailureKind, Signer};
-use highwater_http::{Authorities, HttpClient};
+use highwater_http::{Authorities, HttpClient, RequestError};
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use http::{HeaderValue, Method, Request, StatusCode, Uri};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -64,7 +64,7 @@ impl Session {
                 Proof::Signature(signer.map_err(Error::Invalid)?)
             }
         };
-        let authorities = variable("AWS_CA_BUNDLE").map(|path| Authorities::of_file(path.into()));
+        let authorities = variable("AWS_CA_BUNDLE").map(|path| Authorities::of_file("AWS_CA_BUNDLE", path.into()));
         Ok(Self { http: HttpClient::direct(authorities.unwrap_or_default()), proof })
     }
 
@@ -129,10 +129,9 @@ impl Session {
 
     async fn exchange(&self, request: Request<Bytes>, secret: Option<String>) -> Result<Answer> {
         let server = request.uri().authority().map_or(String::new(), ToString::to_string);
-        let failed = |error| {
-            let text = format!("the request to the catalog at {server} failed: {error}");
-            let hint = if text.contains("UnknownIssuer") { "; name its CA in AWS_CA_BUNDLE" } else { "" };
-            Error::Unavailable(text.replace("ssl.truststore", "AWS_CA_BUNDLE") + hint)
+        let failed = |error: RequestError| {
+            let hint = if error.is_unknown_issuer() { "; name its CA in AWS_CA_BUNDLE" } else { "" };
+            Error::Unavailable(format!("the request to the catalog at {server} failed: {error}{hint}"))
         };
         let response = self.http.send(request, CATALOG_TIME, METADATA_BYTES).await.map_err(failed)?;
         Ok(Answer { status: response.status, body: response.body.map_err(failed)?, secret })
