@@ -38,7 +38,7 @@ pub(crate) struct Buckets {
     node: Arc<Node>,
     /// Exists once a bucket was set.
     shared: OnceLock<Result<Arc<Shared>, String>>,
-    state: Mutex<State>,
+    state: Mutex<BucketsState>,
     counts: Arc<Counts>,
 }
 
@@ -51,7 +51,7 @@ pub(crate) struct Choice {
 }
 
 #[derive(Default)]
-struct State {
+struct BucketsState {
     /// The image whose settings these are.
     image: Weak<Image>,
     choice: Choice,
@@ -141,7 +141,7 @@ impl Buckets {
     }
 
     /// Returns the state for the newest image.
-    fn state(&self) -> parking_lot::MutexGuard<'_, State> {
+    fn state(&self) -> parking_lot::MutexGuard<'_, BucketsState> {
         let mut state = self.state.lock();
         let image = self.node.image();
         if state.image.as_ptr() == Arc::as_ptr(&image) {

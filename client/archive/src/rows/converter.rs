@@ -37,7 +37,7 @@ pub(crate) struct Converter {
     reading: Reading,
     /// By schema, and in Protobuf by message.
     indexes: HashMap<(Part, SchemaId, Option<String>), Result<SourceIndex, String>>,
-    sources: Vec<Source>,
+    sources: Vec<SourceSchema>,
     /// An estimate for those two.
     pub sources_bytes: usize,
     decoded: Vec<u8>,
@@ -51,7 +51,7 @@ enum Reading {
 }
 
 /// A schema that records were written with.
-struct Source {
+struct SourceSchema {
     part: Part,
     schema: Arc<RecordSchema>,
     columns: Vec<DeclaredColumn>,
@@ -173,7 +173,7 @@ impl Converter {
             epoch_scale: None,
         };
         self.sources_bytes += schema.memory_bytes() + COLUMN_BYTES * self.columns.schema.field_ids().len();
-        self.sources.push(Source {
+        self.sources.push(SourceSchema {
             part,
             schema,
             columns: fields.into_iter().map(column).collect(),

@@ -42,10 +42,10 @@ struct Node {
     definition: i16,
     /// The repetition level of its items, if it is a list or a map.
     repetition: i16,
-    step: Step,
+    conversion: Conversion,
 }
 
-enum Step {
+enum Conversion {
     /// With the type of the column, which may be wider.
     Scalar(Outline, Type),
     /// See [`scalar::convert_epoch`].
@@ -82,8 +82,8 @@ impl Plan {
         for column in wanted {
             let (field, first_leaf) = columns[&column.name];
             let mut node = Node::named(field, Some(&column.outline), first_leaf, (0, 0));
-            if let (Some(scale), Step::Scalar(..)) = (column.epoch_scale, &node.step) {
-                node.step = Step::Epoch(scale);
+            if let (Some(scale), Conversion::Scalar(..)) = (column.epoch_scale, &node.conversion) {
+                node.conversion = Conversion::Epoch(scale);
             }
             column.path.iter().fold(&mut root, |plan, key| plan.inner_plan(key)).columns.push(node);
         }
@@ -92,8 +92,8 @@ impl Plan {
 
     /// Returns the name and type of a column that no value fits.
     pub(super) fn conflict(&self) -> Option<(&str, &str)> {
-        let own = self.columns.iter().find_map(|node| match &node.step {
-            Step::Conflict(kind) => Some((node.name.as_str(), kind.as_str())),
+        let own = self.columns.iter().find_map(|node| match &node.conversion {
+            Conversion::Conflict(kind) => Some((node.name.as_str(), kind.as_str())),
             _ => None,
         });
         own.or_else(|| self.inner.iter().find_map(Self::conflict))
@@ -190,7 +190,8 @@ impl Node {
         let is_alike =
             |outline: &&Outline| holds_json.is_none_or(|is_json| is_json == ends_in_json(outline, &field.kind));
         let mut node = Self::new(field, outline.filter(is_alike), first_leaf, levels);
-        if let (Step::Conflict(kind), Some(true), Type::String) = (&mut node.step, holds_json, &field.kind) {
+        if let (Conversion::Conflict(kind), Some(true), Type::String) = (&mut node.conversion, holds_json, &field.kind)
+        {
             "json".clone_into(kind);
         }
         node
@@ -200,7 +201,7 @@ impl Node {
     fn new(field: &Field, outline: Option<&Outline>, first_leaf: usize, (definition, repetition): (i16, i16)) -> Self {
         let definition = definition + i16::from(!field.is_required);
         let item_levels = (definition + 1, repetition + 1);
-        let step = match (&field.kind, outline.map(|outline| as_stored(outline, &field.kind))) {
+        let conversion = match (&field.kind, outline.map(|outline| as_stored(outline, &field.kind))) {
             (Type::Struct(fields), Some(Outline::Struct(wanted))) => {
                 let wanted: HashMap<_, _> = wanted.iter().map(|(name, outline)| (name, outline)).collect();
                 let mut keys = Keys::default();
@@ -213,25 +214,25 @@ impl Node {
                     }
                     nodes.push(Self::named(field, outline, leaves.start, (definition, repetition)));
                 }
-                Step::Struct(keys, nodes)
+                Conversion::Struct(keys, nodes)
             }
             (Type::List(element), Some(Outline::List(wanted))) => {
-                Step::List(Self::new(element, Some(wanted), first_leaf, item_levels).into())
+                Conversion::List(Self::new(element, Some(wanted), first_leaf, item_levels).into())
             }
             (Type::Map { key, value }, Some(Outline::Map(wanted_key, wanted_value))) => {
                 let key = Self::new(key, Some(wanted_key), first_leaf, item_levels);
                 let value = Self::new(value, Some(wanted_value), key.leaves.end, item_levels);
-                Step::Map([key, value].into())
+                Conversion::Map([key, value].into())
             }
             (kind, Some(outline)) if scalar_type(outline).is_some_and(|wanted| holds(kind, &wanted)) => {
-                Step::Scalar(outline.clone(), kind.clone())
+                Conversion::Scalar(outline.clone(), kind.clone())
             }
-            (kind, _) => Step::Conflict(kind.to_string()),
+            (kind, _) => Conversion::Conflict(kind.to_string()),
         };
 
         let name = field.name.clone();
         let leaves = first_leaf..first_leaf + leaves::count(field);
-        Self { name, leaves, is_required: field.is_required, definition, repetition: repetition + 1, step }
+        Self { name, leaves, is_required: field.is_required, definition, repetition: repetition + 1, conversion }
     }
 
     /// `repetition` is the level of its first cell in each leaf. After an error, the whole column has to be taken back.
@@ -246,24 +247,26 @@ impl Node {
             }
         };
 
-        let is_written = match (&self.step, json.kind()) {
-            (Step::Scalar(Outline::Annotated(_, meaning), _), _) => {
+        let is_written = match (&self.conversion, json.kind()) {
+            (Conversion::Scalar(Outline::Annotated(_, meaning), _), _) => {
                 self.write_scalar(meanings::convert(json, *meaning), repetition, row)
             }
-            (Step::Scalar(outline, _), _) => self.write_scalar(scalar::convert(json, outline), repetition, row),
-            (Step::Epoch(scale), _) => self.write_scalar(scalar::convert_epoch(json, *scale), repetition, row),
-            (Step::Struct(keys, nodes), Kind::Object) => {
+            (Conversion::Scalar(outline, _), _) => self.write_scalar(scalar::convert(json, outline), repetition, row),
+            (Conversion::Epoch(scale), _) => self.write_scalar(scalar::convert_epoch(json, *scale), repetition, row),
+            (Conversion::Struct(keys, nodes), Kind::Object) => {
                 for (node, member) in nodes.iter().zip(keys.find(json, nodes.len(), row)) {
                     node.write_inner(member, repetition, row, &|| format!(".{}", node.name))?;
                 }
                 true
             }
-            (Step::List(_), Kind::Array) | (Step::Map(_), Kind::Object) if json.items().next().is_none() => {
+            (Conversion::List(_), Kind::Array) | (Conversion::Map(_), Kind::Object)
+                if json.items().next().is_none() =>
+            {
                 row.leaves.push_nulls(self.leaves.clone(), repetition, self.definition);
                 true
             }
-            (Step::List(element), Kind::Array) => return self.write_list(element, json, repetition, row),
-            (Step::Map(nodes), Kind::Object) => return self.write_map(nodes, json, repetition, row),
+            (Conversion::List(element), Kind::Array) => return self.write_list(element, json, repetition, row),
+            (Conversion::Map(nodes), Kind::Object) => return self.write_map(nodes, json, repetition, row),
             _ => false,
         };
         if is_written { Ok(()) } else { self.write_misfit(self.rejection(json), repetition, row) }
@@ -302,12 +305,12 @@ impl Node {
         row.is_complete &= is_exact;
 
         let leaf = self.leaves.start;
-        match (scalar, &self.step) {
+        match (scalar, &self.conversion) {
             (Scalar::Integer(number), _) => row.leaves.push_number(leaf, repetition, number),
             (Scalar::Float(number), _) => row.leaves.push_number(leaf, repetition, number.to_bits().cast_signed()),
             (Scalar::Text(text), _) => row.leaves.push_bytes(leaf, repetition, text.as_bytes()),
             (Scalar::Bytes(bytes), _) => row.leaves.push_bytes(leaf, repetition, &bytes),
-            (Scalar::Decimal(digits), Step::Scalar(_, Type::Decimal { precision, .. }))
+            (Scalar::Decimal(digits), Conversion::Scalar(_, Type::Decimal { precision, .. }))
                 if let Some(length) = decimal_bytes(*precision) =>
             {
                 row.leaves.push_bytes(leaf, repetition, &digits.to_be_bytes()[size_of::<i128>() - length..]);
@@ -351,12 +354,14 @@ impl Node {
     #[cold]
     fn rejection(&self, json: Json<'_>) -> Misfit {
         let value = shortened(json.raw());
-        misfit(match &self.step {
-            Step::Scalar(_, kind) => format!("{value} does not fit the type {kind}"),
-            Step::Epoch(_) => format!("{value} is no number for a time in the years 1 to 9999"),
-            Step::Struct(..) | Step::Map(_) => format!("{value} is no object"),
-            Step::List(_) => format!("{value} is no array"),
-            Step::Conflict(kind) => format!("the record's schema gives {value} another type than the table's {kind}"),
+        misfit(match &self.conversion {
+            Conversion::Scalar(_, kind) => format!("{value} does not fit the type {kind}"),
+            Conversion::Epoch(_) => format!("{value} is no number for a time in the years 1 to 9999"),
+            Conversion::Struct(..) | Conversion::Map(_) => format!("{value} is no object"),
+            Conversion::List(_) => format!("{value} is no array"),
+            Conversion::Conflict(kind) => {
+                format!("the record's schema gives {value} another type than the table's {kind}")
+            }
         })
     }
 }

@@ -48,7 +48,7 @@ impl Changes {
     pub(super) fn of_values(sample: &[&[u8]]) -> Option<Self> {
         let mut tokens = vec![Vec::new(); sample.len()];
         let values = sample.iter().zip(&mut tokens).filter_map(|(value, tokens)| Json::parse(value, tokens).ok());
-        let events: Vec<_> = values.filter_map(Event::parse).collect();
+        let events: Vec<_> = values.filter_map(ChangeEvent::parse).collect();
         let newest = events.iter().max_by_key(|event| (event.has_all_columns, event.time_ms))?;
 
         let mut columns = Vec::new();
@@ -103,7 +103,7 @@ impl Changes {
     }
 }
 
-struct Event<'a> {
+struct ChangeEvent<'a> {
     row: Json<'a>,
     /// Connect's schema of the row.
     schema: Option<Json<'a>>,
@@ -112,7 +112,7 @@ struct Event<'a> {
     time_ms: Option<i64>,
 }
 
-impl<'a> Event<'a> {
+impl<'a> ChangeEvent<'a> {
     fn parse(value: Json<'a>) -> Option<Self> {
         let payload = value.member("payload").unwrap_or(value);
         let [Some(_), Some(before), Some(after)] = ENVELOPE.map(|name| payload.member(name)) else { return None };

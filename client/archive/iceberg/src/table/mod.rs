@@ -32,7 +32,7 @@ pub struct Table {
     place: Place,
     catalog: Catalog,
     files: Files,
-    state: State,
+    state: TableState,
     /// The metadata file that this process last named in the version hint.
     hinted: String,
     /// By manifest of the current snapshot, what merges need to know of it.
@@ -52,7 +52,7 @@ pub enum Outcome {
     Overtaken,
 }
 
-struct State {
+struct TableState {
     version: Version,
     schema: Schema,
     progress: Progress,
@@ -209,7 +209,7 @@ impl Table {
         let Some(version) = catalog.load().await? else { return Ok(None) };
         let mut files = catalog.files(&version)?;
         files.stamp = Stamp::of_table(&version.metadata.table_uuid);
-        let state = State::new(place, version)?;
+        let state = TableState::new(place, version)?;
         let place = place.clone();
         let hinted = String::new();
         let contents = HashMap::new();
@@ -223,7 +223,7 @@ impl Table {
                 self.place
             )));
         }
-        self.state = State::new(&self.place, version)?;
+        self.state = TableState::new(&self.place, version)?;
         Ok(())
     }
 
@@ -312,7 +312,7 @@ impl Table {
     }
 }
 
-impl State {
+impl TableState {
     fn new(place: &Place, version: Version) -> Result<Self> {
         let unusable = |why: String| Error::Invalid(format!("cannot use the table {place}: {why}"));
         let metadata = &version.metadata;

@@ -10,11 +10,11 @@ use tokio::net::{TcpListener, TcpStream};
 
 pub(super) struct Server {
     pub url: String,
-    state: Arc<Mutex<State>>,
+    state: Arc<Mutex<ServerState>>,
 }
 
 #[derive(Default)]
-pub(super) struct State {
+pub(super) struct ServerState {
     pub data: Data,
     /// What happens to the next commit.
     pub fault: Option<Fault>,
@@ -36,7 +36,7 @@ pub(super) struct State {
     /// The KMS key of each PUT.
     pub encryptions: Vec<Option<String>>,
     url: String,
-    late: Option<Request>,
+    late: Option<HttpRequest>,
 }
 
 #[derive(Clone, Default)]
@@ -56,19 +56,20 @@ pub(super) enum Fault {
 }
 
 #[derive(Clone)]
-struct Request {
+struct HttpRequest {
     line: String,
     headers: BTreeMap<String, String>,
     body: Vec<u8>,
 }
 
-type Answer = (u16, Vec<u8>);
+type HttpAnswer = (u16, Vec<u8>);
 
 impl Server {
     pub(super) async fn start() -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
-        let state = Arc::new(Mutex::new(State { url: url.clone(), key: "own".to_owned(), ..State::default() }));
+        let state =
+            Arc::new(Mutex::new(ServerState { url: url.clone(), key: "own".to_owned(), ..ServerState::default() }));
         let shared = Arc::clone(&state);
         tokio::spawn(async move {
             while let Ok((socket, _)) = listener.accept().await {
@@ -78,12 +79,12 @@ impl Server {
         Self { url, state }
     }
 
-    pub(super) fn state(&self) -> MutexGuard<'_, State> {
+    pub(super) fn state(&self) -> MutexGuard<'_, ServerState> {
         self.state.lock().unwrap()
     }
 }
 
-async fn serve(mut socket: BufReader<TcpStream>, state: Arc<Mutex<State>>) -> Option<()> {
+async fn serve(mut socket: BufReader<TcpStream>, state: Arc<Mutex<ServerState>>) -> Option<()> {
     loop {
         let mut head = String::new();
         while !head.ends_with("\r\n\r\n") {
@@ -95,14 +96,14 @@ async fn serve(mut socket: BufReader<TcpStream>, state: Arc<Mutex<State>>) -> Op
         socket.read_exact(&mut body).await.ok()?;
 
         let line = head.split_once(" HTTP/")?.0.to_owned();
-        let (status, body) = state.lock().unwrap().handle(Request { line, headers, body });
+        let (status, body) = state.lock().unwrap().handle(HttpRequest { line, headers, body });
         let head = format!("HTTP/1.1 {status} X\r\netag: \"1\"\r\ncontent-length: {}\r\n\r\n", body.len());
         socket.write_all(&[head.as_bytes(), &body].concat()).await.ok()?;
     }
 }
 
-impl State {
-    fn handle(&mut self, request: Request) -> Answer {
+impl ServerState {
+    fn handle(&mut self, request: HttpRequest) -> HttpAnswer {
         let authorization = request.headers.get("authorization").cloned().unwrap_or_default();
         self.requests.push((request.line.clone(), authorization));
         match &mut self.changes_left {
@@ -133,7 +134,7 @@ impl State {
         }
     }
 
-    fn answer(&mut self, request: &Request) -> Answer {
+    fn answer(&mut self, request: &HttpRequest) -> HttpAnswer {
         if !request.line.contains("/v1/") {
             return self.answer_as_bucket(request);
         }
@@ -141,7 +142,7 @@ impl State {
         (status, body.to_string().into())
     }
 
-    fn answer_as_bucket(&mut self, request: &Request) -> Answer {
+    fn answer_as_bucket(&mut self, request: &HttpRequest) -> HttpAnswer {
         let error = |status, code| (status, format!("<Error><Code>{code}</Code></Error>").into());
         if !request.headers["authorization"].contains(&format!("Credential={}/", self.key)) {
             return error(400, "ExpiredToken");
@@ -178,7 +179,7 @@ impl State {
         }
     }
 
-    fn answer_as_catalog(&mut self, request: &Request) -> (u16, Value) {
+    fn answer_as_catalog(&mut self, request: &HttpRequest) -> (u16, Value) {
         if request.line == "POST /v1/oauth/tokens" {
             let form = str::from_utf8(&request.body).unwrap();
             return match form == "grant_type=client_credentials&client_id=me&scope=catalog&client_secret=a%26b" {
