@@ -186,6 +186,13 @@ impl Metadata {
     }
 }
 
+impl Snapshot {
+    /// Is false only if the summary says that the table is empty.
+    pub(crate) fn may_have_rows(&self) -> bool {
+        self.summary.get("total-records").is_none_or(|rows| rows != "0")
+    }
+}
+
 impl DaySpec {
     /// Returns the spec of a new table.
     pub(crate) fn first(schema: &Schema) -> Option<Self> {

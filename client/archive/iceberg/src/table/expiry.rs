@@ -3,9 +3,8 @@
 use std::collections::{HashMap, HashSet};
 use std::time::SystemTime;
 
-use super::progress::OFFSETS;
+use super::progress::{OFFSETS, is_ours};
 use super::{Change, Outcome, Plan, Table};
-use crate::format::manifest::Manifest;
 use crate::format::metadata::{Metadata, Snapshot};
 use crate::format::update::Update;
 use crate::limits::{EXPIRY_BATCH, READER_TIME, SNAPSHOT_TIME, SNAPSHOTS_BYTES};
@@ -46,8 +45,11 @@ impl Table {
 
     pub(super) fn plan_expiry(&self, ids: &[i64], now_ms: i64) -> Plan {
         let due = due_snapshots(self.metadata(), now_ms);
-        let ids: Vec<_> = due.iter().map(|snapshot| snapshot.snapshot_id).filter(|id| ids.contains(id)).collect();
-        if ids.is_empty() { Plan::Done(Outcome::Committed) } else { Plan::Commit(vec![Update::RemoveSnapshots(ids)]) }
+        let still_due: Vec<_> = due.iter().map(|snapshot| snapshot.snapshot_id).filter(|id| ids.contains(id)).collect();
+        if still_due.is_empty() {
+            return Plan::Done(Outcome::Committed);
+        }
+        Plan::Commit(vec![Update::RemoveSnapshots(still_due)])
     }
 
     async fn carry_out(&mut self, expiry: &Expiry, now_ms: i64) -> Result<Expired> {
@@ -56,7 +58,7 @@ impl Table {
         self.refresh().await?;
         let _: Outcome = self.commit(&Change::Expire { ids: &ids, now_ms }).await?;
 
-        // Only the table as it is now says what has expired.
+        // Rule 4: only the table as it is now says what has expired.
         let kept = ids_of(&self.metadata().snapshots);
         let gone: Vec<_> = expiry.snapshots.iter().filter(|snapshot| !kept.contains(&snapshot.snapshot_id)).collect();
         let newest_gone = gone.iter().map(|snapshot| snapshot.sequence_number).max();
@@ -64,25 +66,29 @@ impl Table {
         // A snapshot of ours names only its parent's files and new ones. A long run of them needs no reading.
         let adds_nothing = |snapshot: &Snapshot| {
             expiry.is_linear
-                && snapshot.summary.contains_key(OFFSETS)
+                && is_ours(snapshot)
                 && snapshot.parent_snapshot_id.is_some_and(|parent| kept.contains(&parent))
                 && Some(snapshot.sequence_number) > newest_gone
         };
         let keepers: Vec<_> = self.metadata().snapshots.iter().filter(|snapshot| !adds_nothing(snapshot)).collect();
         let garbage = self.files_only_in(&gone, &keepers).await?;
-        Ok(Expired { snapshots: gone.len(), files: self.files.delete(&garbage).await? })
+        let files = self.files.delete(&garbage).await?;
+        Ok(Expired { snapshots: gone.len(), files })
     }
 
     /// Returns files before the files that name them, so that a deletion that fails can be repeated.
     async fn files_only_in(&self, gone: &[&Snapshot], keepers: &[&Snapshot]) -> Result<Vec<String>> {
         let mut gone_manifests = HashMap::new();
         let mut kept_manifests = HashMap::new();
-        let by_name = |manifest: Manifest| (self.name(&manifest.manifest_path), manifest);
         for snapshot in gone {
-            gone_manifests.extend(unless_missing(self.read_list(snapshot).await)?.into_iter().map(by_name));
+            for manifest in unless_missing(self.read_list(snapshot).await)? {
+                gone_manifests.insert(self.name(&manifest.manifest_path), manifest);
+            }
         }
         for snapshot in keepers {
-            kept_manifests.extend(self.read_list(snapshot).await?.into_iter().map(by_name));
+            for manifest in self.read_list(snapshot).await? {
+                kept_manifests.insert(self.name(&manifest.manifest_path), manifest);
+            }
         }
         gone_manifests.retain(|name, _| !kept_manifests.contains_key(name));
 
@@ -101,10 +107,14 @@ impl Table {
             }
         }
 
-        let manifests = gone_manifests.into_values().map(|manifest| manifest.manifest_path);
-        let is_kept = |list: &String| keepers.iter().any(|snapshot| snapshot.manifest_list == *list);
-        let lists = gone.iter().map(|snapshot| snapshot.manifest_list.clone()).filter(|list| !is_kept(list));
-        Ok(files.into_values().chain(manifests).chain(lists).collect())
+        let mut garbage: Vec<_> = files.into_values().collect();
+        garbage.extend(gone_manifests.into_values().map(|manifest| manifest.manifest_path));
+        for snapshot in gone {
+            if keepers.iter().all(|keeper| keeper.manifest_list != snapshot.manifest_list) {
+                garbage.push(snapshot.manifest_list.clone());
+            }
+        }
+        Ok(garbage)
     }
 
     /// Returns the same for each spelling of a file's location, such as `s3://` and `s3a://`.
@@ -116,12 +126,15 @@ impl Table {
 impl Expiry {
     fn due(metadata: &Metadata, now_ms: i64) -> Option<Self> {
         let due = due_snapshots(metadata, now_ms);
+        let oldest = due.first()?;
+
         // A few wait for more, but not for longer than a hundredth of their time.
         let age_ms = max_age_ms(metadata).unwrap_or(SNAPSHOT_TIME.as_millis() as i64);
-        let is_overdue = now_ms.saturating_sub(due.first()?.timestamp_ms) > age_ms.saturating_add(age_ms / 100);
+        let is_overdue = now_ms.saturating_sub(oldest.timestamp_ms) > age_ms.saturating_add(age_ms / 100);
         if due.len() < *EXPIRY_BATCH.start() && !is_overdue {
             return None;
         }
+
         let snapshots: Vec<_> = due.into_iter().take(*EXPIRY_BATCH.end()).cloned().collect();
         let main = ids_of(metadata.ancestry(metadata.current_snapshot_id));
         Some(Self { is_linear: ids_of(&snapshots).is_subset(&main), snapshots })
@@ -159,7 +172,7 @@ fn protected_snapshots(metadata: &Metadata, now_ms: i64, reader_ms: i64) -> Hash
     let is_within = |time_ms: i64, age_ms: i64| now_ms.saturating_sub(time_ms) <= age_ms;
     // The way from the current snapshot to its offsets.
     let main = metadata.ancestry(metadata.current_snapshot_id);
-    let with_offsets = main.iter().position(|snapshot| snapshot.summary.contains_key(OFFSETS));
+    let with_offsets = main.iter().position(|snapshot| is_ours(snapshot));
     let mut protected = ids_of(main.into_iter().take(with_offsets.unwrap_or(0) + 1));
 
     // What was the current snapshot a moment ago.
@@ -169,14 +182,19 @@ fn protected_snapshots(metadata: &Metadata, now_ms: i64, reader_ms: i64) -> Hash
     for reference in metadata.refs.values() {
         let id = reference["snapshot-id"].as_i64();
         protected.extend(id);
-        if reference["type"] == "branch" {
-            let count = reference["min-snapshots-to-keep"].as_i64();
-            let count = count.or(metadata.number_property("history.expire.min-snapshots-to-keep")).unwrap_or(1);
-            let age_ms = reference["max-snapshot-age-ms"].as_i64();
-            let kept = metadata.ancestry(id).into_iter().zip(0..).take_while(|(snapshot, index)| {
-                *index < count || age_ms.is_some_and(|age_ms| is_within(snapshot.timestamp_ms, age_ms))
-            });
-            protected.extend(kept.map(|(snapshot, _)| snapshot.snapshot_id));
+        if reference["type"] != "branch" {
+            continue;
+        }
+
+        let own_count = reference["min-snapshots-to-keep"].as_i64();
+        let count = own_count.or(metadata.number_property("history.expire.min-snapshots-to-keep")).unwrap_or(1);
+        let age_ms = reference["max-snapshot-age-ms"].as_i64();
+        for (snapshot, index) in metadata.ancestry(id).into_iter().zip(0..) {
+            let is_young = age_ms.is_some_and(|age_ms| is_within(snapshot.timestamp_ms, age_ms));
+            if index >= count && !is_young {
+                break;
+            }
+            protected.insert(snapshot.snapshot_id);
         }
     }
     protected

@@ -12,7 +12,6 @@ use crate::{DataFile, Error, Files, Result};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Merge {
     pub day: Option<i32>,
-
     /// The oldest first, and without their `columns`.
     pub files: Vec<DataFile>,
 }
@@ -29,7 +28,6 @@ pub(super) struct Contents {
 
 struct SmallFile {
     file: DataFile,
-
     sequence_number: Option<i64>,
 }
 
@@ -41,6 +39,7 @@ impl Table {
         for small in self.contents.values().flat_map(|contents| &contents.small) {
             days.entry(small.file.day).or_default().push(small);
         }
+        // Rule 5: a merge of a day with delete files would bring its deleted rows back.
         days.retain(|day, files| files.len() >= SMALL_FILES && !self.has_deletes(*day));
 
         let mut merges = Vec::new();
@@ -65,13 +64,18 @@ impl Table {
         let live: HashSet<_> = small.map(|small| &small.file.location).collect();
         let files: Vec<_> = old.iter().flat_map(|merge| merge.files.clone()).collect();
         let has_old = files.iter().all(|file| live.contains(&file.location));
-        match self.offsets() {
-            Some(offsets) if has_old && !old.iter().any(|merge| self.has_deletes(merge.day)) => {
-                self.plan_snapshot(manifests, new, Some(&files), offsets).await
-            }
-            _ if self.has_file(&manifests, &new[0].location).await? => Ok(Plan::Done(Outcome::Committed)),
-            _ => Ok(Plan::Done(Outcome::Overtaken)),
+
+        // Rule 5 again, because delete files may have come since the merge was chosen.
+        if let Some(offsets) = self.offsets()
+            && has_old
+            && !old.iter().any(|merge| self.has_deletes(merge.day))
+        {
+            return self.plan_snapshot(manifests, new, Some(&files), offsets).await;
         }
+
+        // Rule 2: an earlier try of this commit may have replaced the old files.
+        let has_new = self.has_file(&manifests, &new[0].location).await?;
+        Ok(Plan::Done(if has_new { Outcome::Committed } else { Outcome::Overtaken }))
     }
 
     /// Whether a manifest has any of these small files.
@@ -136,20 +140,25 @@ impl Table {
 
 fn rows_by_day<'a>(files: impl Iterator<Item = &'a DataFile>) -> BTreeMap<Option<i32>, u64> {
     let mut rows = BTreeMap::new();
-    files.for_each(|file| *rows.entry(file.day).or_default() += file.records);
+    for file in files {
+        *rows.entry(file.day).or_default() += file.records;
+    }
     rows
 }
 
 /// Groups files of one day, of which the largest comes first.
 fn merges_of(files: &[&SmallFile]) -> Vec<Merge> {
     // A file waits until the smaller ones together have its size. So each rewrite of a row doubles its file.
-    let mut files = files.to_vec();
-    let mut rest: u64 = files.iter().map(|small| small.file.bytes).sum();
-    let waiting = files.iter().take_while(|small| {
-        rest -= small.file.bytes;
-        small.file.bytes > rest
-    });
-    files.drain(..waiting.count());
+    let mut smaller_bytes: u64 = files.iter().map(|small| small.file.bytes).sum();
+    let mut waiting = 0;
+    for small in files {
+        smaller_bytes -= small.file.bytes;
+        if small.file.bytes <= smaller_bytes {
+            break;
+        }
+        waiting += 1;
+    }
+    let mut files = files[waiting..].to_vec();
     files.sort_by_key(|small| (small.sequence_number, &small.file.location));
 
     let mut merges = Vec::<Merge>::new();

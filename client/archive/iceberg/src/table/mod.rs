@@ -11,6 +11,7 @@ mod survey;
 mod widening;
 
 use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
 
 use uuid::Uuid;
 
@@ -210,10 +211,16 @@ impl Table {
         let mut files = catalog.files(&version)?;
         files.stamp = Stamp::of_table(&version.metadata.table_uuid);
         let state = TableState::new(place, version)?;
-        let place = place.clone();
-        let hinted = String::new();
-        let contents = HashMap::new();
-        Ok(Some(Self { place, catalog, files, state, hinted, contents, expiry: None, searched_ms: None }))
+        Ok(Some(Self {
+            place: place.clone(),
+            catalog,
+            files,
+            state,
+            hinted: String::new(),
+            contents: HashMap::new(),
+            expiry: None,
+            searched_ms: None,
+        }))
     }
 
     fn adopt(&mut self, version: Version) -> Result<()> {
@@ -232,18 +239,21 @@ impl Table {
         loop {
             let base = self.metadata_location().to_owned();
             let error = match self.try_commit(change).await {
-                Ok(Some(outcome)) => return self.write_hint().await.map(|()| outcome),
+                Ok(Some(outcome)) => {
+                    self.write_hint().await?;
+                    return Ok(outcome);
+                }
                 Ok(None) => Error::Unavailable(format!("other writers keep changing the table {}", self.place)),
                 Err(error) => error,
             };
             if tries == COMMIT_TRIES {
                 return Err(error);
             }
-            // A random share of the pause keeps two writers from meeting again.
-            tokio::time::sleep(COMMIT_PAUSE * (1 << (tries - 1)) * u32::from(Uuid::new_v4().as_bytes()[0]) / 255).await;
+            tokio::time::sleep(commit_pause(tries)).await;
             tries += 1;
 
-            // Any error may come from an old version: its files may be gone, or its sequence number taken.
+            // Rule 2: the commit may have succeeded, which the next plan sees in the loaded table. And any error may come
+            // from an old version: its files may be gone, or its sequence number taken.
             self.refresh().await?;
             if self.metadata_location() == base {
                 return Err(error);
@@ -321,4 +331,11 @@ impl TableState {
         let progress = Progress::of(metadata).map_err(unusable)?;
         Ok(Self { version, schema, progress })
     }
+}
+
+/// Returns a random share of a pause that doubles, which keeps two writers from meeting again.
+fn commit_pause(tries: u32) -> Duration {
+    let longest = COMMIT_PAUSE * (1 << (tries - 1));
+    let share = u32::from(Uuid::new_v4().as_bytes()[0]);
+    longest * share / 255
 }

@@ -28,13 +28,15 @@ impl Table {
             return Ok(0);
         }
 
-        // None of these can enter the table from now on, so its present snapshots decide.
+        // Rule 4: these files are too old for any commit, so the table as it is after the listing decides.
         self.refresh().await?;
         self.check_no_catalog().await?;
         if self.keeps_garbage() {
             return Ok(0);
         }
-        let deleted = self.files.delete(&self.unnamed(&old).await?).await?;
+
+        let orphans = self.unnamed(&old).await?;
+        let deleted = self.files.delete(&orphans).await?;
         let _: Outcome = self.set_property(SEARCHED, &now_ms.to_string()).await?;
         Ok(deleted)
     }

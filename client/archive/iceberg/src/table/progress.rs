@@ -17,17 +17,12 @@ impl Progress {
     pub(super) fn of(metadata: &Metadata) -> Result<Self, String> {
         let ancestry = metadata.ancestry(metadata.current_snapshot_id);
         let property = metadata.properties.get(OFFSETS);
-        // A copy of one of our snapshots has its rows, but not its offsets.
-        let copies = ancestry.iter().take_while(|snapshot| !snapshot.summary.contains_key(OFFSETS));
-        let mut sources = copies.filter_map(|copy| copy.summary.get("source-snapshot-id")?.parse().ok());
-        let is_ours = |id: &i64| {
-            metadata.ancestry(Some(*id)).first().is_some_and(|snapshot| snapshot.summary.contains_key(OFFSETS))
-        };
-        if let Some(id) = sources.find(is_ours) {
+        if let Some(id) = cherry_picked(metadata, &ancestry) {
             return Err(format!(
                 "the archiver's snapshot {id} was cherry-picked, so no offsets describe its rows: roll it back to before that"
             ));
         }
+
         // A rollback does not change properties, so a summary knows better.
         if let Some(summary) = ancestry.iter().find_map(|snapshot| snapshot.summary.get(OFFSETS)) {
             let was_rolled_back = property.is_some_and(|property| property != summary);
@@ -35,10 +30,7 @@ impl Progress {
         }
 
         let (Some(property), Some(oldest)) = (property, ancestry.last()) else {
-            if ancestry
-                .first()
-                .is_some_and(|current| current.summary.get("total-records").is_none_or(|rows| rows != "0"))
-            {
+            if ancestry.first().is_some_and(|current| current.may_have_rows()) {
                 return Err(format!("it has rows but no {OFFSETS}, so it is no archive: choose a new table"));
             }
             return Ok(Self { offsets: None, was_rolled_back: property.is_some() });
@@ -51,6 +43,22 @@ impl Progress {
         }
         Ok(Self { offsets: Some(parse(property)?), was_rolled_back: false })
     }
+}
+
+/// Returns the id of a snapshot of ours that was copied after our last commit. The copy has its rows, but not its offsets.
+fn cherry_picked(metadata: &Metadata, ancestry: &[&Snapshot]) -> Option<i64> {
+    for foreign in ancestry.iter().take_while(|snapshot| !is_ours(snapshot)) {
+        let source_id = foreign.summary.get("source-snapshot-id").and_then(|id| id.parse().ok());
+        if source_id.is_some() && metadata.ancestry(source_id).first().is_some_and(|source| is_ours(source)) {
+            return source_id;
+        }
+    }
+    None
+}
+
+/// Whether an archiver has written a snapshot.
+pub(super) fn is_ours(snapshot: &Snapshot) -> bool {
+    snapshot.summary.contains_key(OFFSETS)
 }
 
 /// Puts the offsets into a new snapshot, and returns the properties that go into the same commit.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Table;
-use super::progress::OFFSETS;
+use super::progress::is_ours;
 use crate::Result;
 
 const NEWEST_FILES: usize = 24;
@@ -42,19 +42,18 @@ impl Table {
     /// Returns the newest snapshot by which another program has changed rows.
     pub fn foreign_change(&self) -> Option<i64> {
         self.metadata().ancestry(self.snapshot_id()).into_iter().find_map(|snapshot| {
-            if snapshot.summary.contains_key(OFFSETS) {
+            if is_ours(snapshot) {
                 return snapshot.summary.get(FOREIGN_CHANGE)?.parse().ok();
             }
-            snapshot.summary.get("operation").is_none_or(|name| name != "replace").then_some(snapshot.snapshot_id)
+            let changes_rows = snapshot.summary.get("operation").is_none_or(|name| name != "replace");
+            changes_rows.then_some(snapshot.snapshot_id)
         })
     }
 
     /// Returns the id of the schema that the first rows had. Once their snapshot has expired, that is the table's first.
     pub fn first_schema_id(&self) -> Option<i32> {
         let ancestry = self.metadata().ancestry(self.snapshot_id());
-        let with_rows = ancestry
-            .into_iter()
-            .rfind(|snapshot| snapshot.summary.get("total-records").is_none_or(|rows| rows != "0"))?;
+        let with_rows = ancestry.into_iter().rfind(|snapshot| snapshot.may_have_rows())?;
         let is_first = with_rows.summary.get("total-records") == with_rows.summary.get("added-records");
         if is_first { with_rows.schema_id } else { Some(0) }
     }
