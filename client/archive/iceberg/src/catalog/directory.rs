@@ -9,7 +9,7 @@ use highwater_bucket::folder::files::create_root;
 use uuid::Uuid;
 
 use super::Version;
-use crate::files::cause_in_folder;
+use crate::files::folder_error;
 use crate::format::metadata::{DaySpec, Metadata, Properties};
 use crate::format::update::{self, Update};
 use crate::limits::{COMMIT_TRIES, METADATA_VERSIONS};
@@ -21,6 +21,13 @@ pub(crate) struct Directory {
     pub files: Files,
 }
 
+/// A metadata file in a listing. The oldest sorts first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct VersionFile {
+    number: u64,
+    location: String,
+}
+
 impl Directory {
     pub(super) fn at(location: &str, options: &S3Options) -> Result<Self> {
         Ok(Self { files: Files::open(location, options, None, &Properties::new())? })
@@ -29,7 +36,7 @@ impl Directory {
     pub(super) fn in_folder(path: &Path) -> Result<Option<Self>> {
         let path = match path.canonicalize() {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-            found => found.map_err(|error| unusable(path, error))?,
+            canonical => canonical.map_err(|error| unusable(path, error))?,
         };
         let not_text = || Error::Invalid(format!("the path {} is not UTF-8: choose another one", path.display()));
         Self::at(path.to_str().ok_or_else(not_text)?, &S3Options::default()).map(Some)
@@ -58,16 +65,11 @@ impl Directory {
     /// Two writers with different ideas of the current version would each delete files that the other needs.
     pub(crate) async fn check_no_catalog(&self) -> Result<()> {
         let names = self.files.list_metadata("").await?;
-        match names
-            .iter()
-            .find(|name| name.contains(".metadata.json") && name.starts_with(|first: char| first.is_ascii_digit()))
-        {
-            None => Ok(()),
-            Some(name) => Err(Error::Invalid(format!(
-                "{} belongs to a table of a catalog: name that catalog, or choose another location",
-                self.files.in_metadata(name)
-            ))),
-        }
+        let Some(name) = names.iter().find(|name| is_named_by_catalog(name)) else { return Ok(()) };
+        Err(Error::Invalid(format!(
+            "{} belongs to a table of a catalog: name that catalog, or choose another location",
+            self.files.in_metadata(name)
+        )))
     }
 
     /// Finds the newest version by listing, because the hint may be behind.
@@ -101,6 +103,7 @@ impl Directory {
                 self.files.location()
             )));
         }
+
         self.check_store().await?;
         let metadata = Metadata::new(self.files.location(), schema, spec, properties, epoch_ms(SystemTime::now()));
         self.files.create(&self.location_of(1, &metadata), metadata.to_bytes().into()).await.map(drop)
@@ -112,6 +115,8 @@ impl Directory {
             return Ok(None);
         }
         self.check_no_catalog().await?;
+
+        // Rule 1: of all writers that have loaded `base`, only one creates the next version.
         let number = base.number() + 1;
         let metadata = next_metadata(base, updates);
         let location = self.location_of(number, &metadata);
@@ -122,12 +127,14 @@ impl Directory {
 
         // This process may have paused before it created the file, for so long that the name was free again.
         let versions = self.versions().await?;
-        if versions.last().is_none_or(|(_, newest)| *newest != location) {
+        if versions.last().is_none_or(|newest| newest.location != location) {
             return Ok(None);
         }
+
         if metadata.has_property("write.metadata.delete-after-commit.enabled", "true") {
-            let old = &versions[..versions.len().saturating_sub(kept_versions(&metadata) + 1)];
-            self.files.delete(&Vec::from_iter(old.iter().map(|(_, location)| location.clone()))).await?;
+            let surplus = versions.len().saturating_sub(kept_versions(&metadata) + 1);
+            let old: Vec<_> = versions.into_iter().take(surplus).map(|version| version.location).collect();
+            self.files.delete(&old).await?;
         }
         Ok(Some(Version { metadata, location, bytes, config: Properties::new(), is_restricted: false }))
     }
@@ -140,7 +147,7 @@ impl Directory {
     async fn read_newest(&self) -> Result<Option<(String, Bytes)>> {
         let mut tries = 1;
         loop {
-            let Some((_, location)) = self.versions().await?.pop() else { return Ok(None) };
+            let Some(VersionFile { location, .. }) = self.versions().await?.pop() else { return Ok(None) };
             match self.files.read(&location).await {
                 Err(Error::Missing(_)) if tries < COMMIT_TRIES => tries += 1,
                 bytes => return Ok(Some((location, bytes?))),
@@ -148,11 +155,14 @@ impl Directory {
         }
     }
 
-    /// Returns the number and the location of each version, the oldest first.
-    async fn versions(&self) -> Result<Vec<(u64, String)>> {
-        let names = self.files.list_metadata("v").await?;
-        let mut versions =
-            Vec::from_iter(names.iter().filter_map(|name| Some((number_of(name)?, self.files.in_metadata(name)))));
+    /// Returns all versions, the oldest first.
+    async fn versions(&self) -> Result<Vec<VersionFile>> {
+        let mut versions = Vec::new();
+        for name in self.files.list_metadata("v").await? {
+            if let Some(number) = number_of(&name) {
+                versions.push(VersionFile { number, location: self.files.in_metadata(&name) });
+            }
+        }
         versions.sort();
         Ok(versions)
     }
@@ -185,6 +195,11 @@ fn kept_versions(metadata: &Metadata) -> usize {
         .map_or(METADATA_VERSIONS, |count| count.max(1) as usize)
 }
 
+/// A catalog's metadata files begin with their number, and ours with `v`.
+fn is_named_by_catalog(name: &str) -> bool {
+    name.contains(".metadata.json") && name.starts_with(|first: char| first.is_ascii_digit())
+}
+
 fn number_of(name: &str) -> Option<u64> {
     let (number, ending) = name.strip_prefix('v')?.split_once('.')?;
     let number = number.parse::<u32>().ok()?;
@@ -192,6 +207,5 @@ fn number_of(name: &str) -> Option<u64> {
 }
 
 fn unusable(path: &Path, error: io::Error) -> Error {
-    let (kind, why) = cause_in_folder(error);
-    kind(format!("cannot use the folder {}: {why}", path.display()))
+    folder_error(&error, format!("cannot use the folder {}: {error}", path.display()))
 }

@@ -24,8 +24,22 @@ pub(super) struct Session {
 enum Proof {
     None,
     Token(Secret),
-    OAuth { url: String, form: String, secret: Secret, token: Mutex<Option<(String, Instant)>> },
+    OAuth(OAuth),
     Signature(Signer),
+}
+
+struct OAuth {
+    url: String,
+    /// The request for a token, without the secret.
+    form: String,
+    secret: Secret,
+    token: Mutex<Option<IssuedToken>>,
+}
+
+struct IssuedToken {
+    text: String,
+    /// When half of its time is over.
+    renew_at: Instant,
 }
 
 /// The keys for S3 that a request wants to use.
@@ -56,7 +70,7 @@ impl Session {
                     encode(scope.as_deref().unwrap_or("catalog"))
                 );
                 let url = url.map_or_else(|| format!("{base}/oauth/tokens"), str::to_owned);
-                Proof::OAuth { url, form, secret: secret.clone(), token: Mutex::new(None) }
+                Proof::OAuth(OAuth { url, form, secret: secret.clone(), token: Mutex::new(None) })
             }
             Login::SigV4 { service, region } => {
                 let region = region.clone().or(place.options.region.clone());
@@ -81,8 +95,10 @@ impl Session {
     async fn send_with_login(&self, url: &str, body: Option<&Value>, keys: Keys) -> Result<Answer> {
         let answer = self.send_once(url, body, keys).await?;
         // A token may end before its time. Iceberg's own status for that is 419.
-        if let (Proof::OAuth { token, .. }, 401 | 419) = (&self.proof, answer.status.as_u16()) {
-            *token.lock().await = None;
+        if let Proof::OAuth(oauth) = &self.proof
+            && matches!(answer.status.as_u16(), 401 | 419)
+        {
+            *oauth.token.lock().await = None;
             return self.send_once(url, body, keys).await;
         }
         Ok(answer)
@@ -112,19 +128,28 @@ impl Session {
     }
 
     async fn token(&self) -> Result<Option<String>> {
-        let (url, form, secret, token) = match &self.proof {
-            Proof::None | Proof::Signature(_) => return Ok(None),
-            Proof::Token(token) => return Ok(Some(token.read()?.trim().to_owned())),
-            Proof::OAuth { url, form, secret, token } => (url, form, secret, token),
-        };
-        let mut token = token.lock().await;
-        if token.as_ref().is_none_or(|(_, renew_at)| *renew_at <= Instant::now()) {
-            let secret = secret.read()?;
-            let form = format!("{form}&client_secret={}", encode(&secret));
-            let request = request(url, Some(("application/x-www-form-urlencoded", form)))?;
-            *token = Some(self.exchange(request, Some(secret)).await?.issued_token(url)?);
+        match &self.proof {
+            Proof::None | Proof::Signature(_) => Ok(None),
+            Proof::Token(token) => Ok(Some(token.read()?.trim().to_owned())),
+            Proof::OAuth(oauth) => self.oauth_token(oauth).await.map(Some),
         }
-        Ok(token.as_ref().map(|(token, _)| token.clone()))
+    }
+
+    async fn oauth_token(&self, oauth: &OAuth) -> Result<String> {
+        // The lock is held during the request, so that others wait for its token.
+        let mut current = oauth.token.lock().await;
+        if let Some(token) = &*current
+            && token.renew_at > Instant::now()
+        {
+            return Ok(token.text.clone());
+        }
+
+        let secret = oauth.secret.read()?;
+        let form = format!("{}&client_secret={}", oauth.form, encode(&secret));
+        let request = request(&oauth.url, Some(("application/x-www-form-urlencoded", form)))?;
+        let answer = self.exchange(request, Some(secret)).await?;
+        let token = answer.issued_token(&oauth.url)?;
+        Ok(current.insert(token).text.clone())
     }
 
     async fn exchange(&self, request: Request<Bytes>, secret: Option<String>) -> Result<Answer> {
@@ -158,8 +183,7 @@ impl Answer {
         Err(kind(format!("cannot {action}: the catalog answered {}{}{advice}", self.status, self.message())))
     }
 
-    /// Returns a token, and when half of its time is over.
-    fn issued_token(self, url: &str) -> Result<(String, Instant)> {
+    fn issued_token(self, url: &str) -> Result<IssuedToken> {
         let action = format!("get a token from {url}");
         // OAuth2 rejects a wrong secret with 400.
         if self.status == StatusCode::BAD_REQUEST {
@@ -170,11 +194,13 @@ impl Answer {
                 self.message()
             )));
         }
+
         let json: Value = serde_json::from_slice(&self.success(&action)?).unwrap_or_default();
         let token = json["access_token"].as_str();
         let token = token.ok_or_else(|| Error::Invalid(format!("cannot {action}: its answer has none")))?;
         let seconds = json["expires_in"].as_u64().map(|seconds| seconds.min(u32::MAX.into()));
-        Ok((token.to_owned(), Instant::now() + seconds.map_or(CREDENTIALS_TIME, Duration::from_secs) / 2))
+        let lifetime = seconds.map_or(CREDENTIALS_TIME, Duration::from_secs);
+        Ok(IssuedToken { text: token.to_owned(), renew_at: Instant::now() + lifetime / 2 })
     }
 
     /// Returns the server's own words, after a colon.
@@ -186,7 +212,8 @@ impl Answer {
             Some(secret) => text.replace(secret, "(hidden)").replace(&encode(secret), "(hidden)"),
             None => text.to_owned(),
         };
-        ": ".chars().chain(text.chars().filter(|character| !character.is_control()).take(QUOTED_CHARS)).collect()
+        let quoted: String = text.chars().filter(|character| !character.is_control()).take(QUOTED_CHARS).collect();
+        format!(": {quoted}")
     }
 }
 

@@ -56,10 +56,12 @@ impl Rest {
         let session = Session::new(place, &base)?;
 
         let query = place.warehouse.as_ref().map_or(String::new(), |name| format!("?warehouse={}", encode(name)));
-        let action = format!("read {base}/config{query}");
-        let body = session.send(&format!("{base}/config{query}"), None).await?.success(&action)?;
+        let config_url = format!("{base}/config{query}");
+        let action = format!("read {config_url}");
+        let body = session.send(&config_url, None).await?.success(&action)?;
         let json: Value = serde_json::from_slice(&body)
             .map_err(|_| Error::Invalid(format!("cannot {action}: it is no JSON; check the catalog's URL")))?;
+
         let mut config = texts(&json["defaults"]);
         config.extend(texts(&json["overrides"]));
         // The login goes to no other server than the user has named.
@@ -71,18 +73,21 @@ impl Rest {
 
         let in_path =
             |name| config.get(name).map(|text| utf8_percent_encode(text.trim_matches('/'), NOT_IN_PATH).to_string());
-        let prefix = in_path("prefix").filter(|prefix| !prefix.is_empty());
+        let namespaces = match in_path("prefix") {
+            Some(prefix) if !prefix.is_empty() => format!("{base}/{prefix}/namespaces"),
+            _ => format!("{base}/namespaces"),
+        };
+        let is_glue = matches!(&place.login, Login::SigV4 { service, .. } if service == "glue");
         Ok(Self {
             session,
             options: place.options.clone(),
-            namespaces: format!("{base}/{}namespaces", prefix.map_or(String::new(), |prefix| prefix + "/")),
+            namespaces,
             separator: in_path("namespace-separator").unwrap_or("%1F".to_owned()),
             namespace,
             name,
             label: place.table.clone(),
             config,
-            needs_location: matches!(&place.login, Login::SigV4 { service, .. } if service == "glue")
-                && !query.contains("s3tablescatalog"),
+            needs_location: is_glue && !query.contains("s3tablescatalog"),
         })
     }
 
@@ -91,7 +96,8 @@ impl Rest {
         if answer.status == StatusCode::NOT_FOUND && answer.is_json() {
             return Ok(None);
         }
-        self.version(&answer.success(&format!("load the table {}", self.label))?).map(Some)
+        let body = answer.success(&format!("load the table {}", self.label))?;
+        self.version(&body).map(Some)
     }
 
     /// Returns the settings of the table's files, with new keys if the catalog hands out any.
@@ -106,6 +112,7 @@ impl Rest {
         for depth in 1..=self.namespace.len() {
             self.create_namespace(&self.namespace[..depth]).await?;
         }
+
         let mut body = json!({
             "name": self.name,
             "schema": schema.to_json(),
@@ -117,6 +124,7 @@ impl Rest {
         if let Some(location) = location {
             body["location"] = location.into();
         }
+
         let url = format!("{}/tables", self.namespace_url(&self.namespace));
         self.check_staged(&url, body.clone()).await?;
         self.post(&url, &body, &format!("create the table {}", self.label)).await.map(drop)
@@ -147,8 +155,8 @@ impl Rest {
         let answer = self.session.send(&self.namespace_url(&self.namespace), None).await?;
         let mut json = Value::Null;
         if answer.status != StatusCode::NOT_FOUND {
-            json = serde_json::from_slice(&answer.success(&format!("read the location of the database {database}"))?)
-                .unwrap_or_default();
+            let body = answer.success(&format!("read the location of the database {database}"))?;
+            json = serde_json::from_slice(&body).unwrap_or_default();
         }
 
         match ["location", "locationUri"].iter().find_map(|name| json["properties"][name].as_str()) {
@@ -174,7 +182,10 @@ impl Rest {
     /// Returns `None` for a conflict.
     async fn post(&self, url: &str, body: &Value, action: &str) -> Result<Option<Bytes>> {
         let answer = self.session.send(url, Some(body)).await?;
-        (answer.status != StatusCode::CONFLICT).then(|| answer.success(action)).transpose()
+        if answer.status == StatusCode::CONFLICT {
+            return Ok(None);
+        }
+        answer.success(action).map(Some)
     }
 
     fn version(&self, body: &[u8]) -> Result<Version> {
@@ -182,16 +193,12 @@ impl Rest {
         let loaded: LoadedTable<'_> = serde_json::from_slice(body).map_err(|error| unusable(error.to_string()))?;
         let metadata = Metadata::parse(loaded.metadata.get().as_bytes()).map_err(unusable)?;
 
-        // The credentials with the longest prefix of the table's location count.
-        let folder = format!("{}/", metadata.location.trim_end_matches('/'));
-        let credentials = loaded.storage_credentials.as_array().into_iter().flatten();
-        let fitting = credentials.filter_map(|credential| {
-            Some((credential["prefix"].as_str().filter(|prefix| folder.starts_with(prefix))?, credential))
-        });
-        let best = fitting.max_by_key(|(prefix, _)| prefix.len());
         let mut config = self.config.clone();
         config.extend(texts(&loaded.config));
-        config.extend(best.into_iter().flat_map(|(_, credential)| texts(&credential["config"])));
+        if let Some(credential) = credential_for(&metadata.location, &loaded.storage_credentials) {
+            config.extend(texts(&credential["config"]));
+        }
+
         let is_restricted = loaded.read_restrictions.as_object().is_some_and(|rules| !rules.is_empty())
             || config.get("scan-planning-mode").is_some_and(|mode| mode.eq_ignore_ascii_case("server"));
         Ok(Version {
@@ -211,6 +218,21 @@ impl Rest {
     fn table_url(&self) -> String {
         format!("{}/tables/{}", self.namespace_url(&self.namespace), encode(&self.name))
     }
+}
+
+/// Returns the credential with the longest prefix of a table's location.
+fn credential_for<'a>(location: &str, credentials: &'a Value) -> Option<&'a Value> {
+    let folder = format!("{}/", location.trim_end_matches('/'));
+    let mut fitting = Vec::new();
+    for credential in credentials.as_array()? {
+        if let Some(prefix) = credential["prefix"].as_str()
+            && folder.starts_with(prefix)
+        {
+            fitting.push((prefix.len(), credential));
+        }
+    }
+    let (_, credential) = fitting.into_iter().max_by_key(|(length, _)| *length)?;
+    Some(credential)
 }
 
 /// Returns a catalog's URL up to `/v1`.

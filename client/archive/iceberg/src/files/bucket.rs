@@ -50,16 +50,19 @@ impl Bucket {
     pub(super) async fn run(&self, key: &str, request: Request) -> Result<std::result::Result<Reply, Failure>> {
         match send(&*self.s3().await?, key, request.clone()).await {
             // Keys may end before their time, and each store has its own answer to that.
-            Err(failure) if failure.kind != FailureKind::NotFound && self.give_up_keys().await => {
+            Err(failure) if failure.kind != FailureKind::NotFound && self.expire_keys().await => {
                 Ok(send(&*self.s3().await?, key, request).await)
             }
             reply => Ok(reply),
         }
     }
 
-    /// Returns whether the keys were handed out.
-    async fn give_up_keys(&self) -> bool {
-        self.client.lock().await.renew_at.as_mut().map(|time| *time = Instant::now()).is_some()
+    /// Makes the next request renew the keys. Returns false if they are the user's own.
+    async fn expire_keys(&self) -> bool {
+        let mut client = self.client.lock().await;
+        let Some(renew_at) = &mut client.renew_at else { return false };
+        *renew_at = Instant::now();
+        true
     }
 }
 
@@ -82,14 +85,16 @@ impl Client {
             user: User::Command,
             encryption: settings::encryption(config),
         };
-        Ok(Self { s3: Arc::new(S3::open(settings, &variable).map_err(Error::Invalid)?), renew_at })
+        let s3 = S3::open(settings, &variable).map_err(Error::Invalid)?;
+        Ok(Self { s3: Arc::new(s3), renew_at })
     }
 }
 
 fn time_left(config: &Properties) -> Duration {
     let end_ms = config.get("s3.session-token-expires-at-ms").and_then(|text| text.parse::<i64>().ok());
-    let left_ms = end_ms.map(|end_ms| end_ms.saturating_sub(epoch_ms(SystemTime::now())).max(0));
-    left_ms.map_or(CREDENTIALS_TIME, |left_ms| Duration::from_millis(left_ms as u64))
+    let Some(end_ms) = end_ms else { return CREDENTIALS_TIME };
+    let left_ms = end_ms.saturating_sub(epoch_ms(SystemTime::now())).max(0);
+    Duration::from_millis(left_ms as u64)
 }
 
 async fn send(s3: &S3, key: &str, request: Request) -> std::result::Result<Reply, Failure> {

@@ -67,9 +67,7 @@ enum Reply {
 impl Files {
     /// Writes a Parquet file under a new name, and returns its location. It is not yet part of the table.
     pub async fn write_data(&self, day: Option<i32>, schema_id: i32, bytes: Bytes) -> Result<String> {
-        let first = date(1970, 1, 1);
-        let date = day.and_then(|day| first.checked_add(jiff::Span::new().try_days(day).ok()?).ok());
-        let folder = date.map_or(UNDATED.to_owned(), |date| date.to_string());
+        let folder = day.and_then(date_of).map_or(UNDATED.to_owned(), |date| date.to_string());
         let name = self.stamp.new_name(SystemTime::now());
         let location = format!("{}/data/{folder}/{DATA_PREFIX}{schema_id}-{name}.parquet", self.location);
         self.write(&location, bytes).await?;
@@ -124,8 +122,11 @@ impl Files {
     pub(crate) fn is_at(&self, location: &str) -> bool {
         let own = self.address();
         let Some(other) = Address::parse(location) else { return false };
+        if own == other {
+            return true;
+        }
         let is_local = own.bucket.is_none() && other.bucket.is_none();
-        own == other || is_local && Path::new(other.path).canonicalize().is_ok_and(|path| path == Path::new(own.path))
+        is_local && Path::new(other.path).canonicalize().is_ok_and(|path| path == Path::new(own.path))
     }
 
     pub(crate) async fn write(&self, location: &str, bytes: Bytes) -> Result<()> {
@@ -150,14 +151,17 @@ impl Files {
         if self.bucket.is_some() {
             folders.push(data);
         } else {
-            let days =
-                self.list(&data, "").await?.into_iter().filter(|name| name == UNDATED || name.parse::<Date>().is_ok());
-            folders.extend(days.map(|day| format!("{data}/{day}")));
+            for name in self.list(&data, "").await? {
+                if name == UNDATED || name.parse::<Date>().is_ok() {
+                    folders.push(format!("{data}/{name}"));
+                }
+            }
         }
 
         let mut locations = Vec::new();
         for folder in folders {
-            locations.extend(self.list(&folder, "").await?.iter().map(|name| format!("{folder}/{name}")));
+            let names = self.list(&folder, "").await?;
+            locations.extend(names.iter().map(|name| format!("{folder}/{name}")));
         }
         Ok(locations)
     }
@@ -178,7 +182,7 @@ impl Files {
         Ok(names)
     }
 
-    /// Deletes those of the files that are below the table's location, and returns their number.
+    /// Deletes those of the files that are below the table's location (rule 4), and returns their number.
     pub(crate) async fn delete(&self, locations: &[String]) -> Result<usize> {
         let names: Vec<_> = locations.iter().filter_map(|file| self.name_of(file)).map(str::to_owned).collect();
         let count = names.len();
@@ -213,16 +217,16 @@ impl Files {
         let Some(address) = Address::parse(location).filter(|address| address.bucket == self.address().bucket) else {
             return Err(Error::Invalid(failed(&format!("it is not in the same store as {}", self.location))));
         };
-        let reply = match &self.bucket {
-            Some(bucket) => bucket.run(address.path, request).await?.map_err(cause_in_bucket),
-            None => {
-                let root = PathBuf::from(self.address().path);
-                let path = PathBuf::from(address.path);
-                let task = tokio::task::spawn_blocking(move || run_in_folder(&root, &path, request));
-                task.await.unwrap_or_else(|error| Err(io::Error::other(error))).map_err(cause_in_folder)
-            }
-        };
-        reply.map_err(|(kind, why)| kind(failed(&why)))
+
+        if let Some(bucket) = &self.bucket {
+            let reply = bucket.run(address.path, request).await?;
+            return reply.map_err(|failure| bucket_error(&failure, failed(&failure.text)));
+        }
+        let root = PathBuf::from(self.address().path);
+        let path = PathBuf::from(address.path);
+        let task = tokio::task::spawn_blocking(move || run_in_folder(&root, &path, request));
+        let reply = task.await.unwrap_or_else(|error| Err(io::Error::other(error)));
+        reply.map_err(|error| folder_error(&error, failed(&error.to_string())))
     }
 }
 
@@ -254,29 +258,34 @@ fn run_in_folder(root: &Path, path: &Path, request: Request) -> io::Result<Reply
     }
 }
 
-/// A variant of [`Error`], and the cause for its text.
-type Cause = (fn(String) -> Error, String);
-
-fn cause_in_bucket(failure: Failure) -> Cause {
-    let kind = match failure.kind {
-        FailureKind::NotFound => Error::Missing,
-        FailureKind::Denied => Error::Denied,
-        _ if ["NoSuchBucket", "NotImplemented", "PermanentRedirect"].contains(&failure.code.as_str()) => Error::Invalid,
-        _ => Error::Unavailable,
-    };
-    (kind, failure.text)
+/// Returns the date of a day since 1970.
+fn date_of(day: i32) -> Option<Date> {
+    let days = jiff::Span::new().try_days(day).ok()?;
+    date(1970, 1, 1).checked_add(days).ok()
 }
 
-pub(crate) fn cause_in_folder(error: io::Error) -> Cause {
-    let kind = match error.kind() {
-        ErrorKind::NotFound => Error::Missing,
-        ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem => Error::Denied,
+/// Returns the kind of error that fits the failure, with this text.
+fn bucket_error(failure: &Failure, text: String) -> Error {
+    match failure.kind {
+        FailureKind::NotFound => Error::Missing(text),
+        FailureKind::Denied => Error::Denied(text),
+        _ if ["NoSuchBucket", "NotImplemented", "PermanentRedirect"].contains(&failure.code.as_str()) => {
+            Error::Invalid(text)
+        }
+        _ => Error::Unavailable(text),
+    }
+}
+
+/// Returns the kind of error that fits the cause, with this text.
+pub(crate) fn folder_error(cause: &io::Error, text: String) -> Error {
+    match cause.kind() {
+        ErrorKind::NotFound => Error::Missing(text),
+        ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem => Error::Denied(text),
         ErrorKind::NotADirectory
         | ErrorKind::IsADirectory
         | ErrorKind::InvalidInput
         | ErrorKind::InvalidFilename
-        | ErrorKind::Unsupported => Error::Invalid,
-        _ => Error::Unavailable,
-    };
-    (kind, error.to_string())
+        | ErrorKind::Unsupported => Error::Invalid(text),
+        _ => Error::Unavailable(text),
+    }
 }

@@ -53,9 +53,11 @@ impl Layout {
             self.codec.encode(record, None, &mut block).map_err(|error| error.to_string())?;
             count += 1;
             if block.len() >= BLOCK_BYTES || index + 1 == records.len() {
-                put_long(&mut file, std::mem::take(&mut count));
-                put_bytes(&mut file, &deflate(&std::mem::take(&mut block)));
+                put_long(&mut file, count);
+                put_bytes(&mut file, &deflate(&block));
                 file.extend(marker);
+                count = 0;
+                block.clear();
             }
         }
         Ok(file)
@@ -78,13 +80,16 @@ impl Layout {
             // With its count before it and a zero after it, a block is an array.
             let count = take_length(&mut input)?;
             let mut payload = Vec::new();
-            let mut json = Vec::new();
             put_long(&mut payload, count);
             payload.extend(decompress_block(codec, take_bytes(&mut input)?)?);
-            payload.extend((count > 0).then_some(0));
+            if count > 0 {
+                payload.push(0);
+            }
             if take(&mut input, 16)? != marker {
                 return Err("a block is damaged".to_owned());
             }
+
+            let mut json = Vec::new();
             array.decode(&payload, &mut json).map_err(|error| error.to_string())?;
             bytes += json.len();
             if bytes > METADATA_BYTES {
@@ -133,7 +138,10 @@ fn decompress_block(codec: &[u8], block: &[u8]) -> Result<Vec<u8>, String> {
                 return Err(too_large());
             }
             let bytes = snap::raw::Decoder::new().decompress_vec(block).map_err(|error| error.to_string())?;
-            (crc32fast::hash(&bytes).to_be_bytes() == *crc).then_some(bytes).ok_or("a block is damaged".to_owned())
+            if crc32fast::hash(&bytes).to_be_bytes() != *crc {
+                return Err("a block is damaged".to_owned());
+            }
+            Ok(bytes)
         }
         _ => Err(format!("its codec {:.40} is none of deflate, zstandard and snappy", String::from_utf8_lossy(codec))),
     }

@@ -108,20 +108,25 @@ impl Metadata {
             format_version: i32,
         }
 
-        let plain =
-            bytes.starts_with(&[0x1f, 0x8b]).then(|| decompress(&mut MultiGzDecoder::new(bytes))).transpose()?;
+        let is_gzip = bytes.starts_with(&[0x1f, 0x8b]);
+        let plain = if is_gzip { Some(decompress(&mut MultiGzDecoder::new(bytes))?) } else { None };
         let bytes = plain.as_deref().unwrap_or(bytes);
+
         let parsed = serde_json::from_slice::<Self>(bytes);
         let version = match &parsed {
             Ok(metadata) => Some(metadata.format_version),
             Err(_) => serde_json::from_slice::<Head>(bytes).ok().map(|head| head.format_version),
         };
-        if let Some(version) = version.filter(|version| *version != 2) {
+        if let Some(version) = version
+            && version != 2
+        {
             return Err(format!("the table has format version {version}, and an archive needs 2: choose a new table"));
         }
 
         let mut metadata = parsed.map_err(|error| error.to_string())?;
-        metadata.current_snapshot_id.take_if(|id| *id == -1);
+        if metadata.current_snapshot_id == Some(-1) {
+            metadata.current_snapshot_id = None;
+        }
         if let Some(id) = metadata.current_snapshot_id
             && metadata.current_snapshot().is_none()
         {

@@ -18,6 +18,7 @@ pub(crate) enum Update {
 
 /// Returns the body of a commit to a REST catalog. It is rejected if anything has changed that the updates rest on.
 pub(crate) fn to_request(base: &Metadata, updates: &[Update]) -> Value {
+    // Rule 1: the commit fails if `main` has moved.
     let mut requirements = vec![
         json!({"type": "assert-table-uuid", "uuid": base.table_uuid}),
         json!({"type": "assert-ref-snapshot-id", "ref": MAIN, "snapshot-id": base.current_snapshot_id}),
