@@ -90,8 +90,10 @@ impl Buckets {
         if choice.url.is_empty() {
             return parse_region(&choice.region).map(drop);
         }
-        let current = Some(self.state()).filter(|state| state.choice == *choice).and_then(|state| state.probe.clone());
-        let probe = current.map_or_else(|| self.open(choice), Ok)?;
+        let probe = match self.current_probe(choice) {
+            Some(probe) => probe,
+            None => self.open(choice)?,
+        };
         let tested = probe.run(self.node.image().cluster_id, self.node.identity().node_id).await;
         let tested = tested.map_err(|error| error.to_string());
 
@@ -128,8 +130,11 @@ impl Buckets {
                 next_test = Instant::now() + BUCKET_TEST_BACKOFF.pause(tests);
                 tests = tests.saturating_add(1);
             }
-            let tested = self.problem().map(Err).or_else(|| self.has_passed().then_some(Ok(())));
-            if let Some(result) = tested.filter(|result| logged.as_ref() != Some(result)) {
+
+            let tested = self.state().tested.clone();
+            if let Some(result) = tested
+                && logged.as_ref() != Some(&result)
+            {
                 log_test(&watched, &result);
                 logged = Some(result);
             }
@@ -138,6 +143,12 @@ impl Buckets {
 
     pub(crate) fn write_metrics(&self, page: &mut Page) {
         self.counts.write(page);
+    }
+
+    /// Returns the test of the current bucket, if that is the chosen one.
+    fn current_probe(&self, choice: &Choice) -> Option<Arc<Probe>> {
+        let state = self.state();
+        if state.choice == *choice { state.probe.clone() } else { None }
     }
 
     /// Returns the state for the newest image.
@@ -153,8 +164,14 @@ impl Buckets {
         let value = |name| broker_value(name, &settings).trim().to_owned();
         let choice = Choice { url: value("remote.bucket"), region: value("remote.region") };
         if choice != state.choice {
-            let opened = (!choice.url.is_empty()).then(|| self.open(&choice)).transpose();
-            (state.probe, state.tested) = (opened.clone().ok().flatten(), opened.err().map(Err));
+            state.probe = None;
+            state.tested = None;
+            if !choice.url.is_empty() {
+                match self.open(&choice) {
+                    Ok(probe) => state.probe = Some(probe),
+                    Err(why) => state.tested = Some(Err(why)),
+                }
+            }
             state.choice = choice;
         }
         if let Some(Ok(shared)) = self.shared.get() {

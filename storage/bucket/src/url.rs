@@ -112,15 +112,22 @@ pub fn parse_endpoint(setting: &str, text: &str) -> Result<String, String> {
     if text.contains(['@', '?', '#']) {
         return Err(format!("{setting} must not contain keys or a query: write https://HOST:PORT"));
     }
-    let url = text.replace(NAME_IN_ENDPOINT, "bucket").parse::<Uri>().ok();
-    match url.as_ref().and_then(|url| Some((url.scheme_str()?, url.host()?, text.split_once("://")?.1))) {
-        Some((scheme @ ("http" | "https"), host, rest)) if !host.is_empty() => {
-            // Requests are signed with the host in small letters.
-            let (server, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-            Ok(format!("{scheme}://{}{path}", server.to_ascii_lowercase()))
-        }
-        _ => Err(format!("{setting} {text} is not the URL of a server: write https://HOST:PORT or http://HOST:PORT")),
+    normalize_endpoint(text).ok_or_else(|| {
+        format!("{setting} {text} is not the URL of a server: write https://HOST:PORT or http://HOST:PORT")
+    })
+}
+
+fn normalize_endpoint(text: &str) -> Option<String> {
+    let url: Uri = text.replace(NAME_IN_ENDPOINT, "bucket").parse().ok()?;
+    let scheme = url.scheme_str()?;
+    if !matches!(scheme, "http" | "https") || url.host()?.is_empty() {
+        return None;
     }
+
+    // Requests are signed with the host in small letters.
+    let (_, rest) = text.split_once("://")?;
+    let (server, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
+    Some(format!("{scheme}://{}{path}", server.to_ascii_lowercase()))
 }
 
 fn is_alphanumeric_or(others: &str, text: &str) -> bool {

@@ -63,11 +63,13 @@ impl Failure {
         let status = answer.status();
         if status.is_success() && request.method() == Method::GET {
             // `object_store` would take such a page for the whole listing.
-            let body = is_listing(request).then(|| String::from_utf8_lossy(answer.body()))?;
-            let is_cut = element(&body, "IsTruncated") == "true" && element(&body, "NextContinuationToken").is_empty();
-            let why = "the server cuts listings short, because it lacks ListObjectsV2: upgrade it";
-            return is_cut.then(|| Self { status: Some(status), ..Self::unanswered(why.to_owned()) });
+            if is_listing(request) && is_cut_short(answer.body()) {
+                let why = "the server cuts listings short, because it lacks ListObjectsV2: upgrade it";
+                return Some(Self { status: Some(status), ..Self::unanswered(why.to_owned()) });
+            }
+            return None;
         }
+
         // A copy, a completion and a deletion may fail after their status was sent. A missing object counts as deleted.
         let body = String::from_utf8_lossy(answer.body());
         let mut errors = body.split("<Error").skip(1).filter(|error| error.starts_with(['>', ' ']));
@@ -93,7 +95,11 @@ impl Failure {
 
     /// Returns the failure in an answer of a service that hands out credentials. Its words might repeat a token.
     pub(super) fn of_credentials(server: &str, answer: &Response<Bytes>, words: &Words) -> Option<Self> {
-        let status = Some(answer.status()).filter(|status| !status.is_success())?;
+        let status = answer.status();
+        if status.is_success() {
+            return None;
+        }
+
         let code = quoted(element(&String::from_utf8_lossy(answer.body()), "Code"));
         let text = format!("{server} gives {} no credentials: it answered {status} {code}", words.user);
         let is_busy =
@@ -124,8 +130,12 @@ fn meaning(
 ) -> (FailureKind, String) {
     let Words { bucket, region, endpoint, .. } = words;
     let server = request.uri().authority().map_or("", |server| server.as_str());
-    let said = [code, message].into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join(": ");
-    let said = if said.is_empty() { status.to_string() } else { said };
+    let said = match (code, message) {
+        ("", "") => status.to_string(),
+        (text, "") | ("", text) => text.to_owned(),
+        _ => format!("{code}: {message}"),
+    };
+
     match (code, status.as_u16()) {
         ("NoSuchKey", _) if is_listing(request) => {
             (Failed, format!("{endpoint} has the bucket's name in it: leave that out, or write {NAME_IN_ENDPOINT}"))
@@ -165,6 +175,12 @@ fn meaning(
 
 fn is_listing(request: &Request<Bytes>) -> bool {
     request.uri().query().is_some_and(|query| query.contains("list-type"))
+}
+
+/// Whether a page says that more follows, but not how to ask for it.
+fn is_cut_short(page: &[u8]) -> bool {
+    let page = String::from_utf8_lossy(page);
+    element(&page, "IsTruncated") == "true" && element(&page, "NextContinuationToken").is_empty()
 }
 
 fn needed_right(request: &Request<Bytes>) -> &'static str {

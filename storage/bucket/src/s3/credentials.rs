@@ -37,24 +37,33 @@ pub type Variables<'a> = &'a dyn Fn(&str) -> Option<String>;
 /// Variables, with the option of `object_store` that each sets.
 type Options = &'static [(&'static str, Key)];
 
-/// The sources in AWS's order: the variables that each needs, and those that it may have.
-const SOURCES: [(Options, Options); 4] = [
-    (
-        &[("AWS_ACCESS_KEY_ID", Key::AccessKeyId), ("AWS_SECRET_ACCESS_KEY", Key::SecretAccessKey)],
-        &[("AWS_SESSION_TOKEN", Key::Token)],
-    ),
-    (
-        &[("AWS_WEB_IDENTITY_TOKEN_FILE", Key::WebIdentityTokenFile), ("AWS_ROLE_ARN", Key::RoleArn)],
-        &[("AWS_ROLE_SESSION_NAME", Key::RoleSessionName), ("AWS_ENDPOINT_URL_STS", Key::StsEndpoint)],
-    ),
-    (&[("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", Key::ContainerCredentialsRelativeUri)], &[]),
-    (
-        &[
+/// A way to get credentials: the variables that it needs, and those that it may have.
+struct Source {
+    needed: Options,
+    optional: Options,
+}
+
+/// In AWS's order.
+const SOURCES: [Source; 4] = [
+    Source {
+        needed: &[("AWS_ACCESS_KEY_ID", Key::AccessKeyId), ("AWS_SECRET_ACCESS_KEY", Key::SecretAccessKey)],
+        optional: &[("AWS_SESSION_TOKEN", Key::Token)],
+    },
+    Source {
+        needed: &[("AWS_WEB_IDENTITY_TOKEN_FILE", Key::WebIdentityTokenFile), ("AWS_ROLE_ARN", Key::RoleArn)],
+        optional: &[("AWS_ROLE_SESSION_NAME", Key::RoleSessionName), ("AWS_ENDPOINT_URL_STS", Key::StsEndpoint)],
+    },
+    Source {
+        needed: &[("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", Key::ContainerCredentialsRelativeUri)],
+        optional: &[],
+    },
+    Source {
+        needed: &[
             ("AWS_CONTAINER_CREDENTIALS_FULL_URI", Key::ContainerCredentialsFullUri),
             ("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", Key::ContainerAuthorizationTokenFile),
         ],
-        &[],
-    ),
+        optional: &[],
+    },
 ];
 
 /// Returns a builder with exactly one source. One without any would ask the metadata service of the host.
@@ -71,7 +80,10 @@ pub(super) fn builder(
                 return Err("the keys for S3 have a line break or another control character in them".to_owned());
             }
             let builder = AmazonS3Builder::new().with_access_key_id(id).with_secret_access_key(secret);
-            Ok(token.into_iter().fold(builder, AmazonS3Builder::with_token))
+            Ok(match token {
+                Some(token) => builder.with_token(token),
+                None => builder,
+            })
         }
     }
 }
@@ -79,11 +91,12 @@ pub(super) fn builder(
 fn of_variables(variable: Variables<'_>, words: &Words) -> Result<AmazonS3Builder, String> {
     let Words { user, start, restart, instance, .. } = words;
     let mut builder = AmazonS3Builder::new();
-    for (needed, optional) in SOURCES {
+    for Source { needed, optional } in SOURCES {
         let Some((set, _)) = needed.iter().find(|(name, _)| variable(name).is_some()) else { continue };
         if let Some((missing, _)) = needed.iter().find(|(name, _)| variable(name).is_none()) {
             return Err(format!("{set} is set, but {missing} is not: set it, and {restart}"));
         }
+
         for (name, key) in needed.iter().chain(optional) {
             let Some(value) = variable(name) else { continue };
             // `object_store` panics on a value that does not fit into a header.

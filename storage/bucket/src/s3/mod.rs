@@ -25,6 +25,7 @@ pub use self::credentials::{Credentials, Keys, Variables};
 pub use self::signer::Signer;
 use self::transport::Transport;
 pub use self::user::User;
+use self::user::Words;
 use crate::limits::BUCKET_SLOW_TIME;
 use crate::url::{NAME_IN_ENDPOINT, parse_endpoint, parse_region_setting};
 
@@ -68,19 +69,13 @@ impl S3 {
     pub fn open(settings: S3Settings, variable: Variables<'_>) -> Result<Self, String> {
         let S3Settings { bucket, prefix, region, endpoint, credentials, user, encryption } = settings;
         let words = user.words();
-        let filled = |value: String| Some(value.trim().to_owned()).filter(|value| !value.is_empty());
-        let variable = |name: &str| filled(variable(name)?);
-
-        let region = region.and_then(filled).or_else(|| variable("AWS_REGION"));
-        let region = region.or_else(|| variable("AWS_DEFAULT_REGION"));
-        let region = parse_region_setting(words.region, region.as_deref().unwrap_or("us-east-1"))?;
-
-        let endpoint = endpoint.and_then(filled).map(|url| (words.endpoint, url));
-        let of_variable = |name| Some((name, variable(name)?));
-        let endpoint =
-            endpoint.or_else(|| of_variable("AWS_ENDPOINT_URL_S3")).or_else(|| of_variable("AWS_ENDPOINT_URL"));
-        let endpoint = endpoint.map(|(setting, url)| parse_endpoint(setting, &url)).transpose()?;
-        let region = if endpoint.is_some() { region } else { region.to_ascii_lowercase() };
+        let variable = |name: &str| variable(name).and_then(unless_blank);
+        let mut region = choose_region(region, &variable, words)?;
+        let endpoint = choose_endpoint(endpoint, &variable, words)?;
+        if endpoint.is_none() {
+            // Only servers other than AWS compare the region as text.
+            region.make_ascii_lowercase();
+        }
 
         let authorities = variable("AWS_CA_BUNDLE").map(|path| Authorities::of_file("AWS_CA_BUNDLE", path.into()));
         let mut builder = credentials::builder(credentials, &variable, words)?
@@ -99,6 +94,7 @@ impl S3 {
                 builder = builder.with_config("aws_sse_kms_key_id".parse().expect("it is an option"), key);
             }
         }
+
         let client = builder.clone().build().map_err(|error| error.to_string())?;
         let single_deletes = builder
             .with_credentials(client.credentials().clone())
@@ -126,7 +122,8 @@ impl S3 {
     /// Returns fewer bytes than the range has if the object ends before it does.
     pub async fn get(&self, key: &str, range: Option<Range<u64>>) -> Result<Bytes, Failure> {
         let options = GetOptions { range: range.map(Into::into), ..GetOptions::default() };
-        Ok(self.client.get_opts(&self.path_of(key)?, options).await?.bytes().await?)
+        let object = self.client.get_opts(&self.path_of(key)?, options).await?;
+        Ok(object.bytes().await?)
     }
 
     /// Returns the length of an object. The answer does not tell a missing bucket from a missing object.
@@ -135,13 +132,15 @@ impl S3 {
     }
 
     pub async fn put(&self, key: &str, bytes: Bytes) -> Result<(), Failure> {
-        Ok(self.client.put(&self.path_of(key)?, bytes.into()).await.map(drop)?)
+        self.client.put(&self.path_of(key)?, bytes.into()).await?;
+        Ok(())
     }
 
     /// Writes an object unless it exists. After [`FailureKind::Exists`], only reading it tells who wrote it: that may
     /// have been an earlier try of this call, or a writer that has failed since.
     pub async fn create(&self, key: &str, bytes: Bytes) -> Result<(), Failure> {
-        Ok(self.client.put_opts(&self.path_of(key)?, bytes.into(), PutMode::Create.into()).await.map(drop)?)
+        self.client.put_opts(&self.path_of(key)?, bytes.into(), PutMode::Create.into()).await?;
+        Ok(())
     }
 
     pub async fn begin_upload(&self, key: &str) -> Result<Box<dyn MultipartUpload>, Failure> {
@@ -194,6 +193,32 @@ impl S3 {
     }
 }
 
+/// Returns a value without the spaces around it, if anything is left.
+fn unless_blank(value: String) -> Option<String> {
+    let value = value.trim();
+    if value.is_empty() { None } else { Some(value.to_owned()) }
+}
+
+/// The setting comes before AWS's variables.
+fn choose_region(setting: Option<String>, variable: Variables<'_>, words: &Words) -> Result<String, String> {
+    let region =
+        setting.and_then(unless_blank).or_else(|| variable("AWS_REGION")).or_else(|| variable("AWS_DEFAULT_REGION"));
+    parse_region_setting(words.region, region.as_deref().unwrap_or("us-east-1"))
+}
+
+/// The setting comes before AWS's variables. Returns `None` if the server is AWS.
+fn choose_endpoint(setting: Option<String>, variable: Variables<'_>, words: &Words) -> Result<Option<String>, String> {
+    if let Some(url) = setting.and_then(unless_blank) {
+        return parse_endpoint(words.endpoint, &url).map(Some);
+    }
+    for name in ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"] {
+        if let Some(url) = variable(name) {
+            return parse_endpoint(name, &url).map(Some);
+        }
+    }
+    Ok(None)
+}
+
 /// Returns the URL below which the objects are.
 fn url_of(name: &str, region: &str, endpoint: Option<&str>) -> String {
     let domain = if region.starts_with("cn-") { "amazonaws.com.cn" } else { "amazonaws.com" };
@@ -208,17 +233,20 @@ fn url_of(name: &str, region: &str, endpoint: Option<&str>) -> String {
 
 /// Waits for a listing, whose pages might never end.
 async fn all_pages<T>(listing: impl Future<Output = object_store::Result<T>>) -> Result<T, Failure> {
-    let endless = |_| Failure::unanswered(format!("the listing has not ended after {BUCKET_SLOW_TIME:?}"));
-    Ok(tokio::time::timeout(BUCKET_SLOW_TIME, listing).await.map_err(endless)??)
+    let Ok(listed) = tokio::time::timeout(BUCKET_SLOW_TIME, listing).await else {
+        return Err(Failure::unanswered(format!("the listing has not ended after {BUCKET_SLOW_TIME:?}")));
+    };
+    Ok(listed?)
 }
 
 async fn delete(client: &AmazonS3, paths: Vec<Path>) -> Result<(), Failure> {
     let mut results = client.delete_stream(stream::iter(paths).map(Ok).boxed());
     while let Some(result) = results.next().await {
-        match result.map_err(Failure::from) {
-            // Only the text has the code of one key among many.
-            Err(failure) if !failure.text.contains("NoSuchKey") && failure.code != "NoSuchKey" => return Err(failure),
-            _ => {}
+        let Err(failure) = result.map_err(Failure::from) else { continue };
+        // For one key among many, only the text has the code: `object_store` does not export the type of that error.
+        let is_missing = failure.code == "NoSuchKey" || failure.text.contains("NoSuchKey");
+        if !is_missing {
+            return Err(failure);
         }
     }
     Ok(())

@@ -54,11 +54,16 @@ impl Transport {
         let purpose = if is_for_bucket { "" } else { "cannot get credentials from " };
         let unanswered = |error| Failure::unanswered(format!("{purpose}{server}: {}", explained(&error)));
         let answer = self.exchange(request, deadline).await.map_err(unanswered)?;
-        let failure = match is_for_bucket {
-            true => Failure::in_answer(request, &answer, &self.region, self.words),
-            false => Failure::of_credentials(server, &answer, self.words),
+
+        let failure = if is_for_bucket {
+            Failure::in_answer(request, &answer, &self.region, self.words)
+        } else {
+            Failure::of_credentials(server, &answer, self.words)
         };
-        failure.map_or(Ok(answer), Err)
+        match failure {
+            Some(failure) => Err(failure),
+            None => Ok(answer),
+        }
     }
 
     async fn exchange(&self, request: &Request<Bytes>, deadline: Instant) -> Result<Response<Bytes>, RequestError> {
