@@ -73,7 +73,9 @@ impl Outage {
     pub(crate) fn note(&mut self, retry: &RetryPolicy, cause: &dyn Display) -> Result<Duration> {
         let what = self.what;
         let lasted = self.since.get_or_insert_with(Instant::now).elapsed();
-        if let Some(max_wait) = retry.max_wait.filter(|max_wait| lasted >= *max_wait) {
+        if let Some(max_wait) = retry.max_wait
+            && lasted >= max_wait
+        {
             let waited = human_duration(max_wait);
             return Err(Error::TimedOut(format!("waited {waited} for {what}, the limit of --max-wait: {cause}")));
         }
@@ -86,7 +88,10 @@ impl Outage {
     }
 
     pub(crate) fn end(&mut self, retry: &RetryPolicy) {
-        if let (Some(since), Some(_)) = (self.since.take(), self.reported.take()) {
+        let was_reported = self.reported.take().is_some();
+        if let Some(since) = self.since.take()
+            && was_reported
+        {
             retry.say(&format!("{} is available again, after {}", self.what, human_duration(since.elapsed())));
         }
     }

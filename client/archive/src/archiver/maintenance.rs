@@ -19,6 +19,7 @@ impl Archiver<'_> {
         if *self.stop.borrow() {
             return;
         }
+
         match self.table.delete_orphans(SystemTime::now()).await {
             Ok(0) => {}
             Ok(files) => (self.report)(Event::OrphansDeleted { files }),
@@ -26,6 +27,7 @@ impl Archiver<'_> {
                 self.source.retry.say(&format!("failed to delete orphan files; trying again in a day: {error}"))
             }
         }
+
         match self.table.expire(SystemTime::now()).await {
             Ok(expired) if expired.snapshots == 0 => {}
             Ok(expired) => (self.report)(Event::Expired { snapshots: expired.snapshots, files: expired.files }),
@@ -40,27 +42,23 @@ impl Archiver<'_> {
     /// A commit rewrites every manifest that has one of its files, so many merges share one.
     async fn merge_small_files(&mut self) -> Result<()> {
         let mut result = Ok(());
-        let mut old = Vec::new();
-        let mut new = Vec::new();
-        let mut bytes = 0;
+        let mut replacement = Replacement::default();
         let mut merges = self.table.small_files().await?.into_iter();
         loop {
             let merge = if *self.stop.borrow() { None } else { merges.next() };
-            if (merge.is_none() || bytes >= MERGE_COMMIT_BYTES) && !old.is_empty() {
-                if self.table.replace(&old, &new).await? == Outcome::Committed {
-                    let read = old.iter().map(|merge| merge.files.len()).sum();
-                    (self.report)(Event::Merged { read, written: new.len() });
-                }
-                (old, new, bytes) = Default::default();
+            let is_due = merge.is_none() || replacement.bytes >= MERGE_COMMIT_BYTES;
+            if is_due && !replacement.old.is_empty() {
+                self.commit_merges(&replacement).await?;
+                replacement = Replacement::default();
             }
 
             let Some(mut merge) = merge else { return result };
             match rewrite(&mut merge, self.table.schema(), &self.table.files()).await {
                 Ok(None) => {}
                 Ok(Some(written)) => {
-                    bytes += written.bytes;
-                    new.push(written);
-                    old.push(merge);
+                    replacement.bytes += written.bytes;
+                    replacement.new.push(written);
+                    replacement.old.push(merge);
                 }
                 Err(error) if error.is_transient() => return Err(error),
                 // One bad file does not keep the other days from being merged.
@@ -68,6 +66,24 @@ impl Archiver<'_> {
             }
         }
     }
+
+    /// Rule 3: the new files stay even if the commit fails.
+    async fn commit_merges(&mut self, Replacement { old, new, .. }: &Replacement) -> Result<()> {
+        if self.table.replace(old, new).await? == Outcome::Committed {
+            let read = old.iter().map(|merge| merge.files.len()).sum();
+            (self.report)(Event::Merged { read, written: new.len() });
+        }
+        Ok(())
+    }
+}
+
+/// The merges of one commit.
+#[derive(Default)]
+struct Replacement {
+    old: Vec<Merge>,
+    new: Vec<DataFile>,
+    /// Of the new files.
+    bytes: u64,
 }
 
 /// Returns a new file with the rows of a merge, and takes the files out of it that it cannot merge.

@@ -12,7 +12,7 @@ mod tombstones;
 use std::time::{Duration, SystemTime};
 
 use highwater_common::archive::group_of;
-use highwater_iceberg::{Offsets, Outcome, Table};
+use highwater_iceberg::{Offsets, Outcome, Position, Table};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -95,7 +95,7 @@ pub async fn run(
     let name = group_of(&options.group_prefix, &source.topic, table.uuid());
     let group = Group::start(source, name, !options.exits).await?;
 
-    let no_progress = backlog.0.keys().map(|partition| (*partition, (0, -1).into())).collect();
+    let no_progress = backlog.0.keys().map(|partition| (*partition, Position { offset: 0, epoch: -1 })).collect();
     let mut archiver =
         Archiver { source, table, options, stop, report, group, backlog: Some(backlog), is_substitute: false };
     let result = archiver.run().await;
@@ -178,11 +178,11 @@ impl Archiver<'_> {
             let offsets = reader.offsets();
             if committed.as_ref() != Some(offsets) {
                 // This comes first: after the commit, the table no longer shows how far behind it was.
-                if let Some(from) = &committed
-                    && self.note_missed_tombstones(from, offsets, pending.records, caught_up).await?
-                        == Outcome::Overtaken
-                {
-                    return Ok(Pause::Overtaken);
+                if let Some(from) = &committed {
+                    let noted = self.note_missed_tombstones(from, offsets, pending.records, caught_up).await?;
+                    if noted == Outcome::Overtaken {
+                        return Ok(Pause::Overtaken);
+                    }
                 }
 
                 let commit = pending.commit(committed.as_ref(), offsets, &mut self.table, &self.source.retry).await?;
@@ -239,7 +239,9 @@ impl Archiver<'_> {
 
             if ticked.elapsed() >= TICK {
                 ticked = Instant::now();
-                (self.report)(Event::Read { records: std::mem::take(&mut records), left: reader.left() });
+                (self.report)(Event::Read { records, left: reader.left() });
+                records = 0;
+
                 if self.group.is_standby() && !self.is_substitute {
                     break Pause::Standby;
                 }
@@ -253,7 +255,11 @@ impl Archiver<'_> {
     }
 
     fn is_due(&mut self, started: Instant, from: Option<&Offsets>, to: &Offsets) -> bool {
-        let has_caught_up = !self.options.exits && self.backlog.take_if(|ends| ends.left_after(to) == 0).is_some();
+        let has_caught_up = !self.options.exits && self.backlog.as_ref().is_some_and(|ends| ends.left_after(to) == 0);
+        if has_caught_up {
+            self.backlog = None;
+        }
+
         if from == Some(to) {
             return started.elapsed() >= self.options.every.max(IDLE_CHECK_INTERVAL);
         }

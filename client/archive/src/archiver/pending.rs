@@ -80,25 +80,36 @@ impl Pending {
 
     /// Writes files of the writer to the table's store. If the writer has new columns, the table gets them first.
     async fn store(&mut self, files: &[ParquetFile], table: &mut Table, retry: &RetryPolicy) -> Result<Outcome> {
-        if self.writer.schema().fields != self.schema.fields {
-            let wider = self.writer.schema();
-            let outcome = retry.run(TABLE, async || table.set_schema(wider, &BTreeMap::new()).await).await?;
-            // Otherwise the field ids of the files may mean other columns.
-            if outcome == Outcome::Overtaken || table.schema().fields != wider.fields {
-                return Ok(Outcome::Overtaken);
-            }
-
-            let is_new = |name: &&str| self.schema.fields.iter().all(|old| old.name != *name);
-            let added = Vec::from_iter(wider.fields.iter().map(|field| field.name.as_str()).filter(is_new));
-            if !added.is_empty() {
-                retry.say(&format!("added the columns {added:?} to the table"));
-            }
-            self.schema = table.schema().clone();
+        let has_new_columns = self.writer.schema().fields != self.schema.fields;
+        if has_new_columns && self.widen_table(table, retry).await? == Outcome::Overtaken {
+            return Ok(Outcome::Overtaken);
         }
 
         let store = table.files();
         let mut left = files.iter().collect();
         retry.run(TABLE, async || self.upload(&mut left, &store).await).await?;
+        Ok(Outcome::Committed)
+    }
+
+    /// Gives the table the writer's schema.
+    async fn widen_table(&mut self, table: &mut Table, retry: &RetryPolicy) -> Result<Outcome> {
+        let wider = self.writer.schema();
+        let outcome = retry.run(TABLE, async || table.set_schema(wider, &BTreeMap::new()).await).await?;
+        // Otherwise the field ids of the files may mean other columns.
+        if outcome == Outcome::Overtaken || table.schema().fields != wider.fields {
+            return Ok(Outcome::Overtaken);
+        }
+
+        let mut added = Vec::new();
+        for field in &wider.fields {
+            if self.schema.fields.iter().all(|old| old.name != field.name) {
+                added.push(field.name.as_str());
+            }
+        }
+        if !added.is_empty() {
+            retry.say(&format!("added the columns {added:?} to the table"));
+        }
+        self.schema = table.schema().clone();
         Ok(Outcome::Committed)
     }
 
@@ -156,6 +167,7 @@ impl Pending {
         // Rule 1: the files and the offsets after them enter the table in one commit.
         let outcome = retry.run(TABLE, async || table.append(&self.files, from, to).await).await?;
         if outcome != Outcome::Committed {
+            // Rule 3: the files stay. The search for orphans deletes those that no snapshot names.
             return Ok(None);
         }
 

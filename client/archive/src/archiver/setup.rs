@@ -17,8 +17,12 @@ const REGISTRY_PROPERTY: &str = "highwater.registry";
 pub async fn create_table(place: &Place, topic: &str, format: &Format, registry: Option<String>) -> Result<Table> {
     let mut properties = format.to_properties();
     properties.insert(TOPIC_PROPERTY.to_owned(), topic.to_owned());
-    properties.extend(registry.map(|hosts| (REGISTRY_PROPERTY.to_owned(), hosts)));
-    Ok(Table::create(place, &format.first_schema().map_err(Error::Contradiction)?, properties).await?)
+    if let Some(hosts) = registry {
+        properties.insert(REGISTRY_PROPERTY.to_owned(), hosts);
+    }
+
+    let schema = format.first_schema().map_err(Error::Contradiction)?;
+    Ok(Table::create(place, &schema, properties).await?)
 }
 
 /// Returns the format in which a table is written.
@@ -44,11 +48,11 @@ pub fn first_topic(table: &Table) -> Option<&str> {
     table.properties().get(TOPIC_PROPERTY).map(String::as_str)
 }
 
-/// Checks that a topic may be written to a table, and adds the new columns of `wanted`. Returns the table's format.
+/// Checks that a topic may be written to a table, and adds the new columns of `requested`. Returns the table's format.
 pub async fn prepare_table(
     table: &mut Table,
     topic: &Topic,
-    wanted: Option<&Format>,
+    requested: Option<&Format>,
     decisions: Decisions,
 ) -> Result<Format> {
     stored_format(table)?;
@@ -59,10 +63,12 @@ pub async fn prepare_table(
 
     loop {
         let stored = stored_format(table)?;
-        let Some(format) = wanted.map(|wanted| combined(&stored, wanted)).transpose()? else { return Ok(stored) };
+        let Some(requested) = requested else { return Ok(stored) };
+        let format = combined(&stored, requested)?;
         if format == stored {
             return Ok(format);
         }
+
         let writer = Writer::new(&format, table.schema(), table.last_field_id()).map_err(Error::Contradiction)?;
         if table.set_schema(writer.schema(), &format.to_properties()).await? == Outcome::Committed {
             return Ok(format);
@@ -84,20 +90,20 @@ fn check_topic(table: &Table, topic: &Topic) -> Result<()> {
     }
 }
 
-/// Returns the stored format with the columns of the wanted one.
-fn combined(stored: &Format, wanted: &Format) -> Result<Format> {
-    if stored.name() != wanted.name() {
+/// Returns the stored format with the columns of the requested one.
+fn combined(stored: &Format, requested: &Format) -> Result<Format> {
+    if stored.name() != requested.name() {
         return Err(Error::Contradiction(format!(
             "the table has the format {}, and cannot change to {}: leave out --format and --column, or name a new table",
             stored.name(),
-            wanted.name()
+            requested.name()
         )));
     }
-    let Format::Json(wanted) = wanted else { return Ok(stored.clone()) };
+    let Format::Json(requested) = requested else { return Ok(stored.clone()) };
     let Format::Json(stored) = stored else { return Ok(stored.clone()) };
 
     let mut columns: Vec<DeclaredColumn> = stored.clone();
-    for column in wanted {
+    for column in requested {
         match columns.iter_mut().find(|known| known.name() == column.name()) {
             None => columns.push(column.clone()),
             Some(known) if known.can_become(column) => *known = column.clone(),

@@ -74,17 +74,16 @@ impl Writer {
             schemas_bytes: limits::SCHEMAS_BYTES,
         };
         let leaves = chunk::empty_leaves(&layout);
-        let (days, due, finished) = Default::default();
         Ok(Self {
             converter,
             layout,
             leaves,
-            days,
+            days: BTreeMap::new(),
             splits_days: true,
             uncompressed_bytes: 0,
             compressed_bytes: 0,
-            due,
-            finished,
+            due: VecDeque::new(),
+            finished: VecDeque::new(),
             budget,
         })
     }
@@ -129,6 +128,7 @@ impl Writer {
         if self.days.is_empty() && self.converter.sources_bytes > self.budget.schemas_bytes {
             self.converter.forget_sources();
         }
+
         let changes = self.converter.changes;
         let key = key_schema.and_then(|schema| self.converter.admit_key(record, schema));
         let source = self.converter.admit(record, schema);
@@ -140,8 +140,9 @@ impl Writer {
         let key = if self.splits_days { record.day() } else { None };
         let day = self.days.entry(key).or_default();
         self.uncompressed_bytes += day.staged.push(record, admission);
-        if day.staged.bytes >= self.budget.staged_day_bytes || self.uncompressed_bytes >= self.budget.uncompressed_bytes
-        {
+
+        let is_day_full = day.staged.bytes >= self.budget.staged_day_bytes;
+        if is_day_full || self.uncompressed_bytes >= self.budget.uncompressed_bytes {
             self.make_room();
         }
         if self.days.len() >= limits::OPEN_DAYS || self.converter.sources_bytes > self.budget.schemas_bytes {
@@ -152,7 +153,8 @@ impl Writer {
     /// Ends all files. Further records begin new ones.
     pub fn flush(&mut self) {
         self.due.extend(std::mem::take(&mut self.days));
-        (self.uncompressed_bytes, self.compressed_bytes) = (0, 0);
+        self.uncompressed_bytes = 0;
+        self.compressed_bytes = 0;
     }
 
     /// Whether [`Writer::take_file`] may have a file.

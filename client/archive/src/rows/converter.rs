@@ -69,8 +69,17 @@ impl Converter {
             Format::Json(declared) => json_reading(&columns.schema, declared)?,
             Format::Schema => Reading::Schema,
         };
-        let (indexes, sources, decoded, tokens) = Default::default();
-        Ok(Self { columns, changes: 0, kafka, reading, indexes, sources, sources_bytes: 0, decoded, tokens })
+        Ok(Self {
+            columns,
+            changes: 0,
+            kafka,
+            reading,
+            indexes: HashMap::new(),
+            sources: Vec::new(),
+            sources_bytes: 0,
+            decoded: Vec::new(),
+            tokens: Vec::new(),
+        })
     }
 
     pub(crate) fn schema(&self) -> &Schema {
@@ -93,7 +102,8 @@ impl Converter {
 
     /// Returns the source of a key, unless its bytes only seem to have this schema.
     pub(crate) fn admit_key(&mut self, record: &Record<'_>, schema: Arc<RecordSchema>) -> Option<SourceIndex> {
-        schema.validate(&record.split(Part::Key).ok()?.1).ok()?;
+        let (_, payload) = record.split(Part::Key).ok()?;
+        schema.validate(&payload).ok()?;
         self.source_of(record, Part::Key, schema).ok()
     }
 
@@ -136,6 +146,7 @@ impl Converter {
         };
         let keeps_value = is_complete != Ok(true);
         row.errors.extend(is_complete.err());
+
         // A field of the value that has the name of the key's column keeps that column.
         let value_source = source.ok().flatten().map(|index| &self.sources[index as usize]);
         if let Some(key) = key
@@ -161,25 +172,20 @@ impl Converter {
         let wider = self.columns.widened(&fields)?;
         if wider.schema != self.columns.schema {
             self.kafka = KafkaColumns::find(&wider.schema.fields)?;
-            self.sources.iter_mut().for_each(|source| source.plan = None);
+            for source in &mut self.sources {
+                source.plan = None;
+            }
             self.columns = wider;
             self.changes += 1;
         }
 
-        let column = |(name, outline): (String, Outline)| DeclaredColumn {
-            path: Vec::from_iter(has_fields.then(|| name.clone())),
-            name,
-            outline,
-            epoch_scale: None,
-        };
+        let mut columns = Vec::new();
+        for (name, outline) in fields {
+            let path = if has_fields { vec![name.clone()] } else { Vec::new() };
+            columns.push(DeclaredColumn { name, outline, epoch_scale: None, path });
+        }
         self.sources_bytes += schema.memory_bytes() + COLUMN_BYTES * self.columns.schema.field_ids().len();
-        self.sources.push(SourceSchema {
-            part,
-            schema,
-            columns: fields.into_iter().map(column).collect(),
-            has_fields,
-            plan: None,
-        });
+        self.sources.push(SourceSchema { part, schema, columns, has_fields, plan: None });
         Ok(self.sources.len() as SourceIndex - 1)
     }
 
@@ -207,7 +213,8 @@ impl Converter {
         if source.has_fields && !matches!(json.kind(), Kind::Object | Kind::Null) {
             return Err(format!("schema {id}: the value is no object"));
         }
-        source.plan.get_or_insert_with(|| Plan::new(&self.columns.schema.fields, &source.columns)).write(json, row);
+        let plan = source.plan.get_or_insert_with(|| Plan::new(&self.columns.schema.fields, &source.columns));
+        plan.write(json, row);
         Ok(row.is_complete)
     }
 }
@@ -222,7 +229,9 @@ fn json_reading(table: &Schema, declared: &[DeclaredColumn]) -> Result<Reading, 
              another name"
         ));
     }
+
     let mut columns = with_leaves(&table.fields, 0);
     let value = columns.find(|(field, _)| names::source(field, true).as_deref() == Some(VALUE_COLUMN));
-    Ok(Reading::Json { value_leaf: value.expect("widening has added it").1.start, plan })
+    let (_, leaves) = value.expect("widening has added it");
+    Ok(Reading::Json { value_leaf: leaves.start, plan })
 }

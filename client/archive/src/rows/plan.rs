@@ -68,8 +68,19 @@ enum Member<'a> {
     Repeated,
 }
 
-/// The path within the column, and what is wrong there.
-type Misfit = (String, String);
+/// A value that does not fit.
+struct Misfit {
+    /// Where it is within the column.
+    path: String,
+    problem: String,
+}
+
+/// Parquet's two levels of a value.
+#[derive(Clone, Copy, Default)]
+struct Levels {
+    definition: i16,
+    repetition: i16,
+}
 
 impl Plan {
     /// The table has a column for each that is wanted, but maybe of another type.
@@ -81,11 +92,16 @@ impl Plan {
         let mut root = Self::default();
         for column in wanted {
             let (field, first_leaf) = columns[&column.name];
-            let mut node = Node::named(field, Some(&column.outline), first_leaf, (0, 0));
+            let mut node = Node::named(field, Some(&column.outline), first_leaf, Levels::default());
             if let (Some(scale), Conversion::Scalar(..)) = (column.epoch_scale, &node.conversion) {
                 node.conversion = Conversion::Epoch(scale);
             }
-            column.path.iter().fold(&mut root, |plan, key| plan.inner_plan(key)).columns.push(node);
+
+            let mut plan = &mut root;
+            for key in &column.path {
+                plan = plan.inner_plan(key);
+            }
+            plan.columns.push(node);
         }
         root
     }
@@ -106,8 +122,9 @@ impl Plan {
                 row.misfits = vec![misfit];
             }
             if !row.misfits.is_empty() {
-                row.errors
-                    .extend(row.misfits.drain(..).map(|(path, what)| format!("column {}{path}: {what}", node.name)));
+                for Misfit { path, problem } in row.misfits.drain(..) {
+                    row.errors.push(format!("column {}{path}: {problem}", node.name));
+                }
             }
         }
         if self.inner.is_empty() && !self.columns.is_empty() {
@@ -185,7 +202,7 @@ impl Keys {
 
 impl Node {
     /// For a column or the field of a struct, whose comment tells whether it holds JSON.
-    fn named(field: &Field, outline: Option<&Outline>, first_leaf: usize, levels: (i16, i16)) -> Self {
+    fn named(field: &Field, outline: Option<&Outline>, first_leaf: usize, levels: Levels) -> Self {
         let holds_json = names::holds_json(field);
         let is_alike =
             |outline: &&Outline| holds_json.is_none_or(|is_json| is_json == ends_in_json(outline, &field.kind));
@@ -197,10 +214,12 @@ impl Node {
         node
     }
 
-    /// `outline` is the type that the records give it. The levels are those of what is around it.
-    fn new(field: &Field, outline: Option<&Outline>, first_leaf: usize, (definition, repetition): (i16, i16)) -> Self {
-        let definition = definition + i16::from(!field.is_required);
-        let item_levels = (definition + 1, repetition + 1);
+    /// `outline` is the type that the records give it.
+    fn new(field: &Field, outline: Option<&Outline>, first_leaf: usize, around: Levels) -> Self {
+        let definition = around.definition + i16::from(!field.is_required);
+        let field_levels = Levels { definition, repetition: around.repetition };
+        let item_levels = Levels { definition: definition + 1, repetition: around.repetition + 1 };
+
         let conversion = match (&field.kind, outline.map(|outline| as_stored(outline, &field.kind))) {
             (Type::Struct(fields), Some(Outline::Struct(wanted))) => {
                 let wanted: HashMap<_, _> = wanted.iter().map(|(name, outline)| (name, outline)).collect();
@@ -212,7 +231,7 @@ impl Node {
                     if let Some(source) = source {
                         keys.add(&source, nodes.len());
                     }
-                    nodes.push(Self::named(field, outline, leaves.start, (definition, repetition)));
+                    nodes.push(Self::named(field, outline, leaves.start, field_levels));
                 }
                 Conversion::Struct(keys, nodes)
             }
@@ -232,7 +251,14 @@ impl Node {
 
         let name = field.name.clone();
         let leaves = first_leaf..first_leaf + leaves::count(field);
-        Self { name, leaves, is_required: field.is_required, definition, repetition: repetition + 1, conversion }
+        Self {
+            name,
+            leaves,
+            is_required: field.is_required,
+            definition,
+            repetition: item_levels.repetition,
+            conversion,
+        }
     }
 
     /// `repetition` is the level of its first cell in each leaf. After an error, the whole column has to be taken back.
@@ -282,10 +308,10 @@ impl Node {
     ) -> Result<(), Misfit> {
         let earlier = row.misfits.len();
         let written = self.write(member, repetition, row);
-        for (path, _) in &mut row.misfits[earlier..] {
-            path.insert_str(0, &step());
+        for misfit in &mut row.misfits[earlier..] {
+            misfit.path.insert_str(0, &step());
         }
-        written.map_err(|(path, what)| (step() + &path, what))
+        written.map_err(|Misfit { path, problem }| Misfit { path: step() + &path, problem })
     }
 
     /// Writes null in the place of a value, if the table allows that.
@@ -341,7 +367,7 @@ impl Node {
             row.check_cells()?;
             let step = || format!("[{}]", shortened(key.raw()));
             if !keys.insert(key.content()) {
-                return Err((step(), REPEATED.to_owned()));
+                return Err(Misfit { path: step(), problem: REPEATED.to_owned() });
             }
             for (node, json) in nodes.iter().zip([key, value]) {
                 node.write_inner(Member::Once(json), repetition, row, &step)?;
@@ -366,8 +392,8 @@ impl Node {
     }
 }
 
-fn misfit(what: String) -> Misfit {
-    (String::new(), what)
+fn misfit(problem: String) -> Misfit {
+    Misfit { path: String::new(), problem }
 }
 
 fn shortened(text: &str) -> String {
