@@ -131,11 +131,14 @@ fn read_as<T: DataType>(
         repetitions.resize(cells, 0);
         let mut values = values.iter().map(&convert);
         for (definition, repetition) in definitions.into_iter().zip(repetitions) {
-            match (definition == defined).then(|| values.next()) {
-                None => leaves.push_nulls(leaf..leaf + 1, repetition, definition),
-                Some(Some(Value::Number(number))) => leaves.push_number(leaf, repetition, number),
-                Some(Some(Value::Bytes(bytes))) => leaves.push_bytes(leaf, repetition, bytes),
-                Some(None) => return Err(ParquetError::General("a column has too few values".to_owned())),
+            if definition != defined {
+                leaves.push_nulls(leaf..leaf + 1, repetition, definition);
+                continue;
+            }
+            match values.next() {
+                Some(Value::Number(number)) => leaves.push_number(leaf, repetition, number),
+                Some(Value::Bytes(bytes)) => leaves.push_bytes(leaf, repetition, bytes),
+                None => return Err(ParquetError::General("a column has too few values".to_owned())),
             }
         }
     }

@@ -46,14 +46,9 @@ impl ParquetFile {
 
 impl OpenFile {
     pub(super) fn new(schema: &SchemaDescriptor, has_dictionaries: bool) -> Self {
-        Self(
-            SerializedFileWriter::new(
-                Vec::new(),
-                schema.root_schema_ptr(),
-                properties(schema, has_dictionaries).into(),
-            )
-            .expect(IN_MEMORY),
-        )
+        let properties = properties(schema, has_dictionaries);
+        let writer = SerializedFileWriter::new(Vec::new(), schema.root_schema_ptr(), properties.into());
+        Self(writer.expect(IN_MEMORY))
     }
 
     pub(super) fn schema(&self) -> &SchemaDescriptor {
@@ -98,9 +93,8 @@ impl OpenFile {
 
     pub(super) fn finish(self, day: Option<i32>) -> ParquetFile {
         let records = self.0.flushed_row_groups().iter().map(|group| group.num_rows().cast_unsigned()).sum();
-        let mut columns = Vec::from_iter(
-            [kafka::PARTITION, kafka::OFFSET, kafka::TIMESTAMP].iter().filter_map(|name| self.metrics(name)),
-        );
+        let names = [kafka::PARTITION, kafka::OFFSET, kafka::TIMESTAMP];
+        let mut columns: Vec<_> = names.iter().filter_map(|name| self.metrics(name)).collect();
         let errors = self.metrics(kafka::ERROR);
         columns.extend(errors.clone());
 

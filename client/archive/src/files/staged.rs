@@ -76,7 +76,8 @@ impl Staged {
         read(&self.newest, visit);
 
         recycle(&mut self.newest);
-        (self.bytes, self.compressed_bytes) = (0, 0);
+        self.bytes = 0;
+        self.compressed_bytes = 0;
     }
 }
 
@@ -86,9 +87,11 @@ fn read(mut input: &[u8], visit: &mut dyn FnMut(&Record<'_>, Admission<'_>)) {
         let partition = input.get_i32_le();
         let offset = input.get_i64_le();
         let timestamp = input.get_i64_le();
-        let source = Some(input.get_u32_le()).filter(|source| *source != NONE);
-        let key_source = Some(input.get_u32_le()).filter(|source| *source != NONE);
-        let [error, key, value] = [(); 3].map(|()| get_bytes(&mut input));
+        let source = get_number(&mut input);
+        let key_source = get_number(&mut input);
+        let error = get_bytes(&mut input);
+        let key = get_bytes(&mut input);
+        let value = get_bytes(&mut input);
         headers.clear();
         for _ in 0..input.get_u32_le() {
             headers.push((get_bytes(&mut input).expect(OWN_BYTES), get_bytes(&mut input)));
@@ -107,7 +110,14 @@ fn put_bytes(out: &mut Vec<u8>, bytes: Option<&[u8]>) {
     out.extend_from_slice(bytes.unwrap_or_default());
 }
 
+fn get_number(input: &mut &[u8]) -> Option<u32> {
+    match input.get_u32_le() {
+        NONE => None,
+        number => Some(number),
+    }
+}
+
 fn get_bytes<'a>(input: &mut &'a [u8]) -> Option<&'a [u8]> {
-    let length = Some(input.get_u32_le()).filter(|length| *length != NONE)?;
+    let length = get_number(input)?;
     Some(input.split_off(..length as usize).expect(OWN_BYTES))
 }

@@ -21,8 +21,15 @@ enum Origin {
     New { leaf: usize, definition: i16, repetition: i16 },
 }
 
-/// The fields on the way to a leaf. The middle level of a list has no id.
-type Path = Vec<(Option<i32>, Repetition)>;
+/// The fields on the way to a leaf.
+type Path = Vec<PathField>;
+
+#[derive(Clone, Copy, PartialEq)]
+struct PathField {
+    /// The middle level of a list has none.
+    id: Option<i32>,
+    repetition: Repetition,
+}
 
 impl Widening {
     /// Returns `None` after a change that an archiver does not make, such as that of a required field.
@@ -30,8 +37,7 @@ impl Widening {
         let known = paths(file.root_schema());
         let mut origins = Vec::new();
         for (path, column) in paths(later.root_schema()).iter().zip(later.columns()) {
-            let depths =
-                known.iter().map(|other| other.iter().zip(path).take_while(|(step, other)| step.0 == other.0).count());
+            let depths = known.iter().map(|other| shared_depth(other, path));
             let (leaf, depth) = depths.enumerate().max_by_key(|(_, depth)| *depth)?;
             let (shared, new) = path.split_at(depth);
             if !known[leaf].starts_with(shared) {
@@ -43,10 +49,10 @@ impl Widening {
             origins.push(match new.first() {
                 None if is_longer => Origin::Decimal { leaf, length: column.type_length() as usize },
                 None => Origin::Same(leaf),
-                Some((_, Repetition::OPTIONAL)) => Origin::New {
+                Some(PathField { repetition: Repetition::OPTIONAL, .. }) => Origin::New {
                     leaf,
-                    definition: shared.iter().filter(|step| step.1 != Repetition::REQUIRED).count() as i16,
-                    repetition: shared.iter().filter(|step| step.1 == Repetition::REPEATED).count() as i16,
+                    definition: shared.iter().filter(|field| field.repetition != Repetition::REQUIRED).count() as i16,
+                    repetition: shared.iter().filter(|field| field.repetition == Repetition::REPEATED).count() as i16,
                 },
                 Some(_) => return None,
             });
@@ -93,10 +99,18 @@ fn paths(group: &Type) -> Vec<Path> {
     let mut all = Vec::new();
     for field in group.get_fields() {
         let info = field.get_basic_info();
-        let step = (info.has_id().then(|| info.id()), info.repetition());
-        all.extend(paths(field).into_iter().map(|rest| [vec![step], rest].concat()));
+        let first = PathField { id: info.has_id().then(|| info.id()), repetition: info.repetition() };
+        for mut path in paths(field) {
+            path.insert(0, first);
+            all.push(path);
+        }
     }
     all
+}
+
+/// Returns how many fields two paths have in common at their start.
+fn shared_depth(left: &[PathField], right: &[PathField]) -> usize {
+    left.iter().zip(right).take_while(|(left, right)| left.id == right.id).count()
 }
 
 fn read_into(group: &dyn RowGroupReader, leaf: usize, leaves: &mut Leaves, index: usize) -> Result<()> {
@@ -114,14 +128,7 @@ fn read_alone(group: &dyn RowGroupReader, leaf: usize) -> Result<Leaf> {
 }
 
 fn push_decimals(narrow: &Leaf, length: usize, leaves: &mut Leaves, index: usize) {
-    let mut numbers = narrow.values.iter().map(|value| {
-        if narrow.bytes.is_empty() {
-            return i128::from(*value);
-        }
-        let end = *value as usize;
-        let bytes = &narrow.bytes[end - narrow.bytes.len() / narrow.values.len()..end];
-        bytes.iter().fold(-i128::from(bytes[0] >= 0x80), |number, byte| number << 8 | i128::from(*byte))
-    });
+    let mut numbers = narrow.values.iter().map(|value| decimal_of(narrow, *value));
     for (&definition, &repetition) in narrow.definitions.iter().zip(&narrow.repetitions) {
         if definition == narrow.defined {
             let number = numbers.next().expect("each such cell has a value");
@@ -130,4 +137,17 @@ fn push_decimals(narrow: &Leaf, length: usize, leaves: &mut Leaves, index: usize
             leaves.push_nulls(index..index + 1, repetition, definition);
         }
     }
+}
+
+/// Returns the digits of a decimal. In a leaf with bytes, `value` is where they end, and all decimals have one length.
+fn decimal_of(leaf: &Leaf, value: i64) -> i128 {
+    if leaf.bytes.is_empty() {
+        return i128::from(value);
+    }
+    let end = value as usize;
+    let length = leaf.bytes.len() / leaf.values.len();
+    let bytes = &leaf.bytes[end - length..end];
+
+    let sign = if bytes[0] >= 0x80 { -1 } else { 0 };
+    bytes.iter().fold(sign, |number, byte| number << 8 | i128::from(*byte))
 }

@@ -108,7 +108,9 @@ fn widen_struct(fields: &mut Vec<Field>, wanted: &[(String, Outline)], is_top: b
     let mut by_source = HashMap::new();
     for (index, field) in fields.iter().enumerate() {
         names.insert(&field.name, &field.kind);
-        by_source.extend(names::source(field, is_top).map(|source| (source, index)));
+        if let Some(source) = names::source(field, is_top) {
+            by_source.insert(source, index);
+        }
     }
 
     // A name with a number must not take the own name of a later field.
@@ -134,7 +136,9 @@ fn widen_type(kind: &mut Type, outline: &Outline, last_id: &mut i32) {
             widen_type(&mut inner.kind, wanted, last_id);
         }
         (kind, _) => {
-            if let Some(wider) = scalar_type(outline).filter(|wanted| holds(wanted, kind)) {
+            if let Some(wider) = scalar_type(outline)
+                && holds(&wider, kind)
+            {
                 *kind = wider;
             }
         }

@@ -43,7 +43,9 @@ impl Names {
     pub(super) fn reserved() -> Self {
         let mut names = Self::default();
         names.all.extend(RESERVED.map(str::to_owned));
-        kafka::fields().iter().for_each(|field| names.insert(&field.name, &field.kind));
+        for field in &kafka::fields() {
+            names.insert(&field.name, &field.kind);
+        }
         names
     }
 
@@ -70,13 +72,20 @@ impl Names {
     /// Takes the name, or else one like it.
     pub(super) fn choose(&mut self, wanted: &str, kind: &Type) -> String {
         let cut = &wanted[..wanted.floor_char_boundary(crate::limits::COLUMN_NAME_BYTES)];
-        let plain = cut.replace('.', "_");
-        let numbered = (2..).map(|number| format!("{plain}_{number}"));
-        let made_up =
-            [plain.clone()].into_iter().chain(numbered).filter(|name| !self.kept_free.contains(&name.to_lowercase()));
-        let mut candidates = [cut.to_owned()].into_iter().chain(made_up);
-        let name = candidates.find(|name| self.is_free(name, kind)).expect("the numbers do not end");
+        let name = if self.is_free(cut, kind) { cut.to_owned() } else { self.make_up(cut, kind) };
         self.insert(&name, kind);
+        name
+    }
+
+    /// Returns a free name without dots, with a number if it needs one.
+    fn make_up(&self, wanted: &str, kind: &Type) -> String {
+        let plain = wanted.replace('.', "_");
+        let mut name = plain.clone();
+        let mut number = 2;
+        while self.kept_free.contains(&name.to_lowercase()) || !self.is_free(&name, kind) {
+            name = format!("{plain}_{number}");
+            number += 1;
+        }
         name
     }
 }

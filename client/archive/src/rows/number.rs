@@ -20,7 +20,11 @@ pub(super) fn scaled(text: &str, scale: i32) -> Option<(i128, bool)> {
     if number != 0 && shift > 0 {
         number = number.checked_mul(10_i128.checked_pow(shift.try_into().ok()?)?)?;
     }
-    Some((if text.starts_with('-') { -number } else { number }, digits.all(|digit| digit == b'0')))
+    if text.starts_with('-') {
+        number = -number;
+    }
+    let is_exact = digits.all(|digit| digit == b'0');
+    Some((number, is_exact))
 }
 
 /// Returns the digits of a decimal, unless that rounds the number or takes too many.
@@ -43,8 +47,7 @@ pub(super) fn double(text: &str) -> Option<f64> {
 
 /// Whether a double still has all digits of its text.
 pub(super) fn keeps_digits(text: &str, number: f64) -> bool {
-    let digits =
-        |text: &str| text.split(['e', 'E']).next().unwrap_or(text).trim_matches(['-', '0', '.']).replace('.', "");
+    let digits = |text: &str| significant(text).replace('.', "");
     text.len() <= 15 || digits(text) == digits(&format!("{number:e}"))
 }
 
@@ -62,9 +65,15 @@ fn stands_for(text: &str, number: f64, shortest: &dyn ToString, most_digits: usi
     if !text.contains(['.', 'e', 'E']) {
         return text == shortest.to_string() || text == format!("{number:.0}");
     }
-    let mantissa = text.split(['e', 'E']).next().unwrap_or(text).trim_matches(['-', '0', '.']);
+    let mantissa = significant(text);
     let digits = mantissa.len() - usize::from(mantissa.contains('.'));
     digits <= most_digits && (number == 0.0) == (digits == 0)
+}
+
+/// Returns the mantissa from its first to its last digit that is not 0. It may have a point in it.
+fn significant(text: &str) -> &str {
+    let mantissa = text.split(['e', 'E']).next().unwrap_or(text);
+    mantissa.trim_matches(['-', '0', '.'])
 }
 
 #[cfg(test)]

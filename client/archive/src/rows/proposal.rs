@@ -57,6 +57,7 @@ pub fn propose(sample: &[&[u8]]) -> Vec<DeclaredColumn> {
     root.collect(&[], &mut leaves);
     leaves.sort_by_key(|(_, observed)| (Reverse(observed.values), observed.rank));
     leaves.truncate(limits::PROPOSED_COLUMNS);
+
     // A key's own name wins over one that is made of several keys, and that over one with a number.
     leaves.sort_by_key(|(path, observed)| (path.len(), observed.rank));
     let mut names = json_names();
@@ -88,6 +89,7 @@ impl Observed {
         self.nested += usize::from(matches!(json.kind(), Kind::Object | Kind::Array));
         self.numbers += usize::from(json.is_double());
         self.count_digits(&json.content());
+
         for (is_ruled_out, (kind, outline)) in self.is_ruled_out.iter_mut().zip(&CANDIDATES) {
             // A number such as `10.0` is whole only by chance.
             let is_fraction =
@@ -133,13 +135,21 @@ impl Observed {
     }
 
     fn outline(&self) -> Outline {
-        let fitting = CANDIDATES.into_iter().zip(self.is_ruled_out).find(|(_, is_ruled_out)| !is_ruled_out);
-        match fitting.map(|((_, outline), _)| outline).or_else(|| self.decimal()) {
-            Some(outline) => outline,
-            None if self.nested > 0 => Outline::Json,
+        for ((_, outline), is_ruled_out) in CANDIDATES.into_iter().zip(self.is_ruled_out) {
+            if !is_ruled_out {
+                return outline;
+            }
+        }
+
+        if let Some(decimal) = self.decimal() {
+            decimal
+        } else if self.nested > 0 {
+            Outline::Json
+        } else if self.numbers == self.values {
             // As text, they would be compared wrongly without a warning.
-            None if self.numbers == self.values => Outline::Double,
-            None => Outline::String,
+            Outline::Double
+        } else {
+            Outline::String
         }
     }
 

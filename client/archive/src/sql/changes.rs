@@ -62,6 +62,7 @@ impl Changes {
             };
             columns.push(format!("{typed} AS {}", quoted_name(&name)));
         }
+
         let [operation, after] =
             ["op", "after"].map(|part| format!("coalesce(value ->> '/payload/{part}', value ->> '/{part}')"));
         let fields =
@@ -116,10 +117,10 @@ impl<'a> ChangeEvent<'a> {
     fn parse(value: Json<'a>) -> Option<Self> {
         let payload = value.member("payload").unwrap_or(value);
         let [Some(_), Some(before), Some(after)] = ENVELOPE.map(|name| payload.member(name)) else { return None };
+        let row =
+            [after, before].into_iter().find(|row| row.kind() == Kind::Object && row.members().next().is_some())?;
         Some(Self {
-            row: [after, before]
-                .into_iter()
-                .find(|row| row.kind() == Kind::Object && row.members().next().is_some())?,
+            row,
             schema: value.member("schema").and_then(|schema| field(schema, "after")),
             has_all_columns: after.kind() == Kind::Object,
             time_ms: payload.member("ts_ms").and_then(|time| time.raw().parse().ok()),

@@ -18,8 +18,9 @@ pub async fn doubts(table: &Table) -> Result<Vec<String>> {
     }
     if let Some(time) = table.properties().get(MISSED_TOMBSTONES) {
         doubts.push(format!(
-"compaction may have removed tombstones before they were archived at {time}, so the table may keep keys that were \
-             deleted: for the present keys, query the topic without the table"));
+            "compaction may have removed tombstones before they were archived at {time}, so the table may keep keys \
+             that were deleted: for the present keys, query the topic without the table"
+        ));
     }
 
     match table.check_no_catalog().await {
@@ -56,11 +57,17 @@ fn late_columns(table: &Table, format: &Format) -> Option<String> {
         Format::Schema => (vec![kafka::DECODED_KEY], "kafka_key", table.first_schema_id()?.max(1)),
     };
     let first = table.schema_by_id(first_id)?.field_ids();
-    let late = table
-        .schema()
-        .fields
-        .iter()
-        .filter(|field| candidates.contains(&field.name.as_str()) && !first.contains(&field.id));
-    let names: Vec<_> = late.map(|field| &field.name).collect();
-    (!names.is_empty()).then(|| format!("the columns {names:?} were added later, and are null in older rows: there, only `{source}` has their values"))
+
+    let mut names = Vec::new();
+    for field in &table.schema().fields {
+        if candidates.contains(&field.name.as_str()) && !first.contains(&field.id) {
+            names.push(&field.name);
+        }
+    }
+    if names.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "the columns {names:?} were added later, and are null in older rows: there, only `{source}` has their values"
+    ))
 }

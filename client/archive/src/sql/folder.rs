@@ -63,11 +63,14 @@ impl Folder {
             };
             for record in batch.iter() {
                 let headers = record.headers().flat_map(|(key, value)| [Some(key), value]);
-                let bytes = [record.key, record.value].into_iter().chain(headers).flatten().map(<[u8]>::len).sum();
-                bytes_left = bytes_left
-                    .checked_sub(bytes)
-                    .ok_or_else(|| FolderError::TooLarge { topic: source.topic.clone() })?;
+                let bytes: usize =
+                    [record.key, record.value].into_iter().chain(headers).flatten().map(<[u8]>::len).sum();
+                if bytes > bytes_left {
+                    return Err(FolderError::TooLarge { topic: source.topic.clone() });
+                }
+                bytes_left -= bytes;
             }
+
             let mut records = batch.iter();
             while source.feed(batch.partition(), &mut records, writer).await? {
                 self.add_files(writer)?;
@@ -107,7 +110,9 @@ impl Folder {
 
     /// Adds what the writer still holds, and returns the script for all that was added, and how many records did not fit.
     pub fn finish(mut self, mut writer: Writer) -> Result<(Script, u64), FolderError> {
-        self.script.changes = self.script.changes.take().or_else(|| Changes::of_columns(writer.schema()));
+        if self.script.changes.is_none() {
+            self.script.changes = Changes::of_columns(writer.schema());
+        }
         writer.flush();
         self.add_files(&mut writer)?;
         // This gives the views all columns, also if there is no record.
