@@ -5,6 +5,7 @@
 //! each function stops at the [`limits`].
 
 mod avro;
+pub mod avro_long;
 mod compatibility;
 mod error;
 pub mod frame;

@@ -11,6 +11,7 @@ use super::logical::Logical;
 use super::mismatch::Mismatch;
 use super::types::{Kind, Record, Type, TypeId, has_choice};
 use super::{AvroSchema, decimal};
+use crate::avro_long::{LongError, take_long};
 use crate::{RecordError, limits};
 
 impl AvroSchema {
@@ -201,18 +202,10 @@ impl<'a, const PRINTS: bool> Decoder<'a, PRINTS> {
     }
 
     fn long(&mut self) -> Result<i64, Mismatch> {
-        let mut zigzag = 0_u64;
-        for (index, byte) in self.input.iter().enumerate() {
-            if index == 9 && *byte > 1 {
-                return Err(corrupt(format_args!("a number has more than 64 bits")));
-            }
-            zigzag |= u64::from(byte & 0x7f) << (7 * index);
-            if *byte < 0x80 {
-                self.input = &self.input[index + 1..];
-                return Ok((zigzag >> 1) as i64 ^ -((zigzag & 1) as i64));
-            }
-        }
-        Err(ends_early())
+        take_long(&mut self.input).map_err(|error| match error {
+            LongError::EndsEarly => ends_early(),
+            LongError::TooLarge => corrupt(format_args!("a number has more than 64 bits")),
+        })
     }
 
     fn string(&mut self) -> Result<&'a str, Mismatch> {

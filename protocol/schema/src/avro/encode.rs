@@ -14,6 +14,7 @@ use super::decimal::Decimal;
 use super::logical::Logical;
 use super::mismatch::{Mismatch, quote};
 use super::types::{Kind, Record, Type, TypeId, describe, list};
+use crate::avro_long::put_long;
 use crate::json::{Json, Value};
 use crate::{RecordError, limits};
 
@@ -490,8 +491,4 @@ fn is_exact<F: std::str::FromStr + serde::Serialize>(text: &str) -> bool {
 fn put_bytes(bytes: &[u8], out: &mut Vec<u8>) {
     put_long(bytes.len() as i64, out);
     out.extend_from_slice(bytes);
-}
-
-fn put_long(number: i64, out: &mut Vec<u8>) {
-    prost::encoding::encode_varint(((number << 1) ^ (number >> 63)) as u64, out);
 }

@@ -11,6 +11,7 @@ use std::io::Write;
 use flate2::Compression;
 use flate2::read::DeflateDecoder;
 use flate2::write::DeflateEncoder;
+use highwater_schema::avro_long::{self, LongError};
 use highwater_schema::{Checks, Format, Schema};
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -177,15 +178,10 @@ fn take_length(input: &mut &[u8]) -> Result<usize, String> {
 }
 
 fn take_long(input: &mut &[u8]) -> Result<i64, String> {
-    let mut zigzag = 0;
-    for shift in (0..64).step_by(7) {
-        let byte = take(input, 1)?[0];
-        zigzag |= u64::from(byte & 0x7f) << shift;
-        if byte < 0x80 {
-            return Ok((zigzag >> 1) as i64 ^ -((zigzag & 1) as i64));
-        }
-    }
-    Err("a number is too long".to_owned())
+    avro_long::take_long(input).map_err(|error| match error {
+        LongError::EndsEarly => ends_early(),
+        LongError::TooLarge => "a number is too long".to_owned(),
+    })
 }
 
 fn ends_early() -> String {
@@ -198,12 +194,7 @@ fn put_bytes(file: &mut Vec<u8>, bytes: &[u8]) {
 }
 
 fn put_long(file: &mut Vec<u8>, number: usize) {
-    let mut zigzag = (number as u64) << 1;
-    while zigzag >= 0x80 {
-        file.push(zigzag as u8 | 0x80);
-        zigzag >>= 7;
-    }
-    file.push(zigzag as u8);
+    avro_long::put_long(number as i64, file);
 }
 
 #[cfg(test)]
