@@ -6,7 +6,7 @@ use highwater_client::admin::{Acl, ConfigChange, ConfigResource, NewTopic, Quota
 
 pub(super) use crate::change::{Action, Detail};
 
-pub(super) type Change = crate::change::Change<Step>;
+pub(super) type ClusterChange = crate::change::Change<Step>;
 
 /// What makes a change. It is not `Debug`, because it may hold a password.
 pub(super) enum Step {

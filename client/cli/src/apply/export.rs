@@ -7,7 +7,7 @@ use highwater_client::admin::{Acl, AclFilter, Admin, ConfigEntry, ConfigResource
 use highwater_common::{quota_limits, silence};
 
 use super::document::quoted;
-use super::file::{Wanted, as_in_a_file};
+use super::file::{WantedCluster, as_in_a_file};
 use super::{plan, replicas, requests, schemas, subscriptions};
 use crate::connect::Connect;
 use crate::failure::Failure;
@@ -113,8 +113,8 @@ fn quota_table(Quota { entity, limits }: &Quota) -> Option<String> {
 }
 
 /// Leaves out what Kafka's tools can create and a file cannot say, such as an ACL for a name that ends in a literal `*`.
-fn if_read_back(table: String, is_same: impl Fn(&Wanted) -> bool) -> Option<String> {
-    if Wanted::parse(&table, &[]).is_ok_and(|read| is_same(&read)) {
+fn if_read_back(table: String, is_same: impl Fn(&WantedCluster) -> bool) -> Option<String> {
+    if WantedCluster::parse(&table, &[]).is_ok_and(|read| is_same(&read)) {
         return Some(table);
     }
     eprintln!(

@@ -15,7 +15,7 @@ use crate::{acl, password, quota};
 
 /// The content of a file. Each `usize` is the byte at which the file says it.
 #[derive(Default)]
-pub(super) struct Wanted {
+pub(super) struct WantedCluster {
     /// The settings of all brokers, and of single ones.
     pub(super) brokers: Vec<(ConfigResource, usize, Settings)>,
     pub(super) topics: BTreeMap<String, WantedTopic>,
@@ -70,7 +70,7 @@ enum SecretSource {
     File(PathBuf),
 }
 
-impl Wanted {
+impl WantedCluster {
     /// Parses a file. It must have the table of each kind that is pruned, so that the wrong file does not delete everything.
     pub(super) fn parse(text: &str, prune: &[Prune]) -> Result<Self, Mistake> {
         let root = document::parse(text)?;

@@ -19,9 +19,9 @@ use std::path::PathBuf;
 use highwater_client::admin::Admin;
 use highwater_common::wording;
 
-use self::change::{Action, Change};
+use self::change::{Action, ClusterChange};
 pub(crate) use self::export::{ExportArguments, run as export};
-use self::file::Wanted;
+use self::file::WantedCluster;
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::registry::RegistryFlags;
@@ -69,7 +69,7 @@ enum Prune {
 pub(crate) async fn run(arguments: ApplyArguments) -> Result<(), Failure> {
     let text = input::read_file(&arguments.file)?;
     let describe = |mistake: &document::Mistake| mistake.describe(&arguments.file, &text);
-    let wanted = Wanted::parse(&text, &arguments.prune).map_err(|mistake| Failure::Usage(describe(&mistake)))?;
+    let wanted = WantedCluster::parse(&text, &arguments.prune).map_err(|mistake| Failure::Usage(describe(&mistake)))?;
 
     let admin = arguments.connect.client().await?.admin();
     let plan::Plan { changes, mistakes } = plan::compare(&admin, &wanted, &arguments).await?;
@@ -110,7 +110,7 @@ pub(crate) async fn run(arguments: ApplyArguments) -> Result<(), Failure> {
 }
 
 /// Makes the changes, and stops after the first request in which one fails. `earlier` others are made already.
-async fn make(admin: &Admin, changes: &[Change], earlier: usize) -> Result<(), Failure> {
+async fn make(admin: &Admin, changes: &[ClusterChange], earlier: usize) -> Result<(), Failure> {
     let stopped = |done: usize, why: String| {
         let count = wording::count(earlier + changes.len(), "change");
         Failure::error(format!("made {done} of {count}; run this again for the rest: {why}"))

@@ -9,9 +9,9 @@ use highwater_client::{ErrorCode, Topic};
 use highwater_common::dead_letters::SUBSCRIPTION_TOPIC_SETTING;
 use highwater_common::{quota_limits, wording};
 
-use super::change::{Action, Change, Detail, Step};
+use super::change::{Action, ClusterChange, Detail, Step};
 use super::document::Mistake;
-use super::file::{Settings, Wanted, WantedTopic, as_in_a_file};
+use super::file::{Settings, WantedCluster, WantedTopic, as_in_a_file};
 use super::together::{self, Totals};
 use super::{ApplyArguments, Prune, replicas, requests, subscriptions};
 use crate::failure::Failure;
@@ -21,11 +21,11 @@ use crate::{acl, output, quota};
 #[derive(Default)]
 pub(super) struct Plan {
     /// In the order in which to show them.
-    pub(super) changes: Vec<Change>,
+    pub(super) changes: Vec<ClusterChange>,
     pub(super) mistakes: Vec<Mistake>,
 }
 
-struct Comparison<'a> {
+struct ClusterComparison<'a> {
     admin: &'a Admin,
     arguments: &'a ApplyArguments,
     plan: Plan,
@@ -45,8 +45,12 @@ struct CurrentSettings {
 }
 
 /// Returns the changes that make the cluster as the file says.
-pub(super) async fn compare(admin: &Admin, wanted: &Wanted, arguments: &ApplyArguments) -> Result<Plan, Failure> {
-    let mut comparison = Comparison {
+pub(super) async fn compare(
+    admin: &Admin,
+    wanted: &WantedCluster,
+    arguments: &ApplyArguments,
+) -> Result<Plan, Failure> {
+    let mut comparison = ClusterComparison {
         admin,
         arguments,
         plan: Plan::default(),
@@ -90,7 +94,7 @@ pub(super) fn settings_from(source: &str, entries: &[ConfigEntry]) -> BTreeMap<S
     own.filter_map(|entry| Some((entry.name.clone(), entry.value.clone()?))).collect()
 }
 
-impl<'a> Comparison<'a> {
+impl<'a> ClusterComparison<'a> {
     fn prunes(&self, kind: Prune) -> bool {
         self.arguments.prune.contains(&kind)
     }
@@ -101,7 +105,7 @@ impl<'a> Comparison<'a> {
 
     /// Adds a change that needs no check.
     fn add(&mut self, action: Action, kind: &'static str, name: &str, details: Vec<Detail>, step: Step) {
-        self.plan.changes.push(Change { action, kind, name: name.to_owned(), details, step });
+        self.plan.changes.push(ClusterChange { action, kind, name: name.to_owned(), details, step });
     }
 
     /// Notes where the file says the last change.
@@ -134,7 +138,7 @@ impl<'a> Comparison<'a> {
         Ok(())
     }
 
-    async fn users(&mut self, wanted: &Wanted) -> Result<(), Failure> {
+    async fn users(&mut self, wanted: &WantedCluster) -> Result<(), Failure> {
         if wanted.users.is_empty() && !self.prunes(Prune::Users) {
             return Ok(());
         }
@@ -172,7 +176,7 @@ impl<'a> Comparison<'a> {
         Ok(())
     }
 
-    async fn acls(&mut self, wanted: &Wanted) -> Result<(), Failure> {
+    async fn acls(&mut self, wanted: &WantedCluster) -> Result<(), Failure> {
         if wanted.acls.is_empty() && !self.prunes(Prune::Acls) {
             return Ok(());
         }
@@ -189,7 +193,7 @@ impl<'a> Comparison<'a> {
         Ok(())
     }
 
-    async fn quotas(&mut self, wanted: &Wanted) -> Result<(), Failure> {
+    async fn quotas(&mut self, wanted: &WantedCluster) -> Result<(), Failure> {
         let prunes = self.prunes(Prune::Quotas);
         if wanted.quotas.is_empty() && !prunes {
             return Ok(());
@@ -224,7 +228,7 @@ impl<'a> Comparison<'a> {
         Ok(())
     }
 
-    async fn brokers(&mut self, wanted: &'a Wanted) -> Result<(), Failure> {
+    async fn brokers(&mut self, wanted: &'a WantedCluster) -> Result<(), Failure> {
         if wanted.brokers.is_empty() {
             return Ok(());
         }
@@ -287,7 +291,7 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    async fn groups(&mut self, wanted: &'a Wanted) -> Result<(), Failure> {
+    async fn groups(&mut self, wanted: &'a WantedCluster) -> Result<(), Failure> {
         for (group, (at, settings)) in &wanted.groups {
             let entries = self.admin.describe_group_configs(group).await?;
             if are_known(settings, &entries, &mut self.plan.mistakes) {
@@ -298,7 +302,7 @@ impl<'a> Comparison<'a> {
         Ok(())
     }
 
-    async fn subscriptions(&mut self, wanted: &'a Wanted) -> Result<(), Failure> {
+    async fn subscriptions(&mut self, wanted: &'a WantedCluster) -> Result<(), Failure> {
         let prunes = self.prunes(Prune::Subscriptions);
         if wanted.subscriptions.is_empty() && !prunes {
             return Ok(());
@@ -353,7 +357,7 @@ impl<'a> Comparison<'a> {
         Ok(())
     }
 
-    async fn topics(&mut self, wanted: &'a Wanted) -> Result<(), Failure> {
+    async fn topics(&mut self, wanted: &'a WantedCluster) -> Result<(), Failure> {
         let existing = self.admin.list_topics().await?;
         let existing: BTreeMap<&String, &Topic> = existing.iter().map(|topic| (&topic.name, topic)).collect();
         self.plan.mistakes.extend(together::collisions(wanted, &existing));

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use highwater_client::admin::{Admin, ConfigEntry, ConfigResource};
 use highwater_client::{ErrorCode, ScramMechanism};
 
-use super::change::{Change, Step};
+use super::change::{ClusterChange, Step};
 use super::replicas;
 use crate::failure::Failure;
 
@@ -45,7 +45,7 @@ pub(super) struct Batch<'a> {
 }
 
 /// Returns the requests that make these changes, in order.
-pub(super) fn batches(changes: &[Change]) -> Vec<Batch<'_>> {
+pub(super) fn batches(changes: &[ClusterChange]) -> Vec<Batch<'_>> {
     let mut steps: Vec<(usize, &Step)> = changes.iter().map(|change| &change.step).enumerate().collect();
     steps.sort_by_key(|(_, step)| phase(step));
     let mut batches: Vec<Batch<'_>> = Vec::new();

@@ -14,7 +14,7 @@ use super::export::key;
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::registry::RegistryFlags;
-use crate::schema::{self, Contents, Plan, Root, VersionName, Wanted};
+use crate::schema::{self, Contents, Root, SchemaPlan, VersionName, WantedSchemas};
 
 /// The keys of one schema.
 const KEYS: [&str; 11] = [
@@ -175,12 +175,12 @@ pub(super) async fn compare(
     tables: &[SubjectTable],
     arguments: &ApplyArguments,
     text: &str,
-) -> Result<Option<(Registry, Plan)>, Failure> {
+) -> Result<Option<(Registry, SchemaPlan)>, Failure> {
     if tables.is_empty() {
         return Ok(None);
     }
     let line_ends: Vec<usize> = text.match_indices('\n').map(|(at, _)| at).collect();
-    let mut wanted = Wanted::default();
+    let mut wanted = WantedSchemas::default();
     for SubjectTable { name, config, mode, schemas } in tables {
         wanted.contents.configs.extend((!config.is_empty()).then(|| (name.clone(), config.clone())));
         wanted.contents.modes.extend(mode.clone().map(|mode| (name.clone(), mode)));
@@ -200,7 +200,7 @@ pub(super) async fn compare(
     }
 
     let registry = arguments.registry.open(&arguments.connect).await?;
-    let plan = Plan::new(&registry, &wanted).await?;
+    let plan = SchemaPlan::new(&registry, &wanted).await?;
     Ok(Some((registry, plan)))
 }
 

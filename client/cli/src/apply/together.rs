@@ -6,7 +6,7 @@ use highwater_client::Topic;
 use highwater_protocol::capacity::{MAX_ACLS, MAX_QUOTAS, MAX_REPLICAS_PER_BROKER, MAX_USERS};
 
 use super::document::Mistake;
-use super::file::Wanted;
+use super::file::WantedCluster;
 
 /// How much a cluster has once all is created, and before anything is deleted. It is 0 for a kind that does not grow.
 #[derive(Default, PartialEq, Eq)]
@@ -38,7 +38,7 @@ impl Totals {
 }
 
 /// Returns the number of replicas after the changes, or 0 if there are no more than now.
-pub(super) fn total_replicas(wanted: &Wanted, existing: &BTreeMap<&String, &Topic>) -> usize {
+pub(super) fn total_replicas(wanted: &WantedCluster, existing: &BTreeMap<&String, &Topic>) -> usize {
     let replicas = |topic: &Topic| topic.partitions.iter().map(|partition| partition.replicas.len()).sum::<usize>();
     let mut added = 0;
     for (name, topic) in &wanted.topics {
@@ -53,7 +53,7 @@ pub(super) fn total_replicas(wanted: &Wanted, existing: &BTreeMap<&String, &Topi
 }
 
 /// Returns the new topics whose names differ from that of another new one only in '.' and '_'.
-pub(super) fn collisions(wanted: &Wanted, existing: &BTreeMap<&String, &Topic>) -> Vec<Mistake> {
+pub(super) fn collisions(wanted: &WantedCluster, existing: &BTreeMap<&String, &Topic>) -> Vec<Mistake> {
     let mut names = BTreeMap::new();
     let mut mistakes = Vec::new();
     for (name, topic) in wanted.topics.iter().filter(|(name, _)| !existing.contains_key(name)) {

@@ -21,7 +21,7 @@ use serde_json::{Map, Value, json};
 use uuid::Uuid;
 
 use super::report::{self, Tally, record_latency};
-use super::wire::{self, CLIENT_ID, ConnectionPlan, Topic, Wire};
+use super::wire::{self, BenchTopic, CLIENT_ID, ConnectionPlan, Wire};
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::progress::Progress;
@@ -88,7 +88,7 @@ pub(super) fn run(arguments: &ConsumeArguments) -> Result<(), Failure> {
                 let topic = &topic;
                 let progress = progress.clone();
                 scope.spawn(move || {
-                    let mut load = Load::connect(client, arguments, topic, share, end)?;
+                    let mut load = FetchLoad::connect(client, arguments, topic, share, end)?;
                     load.progress = progress;
                     load.run()?;
                     Ok::<_, Failure>((load.tally, load.version))
@@ -110,7 +110,7 @@ pub(super) fn run(arguments: &ConsumeArguments) -> Result<(), Failure> {
     report::print("consume", settings(arguments, &topic, version), &tally, arguments.json)
 }
 
-fn settings(arguments: &ConsumeArguments, topic: &Topic, version: i16) -> Map<String, Value> {
+fn settings(arguments: &ConsumeArguments, topic: &BenchTopic, version: i16) -> Map<String, Value> {
     let settings = json!({
         "topic": arguments.topic, "partitions": topic.leaders.len(), "fetch_bytes": arguments.fetch_bytes,
         "depth": arguments.depth, "connections": arguments.connections, "verify": arguments.verify,
@@ -138,11 +138,11 @@ impl Fetched {
 }
 
 /// The requests of the first pass, each with what it has returned.
-type Plan = Vec<(Vec<u8>, Fetched)>;
+type FirstPass = Vec<(Vec<u8>, Fetched)>;
 
-struct Load<'a> {
+struct FetchLoad<'a> {
     arguments: &'a ConsumeArguments,
-    topic: &'a Topic,
+    topic: &'a BenchTopic,
     partitions: Vec<i32>,
     wire: Wire,
     version: i16,
@@ -152,11 +152,11 @@ struct Load<'a> {
     progress: Progress,
 }
 
-impl<'a> Load<'a> {
+impl<'a> FetchLoad<'a> {
     fn connect(
         client: &Client,
         arguments: &'a ConsumeArguments,
-        topic: &'a Topic,
+        topic: &'a BenchTopic,
         share: ConnectionPlan,
         end: Instant,
     ) -> Result<Self, Failure> {
@@ -178,7 +178,7 @@ impl<'a> Load<'a> {
     }
 
     /// Reads each partition from its start to its current end, and returns the requests for the later passes.
-    fn walk(&mut self) -> Result<Plan, Failure> {
+    fn walk(&mut self) -> Result<FirstPass, Failure> {
         let mut plan = Vec::new();
         for partition in self.partitions.clone() {
             let mut offset = self.offset(partition, EARLIEST)?;
@@ -206,7 +206,7 @@ impl<'a> Load<'a> {
     }
 
     /// Repeats the requests of the plan, with several in flight.
-    fn repeat(&mut self, mut plan: Plan) -> Result<(), Failure> {
+    fn repeat(&mut self, mut plan: FirstPass) -> Result<(), Failure> {
         let mut in_flight = VecDeque::new();
         let mut next: usize = 0;
         let count = plan.len();

@@ -21,7 +21,7 @@ use serde_json::{Map, Value, json};
 
 use super::report::{self, Tally, record_latency};
 use super::topic;
-use super::wire::{self, CLIENT_ID, ConnectionPlan, Topic, Wire};
+use super::wire::{self, BenchTopic, CLIENT_ID, ConnectionPlan, Wire};
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::progress::Progress;
@@ -145,7 +145,7 @@ fn measure(arguments: &ProduceArguments, is_new: bool) -> Result<(), Failure> {
                 let progress = progress.clone();
                 let batch = (batch.clone(), records);
                 scope.spawn(move || {
-                    let mut load = Load::connect(client, arguments, topic, shares, batch, number, begin)?;
+                    let mut load = ProduceLoad::connect(client, arguments, topic, shares, batch, number, begin)?;
                     load.progress = progress;
                     load.run()?;
                     Ok::<_, Failure>((load.tally, load.version))
@@ -167,7 +167,7 @@ fn measure(arguments: &ProduceArguments, is_new: bool) -> Result<(), Failure> {
 
 fn settings(
     arguments: &ProduceArguments,
-    topic: &Topic,
+    topic: &BenchTopic,
     batch: usize,
     records: u64,
     version: i16,
@@ -225,7 +225,7 @@ struct EncodedRequest {
 }
 
 /// The load of one connection.
-struct Load<'a> {
+struct ProduceLoad<'a> {
     arguments: &'a ProduceArguments,
     wire: Wire,
     version: i16,
@@ -244,11 +244,11 @@ struct Load<'a> {
     progress: Progress,
 }
 
-impl<'a> Load<'a> {
+impl<'a> ProduceLoad<'a> {
     fn connect(
         client: &Client,
         arguments: &'a ProduceArguments,
-        topic: &Topic,
+        topic: &BenchTopic,
         shares: &[ConnectionPlan],
         (batch, records): (Bytes, u64),
         number: usize,
@@ -369,7 +369,7 @@ fn ratio(part: usize, whole: usize) -> f64 {
 
 fn prepare(
     arguments: &ProduceArguments,
-    topic: &Topic,
+    topic: &BenchTopic,
     partition: i32,
     batch: &Bytes,
     version: i16,

@@ -172,7 +172,7 @@ pub(super) fn check(code: i16, what: &str) -> Result<(), Failure> {
 
 /// A topic and its leaders.
 #[derive(Clone, Debug)]
-pub(super) struct Topic {
+pub(super) struct BenchTopic {
     /// Its name.
     pub(super) name: String,
     /// Its id, nil where the broker has none.
@@ -182,7 +182,7 @@ pub(super) struct Topic {
 }
 
 /// Looks up a topic, and waits until its partitions have leaders. Brokers may not know a new topic yet.
-pub(super) fn topic(client: &Client, name: &str, is_new: bool) -> Result<Topic, Failure> {
+pub(super) fn topic(client: &Client, name: &str, is_new: bool) -> Result<BenchTopic, Failure> {
     let mut wire = first_wire(client)?;
     let deadline = Instant::now() + LEADER_TIMEOUT;
     loop {
@@ -228,7 +228,7 @@ fn describe(wire: &mut Wire, name: &str) -> Result<MetadataResponse, Failure> {
     })
 }
 
-fn leaders(metadata: &MetadataResponse, name: &str) -> Result<Topic, Failure> {
+fn leaders(metadata: &MetadataResponse, name: &str) -> Result<BenchTopic, Failure> {
     let topic = metadata.topics.first().ok_or_else(|| Failure::error("the node did not answer for the topic"))?;
     let mut partitions: Vec<_> = topic.partitions.iter().collect();
     partitions.sort_by_key(|partition| partition.partition_index);
@@ -238,7 +238,7 @@ fn leaders(metadata: &MetadataResponse, name: &str) -> Result<Topic, Failure> {
     };
     let leaders: Option<Vec<String>> = partitions.iter().map(|partition| address(partition.leader_id)).collect();
     let leaders = leaders.ok_or_else(|| Failure::error(format!("a leader of topic {name} is not among the nodes")))?;
-    Ok(Topic { name: name.to_owned(), id: topic.topic_id, leaders })
+    Ok(BenchTopic { name: name.to_owned(), id: topic.topic_id, leaders })
 }
 
 /// The work of one connection: partitions with the same leader.
@@ -251,7 +251,7 @@ pub(super) struct ConnectionPlan {
 }
 
 /// Distributes the partitions over this many connections to each leader.
-pub(super) fn connection_plans(topic: &Topic, connections: usize) -> Vec<ConnectionPlan> {
+pub(super) fn connection_plans(topic: &BenchTopic, connections: usize) -> Vec<ConnectionPlan> {
     let connections = connections.max(1);
     let brokers: BTreeSet<&String> = topic.leaders.iter().collect();
     let of_broker = |leader: &String| {
@@ -271,7 +271,7 @@ mod tests {
 
     fn check(leaders: &str, connections: usize, expected: &[(&str, &[i32])]) {
         let leaders = leaders.chars().map(String::from).collect();
-        let topic = Topic { name: "bench".to_owned(), id: Uuid::nil(), leaders };
+        let topic = BenchTopic { name: "bench".to_owned(), id: Uuid::nil(), leaders };
         let expected: Vec<ConnectionPlan> = expected
             .iter()
             .map(|(leader, partitions)| ConnectionPlan {

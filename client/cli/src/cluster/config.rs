@@ -4,7 +4,7 @@ use highwater_client::admin::ConfigResource;
 use highwater_common::{silence, units};
 use serde_json::{Value, json};
 
-use super::reconfigure::{Brokers, Changes};
+use super::reconfigure::{BrokerChanges, Brokers};
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::{output, settings};
@@ -21,7 +21,7 @@ pub struct ConfigArguments {
     #[arg(short, long)]
     all: bool,
     #[command(flatten)]
-    changes: Changes,
+    changes: BrokerChanges,
     /// Check the changes without making them.
     #[arg(long, requires = "changes")]
     dry_run: bool,

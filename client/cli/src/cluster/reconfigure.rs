@@ -18,7 +18,7 @@ const NO_EFFECT: &str = "Has no effect";
 /// The changes that `cluster config` makes.
 #[derive(clap::Args, Clone, Debug)]
 #[group(id = "changes", multiple = true, conflicts_with = "all")]
-pub(super) struct Changes {
+pub(super) struct BrokerChanges {
     /// Set a setting without a restart, as in log.retention.ms=3d, max.connections=5000 or log.level=debug.
     #[arg(short, long, value_name = "KEY=VALUE", value_parser = topic::setting)]
     set: Vec<(String, String)>,
@@ -34,7 +34,7 @@ pub(super) struct Brokers<'a> {
     pub(super) are_named: bool,
 }
 
-impl Changes {
+impl BrokerChanges {
     pub(super) fn is_empty(&self) -> bool {
         self.set.is_empty() && self.unset.is_empty()
     }

@@ -74,7 +74,7 @@ pub(super) async fn run(
     let signals = StopSignals::new()?;
     let mut consumer = consumer(group, client, arguments).await?;
     let backlog = arguments.exit.then(|| Backlog { admin, ends: BTreeMap::new(), unassigned_since: Instant::now() });
-    let mut reader = Reader { printer, limits, signals, backlog };
+    let mut reader = GroupReader { printer, limits, signals, backlog };
     match reader.read(&mut consumer).await {
         Ok(()) => warn_if_lost(consumer.close().await)?,
         Err(failure) => {
@@ -136,7 +136,7 @@ async fn consumer(group: &str, client: &Client, arguments: &ConsumeArguments) ->
     Ok(arguments.connect.consumer(builder, flags)?.isolation(arguments.isolation()?).build().await?)
 }
 
-struct Reader {
+struct GroupReader {
     printer: Printer,
     limits: Limits,
     signals: StopSignals,
@@ -185,7 +185,7 @@ impl Backlog {
     }
 }
 
-impl Reader {
+impl GroupReader {
     /// Prints until a limit is reached, the backlog is read, or a signal arrives.
     async fn read(&mut self, consumer: &mut Consumer) -> Result<(), Failure> {
         while self.limits.records > 0 {

@@ -36,7 +36,7 @@ pub(super) async fn run(
     }
 
     let selection = select(client, arguments).await?;
-    let mut reader = Reader::new(client, arguments, &selection, printer, deadline);
+    let mut reader = PartitionReader::new(client, arguments, &selection, printer, deadline);
     if reader.limits.records > 0 && !reader.is_at_end() {
         let filled = selection.ranges.iter().filter(|range| !range.is_empty());
         reader.read(filled.map(|range| (range.topic.clone(), range.partition, range.begin)).collect()).await?;
@@ -50,7 +50,7 @@ pub(super) async fn run(
     Ok(())
 }
 
-struct Reader<'a> {
+struct PartitionReader<'a> {
     client: &'a Client,
     arguments: &'a ConsumeArguments,
     printer: Printer,
@@ -66,7 +66,7 @@ struct Reader<'a> {
     next_topic_check: Instant,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> PartitionReader<'a> {
     fn new(
         client: &'a Client,
         arguments: &'a ConsumeArguments,

@@ -47,7 +47,7 @@ pub(super) async fn run(
     let signals = StopSignals::new()?;
     let consumer = builder.build().await?;
     let mut worker = Worker { consumer, printer, limits, signals };
-    let backlog = arguments.exit.then_some(Backlog { admin: &admin, group, topics: &topics });
+    let backlog = arguments.exit.then_some(ShareBacklog { admin: &admin, group, topics: &topics });
     let worked = worker.work(backlog).await;
 
     // Records that could not be printed are given back.
@@ -153,13 +153,13 @@ async fn has_own_start(admin: &Admin, group: &str) -> bool {
 }
 
 /// With `--exit`, the records that the group has not finished.
-struct Backlog<'a> {
+struct ShareBacklog<'a> {
     admin: &'a Admin,
     group: &'a str,
     topics: &'a [String],
 }
 
-impl Backlog<'_> {
+impl ShareBacklog<'_> {
     async fn is_empty(&self, idle: Duration) -> Result<bool, Failure> {
         let offsets = self.admin.share_group_offsets(self.group).await?;
         let is_done = |lag: Option<i64>| lag.map_or(idle >= UNKNOWN_LAG_WAIT, |lag| lag == 0);
@@ -180,7 +180,7 @@ struct Worker {
 
 impl Worker {
     /// Prints until a limit is reached, the backlog is empty, or a signal arrives.
-    async fn work(&mut self, backlog: Option<Backlog<'_>>) -> Result<(), Failure> {
+    async fn work(&mut self, backlog: Option<ShareBacklog<'_>>) -> Result<(), Failure> {
         let mut idle_since = Instant::now();
         while self.limits.records > 0 {
             let (most, wait) = self.limits.next_poll();

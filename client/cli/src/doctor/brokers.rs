@@ -35,7 +35,7 @@ const ADVERTISE: &str = "Clients connect to the address that a node advertises. 
                          reaches: --advertise, or --external (HIGHWATER_EXTERNAL) for clients outside its network";
 
 /// The brokers that accept this client at their advertised addresses, by id.
-pub(super) type Brokers = BTreeMap<i32, Reached>;
+pub(super) type ReachedBrokers = BTreeMap<i32, Reached>;
 
 /// Checks that all bootstrap addresses belong to the same cluster.
 pub(super) fn one_cluster(bootstrap: &[Reached]) -> Option<Finding> {
@@ -52,7 +52,7 @@ pub(super) async fn advertised(
     first: &Reached,
     time_limit: Duration,
     findings: &mut Vec<Finding>,
-) -> Brokers {
+) -> ReachedBrokers {
     let broker = |listed: &MetadataResponseBroker| Broker {
         id: listed.node_id,
         host: listed.host.clone(),
@@ -70,7 +70,7 @@ pub(super) async fn advertised(
         Finding::ok(Check::Cluster, text)
     });
     let attempts = all.iter().map(|broker| async { address::reach(prober, &broker.address(), time_limit).await });
-    let mut brokers = Brokers::new();
+    let mut brokers = ReachedBrokers::new();
     for (broker, (steps, reached)) in all.iter().zip(join_all(attempts).await) {
         let finding = judge(broker, &all, first, steps, reached.as_ref());
         if let Some(reached) = reached
@@ -106,7 +106,7 @@ fn judge(broker: &Broker, all: &[Broker], first: &Reached, steps: Vec<Finding>, 
 }
 
 /// Checks that the brokers have the requests that clients need, and run the same release.
-pub(super) async fn versions(first: &Reached, brokers: &Brokers) -> Option<Finding> {
+pub(super) async fn versions(first: &Reached, brokers: &ReachedBrokers) -> Option<Finding> {
     let all: Vec<&Reached> = std::iter::once(first).chain(brokers.values()).collect();
     if let Some(error) = all.iter().find_map(|reached| NEEDED.iter().find_map(|key| reached.probe.version(*key).err()))
     {

@@ -10,7 +10,7 @@ use highwater_common::wording;
 use highwater_protocol::message::HeartbeatRequest;
 
 use super::address::Reached;
-use super::brokers::Brokers;
+use super::brokers::ReachedBrokers;
 use super::finding::{Check, Finding};
 use super::topic::{self, Logs};
 use crate::acl;
@@ -24,7 +24,7 @@ const FIRST_START: &str =
 pub(super) async fn coordinator(
     prober: &Prober,
     first: &Reached,
-    brokers: &Brokers,
+    brokers: &ReachedBrokers,
     group: &str,
 ) -> Result<Finding, Finding> {
     let group_id = group.to_owned();

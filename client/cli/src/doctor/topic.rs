@@ -18,7 +18,7 @@ use highwater_protocol::message::metadata_response::MetadataResponseTopic;
 use highwater_protocol::message::{FetchRequest, ListOffsetsRequest, MetadataRequest};
 
 use super::address::Reached;
-use super::brokers::Brokers;
+use super::brokers::ReachedBrokers;
 use super::finding::{Check, Finding};
 use super::{bucket, denied};
 use crate::acl;
@@ -35,7 +35,7 @@ pub(super) type Logs = BTreeMap<i32, Range<i64>>;
 pub(super) async fn examine(
     prober: &Prober,
     first: &Reached,
-    brokers: &Brokers,
+    brokers: &ReachedBrokers,
     name: &str,
     findings: &mut Vec<Finding>,
 ) -> Logs {
@@ -118,7 +118,7 @@ async fn find(prober: &Prober, first: &Reached, name: &str) -> Result<MetadataRe
     }
 }
 
-fn leaders(led: &BTreeMap<i32, Vec<i32>>, brokers: &Brokers) -> Vec<Finding> {
+fn leaders(led: &BTreeMap<i32, Vec<i32>>, brokers: &ReachedBrokers) -> Vec<Finding> {
     let problem = |(leader, partitions): (&i32, &Vec<i32>)| {
         let partitions = wording::ranges(partitions);
         if *leader < 0 {

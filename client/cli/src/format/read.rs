@@ -70,7 +70,8 @@ impl InputFormat {
         if source.fill_buf().map_err(|error| error.to_string())?.is_empty() {
             return Ok(None);
         }
-        let mut state = State { is_text: self.is_text, is_a_line: self.skips_empty_lines, ..State::default() };
+        let mut state =
+            PartialRecord { is_text: self.is_text, is_a_line: self.skips_empty_lines, ..PartialRecord::default() };
         read_pieces(&self.pieces, source, &mut state)?;
         Ok(Some(state.record))
     }
@@ -167,7 +168,7 @@ fn name_of(piece: &Piece) -> &'static str {
 
 /// What has been read of a record.
 #[derive(Default)]
-struct State {
+struct PartialRecord {
     is_text: bool,
     /// Whether the record ends with its line, so that no part may contain a line end.
     is_a_line: bool,
@@ -178,7 +179,7 @@ struct State {
     headers: i64,
 }
 
-fn read_pieces(pieces: &[Piece], source: &mut impl BufRead, state: &mut State) -> Result<(), String> {
+fn read_pieces(pieces: &[Piece], source: &mut impl BufRead, state: &mut PartialRecord) -> Result<(), String> {
     let mut pieces = pieces.iter().peekable();
     while let Some(piece) = pieces.next() {
         let end =
@@ -224,12 +225,12 @@ fn read_pieces(pieces: &[Piece], source: &mut impl BufRead, state: &mut State) -
 }
 
 fn read_header(inner: &[Piece], is_text: bool, source: &mut impl BufRead) -> Result<Header, String> {
-    let mut state = State { is_text, ..State::default() };
+    let mut state = PartialRecord { is_text, ..PartialRecord::default() };
     read_pieces(inner, source, &mut state)?;
     Ok(Header { key: state.record.key.unwrap_or_default(), value: state.record.value })
 }
 
-impl State {
+impl PartialRecord {
     fn length(&self, part: Part) -> Option<i64> {
         match part {
             Part::Topic => self.topic_length,
@@ -253,7 +254,7 @@ impl State {
     }
 }
 
-fn take_number(what: Number, number: i64, state: &mut State) -> Result<(), String> {
+fn take_number(what: Number, number: i64, state: &mut PartialRecord) -> Result<(), String> {
     let small = || i32::try_from(number).map_err(|_| format!("{number} is too large"));
     match what {
         Number::Length(Part::Topic) => state.topic_length = Some(number),

@@ -26,7 +26,7 @@ pub struct AlterArguments {
     #[command(flatten)]
     group: GroupName,
     #[command(flatten)]
-    changes: Changes,
+    changes: GroupChanges,
     /// Check the changes without making them.
     #[arg(long)]
     dry_run: bool,
@@ -37,7 +37,7 @@ pub struct AlterArguments {
 
 #[derive(clap::Args, Clone, Debug)]
 #[group(required = true, multiple = true)]
-struct Changes {
+struct GroupChanges {
     /// Set a setting, as in share.record.lock.duration.ms=1m; `group config --all` lists them.
     #[arg(short, long, value_name = "KEY=VALUE", value_parser = setting)]
     set: Vec<(String, String)>,
@@ -102,7 +102,7 @@ fn name_of(change: &ConfigChange) -> &str {
     name
 }
 
-impl Changes {
+impl GroupChanges {
     fn list(&self) -> Vec<ConfigChange> {
         let set = self.set.iter().map(|(key, value)| ConfigChange::Set(key.clone(), value.clone()));
         let mut changes: Vec<_> = set.chain(self.unset.iter().cloned().map(ConfigChange::Unset)).collect();

@@ -20,7 +20,7 @@ pub struct ResetArguments {
     #[command(flatten)]
     pub(crate) group: GroupName,
     #[command(flatten)]
-    pub(crate) topics: Topics,
+    pub(crate) topics: ResetTopics,
     /// Reset only these partitions, as in 0,2,4-6 (default: all).
     #[arg(short, long, value_name = "LIST", value_parser = Partitions::parse, conflicts_with = "all_topics")]
     partitions: Option<Partitions>,
@@ -43,7 +43,7 @@ pub struct ResetArguments {
 
 #[derive(clap::Args, Clone, Debug)]
 #[group(required = true, multiple = false)]
-pub(crate) struct Topics {
+pub(crate) struct ResetTopics {
     /// Reset this topic; repeat for several.
     #[arg(short, long = "topic", value_name = "TOPIC")]
     pub(crate) topics: Vec<String>,
@@ -52,7 +52,7 @@ pub(crate) struct Topics {
     all_topics: bool,
 }
 
-impl Topics {
+impl ResetTopics {
     /// Returns the topics, sorted and without duplicates or deleted ones.
     async fn list(&self, admin: &Admin, group: &str, committed: &[CommittedOffset]) -> Result<Vec<String>, Failure> {
         let mut topics = self.topics.clone();

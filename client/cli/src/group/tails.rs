@@ -15,11 +15,11 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// How often to check for partitions that have ended without a record.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-type Partition = (String, i32);
+type TopicAndPartition = (String, i32);
 
 /// The tails that could be read.
 #[derive(Default)]
-pub(super) struct Tails(BTreeMap<Partition, Tail>);
+pub(super) struct Tails(BTreeMap<TopicAndPartition, Tail>);
 
 struct Tail {
     range: Range<i64>,
@@ -29,7 +29,7 @@ struct Tail {
 
 impl Tails {
     /// Reads those of the ranges that are short and have no open transaction.
-    pub(super) async fn read(client: &Client, ranges: impl Iterator<Item = (Partition, Range<i64>)>) -> Self {
+    pub(super) async fn read(client: &Client, ranges: impl Iterator<Item = (TopicAndPartition, Range<i64>)>) -> Self {
         let mut wanted = BTreeMap::new();
         for (partition, range) in ranges.filter(|(_, range)| (1..=MAX_OFFSETS).contains(&(range.end - range.start))) {
             let start = range.start;
@@ -45,12 +45,12 @@ impl Tails {
     }
 
     /// Counts the records from an offset on, if all of them were read.
-    pub(super) fn records_from(&self, partition: &Partition, next: i64) -> Option<i64> {
+    pub(super) fn records_from(&self, partition: &TopicAndPartition, next: i64) -> Option<i64> {
         let tail = self.0.get(partition).filter(|tail| tail.range.contains(&next))?;
         tail.records.iter().filter(|offset| **offset >= next).count().try_into().ok()
     }
 
-    async fn fill(&mut self, client: &Client, mut wanted: BTreeMap<Partition, Tail>) -> Result<()> {
+    async fn fill(&mut self, client: &Client, mut wanted: BTreeMap<TopicAndPartition, Tail>) -> Result<()> {
         let ends: Vec<_> = wanted.keys().map(|(topic, index)| (topic.clone(), *index, StartFrom::Latest)).collect();
         let mut stable = client.admin().isolation(Isolation::ReadCommitted).list_offsets(&ends).await?.into_iter();
         wanted.retain(|_, tail| stable.next().is_some_and(|stable| stable.offset >= tail.range.end));

@@ -7,13 +7,13 @@ const MAX_ROW_BYTES: usize = 16 << 20;
 pub(super) struct StrictQuotes {
     source: Box<dyn BufRead>,
     separator: u8,
-    place: Place,
+    place: QuoteState,
     line: u64,
     row_bytes: usize,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum QuoteState {
     CellStart,
     /// The cell has only spaces so far.
     Spaces,
@@ -26,39 +26,39 @@ enum Place {
 
 impl StrictQuotes {
     pub(super) fn new(source: Box<dyn BufRead>, separator: u8) -> Self {
-        Self { source, separator, place: Place::CellStart, line: 1, row_bytes: 0 }
+        Self { source, separator, place: QuoteState::CellStart, line: 1, row_bytes: 0 }
     }
 
     /// Returns whether the byte may stand here.
     fn advance(&mut self, byte: u8) -> bool {
-        let ends_row = matches!(byte, b'\r' | b'\n') && self.place != Place::Quoted;
+        let ends_row = matches!(byte, b'\r' | b'\n') && self.place != QuoteState::Quoted;
         self.row_bytes = if ends_row { 0 } else { self.row_bytes + 1 };
         self.line += u64::from(byte == b'\n');
         self.place = match (self.place, byte) {
             _ if self.row_bytes > MAX_ROW_BYTES => {
-                Place::Wrong("a row is longer than 16 MiB: look for a quote that is not closed")
+                QuoteState::Wrong("a row is longer than 16 MiB: look for a quote that is not closed")
             }
-            (Place::Quoted, b'"') => Place::AfterQuote,
-            (Place::Quoted, _) | (Place::CellStart | Place::AfterQuote, b'"') => Place::Quoted,
-            _ if ends_row || byte == self.separator => Place::CellStart,
-            (Place::AfterQuote, _) => Place::Wrong(
+            (QuoteState::Quoted, b'"') => QuoteState::AfterQuote,
+            (QuoteState::Quoted, _) | (QuoteState::CellStart | QuoteState::AfterQuote, b'"') => QuoteState::Quoted,
+            _ if ends_row || byte == self.separator => QuoteState::CellStart,
+            (QuoteState::AfterQuote, _) => QuoteState::Wrong(
                 "text follows a closing quote: write a quote within a cell twice, or name another --separator",
             ),
-            (Place::Spaces, b'"') => Place::Wrong("a space stands before an opening quote: remove it"),
-            (Place::CellStart | Place::Spaces, b' ') => Place::Spaces,
-            _ => Place::Plain,
+            (QuoteState::Spaces, b'"') => QuoteState::Wrong("a space stands before an opening quote: remove it"),
+            (QuoteState::CellStart | QuoteState::Spaces, b' ') => QuoteState::Spaces,
+            _ => QuoteState::Plain,
         };
-        !matches!(self.place, Place::Wrong(_))
+        !matches!(self.place, QuoteState::Wrong(_))
     }
 }
 
 impl Read for StrictQuotes {
     fn read(&mut self, buffer: &mut [u8]) -> Result<usize> {
-        if let Place::Wrong(why) = self.place {
+        if let QuoteState::Wrong(why) = self.place {
             return Err(Error::other(format!("in line {}, {why}", self.line)));
         }
         let count = self.source.read(buffer)?;
-        if count == 0 && self.place == Place::Quoted {
+        if count == 0 && self.place == QuoteState::Quoted {
             return Err(Error::other("the file ends within quotes: look for a quote that is not closed"));
         }
         // The rows before a mistake count. Its own row stays unfinished, and the next call reports it.

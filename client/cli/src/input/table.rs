@@ -33,11 +33,11 @@ pub(super) struct Table {
 struct Column {
     /// As JSON.
     name: String,
-    kind: Kind,
+    kind: ColumnKind,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Kind {
+enum ColumnKind {
     Number,
     Boolean,
     Text,
@@ -84,8 +84,8 @@ impl Table {
         for (Column { name, kind }, cell) in self.columns.iter().zip(row) {
             let json = match kind {
                 _ if cell.is_empty() => "null".to_owned(),
-                Kind::Number if let Some(number) = number(&cell) => number,
-                Kind::Boolean if Kind::of(&cell) == Kind::Boolean => cell.trim().to_ascii_lowercase(),
+                ColumnKind::Number if let Some(number) = number(&cell) => number,
+                ColumnKind::Boolean if ColumnKind::of(&cell) == ColumnKind::Boolean => cell.trim().to_ascii_lowercase(),
                 _ => Value::String(cell).to_string(),
             };
             members.push(format!("{name}:{json}"));
@@ -120,13 +120,13 @@ impl Table {
                 .iter()
                 .map(|row| &row[index])
                 .filter(|cell| !cell.is_empty())
-                .map(|cell| Kind::of(cell));
-            column.kind = kinds.next().filter(|first| kinds.all(|kind| kind == *first)).unwrap_or(Kind::Text);
+                .map(|cell| ColumnKind::of(cell));
+            column.kind = kinds.next().filter(|first| kinds.all(|kind| kind == *first)).unwrap_or(ColumnKind::Text);
         }
     }
 }
 
-impl Kind {
+impl ColumnKind {
     fn of(cell: &str) -> Self {
         let cell = cell.trim();
 
@@ -165,7 +165,7 @@ fn columns(header: &[String]) -> Result<Vec<Column>, String> {
     if header.first().is_some_and(|name| name.starts_with('{') || name.starts_with("[{") || name == "[") {
         return Err("it looks like JSON: leave out --input, or use --input array".to_owned());
     }
-    if let Some(number) = header.iter().find(|name| Kind::of(name) == Kind::Number) {
+    if let Some(number) = header.iter().find(|name| ColumnKind::of(name) == ColumnKind::Number) {
         eprintln!("highwater: the first row is taken as the header, although it has the number {}", number.trim());
     }
 
@@ -180,7 +180,7 @@ fn columns(header: &[String]) -> Result<Vec<Column>, String> {
         if !names.insert(name.clone()) {
             return Err(format!("the header has {name:?} twice: rename one"));
         }
-        columns.push(Column { name: Value::String(name).to_string(), kind: Kind::Text });
+        columns.push(Column { name: Value::String(name).to_string(), kind: ColumnKind::Text });
     }
     Ok(columns)
 }

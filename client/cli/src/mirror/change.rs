@@ -6,7 +6,7 @@ use highwater_common::position::instant;
 use highwater_common::{units, wording};
 use serde_json::json;
 
-use super::source::{REGISTRY, SOURCE, Settings, SourceFlags};
+use super::source::{MirrorSettings, REGISTRY, SOURCE, SourceFlags};
 use super::{Target, findings, plan};
 use crate::failure::Failure;
 use crate::output;
@@ -24,7 +24,7 @@ pub struct CreateArguments {
     #[arg(long, value_name = "TIME", allow_hyphen_values = true, value_parser = time)]
     from: Option<i64>,
     #[command(flatten)]
-    change: Change,
+    change: MirrorOptions,
 }
 
 /// Arguments of `mirror alter`.
@@ -35,11 +35,11 @@ pub struct AlterArguments {
     #[arg(short, long, value_name = "KEY", value_parser = ["topics", "groups", "rate", "tier", "acls", "quotas", REGISTRY])]
     unset: Vec<String>,
     #[command(flatten)]
-    pub(super) change: Change,
+    pub(super) change: MirrorOptions,
 }
 
 #[derive(clap::Args, Clone, Debug)]
-pub(super) struct Change {
+pub(super) struct MirrorOptions {
     #[command(flatten)]
     pub(super) target: Target,
     /// Copy the topics whose whole name matches one of these regular expressions, separated by commas; `!PATTERN` leaves topics out
@@ -82,8 +82,8 @@ fn rate(text: &str) -> Result<usize, String> {
     units::size(text.trim().trim_end_matches("/s"))
 }
 
-impl Change {
-    fn settings(&self) -> Result<Settings, Failure> {
+impl MirrorOptions {
+    fn settings(&self) -> Result<MirrorSettings, Failure> {
         let mut settings = self.source.settings(self.source_registry.as_deref())?;
         let list = |patterns: &[String]| (!patterns.is_empty()).then(|| patterns.join(","));
         let given = [
@@ -114,7 +114,7 @@ pub(super) async fn create(CreateArguments { change, from }: CreateArguments) ->
     settings.extend(from.map(|from| ("from".to_owned(), Some(from.to_string()))));
     let pairs: Vec<_> = settings.iter().filter_map(|(name, value)| Some((name.as_str(), value.as_deref()?))).collect();
 
-    let Change { target, dry_run, .. } = &change;
+    let MirrorOptions { target, dry_run, .. } = &change;
     let admin = target.client().await?.admin();
     let plan = match admin.create_mirror(&target.name, &pairs, *dry_run).await {
         Err(error) if error.code() == Some(ErrorCode::PolicyViolation) && !dry_run => {
@@ -147,7 +147,7 @@ pub(super) async fn alter(AlterArguments { change, unset }: AlterArguments) -> R
         return Err(Failure::Usage("name a change, as in --topics PATTERNS or --rate 50MiB".to_owned()));
     }
 
-    let Change { target, dry_run, .. } = &change;
+    let MirrorOptions { target, dry_run, .. } = &change;
     let admin = target.client().await?.admin();
     remove_old_properties(&mut settings, &admin.describe_mirror(&target.name).await?);
     let pairs: Vec<_> = settings.iter().map(|(name, value)| (name.as_str(), value.as_deref())).collect();
@@ -160,7 +160,7 @@ pub(super) async fn alter(AlterArguments { change, unset }: AlterArguments) -> R
 }
 
 /// An address comes with all its properties, so those that it lacks now are removed.
-fn remove_old_properties(settings: &mut Settings, mirror: &Mirror) {
+fn remove_old_properties(settings: &mut MirrorSettings, mirror: &Mirror) {
     for setting in mirror.settings.iter().filter(|setting| !setting.is_default) {
         if setting.name.split_once('.').is_some_and(|(side, _)| settings.contains_key(side)) {
             settings.entry(setting.name.clone()).or_default();

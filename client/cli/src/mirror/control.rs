@@ -8,7 +8,7 @@ use crate::{confirm, output};
 
 /// Arguments of `mirror pause` and `resume`.
 #[derive(clap::Args, Clone, Debug)]
-pub struct Topics {
+pub struct PauseArguments {
     #[command(flatten)]
     pub(super) target: Target,
     /// Names of topics (default: the whole mirror).
@@ -42,12 +42,12 @@ pub struct DeleteArguments {
     yes: bool,
 }
 
-pub(super) async fn pause(Topics { target, topics }: Topics) -> Result<(), Failure> {
+pub(super) async fn pause(PauseArguments { target, topics }: PauseArguments) -> Result<(), Failure> {
     target.client().await?.admin().pause_mirror(&target.name, &topics).await?;
     report(&target, &topics, "paused")
 }
 
-pub(super) async fn resume(Topics { target, topics }: Topics) -> Result<(), Failure> {
+pub(super) async fn resume(PauseArguments { target, topics }: PauseArguments) -> Result<(), Failure> {
     target.client().await?.admin().resume_mirror(&target.name, &topics).await?;
     report(&target, &topics, "resumed")
 }

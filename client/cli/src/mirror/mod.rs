@@ -32,9 +32,9 @@ pub enum Mirror {
     /// Change what a mirror copies, or how it connects.
     Alter(change::AlterArguments),
     /// Stop copying.
-    Pause(control::Topics),
+    Pause(control::PauseArguments),
     /// Continue copying, also in partitions that have failed.
-    Resume(control::Topics),
+    Resume(control::PauseArguments),
     /// Delete mirrored topics here, and copy them again.
     Resync(control::ResyncArguments),
     /// Delete a mirror, and keep its topics. This ends the copying of group offsets.

@@ -25,7 +25,7 @@ const BASIC_LOGIN: &str = "basic.auth.user.info";
 const MAX_VALUE_BYTES: usize = i16::MAX as usize;
 
 /// Settings of a mirror. `None` removes one.
-pub(super) type Settings = BTreeMap<String, Option<String>>;
+pub(super) type MirrorSettings = BTreeMap<String, Option<String>>;
 
 /// How to connect to the source.
 #[derive(clap::Args, Clone, PartialEq, Default)]
@@ -59,9 +59,9 @@ impl std::fmt::Debug for SourceFlags {
 impl SourceFlags {
     /// Returns the settings for the source and for its registry, as far as the arguments name them. Files are read here, because a
     /// node reads none for a client.
-    pub(super) fn settings(&self, registry: Option<&str>) -> Result<Settings, Failure> {
+    pub(super) fn settings(&self, registry: Option<&str>) -> Result<MirrorSettings, Failure> {
         let file = self.read_file()?;
-        let mut settings = Settings::new();
+        let mut settings = MirrorSettings::new();
         let mut source = None;
         if *self != Self::default() {
             let builder = self.builder(&file.of_file)?;
@@ -157,7 +157,7 @@ impl SourceFlags {
 }
 
 /// Checks that each setting fits into a request.
-pub(super) fn check_lengths(settings: &Settings) -> Result<(), Failure> {
+pub(super) fn check_lengths(settings: &MirrorSettings) -> Result<(), Failure> {
     let is_long = |value: &Option<String>| value.as_ref().is_some_and(|value| value.len() > MAX_VALUE_BYTES);
     let Some((name, _)) = settings.iter().find(|(_, value)| is_long(value)) else { return Ok(()) };
     let advice = match name.ends_with(".pem") {
@@ -189,7 +189,7 @@ fn read_password(file: Option<&Path>, user: Option<&String>) -> Result<Option<St
     })
 }
 
-fn add(settings: &mut Settings, side: &str, address: String, properties: Vec<(String, String)>) {
+fn add(settings: &mut MirrorSettings, side: &str, address: String, properties: Vec<(String, String)>) {
     settings.insert(side.to_owned(), Some(address));
     settings.extend(properties.into_iter().map(|(name, value)| (format!("{side}.{name}"), Some(value))));
 }

@@ -8,7 +8,7 @@ use highwater_common::remote::Remote;
 use highwater_common::silence::ANSWER_TIMEOUT;
 use highwater_common::units;
 
-use super::recovery_plan::{Action, RecoveryPlan, Remains, Replica};
+use super::recovery_plan::{RecoveryAction, RecoveryPlan, Remains, Replica};
 use super::rewind::{Ends, rewind_groups};
 use crate::connect::Connect;
 use crate::failure::Failure;
@@ -123,10 +123,10 @@ async fn carry_out(admin: &Admin, plans: &[RecoveryPlan]) -> Result<(), Failure>
     let [first, ..] = plans else { return Ok(()) };
     let partitions = || plans.iter().map(|plan| plan.remains.partition.clone()).collect();
     let changes = match first.action {
-        Action::Continue => vec![NodeChange::Recover(first.chosen, partitions())],
-        Action::StartEmpty => vec![NodeChange::RecoverEmpty(first.chosen, partitions())],
-        Action::Restore => vec![NodeChange::RecoverFromBucket(first.chosen, partitions())],
-        Action::KeepLeader => {
+        RecoveryAction::Continue => vec![NodeChange::Recover(first.chosen, partitions())],
+        RecoveryAction::StartEmpty => vec![NodeChange::RecoverEmpty(first.chosen, partitions())],
+        RecoveryAction::Restore => vec![NodeChange::RecoverFromBucket(first.chosen, partitions())],
+        RecoveryAction::KeepLeader => {
             let replace = |broker| NodeChange::ReplaceConflicting(broker, partitions());
             first.remains.conflicting().into_iter().map(replace).collect()
         }
@@ -135,7 +135,7 @@ async fn carry_out(admin: &Admin, plans: &[RecoveryPlan]) -> Result<(), Failure>
     for change in changes {
         match admin.alter_nodes(change, false).await {
             Ok(_) => {}
-            Err(error) if first.action == Action::Continue && is_unknown_request(&error) => {
+            Err(error) if first.action == RecoveryAction::Continue && is_unknown_request(&error) => {
                 return elect_unclean(admin, plans).await;
             }
             Err(error) => return Err(error.into()),

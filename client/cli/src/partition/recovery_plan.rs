@@ -26,7 +26,7 @@ pub(super) struct Replica {
 
 /// What is done about a partition.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Action {
+pub(super) enum RecoveryAction {
     /// The chosen replica continues alone, and all others copy it.
     Continue,
     /// The partition starts again without records.
@@ -40,7 +40,7 @@ pub(super) enum Action {
 /// How to recover one partition.
 pub(super) struct RecoveryPlan {
     pub(super) remains: Remains,
-    pub(super) action: Action,
+    pub(super) action: RecoveryAction,
     /// The broker whose records count.
     pub(super) chosen: i32,
 }
@@ -63,8 +63,8 @@ impl Remains {
         let conflicting = self.conflicting();
         let with_records: Vec<i32> = survivors.iter().map(|(broker, ..)| *broker).collect();
         let (action, chosen) = match (from, with_records.first()) {
-            (_, None) if self.backup.is_some() => (Action::Restore, self.broker_to_start_on(from, true)?),
-            (_, None) => (Action::StartEmpty, self.broker_to_start_on(from, may_empty)?),
+            (_, None) if self.backup.is_some() => (RecoveryAction::Restore, self.broker_to_start_on(from, true)?),
+            (_, None) => (RecoveryAction::StartEmpty, self.broker_to_start_on(from, may_empty)?),
             (None, _) if !conflicting.is_empty() => {
                 let ends: String = survivors.iter().map(describe_end).collect();
                 return Err(Failure::error(format!(
@@ -72,16 +72,16 @@ impl Remains {
                     brokers(&conflicting)
                 )));
             }
-            (None, Some(longest)) if self.is_backup_longer(survivors[0].1) => (Action::Restore, *longest),
-            (None, Some(longest)) => (Action::Continue, *longest),
+            (None, Some(longest)) if self.is_backup_longer(survivors[0].1) => (RecoveryAction::Restore, *longest),
+            (None, Some(longest)) => (RecoveryAction::Continue, *longest),
             (Some(from), _) if !with_records.contains(&from) => {
                 return Err(Failure::NotFound(format!(
                     "the node of --from has no records of {name} or is silent; nodes with records: {}",
                     output::numbers(&with_records)
                 )));
             }
-            (Some(from), _) if self.has_leader && !conflicting.contains(&from) => (Action::KeepLeader, from),
-            (Some(from), _) => (Action::Continue, from),
+            (Some(from), _) if self.has_leader && !conflicting.contains(&from) => (RecoveryAction::KeepLeader, from),
+            (Some(from), _) => (RecoveryAction::Continue, from),
         };
         Ok(RecoveryPlan { remains: self, action, chosen })
     }
@@ -137,13 +137,13 @@ impl RecoveryPlan {
     /// Returns the offset at which the partition continues, unless it keeps its leader.
     pub(super) fn end(&self) -> Option<i64> {
         match self.action {
-            Action::Continue => {
+            RecoveryAction::Continue => {
                 let chosen = self.remains.survivors().into_iter().find(|(broker, ..)| *broker == self.chosen);
                 chosen.map(|(_, end, _)| end)
             }
-            Action::StartEmpty => Some(0),
-            Action::Restore => self.remains.backup.map(|backup| backup.offset),
-            Action::KeepLeader => None,
+            RecoveryAction::StartEmpty => Some(0),
+            RecoveryAction::Restore => self.remains.backup.map(|backup| backup.offset),
+            RecoveryAction::KeepLeader => None,
         }
     }
 
@@ -154,10 +154,10 @@ impl RecoveryPlan {
         survivors.sort_by_key(|(broker, ..)| *broker != self.chosen);
         let copy = |(broker, end, epoch)| json!({ "broker": broker, "end": end, "leader_epoch": epoch });
         let action = match self.action {
-            Action::Continue => "continue",
-            Action::StartEmpty => "start_empty",
-            Action::Restore => "restore",
-            Action::KeepLeader => "keep_leader",
+            RecoveryAction::Continue => "continue",
+            RecoveryAction::StartEmpty => "start_empty",
+            RecoveryAction::Restore => "restore",
+            RecoveryAction::KeepLeader => "keep_leader",
         };
         json!({
             "topic": topic, "partition": partition, "from": self.chosen, "action": action,
@@ -171,12 +171,14 @@ impl RecoveryPlan {
         let name = &self.remains.partition;
         let chosen = self.chosen;
         match self.action {
-            Action::Continue => format!("recovered {name} with the replica on node {chosen}"),
-            Action::StartEmpty => format!("started {name} empty on node {chosen}"),
-            Action::Restore => format!(
+            RecoveryAction::Continue => format!("recovered {name} with the replica on node {chosen}"),
+            RecoveryAction::StartEmpty => format!("started {name} empty on node {chosen}"),
+            RecoveryAction::Restore => format!(
                 "node {chosen} restores {name} from the bucket; `highwater cluster health --wait 60` waits for it"
             ),
-            Action::KeepLeader => format!("replaced the replica of {name} on {}", brokers(&self.remains.conflicting())),
+            RecoveryAction::KeepLeader => {
+                format!("replaced the replica of {name} on {}", brokers(&self.remains.conflicting()))
+            }
         }
     }
 
@@ -185,12 +187,12 @@ impl RecoveryPlan {
         let name = &self.remains.partition;
         let chosen = self.chosen;
         match self.action {
-            Action::Continue => self.describe_continuation(),
-            Action::Restore => self.describe_restore(),
-            Action::StartEmpty => format!(
+            RecoveryAction::Continue => self.describe_continuation(),
+            RecoveryAction::Restore => self.describe_restore(),
+            RecoveryAction::StartEmpty => format!(
                 "{name}: node {chosen} starts it empty, at offset 0. All its records are lost. A log of it that is damaged or comes back moves to the folder `kept` of its data directory."
             ),
-            Action::KeepLeader => format!(
+            RecoveryAction::KeepLeader => format!(
                 "{name}: the leader continues. The log on {} is replaced, and its files move to the folder `kept` of its data directory.",
                 brokers(&self.remains.conflicting())
             ),

@@ -18,7 +18,7 @@ use highwater_common::record::CliRecord;
 use highwater_common::{units, wording};
 use serde_json::json;
 use tokio::sync::mpsc;
-use topics::{Source, Topics};
+use topics::{KnownTopics, Source};
 
 use crate::connect::Connect;
 use crate::failure::Failure;
@@ -167,7 +167,7 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
     }
     let is_delayed = arguments.delay.is_set();
     let topics = if arguments.create {
-        Some(Topics::new(client.admin(), source(&arguments, &client).await?, is_delayed))
+        Some(KnownTopics::new(client.admin(), source(&arguments, &client).await?, is_delayed))
     } else {
         None
     };
@@ -273,7 +273,7 @@ struct RecordSender<'a> {
     arguments: &'a ProduceArguments,
     producer: &'a Producer,
     /// With `--create`.
-    topics: Option<Topics>,
+    topics: Option<KnownTopics>,
     /// With a delay.
     delaying: Option<DelayingTopics>,
     /// With a schema.

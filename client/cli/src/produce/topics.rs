@@ -38,7 +38,7 @@ impl Source {
 }
 
 /// The topics that exist or were created.
-pub(super) struct Topics {
+pub(super) struct KnownTopics {
     admin: Admin,
     /// The cluster that the records come from.
     source: Admin,
@@ -47,7 +47,7 @@ pub(super) struct Topics {
     known: HashMap<Arc<str>, KnownTopic>,
 }
 
-impl Topics {
+impl KnownTopics {
     pub(super) fn new(admin: Admin, source: Admin, is_delayed: bool) -> Self {
         Self { admin, source, is_delayed, known: HashMap::new() }
     }

@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::show::suggesting;
 use super::version_name::Version;
-use super::{Target, VersionName};
+use super::{RegistryTarget, VersionName};
 use crate::failure::Failure;
 use crate::{acl, confirm, output};
 
@@ -34,7 +34,7 @@ pub struct DeleteArguments {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
-    target: Target,
+    target: RegistryTarget,
 }
 
 pub(super) async fn run(arguments: DeleteArguments) -> Result<(), Failure> {

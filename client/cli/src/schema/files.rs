@@ -47,7 +47,7 @@ pub(crate) struct Drafts(pub(super) Vec<Draft>);
 
 pub(super) struct Draft {
     pub(super) subject: String,
-    pub(super) place: Place,
+    pub(super) place: SchemaOrigin,
     /// Without references.
     pub(super) definition: Definition,
     pub(super) links: Vec<(String, Link)>,
@@ -61,12 +61,12 @@ pub(super) enum Link {
 }
 
 #[derive(Clone)]
-pub(crate) struct Place {
+pub(crate) struct SchemaOrigin {
     pub(super) name: String,
     is_file: bool,
 }
 
-impl Place {
+impl SchemaOrigin {
     pub(super) fn of_file(path: &Path) -> Self {
         Self { name: output::escaped(&path.strip_prefix(".").unwrap_or(path).display().to_string()), is_file: true }
     }
@@ -102,7 +102,7 @@ pub(super) fn read_quietly(path: &Path) -> Result<(String, Option<usize>), Failu
 fn read(path: &Path) -> Result<String, Failure> {
     let (text, guessed) = read_quietly(path)?;
     if let Some(line) = guessed {
-        let name = Place::of_file(path).name;
+        let name = SchemaOrigin::of_file(path).name;
         eprintln!("{name}:{line}: warning: this is not UTF-8, and was read as Windows-1252: save the file as UTF-8");
     }
     Ok(text)
@@ -110,10 +110,10 @@ fn read(path: &Path) -> Result<String, Failure> {
 
 impl Root {
     /// Returns the schema without its references.
-    pub(crate) fn read(&self) -> Result<(Definition, Place), Failure> {
+    pub(crate) fn read(&self) -> Result<(Definition, SchemaOrigin), Failure> {
         let (text, place) = match &self.inline {
-            Some((text, name)) => (text.clone(), Place { name: name.clone(), is_file: false }),
-            None => (read(&self.path)?, Place::of_file(&self.path)),
+            Some((text, name)) => (text.clone(), SchemaOrigin { name: name.clone(), is_file: false }),
+            None => (read(&self.path)?, SchemaOrigin::of_file(&self.path)),
         };
         let format = self.format.or_else(|| guess_format(&self.path, &text)).ok_or_else(|| {
             let why = "cannot tell the format: give the type avro, protobuf or json, or use the extension .avsc, .proto or .json";
@@ -133,7 +133,7 @@ impl Drafts {
     pub(crate) fn add(&mut self, root: &Root) -> Result<(), Failure> {
         let (definition, place) = root.read()?;
         let format = definition.format;
-        let mut reader = Reader {
+        let mut reader = RootReader {
             drafts: self,
             root,
             format,
@@ -165,7 +165,7 @@ impl Drafts {
 }
 
 /// Reads the files of one root.
-struct Reader<'a> {
+struct RootReader<'a> {
     drafts: &'a mut Drafts,
     root: &'a Root,
     format: Format,
@@ -178,8 +178,8 @@ struct Reader<'a> {
     used: BTreeSet<String>,
 }
 
-impl Reader<'_> {
-    fn links(&mut self, path: &Path, place: &Place, text: &str) -> Result<Vec<(String, Link)>, Failure> {
+impl RootReader<'_> {
+    fn links(&mut self, path: &Path, place: &SchemaOrigin, text: &str) -> Result<Vec<(String, Link)>, Failure> {
         let mut links = Vec::new();
         for name in needed_names(self.format, text).map_err(|error| place.mistake(&error))? {
             let at_name = |why: String| SchemaError { place: position_of(&name, text), ..SchemaError::new(why) };
@@ -236,7 +236,7 @@ impl Reader<'_> {
         }
 
         let text = read(path)?;
-        let place = Place::of_file(path);
+        let place = SchemaOrigin::of_file(path);
         self.open.push((file.clone(), place.name.clone()));
         let links = self.links(path, &place, &text)?;
         self.open.pop();

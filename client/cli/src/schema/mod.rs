@@ -19,7 +19,7 @@ mod version_name;
 pub(crate) use contents::Contents;
 pub(crate) use files::{Drafts, Root, parse_format};
 use highwater_client::registry::Registry;
-pub(crate) use plan::{Plan, Wanted};
+pub(crate) use plan::{SchemaPlan, WantedSchemas};
 pub(crate) use settings::{config_field, config_text, parse_mode};
 pub(crate) use version_name::VersionName;
 
@@ -59,14 +59,14 @@ pub enum SchemaVerb {
 
 /// The registry of a command.
 #[derive(clap::Args, Clone, Debug)]
-struct Target {
+struct RegistryTarget {
     #[command(flatten)]
     registry: RegistryFlags,
     #[command(flatten)]
     connect: Connect,
 }
 
-impl Target {
+impl RegistryTarget {
     async fn open(&self) -> Result<Registry, Failure> {
         self.registry.open_alone(&self.connect).await
     }

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::contents::{self, Contents, context_scope, or_empty};
 use super::review::review;
-use super::steps::{IMPORT, READWRITE, Step, obstacle};
+use super::steps::{IMPORT, READWRITE, SchemaStep, obstacle};
 use super::{CONCURRENT_REQUESTS, Drafts, config_text};
 use crate::change::{Action, Change, Detail};
 use crate::failure::Failure;
@@ -24,7 +24,7 @@ const CONFIG_FIELDS: [&str; 3] = ["compatibility", "compatibilityPolicy", "norma
 
 /// What a file says that a registry should have.
 #[derive(Default)]
-pub(crate) struct Wanted {
+pub(crate) struct WantedSchemas {
     pub(crate) contents: Contents,
     /// Schemas without ids.
     pub(crate) drafts: Drafts,
@@ -34,26 +34,26 @@ pub(crate) struct Wanted {
 
 /// The result of a comparison. With a mistake, no change may be made.
 #[derive(Default)]
-pub(crate) struct Plan {
+pub(crate) struct SchemaPlan {
     /// In the order in which to make them.
-    pub(crate) changes: Vec<Change<Step>>,
+    pub(crate) changes: Vec<Change<SchemaStep>>,
     pub(crate) mistakes: Vec<String>,
 }
 
-struct Comparison<'a> {
+struct RegistryComparison<'a> {
     registry: &'a Registry,
-    wanted: &'a Wanted,
+    wanted: &'a WantedSchemas,
     /// The config and the mode that each scope of the file has of its own, after the changes so far.
     settings: BTreeMap<&'a str, (Option<Config>, Option<String>)>,
     /// The scopes whose mode the file changes so that it allows changes.
     opened: BTreeSet<&'a str>,
     /// The versions and configs that the changes so far add.
     coming: Contents,
-    plan: Plan,
+    plan: SchemaPlan,
 }
 
 /// What the registry has of a version in the file.
-enum State {
+enum VersionState {
     Missing,
     Live,
     Deleted,
@@ -64,8 +64,8 @@ enum State {
     Conflict(String),
 }
 
-impl Plan {
-    pub(crate) async fn new(registry: &Registry, wanted: &Wanted) -> Result<Self, Failure> {
+impl SchemaPlan {
+    pub(crate) async fn new(registry: &Registry, wanted: &WantedSchemas) -> Result<Self, Failure> {
         let Contents { configs, modes, schemas } = &wanted.contents;
         let scopes: BTreeSet<&String> = configs.keys().chain(modes.keys()).chain(schemas.subjects()).collect();
         let requests = stream::iter(scopes)
@@ -73,7 +73,7 @@ impl Plan {
         let settings = requests.buffered(CONCURRENT_REQUESTS).try_collect().await?;
 
         let (opened, coming, plan) = Default::default();
-        let mut comparison = Comparison { registry, wanted, settings, opened, coming, plan };
+        let mut comparison = RegistryComparison { registry, wanted, settings, opened, coming, plan };
         comparison.open_modes();
         comparison.versions().await?;
         comparison.configs().await?;
@@ -85,8 +85,8 @@ impl Plan {
     }
 }
 
-impl<'a> Comparison<'a> {
-    fn add(&mut self, action: Action, kind: &'static str, name: &str, details: Vec<Detail>, step: Step) {
+impl<'a> RegistryComparison<'a> {
+    fn add(&mut self, action: Action, kind: &'static str, name: &str, details: Vec<Detail>, step: SchemaStep) {
         self.plan.changes.push(Change { action, kind, name: name.to_owned(), details, step });
     }
 
@@ -116,7 +116,7 @@ impl<'a> Comparison<'a> {
         let before = std::mem::replace(own, mode.map(str::to_owned));
         let is_change = before.as_deref() != mode;
         if is_change {
-            let step = Step::SetMode(name.to_owned(), mode.map(str::to_owned));
+            let step = SchemaStep::SetMode(name.to_owned(), mode.map(str::to_owned));
             self.add(Action::Change, "schema_mode", name, vec![Detail::new("mode", before.as_deref(), mode)], step);
         }
         is_change
@@ -150,15 +150,15 @@ impl<'a> Comparison<'a> {
         for schema in ordered {
             let first: &SubjectVersion = ids.entry((context_of(&schema.subject), schema.id)).or_insert(schema);
             match &states[&(schema.subject.as_str(), schema.version)] {
-                State::Conflict(why) => self.reject(schema, why),
-                State::Missing | State::Moved(_) if first.definition != schema.definition => {
+                VersionState::Conflict(why) => self.reject(schema, why),
+                VersionState::Missing | VersionState::Moved(_) if first.definition != schema.definition => {
                     self.reject(
                         schema,
                         &format!("the file gives id {} also to {}:{}", schema.id, first.subject, first.version),
                     );
                 }
-                State::Missing => self.import(schema, None),
-                State::Moved(number) => {
+                VersionState::Missing => self.import(schema, None),
+                VersionState::Moved(number) => {
                     let mut moved = schema.clone();
                     (moved.version, moved.is_deleted) = (*number, true);
                     let note = format!(
@@ -170,14 +170,14 @@ impl<'a> Comparison<'a> {
                     changed.insert(schema.subject.as_str());
                     continue;
                 }
-                State::Live if schema.is_deleted => {}
-                State::Deleted if !schema.is_deleted => {
+                VersionState::Live if schema.is_deleted => {}
+                VersionState::Deleted if !schema.is_deleted => {
                     self.reject(
                         schema,
                         "it is soft-deleted in the registry: mark it as deleted, or delete it there permanently",
                     );
                 }
-                State::Live | State::Deleted | State::Held => continue,
+                VersionState::Live | VersionState::Deleted | VersionState::Held => continue,
             }
             changed.insert(schema.subject.as_str());
 
@@ -193,7 +193,7 @@ impl<'a> Comparison<'a> {
     }
 
     fn import(&mut self, schema: &SubjectVersion, note: Option<String>) {
-        let step = Step::Import {
+        let step = SchemaStep::Import {
             version: Box::new(schema.clone()),
             mode_after: self.settings[schema.subject.as_str()].1.clone(),
         };
@@ -204,7 +204,7 @@ impl<'a> Comparison<'a> {
     }
 
     fn delete(&mut self, SubjectVersion { subject, version, .. }: &SubjectVersion) {
-        let step = Step::Delete { subject: subject.clone(), version: *version };
+        let step = SchemaStep::Delete { subject: subject.clone(), version: *version };
         self.add(Action::Delete, "schema", &format!("{subject}:{version}"), Vec::new(), step);
     }
 
@@ -230,7 +230,13 @@ impl<'a> Comparison<'a> {
             let detail =
                 |(key, value): (&String, _)| Detail::new(key, own.get(key).map(config_text), Some(config_text(value)));
             let details = differences.iter().map(detail).collect();
-            self.add(Action::Change, "schema_config", name, details, Step::SetConfig(name.clone(), wanted.clone()));
+            self.add(
+                Action::Change,
+                "schema_config",
+                name,
+                details,
+                SchemaStep::SetConfig(name.clone(), wanted.clone()),
+            );
             self.coming.configs.insert(name.clone(), wanted);
         }
         Ok(())
@@ -258,7 +264,7 @@ impl<'a> Comparison<'a> {
             self.plan.mistakes.extend(candidate.problems.iter().map(mistake));
             candidate.warnings.iter().for_each(|warning| eprintln!("{place}: warning: {}", output::escaped(warning)));
             let details = vec![Detail::new("source", None, Some(place))];
-            self.add(Action::Create, "schema", &subject, details, Step::Register(Box::new(candidate)));
+            self.add(Action::Create, "schema", &subject, details, SchemaStep::Register(Box::new(candidate)));
         }
         Ok(())
     }
@@ -270,7 +276,7 @@ async fn states<'a>(
     file: &'a Contents,
     subject: &'a str,
     referenced: &BTreeSet<(String, i32)>,
-) -> Result<Vec<((&'a str, i32), State)>, Failure> {
+) -> Result<Vec<((&'a str, i32), VersionState)>, Failure> {
     let stored = or_empty(contents::versions(registry, subject, true).await)?;
     let stored: BTreeMap<_, _> = stored.iter().map(|schema| (schema.version, schema)).collect();
     let mut ids: BTreeSet<i32> = stored.values().map(|stored| stored.id).collect();
@@ -283,27 +289,27 @@ async fn states<'a>(
         has_other_history |= same_number.is_some_and(|stored| stored.id != schema.id);
         let state = match same_number {
             _ if has_other_history => match state_of_new(registry, file, schema).await? {
-                State::Missing
+                VersionState::Missing
                     if referenced.contains(&(schema.subject.clone(), schema.version))
                         && !stands_for(registry, same_number, schema).await? =>
                 {
                     let advice = "remove it from the file, with the versions that reference it, to import the rest";
-                    State::Conflict(format!(
+                    VersionState::Conflict(format!(
                         "the subject has other versions in the registry, and this one is referenced: {advice}"
                     ))
                 }
-                State::Missing if ids.insert(schema.id) => {
+                VersionState::Missing if ids.insert(schema.id) => {
                     highest = highest.saturating_add(1);
-                    State::Moved(highest)
+                    VersionState::Moved(highest)
                 }
-                State::Missing => State::Held,
+                VersionState::Missing => VersionState::Held,
                 conflict => conflict,
             },
             Some(stored) if !is_same(registry, schema, &stored.definition).await? => {
-                State::Conflict(format!("the registry has another schema as this version: {ELSEWHERE}"))
+                VersionState::Conflict(format!("the registry has another schema as this version: {ELSEWHERE}"))
             }
-            Some(stored) if stored.is_deleted => State::Deleted,
-            Some(_) => State::Live,
+            Some(stored) if stored.is_deleted => VersionState::Deleted,
+            Some(_) => VersionState::Live,
             None => state_of_new(registry, file, schema).await?,
         };
         states.push(((subject, schema.version), state));
@@ -341,17 +347,17 @@ async fn stands_for(
     is_same(registry, schema, &stored.definition).await
 }
 
-async fn state_of_new(registry: &Registry, file: &Contents, schema: &SubjectVersion) -> Result<State, Failure> {
+async fn state_of_new(registry: &Registry, file: &Contents, schema: &SubjectVersion) -> Result<VersionState, Failure> {
     match file.parse(registry, &schema.subject, &schema.definition).await {
-        Err(Failure::Usage(why) | Failure::NotFound(why)) => return Ok(State::Conflict(why)),
+        Err(Failure::Usage(why) | Failure::NotFound(why)) => return Ok(VersionState::Conflict(why)),
         parsed => drop(parsed?),
     }
     let holder = registry.schema(context_of(&schema.subject), schema.id).await;
     Ok(match or_empty(holder.map(Some).map_err(Failure::from))? {
         Some(holder) if !is_same(registry, schema, &holder).await? => {
-            State::Conflict(format!("id {} means another schema in the registry: {ELSEWHERE}", schema.id))
+            VersionState::Conflict(format!("id {} means another schema in the registry: {ELSEWHERE}", schema.id))
         }
-        _ => State::Missing,
+        _ => VersionState::Missing,
     })
 }
 

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::review::{self, Candidate};
 use super::steps::obstacle;
-use super::{Contents, Drafts, Root, Target, VersionName, parse_format};
+use super::{Contents, Drafts, RegistryTarget, Root, VersionName, parse_format};
 use crate::failure::Failure;
 use crate::output;
 
@@ -55,7 +55,7 @@ pub struct FileArguments {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
-    target: Target,
+    target: RegistryTarget,
 }
 
 fn reference(text: &str) -> Result<(String, VersionName), String> {

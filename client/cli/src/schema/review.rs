@@ -12,12 +12,12 @@ use highwater_client::registry::{
 use highwater_schema::{Checks, Form, Policy, Role, Schema, SchemaError, Source, Steps};
 
 use super::contents::{self, Contents, context_scope, live_numbers};
-use super::files::{Draft, Drafts, Link, Place};
+use super::files::{Draft, Drafts, Link, SchemaOrigin};
 use super::version_name::VersionName;
 use crate::failure::Failure;
 
 /// The number of a version, once it is known.
-type Number = Arc<OnceLock<i32>>;
+type VersionNumber = Arc<OnceLock<i32>>;
 
 /// The name and the text of each schema that another one needs, in an order in which they parse.
 type Sources = Vec<(Arc<str>, Arc<str>)>;
@@ -25,15 +25,15 @@ type Sources = Vec<(Arc<str>, Arc<str>)>;
 /// A valid draft, and what the registry would say to it.
 pub(crate) struct Candidate {
     pub(super) subject: String,
-    pub(super) place: Place,
+    pub(super) place: SchemaOrigin,
     /// The version that has this schema already.
     pub(super) existing: Option<SubjectVersion>,
     pub(super) problems: Vec<String>,
     pub(super) warnings: Vec<String>,
     pub(super) definition: Definition,
     /// The name, the subject and the version of each reference.
-    references: Vec<(String, String, Number)>,
-    number: Number,
+    references: Vec<(String, String, VersionNumber)>,
+    number: VersionNumber,
     /// Whether it references a version that is still to be imported.
     awaits_import: bool,
     schema: Schema,
@@ -108,7 +108,7 @@ pub(super) async fn parse(
             text: definition.text.as_str().into(),
             definition,
             references,
-            number: Number::default(),
+            number: VersionNumber::default(),
             awaits_import,
             schema,
             sources,

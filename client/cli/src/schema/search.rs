@@ -7,7 +7,7 @@ use highwater_client::registry::Format;
 use highwater_schema::needed_names;
 use percent_encoding::percent_decode_str;
 
-use super::files::{self, Place, Root, identity};
+use super::files::{self, Root, SchemaOrigin, identity};
 use crate::failure::Failure;
 use crate::input;
 
@@ -112,7 +112,7 @@ impl Search {
 
         match (defining.as_slice(), broken) {
             ([file], _) => Ok(file.clone()),
-            ([], Some((path, error))) => Err(Place::of_file(path).mistake(&error)),
+            ([], Some((path, error))) => Err(SchemaOrigin::of_file(path).mistake(&error)),
             ([], None) => {
                 let folders = listed(&[std::slice::from_ref(&self.root_folder), &self.import_paths].concat());
                 Err(missing(format!(

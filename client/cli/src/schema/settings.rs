@@ -3,7 +3,7 @@
 use highwater_client::registry::Config;
 use serde_json::{Value, json};
 
-use super::Target;
+use super::RegistryTarget;
 use crate::failure::Failure;
 use crate::{confirm, output};
 
@@ -43,7 +43,7 @@ pub struct ConfigArguments {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
-    target: Target,
+    target: RegistryTarget,
 }
 
 /// Arguments of `schema mode`.
@@ -69,7 +69,7 @@ pub struct ModeArguments {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
-    target: Target,
+    target: RegistryTarget,
 }
 
 pub(crate) fn parse_mode(text: &str) -> Result<String, String> {

@@ -5,7 +5,7 @@ use highwater_client::registry::{Definition, Format, Registry, RegistryErrorKind
 use highwater_client::suggestion;
 use serde_json::{Value, json};
 
-use super::{CONCURRENT_REQUESTS, Target, VersionName, contents};
+use super::{CONCURRENT_REQUESTS, RegistryTarget, VersionName, contents};
 use crate::failure::Failure;
 use crate::output;
 
@@ -31,7 +31,7 @@ pub struct ListArguments {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
-    target: Target,
+    target: RegistryTarget,
 }
 
 /// Arguments of `schema get`.
@@ -51,7 +51,7 @@ pub struct GetArguments {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
-    target: Target,
+    target: RegistryTarget,
 }
 
 fn id(text: &str) -> Result<String, String> {

@@ -3,7 +3,7 @@
 use highwater_client::registry::{Config, Registry, RegistryErrorKind, SubjectVersion};
 use highwater_common::wording;
 
-use super::Plan;
+use super::SchemaPlan;
 use super::contents::scope;
 use super::review::Candidate;
 use crate::failure::Failure;
@@ -13,7 +13,7 @@ pub(super) const IMPORT: &str = "IMPORT";
 pub(super) const READWRITE: &str = "READWRITE";
 
 /// What makes a change.
-pub(crate) enum Step {
+pub(crate) enum SchemaStep {
     /// A subject has the mode `IMPORT` only while its versions are imported, and `mode_after` from then on.
     Import {
         version: Box<SubjectVersion>,
@@ -28,11 +28,11 @@ pub(crate) enum Step {
     SetMode(String, Option<String>),
 }
 
-impl Plan {
+impl SchemaPlan {
     /// Makes the changes, which are the first of `total`.
     pub(crate) async fn make(&self, registry: &Registry, total: usize) -> Result<(), Failure> {
         let importing = |position: Option<usize>| match &self.changes.get(position?)?.step {
-            Step::Import { version, .. } => Some(&version.subject),
+            SchemaStep::Import { version, .. } => Some(&version.subject),
             _ => None,
         };
         for (done, change) in self.changes.iter().enumerate() {
@@ -50,7 +50,7 @@ impl Plan {
     }
 }
 
-impl Step {
+impl SchemaStep {
     /// `is_first` and `is_last` say where an import is among those of its subject that follow each other.
     async fn make(&self, registry: &Registry, is_first: bool, is_last: bool) -> Result<(), Failure> {
         match self {

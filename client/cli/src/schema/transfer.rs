@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use highwater_common::wording;
 use serde_json::json;
 
-use super::{Contents, Plan, Target, Wanted};
+use super::{Contents, RegistryTarget, SchemaPlan, WantedSchemas};
 use crate::failure::Failure;
 use crate::{change, confirm, input, output};
 
@@ -24,7 +24,7 @@ Examples:
 #[command(after_help = EXAMPLES)]
 pub struct ExportArguments {
     #[command(flatten)]
-    target: Target,
+    target: RegistryTarget,
 }
 
 /// Arguments of `schema import`.
@@ -47,7 +47,7 @@ pub struct ImportArguments {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
-    target: Target,
+    target: RegistryTarget,
 }
 
 pub(super) async fn export(arguments: ExportArguments) -> Result<(), Failure> {
@@ -66,7 +66,7 @@ pub(super) async fn import(arguments: ImportArguments) -> Result<(), Failure> {
         contents.modes.clear();
     }
     let registry = arguments.target.open().await?;
-    let plan = Plan::new(&registry, &Wanted { contents, ..Wanted::default() }).await?;
+    let plan = SchemaPlan::new(&registry, &WantedSchemas { contents, ..WantedSchemas::default() }).await?;
     if !plan.mistakes.is_empty() {
         return Err(Failure::error(format!("nothing was changed:\n{}", plan.mistakes.join("\n"))));
     }

@@ -66,7 +66,7 @@ pub struct SqlArguments {
     format: FormatFlags,
     /// Print results in this form.
     #[arg(long, value_enum, default_value_t, ignore_case = true)]
-    output: Output,
+    output: ResultFormat,
     /// Print JSON, one object per row (short for --output json).
     #[arg(long, conflicts_with = "output")]
     json: bool,
@@ -89,7 +89,7 @@ pub struct SqlArguments {
 }
 
 #[derive(clap::ValueEnum, Clone, Copy, PartialEq, Eq, Debug, Default)]
-enum Output {
+enum ResultFormat {
     /// A table for people.
     #[default]
     Table,
@@ -189,12 +189,12 @@ fn command(arguments: &SqlArguments, duckdb: &DuckDb, views: &Views) -> Command 
         command.envs(values.map(|(name, value)| (format!("{variables}_{name}"), value)));
     }
 
-    match if arguments.json { Output::Json } else { arguments.output } {
-        Output::Table if arguments.has_prompt() => &mut command,
+    match if arguments.json { ResultFormat::Json } else { arguments.output } {
+        ResultFormat::Table if arguments.has_prompt() => &mut command,
         // Otherwise it leaves out all but 40 rows.
-        Output::Table => command.args(["-cmd", ".maxrows -1"]),
-        Output::Csv => command.args(["-csv", "-header", "-nullvalue", ""]),
-        Output::Json => command.args(["-cmd", ".mode jsonlines"]),
+        ResultFormat::Table => command.args(["-cmd", ".maxrows -1"]),
+        ResultFormat::Csv => command.args(["-csv", "-header", "-nullvalue", ""]),
+        ResultFormat::Json => command.args(["-cmd", ".mode jsonlines"]),
     };
     if arguments.has_prompt() {
         command.args(["-cmd", ".bail off"]);

@@ -8,13 +8,14 @@ use crate::failure::Failure;
 use crate::output::escaped;
 
 /// A topic of the query.
-pub(super) struct Input {
+pub(super) struct QueriedTopic {
     pub(super) topic: String,
     pub(super) table: Option<Table>,
 }
 
-pub(super) async fn inputs(arguments: &SqlArguments) -> Result<Vec<Input>, Failure> {
-    let mut inputs: Vec<_> = arguments.topics.all().into_iter().map(|topic| Input { topic, table: None }).collect();
+pub(super) async fn inputs(arguments: &SqlArguments) -> Result<Vec<QueriedTopic>, Failure> {
+    let mut inputs: Vec<_> =
+        arguments.topics.all().into_iter().map(|topic| QueriedTopic { topic, table: None }).collect();
     for place in arguments.place.places(&arguments.archive)? {
         if arguments.format.chosen()?.is_some() {
             let why = "a table has its own format and columns: remove --format and --column";
@@ -28,7 +29,7 @@ pub(super) async fn inputs(arguments: &SqlArguments) -> Result<Vec<Input>, Failu
     }
 
     match inputs.iter().find(|input| arguments.archive_only && input.table.is_none()) {
-        Some(Input { topic, .. }) => {
+        Some(QueriedTopic { topic, .. }) => {
             Err(Failure::Usage(format!("--archive-only needs --archive or --catalog for {topic}")))
         }
         None => Ok(inputs),
@@ -45,7 +46,7 @@ async fn load(place: &Place) -> Result<Table, Failure> {
     Ok(table)
 }
 
-fn input_of<'a>(table: &Table, inputs: &'a mut [Input]) -> Result<&'a mut Input, Failure> {
+fn input_of<'a>(table: &Table, inputs: &'a mut [QueriedTopic]) -> Result<&'a mut QueriedTopic, Failure> {
     let created_for = first_topic(table);
     if let Some(index) = inputs.iter().position(|input| Some(input.topic.as_str()) == created_for) {
         return Ok(&mut inputs[index]);

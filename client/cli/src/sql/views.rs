@@ -14,7 +14,7 @@ use highwater_iceberg::{Offsets, Table};
 
 use super::SqlArguments;
 use super::duckdb::DuckDb;
-use super::tables::{Input, inputs};
+use super::tables::{QueriedTopic, inputs};
 use crate::archive::codec;
 use crate::failure::Failure;
 use crate::output::escaped;
@@ -47,7 +47,7 @@ impl Views {
     async fn add(
         &mut self,
         arguments: &SqlArguments,
-        Input { topic, table }: &Input,
+        QueriedTopic { topic, table }: &QueriedTopic,
         path: &str,
         duckdb: Option<&DuckDb>,
     ) -> Result<(), Failure> {

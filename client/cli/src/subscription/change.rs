@@ -5,7 +5,7 @@ use highwater_common::dead_letters::{SUBSCRIPTION_TOPIC_SETTING, prepare_subscri
 use highwater_protocol::subscription::NEW_SECRET;
 use serde_json::json;
 
-use super::settings::{Flags, Settings};
+use super::settings::{Flags, SubscriptionSettings};
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::output;
@@ -20,7 +20,7 @@ Examples:
 #[command(after_help = EXAMPLES)]
 pub struct CreateArguments {
     #[command(flatten)]
-    change: Change,
+    change: SubscriptionOptions,
     /// Begin at earliest, latest, a time such as 2026-11-24T12:00:00Z, a time ago such as 2h, or on a standby at mirrored (default: latest).
     #[arg(long, value_name = "START", allow_hyphen_values = true)]
     start: Option<String>,
@@ -30,7 +30,7 @@ pub struct CreateArguments {
 #[derive(clap::Args, Clone, Debug)]
 pub struct AlterArguments {
     #[command(flatten)]
-    pub(crate) change: Change,
+    pub(crate) change: SubscriptionOptions,
     /// Reset a setting to its default, or remove one such as headers.authorization.
     #[arg(short, long, value_name = "KEY")]
     unset: Vec<String>,
@@ -40,7 +40,7 @@ pub struct AlterArguments {
 }
 
 #[derive(clap::Args, Clone, Debug)]
-pub(crate) struct Change {
+pub(crate) struct SubscriptionOptions {
     #[command(flatten)]
     pub(crate) connect: Connect,
     /// Name of the subscription, which is also the id of its group.
@@ -99,7 +99,7 @@ pub(super) async fn alter(AlterArguments { change, unset, new_secret }: AlterArg
 async fn with_dead_letter_topic(
     admin: &Admin,
     name: &str,
-    settings: &Settings,
+    settings: &SubscriptionSettings,
     dry_run: bool,
     change: impl AsyncFn(bool) -> highwater_client::Result<AlteredSubscription>,
 ) -> Result<Option<AlteredSubscription>, Failure> {
@@ -114,7 +114,7 @@ async fn with_dead_letter_topic(
     Ok(Some(change(dry_run).await?))
 }
 
-impl Change {
+impl SubscriptionOptions {
     fn report(&self, result: &str, altered: Option<AlteredSubscription>) -> Result<(), Failure> {
         let (secret, changed) = altered.map(|altered| (altered.secret, altered.changed)).unwrap_or_default();
         let name = output::escaped(&self.name);

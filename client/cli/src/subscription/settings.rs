@@ -12,7 +12,7 @@ use crate::password;
 
 /// Values by name. `None` resets a setting to its default.
 #[derive(Default)]
-pub(super) struct Settings(pub(super) BTreeMap<String, Option<String>>);
+pub(super) struct SubscriptionSettings(pub(super) BTreeMap<String, Option<String>>);
 
 /// Flags that `create` and `alter` share.
 #[derive(clap::Args, Clone, Debug)]
@@ -70,7 +70,7 @@ pub(super) struct Flags {
     set: Vec<String>,
 }
 
-impl Settings {
+impl SubscriptionSettings {
     /// Adds a setting. Two flags must not name the same one.
     pub(super) fn add(&mut self, name: &str, value: Option<String>) -> Result<(), Failure> {
         let name = name.trim().to_ascii_lowercase();
@@ -91,11 +91,11 @@ impl Settings {
 
 impl Flags {
     /// Returns the settings, and reads the files and variables.
-    pub(super) fn read(&self) -> Result<Settings, Failure> {
+    pub(super) fn read(&self) -> Result<SubscriptionSettings, Failure> {
         let milliseconds = |duration: Option<Duration>| duration.map(|duration| duration.as_millis().to_string());
         let secret_of_file = self.secret_file.as_deref().map(password::read).transpose()?;
         let secret_of_variable = self.secret_env.as_deref().map(|name| variable("--secret-env", name)).transpose()?;
-        let mut settings = Settings::default();
+        let mut settings = SubscriptionSettings::default();
         for (name, value) in [
             ("topics", (!self.topics.is_empty()).then(|| self.topics.join(","))),
             ("url", self.url.clone()),
@@ -124,7 +124,7 @@ impl Flags {
         Ok(settings)
     }
 
-    fn read_headers(&self, settings: &mut Settings) -> Result<(), Failure> {
+    fn read_headers(&self, settings: &mut SubscriptionSettings) -> Result<(), Failure> {
         for text in &self.header {
             let (name, value) = header("--header NAME:VALUE", text)?;
             settings.add(&name, Some(value.to_owned()))?;

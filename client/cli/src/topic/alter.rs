@@ -18,7 +18,7 @@ pub struct AlterArguments {
     #[command(flatten)]
     pub(crate) topics: TopicNames,
     #[command(flatten)]
-    changes: Changes,
+    changes: TopicChanges,
     /// Check the changes without making them.
     #[arg(long)]
     dry_run: bool,
@@ -29,7 +29,7 @@ pub struct AlterArguments {
 
 #[derive(clap::Args, Clone, Debug)]
 #[group(required = true, multiple = true)]
-struct Changes {
+struct TopicChanges {
     /// Set a setting, as in retention.ms=7d or segment.bytes=1GiB.
     #[arg(short, long, value_name = "KEY=VALUE", value_parser = setting)]
     set: Vec<(String, String)>,
@@ -76,7 +76,7 @@ async fn check_names(client: &Client, resource: &ConfigResource, changes: &[Conf
     }
 }
 
-impl Changes {
+impl TopicChanges {
     fn list(self) -> Vec<ConfigChange> {
         let set = self.set.into_iter().map(|(key, value)| ConfigChange::Set(key, value));
         let unset = self.unset.into_iter().map(ConfigChange::Unset);

@@ -17,7 +17,7 @@ use highwater_common::units;
 
 use self::comparison::Side;
 use self::partition::{Expectation, Verdict};
-use self::reader::Reader;
+use self::reader::RangeReader;
 use super::source::SourceFlags;
 use super::{Target, findings};
 use crate::failure::Failure;
@@ -49,7 +49,7 @@ pub struct VerifyArguments {
 }
 
 /// The result for a partition, or why it could not be compared.
-struct Outcome<'a> {
+struct PartitionOutcome<'a> {
     topic: &'a str,
     partition: i32,
     verdict: Result<Verdict, String>,
@@ -148,7 +148,7 @@ impl Verifier {
         self.source_partitions.get(&topic.name).copied().unwrap_or(0)
     }
 
-    async fn run<'a>(&'a self, job: Job<'a>) -> Vec<Outcome<'a>> {
+    async fn run<'a>(&'a self, job: Job<'a>) -> Vec<PartitionOutcome<'a>> {
         let mut ours = Vec::new();
         let mut theirs = Vec::new();
         for &(topic, partition) in &job {
@@ -161,8 +161,8 @@ impl Verifier {
         }
 
         // In this order, our ends cannot be ahead of the source's.
-        let mut here = Reader::new(&self.here, Side::Here, ours).await;
-        let mut source = Reader::new(&self.source, Side::Source, theirs).await;
+        let mut here = RangeReader::new(&self.here, Side::Here, ours).await;
+        let mut source = RangeReader::new(&self.source, Side::Source, theirs).await;
 
         let mut outcomes = Vec::new();
         for (topic, partition) in job {
@@ -171,7 +171,7 @@ impl Verifier {
                 here.abandon((&topic.name, partition));
                 source.abandon((&topic.name, partition));
             }
-            outcomes.push(Outcome { topic: &topic.name, partition, verdict });
+            outcomes.push(PartitionOutcome { topic: &topic.name, partition, verdict });
         }
         outcomes
     }
@@ -180,8 +180,8 @@ impl Verifier {
         &self,
         topic: &'a MirroredTopic,
         partition: i32,
-        source: &mut Reader<'a>,
-        here: &mut Reader<'a>,
+        source: &mut RangeReader<'a>,
+        here: &mut RangeReader<'a>,
     ) -> Result<Verdict, String> {
         if !self.source_partitions.contains_key(&topic.name) {
             return Err("the source lacks the topic, or hides it from this user".to_owned());

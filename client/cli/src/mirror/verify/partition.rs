@@ -3,12 +3,12 @@
 use std::ops::Range;
 
 use super::comparison::{Comparison, Side};
-use super::reader::{Log, Place, Reader};
+use super::reader::{Log, PartitionName, RangeReader};
 use crate::progress::Progress;
 
 /// What is known of a partition before it is read.
 pub(super) struct Expectation<'a> {
-    pub(super) place: Place<'a>,
+    pub(super) place: PartitionName<'a>,
     pub(super) is_compacted: bool,
     /// Where the copy ended, if the topic is promoted.
     pub(super) promoted_at: Option<i64>,
@@ -31,8 +31,8 @@ pub(super) struct Verdict {
 
 pub(super) async fn verify<'a>(
     expected: &Expectation<'a>,
-    source: &mut Reader<'a>,
-    here: &mut Reader<'a>,
+    source: &mut RangeReader<'a>,
+    here: &mut RangeReader<'a>,
     progress: &Progress,
 ) -> Result<Verdict, String> {
     let mut comparison = Comparison::new(expected.is_compacted);
@@ -60,8 +60,8 @@ pub(super) async fn verify<'a>(
 
 async fn compare(
     comparison: &mut Comparison,
-    source: &mut Reader<'_>,
-    here: &mut Reader<'_>,
+    source: &mut RangeReader<'_>,
+    here: &mut RangeReader<'_>,
     progress: &Progress,
 ) -> Result<(), String> {
     let mut theirs = source.next().await?;
@@ -91,8 +91,8 @@ async fn compare(
 /// Reads up to the present end: a record that came during the comparison may have been compacted with the others.
 async fn add_later_records<'a>(
     comparison: &mut Comparison,
-    reader: &mut Reader<'a>,
-    place: Place<'a>,
+    reader: &mut RangeReader<'a>,
+    place: PartitionName<'a>,
     from: i64,
 ) -> Result<(), String> {
     let log = reader.present_log(place).await?;

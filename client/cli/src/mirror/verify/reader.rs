@@ -20,7 +20,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A topic and the number of a partition.
-pub(super) type Place<'a> = (&'a str, i32);
+pub(super) type PartitionName<'a> = (&'a str, i32);
 
 /// The offsets of a partition.
 #[derive(Clone, Copy, Default)]
@@ -30,14 +30,14 @@ pub(super) struct Log {
     pub(super) end: i64,
 }
 
-pub(super) struct Reader<'a> {
+pub(super) struct RangeReader<'a> {
     client: &'a Client,
     side: Side,
     /// The partitions that exist on this side, with their offsets when the reader was created.
-    logs: BTreeMap<Place<'a>, Result<Log, String>>,
+    logs: BTreeMap<PartitionName<'a>, Result<Log, String>>,
     /// One for all partitions, so that they share its connections. Only the current one is not paused.
     consumer: Option<Consumer>,
-    current: Option<Place<'a>>,
+    current: Option<PartitionName<'a>>,
     /// What is not fetched yet.
     left: Range<i64>,
     fetched: VecDeque<ConsumerRecord>,
@@ -45,8 +45,8 @@ pub(super) struct Reader<'a> {
     pub(super) log_start: i64,
 }
 
-impl<'a> Reader<'a> {
-    pub(super) async fn new(client: &'a Client, side: Side, places: Vec<Place<'a>>) -> Self {
+impl<'a> RangeReader<'a> {
+    pub(super) async fn new(client: &'a Client, side: Side, places: Vec<PartitionName<'a>>) -> Self {
         let mut reader = Self {
             client,
             side,
@@ -63,19 +63,19 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns the offsets that a partition had when the reader was created. One that this side lacks is empty.
-    pub(super) fn first_log(&self, place: Place<'a>) -> Result<Log, String> {
+    pub(super) fn first_log(&self, place: PartitionName<'a>) -> Result<Log, String> {
         self.logs.get(&place).cloned().unwrap_or(Ok(Log::default()))
     }
 
     /// Returns the offsets that it has now.
-    pub(super) async fn present_log(&self, place: Place<'a>) -> Result<Log, String> {
+    pub(super) async fn present_log(&self, place: PartitionName<'a>) -> Result<Log, String> {
         if !self.logs.contains_key(&place) {
             return Ok(Log::default());
         }
         self.list(&[place]).await?.remove(0)
     }
 
-    async fn list(&self, places: &[Place<'_>]) -> Result<Vec<Result<Log, String>>, String> {
+    async fn list(&self, places: &[PartitionName<'_>]) -> Result<Vec<Result<Log, String>>, String> {
         let list = async |isolation, start| {
             let wanted: Vec<_> =
                 places.iter().map(|&(topic, partition)| (topic.to_owned(), partition, start)).collect();
@@ -96,11 +96,11 @@ impl<'a> Reader<'a> {
     }
 
     /// Continues with a range of a partition.
-    pub(super) async fn open(&mut self, place: Place<'a>, range: Range<i64>) -> Result<(), String> {
+    pub(super) async fn open(&mut self, place: PartitionName<'a>, range: Range<i64>) -> Result<(), String> {
         self.seek(place, range).await.map_err(|error| self.explain(&error))
     }
 
-    async fn seek(&mut self, (topic, partition): Place<'a>, range: Range<i64>) -> Result<(), Error> {
+    async fn seek(&mut self, (topic, partition): PartitionName<'a>, range: Range<i64>) -> Result<(), Error> {
         self.fetched.clear();
         (self.left, self.log_start) = (range, 0);
         if self.left.is_empty() {
@@ -121,14 +121,14 @@ impl<'a> Reader<'a> {
     }
 
     /// Leaves a partition that has failed. Its consumer may have ended, or hold more errors that the next one would get.
-    pub(super) fn abandon(&mut self, place: Place<'a>) {
+    pub(super) fn abandon(&mut self, place: PartitionName<'a>) {
         self.logs.remove(&place);
         self.consumer = None;
         self.current = None;
     }
 
     async fn paused_consumer(&self) -> Result<Consumer, Error> {
-        let readable: Vec<Place<'_>> =
+        let readable: Vec<PartitionName<'_>> =
             self.logs.iter().filter(|(_, log)| log.is_ok()).map(|(place, _)| *place).collect();
         let fetch = Fetch { max_wait: POLL_INTERVAL, max_buffered_bytes: BUFFER_BYTES, ..Fetch::default() };
         let mut builder = self.client.consumer().fetch(fetch).isolation(Isolation::ReadCommitted);

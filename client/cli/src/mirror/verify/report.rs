@@ -3,13 +3,13 @@
 use highwater_common::wording::count;
 use serde_json::{Value, json};
 
-use super::Outcome;
+use super::PartitionOutcome;
 use super::partition::Verdict;
 use crate::failure::Failure;
 use crate::output;
 
 /// Prints a row for each topic or an object for each partition, and returns the exit status.
-pub(super) fn print(outcomes: &[Outcome<'_>], is_json: bool) -> Result<(), Failure> {
+pub(super) fn print(outcomes: &[PartitionOutcome<'_>], is_json: bool) -> Result<(), Failure> {
     let printed = match is_json {
         true => outcomes.iter().try_for_each(|outcome| output::object(&object(outcome))),
         false => print_topics(outcomes),
@@ -33,19 +33,19 @@ pub(super) fn print(outcomes: &[Outcome<'_>], is_json: bool) -> Result<(), Failu
     printed
 }
 
-fn verdicts<'a>(outcomes: &'a [Outcome<'_>]) -> impl Iterator<Item = &'a Verdict> {
+fn verdicts<'a>(outcomes: &'a [PartitionOutcome<'_>]) -> impl Iterator<Item = &'a Verdict> {
     outcomes.iter().filter_map(|outcome| outcome.verdict.as_ref().ok())
 }
 
-fn equal(outcomes: &[Outcome<'_>]) -> u64 {
+fn equal(outcomes: &[PartitionOutcome<'_>]) -> u64 {
     verdicts(outcomes).map(|verdict| verdict.comparison.equal).sum()
 }
 
-fn later(outcomes: &[Outcome<'_>]) -> i64 {
+fn later(outcomes: &[PartitionOutcome<'_>]) -> i64 {
     verdicts(outcomes).map(|verdict| verdict.later).fold(0, i64::saturating_add)
 }
 
-fn problem(Outcome { topic, partition, verdict }: &Outcome<'_>) -> Option<String> {
+fn problem(PartitionOutcome { topic, partition, verdict }: &PartitionOutcome<'_>) -> Option<String> {
     let what = match verdict {
         Err(reason) => format!("not compared: {reason}"),
         Ok(Verdict { comparison, .. }) => {
@@ -56,7 +56,7 @@ fn problem(Outcome { topic, partition, verdict }: &Outcome<'_>) -> Option<String
     Some(output::escaped(&format!("{topic}-{partition}: {what}")))
 }
 
-fn print_topics(outcomes: &[Outcome<'_>]) -> Result<(), Failure> {
+fn print_topics(outcomes: &[PartitionOutcome<'_>]) -> Result<(), Failure> {
     let mut rows = Vec::new();
     for of_topic in outcomes.chunk_by(|a, b| a.topic == b.topic) {
         let result = of_topic.iter().map(Agreement::of).find(|result| *result != Agreement::Equal);
@@ -82,7 +82,7 @@ enum Agreement {
 }
 
 impl Agreement {
-    fn of(outcome: &Outcome<'_>) -> Self {
+    fn of(outcome: &PartitionOutcome<'_>) -> Self {
         match &outcome.verdict {
             Ok(verdict) if verdict.comparison.differences == 0 => Self::Equal,
             Ok(_) => Self::Different,
@@ -99,7 +99,7 @@ impl Agreement {
     }
 }
 
-fn object(outcome: &Outcome<'_>) -> Value {
+fn object(outcome: &PartitionOutcome<'_>) -> Value {
     let verdict = outcome.verdict.as_ref().ok();
     let first = verdict.and_then(|verdict| verdict.comparison.first_difference.as_ref());
     json!({

@@ -25,33 +25,33 @@ const WHICH_FILES: &str =
 #[derive(Default)]
 pub(super) struct MetadataLog {
     /// The part that is being read.
-    part: Option<Part>,
+    part: Option<DumpedFile>,
     /// The newest snapshot.
-    snapshot: Option<Part>,
+    snapshot: Option<DumpedFile>,
     /// The offsets of each segment.
     segments: Vec<Range<i64>>,
     /// The last change of each password in the segments.
-    changes: Changes,
+    changes: PasswordChanges,
     /// The time of the newest batch, in ms since 1970.
     pub(super) written_at: Option<i64>,
 }
 
 /// Passwords as in [`Passwords`], each with the first offset of its batch. Records have no offsets with `--skip-record-metadata`.
-type Changes = BTreeMap<(String, ScramMechanism), (i64, Option<StoredPassword>)>;
+type PasswordChanges = BTreeMap<(String, ScramMechanism), (i64, Option<StoredPassword>)>;
 
 /// A snapshot or a segment.
 #[derive(Default)]
-struct Part {
+struct DumpedFile {
     /// For a snapshot, the offset in the log at which it ends.
     snapshot_end: Option<i64>,
     /// The offsets that were read. Those of a snapshot count from 0.
     offsets: Range<i64>,
-    batch: Batch,
-    changes: Changes,
+    batch: DumpedBatch,
+    changes: PasswordChanges,
 }
 
 #[derive(Default)]
-struct Batch {
+struct DumpedBatch {
     base_offset: i64,
     is_control: bool,
     /// Metadata records that have not been read yet.
@@ -78,7 +78,7 @@ struct CredentialRecord {
 impl MetadataLog {
     /// Returns whether the line is a part of a dump.
     pub(super) fn add_line(&mut self, line: &str) -> Result<bool, String> {
-        if let Some(part) = Part::begun_by(line) {
+        if let Some(part) = DumpedFile::begun_by(line) {
             self.end_file()?;
             self.part = Some(part);
             return Ok(true);
@@ -163,7 +163,7 @@ fn check_continuous(mut segments: Vec<Range<i64>>, snapshot_end: i64) -> Result<
     Ok(())
 }
 
-impl Part {
+impl DumpedFile {
     fn begun_by(line: &str) -> Option<Self> {
         if line == "KRaft bootstrap snapshot" {
             return Some(Self { snapshot_end: Some(0), ..Self::default() });
@@ -191,7 +191,7 @@ impl Part {
 
         let is_control = line.contains(" isControl: true");
         self.offsets.end = last_offset.saturating_add(1);
-        self.batch = Batch { base_offset, is_control, missing: if is_control { 0 } else { count } };
+        self.batch = DumpedBatch { base_offset, is_control, missing: if is_control { 0 } else { count } };
         Ok(())
     }
 
@@ -222,7 +222,7 @@ impl Part {
     }
 }
 
-impl Batch {
+impl DumpedBatch {
     fn check_whole(&self) -> Result<(), String> {
         if self.missing <= 0 {
             return Ok(());
