@@ -43,14 +43,14 @@ impl std::str::FromStr for Protocol {
 }
 
 /// A user and a password.
-type Login = (String, String);
+type UserAndPassword = (String, String);
 
 /// Where to connect first, and what the text says about how.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Bootstrap {
     pub(crate) addresses: Vec<String>,
     pub(crate) protocol: Option<Protocol>,
-    pub(crate) login: Option<Login>,
+    pub(crate) login: Option<UserAndPassword>,
 }
 
 /// Splits a comma-separated list of broker addresses into `host:port`. As in librdkafka, the default port is 9092.
@@ -89,7 +89,7 @@ fn form() -> Error {
 }
 
 /// Splits `kafka+tls://user:password@hosts` into its parts. Errors must not show the password.
-fn url(text: &str) -> Result<(Option<Protocol>, Option<Login>, &str)> {
+fn url(text: &str) -> Result<(Option<Protocol>, Option<UserAndPassword>, &str)> {
     let (scheme, rest) = text.split_once("://").unwrap_or(("", text));
     let has_tls = match scheme.to_ascii_lowercase().as_str() {
         "kafka" => false,

@@ -148,13 +148,13 @@ pub type Reached = BrokerCheck;
 /// A connection to a cluster. Clones share it.
 #[derive(Clone, Debug)]
 pub struct Client {
-    shared: Arc<Shared>,
+    shared: Arc<ClientState>,
     /// Whether a lookup of offsets first asks the leaders of the last metadata, instead of fetching it again.
     pub(crate) trusts_cached_leaders: bool,
 }
 
 #[derive(Debug)]
-struct Shared {
+struct ClientState {
     bootstrap: Vec<String>,
     settings: Settings,
     /// Replaces all addresses, for a client inside a broker.

@@ -58,11 +58,11 @@ const IDLE_CONNECTIONS: usize = 8;
 pub struct Queue {
     client: Client,
     group: Arc<str>,
-    shared: Arc<Shared>,
+    shared: Arc<QueueState>,
 }
 
 #[derive(Debug)]
-struct Shared {
+struct QueueState {
     /// Each request has a connection to itself, because a broker answers in order and some requests wait long.
     idle: Mutex<HashMap<i32, Vec<Connection>>>,
     /// Topics that were looked up lately, and when.
@@ -77,7 +77,7 @@ impl Client {
     pub fn queue(&self, group: &str) -> Queue {
         // Short-lived queues must not all begin with the same leader.
         let turn = AtomicUsize::new(Uuid::new_v4().as_fields().0 as usize);
-        let shared = Shared { idle: Mutex::default(), topics: Mutex::default(), turn, lines: Lines::default() };
+        let shared = QueueState { idle: Mutex::default(), topics: Mutex::default(), turn, lines: Lines::default() };
         Queue { client: self.clone(), group: group.into(), shared: Arc::new(shared) }
     }
 }

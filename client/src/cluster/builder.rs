@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use super::{Client, RETRY_BACKOFF, SILENT_BROKER, Shared};
+use super::{Client, ClientState, RETRY_BACKOFF, SILENT_BROKER};
 use crate::bootstrap::{Bootstrap, Protocol};
 use crate::connection::route::{Connector, Gate};
 use crate::connection::{Connection, Settings};
@@ -279,7 +279,7 @@ impl ClientBuilder {
     fn build(self, bootstrap: Vec<String>, connector: Option<Connector>) -> Client {
         Client {
             trusts_cached_leaders: false,
-            shared: Arc::new(Shared {
+            shared: Arc::new(ClientState {
                 bootstrap,
                 connector,
                 settings: self.settings,

@@ -82,7 +82,7 @@ pub(crate) fn versions_request() -> ApiVersionsRequest {
 
 /// Asks a broker whether it wants a login, and by which mechanisms. A port without logins has another answer.
 pub(crate) async fn login_mechanisms(name: &str, address: SocketAddr, settings: &Settings) -> Option<Vec<String>> {
-    let mut opening = Opening::start(name, address, settings).await.ok()?;
+    let mut opening = OpeningConnection::start(name, address, settings).await.ok()?;
     let answer = opening.call(&SaslHandshakeRequest { mechanism: String::new() }, i16::MAX).await.ok()?;
     let wants = ErrorCode::from_number(answer.error_code) == ErrorCode::UnsupportedSaslMechanism;
     wants.then_some(answer.mechanisms)
@@ -92,14 +92,14 @@ pub(crate) async fn login_mechanisms(name: &str, address: SocketAddr, settings: 
 pub(crate) async fn open(name: &str, address: SocketAddr, settings: &Settings) -> Result<Opened> {
     let sasl = &settings.sasl;
     if !sasl.is_enabled() {
-        let Opening { stream, versions, .. } = Opening::start(name, address, settings).await?;
+        let OpeningConnection { stream, versions, .. } = OpeningConnection::start(name, address, settings).await?;
         return Ok(Opened { stream, versions, login: None });
     }
     let user = Some(sasl.user()).filter(|user| !user.is_empty()).map(|user| format!(" as {user}")).unwrap_or_default();
     let cannot = |kind, why: &str| Error::new(kind, format!("cannot log in to {name}{user}: {why}"));
     let mut attempts = Attempts::new(sasl, settings.tls.is_enabled());
     while let Some(mechanism) = attempts.choose() {
-        let mut opening = Opening::start(name, address, settings).await?;
+        let mut opening = OpeningConnection::start(name, address, settings).await?;
         let Ok(outcome) = timeout(settings.connect_timeout, log_in(sasl, mechanism, &mut opening)).await else {
             return Err(cannot(Kind::TimedOut, &format!("no answer within {:?}", settings.connect_timeout)));
         };
@@ -117,7 +117,7 @@ pub(crate) async fn open(name: &str, address: SocketAddr, settings: &Settings) -
 }
 
 /// A connection that is used for one request at a time.
-struct Opening<'a> {
+struct OpeningConnection<'a> {
     name: &'a str,
     settings: &'a Settings,
     stream: Stream,
@@ -125,7 +125,7 @@ struct Opening<'a> {
     correlation_id: i32,
 }
 
-impl<'a> Opening<'a> {
+impl<'a> OpeningConnection<'a> {
     /// Connects, and asks for the broker's API versions.
     async fn start(name: &'a str, address: SocketAddr, settings: &'a Settings) -> Result<Self> {
         let shown = if address.to_string() == name { name.to_owned() } else { format!("{name} ({address})") };
@@ -205,7 +205,7 @@ async fn exchange(stream: &mut (impl AsyncRead + AsyncWrite + Unpin), request: &
     read_frame(stream).await
 }
 
-impl Exchange for Opening<'_> {
+impl Exchange for OpeningConnection<'_> {
     async fn call<R: Request + Sync>(&mut self, request: &R, highest: i16) -> Result<R::Response>
     where
         R::Response: Send,

@@ -75,7 +75,7 @@ struct Undecoded {
     end: i64,
 }
 
-enum Event {
+enum FetcherEvent {
     Fetched {
         leader: i32,
         connection: Option<Box<Connection>>,
@@ -103,7 +103,7 @@ pub(crate) struct Fetcher {
     fetch: Fetch,
     isolation: Isolation,
     events: mpsc::UnboundedSender<ConsumerEvent>,
-    tasks: JoinSet<Event>,
+    tasks: JoinSet<FetcherEvent>,
     fetching_from: BTreeSet<i32>,
     /// Separate connections: a broker holds back fetch responses, and everything behind them.
     connections: HashMap<i32, Connection>,
@@ -225,7 +225,10 @@ impl Fetcher {
                 .map(|(requested, start)| (requested.topic.to_string(), requested.partition, *start))
                 .collect();
             let offsets = admin.start_offsets(&starts).await;
-            Event::StartOffsets { requested: wanted.into_iter().map(|(requested, _)| requested).collect(), offsets }
+            FetcherEvent::StartOffsets {
+                requested: wanted.into_iter().map(|(requested, _)| requested).collect(),
+                offsets,
+            }
         });
     }
 
@@ -257,21 +260,21 @@ impl Fetcher {
             match connection {
                 Ok(connection) => {
                     let response = send_fetch(&client, &connection, &requested, &fetch, isolation).await;
-                    Event::Fetched { leader, connection: Some(Box::new(connection)), requested, response }
+                    FetcherEvent::Fetched { leader, connection: Some(Box::new(connection)), requested, response }
                 }
-                Err(error) => Event::Fetched { leader, connection: None, requested, response: Err(error) },
+                Err(error) => FetcherEvent::Fetched { leader, connection: None, requested, response: Err(error) },
             }
         });
     }
 
-    fn handle(&mut self, event: Event) {
+    fn handle(&mut self, event: FetcherEvent) {
         match event {
-            Event::Fetched { leader, connection, requested, response } => {
+            FetcherEvent::Fetched { leader, connection, requested, response } => {
                 self.fetching_from.remove(&leader);
                 self.connections.extend(connection.map(|connection| (leader, *connection)));
                 self.handle_response(leader, requested, response);
             }
-            Event::Refreshed { has_failed } => {
+            FetcherEvent::Refreshed { has_failed } => {
                 self.is_refreshing = false;
                 if has_failed {
                     self.backoff.grow();
@@ -279,8 +282,8 @@ impl Fetcher {
                     self.backoff = Backoff::new();
                 }
             }
-            Event::ResetOffset { requested, offset } => self.reset(&requested, offset),
-            Event::StartOffsets { requested, offsets } => self.set_start_offsets(requested, offsets),
+            FetcherEvent::ResetOffset { requested, offset } => self.reset(&requested, offset),
+            FetcherEvent::StartOffsets { requested, offsets } => self.set_start_offsets(requested, offsets),
         }
     }
 
@@ -442,7 +445,7 @@ impl Fetcher {
         let requested = requested.clone();
         self.tasks.spawn(async move {
             let offset = find_reset_offset(&admin, &requested, start).await;
-            Event::ResetOffset { requested, offset }
+            FetcherEvent::ResetOffset { requested, offset }
         });
     }
 
@@ -550,7 +553,7 @@ impl Fetcher {
             let has_failed =
                 refreshed.inspect_err(|error| tracing::debug!(%error, "failed to refresh metadata")).is_err();
             tokio::time::sleep(if has_failed { pause } else { RETRY_BACKOFF }).await;
-            Event::Refreshed { has_failed }
+            FetcherEvent::Refreshed { has_failed }
         });
     }
 }
@@ -738,7 +741,7 @@ mod tests {
         let mut fetcher = Fetcher::new(client, Arc::clone(&shared), Fetch::default(), Isolation::default(), events);
         for (has_failed, pause_ms) in [(true, 200), (true, 400), (true, 800), (true, 1000), (true, 1000), (false, 100)]
         {
-            fetcher.handle(Event::Refreshed { has_failed });
+            fetcher.handle(FetcherEvent::Refreshed { has_failed });
             let before = Instant::now();
             fetcher.handle_error(&requested, Error::new(Kind::Connect, "connection refused"));
             let failed_at = shared.partitions.lock()[0].retry_at.expect("a retry") - Duration::from_millis(pause_ms);

@@ -19,7 +19,7 @@ use tokio::time::Instant;
 
 use super::assignor::{Assignor, Counts, Subscriber};
 use super::offsets::TIMEOUT;
-use super::subscription::{Subscription, decode_assignment, encode_assignment};
+use super::subscription::{MemberSubscription, decode_assignment, encode_assignment};
 use super::{Group, Identity, PartitionSet, milliseconds};
 use crate::backoff::Backoff;
 use crate::cluster::Needs;
@@ -220,7 +220,7 @@ impl ClassicMember {
 
     fn subscription_for(&self, assignor: Assignor, generation: i32) -> Result<JoinGroupRequestProtocol> {
         let is_sticky = assignor == Assignor::CooperativeSticky;
-        let subscription = Subscription {
+        let subscription = MemberSubscription {
             topics: self.topics(),
             user_data: is_sticky.then(|| generation.to_be_bytes().to_vec().into()),
             owned: if self.group.settings.is_cooperative() { self.group.owned() } else { PartitionSet::new() },
@@ -273,10 +273,10 @@ impl ClassicMember {
         let assignor = assignor.ok_or_else(unknown)?;
         let mut members = Vec::new();
         for member in &joined.members {
-            let subscription = Subscription::decode(&member.metadata).unwrap_or_else(|error| {
+            let subscription = MemberSubscription::decode(&member.metadata).unwrap_or_else(|error| {
                 let id = &member.member_id;
                 tracing::warn!(%error, group, id, "cannot read a member's subscription; it gets no partitions");
-                Subscription::none()
+                MemberSubscription::none()
             });
             let id = member.member_id.clone();
             let instance = member.group_instance_id.clone();

@@ -31,7 +31,7 @@ const DEFAULT_INTERVAL: Duration = Duration::from_secs(5);
 /// How often to look up an assigned topic whose name is unknown.
 const UNKNOWN_TOPIC_INTERVAL: Duration = Duration::from_secs(1);
 
-type Target = BTreeSet<(Uuid, i32)>;
+type AssignedPartitions = BTreeSet<(Uuid, i32)>;
 
 /// A member of a group that uses the consumer protocol.
 pub(super) struct ConsumerProtocolMember {
@@ -41,7 +41,7 @@ pub(super) struct ConsumerProtocolMember {
     /// Names of the assigned topics.
     names: BTreeMap<Uuid, String>,
     /// The target assignment, until the member owns exactly that.
-    target: Option<Target>,
+    target: Option<AssignedPartitions>,
     /// The owned partitions in the last heartbeat that reported them.
     reported_partitions: PartitionSet,
     /// The coordinator has sent an assignment since, and waits for a report even if nothing changed.
@@ -223,7 +223,7 @@ impl ConsumerProtocolMember {
     }
 
     /// Looks up the names of assigned topics. Returns whether all are known.
-    async fn resolve_topic_names(&mut self, target: &Target) -> Result<bool> {
+    async fn resolve_topic_names(&mut self, target: &AssignedPartitions) -> Result<bool> {
         let is_known = |names: &BTreeMap<Uuid, String>| target.iter().all(|(id, _)| names.contains_key(id));
         if is_known(&self.names) {
             return Ok(true);
@@ -239,7 +239,7 @@ impl ConsumerProtocolMember {
     }
 
     /// Revokes partitions that are not in the target assignment. If there are none, starts reading the new ones.
-    async fn reconcile(&mut self, target: &Target) -> Result<()> {
+    async fn reconcile(&mut self, target: &AssignedPartitions) -> Result<()> {
         let group = Arc::clone(&self.group);
         let named = |(id, at): &(Uuid, i32)| Some(TopicPartition::new(self.names.get(id)?.clone(), *at));
         let target_named: PartitionSet = target.iter().filter_map(named).collect();

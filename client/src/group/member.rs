@@ -23,10 +23,10 @@ const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
 /// A group member of either protocol.
 pub(crate) struct Member {
     group: Arc<Group>,
-    protocol: Protocol,
+    protocol: ProtocolMember,
 }
 
-enum Protocol {
+enum ProtocolMember {
     Classic(ClassicMember),
     Consumer(ConsumerProtocolMember),
 }
@@ -34,8 +34,8 @@ enum Protocol {
 impl Member {
     pub(crate) fn new(group: Arc<Group>) -> Result<Self> {
         let protocol = match group.settings.protocol {
-            GroupProtocol::Classic => Protocol::Classic(ClassicMember::new(Arc::clone(&group))?),
-            GroupProtocol::Consumer => Protocol::Consumer(ConsumerProtocolMember::new(Arc::clone(&group))),
+            GroupProtocol::Classic => ProtocolMember::Classic(ClassicMember::new(Arc::clone(&group))?),
+            GroupProtocol::Consumer => ProtocolMember::Consumer(ConsumerProtocolMember::new(Arc::clone(&group))),
         };
         Ok(Self { group, protocol })
     }
@@ -51,8 +51,8 @@ impl Member {
         };
         let lived = async {
             match &mut self.protocol {
-                Protocol::Classic(classic) => classic.run().await,
-                Protocol::Consumer(reconciled) => reconciled.run().await,
+                ProtocolMember::Classic(classic) => classic.run().await,
+                ProtocolMember::Consumer(reconciled) => reconciled.run().await,
             }
         };
         tokio::select! {
@@ -78,12 +78,12 @@ impl Member {
         let owned = group.owned();
         let revoking = group.revoke(&owned, LAST_COMMIT_TIMEOUT);
         let committed = match &mut self.protocol {
-            Protocol::Classic(classic) => {
+            ProtocolMember::Classic(classic) => {
                 // Use a new connection: on the old one, responses wait for that of a pending join.
                 group.membership.forget();
                 classic.with_heartbeats(revoking).await
             }
-            Protocol::Consumer(reconciled) => reconciled.with_heartbeats(revoking).await,
+            ProtocolMember::Consumer(reconciled) => reconciled.with_heartbeats(revoking).await,
         };
         self.leave_group("the consumer is closed").await;
         committed
@@ -101,8 +101,8 @@ impl Member {
         let mut backoff = Backoff::new();
         loop {
             let result = match &self.protocol {
-                Protocol::Classic(classic) => classic.leave(reason).await,
-                Protocol::Consumer(reconciled) => reconciled.leave().await,
+                ProtocolMember::Classic(classic) => classic.leave(reason).await,
+                ProtocolMember::Consumer(reconciled) => reconciled.leave().await,
             };
             match result {
                 Err(error) if error.is_retriable() => tokio::time::sleep(backoff.next()).await,

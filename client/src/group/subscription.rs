@@ -16,7 +16,7 @@ const VERSION: i16 = 3;
 
 /// The topics that a member subscribes to, and the partitions that it owns.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Subscription {
+pub(crate) struct MemberSubscription {
     pub(crate) topics: Vec<String>,
     pub(crate) user_data: Option<Bytes>,
     pub(crate) owned: PartitionSet,
@@ -25,7 +25,7 @@ pub(crate) struct Subscription {
     pub(crate) rack: Option<String>,
 }
 
-impl Subscription {
+impl MemberSubscription {
     /// Returns the subscription of a member without topics.
     pub(crate) fn none() -> Self {
         Self { topics: Vec::new(), user_data: None, owned: PartitionSet::new(), generation: -1, rack: None }

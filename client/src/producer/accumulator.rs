@@ -102,11 +102,11 @@ struct TopicQueues {
     partitions: Option<(u64, i32)>,
     sticky: Sticky,
     /// By partition. Only those that got a record have a queue.
-    queues: Vec<Option<Box<(PartitionId, Queue)>>>,
+    queues: Vec<Option<Box<(PartitionId, PartitionQueue)>>>,
 }
 
 #[derive(Debug, Default)]
-struct Queue {
+struct PartitionQueue {
     batches: VecDeque<Batch>,
     /// The producer id and epoch that this partition's sequence numbers belong to.
     identity: Option<ProducerIdentity>,
@@ -287,7 +287,7 @@ impl Accumulator {
 
     /// Returns whether a partition waits for a producer id.
     pub(crate) fn wants_identity(&self) -> bool {
-        let lacks = |queue: &Queue| queue.identity.is_none() && !queue.batches.is_empty();
+        let lacks = |queue: &PartitionQueue| queue.identity.is_none() && !queue.batches.is_empty();
         self.settings.idempotent && self.identity.is_none() && self.queues.values().any(lacks)
     }
 
@@ -304,7 +304,7 @@ impl Accumulator {
             // A broker that knows the producer id expects sequence number 0 in a new epoch, so batches need not wait for
             // the first one.
             let is_producer_known = queue.is_producer_known && last.id == identity.id;
-            *queue = Queue { is_producer_known, ..Queue::default() };
+            *queue = PartitionQueue { is_producer_known, ..PartitionQueue::default() };
         }
     }
 
@@ -571,24 +571,24 @@ fn is_too_large(error: &Error) -> bool {
 }
 
 impl Queues {
-    fn get_mut(&mut self, (topic, partition): &PartitionId) -> Option<&mut Queue> {
+    fn get_mut(&mut self, (topic, partition): &PartitionId) -> Option<&mut PartitionQueue> {
         let slot = self.0.get_mut(topic)?.queues.get_mut(usize::try_from(*partition).ok()?)?;
         slot.as_mut().map(|slot| &mut slot.1)
     }
 
-    fn iter(&self) -> impl Iterator<Item = (&PartitionId, &Queue)> {
+    fn iter(&self) -> impl Iterator<Item = (&PartitionId, &PartitionQueue)> {
         self.0.values().flat_map(|topic| topic.queues.iter().flatten()).map(|slot| (&slot.0, &slot.1))
     }
 
-    fn iter_mut(&mut self) -> impl Iterator<Item = (&PartitionId, &mut Queue)> {
+    fn iter_mut(&mut self) -> impl Iterator<Item = (&PartitionId, &mut PartitionQueue)> {
         self.0.values_mut().flat_map(|topic| topic.queues.iter_mut().flatten()).map(|slot| (&slot.0, &mut slot.1))
     }
 
-    fn values(&self) -> impl Iterator<Item = &Queue> {
+    fn values(&self) -> impl Iterator<Item = &PartitionQueue> {
         self.iter().map(|(_, queue)| queue)
     }
 
-    fn values_mut(&mut self) -> impl Iterator<Item = &mut Queue> {
+    fn values_mut(&mut self) -> impl Iterator<Item = &mut PartitionQueue> {
         self.iter_mut().map(|(_, queue)| queue)
     }
 }
@@ -619,16 +619,18 @@ impl TopicQueues {
 
     /// Returns the queue of a partition, and creates it if necessary.
     #[inline]
-    fn queue(&mut self, topic: &str, partition: i32) -> &mut Queue {
+    fn queue(&mut self, topic: &str, partition: i32) -> &mut PartitionQueue {
         let at = usize::try_from(partition).unwrap_or_default();
         if at >= self.queues.len() {
             self.queues.resize_with(at + 1, || None);
         }
-        &mut self.queues[at].get_or_insert_with(|| Box::new(((topic.to_owned(), partition), Queue::default()))).1
+        &mut self.queues[at]
+            .get_or_insert_with(|| Box::new(((topic.to_owned(), partition), PartitionQueue::default())))
+            .1
     }
 }
 
-impl Queue {
+impl PartitionQueue {
     /// Closes the last batch if a record does not fit. Returns whether the sender may now have a batch more to send.
     fn close_if_full(&mut self, size: usize, batch_bytes: usize) -> bool {
         let Some(batch) = self.batches.back_mut().filter(|batch| !batch.is_closed) else { return false };

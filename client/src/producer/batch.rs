@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use super::accumulator::{Outcome, PartitionId};
 use super::delivery::{BatchResult, Delivery, Promise};
-use super::encoder::{Contents, Encoder};
+use super::encoder::{BatchEncoder, Contents};
 use super::losses::Losses;
 use crate::error::{Error, Kind, Result};
 use crate::hooks::{FailedBatch, Hooks, TransferredBatch};
@@ -91,7 +91,7 @@ impl Batch {
             is_closed: false,
             is_urgent: false,
             created,
-            contents: Contents::Open(Encoder::new(buffer)),
+            contents: Contents::Open(BatchEncoder::new(buffer)),
             records: 0,
             bytes: 0,
             room: 0,
@@ -105,7 +105,7 @@ impl Batch {
     }
 
     /// Returns the encoder of a batch that was never sent.
-    pub(super) fn encoder(&mut self) -> &mut Encoder {
+    pub(super) fn encoder(&mut self) -> &mut BatchEncoder {
         let Contents::Open(encoder) = &mut self.contents else { unreachable!("a batch is closed before it is sealed") };
         encoder
     }

@@ -24,7 +24,7 @@ use crate::record::RecordMeta;
 #[derive(Debug)]
 #[must_use = "dropping a delivery hides its failure"]
 pub struct Delivery {
-    receipt: Arc<Receipt>,
+    receipt: Arc<BatchReceipt>,
     /// The number of records before this one in its batch.
     index: u32,
     /// The slot of this future in the receipt's wakers, once it was polled.
@@ -34,7 +34,7 @@ pub struct Delivery {
 
 /// A batch's duty to give its records a result. If it is dropped without one, they fail.
 #[derive(Debug, Default)]
-pub(super) struct Promise(Arc<Receipt>);
+pub(super) struct Promise(Arc<BatchReceipt>);
 
 /// How a batch has ended.
 #[derive(Debug)]
@@ -48,12 +48,12 @@ pub(super) enum BatchResult {
     /// Two batches have replaced it. The first has `at` records.
     Split {
         at: u32,
-        halves: [Arc<Receipt>; 2],
+        halves: [Arc<BatchReceipt>; 2],
     },
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Receipt {
+pub(super) struct BatchReceipt {
     result: OnceLock<BatchResult>,
     /// At most one for each record.
     wakers: Mutex<Vec<Waker>>,

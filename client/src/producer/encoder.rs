@@ -19,7 +19,7 @@ const PRODUCER: std::ops::Range<usize> = 43..57;
 
 /// The records of a batch, after room for its header.
 #[derive(Debug)]
-pub(super) struct Encoder {
+pub(super) struct BatchEncoder {
     bytes: BytesMut,
     count: i32,
     base_timestamp: i64,
@@ -29,12 +29,12 @@ pub(super) struct Encoder {
 /// The bytes of a batch.
 #[derive(Debug)]
 pub(super) enum Contents {
-    Open(Encoder),
+    Open(BatchEncoder),
     /// Compressed, with a header.
     Sealed(Bytes),
 }
 
-impl Encoder {
+impl BatchEncoder {
     pub(super) fn new(mut buffer: BytesMut) -> Self {
         buffer.resize(HEADER_BYTES, 0);
         Self { bytes: buffer, count: 0, base_timestamp: 0, max_timestamp: -1 }
@@ -190,7 +190,7 @@ mod tests {
             let compression = if is_snappy { Compression::Snappy } else { Compression::None };
             let builder = BatchBuilder::new(compression);
             let mut builder = if transactional { builder.transactional().producer(7, 2, 40) } else { builder };
-            let (mut encoder, mut buffers) = (Encoder::new(BytesMut::new()), Buffers::default());
+            let (mut encoder, mut buffers) = (BatchEncoder::new(BytesMut::new()), Buffers::default());
             for record in &records {
                 builder.push(record);
                 let borrowed = RecordRef::from_decoded(record);

@@ -30,7 +30,7 @@ use crate::property;
 use crate::record::{Record, RecordMeta, RecordRef};
 use accumulator::{Accumulator, BatchSettings};
 pub use delivery::Delivery;
-use sender::{RequestSettings, Sender, Shared};
+use sender::{ProducerShared, RequestSettings, Sender};
 use session::Session;
 pub use transaction::{Transaction, TransactionalProducer, TransactionalProducerBuilder};
 
@@ -271,7 +271,7 @@ impl ProducerBuilder {
     }
 
     /// Limits the settings, and creates the buffer.
-    fn prepare(&mut self) -> Arc<Shared> {
+    fn prepare(&mut self) -> Arc<ProducerShared> {
         property::limit_durations([
             &mut self.batch_settings.linger,
             &mut self.batch_settings.delivery_timeout,
@@ -285,7 +285,7 @@ impl ProducerBuilder {
         self.max_buffered_bytes = self.max_buffered_bytes.min(Semaphore::MAX_PERMITS);
         let room = Arc::new(Semaphore::new(self.max_buffered_bytes));
         let has_hooks = !self.client.hooks().is_empty();
-        Arc::new(Shared {
+        Arc::new(ProducerShared {
             accumulator: Mutex::new(Accumulator::new(self.batch_settings.clone(), Arc::clone(&room), has_hooks)),
             room,
             wake: Notify::new(),
@@ -294,7 +294,7 @@ impl ProducerBuilder {
         })
     }
 
-    fn start(self, shared: Arc<Shared>, session: Option<Arc<Session>>) -> Producer {
+    fn start(self, shared: Arc<ProducerShared>, session: Option<Arc<Session>>) -> Producer {
         let requests = RequestSettings {
             acks: match self.acks {
                 Acks::None => 0,
@@ -342,7 +342,7 @@ pub struct Producer {
 #[derive(Debug)]
 struct Handle {
     client: Client,
-    shared: Arc<Shared>,
+    shared: Arc<ProducerShared>,
     room_bytes: usize,
     max_record_bytes: usize,
     max_block: Duration,

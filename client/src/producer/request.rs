@@ -12,7 +12,7 @@ use uuid::Uuid;
 pub(super) const TOPIC_ID_VERSION: i16 = 13;
 
 #[derive(Debug)]
-pub(super) struct Request<'a> {
+pub(super) struct LinkedProduceRequest<'a> {
     pub(super) transactional_id: Option<&'a str>,
     pub(super) acks: i16,
     pub(super) timeout_ms: i32,
@@ -25,7 +25,7 @@ pub(super) struct TopicBatches {
     pub(super) partitions: Vec<(i32, Bytes)>,
 }
 
-impl Request<'_> {
+impl LinkedProduceRequest<'_> {
     /// Returns the frame of the request.
     pub(super) fn frame(&self, correlation_id: i32, client_id: &str, version: i16) -> Result<Vec<Chunk>, EncodeError> {
         let flexible = ApiKey::Produce.is_flexible(version);
@@ -81,8 +81,12 @@ mod tests {
         for (version, transactional_id) in (lowest..=highest).flat_map(|one| [(one, None), (one, Some("billing"))]) {
             let partitions = vec![(3, Bytes::from("small")), (1, Bytes::from(vec![7; 5000]))];
             let topic = |(name, id)| (name, TopicBatches { id: Uuid::from_u128(id), partitions: partitions.clone() });
-            let ours =
-                Request { transactional_id, acks: -1, timeout_ms: 9, topics: [("a", 1), ("b", 2)].map(topic).into() };
+            let ours = LinkedProduceRequest {
+                transactional_id,
+                acks: -1,
+                timeout_ms: 9,
+                topics: [("a", 1), ("b", 2)].map(topic).into(),
+            };
             let data =
                 |(index, batch): &(i32, Bytes)| PartitionProduceData { index: *index, records: Some(batch[..].into()) };
             let topic_data = ours.topics.iter().map(|(name, topic)| TopicProduceData {

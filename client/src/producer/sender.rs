@@ -20,7 +20,7 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::accumulator::{Accumulator, BatchSettings, Outcome, OutgoingBatch, PartitionId, ProducerIdentity};
-use super::request::{Request, TOPIC_ID_VERSION, TopicBatches};
+use super::request::{LinkedProduceRequest, TOPIC_ID_VERSION, TopicBatches};
 use super::session::Session;
 use crate::buffers::Buffers;
 use crate::cluster::{Broker, Client, Needs, RETRY_BACKOFF};
@@ -29,7 +29,7 @@ use crate::error::{Error, Kind, Result, check_code};
 
 /// State shared by a producer and its sender.
 #[derive(Debug)]
-pub(crate) struct Shared {
+pub(crate) struct ProducerShared {
     pub(crate) accumulator: Mutex<Accumulator>,
     /// The free bytes of the buffer.
     pub(crate) room: Arc<Semaphore>,
@@ -38,7 +38,7 @@ pub(crate) struct Shared {
     pub(crate) ended: tokio::sync::watch::Sender<bool>,
 }
 
-impl Shared {
+impl ProducerShared {
     /// Sends all batches at once, and waits until they are finished.
     pub(crate) async fn flush(&self) {
         let flushed = self.accumulator.lock().flush();
@@ -62,7 +62,7 @@ pub(crate) struct RequestSettings {
     pub(crate) metadata_max_age: Duration,
 }
 
-enum Event {
+enum SenderEvent {
     Answered {
         leader: i32,
         sent: Vec<(PartitionId, u64)>,
@@ -106,7 +106,7 @@ struct SealedBatch {
 
 pub(crate) struct Sender {
     pub(crate) client: Client,
-    pub(crate) shared: Arc<Shared>,
+    pub(crate) shared: Arc<ProducerShared>,
     pub(crate) requests: RequestSettings,
     batch_settings: BatchSettings,
     /// For compressed batches.
@@ -114,7 +114,7 @@ pub(crate) struct Sender {
     /// Only a transactional producer has one.
     session: Option<Arc<Session>>,
     is_adding_partitions: bool,
-    tasks: JoinSet<Event>,
+    tasks: JoinSet<SenderEvent>,
     in_flight: HashMap<i32, usize>,
     connecting_to: BTreeSet<i32>,
     /// Unreachable leaders: when to retry, and the last error.
@@ -130,7 +130,7 @@ pub(crate) struct Sender {
 impl Sender {
     pub(super) fn new(
         client: Client,
-        shared: Arc<Shared>,
+        shared: Arc<ProducerShared>,
         requests: RequestSettings,
         session: Option<Arc<Session>>,
     ) -> Self {
@@ -230,7 +230,7 @@ impl Sender {
             let session = Arc::clone(session);
             self.tasks.spawn(async move {
                 session.add_partitions(identity, missing).await;
-                Event::Added
+                SenderEvent::Added
             });
         }
     }
@@ -295,7 +295,7 @@ impl Sender {
         let started = connection.version(ApiKey::Produce).and_then(|version| {
             let session = self.session.as_deref();
             let version = session.map_or(version, |session| version.min(session.protocol.produce));
-            let request = Request {
+            let request = LinkedProduceRequest {
                 transactional_id: session.map(|session| session.id.as_str()),
                 acks: self.requests.acks,
                 timeout_ms: self.requests.timeout_ms,
@@ -330,13 +330,13 @@ impl Sender {
         true
     }
 
-    fn handle(&mut self, event: Event) {
+    fn handle(&mut self, event: SenderEvent) {
         match event {
-            Event::Answered { leader, sent, outcomes, named, throttle_time_ms } => {
+            SenderEvent::Answered { leader, sent, outcomes, named, throttle_time_ms } => {
                 self.client.hooks().throttled(leader, throttle_time_ms);
                 self.handle_response(leader, sent.into_iter().zip(outcomes).collect(), named);
             }
-            Event::Connected { leader, result } => {
+            SenderEvent::Connected { leader, result } => {
                 self.connecting_to.remove(&leader);
                 match result {
                     Ok(()) => drop(self.connect_failures.remove(&leader)),
@@ -349,7 +349,7 @@ impl Sender {
                     }
                 }
             }
-            Event::Refreshed { failed } => {
+            SenderEvent::Refreshed { failed } => {
                 self.is_refreshing = false;
                 let leaderless = |(topic, partition): &PartitionId| {
                     let what = format!("{topic}-{partition} has no leader");
@@ -359,8 +359,8 @@ impl Sender {
                 let obstacle = |target: &PartitionId| failed.get(&target.0).cloned().or_else(|| leaderless(target));
                 self.shared.accumulator.lock().set_obstacles(obstacle);
             }
-            Event::Added => self.is_adding_partitions = false,
-            Event::Identity(identity) => {
+            SenderEvent::Added => self.is_adding_partitions = false,
+            SenderEvent::Identity(identity) => {
                 self.is_requesting_id = false;
                 self.id_retry_at = None;
                 let mut accumulator = self.shared.accumulator.lock();
@@ -442,7 +442,8 @@ impl Sender {
             self.stale_topics.extend(targets.iter().map(|target| target.0.clone()));
         }
         let client = self.client.clone();
-        self.tasks.spawn(async move { Event::Connected { leader, result: client.connection(leader).await.map(drop) } });
+        self.tasks
+            .spawn(async move { SenderEvent::Connected { leader, result: client.connection(leader).await.map(drop) } });
     }
 
     /// Refreshes metadata of stale topics, one request at a time, with a pause after each.
@@ -461,7 +462,7 @@ impl Sender {
                 Err(error) => topics.into_iter().map(|topic| (topic, error.clone())).collect(),
             };
             tokio::time::sleep(RETRY_BACKOFF).await;
-            Event::Refreshed { failed }
+            SenderEvent::Refreshed { failed }
         });
     }
 
@@ -484,7 +485,7 @@ impl Sender {
                 )?;
                 Ok(ProducerIdentity { id: response.producer_id, epoch: response.producer_epoch })
             });
-            Event::Identity(identity)
+            SenderEvent::Identity(identity)
         });
     }
 }
@@ -510,13 +511,13 @@ async fn wait_for_response(
     sent: Vec<(PartitionId, u64)>,
     ids: HashMap<String, Uuid>,
     response: impl Future<Output = Result<ProduceResponse>>,
-) -> Event {
+) -> SenderEvent {
     let mut named = NamedLeaders::default();
     let response = match response.await {
         Ok(response) => response,
         Err(error) => {
             let outcomes = vec![Outcome::Failed(error); sent.len()];
-            return Event::Answered { leader, sent, outcomes, named, throttle_time_ms: 0 };
+            return SenderEvent::Answered { leader, sent, outcomes, named, throttle_time_ms: 0 };
         }
     };
 
@@ -533,7 +534,7 @@ async fn wait_for_response(
         }
         outcomes.push(outcome(partition, target));
     }
-    Event::Answered { leader, sent, outcomes, named, throttle_time_ms: response.throttle_time_ms }
+    SenderEvent::Answered { leader, sent, outcomes, named, throttle_time_ms: response.throttle_time_ms }
 }
 
 /// Waits until a request with `acks=0` is written to the socket, which counts as its acknowledgement.
@@ -541,13 +542,13 @@ async fn wait_until_written(
     leader: i32,
     sent: Vec<(PartitionId, u64)>,
     written: impl Future<Output = Result<()>>,
-) -> Event {
+) -> SenderEvent {
     let outcome = match written.await {
         Ok(()) => Outcome::Written { base_offset: -1, log_append_time: -1 },
         Err(error) => Outcome::Failed(error),
     };
     let outcomes = vec![outcome; sent.len()];
-    Event::Answered { leader, sent, outcomes, named: NamedLeaders::default(), throttle_time_ms: 0 }
+    SenderEvent::Answered { leader, sent, outcomes, named: NamedLeaders::default(), throttle_time_ms: 0 }
 }
 
 fn broker(endpoint: &NodeEndpoint) -> Broker {

@@ -24,7 +24,7 @@ use tokio::time::Instant;
 
 use super::ProducerBuilder;
 use super::accumulator::{PartitionId, ProducerIdentity};
-use super::sender::Shared;
+use super::sender::ProducerShared;
 use crate::admin::TRANSACTION_VERSION;
 use crate::cluster::{Client, Needs, RETRY_BACKOFF};
 use crate::coordinator::{Coordinator, KeyType};
@@ -40,7 +40,7 @@ const ADD_PARTITIONS_VERSION: i16 = 3;
 
 /// A transaction protocol, and the highest versions of the requests by which brokers recognise it.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Protocol {
+pub(super) struct TransactionProtocol {
     /// Each transaction has an epoch of its own, and brokers add its partitions.
     renews_epoch: bool,
     pub(super) produce: i16,
@@ -48,31 +48,33 @@ pub(super) struct Protocol {
     offset_commit: i16,
 }
 
-const OLDER: Protocol = Protocol { renews_epoch: false, produce: 11, end_txn: 4, offset_commit: 4 };
-const NEWER: Protocol = Protocol { renews_epoch: true, produce: i16::MAX, end_txn: 5, offset_commit: 5 };
+const OLDER: TransactionProtocol =
+    TransactionProtocol { renews_epoch: false, produce: 11, end_txn: 4, offset_commit: 4 };
+const NEWER: TransactionProtocol =
+    TransactionProtocol { renews_epoch: true, produce: i16::MAX, end_txn: 5, offset_commit: 5 };
 
 /// One producer's use of a transactional id.
 #[derive(Debug)]
 pub(super) struct Session {
     pub(super) id: String,
-    pub(super) protocol: Protocol,
+    pub(super) protocol: TransactionProtocol,
     client: Client,
-    shared: Arc<Shared>,
+    shared: Arc<ProducerShared>,
     coordinator: Coordinator,
     transaction_timeout: Duration,
     /// How long a request is retried.
     max_block: Duration,
-    state: Mutex<State>,
+    state: Mutex<SessionState>,
     /// Locked while partitions are added, so that an abort does not overtake them.
     adding: tokio::sync::Mutex<()>,
 }
 
 #[derive(Debug)]
-struct State {
+struct SessionState {
     identity: ProducerIdentity,
     needs_epoch: bool,
     phase: Phase,
-    contents: Contents,
+    contents: TransactionContents,
 }
 
 #[derive(Clone, Debug)]
@@ -86,7 +88,7 @@ enum Phase {
 
 /// What the current transaction contains.
 #[derive(Debug, Default)]
-struct Contents {
+struct TransactionContents {
     /// The coordinator may know of the transaction.
     is_started: bool,
     /// The partitions that were added, in the older protocol.
@@ -102,7 +104,7 @@ impl Session {
     /// Takes over a transactional id. The coordinator aborts its open transaction and fences its last producer.
     pub(super) async fn start(
         builder: &ProducerBuilder,
-        shared: Arc<Shared>,
+        shared: Arc<ProducerShared>,
         id: String,
         transaction_timeout: Duration,
     ) -> Result<Self> {
@@ -118,7 +120,12 @@ impl Session {
             shared,
             transaction_timeout,
             max_block: builder.max_block,
-            state: Mutex::new(State { identity, needs_epoch: true, phase: Phase::Idle, contents: Contents::default() }),
+            state: Mutex::new(SessionState {
+                identity,
+                needs_epoch: true,
+                phase: Phase::Idle,
+                contents: TransactionContents::default(),
+            }),
             adding: tokio::sync::Mutex::default(),
         };
         session.renew_epoch().await?;
@@ -130,7 +137,7 @@ impl Session {
         self.renew_epoch().await?;
         let mut state = self.state.lock();
         state.phase = Phase::Open;
-        state.contents = Contents::default();
+        state.contents = TransactionContents::default();
         self.shared.accumulator.lock().begin_transaction(state.identity);
         Ok(())
     }
@@ -284,7 +291,7 @@ impl Session {
     /// Adds partitions to the transaction of this epoch, if it is still open. An error fails the transaction.
     pub(super) async fn add_partitions(&self, identity: ProducerIdentity, partitions: Vec<PartitionId>) {
         let _adding = self.adding.lock().await;
-        let is_open = |state: &State| matches!(state.phase, Phase::Open) && state.identity == identity;
+        let is_open = |state: &SessionState| matches!(state.phase, Phase::Open) && state.identity == identity;
         if !is_open(&self.state.lock()) {
             return;
         }

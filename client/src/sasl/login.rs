@@ -99,7 +99,7 @@ impl<W: Exchange> Messages<'_, W> {
     }
 
     async fn scram(&mut self, scram: scram::ScramMechanism, sasl: &Sasl, password: &str) -> Result<()> {
-        let login = scram::Login::new(scram, &sasl.user);
+        let login = scram::ScramLogin::new(scram, &sasl.user);
         let challenge = self.send(login.first_message()).await?;
         let wrong = |why: &str| Error::new(Kind::Protocol, format!("its answer to the login is wrong: {why}"));
         let proof = login.prove(&challenge, password, &sasl.memory.keys).await.map_err(wrong)?;

@@ -126,7 +126,7 @@ impl Keys {
 }
 
 /// One login, as far as the client's first message.
-pub(super) struct Login {
+pub(super) struct ScramLogin {
     mechanism: ScramMechanism,
     nonce: String,
     first: String,
@@ -139,7 +139,7 @@ pub(super) struct Proof {
     keys: Arc<Keys>,
 }
 
-impl Login {
+impl ScramLogin {
     pub(super) fn new(mechanism: ScramMechanism, user: &str) -> Self {
         let mut nonce = [0; NONCE_BYTES];
         fill_random(&mut nonce);
@@ -205,7 +205,7 @@ mod tests {
     async fn the_proof_is_the_one_of_the_rfc() {
         let nonce = "rOprNGfwEbeRWgbNEkqO";
         let answer = format!("r={nonce}%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096");
-        let login = Login::with_nonce(ScramMechanism::Sha256, "user", nonce.to_owned());
+        let login = ScramLogin::with_nonce(ScramMechanism::Sha256, "user", nonce.to_owned());
         assert_eq!(login.first_message(), format!("n,,n=user,r={nonce}"));
         let cache = KeyCache::default();
         let proof = login.prove(answer.as_bytes(), "pencil", &cache).await.expect("a good answer");
@@ -220,7 +220,7 @@ mod tests {
 
     #[test]
     fn a_wrong_challenge_is_refused() {
-        let login = Login::with_nonce(ScramMechanism::Sha512, "a=b,c", "abc".to_owned());
+        let login = ScramLogin::with_nonce(ScramMechanism::Sha512, "a=b,c", "abc".to_owned());
         assert_eq!(login.first_message(), "n,,n=a=3Db=2Cc,r=abc");
         assert!(login.parse("r=abcd,s=AAAA,i=4096").is_ok());
         for wrong in [

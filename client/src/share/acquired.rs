@@ -7,7 +7,7 @@ use highwater_protocol::message::share_fetch_response::{AcquiredRecords, Partiti
 use highwater_protocol::queue::AcknowledgeType;
 use highwater_protocol::records::batch::{Batch, HEADER_BYTES, RecordsError, verify_crc};
 
-use super::{PartitionId, ShareRecord};
+use super::{SharePartition, ShareRecord};
 use crate::buffers::Buffers;
 use crate::error::{Error, Kind};
 use crate::fetched::batch::ConsumerBatch;
@@ -28,7 +28,7 @@ pub(super) struct Acquired {
 /// All others are released.
 pub(super) fn decode(
     node: i32,
-    partition: PartitionId,
+    partition: SharePartition,
     topic: &Arc<str>,
     data: PartitionData,
     limit: usize,

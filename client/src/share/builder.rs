@@ -7,7 +7,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use uuid::Uuid;
 
 use super::ShareConsumer;
-use super::membership::Membership;
+use super::membership::ShareMembership;
 use crate::cluster::Client;
 use crate::consumer::Fetch;
 use crate::error::{Error, Kind, Result};
@@ -37,7 +37,7 @@ pub enum AcquireMode {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Settings {
+pub(super) struct ShareSettings {
     pub(super) group: String,
     pub(super) member: String,
     pub(super) rack: Option<String>,
@@ -56,14 +56,14 @@ pub(super) struct Settings {
 pub struct ShareConsumerBuilder {
     client: Client,
     topics: Vec<String>,
-    pub(super) settings: Settings,
+    pub(super) settings: ShareSettings,
 }
 
 impl Client {
     /// Configures a member of a share group.
     pub fn share_consumer(&self, group: impl Into<String>) -> ShareConsumerBuilder {
         let fetch = Fetch::default();
-        let settings = Settings {
+        let settings = ShareSettings {
             group: group.into(),
             member: String::new(),
             rack: None,
@@ -133,7 +133,7 @@ impl ShareConsumerBuilder {
         // Some releases of Apache Kafka accept only a UUID in this form.
         settings.member = URL_SAFE_NO_PAD.encode(Uuid::new_v4());
 
-        let membership = Membership::join(&client, &settings, checked_topics(topics)?).await?;
+        let membership = ShareMembership::join(&client, &settings, checked_topics(topics)?).await?;
         Ok(ShareConsumer::new(client, settings, membership))
     }
 }

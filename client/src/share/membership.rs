@@ -11,8 +11,8 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 
-use super::PartitionId;
-use super::builder::Settings;
+use super::SharePartition;
+use super::builder::ShareSettings;
 use crate::backoff::Backoff;
 use crate::cluster::{Client, Needs, RETRY_BACKOFF};
 use crate::coordinator::{Coordinator, KeyType};
@@ -26,11 +26,11 @@ const LEAVE: i32 = -1;
 const DEFAULT_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The assigned partitions, or why the group has rejected the member.
-type Assignment = Result<BTreeSet<PartitionId>>;
+type Assignment = Result<BTreeSet<SharePartition>>;
 
 /// The consumer's end of the task. Dropping it ends the heartbeats.
 #[derive(Debug)]
-pub(super) struct Membership {
+pub(super) struct ShareMembership {
     heartbeats: Arc<Heartbeats>,
     topics: watch::Sender<Vec<String>>,
     last_poll: watch::Sender<Instant>,
@@ -42,11 +42,11 @@ pub(super) struct Membership {
 struct Heartbeats {
     client: Client,
     coordinator: Coordinator,
-    settings: Settings,
+    settings: ShareSettings,
 }
 
 /// The state of the task.
-struct Member {
+struct ShareMember {
     heartbeats: Arc<Heartbeats>,
     topics: watch::Receiver<Vec<String>>,
     last_poll: watch::Receiver<Instant>,
@@ -57,21 +57,21 @@ struct Member {
     interval: Duration,
 }
 
-impl Drop for Membership {
+impl Drop for ShareMembership {
     fn drop(&mut self) {
         self.task.abort();
     }
 }
 
-impl Membership {
+impl ShareMembership {
     /// Joins the group. Retries for as long as a request may take.
-    pub(super) async fn join(client: &Client, settings: &Settings, topics: Vec<String>) -> Result<Self> {
+    pub(super) async fn join(client: &Client, settings: &ShareSettings, topics: Vec<String>) -> Result<Self> {
         let coordinator = Coordinator::new(client.clone(), KeyType::Group, &settings.group);
         let heartbeats = Arc::new(Heartbeats { client: client.clone(), coordinator, settings: settings.clone() });
         let topics = watch::Sender::new(topics);
         let last_poll = watch::Sender::new(Instant::now());
         let (publisher, mut assignment) = watch::channel(Ok(BTreeSet::new()));
-        let mut member = Member {
+        let mut member = ShareMember {
             heartbeats: Arc::clone(&heartbeats),
             topics: topics.subscribe(),
             last_poll: last_poll.subscribe(),
@@ -106,7 +106,7 @@ impl Membership {
     }
 
     /// Returns the assigned partitions. They then no longer count as changed.
-    pub(super) fn assignment(&mut self) -> BTreeSet<PartitionId> {
+    pub(super) fn assignment(&mut self) -> BTreeSet<SharePartition> {
         self.assignment.borrow_and_update().clone().unwrap_or_default()
     }
 
@@ -160,7 +160,7 @@ impl Heartbeats {
     }
 }
 
-impl Member {
+impl ShareMember {
     async fn run(mut self) {
         let mut backoff = Backoff::new();
         // Apache Kafka assigns nothing until it has created the queues. Asking again soon saves most of an interval.

@@ -22,10 +22,10 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 use uuid::Uuid;
 
-use self::builder::Settings;
+use self::builder::ShareSettings;
 pub use self::builder::{AcquireMode, ShareConsumerBuilder};
-use self::membership::Membership;
-use self::session::{Answer, Session};
+use self::membership::ShareMembership;
+use self::session::{Answer, ShareSession};
 use crate::backoff::Backoff;
 use crate::buffers::Buffers;
 use crate::cluster::{Client, Needs, RETRY_BACKOFF};
@@ -45,7 +45,7 @@ const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A topic id and a partition.
-type PartitionId = (Uuid, i32);
+type SharePartition = (Uuid, i32);
 
 /// A record that is locked for one consumer. It comes again unless that consumer accepts or rejects it in time.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -56,7 +56,7 @@ pub struct ShareRecord {
     pub delivery_count: u16,
     /// The broker that has the lock.
     node: i32,
-    partition: PartitionId,
+    partition: SharePartition,
     /// The application may change the offset in `record`.
     offset: i64,
 }
@@ -87,27 +87,27 @@ pub struct ShareRecord {
 #[derive(Debug)]
 pub struct ShareConsumer {
     client: Client,
-    settings: Settings,
-    membership: Membership,
+    settings: ShareSettings,
+    membership: ShareMembership,
     /// The names of all topics that were assigned.
     names: BTreeMap<Uuid, Arc<str>>,
     /// The assigned partitions, by leader.
-    routes: BTreeMap<i32, BTreeSet<PartitionId>>,
+    routes: BTreeMap<i32, BTreeSet<SharePartition>>,
     /// Partitions that had an error, and until when they are left out.
-    paused: BTreeMap<PartitionId, Instant>,
+    paused: BTreeMap<SharePartition, Instant>,
     refresh: Refresh,
-    sessions: BTreeMap<i32, Session>,
+    sessions: BTreeMap<i32, ShareSession>,
     /// The leader that was last asked for records.
     last_turn: i32,
     /// When records last arrived.
     last_arrival: Option<Instant>,
     /// At most one for each session, and a refresh.
-    requests: JoinSet<Event>,
+    requests: JoinSet<EndedRequest>,
     /// Records that are locked and were not returned yet. No fetch begins while there are some.
     buffered: VecDeque<ShareRecord>,
     buffers: Buffers,
     /// What became of the acknowledgements since the last commit. The first error of a partition stays.
-    results: BTreeMap<PartitionId, Result<()>>,
+    results: BTreeMap<SharePartition, Result<()>>,
     /// An error for the next poll.
     error: Option<Error>,
 }
@@ -123,13 +123,13 @@ struct Refresh {
 
 /// A request that has ended.
 #[derive(Debug)]
-enum Event {
+enum EndedRequest {
     Answered(i32, Box<Result<Answer>>),
     Refreshed,
 }
 
 impl ShareConsumer {
-    fn new(client: Client, settings: Settings, membership: Membership) -> Self {
+    fn new(client: Client, settings: ShareSettings, membership: ShareMembership) -> Self {
         let refresh =
             Refresh { is_needed: false, is_running: false, not_before: Instant::now(), backoff: Backoff::new() };
         Self {
@@ -241,7 +241,7 @@ impl ShareConsumer {
         self.catch_up();
         loop {
             self.start_acknowledgements();
-            if !self.sessions.values().any(Session::has_unanswered_acknowledgements) {
+            if !self.sessions.values().any(ShareSession::has_unanswered_acknowledgements) {
                 break;
             }
             let Some(event) = self.requests.join_next().await else { break };
@@ -270,7 +270,7 @@ impl ShareConsumer {
 
     /// Returns the partitions that this consumer fetches from. Other members may have them, too.
     pub fn assignment(&self) -> Vec<TopicPartition> {
-        let named = |partition: &PartitionId| TopicPartition::new(&*self.name(*partition), partition.1);
+        let named = |partition: &SharePartition| TopicPartition::new(&*self.name(*partition), partition.1);
         let mut assigned: Vec<TopicPartition> = self.routes.values().flatten().map(named).collect();
         assigned.sort();
         assigned
@@ -300,7 +300,7 @@ impl ShareConsumer {
                     spawn_request(&mut self.requests, &self.client, *node, request);
                 }
             }
-            if !self.sessions.values().any(Session::is_busy) {
+            if !self.sessions.values().any(ShareSession::is_busy) {
                 return;
             }
             let Some(event) = self.requests.join_next().await else { return };
@@ -322,14 +322,14 @@ impl ShareConsumer {
         self.note_result(record.partition, Err(Error::new(Kind::Lost, message)));
     }
 
-    fn note_result(&mut self, partition: PartitionId, result: Result<()>) {
+    fn note_result(&mut self, partition: SharePartition, result: Result<()>) {
         if let Err(error) = &result {
             tracing::debug!(%error, "an acknowledgement failed");
         }
         keep_first_error(&mut self.results, partition, result);
     }
 
-    fn name(&self, (topic, _): PartitionId) -> Arc<str> {
+    fn name(&self, (topic, _): SharePartition) -> Arc<str> {
         self.names.get(&topic).map_or_else(|| topic.to_string().into(), Arc::clone)
     }
 
@@ -395,7 +395,7 @@ impl ShareConsumer {
             if let Ok(Err(error)) = timeout(REFRESH_TIMEOUT, client.refresh_metadata(Some(&names), false)).await {
                 tracing::debug!(%error, "failed to refresh the metadata");
             }
-            Event::Refreshed
+            EndedRequest::Refreshed
         });
     }
 
@@ -410,7 +410,7 @@ impl ShareConsumer {
         for (node, partitions) in &self.routes {
             let mut unpaused = partitions.clone();
             unpaused.retain(|partition| !self.paused.contains_key(partition));
-            let session = self.sessions.entry(*node).or_insert_with(|| Session::new(now));
+            let session = self.sessions.entry(*node).or_insert_with(|| ShareSession::new(now));
             if session.may_fetch(&unpaused, now) {
                 ready.push((*node, unpaused));
             }
@@ -451,10 +451,10 @@ impl ShareConsumer {
         }
     }
 
-    fn handle(&mut self, event: std::result::Result<Event, tokio::task::JoinError>) {
+    fn handle(&mut self, event: std::result::Result<EndedRequest, tokio::task::JoinError>) {
         match event {
-            Ok(Event::Answered(node, answer)) => self.handle_answer(node, *answer),
-            Ok(Event::Refreshed) => {
+            Ok(EndedRequest::Answered(node, answer)) => self.handle_answer(node, *answer),
+            Ok(EndedRequest::Refreshed) => {
                 self.refresh.is_running = false;
                 self.route();
             }
@@ -505,7 +505,7 @@ impl ShareConsumer {
         }
     }
 
-    fn check(&self, action: &str, partition: PartitionId, code: i16, message: Option<&str>) -> Result<()> {
+    fn check(&self, action: &str, partition: SharePartition, code: i16, message: Option<&str>) -> Result<()> {
         if code == 0 {
             return Ok(());
         }
@@ -515,7 +515,7 @@ impl ShareConsumer {
         checked.needs(&self.client, Operation::Read, denied_name(code, group, &topic))
     }
 
-    fn buffer(&mut self, node: i32, partition: PartitionId, acquired: acquired::Acquired, lock_end: Instant) {
+    fn buffer(&mut self, node: i32, partition: SharePartition, acquired: acquired::Acquired, lock_end: Instant) {
         if let Some(session) = self.sessions.get_mut(&node) {
             session.add_locks(partition, &acquired, lock_end);
         }
@@ -526,7 +526,7 @@ impl ShareConsumer {
         }
     }
 
-    fn pause(&mut self, partition: PartitionId, error: Error) {
+    fn pause(&mut self, partition: SharePartition, error: Error) {
         self.refresh.is_needed |= may_pass(&error);
         self.paused.insert(partition, Instant::now() + if may_pass(&error) { RETRY_BACKOFF } else { ERROR_PAUSE });
         self.report(error);
@@ -542,9 +542,9 @@ impl ShareConsumer {
     }
 }
 
-fn spawn_request(requests: &mut JoinSet<Event>, client: &Client, node: i32, request: session::Request) {
+fn spawn_request(requests: &mut JoinSet<EndedRequest>, client: &Client, node: i32, request: session::ShareRequest) {
     let client = client.clone();
-    requests.spawn(async move { Event::Answered(node, Box::new(request.send(&client, node).await)) });
+    requests.spawn(async move { EndedRequest::Answered(node, Box::new(request.send(&client, node).await)) });
 }
 
 fn may_pass(error: &Error) -> bool {

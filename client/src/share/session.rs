@@ -20,8 +20,8 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::acquired::Acquired;
-use super::builder::Settings;
-use super::{PartitionId, ShareRecord};
+use super::builder::ShareSettings;
+use super::{SharePartition, ShareRecord};
 use crate::backoff::Backoff;
 use crate::cluster::Client;
 use crate::connection::Connection;
@@ -43,16 +43,16 @@ const EMPTY_FETCH_INTERVAL: Duration = Duration::from_millis(10);
 type Acknowledgements = BTreeMap<i64, (i64, AcknowledgeType)>;
 
 #[derive(Debug)]
-pub(super) struct Session {
+pub(super) struct ShareSession {
     connection: Option<Arc<Connection>>,
     /// The epoch of the next request.
     epoch: i32,
     /// The partitions that the broker has in this session.
-    partitions: BTreeSet<PartitionId>,
+    partitions: BTreeSet<SharePartition>,
     /// The records that wait for the application's last word.
-    locks: BTreeMap<(PartitionId, i64), Lock>,
-    unsent: BTreeMap<PartitionId, Acknowledgements>,
-    in_flight: Option<InFlight>,
+    locks: BTreeMap<(SharePartition, i64), Lock>,
+    unsent: BTreeMap<SharePartition, Acknowledgements>,
+    in_flight: Option<InFlightRequest>,
     /// No fetch begins before this time.
     not_before: Instant,
     backoff: Backoff,
@@ -66,8 +66,8 @@ struct Lock {
 }
 
 #[derive(Debug)]
-struct InFlight {
-    acknowledgements: BTreeMap<PartitionId, Acknowledgements>,
+struct InFlightRequest {
+    acknowledgements: BTreeMap<SharePartition, Acknowledgements>,
     /// The number of records that it asks for.
     records: usize,
     sent_at: Instant,
@@ -75,7 +75,7 @@ struct InFlight {
 }
 
 /// A request that is ready to be sent.
-pub(super) struct Request {
+pub(super) struct ShareRequest {
     connection: Option<Arc<Connection>>,
     body: Body,
 }
@@ -93,7 +93,7 @@ pub(super) struct Answer {
     arrived_at: Instant,
 }
 
-impl Session {
+impl ShareSession {
     pub(super) fn new(now: Instant) -> Self {
         Self {
             connection: None,
@@ -144,7 +144,7 @@ impl Session {
         }
     }
 
-    pub(super) fn add_locks(&mut self, partition: PartitionId, acquired: &Acquired, end: Instant) {
+    pub(super) fn add_locks(&mut self, partition: SharePartition, acquired: &Acquired, end: Instant) {
         for record in &acquired.records {
             self.locks.insert((partition, record.offset), Lock { delivery_count: record.delivery_count, end });
         }
@@ -168,19 +168,19 @@ impl Session {
 
     /// Returns whether a fetch of these partitions can begin, and take all acknowledgements along. One with renewals would
     /// return no records, and one with those of another partition would fetch that, too.
-    pub(super) fn may_fetch(&self, wanted: &BTreeSet<PartitionId>, now: Instant) -> bool {
+    pub(super) fn may_fetch(&self, wanted: &BTreeSet<SharePartition>, now: Instant) -> bool {
         let fits = !self.has_renewals() && self.unsent.keys().all(|partition| wanted.contains(partition));
         fits && !self.is_busy() && !wanted.is_empty() && now >= self.not_before
     }
 
     pub(super) fn fetch(
         &mut self,
-        settings: &Settings,
-        wanted: BTreeSet<PartitionId>,
+        settings: &ShareSettings,
+        wanted: BTreeSet<SharePartition>,
         records: usize,
         wait: Duration,
         now: Instant,
-    ) -> Request {
+    ) -> ShareRequest {
         let acknowledgements = std::mem::take(&mut self.unsent);
         let named = wanted
             .iter()
@@ -214,17 +214,17 @@ impl Session {
         };
 
         self.partitions = wanted;
-        self.in_flight = Some(InFlight { acknowledgements, records, sent_at: now, wait });
-        Request { connection: self.connection.clone(), body: Body::Fetch(request) }
+        self.in_flight = Some(InFlightRequest { acknowledgements, records, sent_at: now, wait });
+        ShareRequest { connection: self.connection.clone(), body: Body::Fetch(request) }
     }
 
     /// Returns a request with the unsent acknowledgements, if there are some and it can be sent.
-    pub(super) fn send_acknowledgements(&mut self, settings: &Settings) -> Option<Request> {
+    pub(super) fn send_acknowledgements(&mut self, settings: &ShareSettings) -> Option<ShareRequest> {
         (!self.is_busy() && !self.unsent.is_empty()).then(|| self.acknowledge_request(settings))
     }
 
     /// Returns the request that ends the session, if it is open and that can be sent.
-    pub(super) fn end(&mut self, settings: &Settings) -> Option<Request> {
+    pub(super) fn end(&mut self, settings: &ShareSettings) -> Option<ShareRequest> {
         if self.is_busy() || self.epoch <= OPEN {
             return None;
         }
@@ -232,7 +232,7 @@ impl Session {
         Some(self.acknowledge_request(settings))
     }
 
-    fn acknowledge_request(&mut self, settings: &Settings) -> Request {
+    fn acknowledge_request(&mut self, settings: &ShareSettings) -> ShareRequest {
         let is_renew_ack = self.has_renewals();
         let acknowledgements = std::mem::take(&mut self.unsent);
         let topics = by_topic(acknowledgements.keys(), |partition| {
@@ -253,8 +253,9 @@ impl Session {
             topics: topics.map(|(topic_id, partitions)| AcknowledgeTopic { topic_id, partitions }).collect(),
         };
 
-        self.in_flight = Some(InFlight { acknowledgements, records: 0, sent_at: Instant::now(), wait: Duration::ZERO });
-        Request { connection: self.connection.clone(), body: Body::Acknowledge(request) }
+        self.in_flight =
+            Some(InFlightRequest { acknowledgements, records: 0, sent_at: Instant::now(), wait: Duration::ZERO });
+        ShareRequest { connection: self.connection.clone(), body: Body::Acknowledge(request) }
     }
 
     fn has_renewals(&self) -> bool {
@@ -262,14 +263,14 @@ impl Session {
     }
 
     /// Ends the request that is in flight. Returns error code and message of each partition that it acknowledged.
-    pub(super) fn finish<'a>(&mut self, answer: &'a Answer) -> Vec<(PartitionId, i16, Option<&'a str>)> {
+    pub(super) fn finish<'a>(&mut self, answer: &'a Answer) -> Vec<(SharePartition, i16, Option<&'a str>)> {
         let Some(request) = self.in_flight.take() else { return Vec::new() };
         self.connection = Some(Arc::clone(&answer.connection));
         self.backoff = Backoff::new();
         if self.epoch != END {
             self.epoch = self.epoch.checked_add(1).unwrap_or(1);
         }
-        let mut answered: BTreeMap<PartitionId, &PartitionData> = BTreeMap::new();
+        let mut answered: BTreeMap<SharePartition, &PartitionData> = BTreeMap::new();
         for topic in &answer.response.responses {
             answered.extend(topic.partitions.iter().map(|data| ((topic.topic_id, data.partition_index), data)));
         }
@@ -296,7 +297,7 @@ impl Session {
     }
 
     /// Forgets a lock that the broker may have ended. Its acknowledgement would spoil the others of the partition.
-    fn forget_lock(&mut self, partition: PartitionId, offset: i64) {
+    fn forget_lock(&mut self, partition: SharePartition, offset: i64) {
         self.locks.remove(&(partition, offset));
         if let Some(unsent) = self.unsent.get_mut(&partition) {
             unsent.remove(&offset);
@@ -307,7 +308,7 @@ impl Session {
     }
 
     /// Begins again after a failure. Returns the partitions whose acknowledgements are lost.
-    pub(super) fn reset(&mut self) -> Vec<PartitionId> {
+    pub(super) fn reset(&mut self) -> Vec<SharePartition> {
         let sent = self.in_flight.take().map(|request| request.acknowledgements).unwrap_or_default();
         let lost = sent.into_keys().chain(std::mem::take(&mut self.unsent).into_keys()).collect();
         self.connection = None;
@@ -319,7 +320,7 @@ impl Session {
     }
 }
 
-impl Request {
+impl ShareRequest {
     pub(super) async fn send(self, client: &Client, node: i32) -> Result<Answer> {
         let connection = match self.connection {
             Some(connection) => connection,
@@ -369,8 +370,8 @@ fn as_fetch_response(response: ShareAcknowledgeResponse) -> ShareFetchResponse {
 }
 
 fn by_topic<'a, T>(
-    partitions: impl Iterator<Item = &'a PartitionId>,
-    entry: impl Fn(PartitionId) -> T,
+    partitions: impl Iterator<Item = &'a SharePartition>,
+    entry: impl Fn(SharePartition) -> T,
 ) -> std::collections::btree_map::IntoIter<Uuid, Vec<T>> {
     let mut topics: BTreeMap<Uuid, Vec<T>> = BTreeMap::new();
     for partition in partitions {

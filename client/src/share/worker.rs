@@ -53,18 +53,18 @@ impl ShareConsumerBuilder {
             consumer = self.build() => consumer?,
             _ = &mut stop => return Ok(()),
         };
-        Worker::new(consumer, handler).run(stop).await
+        ShareWorker::new(consumer, handler).run(stop).await
     }
 }
 
 /// A record whose lock the worker keeps.
-struct Job {
+struct LockedRecord {
     delivery: ShareRecord,
     renewal_interval: Duration,
     renewed_at: Instant,
 }
 
-impl Job {
+impl LockedRecord {
     fn is_due(&self, now: Instant) -> bool {
         now >= self.renewed_at + self.renewal_interval
     }
@@ -75,18 +75,18 @@ struct Finished {
     took: Duration,
 }
 
-struct Worker {
+struct ShareWorker {
     consumer: ShareConsumer,
     handler: Arc<Handler>,
-    waiting: VecDeque<Job>,
-    running: HashMap<Id, Job>,
+    waiting: VecDeque<LockedRecord>,
+    running: HashMap<Id, LockedRecord>,
     tasks: JoinSet<Finished>,
     was_last_call_quick: bool,
     is_stopping: watch::Sender<bool>,
     failure: Option<Error>,
 }
 
-impl Worker {
+impl ShareWorker {
     fn new(consumer: ShareConsumer, handler: Arc<Handler>) -> Self {
         Self {
             consumer,
@@ -148,7 +148,7 @@ impl Worker {
                 for delivery in deliveries {
                     let lock_time = self.consumer.lock_time_left(&delivery).unwrap_or_default();
                     let renewal_interval = lock_time / RENEWALS_PER_LOCK;
-                    self.waiting.push_back(Job { delivery, renewal_interval, renewed_at: Instant::now() });
+                    self.waiting.push_back(LockedRecord { delivery, renewal_interval, renewed_at: Instant::now() });
                 }
             }
             Err(error) if self.consumer.is_ended() || ends_worker(&error) => {

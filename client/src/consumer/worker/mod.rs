@@ -86,7 +86,7 @@ impl ConsumerBuilder {
     }
 }
 
-enum Outcome {
+enum JobOutcome {
     Finished,
     /// Its partition was given up between two attempts.
     Interrupted,
@@ -98,7 +98,7 @@ struct Worker {
     group: Arc<Group>,
     handler: Arc<Handler>,
     backlog: Backlog,
-    tasks: JoinSet<(Job, Outcome)>,
+    tasks: JoinSet<(Job, JobOutcome)>,
     /// These wait for running calls.
     handovers: VecDeque<Handover>,
     /// What the backlog says of these partitions is outdated, because others may have continued them.
@@ -170,11 +170,11 @@ impl Worker {
         }
     }
 
-    fn settle(&mut self, (job, outcome): (Job, Outcome)) {
+    fn settle(&mut self, (job, outcome): (Job, JobOutcome)) {
         match outcome {
-            Outcome::Finished => self.backlog.finish(&job),
-            Outcome::Interrupted => self.backlog.abandon(&job),
-            Outcome::Failed(error) => {
+            JobOutcome::Finished => self.backlog.finish(&job),
+            JobOutcome::Interrupted => self.backlog.abandon(&job),
+            JobOutcome::Failed(error) => {
                 self.backlog.abandon(&job);
                 let ConsumerRecord { topic, partition, offset, .. } = &job.record;
                 let message = format!(
@@ -253,17 +253,17 @@ fn must_wait(backlog: &Backlog, handover: &Handover) -> bool {
     needs_their_end && handover.partitions.iter().any(|partition| backlog.is_running(partition))
 }
 
-async fn handle(handler: &Handler, job: &mut Job) -> Outcome {
+async fn handle(handler: &Handler, job: &mut Job) -> JobOutcome {
     let mut attempt = 1;
     while let Attempt::Failed(error) = handler.attempt(&job.record, attempt).await {
         if attempt == ATTEMPTS {
-            return Outcome::Failed(error);
+            return JobOutcome::Failed(error);
         }
         pause_after(attempt, &mut job.is_stopping).await;
         if *job.is_stopping.borrow() {
-            return Outcome::Interrupted;
+            return JobOutcome::Interrupted;
         }
         attempt += 1;
     }
-    Outcome::Finished
+    JobOutcome::Finished
 }

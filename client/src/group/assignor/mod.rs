@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::str::FromStr;
 
 use super::PartitionSet;
-use super::subscription::Subscription;
+use super::subscription::MemberSubscription;
 use crate::error::{Error, Result};
 use crate::property;
 
@@ -51,7 +51,7 @@ pub(crate) type Assignments = BTreeMap<String, PartitionSet>;
 pub(crate) struct Subscriber {
     pub(crate) id: String,
     pub(crate) instance: Option<String>,
-    pub(crate) subscription: Subscription,
+    pub(crate) subscription: MemberSubscription,
 }
 
 impl Subscriber {

@@ -13,7 +13,7 @@ fn subscriber(id: &str, topics: &[&str]) -> Subscriber {
     Subscriber {
         id: id.to_owned(),
         instance: None,
-        subscription: Subscription {
+        subscription: MemberSubscription {
             topics: topics.iter().map(|topic| (*topic).to_owned()).collect(),
             user_data: None,
             owned: PartitionSet::new(),
@@ -195,10 +195,10 @@ fn subscriptions_have_the_same_bytes_as_in_java() {
         7, 0xff, 0xff,
     ];
     assert_eq!(&encoded[..], expected);
-    assert_eq!(Subscription::decode(&encoded).expect("decodes"), wanted);
+    assert_eq!(MemberSubscription::decode(&encoded).expect("decodes"), wanted);
     // Version 0 ends after its user data, where a member with the cooperative assignor sends its generation.
     let old = bytes::Bytes::from_static(&[0, 0, 0, 0, 0, 1, 0, 1, b't', 0, 0, 0, 4, 0, 0, 0, 9]);
-    let old = Subscription::decode(&old).expect("decodes");
+    let old = MemberSubscription::decode(&old).expect("decodes");
     assert_eq!((old.owned.len(), old.generation), (0, 9));
     let assigned: PartitionSet = [TopicPartition::new("t", 1)].into();
     let encoded = super::super::subscription::encode_assignment(&assigned).expect("encodes");

@@ -346,13 +346,13 @@ fn an_expired_batch_reports_the_last_error_of_the_broker() {
 /// Checks sequence numbers like a Kafka leader: accepts any from an unknown producer, then only the next one, and 0 in
 /// a new epoch.
 #[derive(Default)]
-struct Leader {
+struct SequenceChecker {
     log: Vec<u64>,
     next: Option<(i16, i32)>,
     written: BTreeMap<(i16, i32), i64>,
 }
 
-impl Leader {
+impl SequenceChecker {
     fn append(&mut self, (number, epoch, sequence): (u64, i16, i32)) -> Outcome {
         if let Some(base_offset) = self.written.get(&(epoch, sequence)) {
             return Outcome::Written { base_offset: *base_offset, log_append_time: -1 };
@@ -382,7 +382,7 @@ proptest! {
     fn failures_cause_neither_duplicates_nor_disorder(choices in proptest::collection::vec(0..8u8, 1..200)) {
         let (mut accumulator, start) = (accumulator(true), Instant::now());
         let mut deliveries = Vec::new();
-        let (mut leader, mut in_flight) = (Leader::default(), VecDeque::new());
+        let (mut leader, mut in_flight) = (SequenceChecker::default(), VecDeque::new());
         let (mut choices, mut ms) = (choices.into_iter(), 0);
         while deliveries.len() < 20 || !accumulator.is_empty() {
             ms += 1;
