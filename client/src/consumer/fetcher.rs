@@ -1,22 +1,23 @@
 //! The background task of a consumer. It sends one fetch at a time to each broker, and pauses while the buffer is full.
 
+mod decode;
+
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use bytes::Bytes;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::fetch_request::{FetchPartition, FetchRequest, FetchTopic};
 use highwater_protocol::message::fetch_response::{FetchResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData};
-use highwater_protocol::records::batch::{Batch, RecordsError, verify_crc};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 use uuid::Uuid;
 
+use self::decode::{Undecoded, decode_records};
 use super::aborted::AbortedTransactions;
 use super::{Fetch, Isolation, StartFrom};
 use crate::admin::Admin;
@@ -24,7 +25,7 @@ use crate::backoff::Backoff;
 use crate::buffers::Buffers;
 use crate::cluster::{Broker, Client, Needs, RETRY_BACKOFF};
 use crate::connection::Connection;
-use crate::error::{Error, Kind, Result};
+use crate::error::{Error, Result};
 use crate::fetched::batch::ConsumerBatch;
 use crate::fetched::partitions::{ConsumerEvent, FetchedRecords, PartitionState, Shared};
 
@@ -64,15 +65,6 @@ impl PartitionFetch {
             last_turn: state.last_turn,
         }
     }
-}
-
-/// A partition's part of a fetch response, from the position in `requested` on.
-struct Undecoded {
-    requested: PartitionFetch,
-    set: Bytes,
-    aborted: AbortedTransactions,
-    /// The end of the partition.
-    end: i64,
 }
 
 enum FetcherEvent {
@@ -640,96 +632,10 @@ async fn find_reset_offset(admin: &Admin, requested: &PartitionFetch, start: Sta
     }
 }
 
-/// Takes batches until they fill `room`, and checks their records from the position on. Returns them with the offset after
-/// the last batch and that batch's epoch.
-fn decode_records(
-    Undecoded { requested, set, aborted, .. }: &mut Undecoded,
-    mut room: usize,
-    limit: usize,
-    buffers: &mut Buffers,
-) -> Result<(VecDeque<ConsumerBatch>, i64, i32)> {
-    let corrupt = |error: RecordsError| {
-        let place = format!("{}-{} from offset {} on", requested.topic, requested.partition, requested.position);
-        Error::new(Kind::Corrupt, format!("{place}: {error}"))
-    };
-    let mut found = VecDeque::new();
-    let mut next = requested.position;
-    let mut leader_epoch = requested.leader_epoch;
-    while !set.is_empty() && room > 0 {
-        let batch = match Batch::split_off(set) {
-            Ok(batch) => batch,
-            // A response may end in the middle of a batch.
-            Err(RecordsError::Truncated { .. }) => {
-                set.clear();
-                break;
-            }
-            Err(error) => return Err(corrupt(error)),
-        };
-        verify_crc(&batch.bytes).map_err(corrupt)?;
-        next = next.max(batch.header.next_offset().0);
-        leader_epoch = batch.header.leader_epoch;
-        if aborted.skips(&batch) {
-            continue;
-        }
-        // The first batch may start before the position.
-        let partition = (&requested.topic, requested.partition);
-        let batch = ConsumerBatch::open(partition, &batch, requested.position, limit, buffers).map_err(corrupt)?;
-        if !batch.is_empty() {
-            room = room.saturating_sub(batch.memory_bytes());
-            found.push_back(batch);
-        }
-    }
-    Ok((found, next, leader_epoch))
-}
-
 #[cfg(test)]
 mod tests {
-    use highwater_protocol::ids::{LeaderEpoch, Offset};
-    use highwater_protocol::records::batch::stamp;
-    use highwater_protocol::records::builder::{BatchBuilder, Marker};
-    use highwater_protocol::records::compression::Compression;
-    use highwater_protocol::records::record::Record;
-
     use super::*;
-
-    /// Returns the offsets of the records, the next offset and the last epoch.
-    fn decode(position: i64, set: Bytes) -> Result<(Vec<i64>, i64, i32)> {
-        let requested = PartitionFetch::new(0, &PartitionState::new("t", 0, None, position), Uuid::nil());
-        let mut part = Undecoded { requested, set, aborted: AbortedTransactions::new(Vec::new()), end: 0 };
-        let (found, next, leader_epoch) = decode_records(&mut part, usize::MAX, 1 << 20, &mut Buffers::default())?;
-        Ok((found.iter().flatten().map(|record| record.offset).collect(), next, leader_epoch))
-    }
-
-    fn set() -> Bytes {
-        let mut builder = BatchBuilder::new(Compression::Lz4);
-        for value in ["a", "b", "c"] {
-            builder.push(&Record::new(None, Some(value), 1));
-        }
-        let mut one = builder.build().expect("builds");
-        stamp(&mut one, Offset(10), LeaderEpoch(3));
-        let mut marker = BatchBuilder::marker(7, 0, Marker::Commit, 0, 1).expect("builds");
-        stamp(&mut marker, Offset(13), LeaderEpoch(4));
-        one.extend_from_slice(&marker);
-        one.freeze()
-    }
-
-    #[test]
-    fn records_before_the_position_and_transaction_markers_are_skipped() {
-        assert_eq!(decode(11, set()).expect("decodes"), (vec![11, 12], 14, 4));
-    }
-
-    #[test]
-    fn an_incomplete_batch_is_left_to_the_next_fetch() {
-        let whole = set();
-        assert_eq!(decode(10, whole.slice(..whole.len() - 1)).expect("decodes"), (vec![10, 11, 12], 13, 3));
-    }
-
-    #[test]
-    fn a_damaged_batch_is_an_error() {
-        let mut bytes = set().to_vec();
-        bytes[70] ^= 1;
-        assert_eq!(decode(10, Bytes::from(bytes)).expect_err("damaged").kind(), Kind::Corrupt);
-    }
+    use crate::error::Kind;
 
     /// During an outage, a consumer tried to connect 31 times a second and never slowed down.
     #[tokio::test]
