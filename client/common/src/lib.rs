@@ -7,6 +7,7 @@
 #![forbid(unsafe_code)]
 
 pub mod archive;
+pub mod assignment;
 pub mod dead_letters;
 #[cfg(test)]
 mod differences;

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use highwater_client::{Client, Consumer, ConsumerRecord, Error, ErrorCode, StartFrom};
+use highwater_client::{Client, Consumer, ConsumerRecord, Error, ErrorCode};
+use highwater_common::assignment::assign_from;
 use highwater_common::position::{Position, resolve};
 use highwater_common::wording;
 use tokio::time::Instant;
@@ -138,17 +139,13 @@ impl<'a> PartitionReader<'a> {
     }
 
     async fn consumer(&self, begin: Vec<PartitionOffset>) -> Result<Consumer, Failure> {
-        let builder = begin.into_iter().fold(self.client.consumer(), |builder, (topic, partition, offset)| {
-            let builder = builder.assign(&topic, [partition]);
-            builder.start_partition_from(topic, partition, StartFrom::Offset(offset))
-        });
-        Ok(self
-            .arguments
-            .connect
-            .consumer(builder, std::convert::identity)?
-            .isolation(self.arguments.isolation()?)
-            .build()
-            .await?)
+        let mut builder = self.client.consumer();
+        for (topic, partition, offset) in begin {
+            builder = assign_from(builder, &topic, partition, offset);
+        }
+
+        let builder = self.arguments.connect.consumer(builder, std::convert::identity)?;
+        Ok(builder.isolation(self.arguments.isolation()?).build().await?)
     }
 
     /// Gives each partition without an end the one that it has now.

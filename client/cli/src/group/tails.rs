@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use highwater_client::consumer::Fetch;
 use highwater_client::{Client, Isolation, Result, StartFrom};
+use highwater_common::assignment::assign_from;
 
 /// The longest tail that is read, in offsets.
 const MAX_OFFSETS: i64 = 100;
@@ -57,8 +58,7 @@ impl Tails {
         let fetch = Fetch { max_wait: POLL_INTERVAL, ..Fetch::default() };
         let mut builder = client.consumer().isolation(Isolation::ReadCommitted).fetch(fetch);
         for ((topic, index), tail) in &wanted {
-            let start = StartFrom::Offset(tail.range.start);
-            builder = builder.assign(topic, [*index]).start_partition_from(topic, *index, start);
+            builder = assign_from(builder, topic, *index, tail.range.start);
         }
         let mut consumer = builder.build().await?;
         while !wanted.is_empty() {

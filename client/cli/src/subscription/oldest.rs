@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use highwater_client::admin::ShareGroupOffset;
 use highwater_client::consumer::Fetch;
-use highwater_client::{Client, Result, StartFrom};
+use highwater_client::{Client, Result};
+use highwater_common::assignment::assign_from;
 
 /// How long reading may delay the command.
 const TIMEOUT: Duration = Duration::from_secs(3);
@@ -33,8 +34,7 @@ async fn read(client: &Client, offsets: &[ShareGroupOffset], timestamps: &mut Ti
     let fetch = Fetch { max_wait: FETCH_WAIT, max_partition_bytes: 16 << 10, ..Fetch::default() };
     let mut builder = client.consumer().fetch(fetch);
     for (ShareGroupOffset { topic, partition, .. }, start) in &behind {
-        builder =
-            builder.assign(topic, [*partition]).start_partition_from(topic, *partition, StartFrom::Offset(*start));
+        builder = assign_from(builder, topic, *partition, *start);
     }
 
     let mut consumer = builder.build().await?;

@@ -9,6 +9,7 @@ use highwater_client::{Consumer, ErrorCode, StartFrom};
 use tokio::time::Instant;
 
 use super::{DeadLetter, DeadLetterError, DeadLetterId, DeadLetters};
+use crate::assignment::assign_from;
 
 /// The most records of one step.
 const STEP_RECORDS: usize = 1000;
@@ -55,8 +56,8 @@ impl DeadLetterReader {
             Some(consumer) => consumer,
             None => {
                 let fetch = Fetch { max_wait: POLL_INTERVAL, max_buffered_bytes: BUFFER_BYTES, ..Fetch::default() };
-                let builder = client.consumer().fetch(fetch).assign(topic, [partition]).start_from(StartFrom::Earliest);
-                builder.start_partition_from(topic, partition, StartFrom::Offset(range.start)).build().await?
+                let builder = client.consumer().fetch(fetch).start_from(StartFrom::Earliest);
+                assign_from(builder, topic, partition, range.start).build().await?
             }
         };
 
