@@ -18,9 +18,11 @@ const LINE_INTERVAL: Duration = Duration::from_secs(5);
 const RETRY_TIME: Duration = Duration::from_secs(60);
 
 pub(super) async fn until_served(client: &Client, topics: &[TopicBackup]) -> Result<(), Failure> {
-    let partitions =
-        |topic: &TopicBackup| (0..topic.partitions).map(|at| TopicPartition::new(&topic.name, at)).collect::<Vec<_>>();
-    let mut left: Vec<TopicPartition> = topics.iter().flat_map(partitions).collect();
+    let mut left = Vec::new();
+    for topic in topics {
+        left.extend((0..topic.partitions).map(|partition| TopicPartition::new(&topic.name, partition)));
+    }
+
     let clear = if std::io::stderr().is_terminal() { CLEAR } else { "" };
     let total = left.len();
     let mut answered = Instant::now();
@@ -29,7 +31,10 @@ pub(super) async fn until_served(client: &Client, topics: &[TopicBackup]) -> Res
 
     while !left.is_empty() {
         match client.admin().unserved_partitions(&left).await {
-            Ok(unserved) => (left, answered) = (unserved, Instant::now()),
+            Ok(unserved) => {
+                left = unserved;
+                answered = Instant::now();
+            }
             Err(error) if error.is_retriable() && answered.elapsed() < RETRY_TIME => {}
             Err(error) => {
                 eprint!("{clear}");
@@ -42,7 +47,8 @@ pub(super) async fn until_served(client: &Client, topics: &[TopicBackup]) -> Res
 
         let is_line_due = written.elapsed() >= LINE_INTERVAL;
         if is_line_due {
-            (written, reason) = (Instant::now(), why_unserved(client, first).await);
+            written = Instant::now();
+            reason = why_unserved(client, first).await;
         }
         let text = output::escaped(&format!("{} of {total} partitions are back{reason}", total - left.len()));
         if !clear.is_empty() {
@@ -66,12 +72,8 @@ async fn why_unserved(client: &Client, TopicPartition { topic, partition }: &Top
         return format!("; {topic}-{partition} has no leader");
     };
     let described = client.admin().describe_remote_storage(leader, Some(&[topic]), false).await.unwrap_or_default();
-    match described
-        .partitions
-        .into_iter()
-        .find(|remote| remote.partition == *partition)
-        .and_then(|remote| remote.failure)
-    {
+    let remote = described.partitions.into_iter().find(|remote| remote.partition == *partition);
+    match remote.and_then(|remote| remote.failure) {
         Some(why) => format!("; {topic}-{partition} is trying again: {why}"),
         None => String::new(),
     }

@@ -72,8 +72,14 @@ impl SchemaPlan {
             .map(async |name| Ok::<_, Failure>((name.as_str(), contents::settings(registry, name).await?)));
         let settings = requests.buffered(CONCURRENT_REQUESTS).try_collect().await?;
 
-        let (opened, coming, plan) = Default::default();
-        let mut comparison = RegistryComparison { registry, wanted, settings, opened, coming, plan };
+        let mut comparison = RegistryComparison {
+            registry,
+            wanted,
+            settings,
+            opened: BTreeSet::new(),
+            coming: Contents::default(),
+            plan: Self::default(),
+        };
         comparison.open_modes();
         comparison.versions().await?;
         comparison.configs().await?;
@@ -160,7 +166,8 @@ impl<'a> RegistryComparison<'a> {
                 VersionState::Missing => self.import(schema, None),
                 VersionState::Moved(number) => {
                     let mut moved = schema.clone();
-                    (moved.version, moved.is_deleted) = (*number, true);
+                    moved.version = *number;
+                    moved.is_deleted = true;
                     let note = format!(
                         "version {} of the file; the subject has other versions, so it is kept soft-deleted for its records",
                         schema.version
