@@ -43,13 +43,19 @@ pub(crate) struct SchemaPlan {
 struct RegistryComparison<'a> {
     registry: &'a Registry,
     wanted: &'a WantedSchemas,
-    /// The config and the mode that each scope of the file has of its own, after the changes so far.
-    settings: BTreeMap<&'a str, (Option<Config>, Option<String>)>,
+    /// The settings of each scope of the file, after the changes so far.
+    settings: BTreeMap<&'a str, OwnSettings>,
     /// The scopes whose mode the file changes so that it allows changes.
     opened: BTreeSet<&'a str>,
     /// The versions and configs that the changes so far add.
     coming: Contents,
     plan: SchemaPlan,
+}
+
+/// What a scope has of its own, and does not inherit.
+struct OwnSettings {
+    config: Option<Config>,
+    mode: Option<String>,
 }
 
 /// What the registry has of a version in the file.
@@ -68,8 +74,10 @@ impl SchemaPlan {
     pub(crate) async fn new(registry: &Registry, wanted: &WantedSchemas) -> Result<Self, Failure> {
         let Contents { configs, modes, schemas } = &wanted.contents;
         let scopes: BTreeSet<&String> = configs.keys().chain(modes.keys()).chain(schemas.subjects()).collect();
-        let requests = stream::iter(scopes)
-            .map(async |name| Ok::<_, Failure>((name.as_str(), contents::settings(registry, name).await?)));
+        let requests = stream::iter(scopes).map(async |name| {
+            let (config, mode) = contents::settings(registry, name).await?;
+            Ok::<_, Failure>((name.as_str(), OwnSettings { config, mode }))
+        });
         let settings = requests.buffered(CONCURRENT_REQUESTS).try_collect().await?;
 
         let mut comparison = RegistryComparison {
@@ -104,11 +112,19 @@ impl<'a> RegistryComparison<'a> {
     /// Also ends the mode `IMPORT` where an interrupted run has left it.
     fn open_modes(&mut self) {
         let Contents { modes, schemas, .. } = &self.wanted.contents;
-        let opening =
-            modes.iter().filter(|(_, mode)| *mode == READWRITE).map(|(name, mode)| (name, Some(mode.as_str())));
-        let is_left =
-            |name: &&String| !modes.contains_key(*name) && self.settings[name.as_str()].1.as_deref() == Some(IMPORT);
-        let changes: Vec<_> = opening.chain(schemas.subjects().filter(is_left).map(|name| (name, None))).collect();
+
+        let mut changes = Vec::new();
+        for (name, mode) in modes {
+            if mode == READWRITE {
+                changes.push((name, Some(mode.as_str())));
+            }
+        }
+        for name in schemas.subjects() {
+            if !modes.contains_key(name) && self.settings[name.as_str()].mode.as_deref() == Some(IMPORT) {
+                changes.push((name, None));
+            }
+        }
+
         for (name, mode) in changes {
             if self.set_mode(name, mode) {
                 self.opened.insert(name);
@@ -118,8 +134,8 @@ impl<'a> RegistryComparison<'a> {
 
     /// Returns whether that is a change.
     fn set_mode(&mut self, name: &str, mode: Option<&str>) -> bool {
-        let (_, own) = self.settings.get_mut(name).expect("each scope was read");
-        let before = std::mem::replace(own, mode.map(str::to_owned));
+        let own = self.settings.get_mut(name).expect("each scope was read");
+        let before = std::mem::replace(&mut own.mode, mode.map(str::to_owned));
         let is_change = before.as_deref() != mode;
         if is_change {
             let step = SchemaStep::SetMode(name.to_owned(), mode.map(str::to_owned));
@@ -149,7 +165,10 @@ impl<'a> RegistryComparison<'a> {
 
         let (mut ordered, cyclic) = ordered(file);
         put_highest_ids_first(file, &mut ordered);
-        cyclic.iter().for_each(|schema| self.reject(schema, "its references form a cycle: remove one of them"));
+        for schema in cyclic {
+            self.reject(schema, "its references form a cycle: remove one of them");
+        }
+
         let mut ids = BTreeMap::new();
         let mut changed = BTreeSet::new();
         let mut last_deletions = Vec::new();
@@ -195,14 +214,17 @@ impl<'a> RegistryComparison<'a> {
                 false => {}
             }
         }
-        last_deletions.iter().rev().for_each(|schema| self.delete(schema));
+
+        for schema in last_deletions.into_iter().rev() {
+            self.delete(schema);
+        }
         self.check_modes(changed, true).await
     }
 
     fn import(&mut self, schema: &SubjectVersion, note: Option<String>) {
         let step = SchemaStep::Import {
             version: Box::new(schema.clone()),
-            mode_after: self.settings[schema.subject.as_str()].1.clone(),
+            mode_after: self.settings[schema.subject.as_str()].mode.clone(),
         };
         let mut details = vec![Detail::new("id", None, Some(schema.id))];
         details.extend(note.map(|note| Detail::new("note", None, Some(note))));
@@ -228,15 +250,17 @@ impl<'a> RegistryComparison<'a> {
                 self.plan.mistakes.push(output::escaped(&why));
             }
 
-            let own = self.settings[name.as_str()].0.clone().unwrap_or_default();
+            let own = self.settings[name.as_str()].config.clone().unwrap_or_default();
             let differences: Config =
                 wanted.clone().into_iter().filter(|(key, value)| own.get(key) != Some(value)).collect();
             if differences.is_empty() {
                 continue;
             }
-            let detail =
-                |(key, value): (&String, _)| Detail::new(key, own.get(key).map(config_text), Some(config_text(value)));
-            let details = differences.iter().map(detail).collect();
+
+            let mut details = Vec::new();
+            for (key, value) in &differences {
+                details.push(Detail::new(key, own.get(key).map(config_text), Some(config_text(value))));
+            }
             self.add(
                 Action::Change,
                 "schema_config",
@@ -267,9 +291,13 @@ impl<'a> RegistryComparison<'a> {
         for candidate in candidates {
             let subject = candidate.subject.clone();
             let place = &candidate.place.name;
-            let mistake = |problem| output::escaped(&format!("{place}: not compatible with {subject}: {problem}"));
-            self.plan.mistakes.extend(candidate.problems.iter().map(mistake));
-            candidate.warnings.iter().for_each(|warning| eprintln!("{place}: warning: {}", output::escaped(warning)));
+            for problem in &candidate.problems {
+                self.plan.mistakes.push(output::escaped(&format!("{place}: not compatible with {subject}: {problem}")));
+            }
+            for warning in &candidate.warnings {
+                eprintln!("{place}: warning: {}", output::escaped(warning));
+            }
+
             let details = vec![Detail::new("source", None, Some(place))];
             self.add(Action::Create, "schema", &subject, details, SchemaStep::Register(Box::new(candidate)));
         }
