@@ -29,13 +29,31 @@ struct ClusterComparison<'a> {
     admin: &'a Admin,
     arguments: &'a ApplyArguments,
     plan: Plan,
-    /// Where the file says each change that the cluster can check, and its settings, by the change's position.
-    places: BTreeMap<usize, (Option<usize>, Option<&'a Settings>)>,
+    /// Where the file says each change that the cluster can check, by the change's position.
+    places: BTreeMap<usize, PlaceInFile<'a>>,
     /// The settings that topics have, once they are known.
     topic_settings: Vec<ConfigEntry>,
     totals: Totals,
     /// The positions of the changes whose topics all exist, or will once the file is applied.
     topics_will_exist: BTreeSet<usize>,
+}
+
+/// Where the file says a change.
+#[derive(Clone, Copy, Default)]
+struct PlaceInFile<'a> {
+    at: Option<usize>,
+    settings: Option<&'a Settings>,
+}
+
+impl PlaceInFile<'_> {
+    /// Returns the byte of the longest setting that a rejection names, or else that of the change.
+    fn of_rejection(self, text: &str) -> Option<usize> {
+        let named = self.settings.into_iter().flatten().filter(|(name, _)| text.contains(*name));
+        match named.max_by_key(|(name, _)| name.len()) {
+            Some((_, (at, _))) => Some(*at),
+            None => self.at,
+        }
+    }
 }
 
 /// What a comparison needs of the settings of an existing topic.
@@ -110,10 +128,10 @@ impl<'a> ClusterComparison<'a> {
 
     /// Notes where the file says the last change.
     fn place(&mut self, at: Option<usize>, settings: Option<&'a Settings>) {
-        self.places.insert(self.plan.changes.len() - 1, (at, settings));
+        self.places.insert(self.plan.changes.len() - 1, PlaceInFile { at, settings });
     }
 
-    /// Lets the cluster check the changes. A rejection gets the line of the setting that it names, or else that of the change.
+    /// Lets the cluster check the changes.
     async fn check(&mut self) -> Result<(), Failure> {
         for batch in requests::batches(&self.plan.changes) {
             for (position, result) in batch.positions.iter().zip(batch.check(self.admin).await?) {
@@ -123,9 +141,8 @@ impl<'a> ClusterComparison<'a> {
                     continue;
                 }
                 let text = error.to_string();
-                let (at, settings) = self.places.get(position).copied().unwrap_or_default();
-                let named = settings.into_iter().flatten().filter(|(name, _)| text.contains(*name));
-                let at = named.max_by_key(|(name, _)| name.len()).map(|(_, (at, _))| *at).or(at);
+                let place = self.places.get(position).copied().unwrap_or_default();
+                let at = place.of_rejection(&text);
                 self.plan.mistakes.push(Mistake { at, text });
             }
         }
@@ -153,8 +170,12 @@ impl<'a> ClusterComparison<'a> {
                 }
                 true => continue,
             };
-            let missing = || Err("a new user needs password_env or password_file".to_owned());
-            match password.as_ref().map_or_else(missing, |password| password.read(&self.arguments.file)) {
+
+            let Some(password) = password else {
+                self.reject(Some(*at), format!("user {user}: a new user needs password_env or password_file"));
+                continue;
+            };
+            match password.read(&self.arguments.file) {
                 Ok(password) => {
                     self.add(action, "user", user, details, Step::SetPassword { user: user.clone(), password })
                 }
@@ -186,9 +207,11 @@ impl<'a> ClusterComparison<'a> {
             self.totals.acls = self.totals.acls.max(existing.len()) + 1;
             self.add(Action::Create, "acl", &acl::sentence(new), Vec::new(), Step::CreateAcl(new.clone()));
         }
-        let prunes = self.prunes(Prune::Acls);
-        for old in existing.into_iter().filter(|acl| prunes && !wanted.acls.contains_key(&as_in_a_file(acl))) {
-            self.add(Action::Delete, "acl", &acl::sentence(&old), Vec::new(), Step::DeleteAcl(old));
+
+        if self.prunes(Prune::Acls) {
+            for old in existing.into_iter().filter(|acl| !wanted.acls.contains_key(&as_in_a_file(acl))) {
+                self.add(Action::Delete, "acl", &acl::sentence(&old), Vec::new(), Step::DeleteAcl(old));
+            }
         }
         Ok(())
     }
@@ -236,7 +259,7 @@ impl<'a> ClusterComparison<'a> {
         // Only a single broker lists the settings that are not set.
         let known = self.settings_of_any(&alive).await?;
         for (resource, at, settings) in &wanted.brokers {
-            let name = match resource {
+            let (kind, name) = match resource {
                 ConfigResource::Broker(id) if !alive.contains(id) => {
                     self.reject(
                         Some(*at),
@@ -250,7 +273,7 @@ impl<'a> ClusterComparison<'a> {
             if are_known(settings, &known, &mut self.plan.mistakes) {
                 let entries = self.admin.describe_configs(resource, None, false).await?;
                 let step = |changes| Step::AlterSettings(resource.clone(), changes);
-                self.settings(step, (name.0, &name.1), *at, settings, &own_settings(resource, &entries));
+                self.settings(step, (kind, &name), *at, settings, &own_settings(resource, &entries));
             }
         }
         Ok(())
@@ -281,10 +304,13 @@ impl<'a> ClusterComparison<'a> {
             details.push(Detail::new(key, own.get(key), Some(to)));
             changes.push(ConfigChange::Set(key.clone(), to.clone()));
         }
-        for (key, from) in own.iter().filter(|(key, _)| self.prunes(Prune::Settings) && !wanted.contains_key(*key)) {
-            details.push(Detail::new(key, Some(from), None));
-            changes.push(ConfigChange::Unset(key.clone()));
+        if self.prunes(Prune::Settings) {
+            for (key, from) in own.iter().filter(|(key, _)| !wanted.contains_key(*key)) {
+                details.push(Detail::new(key, Some(from), None));
+                changes.push(ConfigChange::Unset(key.clone()));
+            }
         }
+
         if !changes.is_empty() {
             self.add(Action::Change, kind, name, details, step(changes));
             self.place(Some(at), Some(wanted));
@@ -351,8 +377,11 @@ impl<'a> ClusterComparison<'a> {
             }
         }
 
-        for old in existing.iter().filter(|old| prunes && !wanted.subscriptions.contains_key(&old.name)) {
-            self.add(Action::Delete, "subscription", &old.name, Vec::new(), Step::DeleteSubscription(old.name.clone()));
+        if prunes {
+            for old in existing.iter().filter(|old| !wanted.subscriptions.contains_key(&old.name)) {
+                let step = Step::DeleteSubscription(old.name.clone());
+                self.add(Action::Delete, "subscription", &old.name, Vec::new(), step);
+            }
         }
         Ok(())
     }
@@ -457,7 +486,8 @@ impl<'a> ClusterComparison<'a> {
             self.settings(step, ("topic", name), wanted.at, &wanted.settings, &current.own);
         }
         if let Some((at, total)) = wanted.partitions {
-            let before = std::mem::replace(&mut partitions, usize::try_from(total).unwrap_or_default());
+            let before = partitions;
+            partitions = usize::try_from(total).unwrap_or_default();
             if partitions < before {
                 let why = "partitions cannot be removed. Copy its records to a new topic instead";
                 self.reject(Some(at), format!("topic {name} has {before} partitions, not {total}: {why}"));
