@@ -27,9 +27,13 @@ pub(super) struct Reached {
 /// Takes the steps to an address until one fails. That one is the last finding.
 pub(super) async fn reach(prober: &Prober, address: &str, time_limit: Duration) -> (Vec<Finding>, Option<Reached>) {
     let mut findings = Vec::new();
-    let reached = steps(prober, address, time_limit, &mut findings).await;
-    let reached = reached.map_err(|problem| findings.push(problem)).ok();
-    (findings, reached)
+    match steps(prober, address, time_limit, &mut findings).await {
+        Ok(reached) => (findings, Some(reached)),
+        Err(problem) => {
+            findings.push(problem);
+            (findings, None)
+        }
+    }
 }
 
 async fn steps(
@@ -52,11 +56,10 @@ async fn steps(
     let metadata = match probe.call(&request, i16::MAX).await {
         Ok(metadata) => metadata,
         Err(error) => {
-            let missing = prober.missing_login(address).await;
-            return Err(missing.map_or_else(
-                || Finding::problem(Check::Protocol, error.to_string()).advice("See the node's log"),
-                |missing| Finding::problem(Check::Login, missing.to_string()),
-            ));
+            if let Some(missing) = prober.missing_login(address).await {
+                return Err(Finding::problem(Check::Login, missing.to_string()));
+            }
+            return Err(Finding::problem(Check::Protocol, error.to_string()).advice("See the node's log"));
         }
     };
     let login = match prober.user() {

@@ -46,15 +46,12 @@ pub(super) async fn examine(
             return Logs::new();
         }
     };
-    findings
-        .push(Finding::ok(Check::Topic, format!("{name} has {}", wording::count(topic.partitions.len(), "partition"))));
-    let mut led: BTreeMap<i32, Vec<i32>> = BTreeMap::new();
-    topic
-        .partitions
-        .iter()
-        .for_each(|partition| led.entry(partition.leader_id).or_default().push(partition.partition_index));
-    led.values_mut().for_each(|partitions| partitions.sort_unstable());
+    let partitions = wording::count(topic.partitions.len(), "partition");
+    findings.push(Finding::ok(Check::Topic, format!("{name} has {partitions}")));
+
+    let led = partitions_by_leader(&topic);
     findings.extend(leaders(&led, brokers));
+
     let reads = led.iter().filter_map(|(leader, partitions)| Some(fetch(brokers.get(leader)?, name, partitions)));
     let mut fetched = Vec::new();
     for read in join_all(reads).await {
@@ -63,19 +60,15 @@ pub(super) async fn examine(
             Err(error) => findings.push(Finding::problem(Check::Records, error.to_string())),
         }
     }
+
     fetched.sort_by_key(|partition| partition.partition_index);
     let (read, failed): (Vec<_>, Vec<_>) = fetched.into_iter().partition(|partition| partition.error_code == 0);
     findings.extend(failures(prober, name, &failed));
     if !read.is_empty() {
-        let may_write = topic.topic_authorized_operations & (1 << Operation::Write.number()) != 0;
-        let is_known = topic.topic_authorized_operations >= 0;
-        let write = if may_write { ", and write to it" } else { ", but not write to it" };
-        findings.push(Finding::ok(
-            Check::Rights,
-            format!("this client may read {name}{}", if is_known { write } else { "" }),
-        ));
+        findings.push(rights(name, topic.topic_authorized_operations));
         findings.push(records(name, &read));
     }
+
     let logs = read
         .iter()
         .map(|partition| (partition.partition_index, partition.log_start_offset..partition.high_watermark))
@@ -83,6 +76,30 @@ pub(super) async fn examine(
     let old_reads = led.keys().filter_map(|node| Some(bucket::examine(*node, brokers.get(node)?, name, &logs)));
     findings.extend(join_all(old_reads).await.into_iter().flatten());
     logs
+}
+
+fn partitions_by_leader(topic: &MetadataResponseTopic) -> BTreeMap<i32, Vec<i32>> {
+    let mut led: BTreeMap<i32, Vec<i32>> = BTreeMap::new();
+    for partition in &topic.partitions {
+        led.entry(partition.leader_id).or_default().push(partition.partition_index);
+    }
+    for partitions in led.values_mut() {
+        partitions.sort_unstable();
+    }
+    led
+}
+
+/// Says what a client that has read a topic may do with it. `operations` is negative if the broker does not say.
+fn rights(name: &str, operations: i32) -> Finding {
+    let may_write = operations & (1 << Operation::Write.number()) != 0;
+    let write = if operations < 0 {
+        ""
+    } else if may_write {
+        ", and write to it"
+    } else {
+        ", but not write to it"
+    };
+    Finding::ok(Check::Rights, format!("this client may read {name}{write}"))
 }
 
 /// Asks for a topic, or for all, and creates none.
@@ -119,22 +136,22 @@ async fn find(prober: &Prober, first: &Reached, name: &str) -> Result<MetadataRe
 }
 
 fn leaders(led: &BTreeMap<i32, Vec<i32>>, brokers: &ReachedBrokers) -> Vec<Finding> {
-    let problem = |(leader, partitions): (&i32, &Vec<i32>)| {
+    let mut findings = Vec::new();
+    for (leader, partitions) in led.iter().filter(|(leader, _)| !brokers.contains_key(leader)) {
         let partitions = wording::ranges(partitions);
         if *leader < 0 {
             let text = format!("no node leads partitions {partitions}");
-            return Finding::problem(Check::Leaders, text).advice("See `highwater cluster health`");
+            findings.push(Finding::problem(Check::Leaders, text).advice("See `highwater cluster health`"));
+        } else {
+            let text = format!("this client cannot use node {leader}, which leads partitions {partitions}");
+            findings.push(Finding::skipped(Check::Leaders, text));
         }
-        Finding::skipped(
-            Check::Leaders,
-            format!("this client cannot use node {leader}, which leads partitions {partitions}"),
-        )
-    };
-    let found: Vec<Finding> = led.iter().filter(|(leader, _)| !brokers.contains_key(leader)).map(problem).collect();
-    if found.is_empty() {
-        return vec![Finding::ok(Check::Leaders, "each partition has a leader that this client reaches".to_owned())];
     }
-    found
+
+    if findings.is_empty() {
+        findings.push(Finding::ok(Check::Leaders, "each partition has a leader that this client reaches".to_owned()));
+    }
+    findings
 }
 
 /// Fetches from the start of partitions, without waiting. The broker sends one batch at most.
@@ -160,9 +177,10 @@ async fn fetch(leader: &Reached, name: &str, partitions: &[i32]) -> Result<Vec<P
 /// Returns one problem for each error code.
 fn failures(prober: &Prober, name: &str, failed: &[PartitionData]) -> Vec<Finding> {
     let mut by_code: BTreeMap<i16, Vec<i32>> = BTreeMap::new();
-    failed
-        .iter()
-        .for_each(|partition| by_code.entry(partition.error_code).or_default().push(partition.partition_index));
+    for partition in failed {
+        by_code.entry(partition.error_code).or_default().push(partition.partition_index);
+    }
+
     let problem = |(code, partitions): (i16, Vec<i32>)| match ErrorCode::from_number(code) {
         ErrorCode::TopicAuthorizationFailed => denied(prober, &format!("topic:{name}")),
         code @ ErrorCode::KafkaStorageError => {
