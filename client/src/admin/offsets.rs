@@ -47,6 +47,18 @@ pub struct ListedOffset {
     pub timestamp: i64,
 }
 
+/// What a leader is asked about one partition.
+#[derive(Clone, Copy)]
+struct OffsetLookup {
+    /// Where its result belongs in the list of results.
+    slot: usize,
+    /// A time, [`EARLIEST`] or [`LATEST`].
+    timestamp: i64,
+}
+
+/// The lookups of one request, by topic and partition.
+type OffsetLookups = BTreeMap<String, BTreeMap<i32, OffsetLookup>>;
+
 impl Admin {
     /// Looks up offsets and returns them in the order of `wanted`. Retries while leaders move.
     pub async fn list_offsets(&self, wanted: &[(String, i32, StartFrom)]) -> Result<Vec<ListedOffset>> {
@@ -110,9 +122,9 @@ impl Admin {
         wanted: &[(String, i32, StartFrom)],
         leader_of: impl Fn(&str, i32) -> Option<Result<i32>>,
     ) -> Result<Vec<Result<ListedOffset>>> {
-        let mut leaders: BTreeMap<i32, Vec<(usize, i64)>> = BTreeMap::new();
-        let mut found: Vec<Result<ListedOffset>> = Vec::with_capacity(wanted.len());
-        for (at, (topic, partition, start)) in wanted.iter().enumerate() {
+        let mut leaders: BTreeMap<i32, Vec<OffsetLookup>> = BTreeMap::new();
+        let mut results: Vec<Result<ListedOffset>> = Vec::with_capacity(wanted.len());
+        for (slot, (topic, partition, start)) in wanted.iter().enumerate() {
             let timestamp = match start {
                 StartFrom::Earliest => Some(EARLIEST),
                 StartFrom::Latest => Some(LATEST),
@@ -120,20 +132,25 @@ impl Admin {
                 StartFrom::Offset(_) => None,
             };
             let offset = if let StartFrom::Offset(offset) = start { *offset } else { -1 };
-            found.push(Ok(ListedOffset { topic: topic.clone(), partition: *partition, offset, timestamp: -1 }));
-            let Some((timestamp, leader)) = timestamp.zip(leader_of(topic, *partition)) else { continue };
+            results.push(Ok(ListedOffset { topic: topic.clone(), partition: *partition, offset, timestamp: -1 }));
+
+            let Some(leader) = leader_of(topic, *partition) else { continue };
+            let Some(timestamp) = timestamp else { continue };
             match leader {
-                Ok(leader) => leaders.entry(leader).or_default().push((at, timestamp)),
-                Err(error) if error.is_retriable() => set_error(&mut found, at, error),
+                Ok(leader) => leaders.entry(leader).or_default().push(OffsetLookup { slot, timestamp }),
+                Err(error) if error.is_retriable() => set_result(&mut results, slot, Err(error)),
                 Err(error) => return Err(error),
             }
         }
+
         for (leader, lookups) in leaders {
-            if let Err(error) = self.list_offsets_of_leader(leader, &lookups, &mut found).await {
-                lookups.iter().for_each(|(at, _)| set_error(&mut found, *at, error.clone()));
+            if let Err(error) = self.list_offsets_of_leader(leader, &lookups, &mut results).await {
+                for lookup in lookups {
+                    set_result(&mut results, lookup.slot, Err(error.clone()));
+                }
             }
         }
-        Ok(found)
+        Ok(results)
     }
 
     /// Looks up offsets of partitions with the same leader. A request may contain a partition only once, so repeated
@@ -141,23 +158,23 @@ impl Admin {
     async fn list_offsets_of_leader(
         &self,
         leader: i32,
-        lookups: &[(usize, i64)],
-        found: &mut [Result<ListedOffset>],
+        lookups: &[OffsetLookup],
+        results: &mut [Result<ListedOffset>],
     ) -> Result<()> {
         let mut left = lookups.to_vec();
         while !left.is_empty() {
-            let mut topics: BTreeMap<String, BTreeMap<i32, (usize, i64)>> = BTreeMap::new();
+            let mut topics = OffsetLookups::new();
             let mut later = Vec::new();
-            for (at, timestamp) in left {
-                let Some(Ok(listed)) = found.get(at) else { continue };
+            for lookup in left {
+                let Some(Ok(listed)) = results.get(lookup.slot) else { continue };
                 match topics.entry(listed.topic.clone()).or_default().entry(listed.partition) {
                     Entry::Vacant(vacant) => {
-                        vacant.insert((at, timestamp));
+                        vacant.insert(lookup);
                     }
-                    Entry::Occupied(_) => later.push((at, timestamp)),
+                    Entry::Occupied(_) => later.push(lookup),
                 }
             }
-            self.send_list_offsets(leader, &topics, found).await?;
+            self.send_list_offsets(leader, &topics, results).await?;
             left = later;
         }
         Ok(())
@@ -166,41 +183,42 @@ impl Admin {
     async fn send_list_offsets(
         &self,
         leader: i32,
-        lookups: &BTreeMap<String, BTreeMap<i32, (usize, i64)>>,
-        found: &mut [Result<ListedOffset>],
+        lookups: &OffsetLookups,
+        results: &mut [Result<ListedOffset>],
     ) -> Result<()> {
-        let partition = |(index, (_, timestamp)): (&i32, &(usize, i64))| ListOffsetsPartition {
-            partition_index: *index,
-            current_leader_epoch: -1,
-            timestamp: *timestamp,
-            ..ListOffsetsPartition::default()
-        };
-        let topic = |(name, partitions): (&String, &BTreeMap<i32, (usize, i64)>)| ListOffsetsTopic {
-            name: name.clone(),
-            partitions: partitions.iter().map(partition).collect(),
-        };
+        let mut topics = Vec::new();
+        for (name, partitions) in lookups {
+            let partitions = partitions.iter().map(|(index, lookup)| ListOffsetsPartition {
+                partition_index: *index,
+                current_leader_epoch: -1,
+                timestamp: lookup.timestamp,
+                ..ListOffsetsPartition::default()
+            });
+            topics.push(ListOffsetsTopic { name: name.clone(), partitions: partitions.collect() });
+        }
         let request = ListOffsetsRequest {
             replica_id: -1,
             isolation_level: self.isolation as i8,
-            topics: lookups.iter().map(topic).collect(),
+            topics,
             timeout_ms: TIMEOUT_MS,
         };
         let response = self.client.call(leader, &request).await?;
+
         for topic in response.topics {
             for answer in topic.partitions {
                 let index = answer.partition_index;
-                let result = check_code(
-                    answer.error_code,
-                    || format!("listing offsets of {}-{index}", topic.name),
-                    None,
-                )
-                .needs(&self.client, Operation::Describe, &topic.name);
-                let at = lookups.get(&topic.name).and_then(|partitions| partitions.get(&index)).map(|(at, _)| *at);
-                if let Some(slot) = at.and_then(|at| found.get_mut(at)) {
-                    let topic = topic.name.clone();
-                    let offset = answer.offset;
-                    let timestamp = answer.timestamp;
-                    *slot = result.map(|()| ListedOffset { topic, partition: index, offset, timestamp });
+                let what = || format!("listing offsets of {}-{index}", topic.name);
+                let checked =
+                    check_code(answer.error_code, what, None).needs(&self.client, Operation::Describe, &topic.name);
+
+                if let Some(lookup) = lookups.get(&topic.name).and_then(|partitions| partitions.get(&index)) {
+                    let listed = ListedOffset {
+                        topic: topic.name.clone(),
+                        partition: index,
+                        offset: answer.offset,
+                        timestamp: answer.timestamp,
+                    };
+                    set_result(results, lookup.slot, checked.map(|()| listed));
                 }
             }
         }
@@ -210,29 +228,27 @@ impl Admin {
     /// Returns the offsets at which to start reading. If no record is late enough, that is the end of the log.
     pub(crate) async fn start_offsets(&self, wanted: &[(String, i32, StartFrom)]) -> Result<Vec<i64>> {
         let mut listed = self.list_offsets(wanted).await?;
-        let late = |(listed_offset, (_, _, start)): (&ListedOffset, &(String, i32, StartFrom))| {
-            listed_offset.offset < 0 && !matches!(start, StartFrom::Offset(_))
-        };
-        let too_late: Vec<usize> =
-            listed.iter().zip(wanted).enumerate().filter(|(_, pair)| late(*pair)).map(|(at, _)| at).collect();
+
+        let mut too_late = Vec::new();
+        let mut ends = Vec::new();
+        for (listed, (_, _, start)) in listed.iter_mut().zip(wanted) {
+            if listed.offset < 0 && !matches!(start, StartFrom::Offset(_)) {
+                ends.push((listed.topic.clone(), listed.partition, StartFrom::Latest));
+                too_late.push(listed);
+            }
+        }
+
         if !too_late.is_empty() {
-            let ends: Vec<(String, i32, StartFrom)> = too_late
-                .iter()
-                .filter_map(|at| listed.get(*at))
-                .map(|late| (late.topic.clone(), late.partition, StartFrom::Latest))
-                .collect();
-            for (at, end) in too_late.iter().zip(self.list_offsets(&ends).await?) {
-                if let Some(late) = listed.get_mut(*at) {
-                    late.offset = end.offset;
-                }
+            for (late, end) in too_late.into_iter().zip(self.list_offsets(&ends).await?) {
+                late.offset = end.offset;
             }
         }
         Ok(listed.into_iter().map(|listed| listed.offset).collect())
     }
 }
 
-fn set_error(found: &mut [Result<ListedOffset>], at: usize, error: Error) {
-    if let Some(slot) = found.get_mut(at) {
-        *slot = Err(error);
+fn set_result(results: &mut [Result<ListedOffset>], slot: usize, result: Result<ListedOffset>) {
+    if let Some(old) = results.get_mut(slot) {
+        *old = result;
     }
 }
