@@ -245,13 +245,13 @@ impl Admin {
         )?;
         let mut offsets = Vec::new();
         for topic in found.topics {
-            offsets.extend(topic.partitions.iter().filter(|partition| partition.committed_offset >= 0).map(
-                |partition| CommittedOffset {
+            for partition in topic.partitions.iter().filter(|partition| partition.committed_offset >= 0) {
+                offsets.push(CommittedOffset {
                     topic: topic.name.clone(),
                     partition: partition.partition_index,
                     offset: partition.committed_offset,
-                },
-            ));
+                });
+            }
         }
         offsets.sort();
         Ok(offsets)
@@ -292,18 +292,16 @@ impl Admin {
             response.topics.first().and_then(|topic| topic.partitions.first()).map(|partition| partition.error_code)
         };
         let (_, response) = self.call_coordinator(group, &request, first).await?;
-        for (topic, partition) in response
-            .topics
-            .iter()
-            .flat_map(|topic| topic.partitions.iter().map(move |partition| (&topic.name, partition)))
-        {
-            let detail = (partition.error_code == ErrorCode::UnknownMemberId.number())
-                .then_some("the group has members: stop them first");
-            check_code(partition.error_code, || format!("setting the offsets of group {group}"), detail).needs(
-                &self.client,
-                Operation::Read,
-                denied_name(partition.error_code, group, topic),
-            )?;
+
+        let what = || format!("setting the offsets of group {group}");
+        for topic in &response.topics {
+            for partition in &topic.partitions {
+                let code = partition.error_code;
+                let has_members = code == ErrorCode::UnknownMemberId.number();
+                let advice = has_members.then_some("the group has members: stop them first");
+                let denied = denied_name(code, group, &topic.name);
+                check_code(code, what, advice).needs(&self.client, Operation::Read, denied)?;
+            }
         }
         Ok(())
     }

@@ -91,16 +91,16 @@ impl Admin {
         let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
         let topics = topics.iter().map(creatable).collect();
         let request = CreateTopicsRequest { topics, timeout_ms: TIMEOUT_MS, validate_only };
+
         let quota = QuotaWait::start();
         let response = loop {
             let response = self.client.call_controller(&request).await?;
-            if !quota
-                .has_waited(response.topics.iter().map(|result| result.error_code).collect(), response.throttle_time_ms)
-                .await
-            {
+            let codes = response.topics.iter().map(|result| result.error_code).collect();
+            if !quota.has_waited(codes, response.throttle_time_ms).await {
                 break response;
             }
         };
+
         let results = response.topics.into_iter().map(|result| (result.name, result.error_code, result.error_message));
         Ok(self.topic_results(&names, results.collect(), "creating topic", Operation::Create))
     }
@@ -137,19 +137,16 @@ impl Admin {
             };
             DeleteTopicsRequest { topics, topic_names, timeout_ms: TIMEOUT_MS }
         };
+
         let quota = QuotaWait::start();
         let response = loop {
             let response = self.client.call_controller_versioned(request).await?;
-            if !quota
-                .has_waited(
-                    response.responses.iter().map(|result| result.error_code).collect(),
-                    response.throttle_time_ms,
-                )
-                .await
-            {
+            let codes = response.responses.iter().map(|result| result.error_code).collect();
+            if !quota.has_waited(codes, response.throttle_time_ms).await {
                 break response;
             }
         };
+
         let results = response.responses.into_iter();
         let results = results.map(|result| (result.name.unwrap_or_default(), result.error_code, result.error_message));
         Ok(self.topic_results(names, results.collect(), "deleting topic", Operation::Delete))
@@ -185,19 +182,16 @@ impl Admin {
         let names: Vec<String> = totals.iter().map(|(name, _)| (*name).to_owned()).collect();
         let topics = totals.iter().map(topic).collect();
         let request = CreatePartitionsRequest { topics, timeout_ms: TIMEOUT_MS, validate_only };
+
         let quota = QuotaWait::start();
         let response = loop {
             let response = self.client.call_controller(&request).await?;
-            if !quota
-                .has_waited(
-                    response.results.iter().map(|result| result.error_code).collect(),
-                    response.throttle_time_ms,
-                )
-                .await
-            {
+            let codes = response.results.iter().map(|result| result.error_code).collect();
+            if !quota.has_waited(codes, response.throttle_time_ms).await {
                 break response;
             }
         };
+
         let results = response.results.into_iter().map(|result| (result.name, result.error_code, result.error_message));
         Ok(self.topic_results(&names, results.collect(), "adding partitions to", Operation::Alter))
     }
