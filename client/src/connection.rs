@@ -148,13 +148,13 @@ impl Connection {
 
     async fn resolve_and_connect(address: &str, settings: &Settings) -> Result<Self> {
         let cannot = |why: String| Error::new(Kind::Connect, format!("cannot connect to {address}: {why}"));
-        let found = match timeout(settings.connect_timeout, resolve(address, settings.gate.as_deref())).await {
-            Ok(found) => found.map_err(cannot)?,
+        let addresses = match timeout(settings.connect_timeout, resolve(address, settings.gate.as_deref())).await {
+            Ok(addresses) => addresses.map_err(cannot)?,
             Err(_) => {
                 return Err(cannot(format!("the host name was not resolved within {:?}", settings.connect_timeout)));
             }
         };
-        let connection = Self::connect_first(address, &found, settings).await?;
+        let connection = Self::connect_first(address, &addresses, settings).await?;
         if let Some(expected) = settings.gate.as_ref().and_then(|gate| gate.cluster_id.as_ref()) {
             let request = MetadataRequest { topics: Some(Vec::new()), ..MetadataRequest::default() };
             let cluster = connection.call(&request).await?.cluster_id.unwrap_or_default();
@@ -199,10 +199,7 @@ impl Connection {
                 let settings = settings.clone();
                 tries.spawn(async move { Self::connect_to(&name, address, &settings).await });
             } else if tries.is_empty() {
-                let why: Vec<String> = failures.iter().map(Error::to_string).collect();
-                let kind = failures.last().map_or(Kind::Connect, Error::kind);
-                let none = || format!("cannot connect to {name}: the name has no address");
-                return Err(Error::new(kind, if why.is_empty() { none() } else { why.join("; ") }));
+                return Err(no_address_works(name, &failures));
             }
             tokio::select! {
                 Some(tried) = tries.join_next() => match tried {
@@ -394,6 +391,15 @@ impl Connection {
     }
 }
 
+/// Joins the failures of all addresses of a host name. The last one gives the kind.
+fn no_address_works(name: &str, failures: &[Error]) -> Error {
+    let Some(last) = failures.last() else {
+        return Error::new(Kind::Connect, format!("cannot connect to {name}: the name has no address"));
+    };
+    let reasons: Vec<String> = failures.iter().map(Error::to_string).collect();
+    Error::new(last.kind(), reasons.join("; "))
+}
+
 pub(crate) fn disconnected(address: &str, why: &str) -> Error {
     Error::new(Kind::Disconnected, format!("the connection to {address} broke: {why}"))
 }
@@ -428,11 +434,13 @@ async fn drive(
         error = &mut reading => error,
         () = async { drop(closed.wait_for(|closed| *closed).await) } => std::io::Error::other("closed after a timeout"),
     };
+
     requests.close();
     let error = disconnected(&address, &error.to_string());
     tracing::debug!(%error, "connection ended");
-    let waiting: Vec<PendingResponse> = in_flight.lock().drain(..).collect();
-    for waiting in waiting {
+
+    let unanswered: Vec<PendingResponse> = in_flight.lock().drain(..).collect();
+    for waiting in unanswered {
         // The caller may have stopped waiting.
         let _gone = waiting.reply.send(Err(error.clone()));
     }
@@ -479,6 +487,7 @@ pub(crate) async fn write_one(
     in_flight: &InFlight,
 ) -> std::io::Result<()> {
     let written = match completion {
+        // This comes before the write, because `read_all` ends the connection at a response that nobody waits for.
         Completion::Response(waiting) => {
             in_flight.lock().push_back(waiting);
             None
@@ -510,19 +519,19 @@ pub(crate) async fn write_one(
 async fn read_all(mut read: impl AsyncRead + Unpin, in_flight: &InFlight) -> std::io::Error {
     let mut buffers = Buffers::default();
     loop {
-        match read_response(&mut read, &mut buffers).await {
+        let frame = match read_response(&mut read, &mut buffers).await {
+            Ok(frame) => frame,
             Err(error) => return tls::explain(error),
-            Ok(frame) => {
-                let number = frame.get(..4).map(|bytes| i32::from_be_bytes([bytes[0], bytes[1], bytes[2], bytes[3]]));
-                let waiting = in_flight.lock().pop_front();
-                match waiting {
-                    Some(waiting) if Some(waiting.correlation_id) == number => {
-                        let _gone = waiting.reply.send(Ok(frame));
-                    }
-                    _ => return std::io::Error::other("unexpected response"),
-                }
-            }
-        }
+        };
+
+        let correlation_id = frame.first_chunk().map(|bytes| i32::from_be_bytes(*bytes));
+        let oldest = in_flight.lock().pop_front();
+        let Some(waiting) = oldest.filter(|waiting| Some(waiting.correlation_id) == correlation_id) else {
+            return std::io::Error::other("unexpected response");
+        };
+
+        // The caller may have stopped waiting.
+        let _gone = waiting.reply.send(Ok(frame));
     }
 }
 

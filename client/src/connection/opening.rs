@@ -95,7 +95,8 @@ pub(crate) async fn open(name: &str, address: SocketAddr, settings: &Settings) -
         let OpeningConnection { stream, versions, .. } = OpeningConnection::start(name, address, settings).await?;
         return Ok(Opened { stream, versions, login: None });
     }
-    let user = Some(sasl.user()).filter(|user| !user.is_empty()).map(|user| format!(" as {user}")).unwrap_or_default();
+
+    let user = if sasl.user().is_empty() { String::new() } else { format!(" as {}", sasl.user()) };
     let cannot = |kind, why: &str| Error::new(kind, format!("cannot log in to {name}{user}: {why}"));
     let mut attempts = Attempts::new(sasl, settings.tls.is_enabled());
     while let Some(mechanism) = attempts.choose() {
@@ -137,6 +138,7 @@ impl<'a> OpeningConnection<'a> {
             Err(_) => return Err(cannot(format!("no response within {time_limit:?}"))),
         };
         stream.set_nodelay(true).map_err(|error| cannot(error.to_string()))?;
+
         let stream = if settings.tls.is_enabled() {
             match timeout(time_limit, settings.tls.connect(name, stream)).await {
                 Ok(made) => Stream::Tls(Box::new(made.map_err(cannot)?)),
@@ -145,6 +147,7 @@ impl<'a> OpeningConnection<'a> {
         } else {
             Stream::Plain(stream)
         };
+
         let mut opening = Self { name, settings, stream, versions: Versions::default(), correlation_id: 0 };
         let within = time_limit.min(settings.request_timeout);
         let silent = |_| Error::new(Kind::TimedOut, format!("{name} did not respond to ApiVersions in time"));
@@ -184,8 +187,10 @@ impl<'a> OpeningConnection<'a> {
     }
 
     async fn call_at<R: Request + Sync>(&mut self, request: &R, version: i16) -> Result<R::Response> {
-        let frame = self.exchange(request, version).await;
-        decode(frame.map_err(|error| disconnected(self.name, &tls::explain(error).to_string()))?, version, self.name)
+        match self.exchange(request, version).await {
+            Ok(frame) => decode(frame, version, self.name),
+            Err(error) => Err(disconnected(self.name, &tls::explain(error).to_string())),
+        }
     }
 
     async fn exchange<R: Request + Sync>(&mut self, request: &R, version: i16) -> std::io::Result<BytesMut> {
