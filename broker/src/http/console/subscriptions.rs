@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::{StreamExt, stream};
 use highwater_client::admin::{Admin, AlteredSubscription, ResourceType, Subscription};
 use highwater_common::dead_letters::{SUBSCRIPTION_TOPIC_SETTING, prepare_subscription_topic};
+use highwater_common::json::status;
 use highwater_common::subscription::{self, ReplayError};
 use highwater_protocol::error_code::ErrorCode;
 use serde::Deserialize;
@@ -29,13 +30,9 @@ fn unanswered(subscription: &Subscription) -> impl Iterator<Item = String> {
 }
 
 fn summary(subscription: &Subscription) -> Value {
-    json!({
-        "name": subscription.name,
-        "state": subscription::state(subscription).name(),
-        "topics": subscription.topics(),
-        "url": subscription.setting("url"),
-        "owner": subscription.owner,
-    })
+    let mut summary = status::subscription(subscription);
+    summary["name"] = json!(subscription.name);
+    summary
 }
 
 pub(super) async fn list(caller: Caller) -> Answer {

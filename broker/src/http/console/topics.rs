@@ -7,6 +7,7 @@ use highwater_client::admin::{
     Admin, CLUSTER, ConfigChange, ConfigEntry, ConfigResource, NewTopic, Operation, RemotePartition, ResourceType,
 };
 use highwater_client::{Isolation, Partition, StartFrom, Topic};
+use highwater_common::json::status;
 use highwater_common::remote::Remote;
 use highwater_common::units;
 use highwater_core::config::schema::SchemaRules;
@@ -79,18 +80,12 @@ impl Logs {
 }
 
 fn describe_remote(partition: &RemotePartition) -> Value {
-    json!({
-        "is_tiered": partition.is_tiered,
-        "is_restoring": partition.is_restoring,
-        "local_bytes": partition.local_bytes,
-        "local_start": partition.local_start.to_string(),
-        "bytes": partition.remote_bytes,
-        "waiting_bytes": partition.waiting_bytes,
-        "waiting_ms": partition.waiting_for.map(|waited| waited.as_millis()),
-        "has_backups": partition.backup.is_some(),
-        "backup_age_ms": partition.backup.and_then(|backup| backup.age).map(|age| age.as_millis()),
-        "failure": partition.failure,
-    })
+    let mut object = status::remote_partition(partition);
+    object["local_start"] = json!(partition.local_start.to_string());
+    object["bytes"] = json!(partition.remote_bytes);
+    object["waiting_bytes"] = json!(partition.waiting_bytes);
+    object["waiting_ms"] = json!(partition.waiting_for.map(|waited| waited.as_millis()));
+    object
 }
 
 pub(super) async fn list(caller: Caller) -> Answer {

@@ -1,15 +1,10 @@
 //! Prints what a mirror does not copy, and what will not work here.
 
 use highwater_client::admin::{Admin, MirrorFinding, Severity};
-use serde_json::{Value, json};
+pub(super) use highwater_common::json::status::findings as objects;
 
 use crate::failure::Failure;
 use crate::output;
-
-pub(super) fn objects(findings: &[MirrorFinding]) -> Vec<Value> {
-    let object = |MirrorFinding { severity, kind, name, message, .. }: &MirrorFinding| json!({ "severity": highwater_common::mirror::severity(*severity), "kind": kind, "name": name, "message": message });
-    findings.iter().map(object).collect()
-}
 
 /// Prints all findings as a part of a report.
 pub(super) fn print(findings: &[MirrorFinding]) -> Result<(), Failure> {

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use highwater_client::admin::{Mirror, MirrorSetting, MirroredPartition, MirroredTopic};
+use highwater_common::json::status;
 use highwater_common::mirror::{self, Progress};
 use highwater_common::{units, wording};
 use serde_json::{Value, json};
@@ -150,42 +151,43 @@ fn print_partitions(topics: &[MirroredTopic]) -> Result<(), Failure> {
 }
 
 fn summary(mirror: &Mirror) -> Value {
-    let mut object = json!(Progress::of_mirror(mirror));
+    let mut object = status::mirror(mirror);
     object["mirror"] = json!(mirror.name);
-    object["source"] = json!(mirror.setting(SOURCE));
     object["source_cluster_id"] = json!(mirror.source_cluster_id);
-    object["topic_count"] = json!(mirror.topics.len());
     object
 }
 
 fn object(mirror: &Mirror) -> Value {
-    let setting = |setting: &MirrorSetting| {
-        json!({
-            "name": setting.name, "value": setting.value, "is_default": setting.is_default,
-            "is_sensitive": setting.is_secret,
-        })
-    };
-
     let mut object = summary(mirror);
     object["topics"] = mirror.topics.iter().map(topic_object).collect();
-    object["configs"] = mirror.settings.iter().map(setting).collect();
-    object["findings"] = json!(findings::objects(&mirror.findings));
+    object["configs"] = mirror.settings.iter().map(setting_object).collect();
+    object["findings"] = json!(status::findings(&mirror.findings));
     object["warnings"] = json!(mirror::warnings(mirror));
     object
 }
 
+fn setting_object(setting: &MirrorSetting) -> Value {
+    json!({
+        "name": setting.name,
+        "value": setting.value,
+        "is_default": setting.is_default,
+        "is_sensitive": setting.is_secret,
+    })
+}
+
 fn topic_object(topic: &MirroredTopic) -> Value {
-    let partition = |partition: &MirroredPartition| {
-        json!({
-            "partition": partition.partition, "state": mirror::partition_state(topic, partition),
-            "node": partition.node, "copied_end": partition.copied_end, "source_end": partition.source_end,
-            "source_stable_end": partition.source_stable_end, "lag": partition.lag(), "lag_ms": partition.lag_ms,
-            "copied_bytes": partition.copied_bytes, "missed_offsets": partition.missed_offsets,
-            "error": partition.error,
-        })
-    };
     let mut object = json!(Progress::of_topic(topic));
     object["topic"] = json!(topic.name);
-    object["partitions"] = topic.partitions.iter().map(partition).collect();
+    object["partitions"] = topic.partitions.iter().map(|partition| partition_object(topic, partition)).collect();
+    object
+}
+
+fn partition_object(topic: &MirroredTopic, partition: &MirroredPartition) -> Value {
+    let mut object = status::mirrored_partition(topic, partition);
+    object["copied_end"] = json!(partition.copied_end);
+    object["source_end"] = json!(partition.source_end);
+    object["source_stable_end"] = json!(partition.source_stable_end);
+    object["copied_bytes"] = json!(partition.copied_bytes);
+    object["missed_offsets"] = json!(partition.missed_offsets);
     object
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use highwater_client::ErrorCode;
 use highwater_client::admin::{Admin, PartitionDelivery, ShareGroupOffset, Subscription, SubscriptionSetting};
+use highwater_common::json::status;
 use highwater_common::subscription::{advice, state};
 use highwater_common::wording;
 use serde_json::{Value, json};
@@ -37,6 +38,36 @@ struct Row<'a> {
     start: Option<i64>,
     /// The timestamp of the oldest unfinished record.
     oldest_ms: Option<i64>,
+}
+
+impl Row<'_> {
+    fn object(&self, topic: &str, partition: i32) -> Value {
+        json!({
+            "topic": topic,
+            "partition": partition,
+            "offset": self.start,
+            "lag": self.lag,
+            "oldest_timestamp": self.oldest_ms,
+            "node": self.delivery.map(|delivery| delivery.node),
+            "state": self.delivery.map(|delivery| delivery.state.name()),
+            "in_flight": self.delivery.map(|delivery| delivery.in_flight),
+            "last_error": self.delivery.and_then(|delivery| delivery.last_error.as_ref()),
+            "last_error_timestamp": self.delivery.and_then(|delivery| delivery.last_error_ms),
+        })
+    }
+
+    fn cells(&self, topic: &str, partition: i32) -> Vec<String> {
+        let error = self.delivery.and_then(|delivery| Some((delivery.last_error.as_ref()?, delivery.last_error_ms?)));
+        vec![
+            topic.to_owned(),
+            partition.to_string(),
+            self.delivery.map_or("-", |delivery| delivery.state.name()).to_owned(),
+            output::or_dash(self.lag),
+            output::or_dash(self.start),
+            self.oldest_ms.map_or_else(|| "-".to_owned(), output::time),
+            error.map_or_else(|| "-".to_owned(), |(error, time)| format!("{} {error}", output::time(time))),
+        ]
+    }
 }
 
 type Rows<'a> = BTreeMap<(&'a str, i32), Row<'a>>;
@@ -91,26 +122,20 @@ fn total_lag(rows: &Rows<'_>) -> Option<i64> {
 }
 
 fn object(subscription: &Subscription, rows: &Rows<'_>) -> Value {
-    let partition = |((topic, partition), row): (&(&str, i32), &Row<'_>)| {
-        let delivery = row.delivery;
-        json!({
-            "topic": topic, "partition": partition, "offset": row.start, "lag": row.lag, "oldest_timestamp": row.oldest_ms,
-            "node": delivery.map(|one| one.node), "state": delivery.map(|one| one.state.name()),
-            "in_flight": delivery.map(|one| one.in_flight), "last_error": delivery.and_then(|one| one.last_error.as_ref()),
-            "last_error_timestamp": delivery.and_then(|one| one.last_error_ms),
-        })
-    };
-    let setting = |setting: &SubscriptionSetting| {
-        json!({
-            "name": setting.name, "value": setting.value, "is_default": setting.is_default,
-            "is_sensitive": setting.is_secret,
-        })
-    };
+    let mut object = status::subscription(subscription);
+    object["subscription"] = json!(subscription.name);
+    object["lag"] = json!(total_lag(rows));
+    object["partitions"] = rows.iter().map(|(&(topic, partition), row)| row.object(topic, partition)).collect();
+    object["configs"] = subscription.settings.iter().map(setting_object).collect();
+    object
+}
+
+fn setting_object(setting: &SubscriptionSetting) -> Value {
     json!({
-        "subscription": subscription.name, "state": state(subscription).name(), "owner": subscription.owner,
-        "topics": subscription.topics(), "url": subscription.setting("url"), "lag": total_lag(rows),
-        "partitions": rows.iter().map(partition).collect::<Vec<_>>(),
-        "configs": subscription.settings.iter().map(setting).collect::<Vec<_>>(),
+        "name": setting.name,
+        "value": setting.value,
+        "is_default": setting.is_default,
+        "is_sensitive": setting.is_secret,
     })
 }
 
@@ -122,27 +147,19 @@ fn print(subscription: &Subscription, rows: &Rows<'_>, shows_defaults: bool) -> 
         state(subscription).name()
     )))?;
 
-    let partition = |((topic, partition), row): (&(&str, i32), &Row<'_>)| {
-        let error = row.delivery.and_then(|delivery| Some((delivery.last_error.as_ref()?, delivery.last_error_ms?)));
-        vec![
-            (*topic).to_owned(),
-            partition.to_string(),
-            row.delivery.map_or("-", |one| one.state.name()).to_owned(),
-            output::or_dash(row.lag),
-            output::or_dash(row.start),
-            row.oldest_ms.map_or_else(|| "-".to_owned(), output::time),
-            error.map_or_else(|| "-".to_owned(), |(error, time)| format!("{} {error}", output::time(time))),
-        ]
-    };
+    let partitions: Vec<_> = rows.iter().map(|(&(topic, partition), row)| row.cells(topic, partition)).collect();
     let names = ["TOPIC", "PARTITION", "STATE", "LAG", "OFFSET", "OLDEST", "LAST-ERROR"];
-    output::table(&names, &rows.iter().map(partition).collect::<Vec<_>>())?;
+    output::table(&names, &partitions)?;
 
-    let setting = |setting: &SubscriptionSetting| {
-        let missing = if setting.is_secret { "(secret)" } else { "-" };
-        vec![setting.name.clone(), setting.value.as_deref().unwrap_or(missing).to_owned()]
-    };
-    let shown = subscription.settings.iter().filter(|setting| shows_defaults || !setting.is_default);
-    output::table(&["SETTING", "VALUE"], &shown.map(setting).collect::<Vec<_>>())?;
+    let mut settings = Vec::new();
+    for setting in &subscription.settings {
+        if shows_defaults || !setting.is_default {
+            let missing = if setting.is_secret { "(secret)" } else { "-" };
+            settings.push(vec![setting.name.clone(), setting.value.as_deref().unwrap_or(missing).to_owned()]);
+        }
+    }
+    output::table(&["SETTING", "VALUE"], &settings)?;
+
     if let Some(advice) = advice(subscription) {
         eprintln!("{advice}");
     }

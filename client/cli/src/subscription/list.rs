@@ -1,6 +1,7 @@
 //! `subscription list`: lists subscriptions, with their state and lag.
 
 use futures_util::{StreamExt, stream};
+use highwater_common::json::status;
 use highwater_common::subscription::state;
 use serde_json::json;
 
@@ -25,7 +26,10 @@ pub struct ListArguments {
 pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     let admin = arguments.connect.client().await?.admin();
     let subscriptions = admin.describe_subscriptions(None).await?;
-    subscriptions.iter().take(1).for_each(super::describe::warn_of_silent_nodes);
+    if let Some(subscription) = subscriptions.first() {
+        super::describe::warn_of_silent_nodes(subscription);
+    }
+
     let requests =
         stream::iter(&subscriptions).map(|subscription| super::describe::offsets(&admin, &subscription.name));
     let offsets: Vec<_> = requests.buffered(CONCURRENT_REQUESTS).collect().await;
@@ -33,17 +37,20 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     let mut rows = Vec::new();
     for (subscription, offsets) in subscriptions.iter().zip(offsets) {
         let lag = offsets.iter().filter_map(|offset| offset.lag).reduce(i64::saturating_add);
-        let state = state(subscription).name();
-        let topics = subscription.topics();
-        let url = subscription.setting("url");
         if arguments.json {
-            output::object(&json!({
-                "subscription": subscription.name, "state": state, "lag": lag, "topics": topics, "url": url,
-                "owner": subscription.owner,
-            }))?;
+            let mut object = status::subscription(subscription);
+            object["subscription"] = json!(subscription.name);
+            object["lag"] = json!(lag);
+            output::object(&object)?;
+        } else {
+            rows.push(vec![
+                subscription.name.clone(),
+                state(subscription).name().to_owned(),
+                output::or_dash(lag),
+                subscription.topics().join(","),
+                subscription.setting("url").unwrap_or_default().to_owned(),
+            ]);
         }
-        let url = url.unwrap_or_default().to_owned();
-        rows.push(vec![subscription.name.clone(), state.to_owned(), output::or_dash(lag), topics.join(","), url]);
     }
     if arguments.json { Ok(()) } else { output::table(&["SUBSCRIPTION", "STATE", "LAG", "TOPICS", "URL"], &rows) }
 }

@@ -1,8 +1,7 @@
 //! What the commands for topics say about the bucket.
 
-use std::time::Duration;
-
 use highwater_client::admin::{Admin, RemotePartition};
+use highwater_common::json::status;
 use highwater_common::silence::ANSWER_TIMEOUT;
 use highwater_common::units::{human_duration, human_size};
 use highwater_common::wording;
@@ -13,15 +12,14 @@ use crate::output;
 
 /// Returns the field `remote` of a partition.
 pub(super) fn json(partition: &RemotePartition) -> Value {
-    let ms = |duration: Option<Duration>| duration.map(|duration| duration.as_millis());
-    json!({
-        "is_tiered": partition.is_tiered, "is_restoring": partition.is_restoring,
-        "local_bytes": partition.local_bytes, "local_start_offset": partition.local_start,
-        "remote_bytes": partition.remote_bytes, "remote_end_offset": partition.remote_end, "objects": partition.objects,
-        "upload_lag_bytes": partition.waiting_bytes, "upload_lag_ms": ms(partition.waiting_for),
-        "has_backups": partition.backup.is_some(), "backup_age_ms": ms(partition.backup.and_then(|backup| backup.age)),
-        "failure": partition.failure,
-    })
+    let mut object = status::remote_partition(partition);
+    object["local_start_offset"] = json!(partition.local_start);
+    object["remote_bytes"] = json!(partition.remote_bytes);
+    object["remote_end_offset"] = json!(partition.remote_end);
+    object["objects"] = json!(partition.objects);
+    object["upload_lag_bytes"] = json!(partition.waiting_bytes);
+    object["upload_lag_ms"] = json!(partition.waiting_for.map(|waited| waited.as_millis()));
+    object
 }
 
 /// Prints a table of the partitions of one topic, if there are any. Standard error has the first failure.

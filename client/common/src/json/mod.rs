@@ -2,9 +2,12 @@
 //!
 //! The forms have the same names for most fields, but another meaning for `value`, other headers, and other rules for
 //! what they accept. So each has its own parser. Neither may change, because scripts depend on both.
+//!
+//! [`status`] has no records: it describes mirrors, subscriptions and the bucket.
 
 pub mod command_line;
 pub mod http;
+pub mod status;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
