@@ -21,6 +21,7 @@ pub mod record;
 pub mod remote;
 pub mod silence;
 pub mod subscription;
+pub mod transaction;
 pub mod units;
 pub mod user_name;
 pub mod wording;

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use highwater_client::admin::{CopyState, Mirror, MirrorFinding, MirroredPartition, MirroredTopic, Severity};
+use highwater_client::admin::{
+    CopyState, Mirror, MirrorFinding, MirroredPartition, MirroredTopic, MirroredTopicState, Severity,
+};
 
 use crate::{units, wording};
 
@@ -13,26 +15,6 @@ const CAUGHT_UP_MS: i64 = 1000;
 const SILENT_MS: i64 = 3000;
 /// More lag is worth a warning.
 const FAR_BEHIND_MS: i64 = 10 * 60 * 1000;
-
-/// How far the promotion of a topic has come.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum TopicState {
-    /// It has not begun. The mirror copies the topic, or is paused.
-    Mirrored,
-    Promoting,
-    Promoted,
-}
-
-impl TopicState {
-    /// Parses the text that the client reports.
-    pub fn of(topic: &MirroredTopic) -> Self {
-        match topic.state.as_str() {
-            "promoting" => Self::Promoting,
-            "promoted" => Self::Promoted,
-            _ => Self::Mirrored,
-        }
-    }
-}
 
 /// What a finding is about.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -111,7 +93,7 @@ impl Progress {
         let worst = partitions().map(|partition| partition.state).max().unwrap_or_default();
         let state = if !topics.is_empty() && topics.iter().all(MirroredTopic::is_promoted) {
             MirrorState::Promoted
-        } else if topics.iter().any(|topic| TopicState::of(topic) == TopicState::Promoting) {
+        } else if topics.iter().any(|topic| topic.state() == MirroredTopicState::Promoting) {
             MirrorState::Promoting
         } else {
             MirrorState::Mirrored(worst)

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use futures_util::{StreamExt, stream};
 use highwater_client::admin::{ResourceType, TransactionDescription, TransactionListing};
+use highwater_common::transaction::is_unfinished;
 use highwater_core::internal_topics::TRANSACTIONS_TOPIC;
 use highwater_protocol::error_code::ErrorCode;
 use serde::Deserialize;
@@ -14,14 +15,9 @@ use super::limits::{CONCURRENT_TRANSACTIONS, PART_WAIT};
 use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, part, required};
 use crate::api::leaders::current::PartitionLeader;
 
-/// Whether a transaction in this state holds up consumers: it is open, or some of its partitions lack their markers.
-fn is_unfinished(state: &str) -> bool {
-    state == "Ongoing" || state.starts_with("Prepare")
-}
-
 /// Returns the age of a transaction that is unfinished.
 fn open_ms(caller: &Caller, transaction: &TransactionDescription) -> Option<i64> {
-    if !is_unfinished(&transaction.state) {
+    if !is_unfinished(transaction.state()) {
         return None;
     }
     let started = transaction.started_at?;
@@ -43,7 +39,7 @@ pub(super) async fn list(caller: Caller) -> Answer {
     let listed = admin.list_transactions().await?;
     let deadline = Instant::now() + PART_WAIT;
     let requests = listed.iter().map(|listing| async {
-        if !is_unfinished(&listing.state) {
+        if !is_unfinished(listing.state()) {
             return None;
         }
         Some(part(deadline, "some transactions", admin.describe_transaction(&listing.id)).await)

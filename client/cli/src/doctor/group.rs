@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use futures_util::future::join_all;
-use highwater_client::admin::{CommittedOffset, GroupDescription};
+use highwater_client::admin::{CommittedOffset, GroupDescription, GroupState};
 use highwater_client::{ClientBuilder, ErrorCode, Prober};
 use highwater_common::archive::GROUP_PREFIX;
 use highwater_common::wording;
@@ -14,7 +14,6 @@ use super::brokers::ReachedBrokers;
 use super::finding::{Check, Finding};
 use super::topic::{self, Logs};
 use crate::acl;
-use crate::kinds::GroupState;
 
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 const FIRST_START: &str =
@@ -98,7 +97,7 @@ fn members(described: &GroupDescription, topic: Option<&str>) -> Finding {
         |detail: String, advice: &str| Finding::warning(Check::Members, format!("{text}{detail}")).advice(advice);
     match topic {
         _ if members.is_empty() => warning(String::new(), "No consumer runs: start one, and look into its log"),
-        _ if GroupState::parse(state) != GroupState::Stable => {
+        _ if described.state() != GroupState::Stable => {
             warning(String::new(), "If that lasts, look for members that restart or time out")
         }
         Some(topic) if assigned().all(|(name, _)| name != topic) => {

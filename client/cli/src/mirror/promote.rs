@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use highwater_client::admin::{Admin, Mirror, MirroredTopic, PartitionEnd, Promotion, PromotionOutcome};
-use highwater_common::mirror::{Progress, TopicState, lag_time};
+use highwater_client::admin::{
+    Admin, Mirror, MirroredTopic, MirroredTopicState, PartitionEnd, Promotion, PromotionOutcome,
+};
+use highwater_common::mirror::{Progress, lag_time};
 use highwater_common::{units, wording};
 use serde_json::json;
 
@@ -93,7 +95,8 @@ async fn report_interruption(arguments: &PromoteArguments) {
 async fn is_recorded(PromoteArguments { target, topics, .. }: &PromoteArguments) -> Result<bool, Failure> {
     let mut mirror = target.client().await?.admin().describe_mirror(&target.name).await?;
     mirror.topics.retain(|topic| topics.is_empty() || topics.contains(&topic.name));
-    let has_begun = |topic: &MirroredTopic| TopicState::of(topic) != TopicState::Mirrored;
+    let has_begun =
+        |topic: &MirroredTopic| matches!(topic.state(), MirroredTopicState::Promoting | MirroredTopicState::Promoted);
     Ok(!mirror.topics.is_empty() && mirror.topics.iter().all(has_begun))
 }
 

@@ -6,8 +6,6 @@ use highwater_client::admin::{Admin, LiveGroups};
 use highwater_client::{Result, TopicPartition};
 use highwater_common::silence::ANSWER_TIMEOUT;
 
-use crate::kinds::GroupKind;
-
 /// The offsets at which recovered partitions continue.
 pub(super) type Ends = BTreeMap<TopicPartition, i64>;
 
@@ -23,7 +21,7 @@ pub(super) async fn rewind_groups(admin: &Admin, ends: &Ends) {
     if let Some(error) = listed.missing.first() {
         eprintln!("Some groups are not checked ({error}). {advice}");
     }
-    for group in listed.groups.iter().filter(|group| GroupKind::parse(&group.kind) != GroupKind::Share) {
+    for group in listed.groups.iter().filter(|group| !group.is_share_group()) {
         if let Err(error) = rewind(admin, &group.group, ends).await {
             eprintln!("Group {:?} is not moved back ({error}). {advice}", group.group);
         }

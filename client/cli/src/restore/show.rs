@@ -1,11 +1,13 @@
 //! Prints what the bucket has, and what a restore would do.
 
-use highwater_client::admin::{BackupReport, ClusterBackup, LeftHistory, RestoreWarning, TopicBackup};
+use highwater_client::admin::{
+    BackupReport, ClusterBackup, ClusterBackupState, LeftHistory, RestoreWarning, TopicBackup,
+};
 use highwater_common::units::human_size;
 use serde_json::{Value, json};
 
 use crate::failure::Failure;
-use crate::kinds::{BackupState, RestoreWarningKind};
+use crate::kinds::RestoreWarningKind;
 use crate::output;
 
 /// Most subjects of a warning in text. JSON has all that the node names.
@@ -153,11 +155,11 @@ fn sentence(RestoreWarning { message, subjects, .. }: &RestoreWarning) -> String
 }
 
 fn state(cluster: &ClusterBackup) -> String {
-    match (&cluster.taken_over_by, BackupState::of(cluster)) {
+    match (&cluster.taken_over_by, cluster.state()) {
         (Some(newer), _) => format!("taken over by {newer}"),
-        (None, BackupState::Own) => "this cluster".to_owned(),
-        (None, BackupState::Recent) => "may be running".to_owned(),
-        (None, BackupState::Other) => cluster.state.replace('_', " "),
+        (None, ClusterBackupState::Own) => "this cluster".to_owned(),
+        (None, ClusterBackupState::Recent) => "may be running".to_owned(),
+        (None, _) => cluster.state.replace('_', " "),
     }
 }
 

@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use highwater_client::Error;
 use highwater_client::admin::{Admin, TransactionListing};
+use highwater_common::transaction::is_unfinished;
 use serde_json::json;
 
-use super::{is_unfinished, open_ms, seconds};
+use super::{open_ms, seconds};
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::output;
@@ -46,9 +47,11 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
 
 async fn show_ids(admin: &Admin, states: &[String], is_json: bool) -> Result<(), Failure> {
     let is_named = |name: &str| states.iter().any(|state| state.eq_ignore_ascii_case(name));
-    let is_wanted = |state: &str| states.is_empty() || is_named(state) || is_named(OPEN) && is_unfinished(state);
+    let is_wanted = |transaction: &TransactionListing| {
+        states.is_empty() || is_named(&transaction.state) || is_named(OPEN) && is_unfinished(transaction.state())
+    };
     let mut rows = Vec::new();
-    for (transaction, age) in with_ages(admin, |transaction| is_wanted(&transaction.state)).await? {
+    for (transaction, age) in with_ages(admin, is_wanted).await? {
         if is_json {
             output::object(&json!({
                 "id": transaction.id, "state": transaction.state, "producer_id": transaction.producer_id,
@@ -111,7 +114,7 @@ async fn with_ages(
 ) -> Result<Vec<(TransactionListing, Option<i64>)>, Error> {
     let wanted = admin.list_transactions().await?.into_iter().filter(is_wanted);
     let with_age = |transaction: TransactionListing| async move {
-        let age = if is_unfinished(&transaction.state) {
+        let age = if is_unfinished(transaction.state()) {
             open_ms(&admin.describe_transaction(&transaction.id).await?)
         } else {
             None

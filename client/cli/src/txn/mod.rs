@@ -5,9 +5,9 @@ mod describe;
 mod list;
 
 use highwater_client::admin::TransactionDescription;
+use highwater_common::transaction::is_unfinished;
 
 use crate::failure::Failure;
-use crate::kinds::TransactionState;
 use crate::now_ms;
 
 /// Commands for transactions.
@@ -34,15 +34,10 @@ pub(crate) async fn run(txn: Txn) -> Result<(), Failure> {
 
 /// Returns the age of a transaction that is unfinished.
 fn open_ms(transaction: &TransactionDescription) -> Option<i64> {
-    if !is_unfinished(&transaction.state) {
+    if !is_unfinished(transaction.state()) {
         return None;
     }
     transaction.started_at.map(|start| now_ms().saturating_sub(start).max(0))
-}
-
-/// Whether a transaction in this state holds up consumers: it is open, or some of its partitions lack their markers.
-fn is_unfinished(state: &str) -> bool {
-    matches!(TransactionState::parse(state), TransactionState::Ongoing | TransactionState::Prepared)
 }
 
 fn seconds(milliseconds: i64) -> String {
