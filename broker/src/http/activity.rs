@@ -25,12 +25,12 @@ use crate::server::limits::HANDSHAKE_TIME;
 pub(super) struct Activity {
     pub(super) socket: Socket,
     max_idle: Duration,
-    progress: Mutex<Progress>,
+    progress: Mutex<ConnectionProgress>,
     /// A time limit may have moved closer.
     changed: Notify,
 }
 
-struct Progress {
+struct ConnectionProgress {
     /// Requests whose answers are not written yet.
     exchanges: usize,
     /// When the head of the next request has to be complete, if there is no exchange.
@@ -48,8 +48,14 @@ struct Progress {
 impl Activity {
     pub(super) fn new(socket: Socket, max_idle: Duration) -> Arc<Self> {
         let deadline = Instant::now() + HANDSHAKE_TIME.min(max_idle);
-        let progress =
-            Progress { exchanges: 0, deadline, is_idle: false, stalled: None, is_stream: false, holder: None };
+        let progress = ConnectionProgress {
+            exchanges: 0,
+            deadline,
+            is_idle: false,
+            stalled: None,
+            is_stream: false,
+            holder: None,
+        };
         Arc::new(Self { socket, max_idle, progress: Mutex::new(progress), changed: Notify::new() })
     }
 
@@ -125,13 +131,13 @@ impl Activity {
 
 /// One request, from its head to the last byte of its answer. Each request has it as an extension. Dropping it returns what the
 /// request has of the node's budget, and starts the idle time.
-pub(super) struct Exchange {
+pub(super) struct HttpExchange {
     activity: Arc<Activity>,
     claim: Mutex<Option<Claim>>,
     memory: Mutex<Option<MemoryShare>>,
 }
 
-impl Exchange {
+impl HttpExchange {
     pub(super) fn begin(activity: &Arc<Activity>) -> Arc<Self> {
         let mut progress = activity.progress.lock();
         progress.exchanges += 1;
@@ -162,7 +168,7 @@ impl Exchange {
     }
 }
 
-impl Drop for Exchange {
+impl Drop for HttpExchange {
     fn drop(&mut self) {
         let Activity { socket, max_idle, progress, changed } = &*self.activity;
         let mut progress = progress.lock();

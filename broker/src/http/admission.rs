@@ -12,7 +12,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use tokio::time::Instant;
 
-use super::activity::Exchange;
+use super::activity::HttpExchange;
 use super::connection::Remote;
 use super::error::HttpError;
 use super::limits::PROBE_GRACE;
@@ -27,7 +27,7 @@ use crate::server::limits::REJECTION_INTERVAL;
 /// Runs a request if the node has a connection left for it.
 pub(super) async fn admit_caller(
     State(port): State<Port>,
-    Extension(exchange): Extension<Arc<Exchange>>,
+    Extension(exchange): Extension<Arc<HttpExchange>>,
     Extension(Remote { address, .. }): Extension<Remote>,
     request: Request,
     next: Next,
@@ -62,7 +62,7 @@ pub(super) async fn admit_caller(
 /// Runs a health check or a request for metrics. These need no claim and have memory of their own, so callers cannot keep them out.
 pub(super) async fn admit_probe(
     State(port): State<Port>,
-    Extension(exchange): Extension<Arc<Exchange>>,
+    Extension(exchange): Extension<Arc<HttpExchange>>,
     request: Request,
     next: Next,
 ) -> Response {
@@ -95,7 +95,7 @@ async fn count_answer(
     mut response: Response,
     repeatable: Option<Parts>,
     next: Next,
-    exchange: &Exchange,
+    exchange: &HttpExchange,
     memory: &RequestMemory,
 ) -> Response {
     let bytes = response_bytes(&response);

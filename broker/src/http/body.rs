@@ -24,13 +24,13 @@ use crate::base::limits::{READ_BYTES, SHORTAGE_CHECK, SHORTAGE_STALL};
 use crate::server::limits::{READ_STALL, READ_STALL_BYTES};
 
 /// What a route has read of a body. The memory for it is free again when this and the body are dropped.
-pub(super) struct Intake {
+pub(super) struct BodyIntake {
     /// Is set with the first bytes, when the user is known.
     memory: Mutex<Option<MemoryShare>>,
     is_complete: AtomicBool,
 }
 
-impl Intake {
+impl BodyIntake {
     /// Whether the whole body has arrived.
     pub(super) fn is_complete(&self) -> bool {
         self.is_complete.load(Ordering::Relaxed)
@@ -38,9 +38,9 @@ impl Intake {
 }
 
 /// Replaces the body of a request by one that keeps the limits. Its errors are [`HttpError`]s.
-pub(super) fn limit(request: Request, port: &Port, memory: &Arc<RequestMemory>) -> (Request, Arc<Intake>) {
+pub(super) fn limit(request: Request, port: &Port, memory: &Arc<RequestMemory>) -> (Request, Arc<BodyIntake>) {
     let is_empty = request.body().is_end_stream();
-    let intake = Arc::new(Intake { memory: Mutex::default(), is_complete: AtomicBool::new(is_empty) });
+    let intake = Arc::new(BodyIntake { memory: Mutex::default(), is_complete: AtomicBool::new(is_empty) });
     if is_empty {
         return (request, intake);
     }
@@ -110,7 +110,7 @@ struct Arrival {
     encoding: Result<Compression, HttpError>,
     port: Port,
     memory: Arc<RequestMemory>,
-    intake: Arc<Intake>,
+    intake: Arc<BodyIntake>,
     bytes: usize,
     /// How long the node has waited for them. The caller cannot send while the route is busy.
     waited: Duration,

@@ -16,7 +16,7 @@ use highwater_protocol::error_code::ErrorCode;
 use super::connection::{Administrator, Remote};
 use super::error::HttpError;
 use super::extract::header;
-use super::login::{Login, Secret, login_listeners};
+use super::login::{HttpLogin, Secret, login_listeners};
 use super::memory::RequestMemory;
 use super::session::BrowserSession;
 use super::{Port, browser};
@@ -45,7 +45,7 @@ pub(crate) struct Caller {
     pub(super) session: Arc<Session>,
     pub(super) memory: Arc<RequestMemory>,
     address: SocketAddr,
-    pub(super) login: Option<Login>,
+    pub(super) login: Option<HttpLogin>,
     pub(super) browser: Option<Arc<BrowserSession>>,
     may_change: bool,
 }
@@ -96,7 +96,7 @@ impl Caller {
         browser::check(&shell.config, request)?;
         let address = check_for_login(shell, request)?;
         if let Some(header) = request.headers.get(AUTHORIZATION) {
-            let login = Login::check(port, address, Secret::parse(header.as_bytes())?).await?;
+            let login = HttpLogin::check(port, address, Secret::parse(header.as_bytes())?).await?;
             return Self::new(port, address, Some(login));
         }
         match port.sessions.of_request(shell, request)? {
@@ -134,7 +134,7 @@ fn is_proxied(request: &Parts) -> bool {
 }
 
 impl Caller {
-    pub(super) fn new(port: &Port, address: SocketAddr, login: Option<Login>) -> Result<Self, HttpError> {
+    pub(super) fn new(port: &Port, address: SocketAddr, login: Option<HttpLogin>) -> Result<Self, HttpError> {
         let mut session = Session::anonymous(address.ip());
         if let Some(login) = &login {
             session.principal = format!("User:{}", login.user);

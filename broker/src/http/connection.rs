@@ -22,7 +22,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 
 use super::Port;
-use super::activity::{Activity, Exchange, WatchedStream};
+use super::activity::{Activity, HttpExchange, WatchedStream};
 use super::admission::closing;
 use super::limits::{HANDSHAKE_GRACE, HTTP_HEAD_BYTES, LINGER_PAUSE, LINGER_TIME};
 use crate::base::budget::Socket;
@@ -111,7 +111,7 @@ async fn answer_requests(
     let router = TowerToHyperService::new(router);
     let activity = Arc::clone(activity);
     let service = service_fn(move |mut request: hyper::Request<Incoming>| {
-        let exchange = Exchange::begin(&activity);
+        let exchange = HttpExchange::begin(&activity);
         request.extensions_mut().insert(remote);
         if let Some(administrator) = &administrator {
             request.extensions_mut().insert(administrator.clone());
@@ -158,16 +158,16 @@ async fn linger(mut stream: WatchedStream, activity: &Activity) -> io::Result<()
 /// The body of an answer. Its exchange lasts until the last of its bytes is written.
 struct AnswerBody {
     body: Body,
-    exchange: Arc<Exchange>,
+    exchange: Arc<HttpExchange>,
 }
 
 struct AnswerPiece {
     bytes: Bytes,
-    _exchange: Arc<Exchange>,
+    _exchange: Arc<HttpExchange>,
 }
 
 impl AnswerBody {
-    fn new(body: Body, exchange: Arc<Exchange>) -> Self {
+    fn new(body: Body, exchange: Arc<HttpExchange>) -> Self {
         exchange.answer(body.size_hint().exact().is_none());
         Self { body, exchange }
     }

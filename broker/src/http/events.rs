@@ -42,7 +42,7 @@ pub(super) async fn let_tails_reconnect(request: Request, next: Next) -> Respons
     let may_pass = |error: &&HttpError| error.status.is_server_error() || error.status == StatusCode::TOO_MANY_REQUESTS;
     let Some(error) = response.extensions().get::<HttpError>().filter(may_pass) else { return response };
 
-    let mut events = Events(format!("retry: {RETRY_MS}\n").into_bytes());
+    let mut events = EventBuffer(format!("retry: {RETRY_MS}\n").into_bytes());
     events.named("failure", &serde_json::json!(error));
     // By the standard, an event without an id on a new connection makes the reader forget its id.
     last_id.iter().for_each(|id| events.id(id));
@@ -51,9 +51,9 @@ pub(super) async fn let_tails_reconnect(request: Request, next: Next) -> Respons
 
 /// Events that are sent together.
 #[derive(Default)]
-pub(super) struct Events(Vec<u8>);
+pub(super) struct EventBuffer(Vec<u8>);
 
-impl Events {
+impl EventBuffer {
     /// Adds an event without a name.
     pub(super) fn data(&mut self, json: &[u8]) {
         self.0.extend(b"data: ");
@@ -89,7 +89,7 @@ pub(super) struct EventStream {
 
 /// Events that count as memory of the node until they are written.
 struct CountedEvents {
-    events: Events,
+    events: EventBuffer,
     _memory: MemoryShare,
 }
 
@@ -117,7 +117,7 @@ impl EventStream {
 
     /// Takes the events, and queues them as soon as the node has memory and the reader has left room for them. Returns how long it
     /// waited for the reader.
-    pub(super) async fn send(&self, events: &mut Events) -> Result<Duration, HttpError> {
+    pub(super) async fn send(&self, events: &mut EventBuffer) -> Result<Duration, HttpError> {
         let mut events = std::mem::take(events);
         if events.len() == 0 {
             return Ok(Duration::ZERO);
@@ -151,7 +151,7 @@ impl EventStream {
             outcome = work => outcome,
         };
         if let Err(error) = outcome {
-            let mut last = Events::default();
+            let mut last = EventBuffer::default();
             last.named("failure", &serde_json::json!(error));
             drop(self.queue.send((last.0.into(), None)));
         }

@@ -70,7 +70,7 @@ impl Secret {
 
 /// A user who has logged in.
 #[derive(Clone)]
-pub(super) struct Login {
+pub(super) struct HttpLogin {
     pub(super) user: String,
     /// See [`password_stamp`].
     pub(super) stamp: Vec<u8>,
@@ -78,7 +78,7 @@ pub(super) struct Login {
     pub(super) ends_ms: Option<i64>,
 }
 
-impl Login {
+impl HttpLogin {
     pub(super) async fn check(port: &Port, address: SocketAddr, secret: Secret) -> Result<Self, HttpError> {
         let shell = Arc::clone(port.shell()?);
         let entrance = Arc::clone(&port.entrance);

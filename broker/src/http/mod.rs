@@ -48,8 +48,8 @@ use tokio::time::Instant;
 use self::error::HttpError;
 use self::limits::METRICS_PAGES;
 use self::memory::HttpMemory;
-use self::queues::Queues;
-use self::records::{Records, rest_proxy};
+use self::queues::KeptQueues;
+use self::records::{RecordRoutes, rest_proxy};
 use self::session::BrowserSessions;
 use crate::api::leaders::leaderless::leaderless_reason;
 use crate::base::budget::Budget;
@@ -88,8 +88,8 @@ pub(crate) struct Port {
     /// Limits the logins in progress.
     entrance: Arc<Entrance>,
     sessions: Arc<BrowserSessions>,
-    records: Arc<Records>,
-    queues: Arc<Queues>,
+    records: Arc<RecordRoutes>,
+    queues: Arc<KeptQueues>,
     catch_up: Arc<rollout::CatchUp>,
     /// Whether this is the second port, which has only the schema registry. Without logins it admits everybody, like Kafka's port.
     is_registry: bool,
@@ -115,9 +115,9 @@ impl Port {
             rejection_reported: Arc::default(),
             entrance: Arc::new(Entrance::new(None, None)),
             sessions: Arc::default(),
-            records: Arc::new(Records::new(&budget)),
+            records: Arc::new(RecordRoutes::new(&budget)),
             budget,
-            queues: Arc::new(Queues::new()),
+            queues: Arc::new(KeptQueues::new()),
             catch_up: Arc::default(),
             is_registry: false,
         }

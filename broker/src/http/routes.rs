@@ -16,13 +16,13 @@ const OPENAPI: &str = include_str!("openapi.json");
 const PLACEHOLDERS: [(&str, &str); 4] =
     [("{topic}", "TOPIC"), ("{partition}", "N"), ("{offset}", "OFFSET"), ("{group}", "GROUP")];
 
-struct Route {
+struct HttpRoute {
     method: Method,
     path: &'static str,
     handler: MethodRouter<Port>,
 }
 
-fn all() -> Vec<Route> {
+fn all() -> Vec<HttpRoute> {
     vec![
         route(Method::POST, "/v1/topics/{topic}/records", produce::produce),
         route(Method::GET, "/v1/topics/{topic}/partitions/{partition}/records", read::records),
@@ -40,9 +40,9 @@ fn all() -> Vec<Route> {
     ]
 }
 
-fn route<H: Handler<T, Port>, T: 'static>(method: Method, path: &'static str, handler: H) -> Route {
+fn route<H: Handler<T, Port>, T: 'static>(method: Method, path: &'static str, handler: H) -> HttpRoute {
     let filter = MethodFilter::try_from(method.clone()).expect("a standard method");
-    Route { method, path, handler: on(filter, handler) }
+    HttpRoute { method, path, handler: on(filter, handler) }
 }
 
 pub(super) fn router() -> Router<Port> {

@@ -20,7 +20,7 @@ use super::caller::{Caller, check_for_login};
 use super::error::HttpError;
 use super::extract::Json;
 use super::limits::{HTTP_SESSION_TIME, HTTP_SESSIONS, HTTP_SESSIONS_PER_USER};
-use super::login::{Login, Secret};
+use super::login::{HttpLogin, Secret};
 use super::{Port, browser};
 use crate::shell::Shell;
 
@@ -29,7 +29,7 @@ const CSRF_TOKEN: HeaderName = HeaderName::from_static("x-csrf-token");
 /// The login of one browser.
 pub(super) struct BrowserSession {
     id: String,
-    pub(super) login: Login,
+    pub(super) login: HttpLogin,
     /// What a page has to send with each change. Pages of other origins cannot read it.
     csrf: String,
     pub(super) is_ended: watch::Sender<bool>,
@@ -55,7 +55,7 @@ impl BrowserSessions {
     }
 
     /// Starts a session. If the user has too many, the oldest one ends.
-    fn start(&self, shell: &Shell, login: Login) -> Result<Arc<BrowserSession>, HttpError> {
+    fn start(&self, shell: &Shell, login: HttpLogin) -> Result<Arc<BrowserSession>, HttpError> {
         let mut all = self.0.lock();
         all.retain(|_, session| !session.login.time_left(shell).is_zero());
         let of_user: Vec<_> = all.values().filter(|session| session.login.user == login.user).cloned().collect();
@@ -137,7 +137,7 @@ pub(super) async fn create(State(port): State<Port>, request: Request) -> Result
         LoginForm { user: None, password: None, token: Some(token) } => Secret::Token(token.trim().to_owned().into()),
         _ => return Err(HttpError::invalid("send user and password, or token")),
     };
-    let session = port.sessions.start(shell, Login::check(&port, address, secret).await?)?;
+    let session = port.sessions.start(shell, HttpLogin::check(&port, address, secret).await?)?;
     let cookie = cookie(shell, &session.id, session.login.time_left(shell).as_secs());
     Ok((cookie, describe(Caller::of_browser(&port, address, session)?).await).into_response())
 }

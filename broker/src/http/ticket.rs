@@ -20,7 +20,7 @@ use super::caller::{Caller, check_for_login};
 use super::error::HttpError;
 use super::extract::{Json, Query};
 use super::limits::{HTTP_SESSION_TIME, TICKET_TOPICS};
-use super::login::{Login, password_stamp};
+use super::login::{HttpLogin, password_stamp};
 use super::{Port, browser};
 use crate::security::access::Resource;
 use crate::shell::Shell;
@@ -29,7 +29,7 @@ const DEFAULT_SECONDS: u64 = 3600;
 
 /// What a ticket says.
 #[derive(Serialize, Deserialize)]
-struct Claims {
+struct TicketClaims {
     user: String,
     topics: Vec<String>,
     ends_ms: i64,
@@ -58,9 +58,9 @@ pub(super) async fn create(caller: Caller, Json(request): Json<TicketRequest>) -
         caller.require(ApiKey::Fetch, Operation::Read, Resource::Topic(topic))?;
     }
     // A node without logins ignores tickets. It issues them, so that a page needs no other code for it.
-    let anonymous = || Login { user: caller.name().to_owned(), stamp: Vec::new(), ends_ms: None };
+    let anonymous = || HttpLogin { user: caller.name().to_owned(), stamp: Vec::new(), ends_ms: None };
     let login = caller.login.clone().unwrap_or_else(anonymous).for_at_most(shell, Duration::from_secs(seconds));
-    let claims = Claims { user: login.user, topics, ends_ms: login.ends_ms.unwrap_or_default() };
+    let claims = TicketClaims { user: login.user, topics, ends_ms: login.ends_ms.unwrap_or_default() };
     let text = URL_SAFE_NO_PAD.encode(json!(claims).to_string());
     let ticket = format!("{text}.{}", signature(shell, &login.stamp, &text)?);
     Ok(Json(json!({ "ticket": ticket, "expires": claims.ends_ms })))
@@ -101,10 +101,10 @@ impl FromRequestParts<Port> for ReadingCaller {
     }
 }
 
-fn verify(shell: &Shell, ticket: &str) -> Option<(Login, Vec<String>)> {
+fn verify(shell: &Shell, ticket: &str) -> Option<(HttpLogin, Vec<String>)> {
     let (text, signed) = ticket.split_once('.')?;
-    let Claims { user, topics, ends_ms } = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(text).ok()?).ok()?;
-    let login = Login { stamp: password_stamp(shell, &user), user, ends_ms: Some(ends_ms) };
+    let TicketClaims { user, topics, ends_ms } = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(text).ok()?).ok()?;
+    let login = HttpLogin { stamp: password_stamp(shell, &user), user, ends_ms: Some(ends_ms) };
     let is_signed = signature(shell, &login.stamp, text).ok()?.as_bytes().ct_eq(signed.as_bytes());
     (bool::from(is_signed) && login.is_valid(shell)).then_some((login, topics))
 }

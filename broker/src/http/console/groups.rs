@@ -14,12 +14,12 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::limits::{CONCURRENT_GROUPS, PART_WAIT};
-use super::progress::{self, Behind, Progress, measure};
+use super::progress::{self, Behind, GroupOffset, measure};
 use super::topics::{config_change, describe_settings};
 use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, part, required};
 
 /// A group with its offsets.
-type Group = (GroupDescription, Vec<Progress>);
+type Group = (GroupDescription, Vec<GroupOffset>);
 
 async fn load(admin: &Admin, listing: &GroupListing) -> highwater_client::Result<Group> {
     let group = &listing.group;
@@ -152,7 +152,7 @@ pub(super) async fn preview_reset(caller: Caller, query: Query) -> Answer {
 }
 
 /// Returns each new offset beside the old one.
-pub(super) fn preview_rows(old: &[Progress], new: &[CommittedOffset]) -> Value {
+pub(super) fn preview_rows(old: &[GroupOffset], new: &[CommittedOffset]) -> Value {
     let old: BTreeMap<_, _> =
         old.iter().map(|offset| ((&offset.topic, offset.partition), offset.offset.to_string())).collect();
     let row = |CommittedOffset { topic, partition, offset }: &CommittedOffset| json!({ "topic": topic, "partition": partition, "old": old.get(&(topic, *partition)), "offset": offset.to_string() });

@@ -33,7 +33,7 @@ pub(super) struct Sample {
 }
 
 /// The totals since the start of the node.
-struct Counters {
+struct Totals {
     at: Instant,
     records: u64,
     bytes_in: u64,
@@ -42,7 +42,7 @@ struct Counters {
     produce_us: u64,
 }
 
-impl Counters {
+impl Totals {
     fn read(metrics: &Metrics) -> Self {
         let (produces, produce_us) = metrics.responses(ApiKey::Produce);
         Self {
@@ -63,11 +63,10 @@ impl History {
 
     /// Adds samples until the node stops.
     pub(super) async fn record(self: Arc<Self>, mut port: Port) {
-        let mut old =
-            Counters { at: Instant::now(), records: 0, bytes_in: 0, bytes_out: 0, produces: 0, produce_us: 0 };
+        let mut old = Totals { at: Instant::now(), records: 0, bytes_in: 0, bytes_out: 0, produces: 0, produce_us: 0 };
         while timeout(HISTORY_INTERVAL, port.stopping.changed()).await.is_err() {
             let Ok(shell) = port.shell() else { continue };
-            let new = Counters::read(&shell.metrics);
+            let new = Totals::read(&shell.metrics);
             let seconds = (new.at - old.at).as_secs_f32();
             let produces = new.produces - old.produces;
             self.add(Sample {

@@ -8,7 +8,7 @@ use super::Caller;
 use crate::metrics::lag;
 
 /// A group's committed offset in a partition, or the start of its queue.
-pub(super) struct Progress {
+pub(super) struct GroupOffset {
     pub(super) topic: String,
     pub(super) partition: i32,
     pub(super) offset: i64,
@@ -40,12 +40,12 @@ impl Behind {
 }
 
 /// Returns the partitions in which a group has an offset. A coordinator sends only those of topics that the caller may describe.
-pub(super) async fn load(admin: &Admin, group: &str, is_share: bool) -> highwater_client::Result<Vec<Progress>> {
+pub(super) async fn load(admin: &Admin, group: &str, is_share: bool) -> highwater_client::Result<Vec<GroupOffset>> {
     let mut all = Vec::new();
     if is_share {
         for queue in admin.share_group_offsets(group).await? {
             let Some(offset) = queue.start else { continue };
-            all.push(Progress {
+            all.push(GroupOffset {
                 topic: queue.topic,
                 partition: queue.partition,
                 offset,
@@ -54,7 +54,7 @@ pub(super) async fn load(admin: &Admin, group: &str, is_share: bool) -> highwate
         }
     } else {
         for committed in admin.group_offsets(group).await? {
-            all.push(Progress {
+            all.push(GroupOffset {
                 topic: committed.topic,
                 partition: committed.partition,
                 offset: committed.offset,
@@ -66,8 +66,8 @@ pub(super) async fn load(admin: &Admin, group: &str, is_share: bool) -> highwate
 }
 
 /// Returns the lag of each.
-pub(super) async fn measure(caller: &Caller, all: &[&Progress]) -> Vec<Option<Lag>> {
-    let reported = |progress: &&Progress| ReportedOffset {
+pub(super) async fn measure(caller: &Caller, all: &[&GroupOffset]) -> Vec<Option<Lag>> {
+    let reported = |progress: &&GroupOffset| ReportedOffset {
         topic: progress.topic.clone(),
         partition: progress.partition,
         committed: progress.offset,

@@ -14,11 +14,11 @@ use tokio::time::Instant;
 
 use super::groups::{Reset, preview_rows};
 use super::limits::{CONCURRENT_GROUPS, PART_WAIT};
-use super::progress::{self, Behind, Progress};
+use super::progress::{self, Behind, GroupOffset};
 use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, part, required};
 
 /// Returns the offsets of a subscription. It has no group until a leader has loaded one of its queues.
-async fn load_progress(admin: &Admin, name: &str) -> highwater_client::Result<Vec<Progress>> {
+async fn load_progress(admin: &Admin, name: &str) -> highwater_client::Result<Vec<GroupOffset>> {
     match progress::load(admin, name, true).await {
         Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => Ok(Vec::new()),
         loaded => loaded,
@@ -46,7 +46,7 @@ pub(super) async fn list(caller: Caller) -> Answer {
     let requests =
         all.iter().map(|subscription| part(deadline, "the lag of some", load_progress(&admin, &subscription.name)));
     let answers: Vec<_> = stream::iter(requests.collect::<Vec<_>>()).buffered(CONCURRENT_GROUPS).collect().await;
-    let offsets: Vec<Vec<Progress>> =
+    let offsets: Vec<Vec<GroupOffset>> =
         answers.into_iter().map(|answer| answer.map_err(|why| missing.insert(why)).unwrap_or_default()).collect();
 
     let mut lags = progress::measure(&caller, &offsets.iter().flatten().collect::<Vec<_>>()).await.into_iter();
@@ -112,14 +112,14 @@ pub(super) struct Change {
 }
 
 #[derive(Clone, Copy)]
-enum Verb {
+enum ChangeKind {
     Create,
     Alter,
 }
 
 impl Change {
     /// Makes the change, and first the topic for dead letters if that is missing.
-    async fn apply(mut self, caller: &Caller, verb: Verb) -> Answer {
+    async fn apply(mut self, caller: &Caller, kind: ChangeKind) -> Answer {
         for (name, value) in &mut self.settings {
             let converted = value.as_deref().map(|value| subscription::setting(name, value)).transpose();
             *value = converted.map_err(HttpError::invalid)?;
@@ -130,36 +130,41 @@ impl Change {
                 &admin,
                 &self.name,
                 (topic, self.get("topics")),
-                self.send(&admin, verb, true),
+                self.send(&admin, kind, true),
                 false,
             )
             .await?;
         }
-        Ok(Json(json!({ "secret": self.send(&admin, verb, false).await?.secret })))
+        Ok(Json(json!({ "secret": self.send(&admin, kind, false).await?.secret })))
     }
 
     fn get(&self, wanted: &str) -> Option<&str> {
         self.settings.iter().find(|(name, _)| name.eq_ignore_ascii_case(wanted))?.1.as_deref()
     }
 
-    async fn send(&self, admin: &Admin, verb: Verb, dry_run: bool) -> highwater_client::Result<AlteredSubscription> {
+    async fn send(
+        &self,
+        admin: &Admin,
+        kind: ChangeKind,
+        dry_run: bool,
+    ) -> highwater_client::Result<AlteredSubscription> {
         let settings: Vec<_> = self.settings.iter().map(|(name, value)| (name.as_str(), value.as_deref())).collect();
-        match verb {
-            Verb::Create => {
+        match kind {
+            ChangeKind::Create => {
                 let settings: Vec<_> = settings.iter().filter_map(|&(name, value)| Some((name, value?))).collect();
                 admin.create_subscription(&self.name, &settings, dry_run).await
             }
-            Verb::Alter => admin.alter_subscription(&self.name, &settings, dry_run).await,
+            ChangeKind::Alter => admin.alter_subscription(&self.name, &settings, dry_run).await,
         }
     }
 }
 
 pub(super) async fn create(caller: Caller, Json(change): Json<Change>) -> Answer {
-    change.apply(&caller, Verb::Create).await
+    change.apply(&caller, ChangeKind::Create).await
 }
 
 pub(super) async fn alter(caller: Caller, Json(change): Json<Change>) -> Answer {
-    change.apply(&caller, Verb::Alter).await
+    change.apply(&caller, ChangeKind::Alter).await
 }
 
 #[derive(Deserialize)]

@@ -26,7 +26,7 @@ use crate::queue::QUEUES_OFF;
 use crate::security::access::Resource;
 
 /// The queues of recent callers, with their connections to the leaders.
-pub(super) struct Queues(Kept<QueueKey, Queue>);
+pub(super) struct KeptQueues(Kept<QueueKey, Queue>);
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct QueueKey {
@@ -35,7 +35,7 @@ struct QueueKey {
     group: String,
 }
 
-impl Queues {
+impl KeptQueues {
     pub(super) fn new() -> Self {
         Self(Kept::new(HTTP_QUEUE_TIME))
     }

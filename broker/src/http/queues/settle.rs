@@ -31,7 +31,7 @@ pub(in crate::http) struct SettleBody {
 
 /// The list that a receipt is in.
 #[derive(Clone, Copy)]
-enum Outcome {
+enum SettleList {
     Done,
     Retry,
     Reject,
@@ -40,7 +40,7 @@ enum Outcome {
 
 /// One item of a list.
 struct Item {
-    outcome: Outcome,
+    list: SettleList,
     receipt: Receipt,
     settlement: Settlement,
 }
@@ -66,7 +66,7 @@ pub(in crate::http) async fn settle(
         _ => StatusCode::OK,
     };
     let results = items.iter().zip(results).map(|(item, result)| match result.map_err(HttpError::from) {
-        Ok(()) => json!({ "receipt": item.receipt.to_string(), "outcome": item.outcome.name() }),
+        Ok(()) => json!({ "receipt": item.receipt.to_string(), "outcome": item.list.name() }),
         Err(error) => {
             json!({ "receipt": item.receipt.to_string(), "error": error.code.name(), "message": error.message })
         }
@@ -78,19 +78,23 @@ impl SettleBody {
     /// Parses all items. One mistake rejects the request.
     fn parse(self, group: &str) -> Result<Vec<Item>, HttpError> {
         let Self { done, retry, reject, renew } = self;
-        let lists =
-            [(Outcome::Done, done), (Outcome::Retry, retry), (Outcome::Reject, reject), (Outcome::Renew, renew)];
-        let count: usize = lists.iter().flat_map(|(_, list)| list).map(Vec::len).sum();
+        let lists = [
+            (SettleList::Done, done),
+            (SettleList::Retry, retry),
+            (SettleList::Reject, reject),
+            (SettleList::Renew, renew),
+        ];
+        let count: usize = lists.iter().flat_map(|(_, values)| values).map(Vec::len).sum();
         if count > SETTLE_RECORDS {
             return Err(HttpError::invalid(format!("{count} receipts: send at most {SETTLE_RECORDS} in one request")));
         }
 
         let mut items = Vec::with_capacity(count);
         let mut seen = HashSet::new();
-        for (outcome, list) in lists {
-            for (value, number) in list.into_iter().flatten().zip(1..) {
-                let wrong = |why: &str| HttpError::invalid(format!("item {number} of {}: {why}", outcome.name()));
-                let item = outcome.parse(value).map_err(|error| wrong(&error.message))?;
+        for (list, values) in lists {
+            for (value, number) in values.into_iter().flatten().zip(1..) {
+                let wrong = |why: &str| HttpError::invalid(format!("item {number} of {}: {why}", list.name()));
+                let item = list.parse(value).map_err(|error| wrong(&error.message))?;
                 if !item.receipt.is_of_group(group) {
                     return Err(wrong(&format!("the receipt belongs to another group than {group}")));
                 }
@@ -104,7 +108,7 @@ impl SettleBody {
     }
 }
 
-impl Outcome {
+impl SettleList {
     fn name(self) -> &'static str {
         match self {
             Self::Done => "done",
@@ -146,7 +150,7 @@ impl Outcome {
             Self::Reject => Settlement::reject(receipt.clone()),
             Self::Renew => Settlement::renew(receipt.clone(), lock_time(take("lock_ms"))?),
         };
-        Ok(Item { outcome: self, receipt, settlement: settlement.reason(reason(take("reason"))?) })
+        Ok(Item { list: self, receipt, settlement: settlement.reason(reason(take("reason"))?) })
     }
 }
 

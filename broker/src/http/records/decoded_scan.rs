@@ -6,7 +6,7 @@ use highwater_common::json::http::{DecodedRecord, Format};
 use highwater_core::filter::Filter;
 
 use super::reader::Chunk;
-use super::scan::{Direction, Scan, Scanned};
+use super::scan::{Scan, ScanDirection, Scanned};
 use crate::http::caller::Caller;
 use crate::http::error::HttpError;
 use crate::http::limits::{DECODING_RECORDS, DECODING_SCHEMAS};
@@ -48,7 +48,8 @@ impl Scan<'_> {
         };
         let (ids, position) = caller.port.records.decode(caller.memory.party(), chunk.clone(), false, collect).await?;
 
-        let range = if direction == Direction::Forward { self.range.start..position } else { position..self.range.end };
+        let range =
+            if direction == ScanDirection::Forward { self.range.start..position } else { position..self.range.end };
         Ok(Some(ScanSchemas { decoder: caller.decoder(ids).await?, range }))
     }
 

@@ -40,7 +40,7 @@ use crate::http::limits::{SEARCHES, TAILS};
 use crate::security::access::Resource;
 
 /// What these routes share.
-pub(super) struct Records {
+pub(super) struct RecordRoutes {
     producers: Producers,
     tails: Arc<Pool>,
     searches: Arc<Pool>,
@@ -50,7 +50,7 @@ pub(super) struct Records {
     decoding: HeavyTasks,
 }
 
-impl Records {
+impl RecordRoutes {
     pub(super) fn new(budget: &Budget) -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         Self {

@@ -47,7 +47,7 @@ pub(in crate::http) async fn produce(
     let own: &[&str] = if body_type == BodyType::Value { &["key", "partition"] } else { &[] };
     query.allow(&[own, &encoding::OF_VALUES, &encoding::OF_KEYS])?;
     let schemas = WriteSchemas::of(&caller, &topic.name, &query).await?;
-    let mut writer = Writer::new(&port, &caller, &topic).await?;
+    let mut writer = RecordWriter::new(&port, &caller, &topic).await?;
     match (body_type, schemas) {
         (BodyType::Json, None) => {
             let body = whole_body(body, HTTP_BODY_BYTES).await?;
@@ -119,12 +119,12 @@ impl Lines<'_> {
 }
 
 /// The records of one request on their way.
-pub(super) struct Writer {
+pub(super) struct RecordWriter {
     producer: Producer,
     deliveries: Vec<Result<Delivery, HttpError>>,
 }
 
-impl Writer {
+impl RecordWriter {
     pub(super) async fn new(port: &Port, caller: &Caller, topic: &Topic) -> Result<Self, HttpError> {
         Ok(Self { producer: port.records.producers.get(caller, topic).await?, deliveries: Vec::new() })
     }
@@ -171,38 +171,38 @@ impl Writer {
 
     async fn finish(self) -> Result<Response, HttpError> {
         let outcome = |result: Result<RecordMeta, HttpError>| match result {
-            Ok(at) => Outcome::Written { offset: at.offset.to_string(), partition: at.partition },
-            Err(error) => Outcome::Failed(error),
+            Ok(at) => WriteOutcome::Written { offset: at.offset.to_string(), partition: at.partition },
+            Err(error) => WriteOutcome::Failed(error),
         };
-        let results: Vec<Outcome> = self.results().await.into_iter().map(outcome).collect();
-        let failures = results.iter().filter(|outcome| matches!(outcome, Outcome::Failed(_))).count();
+        let results: Vec<WriteOutcome> = self.results().await.into_iter().map(outcome).collect();
+        let failures = results.iter().filter(|outcome| matches!(outcome, WriteOutcome::Failed(_))).count();
         let status = match results.first() {
-            Some(Outcome::Failed(first)) if failures == results.len() => return Err(first.clone()),
+            Some(WriteOutcome::Failed(first)) if failures == results.len() => return Err(first.clone()),
             _ if failures > 0 => StatusCode::MULTI_STATUS,
             _ => StatusCode::OK,
         };
-        Ok((status, Json(Outcomes { results })).into_response())
+        Ok((status, Json(WriteOutcomes { results })).into_response())
     }
 }
 
 #[derive(Serialize)]
-struct Outcomes {
-    results: Vec<Outcome>,
+struct WriteOutcomes {
+    results: Vec<WriteOutcome>,
 }
 
 #[derive(Serialize)]
 #[serde(untagged)]
-enum Outcome {
+enum WriteOutcome {
     Written { offset: String, partition: i32 },
     Failed(HttpError),
 }
 
 /// The producers of recent callers. With one for each request, partitions would have to remember as many producer ids.
-pub(super) struct Producers(Kept<ProducerKey, Producer>);
+pub(super) struct Producers(Kept<KeptProducerKey, Producer>);
 
 /// A topic that is created again or gets more partitions gets another producer, whose metadata is right at once.
 #[derive(Clone, PartialEq, Eq, Hash)]
-struct ProducerKey {
+struct KeptProducerKey {
     principal: String,
     host: String,
     topic: Uuid,
@@ -217,7 +217,7 @@ impl Producers {
     async fn get(&self, caller: &Caller, topic: &Topic) -> Result<Producer, HttpError> {
         let principal = caller.session.principal.clone();
         let host = caller.session.host.clone();
-        let key = ProducerKey { principal, host, topic: topic.id, partitions: topic.partitions.len() };
+        let key = KeptProducerKey { principal, host, topic: topic.id, partitions: topic.partitions.len() };
         if let Some(known) = self.0.get(&key) {
             return Ok(known);
         }

@@ -15,8 +15,8 @@ use tokio::time::Instant;
 
 use super::filter;
 use super::format;
-use super::reader::{self, Located, Reader, TopicPartition};
-use super::scan::{Direction, Scan};
+use super::reader::{self, LocatedOffset, RecordReader, TopicPartition};
+use super::scan::{Scan, ScanDirection};
 use crate::http::Port;
 use crate::http::error::HttpError;
 use crate::http::extract::Query;
@@ -41,10 +41,10 @@ pub(in crate::http) async fn records(
     let max = query.within("max", 1..=HTTP_RECORDS)?.unwrap_or(DEFAULT_MAX);
     let deadline = Instant::now() + Duration::from_millis(query.within("wait_ms", 0..=HTTP_READ_WAIT_MS)?.unwrap_or(0));
     let filter = Arc::new(filter::of(&query)?);
-    let reader = Reader::new(caller, &query).await?;
+    let reader = RecordReader::new(caller, &query).await?;
     let partition = find_partition(&reader, &topic, &partition)?;
     let located = reader.locate(std::slice::from_ref(&partition), from, HTTP_LEADER_WAIT).await.remove(0);
-    let Located { offset: mut next, mut log } = located?;
+    let LocatedOffset { offset: mut next, mut log } = located?;
     let mut body = b"{\"records\":[".to_vec();
     let mut count = 0;
     let mut scanned_bytes = 0;
@@ -120,7 +120,7 @@ pub(in crate::http) async fn value(
     query: Query,
 ) -> Result<Response, HttpError> {
     query.allow(&[reader::PARAMETERS])?;
-    let reader = Reader::new(caller, &query).await?;
+    let reader = RecordReader::new(caller, &query).await?;
     let partition = find_partition(&reader, &topic, &partition)?;
     let missing = HttpError::new(ErrorCode::ResourceNotFound, format!("{partition} has no record at offset {offset}"));
     let Ok(offset) = offset.parse::<i64>() else { return Err(missing) };
@@ -134,7 +134,7 @@ pub(in crate::http) async fn value(
         let range = offset..offset.saturating_add(1);
         let filter = &Filter::default();
         let mut found = None;
-        let scan = Scan { partition: &partition, range, direction: Direction::Forward, filter, max: 1 };
+        let scan = Scan { partition: &partition, range, direction: ScanDirection::Forward, filter, max: 1 };
         let failure = scan.run(chunk, |record| found.replace(record).is_none()).failure;
         found.ok_or(failure.unwrap_or(missing))
     };
@@ -146,7 +146,7 @@ pub(in crate::http) async fn value(
     })
 }
 
-fn find_partition(reader: &Reader, topic: &str, number: &str) -> Result<TopicPartition, HttpError> {
+fn find_partition(reader: &RecordReader, topic: &str, number: &str) -> Result<TopicPartition, HttpError> {
     let topic = reader.topic(topic)?;
     if number.parse::<i32>().is_err() {
         return Err(HttpError::invalid(format!("partition {number} is not a number")));

@@ -97,13 +97,13 @@ impl fmt::Display for TopicPartition {
 }
 
 /// A position in a partition as an offset, which may be outside the log.
-pub(super) struct Located {
+pub(super) struct LocatedOffset {
     pub(super) offset: i64,
     /// What may be read.
     pub(super) log: Range<i64>,
 }
 
-impl Located {
+impl LocatedOffset {
     /// `at_time` is what a search for the time of the position has found, if it has one.
     fn new(position: Position, log: Range<i64>, at_time: Option<i64>) -> Self {
         let log = log.start..log.end.max(log.start);
@@ -136,7 +136,7 @@ impl Chunk {
 }
 
 /// Reads as one caller.
-pub(super) struct Reader {
+pub(super) struct RecordReader {
     pub(super) caller: Caller,
     /// The topics that its ticket names.
     ticket: Option<Vec<String>>,
@@ -146,7 +146,7 @@ pub(super) struct Reader {
     connections: Mutex<BTreeMap<(i32, bool), Arc<BrokerConnection>>>,
 }
 
-impl Reader {
+impl RecordReader {
     pub(super) async fn new(ReadingCaller { caller, topics }: ReadingCaller, query: &Query) -> Result<Self, HttpError> {
         let levels = [("read_committed", true), ("read_uncommitted", false)];
         let reads_committed = query.choose("isolation", &levels)?.unwrap_or(true);
@@ -178,7 +178,7 @@ impl Reader {
         partitions: &[TopicPartition],
         position: Position,
         retry_time: Duration,
-    ) -> Vec<Result<Located, HttpError>> {
+    ) -> Vec<Result<LocatedOffset, HttpError>> {
         let deadline = Instant::now() + retry_time;
         let mut found: Vec<_> =
             partitions.iter().map(|partition| Err(partition.error(ErrorCode::LeaderNotAvailable))).collect();
@@ -209,14 +209,14 @@ impl Reader {
         leader: i32,
         led: &[TopicPartition],
         position: Position,
-    ) -> Vec<Result<Located, HttpError>> {
+    ) -> Vec<Result<LocatedOffset, HttpError>> {
         let list = |timestamp| self.list_offsets(leader, led, timestamp);
         let starts = list(EARLIEST).await;
         let ends = list(LATEST).await;
         let mut at_times = if let Position::Time(time) = position { list(time).await } else { Vec::new() }.into_iter();
         let located = |(start, end): (Result<_, _>, Result<_, _>)| {
             let at_time = at_times.next().transpose()?;
-            Ok(Located::new(position, start?..end?, at_time))
+            Ok(LocatedOffset::new(position, start?..end?, at_time))
         };
         starts.into_iter().zip(ends).map(located).collect()
     }
@@ -374,12 +374,12 @@ impl Reader {
     }
 
     /// Like [`Self::locate`], with what this node's replica knows to be committed. Waits for the disk.
-    pub(super) fn locate_here(&self, partition: &TopicPartition, position: Position) -> Option<Located> {
+    pub(super) fn locate_here(&self, partition: &TopicPartition, position: Position) -> Option<LocatedOffset> {
         let (replica, log) = self.replica(partition)?;
-        let Position::Time(time) = position else { return Some(Located::new(position, log, None)) };
+        let Position::Time(time) = position else { return Some(LocatedOffset::new(position, log, None)) };
         let offsets = Offset(log.start)..Offset(log.end);
         let found = self.caller.shell.reads.find_local_timestamp(&replica, offsets, Timestamp(time))?;
-        Some(Located::new(position, log, found.map(|record| record.offset.0)))
+        Some(LocatedOffset::new(position, log, found.map(|record| record.offset.0)))
     }
 
     /// Reads from this node's replica, with the checks of a Fetch. Waits for the disk. Returns nothing if the leader has to

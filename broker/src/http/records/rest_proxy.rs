@@ -19,7 +19,7 @@ use serde_json::json;
 
 use super::encoding::WriteSchemas;
 use super::find_topic;
-use super::produce::{PARSER, Writer};
+use super::produce::{PARSER, RecordWriter};
 use super::reader::TopicPartition;
 use crate::http::Port;
 use crate::http::caller::Caller;
@@ -49,7 +49,7 @@ pub(in crate::http) fn router() -> Router<Port> {
 }
 
 #[derive(Deserialize)]
-struct Target {
+struct ProducePath {
     topic: String,
     partition: Option<String>,
 }
@@ -57,18 +57,18 @@ struct Target {
 async fn produce(
     State(port): State<Port>,
     caller: Caller,
-    Path(target): Path<Target>,
+    Path(path): Path<ProducePath>,
     headers: HeaderMap,
     query: Query,
     body: Body,
 ) -> Result<Response, HttpError> {
-    let topic = find_topic(&caller, ApiKey::Produce, Operation::Write, &target.topic)?;
+    let topic = find_topic(&caller, ApiKey::Produce, Operation::Write, &path.topic)?;
     let partition = |number: String| match TopicPartition::select(&topic, std::iter::once(number.as_str())) {
         Ok(selected) if number.parse::<i32>().is_ok() => Ok(selected[0].index),
         Ok(_) => Err(HttpError::new(ErrorCode::ResourceNotFound, format!("partition {number} is not a number"))),
         Err(error) => Err(HttpError::new(ErrorCode::ResourceNotFound, error.message)),
     };
-    let partition = target.partition.map(partition).transpose()?;
+    let partition = path.partition.map(partition).transpose()?;
     let embedded = embedded(&headers)?;
     query.allow(&[])?;
 
@@ -76,7 +76,7 @@ async fn produce(
     let parsed = parse(&caller, (topic.name.clone(), partition), embedded, Charset::of(&headers), body).await;
     let Parsed { records, schema_ids: [key_id, value_id], encoded_bytes } = parsed?;
     let _memory = caller.memory.take(encoded_bytes).await?;
-    let mut writer = Writer::new(&port, &caller, &topic).await?;
+    let mut writer = RecordWriter::new(&port, &caller, &topic).await?;
     for record in records {
         writer.write(Ok(record)).await;
     }

@@ -14,7 +14,7 @@ use crate::http::error::HttpError;
 use crate::http::limits::{HTTP_BATCH_HEADERS, HTTP_INFLATED_BYTES};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Direction {
+pub(super) enum ScanDirection {
     Forward,
     Backward,
 }
@@ -24,7 +24,7 @@ pub(super) struct Scan<'a> {
     pub(super) partition: &'a TopicPartition,
     /// The offsets that count.
     pub(super) range: Range<i64>,
-    pub(super) direction: Direction,
+    pub(super) direction: ScanDirection,
     pub(super) filter: &'a Filter,
     /// The scan stops after this many matches, which is at least one.
     pub(super) max: usize,
@@ -47,12 +47,12 @@ pub(super) struct Scanned {
 impl<'a> Scan<'a> {
     /// A scan of all offsets from `from` on.
     pub(super) fn forward(partition: &'a TopicPartition, from: i64, filter: &'a Filter, max: usize) -> Self {
-        Self { partition, range: from..i64::MAX, direction: Direction::Forward, filter, max }
+        Self { partition, range: from..i64::MAX, direction: ScanDirection::Forward, filter, max }
     }
 
     /// Passes each match to `take`, until that returns `false`.
     pub(super) fn run(&self, mut chunk: Chunk, mut take: impl FnMut(Record) -> bool) -> Scanned {
-        let is_forward = self.direction == Direction::Forward;
+        let is_forward = self.direction == ScanDirection::Forward;
         let Range { start, end } = self.range;
         chunk.batches.retain(|batch| batch.header.base_offset < end && batch.header.next_offset().0 > start);
         if !is_forward {
@@ -108,9 +108,9 @@ impl<'a> Scan<'a> {
             }
             wanted.start = record.offset + 1;
             match self.direction {
-                Direction::Forward if matches.len() == most => break,
-                Direction::Forward => matches.push_back(record),
-                Direction::Backward => {
+                ScanDirection::Forward if matches.len() == most => break,
+                ScanDirection::Forward => matches.push_back(record),
+                ScanDirection::Backward => {
                     matches.push_front(record);
                     matches.truncate(most);
                 }

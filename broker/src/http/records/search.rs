@@ -19,13 +19,13 @@ use serde_json::{Value, json};
 use super::cursor::Cursor;
 use super::filter;
 use super::format;
-use super::reader::{self, Chunk, Located, Reader, TopicPartition};
-use super::scan::{Direction, Scan};
-use super::{Records, no_topic};
+use super::reader::{self, Chunk, LocatedOffset, RecordReader, TopicPartition};
+use super::scan::{Scan, ScanDirection};
+use super::{RecordRoutes, no_topic};
 use crate::base::limits::WRITE_STALL;
 use crate::http::Port;
 use crate::http::error::HttpError;
-use crate::http::events::{EventStream, Events};
+use crate::http::events::{EventBuffer, EventStream};
 use crate::http::extract::Query;
 use crate::http::limits::{HTTP_CHUNK_BYTES, HTTP_LEADER_WAIT, HTTP_RECORDS, SEARCH_MATCH_BYTES, SEARCHES};
 use crate::http::ticket::ReadingCaller;
@@ -46,10 +46,11 @@ pub(in crate::http) async fn search(
     let own = ["partition", "from", "direction", "max", "cursor"];
     query.allow(&[&own, filter::PARAMETERS, format::PARAMETERS, reader::PARAMETERS])?;
     let from = query.parse("from")?.unwrap_or(Position::Latest);
-    let direction = query.choose("direction", &[("forward", Direction::Forward), ("backward", Direction::Backward)])?;
     let direction =
-        direction.unwrap_or(if from == Position::Latest { Direction::Backward } else { Direction::Forward });
-    let reader = Reader::new(caller, &query).await?;
+        query.choose("direction", &[("forward", ScanDirection::Forward), ("backward", ScanDirection::Backward)])?;
+    let direction =
+        direction.unwrap_or(if from == Position::Latest { ScanDirection::Backward } else { ScanDirection::Forward });
+    let reader = RecordReader::new(caller, &query).await?;
     let mut partitions = TopicPartition::select(&reader.topic(&topic)?, query.all("partition"))?;
     let cursor: Option<Cursor> = query.parse("cursor")?;
     if let Some(cursor) = &cursor {
@@ -66,7 +67,7 @@ pub(in crate::http) async fn search(
         format: format::of(&query)?,
         max: query.within("max", 1..=HTTP_RECORDS)?.unwrap_or(DEFAULT_MAX),
         partitions: Vec::new(),
-        events: Events::default(),
+        events: EventBuffer::default(),
         started: Instant::now(),
         total: 0,
         matched: 0,
@@ -91,15 +92,15 @@ pub(in crate::http) async fn search(
 }
 
 struct Search {
-    records: Arc<Records>,
-    reader: Reader,
-    direction: Direction,
+    records: Arc<RecordRoutes>,
+    reader: RecordReader,
+    direction: ScanDirection,
     filter: Filter,
     format: Format,
     max: usize,
     partitions: Vec<PartitionSearch>,
     /// Not sent yet.
-    events: Events,
+    events: EventBuffer,
     started: Instant,
     /// Offsets that there were to scan at the start.
     total: i64,
@@ -131,10 +132,11 @@ impl Search {
         let located = self.reader.locate(&partitions, from, HTTP_LEADER_WAIT).await;
         for (partition, located) in partitions.into_iter().zip(located) {
             match located.or_else(|error| self.reader.locate_here(&partition, from).ok_or(error)) {
-                Ok(Located { offset, log }) => {
+                Ok(LocatedOffset { offset, log }) => {
                     let offset = cursor.as_ref().and_then(|cursor| cursor.get(&partition)).unwrap_or(offset);
                     let offset = offset.clamp(log.start, log.end);
-                    let left = if self.direction == Direction::Forward { offset..log.end } else { log.start..offset };
+                    let left =
+                        if self.direction == ScanDirection::Forward { offset..log.end } else { log.start..offset };
                     self.total += left.end - left.start;
                     let window = FIRST_WINDOW;
                     let matches = VecDeque::new();
@@ -182,7 +184,7 @@ impl Search {
         let rank = |search: &PartitionSearch| {
             let timestamp = search.matches.front().map(|found| found.timestamp).or(search.timestamp);
             let in_direction =
-                |time: i64| if self.direction == Direction::Forward { time } else { time.saturating_neg() };
+                |time: i64| if self.direction == ScanDirection::Forward { time } else { time.saturating_neg() };
             (timestamp.map(in_direction), search.matches.is_empty())
         };
         let unfinished = self.partitions.iter().enumerate().filter(|(_, search)| !search.is_finished());
@@ -226,8 +228,8 @@ impl Search {
             self.events.named("failure", &partition.failure(&error));
         }
         match self.direction {
-            Direction::Forward => search.left.start = scanned.position,
-            Direction::Backward => search.left.end = scanned.position,
+            ScanDirection::Forward => search.left.start = scanned.position,
+            ScanDirection::Backward => search.left.end = scanned.position,
         }
         search.timestamp = scanned.timestamp.or(search.timestamp);
         self.bytes += scanned.bytes;
@@ -261,19 +263,19 @@ impl PartitionSearch {
     }
 
     /// Returns where another search would continue.
-    fn position(&self, direction: Direction) -> i64 {
+    fn position(&self, direction: ScanDirection) -> i64 {
         match direction {
-            Direction::Forward => self.matches.front().map_or(self.left.start, |found| found.offset),
-            Direction::Backward => self.matches.front().map_or(self.left.end, |found| found.offset + 1),
+            ScanDirection::Forward => self.matches.front().map_or(self.left.start, |found| found.offset),
+            ScanDirection::Backward => self.matches.front().map_or(self.left.end, |found| found.offset + 1),
         }
     }
 
     /// Reads the next chunk. Returns nothing if it takes another try.
     ///
     /// A log can only be read forward. So a read backward begins some offsets earlier, and has to reach the part that is done.
-    async fn read(&mut self, reader: &Reader, direction: Direction) -> Result<Option<Chunk>, HttpError> {
+    async fn read(&mut self, reader: &RecordReader, direction: ScanDirection) -> Result<Option<Chunk>, HttpError> {
         let Range { start, end } = self.left;
-        let from = if direction == Direction::Forward { start } else { (end - self.window).max(start) };
+        let from = if direction == ScanDirection::Forward { start } else { (end - self.window).max(start) };
         let read = match reader.read_here(&self.partition, from..end).await {
             Some(chunk) => Ok(chunk),
             None => reader.fetch_one(&self.partition, from, Duration::ZERO).await,
@@ -283,7 +285,7 @@ impl PartitionSearch {
             Err(error) if error.code != ErrorCode::OffsetOutOfRange => return Err(error),
             _ => return self.follow_log(reader).await.map(|()| None),
         };
-        if direction == Direction::Backward && chunk.offsets.end < end {
+        if direction == ScanDirection::Backward && chunk.offsets.end < end {
             self.window = ((end - from) / 2).clamp(1, end - chunk.offsets.end);
             return Ok(None);
         }
@@ -295,7 +297,7 @@ impl PartitionSearch {
     }
 
     /// Leaves out the offsets that the log has lost since the start, as by retention.
-    async fn follow_log(&mut self, reader: &Reader) -> Result<(), HttpError> {
+    async fn follow_log(&mut self, reader: &RecordReader) -> Result<(), HttpError> {
         let partition = std::slice::from_ref(&self.partition);
         let log = reader.locate(partition, Position::Earliest, HTTP_LEADER_WAIT).await.remove(0)?.log;
         self.left = self.left.start.clamp(log.start, log.end)..self.left.end.clamp(log.start, log.end);

@@ -26,13 +26,13 @@ use tokio::time::Instant;
 use super::cursor::Cursor;
 use super::filter;
 use super::format;
-use super::reader::{self, Chunk, Located, Reader, TopicPartition, may_pass};
+use super::reader::{self, Chunk, LocatedOffset, RecordReader, TopicPartition, may_pass};
 use super::scan::Scan;
-use super::{Records, no_topic};
+use super::{RecordRoutes, no_topic};
 use crate::base::sharing::Party;
 use crate::http::Port;
 use crate::http::error::HttpError;
-use crate::http::events::{EventStream, Events, LAST_EVENT_ID, is_event_source};
+use crate::http::events::{EventBuffer, EventStream, LAST_EVENT_ID, is_event_source};
 use crate::http::extract::{Query, header};
 use crate::http::limits::{
     EVENT_BYTES, HTTP_CHUNK_BYTES, HTTP_FETCH_WAIT, HTTP_LEADER_RETRY, HTTP_LEADER_WAIT, HTTP_RECORDS, TAIL_PARTITIONS,
@@ -59,7 +59,7 @@ pub(in crate::http) async fn tail(
 ) -> Result<Response, HttpError> {
     let own = ["topic", "partition", "from", "lossless", "cursor"];
     query.allow(&[&own, filter::PARAMETERS, format::PARAMETERS, reader::PARAMETERS])?;
-    let reader = Arc::new(Reader::new(caller, &query).await?);
+    let reader = Arc::new(RecordReader::new(caller, &query).await?);
     let names = query.all("topic").flat_map(|list| list.split(',')).map(str::trim).filter(|name| !name.is_empty());
     let topics = names.collect::<BTreeSet<_>>().into_iter().map(|name| reader.topic(name));
     let topics = topics.collect::<Result<Vec<_>, _>>()?;
@@ -88,7 +88,7 @@ pub(in crate::http) async fn tail(
         watches: FuturesUnordered::new(),
         watch_check: now + WATCH_CHECK,
         behind: BTreeSet::new(),
-        events: Events::default(),
+        events: EventBuffer::default(),
         id_due: Some(now),
         offsets_since_id: 0,
         waited: Duration::ZERO,
@@ -132,8 +132,8 @@ fn partitions(topics: &[Arc<Topic>], query: &Query, headers: &HeaderMap) -> Resu
 }
 
 struct Tail {
-    records: Arc<Records>,
-    reader: Arc<Reader>,
+    records: Arc<RecordRoutes>,
+    reader: Arc<RecordReader>,
     filter: Arc<Filter>,
     format: Format,
     is_lossless: bool,
@@ -150,7 +150,7 @@ struct Tail {
     paused: Vec<usize>,
     pause_end: Instant,
     /// Partitions for the next Fetch of each lane.
-    queued: BTreeMap<Lane, Vec<usize>>,
+    queued: BTreeMap<FetchLane, Vec<usize>>,
     /// Partitions that wait for records in this node's replica. Each has a future in `watches`.
     watched: BTreeSet<usize>,
     watches: FuturesUnordered<BoxFuture<'static, usize>>,
@@ -158,7 +158,7 @@ struct Tail {
     /// Partitions whose leaders have more records.
     behind: BTreeSet<usize>,
     /// Not sent yet.
-    events: Events,
+    events: EventBuffer,
     /// When the reader has to get the newest id, if it lacks it.
     id_due: Option<Instant>,
     offsets_since_id: i64,
@@ -168,14 +168,14 @@ struct Tail {
 
 /// A connection to a leader. Each has at most one running Fetch.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Lane {
+struct FetchLane {
     leader: i32,
     /// Whether its fetches wait for records.
     waits: bool,
 }
 
 /// The result of a Fetch: for each partition its index, the offset that was asked for, and the answer.
-type Fetched = (Lane, Vec<(usize, i64, Result<Chunk, HttpError>)>);
+type Fetched = (FetchLane, Vec<(usize, i64, Result<Chunk, HttpError>)>);
 
 struct PartitionTail {
     partition: TopicPartition,
@@ -189,11 +189,11 @@ struct PartitionTail {
     got_nothing: bool,
     /// The last round in which it was the first of a Fetch.
     last_first: Option<usize>,
-    failure: Option<Failure>,
+    failure: Option<FailureStreak>,
 }
 
 /// Errors in a row that may pass.
-struct Failure {
+struct FailureStreak {
     first: Instant,
     last: Instant,
     is_reported: bool,
@@ -286,14 +286,14 @@ impl Tail {
             return Ok(());
         };
         let Some(end) = self.reader.end_here(&tail.partition) else {
-            self.queued.entry(Lane { leader, waits: true }).or_default().push(at);
+            self.queued.entry(FetchLane { leader, waits: true }).or_default().push(at);
             return Ok(());
         };
 
         let is_certain = end == next && leader == self.reader.caller.shell.node.identity().node_id;
         let is_doubted = std::mem::take(&mut tail.is_doubted) && !is_certain || tail.failure.is_some();
         if is_doubted || self.behind.contains(&at) || end > next && !tail.got_nothing {
-            self.queued.entry(Lane { leader, waits: false }).or_default().push(at);
+            self.queued.entry(FetchLane { leader, waits: false }).or_default().push(at);
         } else if end == next {
             self.watched.insert(at);
             self.watches.push(self.reader.change_here(&tail.partition, end).map(move |()| at).boxed());
@@ -311,7 +311,12 @@ impl Tail {
         self.paused.push(at);
     }
 
-    fn fetch(&mut self, lane: Lane, mut places: Vec<usize>, round: usize) -> impl Future<Output = Fetched> + use<> {
+    fn fetch(
+        &mut self,
+        lane: FetchLane,
+        mut places: Vec<usize>,
+        round: usize,
+    ) -> impl Future<Output = Fetched> + use<> {
         // The first partitions may fill a response, so they take turns. Each keeps its own, because all lanes share the rounds.
         places.sort_by_key(|at| self.partitions[*at].last_first);
         self.partitions[places[0]].last_first = Some(round);
@@ -474,7 +479,7 @@ impl PartitionTail {
     }
 
     /// Continues at the position that was looked up, and reports the offsets that this skips.
-    fn arrive(&mut self, Located { offset, log }: Located, events: &mut Events) {
+    fn arrive(&mut self, LocatedOffset { offset, log }: LocatedOffset, events: &mut EventBuffer) {
         let to = match self.seek.take() {
             Some(Position::Offset(wanted)) => wanted.clamp(log.start, log.end),
             _ => offset,
@@ -488,7 +493,7 @@ impl PartitionTail {
     }
 
     /// Returns nothing for an error that may pass. The reader hears of it once, if it lasts longer than an election.
-    fn note<T>(&mut self, outcome: Result<T, HttpError>, events: &mut Events) -> Result<Option<T>, HttpError> {
+    fn note<T>(&mut self, outcome: Result<T, HttpError>, events: &mut EventBuffer) -> Result<Option<T>, HttpError> {
         let error = match &outcome {
             Err(error) if may_pass(&outcome) => error,
             _ => {
@@ -497,7 +502,7 @@ impl PartitionTail {
             }
         };
         let now = Instant::now();
-        let failure = self.failure.get_or_insert(Failure { first: now, last: now, is_reported: false });
+        let failure = self.failure.get_or_insert(FailureStreak { first: now, last: now, is_reported: false });
         failure.last = now;
         if failure.first.elapsed() >= HTTP_LEADER_WAIT && !std::mem::replace(&mut failure.is_reported, true) {
             events.named("failure", &self.partition.failure(error));

@@ -9,7 +9,7 @@ use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 use uuid::Uuid;
 
-use super::{Call, Failure};
+use super::{Call, CallError};
 use crate::http::error::HttpError;
 use crate::http::extract::{Charset, whole_body};
 use crate::http::limits::{REGISTRY_BODY_BYTES, SCHEMA_EXTRA_BYTES};
@@ -46,7 +46,7 @@ fn number<'de, D: Deserializer<'de>>(from: D) -> Result<i32, D::Error> {
 }
 
 impl Call {
-    pub(super) async fn json<T: DeserializeOwned>(&mut self, limit: usize) -> Result<T, Failure> {
+    pub(super) async fn json<T: DeserializeOwned>(&mut self, limit: usize) -> Result<T, CallError> {
         let bytes = match whole_body(std::mem::take(&mut self.body), limit).await {
             Err(error) if error.status == StatusCode::PAYLOAD_TOO_LARGE => return Err(too_large(error.message).into()),
             bytes => bytes?,
@@ -56,7 +56,7 @@ impl Call {
     }
 
     /// Reads the schema in the body.
-    pub(super) async fn submission(&mut self, subject: &str) -> Result<Submission, Failure> {
+    pub(super) async fn submission(&mut self, subject: &str) -> Result<Submission, CallError> {
         let subject = self.subject(subject)?;
         let body: SchemaBody = self.json(REGISTRY_BODY_BYTES).await?;
         // Tags decide which fields clients encrypt.

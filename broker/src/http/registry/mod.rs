@@ -24,8 +24,8 @@ use percent_encoding::percent_decode_str;
 use serde::Serialize;
 use serde_json::json;
 
-use self::schemas::Part;
-use self::settings::Setting;
+use self::schemas::IdAnswer;
+use self::settings::SettingKind;
 use super::Port;
 use super::caller::{CLIENT_ID, Caller, ONLY_READS};
 use super::error::HttpError;
@@ -40,10 +40,10 @@ const MESSAGE_BYTES: usize = 32 << 10;
 /// The first parts of all its paths.
 const ROOTS: [&str; 7] = ["associations", "compatibility", "config", "contexts", "mode", "schemas", "subjects"];
 
-type Answer = Result<Response, Failure>;
+type CallResult = Result<Response, CallError>;
 
 /// An error of the registry, or of the HTTP port, which [`translate_errors`] gives the same form.
-enum Failure {
+enum CallError {
     Registry(RegistryError),
     Http(HttpError),
 }
@@ -68,8 +68,8 @@ pub(super) fn owns(uri: &Uri) -> bool {
 
 pub(super) async fn serve(State(port): State<Port>, request: Request) -> Response {
     answer(&port, request).await.unwrap_or_else(|failure| match failure {
-        Failure::Http(error) => error.into_response(),
-        Failure::Registry(RegistryError { code, message }) => {
+        CallError::Http(error) => error.into_response(),
+        CallError::Registry(RegistryError { code, message }) => {
             let status = StatusCode::from_u16(code.status()).expect("a code begins with a status");
             (status, reply_text(error_body(code.number(), &message))).into_response()
         }
@@ -100,7 +100,7 @@ fn error_body(number: u16, message: &str) -> String {
     json!({ "error_code": number, "message": &message[..message.floor_char_boundary(MESSAGE_BYTES)] }).to_string()
 }
 
-async fn answer(port: &Port, request: Request) -> Answer {
+async fn answer(port: &Port, request: Request) -> CallResult {
     let (mut head, body) = request.into_parts();
     // Even a POST may only read. Whether the caller may change something is checked when it comes to that.
     let caller = Caller::admit_to_registry(&head, port).await?;
@@ -139,7 +139,7 @@ async fn answer(port: &Port, request: Request) -> Answer {
 }
 
 /// A test compares these patterns with `openapi.json`.
-async fn route(call: Call, method: &str, path: &[&str]) -> Option<Answer> {
+async fn route(call: Call, method: &str, path: &[&str]) -> Option<CallResult> {
     Some(match (method, path) {
         ("GET", [""]) => Ok(reply(&json!({}))),
         ("GET", ["associations", "resources", ..]) => Ok(reply(&json!([]))),
@@ -164,24 +164,24 @@ async fn route(call: Call, method: &str, path: &[&str]) -> Option<Answer> {
         }
         ("GET", ["schemas"]) => schemas::list(call).await,
         ("GET", ["schemas", "types"]) => Ok(reply(&Format::ALL.map(Format::name))),
-        ("GET", ["schemas", "ids", id]) => schemas::by_id(call, id, Part::Object).await,
-        ("GET", ["schemas", "ids", id, "schema"]) => schemas::by_id(call, id, Part::Text).await,
-        ("GET", ["schemas", "ids", id, "subjects"]) => schemas::by_id(call, id, Part::Subjects).await,
-        ("GET", ["schemas", "ids", id, "versions"]) => schemas::by_id(call, id, Part::Versions).await,
+        ("GET", ["schemas", "ids", id]) => schemas::by_id(call, id, IdAnswer::Object).await,
+        ("GET", ["schemas", "ids", id, "schema"]) => schemas::by_id(call, id, IdAnswer::Text).await,
+        ("GET", ["schemas", "ids", id, "subjects"]) => schemas::by_id(call, id, IdAnswer::Subjects).await,
+        ("GET", ["schemas", "ids", id, "versions"]) => schemas::by_id(call, id, IdAnswer::Versions).await,
         ("GET", ["schemas", "guids", guid]) => schemas::by_guid(call, guid).await,
         ("GET", ["schemas", "guids", guid, "ids"]) => schemas::ids_of_guid(call, guid).await,
-        ("GET", ["config"]) => settings::get(call, Setting::Config, None).await,
-        ("PUT", ["config"]) => settings::put(call, Setting::Config, None).await,
-        ("DELETE", ["config"]) => settings::delete(call, Setting::Config, None).await,
-        ("GET", ["config", subject]) => settings::get(call, Setting::Config, Some(subject)).await,
-        ("PUT", ["config", subject]) => settings::put(call, Setting::Config, Some(subject)).await,
-        ("DELETE", ["config", subject]) => settings::delete(call, Setting::Config, Some(subject)).await,
-        ("GET", ["mode"]) => settings::get(call, Setting::Mode, None).await,
-        ("PUT", ["mode"]) => settings::put(call, Setting::Mode, None).await,
-        ("DELETE", ["mode"]) => settings::delete(call, Setting::Mode, None).await,
-        ("GET", ["mode", subject]) => settings::get(call, Setting::Mode, Some(subject)).await,
-        ("PUT", ["mode", subject]) => settings::put(call, Setting::Mode, Some(subject)).await,
-        ("DELETE", ["mode", subject]) => settings::delete(call, Setting::Mode, Some(subject)).await,
+        ("GET", ["config"]) => settings::get(call, SettingKind::Config, None).await,
+        ("PUT", ["config"]) => settings::put(call, SettingKind::Config, None).await,
+        ("DELETE", ["config"]) => settings::delete(call, SettingKind::Config, None).await,
+        ("GET", ["config", subject]) => settings::get(call, SettingKind::Config, Some(subject)).await,
+        ("PUT", ["config", subject]) => settings::put(call, SettingKind::Config, Some(subject)).await,
+        ("DELETE", ["config", subject]) => settings::delete(call, SettingKind::Config, Some(subject)).await,
+        ("GET", ["mode"]) => settings::get(call, SettingKind::Mode, None).await,
+        ("PUT", ["mode"]) => settings::put(call, SettingKind::Mode, None).await,
+        ("DELETE", ["mode"]) => settings::delete(call, SettingKind::Mode, None).await,
+        ("GET", ["mode", subject]) => settings::get(call, SettingKind::Mode, Some(subject)).await,
+        ("PUT", ["mode", subject]) => settings::put(call, SettingKind::Mode, Some(subject)).await,
+        ("DELETE", ["mode", subject]) => settings::delete(call, SettingKind::Mode, Some(subject)).await,
         _ => return None,
     })
 }
@@ -218,7 +218,7 @@ impl Call {
     }
 
     /// Answers with the page of a list that the query asks for.
-    fn reply_page<T: Serialize>(&self, items: Vec<T>) -> Answer {
+    fn reply_page<T: Serialize>(&self, items: Vec<T>) -> CallResult {
         let (offset, limit) = self.page()?;
         Ok(reply(&items.iter().skip(offset).take(limit.unwrap_or(usize::MAX)).collect::<Vec<_>>()))
     }
@@ -232,13 +232,13 @@ fn reply_text(text: String) -> Response {
     ([(CONTENT_TYPE, ANSWER_TYPE)], text).into_response()
 }
 
-impl From<RegistryError> for Failure {
+impl From<RegistryError> for CallError {
     fn from(error: RegistryError) -> Self {
         Self::Registry(error)
     }
 }
 
-impl From<HttpError> for Failure {
+impl From<HttpError> for CallError {
     fn from(error: HttpError) -> Self {
         Self::Http(error)
     }

@@ -10,7 +10,7 @@ use highwater_schema::{Form, Format};
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use super::{Answer, Call, reply, reply_text};
+use super::{Call, CallResult, reply, reply_text};
 use crate::http::extract::header;
 use crate::registry::{parse_with, parsed};
 
@@ -81,7 +81,7 @@ impl<'a> SchemaObject<'a> {
     }
 
     /// Answers with the object, or with its text alone, in the form that `format` asks for.
-    pub(super) async fn reply(mut self, call: Call, only_text: bool) -> Answer {
+    pub(super) async fn reply(mut self, call: Call, only_text: bool) -> CallResult {
         call.memory.reserve(self.schema.len()).await?;
 
         let names = [USER_AGENT, HeaderName::from_static("confluent-client-version")];

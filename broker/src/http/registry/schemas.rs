@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use super::objects::SchemaObject;
 use super::subjects::{prefixes, visible};
-use super::{Answer, Call, reply};
+use super::{Call, CallResult, reply};
 use crate::http::limits::{LISTED_SCHEMA_BYTES, LISTED_SCHEMAS};
 use crate::mirror::state::fetch_from_source;
 use crate::registry::Reader;
@@ -20,14 +20,14 @@ const FIELD_BYTES: usize = 200;
 
 /// What is asked for about an id.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Part {
+pub(super) enum IdAnswer {
     Object,
     Text,
     Subjects,
     Versions,
 }
 
-pub(super) async fn list(mut call: Call) -> Answer {
+pub(super) async fn list(mut call: Call) -> CallResult {
     let (shows_live, shows_deleted) = call.shown()?;
     let only_latest = call.flag("latestOnly")?;
     let (offset, limit) = call.page()?;
@@ -65,14 +65,14 @@ pub(super) async fn list(mut call: Call) -> Answer {
     Ok(reply(&objects))
 }
 
-pub(super) async fn by_id(mut call: Call, id: &str, part: Part) -> Answer {
+pub(super) async fn by_id(mut call: Call, id: &str, part: IdAnswer) -> CallResult {
     let missing = || RegistryError::new(Code::NoSchema, format!("there is no schema with id {id:.40}"));
     let id = id.trim().parse().map_err(|_| missing())?;
     let subject = subject_of_id(&mut call, id).await?;
     let find = |reader: &Reader| reader.schema(&subject.context, SchemaId::Id(id)).map(|(_, _, schema)| schema.clone());
     let wants_max_id = call.flag("fetchMaxId")?;
     let or_deleted = call.flag("deleted")?;
-    let is_fixed = matches!(part, Part::Object | Part::Text) && !wants_max_id;
+    let is_fixed = matches!(part, IdAnswer::Object | IdAnswer::Text) && !wants_max_id;
     let reader = &mut call.writer.reader;
     fetch_from_source(reader, &subject.context, SchemaId::Id(id)).await?;
     let schema = if is_fixed { reader.known(find).await? } else { reader.newest(find).await? };
@@ -82,25 +82,25 @@ pub(super) async fn by_id(mut call: Call, id: &str, part: Part) -> Answer {
     let is_shown =
         |holder: &&VersionName| reader.sees(&holder.subject) && (or_deleted || image.registry.is_live(holder));
     match part {
-        Part::Subjects => {
+        IdAnswer::Subjects => {
             let mut names: Vec<_> =
                 schema.holders().filter(is_shown).map(|holder| holder.subject.to_string()).collect();
             names.dedup();
             call.reply_page(names)
         }
-        Part::Versions => {
+        IdAnswer::Versions => {
             let object =
                 |holder: &VersionName| json!({ "subject": holder.subject.to_string(), "version": holder.number });
             call.reply_page(schema.holders().filter(is_shown).map(object).collect())
         }
-        Part::Object | Part::Text => {
+        IdAnswer::Object | IdAnswer::Text => {
             let version = image.registry.versions(&subject).rfind(|version| version.id == id && reader.sees(&subject));
             let mut object = match version {
                 Some(version) => SchemaObject::of_version(&call, &subject, version),
                 None => SchemaObject::of_schema(&call, &subject.context, id, &schema.definition),
             };
             object.max_id = wants_max_id.then(|| image.registry.highest_id(&subject.context));
-            object.reply(call, part == Part::Text).await
+            object.reply(call, part == IdAnswer::Text).await
         }
     }
 }
@@ -140,7 +140,7 @@ fn has_id(reader: &Reader, subject: &SubjectName, id: i32) -> bool {
     reader.image.registry.versions(subject).any(|version| version.id == id)
 }
 
-pub(super) async fn by_guid(mut call: Call, guid: &str) -> Answer {
+pub(super) async fn by_guid(mut call: Call, guid: &str) -> CallResult {
     let guid = SchemaId::Guid(parse_guid(guid)?);
     let own_context = call.context.clone();
     fetch_from_source(&mut call.writer.reader, &own_context, guid).await?;
@@ -152,7 +152,7 @@ pub(super) async fn by_guid(mut call: Call, guid: &str) -> Answer {
     SchemaObject::of_schema(&call, &context, id, &definition).reply(call, false).await
 }
 
-pub(super) async fn ids_of_guid(mut call: Call, guid: &str) -> Answer {
+pub(super) async fn ids_of_guid(mut call: Call, guid: &str) -> CallResult {
     let guid = parse_guid(guid)?;
     fetch_from_source(&mut call.writer.reader, &call.context, SchemaId::Guid(guid)).await?;
     let ids = call.writer.reader.newest(|reader| {

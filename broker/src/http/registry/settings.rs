@@ -4,17 +4,17 @@ use highwater_core::controller::registry::{Code, Config, Mode, Registry, Registr
 use highwater_protocol::acl::Operation;
 use serde_json::{Map, Value, json};
 
-use super::{Answer, Call, reply};
+use super::{Call, CallResult, reply};
 use crate::http::limits::SCHEMA_EXTRA_BYTES;
 use crate::registry::config::{POLICIES, choose, supported_fields, unsupported_field};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Setting {
+pub(super) enum SettingKind {
     Config,
     Mode,
 }
 
-pub(super) async fn get(mut call: Call, setting: Setting, subject: Option<&str>) -> Answer {
+pub(super) async fn get(mut call: Call, setting: SettingKind, subject: Option<&str>) -> CallResult {
     let name = name_of(&call, subject)?;
     let wants_in_force = subject.is_none() || call.flag("defaultToGlobal")?;
     let settings = call.writer.reader.newest(|reader| {
@@ -27,13 +27,13 @@ pub(super) async fn get(mut call: Call, setting: Setting, subject: Option<&str>)
     Ok(reply(&setting.object(settings.await?, "compatibilityLevel")))
 }
 
-pub(super) async fn put(mut call: Call, setting: Setting, subject: Option<&str>) -> Answer {
+pub(super) async fn put(mut call: Call, setting: SettingKind, subject: Option<&str>) -> CallResult {
     let name = name_of(&call, subject)?;
     let is_forced = call.flag("force")?;
     let body: Map<String, Value> = call.json(SCHEMA_EXTRA_BYTES).await?;
     let given = match setting {
-        Setting::Config => SubjectSettings { config: read_config(&body)?, mode: None },
-        Setting::Mode => SubjectSettings { config: Config::default(), mode: Some(read_mode(&body, &name)?.into()) },
+        SettingKind::Config => SubjectSettings { config: read_config(&body)?, mode: None },
+        SettingKind::Mode => SubjectSettings { config: Config::default(), mode: Some(read_mode(&body, &name)?.into()) },
     };
 
     let object = setting.object(given, "compatibility");
@@ -44,15 +44,15 @@ pub(super) async fn put(mut call: Call, setting: Setting, subject: Option<&str>)
     Ok(reply(&object))
 }
 
-pub(super) async fn delete(mut call: Call, setting: Setting, subject: Option<&str>) -> Answer {
+pub(super) async fn delete(mut call: Call, setting: SettingKind, subject: Option<&str>) -> CallResult {
     call.refuse("recursive")?;
     let name = name_of(&call, subject)?;
     let needed = subject.map(|_| name.clone());
     let clear = move |before: SubjectSettings| {
         needed.as_ref().map(|name| setting.check_set(name, before)).transpose()?;
         Ok(match setting {
-            Setting::Config => SubjectSettings { config: Config::default(), ..before },
-            Setting::Mode => SubjectSettings { mode: None, ..before },
+            SettingKind::Config => SubjectSettings { config: Config::default(), ..before },
+            SettingKind::Mode => SubjectSettings { mode: None, ..before },
         })
     };
     let before = call.writer.configure(&name, format!("delete the {}", setting.name()), false, clear).await?;
@@ -63,7 +63,7 @@ pub(super) async fn delete(mut call: Call, setting: Setting, subject: Option<&st
     Ok(reply(&setting.object(before, "compatibilityLevel")))
 }
 
-impl Setting {
+impl SettingKind {
     fn name(self) -> &'static str {
         if self == Self::Mode { "mode" } else { "config" }
     }

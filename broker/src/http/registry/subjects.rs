@@ -8,14 +8,14 @@ use highwater_protocol::acl::Operation;
 use serde_json::{Value, json};
 
 use super::objects::SchemaObject;
-use super::{Answer, Call, Failure, reply};
+use super::{Call, CallError, CallResult, reply};
 use crate::http::error::HttpError;
 use crate::registry::{self, Reader, Scope};
 
 /// The value of `subjectPrefix` that stands for all contexts.
 const ALL_CONTEXTS: &str = ":*:";
 
-pub(super) async fn contexts(mut call: Call) -> Answer {
+pub(super) async fn contexts(mut call: Call) -> CallResult {
     call.writer.reader.catch_up().await;
     let reader = &call.writer.reader;
     let is_visible = |context: &&str| {
@@ -27,7 +27,7 @@ pub(super) async fn contexts(mut call: Call) -> Answer {
     call.reply_page(names.into_iter().filter(|name| name.starts_with(prefix)).collect())
 }
 
-pub(super) async fn list(mut call: Call) -> Answer {
+pub(super) async fn list(mut call: Call) -> CallResult {
     let (shows_live, shows_deleted) = call.shown()?;
     call.writer.reader.catch_up().await;
     let prefixes = prefixes(&call, if call.context == DEFAULT_CONTEXT { ALL_CONTEXTS } else { "" })?;
@@ -55,7 +55,7 @@ pub(super) fn visible<'a>(
     prefixes.iter().flat_map(|prefix| reader.image.registry.subjects(prefix)).filter(|(name, _)| reader.sees(name))
 }
 
-pub(super) async fn versions(mut call: Call, subject: &str) -> Answer {
+pub(super) async fn versions(mut call: Call, subject: &str) -> CallResult {
     let subject = call.subject(subject)?;
     let (shows_live, shows_deleted) = call.shown()?;
     let numbers = call.writer.reader.newest(|reader| {
@@ -69,7 +69,7 @@ pub(super) async fn versions(mut call: Call, subject: &str) -> Answer {
     call.reply_page(numbers)
 }
 
-pub(super) async fn version(mut call: Call, subject: &str, number: &str, only_text: bool) -> Answer {
+pub(super) async fn version(mut call: Call, subject: &str, number: &str, only_text: bool) -> CallResult {
     let subject = call.subject(subject)?;
     let number = version_number(number)?;
     let or_deleted = call.flag("deleted")?;
@@ -85,7 +85,7 @@ pub(super) async fn version(mut call: Call, subject: &str, number: &str, only_te
     SchemaObject::of_version(&call, &subject, &version).reply(call, only_text).await
 }
 
-pub(super) async fn referrers(mut call: Call, subject: &str, number: &str) -> Answer {
+pub(super) async fn referrers(mut call: Call, subject: &str, number: &str) -> CallResult {
     let subject = call.subject(subject)?;
     let number = version_number(number)?;
     let or_deleted = call.flag("deleted")?;
@@ -101,7 +101,7 @@ pub(super) async fn referrers(mut call: Call, subject: &str, number: &str) -> An
     call.reply_page(ids.into_iter().collect())
 }
 
-pub(super) async fn by_metadata(mut call: Call, subject: &str) -> Answer {
+pub(super) async fn by_metadata(mut call: Call, subject: &str) -> CallResult {
     let subject = call.subject(subject)?;
     let or_deleted = call.flag("deleted")?;
     let keys: Vec<_> = call.query.all("key").collect();
@@ -124,14 +124,14 @@ pub(super) async fn by_metadata(mut call: Call, subject: &str) -> Answer {
     SchemaObject::of_version(&call, &subject, &version).reply(call, false).await
 }
 
-pub(super) async fn register(mut call: Call, subject: &str) -> Answer {
+pub(super) async fn register(mut call: Call, subject: &str) -> CallResult {
     let submission = call.submission(subject).await?;
     let subject = submission.subject.clone();
     let version = registry::register::register(&mut call.writer, submission).await?;
     SchemaObject::of_version(&call, &subject, &version).reply(call, false).await
 }
 
-pub(super) async fn look_up(mut call: Call, subject: &str) -> Answer {
+pub(super) async fn look_up(mut call: Call, subject: &str) -> CallResult {
     let submission = call.submission(subject).await?;
     let or_deleted = call.flag("deleted")?;
     let subject = submission.subject.clone();
@@ -139,14 +139,14 @@ pub(super) async fn look_up(mut call: Call, subject: &str) -> Answer {
     SchemaObject::of_version(&call, &subject, &version).reply(call, false).await
 }
 
-pub(super) async fn test(mut call: Call, subject: &str, number: Option<&str>) -> Answer {
+pub(super) async fn test(mut call: Call, subject: &str, number: Option<&str>) -> CallResult {
     let scope = number.map(version_number).transpose()?.map_or(Scope::Level, Scope::Version);
     let submission = call.submission(subject).await?;
     let is_verbose = call.flag("verbose")?;
     let (problems, warnings) = match registry::test(call.writer.reader, submission, scope).await {
         Ok(findings) => (findings.problems, findings.warnings),
         Err(error) if is_verbose && error.code == Code::InvalidSchema => (vec![error.message], Vec::new()),
-        Err(error) => return Err(Failure::Registry(error)),
+        Err(error) => return Err(CallError::Registry(error)),
     };
 
     let mut answer = json!({ "is_compatible": problems.is_empty() });
@@ -159,14 +159,14 @@ pub(super) async fn test(mut call: Call, subject: &str, number: Option<&str>) ->
     Ok(reply(&answer))
 }
 
-pub(super) async fn delete(mut call: Call, subject: &str) -> Answer {
+pub(super) async fn delete(mut call: Call, subject: &str) -> CallResult {
     let subject = call.subject(subject)?;
     let is_permanent = call.flag("permanent")?;
     let deleted = call.writer.delete(&subject, move |registry, name| registry.subject_deletion(name, is_permanent));
     Ok(reply(&deleted.await?))
 }
 
-pub(super) async fn delete_version(mut call: Call, subject: &str, number: &str) -> Answer {
+pub(super) async fn delete_version(mut call: Call, subject: &str, number: &str) -> CallResult {
     let subject = call.subject(subject)?;
     let number = version_number(number)?;
     let is_permanent = call.flag("permanent")?;
