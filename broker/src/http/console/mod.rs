@@ -8,10 +8,10 @@
 mod access;
 mod allowed;
 mod cluster;
+mod dead_letters;
 mod files;
 mod groups;
 mod history;
-mod letters;
 mod limits;
 mod mirrors;
 mod nodes;
@@ -64,8 +64,8 @@ pub(super) fn router(port: &Port) -> Router<Port> {
         .route("/group", get(groups::describe).delete(groups::delete))
         .route("/offsets", get(groups::preview_reset).post(groups::reset))
         .route("/group-settings", get(groups::settings).post(groups::change_setting))
-        .route("/letters", get(letters::list).post(letters::resend))
-        .route("/letter-topic", post(letters::turn_on))
+        .route("/letters", get(dead_letters::list).post(dead_letters::resend))
+        .route("/letter-topic", post(dead_letters::turn_on))
         .route("/subscriptions", get(subscriptions::list).post(subscriptions::create))
         .route("/subscription", get(subscriptions::describe).post(subscriptions::alter).delete(subscriptions::delete))
         .route("/pause", post(subscriptions::pause).delete(subscriptions::resume))
