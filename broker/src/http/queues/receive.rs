@@ -25,6 +25,7 @@ use crate::http::limits::{
     DECODING_RETRY, HTTP_BODY_BYTES, HTTP_INFLATED_BYTES, HTTP_READ_WAIT_MS, HTTP_RECEIVE_BYTES, HTTP_RECEIVE_RECORDS,
     HTTP_RECEIVE_TOPICS,
 };
+use crate::http::records::answer::RecordsAnswer;
 use crate::http::records::{find_topic, format, stored};
 use crate::record_schemas::{Decoder, SchemaIds};
 
@@ -155,12 +156,13 @@ fn schema_ids(received: Received) -> SchemaIds {
 /// tombstone and finishes it.
 fn answer(received: Received, format: Format, mut decoder: Option<Decoder>, room: usize) -> Vec<u8> {
     let lock_ms = (!received.is_empty()).then(|| received.lock().as_millis());
-    let mut body = b"{\"records\":[".to_vec();
-    let mut count = 0;
+    let mut answer = RecordsAnswer::new();
     let mut unreadable = Vec::new();
     for ReceivedRecord { topic, receipt, attempt, record, .. } in received.into_records() {
+        let decoded_bytes = decoder.as_ref().map_or(0, Decoder::json_bytes);
+        let is_full = answer.bytes().max(decoded_bytes) >= room;
         let record = match record {
-            Ok(_) if body.len().max(decoder.as_ref().map_or(0, Decoder::json_bytes)) >= room => {
+            Ok(_) if is_full => {
                 Err(HttpError::new(ErrorCode::MessageTooLarge, format!("the answer has {room} bytes: lower max")))
             }
             record => record.map_err(HttpError::from),
@@ -171,11 +173,8 @@ fn answer(received: Received, format: Format, mut decoder: Option<Decoder>, room
                     Some(decoder) => decoder.decode(&topic, stored(record)),
                     None => stored(record).into(),
                 };
-                body.extend((count > 0).then_some(b','));
                 let record = format.object(&topic, receipt.partition(), &record);
-                let entry = RecordWithReceipt { record, attempt, receipt: receipt.to_string() };
-                serde_json::to_writer(&mut body, &entry).expect("its keys are text");
-                count += 1;
+                answer.push(&RecordWithReceipt { record, attempt, receipt: receipt.to_string() });
             }
             Err(error) => unreadable.push(json!({
                 "topic": *topic, "partition": receipt.partition(), "offset": receipt.offset().to_string(),
@@ -183,7 +182,5 @@ fn answer(received: Received, format: Format, mut decoder: Option<Decoder>, room
             })),
         }
     }
-    body.extend(format!("],\"unreadable\":{},\"lock_ms\":{}}}\n", json!(unreadable), json!(lock_ms)).bytes());
-    body.shrink_to_fit();
-    body
+    answer.finish(&[("unreadable", Value::Array(unreadable)), ("lock_ms", json!(lock_ms))])
 }

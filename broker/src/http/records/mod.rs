@@ -3,6 +3,7 @@
 //! All of them use Kafka's requests, as the caller. The one exception is a search, which reads the local replica if there is
 //! one, and checks rights and quotas itself.
 
+pub(super) mod answer;
 pub(super) mod body_type;
 pub(super) mod cursor;
 mod decoded_scan;

@@ -11,8 +11,10 @@ use axum::response::{IntoResponse, Response};
 use highwater_common::position::Position;
 use highwater_core::filter::Filter;
 use highwater_protocol::error_code::ErrorCode;
+use serde_json::json;
 use tokio::time::Instant;
 
+use super::answer::RecordsAnswer;
 use super::filter;
 use super::format;
 use super::reader::{self, LocatedOffset, RecordReader, TopicPartition};
@@ -45,30 +47,35 @@ pub(in crate::http) async fn records(
     let partition = find_partition(&reader, &topic, &partition)?;
     let located = reader.locate(std::slice::from_ref(&partition), from, HTTP_LEADER_WAIT).await.remove(0);
     let LocatedOffset { offset: mut next, mut log } = located?;
-    let mut body = b"{\"records\":[".to_vec();
-    let mut count = 0;
+
+    let mut answer = RecordsAnswer::new();
     let mut scanned_bytes = 0;
     let mut memory = reader.caller.memory.take_reserved();
     let mut undecoded = 0;
     loop {
+        let has_records = answer.count() > 0;
+
         // An answer may end after any record, so only the first chunk waits for memory.
-        let needed = body.len() + HTTP_CHUNK_BYTES;
-        if count > 0 && !(port.memory.is_plentiful() && memory.try_grow_to(needed)) {
+        let needed = answer.bytes() + HTTP_CHUNK_BYTES;
+        if has_records && !(port.memory.is_plentiful() && memory.try_grow_to(needed)) {
             break;
         }
         if next < log.end {
             memory.grow_to(needed).await?;
         }
-        let wait = if count == 0 { deadline.saturating_duration_since(Instant::now()) } else { Duration::ZERO };
+
+        let wait = if has_records { Duration::ZERO } else { deadline.saturating_duration_since(Instant::now()) };
         let chunk = tokio::select! {
             fetched = reader.fetch_one(&partition, next, wait.min(HTTP_FETCH_WAIT)) => fetched,
             () = reader.caller.ended() => Err(reader.caller.why_ended()),
         };
         let chunk = chunk.map_err(|error| explain(error, &partition, next, &log))?;
         log.end = chunk.end;
-        let scan = Scan::forward(&partition, next, &filter, max - count);
+
+        let left = max - answer.count();
+        let scan = Scan::forward(&partition, next, &filter, left);
         let schemas = match scan.find_schemas(&reader.caller, format, &chunk).await {
-            Err(_) if count > 0 => break,
+            Err(_) if has_records => break,
             schemas => schemas?,
         };
         let partition = partition.clone();
@@ -76,16 +83,17 @@ pub(in crate::http) async fn records(
         let has_schemas = schemas.is_some();
         let room = if port.memory.is_plentiful() { HTTP_BODY_BYTES } else { needed.min(HTTP_BODY_BYTES) };
         let decode = move |chunk| {
-            let scanned = Scan::forward(&partition, next, &filter, max - count).run_with(schemas, chunk, |record| {
-                body.extend((count > 0).then_some(b','));
-                body.extend(format.json(&partition.topic.name, partition.index, &record));
-                count += 1;
-                body.len() < room
+            let scan = Scan::forward(&partition, next, &filter, left);
+            let scanned = scan.run_with(schemas, chunk, |record| {
+                answer.push(&format.object(&partition.topic.name, partition.index, &record));
+                answer.bytes() < room
             });
-            (body, count, scanned)
+            (answer, scanned)
         };
         let scanned;
-        (body, count, scanned) = port.records.decode(reader.caller.memory.party(), chunk, has_schemas, decode).await?;
+        (answer, scanned) = port.records.decode(reader.caller.memory.party(), chunk, has_schemas, decode).await?;
+
+        let count = answer.count();
         match scanned.failure {
             Some(failure) if count == 0 => return Err(failure),
             Some(_) => break,
@@ -93,8 +101,11 @@ pub(in crate::http) async fn records(
         }
         scanned_bytes += scanned.bytes;
         undecoded += scanned.undecoded;
-        let is_full = count == max || body.len() >= room || scanned_bytes >= HTTP_SCAN_BYTES;
-        if is_full || next >= log.end && (count > 0 || Instant::now() >= deadline) {
+
+        let is_full = count == max || answer.bytes() >= room || scanned_bytes >= HTTP_SCAN_BYTES;
+        let is_at_end = next >= log.end;
+        let may_wait = count == 0 && Instant::now() < deadline;
+        if is_full || (is_at_end && !may_wait) {
             break;
         }
         // A read that waits for records holds no memory.
@@ -102,12 +113,16 @@ pub(in crate::http) async fn records(
             memory.resize(0);
         }
     }
-    body.push(b']');
+
+    let mut fields = Vec::new();
     if format.decodes() {
-        body.extend(format!(",\"undecoded\":{undecoded}").bytes());
+        fields.push(("undecoded", json!(undecoded)));
     }
-    body.extend(format!(",\"next\":\"{next}\",\"start\":\"{}\",\"end\":\"{}\"}}\n", log.start, log.end).bytes());
-    body.shrink_to_fit();
+    fields.push(("next", json!(next.to_string())));
+    fields.push(("start", json!(log.start.to_string())));
+    fields.push(("end", json!(log.end.to_string())));
+    let body = answer.finish(&fields);
+
     reader.caller.memory.keep_reserved(memory);
     Ok(([(CONTENT_TYPE, "application/json")], body).into_response())
 }
