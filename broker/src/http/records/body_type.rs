@@ -27,19 +27,25 @@ impl BodyType {
         let (group, name) = whole.split_once('/').unwrap_or(("", &whole));
         let plain = name.trim_start_matches("x-").replace("+x-", "+").replace('-', "");
         let suffix = plain.rsplit('+').next().unwrap_or_default();
-        let lines = headers.get_all(CONTENT_TYPE);
-        if whole.contains(',') || lines.iter().any(|line| Some(line) != headers.get(CONTENT_TYPE)) {
-            Err(HttpError::unsupported("the request has several content types: send one"))
-        } else if group == "multipart"
+
+        let first_line = headers.get(CONTENT_TYPE);
+        let has_other_lines = headers.get_all(CONTENT_TYPE).iter().any(|line| Some(line) != first_line);
+        if whole.contains(',') || has_other_lines {
+            return Err(HttpError::unsupported("the request has several content types: send one"));
+        }
+
+        let holds_several_records = group == "multipart"
             || suffix == "jsonseq"
             || name.starts_with("vnd.kafka.")
-            || name.starts_with("cloudevents-batch")
-        {
-            Err(HttpError::unsupported(format!(
+            || name.starts_with("cloudevents-batch");
+        if holds_several_records {
+            return Err(HttpError::unsupported(format!(
                 "the content type {whole} is not supported: send records as application/json or application/x-ndjson, or one \
                  value as application/octet-stream"
-            )))
-        } else if plain == "json" {
+            )));
+        }
+
+        if plain == "json" {
             Ok(Self::Json)
         } else if LINE_TYPES.contains(&plain.as_str()) || LINE_TYPES.contains(&suffix) {
             Ok(Self::Lines)

@@ -31,6 +31,7 @@ impl Scan<'_> {
         if !format.decodes() || chunk.batches.is_empty() {
             return Ok(None);
         }
+
         let partition = self.partition.clone();
         let range = self.range.clone();
         let direction = self.direction;
@@ -63,15 +64,22 @@ impl Scan<'_> {
         let Some(ScanSchemas { mut decoder, range }) = schemas else {
             return self.run(chunk, |record| take(record.into()));
         };
+
         let mut left = self.max;
         let mut undecoded = 0;
-        let of_all = Scan { range, filter: &Filter::default(), max: self.most_decoded(), ..*self };
-        let scanned = of_all.run(chunk, |record| {
+        let unfiltered = Scan { range, filter: &Filter::default(), max: self.most_decoded(), ..*self };
+        let scanned = unfiltered.run(chunk, |record| {
             let decoded = decoder.decode(&self.partition.topic.name, record);
-            undecoded += usize::from(decoded.failure().is_some());
-            let is_match = self.filter.matches(&decoded.record);
-            left -= usize::from(is_match);
-            (!is_match || take(decoded)) && left > 0 && decoder.json_bytes() < DECODING_BYTES
+            if decoded.failure().is_some() {
+                undecoded += 1;
+            }
+            if self.filter.matches(&decoded.record) {
+                left -= 1;
+                if !take(decoded) {
+                    return false;
+                }
+            }
+            left > 0 && decoder.json_bytes() < DECODING_BYTES
         });
         Scanned { bytes: scanned.bytes.max(decoder.json_bytes()), undecoded, ..scanned }
     }

@@ -16,9 +16,29 @@ use crate::http::limits::HTTP_BODY_BYTES;
 use crate::record_schemas::Finder;
 use crate::shell::Shell;
 
-/// Subject, version and Protobuf message: of the values, and of the keys.
-pub(super) const OF_VALUES: [&str; 3] = ["schema", "version", "message"];
-pub(super) const OF_KEYS: [&str; 3] = ["key_schema", "key_version", "key_message"];
+pub(super) const OF_VALUES: SchemaParameters =
+    SchemaParameters { subject: "schema", version: "version", message: "message" };
+pub(super) const OF_KEYS: SchemaParameters =
+    SchemaParameters { subject: "key_schema", version: "key_version", message: "key_message" };
+
+/// The names of the parameters that choose the schema of values, or of keys.
+#[derive(Clone, Copy)]
+pub(super) struct SchemaParameters {
+    subject: &'static str,
+    version: &'static str,
+    /// The Protobuf message.
+    message: &'static str,
+}
+
+impl SchemaParameters {
+    pub(super) fn names(self) -> [&'static str; 3] {
+        [self.subject, self.version, self.message]
+    }
+
+    fn first_given(self, query: &Query) -> Option<&'static str> {
+        self.names().into_iter().find(|name| query.get(name).is_some())
+    }
+}
 
 /// The schemas of one write.
 pub(super) struct WriteSchemas {
@@ -30,16 +50,21 @@ pub(super) struct WriteSchemas {
 impl WriteSchemas {
     /// Finds the schemas that a query names, if it names any.
     pub(super) async fn of(caller: &Caller, topic: &str, query: &Query) -> Result<Option<Self>, HttpError> {
-        if OF_VALUES.iter().chain(&OF_KEYS).all(|name| query.get(name).is_none()) {
+        if OF_VALUES.first_given(query).is_none() && OF_KEYS.first_given(query).is_none() {
             return Ok(None);
         }
+
         let mut finder = Finder::new(&caller.shell, &caller.session, CLIENT_ID, topic);
         let mut encoders = Encoders::default();
-        for (names, encoder) in [(OF_VALUES, &mut encoders.value), (OF_KEYS, &mut encoders.key)] {
-            let Some((subject, version)) = subject_version(query, names)? else { continue };
-            let found = finder.by_subject(subject, version).await?;
-            found.check_rules()?;
-            *encoder = Some(Encoder { id: found.id, schema: found.schema, message: query.parse(names[2])? });
+        for (parameters, encoder) in [(OF_VALUES, &mut encoders.value), (OF_KEYS, &mut encoders.key)] {
+            let Some((subject, version)) = subject_version(query, parameters)? else { continue };
+            let registered = finder.by_subject(subject, version).await?;
+            registered.check_rules()?;
+            *encoder = Some(Encoder {
+                id: registered.id,
+                schema: registered.schema,
+                message: query.parse(parameters.message)?,
+            });
         }
         Ok(Some(Self::new(caller, encoders)))
     }
@@ -55,9 +80,9 @@ impl WriteSchemas {
         let mut encoders = Encoders::default();
         for (id, encoder) in ids.into_iter().zip([&mut encoders.key, &mut encoders.value]) {
             let Some(id) = id else { continue };
-            let found = finder.by_id(SchemaId::Id(id)).await?;
-            found.check_rules()?;
-            let schema = found.schema;
+            let registered = finder.by_id(SchemaId::Id(id)).await?;
+            registered.check_rules()?;
+            let schema = registered.schema;
             if schema.format() != format {
                 let own = schema.format();
                 return Err(HttpError::invalid(format!("schema {id} is {own}, and the content type says {format}")));
@@ -97,13 +122,14 @@ impl WriteSchemas {
 }
 
 /// Returns a subject with its version, which is `None` for the latest.
-fn subject_version<'a>(query: &'a Query, names: [&str; 3]) -> Result<Option<(&'a str, Option<i32>)>, HttpError> {
-    let [schema, version, _] = names;
-    let Some(given) = names.into_iter().find(|name| query.get(name).is_some()) else { return Ok(None) };
+fn subject_version(query: &Query, parameters: SchemaParameters) -> Result<Option<(&str, Option<i32>)>, HttpError> {
+    let Some(given) = parameters.first_given(query) else { return Ok(None) };
     // An unset variable of a script must not write plain JSON into the topic.
-    let Some(subject) = query.get(schema).filter(|subject| !subject.is_empty()) else {
-        return Err(HttpError::invalid(format!("{given} needs a subject: write {schema}=SUBJECT")));
+    let Some(subject) = query.get(parameters.subject).filter(|subject| !subject.is_empty()) else {
+        return Err(HttpError::invalid(format!("{given} needs a subject: write {}=SUBJECT", parameters.subject)));
     };
-    let is_latest = query.get(version).is_some_and(|text| text.eq_ignore_ascii_case("latest"));
-    Ok(Some((subject, if is_latest { None } else { query.within(version, 1..=i32::MAX)? })))
+
+    let is_latest = query.get(parameters.version).is_some_and(|text| text.eq_ignore_ascii_case("latest"));
+    let version = if is_latest { None } else { query.within(parameters.version, 1..=i32::MAX)? };
+    Ok(Some((subject, version)))
 }

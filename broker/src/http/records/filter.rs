@@ -9,13 +9,16 @@ pub(super) const PARAMETERS: &[&str] = KINDS;
 
 pub(in crate::http) fn of(query: &Query) -> Result<Filter, HttpError> {
     let mut filter = Filter::default();
-    // An empty field of a form is no condition.
-    let given = |name: &'static &str| query.all(name).filter(|text| !text.is_empty()).map(move |text| (*name, text));
-    for (count, (name, text)) in PARAMETERS.iter().flat_map(given).enumerate() {
-        if count == CONDITIONS {
-            return Err(HttpError::invalid(format!("more than {CONDITIONS} filters")));
+    let mut count = 0;
+    for name in PARAMETERS {
+        // An empty field of a form is no condition.
+        for text in query.all(name).filter(|text| !text.is_empty()) {
+            if count == CONDITIONS {
+                return Err(HttpError::invalid(format!("more than {CONDITIONS} filters")));
+            }
+            filter.add(name, text).map_err(|why| HttpError::invalid(format!("{name}={text:.200}: {why}")))?;
+            count += 1;
         }
-        filter.add(name, text).map_err(|why| HttpError::invalid(format!("{name}={text:.200}: {why}")))?;
     }
     Ok(filter)
 }

@@ -45,7 +45,8 @@ pub(in crate::http) async fn produce(
     let body_type = BodyType::of(&headers)?;
     let charset = Charset::of(&headers);
     let own: &[&str] = if body_type == BodyType::Value { &["key", "partition"] } else { &[] };
-    query.allow(&[own, &encoding::OF_VALUES, &encoding::OF_KEYS])?;
+    query.allow(&[own, &encoding::OF_VALUES.names(), &encoding::OF_KEYS.names()])?;
+
     let schemas = WriteSchemas::of(&caller, &topic.name, &query).await?;
     let mut writer = RecordWriter::new(&port, &caller, &topic).await?;
     match (body_type, schemas) {
@@ -72,12 +73,18 @@ pub(in crate::http) async fn produce(
             }
         }
         (BodyType::Value, schemas) => {
-            let record = query.number("partition")?.into_iter().fold(Record::new(&topic.name), Record::partition);
+            let mut record = Record::new(&topic.name);
+            if let Some(partition) = query.number("partition")? {
+                record = record.partition(partition);
+            }
             let key = query.get("key").map(str::to_owned);
             let value = whole_body(body, HTTP_BODY_BYTES).await?;
-            let record = match schemas {
-                None => key.into_iter().fold(record, Record::key).value(value),
-                Some(schemas) => schemas.encode(move |all| encode_one(record, key, value, &charset, all)).await?,
+            let record = match (schemas, key) {
+                (None, None) => record.value(value),
+                (None, Some(key)) => record.key(key).value(value),
+                (Some(schemas), key) => {
+                    schemas.encode(move |encoders| encode_one(record, key, value, &charset, encoders)).await?
+                }
             };
             writer.write(Ok(record)).await;
         }
@@ -99,7 +106,9 @@ fn encode_one(
     if encoders.value.is_none() {
         return Ok(record.value(value));
     }
-    Ok(record.value(encoders.encode(Part::Value, charset.json_text(&value)?).map_err(HttpError::invalid)?))
+    let json = charset.json_text(&value)?;
+    let encoded = encoders.encode(Part::Value, json).map_err(HttpError::invalid)?;
+    Ok(record.value(encoded))
 }
 
 /// What the lines of a body share.
@@ -130,7 +139,11 @@ impl RecordWriter {
     }
 
     pub(super) async fn write(&mut self, record: Result<Record, HttpError>) {
-        self.deliveries.push(async { Ok(self.producer.enqueue(record?).await?) }.await);
+        let delivery = match record {
+            Ok(record) => self.producer.enqueue(record).await.map_err(HttpError::from),
+            Err(error) => Err(error),
+        };
+        self.deliveries.push(delivery);
     }
 
     /// Writes each line as soon as it has arrived. An error ends the reading.
@@ -164,17 +177,25 @@ impl RecordWriter {
     pub(super) async fn results(self) -> Vec<Result<RecordMeta, HttpError>> {
         let mut results = Vec::new();
         for delivery in self.deliveries {
-            results.push(async { Ok(delivery?.await?) }.await);
+            results.push(match delivery {
+                Ok(delivery) => delivery.await.map_err(HttpError::from),
+                Err(error) => Err(error),
+            });
         }
         results
     }
 
     async fn finish(self) -> Result<Response, HttpError> {
-        let outcome = |result: Result<RecordMeta, HttpError>| match result {
-            Ok(at) => WriteOutcome::Written { offset: at.offset.to_string(), partition: at.partition },
-            Err(error) => WriteOutcome::Failed(error),
-        };
-        let results: Vec<WriteOutcome> = self.results().await.into_iter().map(outcome).collect();
+        let mut results = Vec::new();
+        for result in self.results().await {
+            results.push(match result {
+                Ok(written) => {
+                    WriteOutcome::Written { offset: written.offset.to_string(), partition: written.partition }
+                }
+                Err(error) => WriteOutcome::Failed(error),
+            });
+        }
+
         let failures = results.iter().filter(|outcome| matches!(outcome, WriteOutcome::Failed(_))).count();
         let status = match results.first() {
             Some(WriteOutcome::Failed(first)) if failures == results.len() => return Err(first.clone()),
@@ -221,10 +242,17 @@ impl Producers {
         if let Some(known) = self.0.get(&key) {
             return Ok(known);
         }
-        let builder = caller.client().await?.producer().linger(Duration::ZERO);
-        let builder = builder.delivery_timeout(HTTP_DELIVERY_TIME).max_block(HTTP_DELIVERY_TIME);
-        // The topic's limit decides whether a record is too large.
-        let producer = builder.max_request_bytes(2 * HTTP_BODY_BYTES).max_buffered_bytes(2 * HTTP_BODY_BYTES).build();
+
+        let builder = caller.client().await?.producer();
+        let producer = builder
+            .linger(Duration::ZERO)
+            .delivery_timeout(HTTP_DELIVERY_TIME)
+            .max_block(HTTP_DELIVERY_TIME)
+            // The topic's limit decides whether a record is too large.
+            .max_request_bytes(2 * HTTP_BODY_BYTES)
+            .max_buffered_bytes(2 * HTTP_BODY_BYTES)
+            .build();
+
         // An idle producer keeps its connections to other nodes, and each of them counts as a request.
         let limit = if caller.port.budget.has_plenty_for_http() { HTTP_PRODUCERS } else { FEW_HTTP_PRODUCERS };
         self.0.keep(key, &producer, limit);

@@ -41,8 +41,10 @@ pub(in crate::http) async fn records(
     let format = format::of(&query)?;
     let from = query.parse("from")?.unwrap_or(Position::Earliest);
     let max = query.within("max", 1..=HTTP_RECORDS)?.unwrap_or(DEFAULT_MAX);
-    let deadline = Instant::now() + Duration::from_millis(query.within("wait_ms", 0..=HTTP_READ_WAIT_MS)?.unwrap_or(0));
+    let wait_ms = query.within("wait_ms", 0..=HTTP_READ_WAIT_MS)?.unwrap_or(0);
+    let deadline = Instant::now() + Duration::from_millis(wait_ms);
     let filter = Arc::new(filter::of(&query)?);
+
     let reader = RecordReader::new(caller, &query).await?;
     let partition = find_partition(&reader, &topic, &partition)?;
     let located = reader.locate(std::slice::from_ref(&partition), from, HTTP_LEADER_WAIT).await.remove(0);
@@ -78,6 +80,7 @@ pub(in crate::http) async fn records(
             Err(_) if has_records => break,
             schemas => schemas?,
         };
+
         let partition = partition.clone();
         let filter = Arc::clone(&filter);
         let has_schemas = schemas.is_some();
@@ -139,11 +142,13 @@ pub(in crate::http) async fn value(
     let partition = find_partition(&reader, &topic, &partition)?;
     let missing = HttpError::new(ErrorCode::ResourceNotFound, format!("{partition} has no record at offset {offset}"));
     let Ok(offset) = offset.parse::<i64>() else { return Err(missing) };
+
     reader.caller.memory.reserve(HTTP_CHUNK_BYTES).await?;
     let chunk = match reader.fetch_one(&partition, offset, Duration::ZERO).await {
         Err(error) if error.code == ErrorCode::OffsetOutOfRange => return Err(missing),
         fetched => fetched?,
     };
+
     let disposition = format!("attachment; filename=\"{partition}-{offset}.bin\"");
     let decode = move |chunk| {
         let range = offset..offset.saturating_add(1);
@@ -153,8 +158,10 @@ pub(in crate::http) async fn value(
         let failure = scan.run(chunk, |record| found.replace(record).is_none()).failure;
         found.ok_or(failure.unwrap_or(missing))
     };
+    let record = port.records.decode(reader.caller.memory.party(), chunk, false, decode).await??;
+
     let headers = [(CONTENT_TYPE, "application/octet-stream".to_owned()), (CONTENT_DISPOSITION, disposition)];
-    Ok(match port.records.decode(reader.caller.memory.party(), chunk, false, decode).await??.value {
+    Ok(match record.value {
         // A copy, because the value would keep its whole batch in memory.
         Some(value) => (headers, value.to_vec()).into_response(),
         None => StatusCode::NO_CONTENT.into_response(),

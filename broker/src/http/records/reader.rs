@@ -62,14 +62,15 @@ impl TopicPartition {
         numbers: impl Iterator<Item = &'a str>,
     ) -> Result<Vec<Self>, HttpError> {
         let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
-        let index = |number: &str| {
-            number.parse().ok().filter(|index| (0..count).contains(index)).ok_or_else(|| {
+        let mut indexes = BTreeSet::new();
+        for number in comma_separated(numbers) {
+            let Some(index) = number.parse().ok().filter(|index| (0..count).contains(index)) else {
                 let message = format!("topic {} has no partition {number}: write 0 to {}", topic.name, count - 1);
-                HttpError::new(ErrorCode::UnknownTopicOrPartition, message)
-            })
-        };
-        let numbers = numbers.flat_map(|list| list.split(',')).map(str::trim).filter(|number| !number.is_empty());
-        let mut indexes = numbers.map(index).collect::<Result<BTreeSet<i32>, _>>()?;
+                return Err(HttpError::new(ErrorCode::UnknownTopicOrPartition, message));
+            };
+            indexes.insert(index);
+        }
+
         if indexes.is_empty() {
             indexes.extend(0..count);
         }
@@ -142,8 +143,15 @@ pub(super) struct RecordReader {
     ticket: Option<Vec<String>>,
     reads_committed: bool,
     client: Client,
-    /// By node, and by whether requests wait for records there, which holds up later ones.
-    connections: Mutex<BTreeMap<(i32, bool), Arc<BrokerConnection>>>,
+    connections: Mutex<BTreeMap<FetchLane, Arc<BrokerConnection>>>,
+}
+
+/// One of the two connections to a leader.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct FetchLane {
+    pub(super) leader: i32,
+    /// Whether its requests wait for records, which holds up later ones.
+    pub(super) waits: bool,
 }
 
 impl RecordReader {
@@ -180,25 +188,31 @@ impl RecordReader {
         retry_time: Duration,
     ) -> Vec<Result<LocatedOffset, HttpError>> {
         let deadline = Instant::now() + retry_time;
-        let mut found: Vec<_> =
+        let mut outcomes: Vec<_> =
             partitions.iter().map(|partition| Err(partition.error(ErrorCode::LeaderNotAvailable))).collect();
         loop {
             let mut by_leader: BTreeMap<i32, Vec<usize>> = BTreeMap::new();
-            for (at, outcome) in found.iter_mut().enumerate().filter(|(_, outcome)| may_pass(outcome)) {
+            for (at, outcome) in outcomes.iter_mut().enumerate() {
+                if !is_retriable(outcome) {
+                    continue;
+                }
                 match self.leader(&partitions[at]) {
                     Ok(leader) => by_leader.entry(leader).or_default().push(at),
                     Err(error) => *outcome = Err(error),
                 }
             }
-            let ask = |(leader, places): (i32, Vec<usize>)| async move {
-                let led: Vec<_> = places.iter().map(|at| partitions[*at].clone()).collect();
-                places.into_iter().zip(self.locate_at(leader, &led, position).await)
-            };
-            for (at, outcome) in join_all(by_leader.into_iter().map(ask)).await.into_iter().flatten() {
-                found[at] = outcome;
+
+            let requests = by_leader.into_iter().map(|(leader, indexes)| async move {
+                let led: Vec<_> = indexes.iter().map(|at| partitions[*at].clone()).collect();
+                let located = self.locate_at(leader, &led, position).await;
+                indexes.into_iter().zip(located)
+            });
+            for (at, outcome) in join_all(requests).await.into_iter().flatten() {
+                outcomes[at] = outcome;
             }
-            if !found.iter().any(may_pass) || Instant::now() >= deadline {
-                return found;
+
+            if !outcomes.iter().any(is_retriable) || Instant::now() >= deadline {
+                return outcomes;
             }
             sleep(HTTP_LEADER_RETRY).await;
         }
@@ -210,98 +224,131 @@ impl RecordReader {
         led: &[TopicPartition],
         position: Position,
     ) -> Vec<Result<LocatedOffset, HttpError>> {
-        let list = |timestamp| self.list_offsets(leader, led, timestamp);
-        let starts = list(EARLIEST).await;
-        let ends = list(LATEST).await;
-        let mut at_times = if let Position::Time(time) = position { list(time).await } else { Vec::new() }.into_iter();
-        let located = |(start, end): (Result<_, _>, Result<_, _>)| {
+        let starts = self.list_offsets(leader, led, EARLIEST).await;
+        let ends = self.list_offsets(leader, led, LATEST).await;
+        let at_times = match position {
+            Position::Time(time) => self.list_offsets(leader, led, time).await,
+            _ => Vec::new(),
+        };
+
+        let mut at_times = at_times.into_iter();
+        let located = starts.into_iter().zip(ends).map(|(start, end)| {
             let at_time = at_times.next().transpose()?;
             Ok(LocatedOffset::new(position, start?..end?, at_time))
-        };
-        starts.into_iter().zip(ends).map(located).collect()
+        });
+        located.collect()
     }
 
     async fn list_offsets(&self, leader: i32, led: &[TopicPartition], timestamp: i64) -> Vec<Result<i64, HttpError>> {
-        let topic = |partition: &TopicPartition| {
-            let wanted = ListOffsetsPartition { partition_index: partition.index, timestamp, ..Default::default() };
-            ListOffsetsTopic { name: partition.topic.name.clone(), partitions: vec![wanted] }
-        };
+        let mut topics = Vec::new();
+        for partition in led {
+            let lookup = ListOffsetsPartition { partition_index: partition.index, timestamp, ..Default::default() };
+            topics.push(ListOffsetsTopic { name: partition.topic.name.clone(), partitions: vec![lookup] });
+        }
         let isolation_level = i8::from(self.reads_committed);
-        let topics = led.iter().map(topic).collect();
         let request = ListOffsetsRequest { replica_id: -1, isolation_level, topics, ..Default::default() };
-        let response = match self.call(leader, false, &request, LIST_OFFSETS).await {
+        let response = match self.call(FetchLane { leader, waits: false }, &request, LIST_OFFSETS).await {
             Ok(response) => response,
             Err(error) => return vec![Err(error); led.len()],
         };
+
         let mut answers = BTreeMap::new();
         for topic in &response.topics {
-            answers.extend(topic.partitions.iter().map(|answer| ((&topic.name, answer.partition_index), answer)));
+            for answer in &topic.partitions {
+                answers.insert((&topic.name, answer.partition_index), answer);
+            }
         }
-        let offset = |partition: &TopicPartition| {
-            let answer = answers.get(&(&partition.topic.name, partition.index));
-            let answer = answer.ok_or_else(|| partition.error(ErrorCode::UnknownServerError))?;
-            partition.check(answer.error_code).map(|()| answer.offset)
-        };
-        led.iter().map(offset).collect()
+
+        let mut offsets = Vec::new();
+        for partition in led {
+            offsets.push(match answers.get(&(&partition.topic.name, partition.index)) {
+                Some(answer) => partition.check(answer.error_code).map(|()| answer.offset),
+                None => Err(partition.error(ErrorCode::UnknownServerError)),
+            });
+        }
+        offsets
     }
 
     /// Fetches from partitions with the same leader, each from an offset. Waits for some time if none of them has records.
     pub(super) async fn fetch(
         &self,
         leader: i32,
-        wanted: &[(TopicPartition, i64)],
+        fetch_offsets: &[(TopicPartition, i64)],
         wait: Duration,
     ) -> Vec<Result<Chunk, HttpError>> {
-        let max_bytes = i32::try_from(HTTP_CHUNK_BYTES).unwrap_or(i32::MAX);
-        let topic = |(target, offset): &(TopicPartition, i64)| {
-            let partition = target.index;
-            let fetch_offset = *offset;
-            let partition_max_bytes = max_bytes;
-            let partitions =
-                vec![FetchPartition { partition, fetch_offset, partition_max_bytes, ..Default::default() }];
-            FetchTopic { topic: target.topic.name.clone(), partitions, ..Default::default() }
+        let lane = FetchLane { leader, waits: !wait.is_zero() };
+        let request = self.fetch_request(fetch_offsets, wait);
+        let response = loop {
+            match self.call(lane, &request, FETCH).await {
+                // The caller is over its quota. The leader reads the next request when that has passed.
+                Ok(response) if response.responses.is_empty() && response.throttle_time_ms > 0 => {}
+                Ok(response) => break response,
+                Err(error) => return fetch_offsets.iter().map(|_| Err(error.clone())).collect(),
+            }
         };
-        let request = FetchRequest {
+
+        let mut answers = BTreeMap::new();
+        for topic in response.responses {
+            for answer in topic.partitions {
+                answers.insert((topic.topic.clone(), answer.partition_index), answer);
+            }
+        }
+        let has_records = answers.values().any(|data| !records(data).is_empty());
+        let local_starts =
+            if has_records { BTreeMap::new() } else { self.local_starts(leader, fetch_offsets, &answers).await };
+
+        let mut chunks = Vec::with_capacity(fetch_offsets.len());
+        for (partition, from) in fetch_offsets {
+            let local_start = local_starts.get(&(partition.topic.id, partition.index));
+            let is_in_bucket = local_start.is_some_and(|start| from < start);
+            // Others may have filled the response, or the block has not arrived yet.
+            let may_lack_records = has_records || is_in_bucket;
+            chunks.push(match answers.remove(&(partition.topic.name.clone(), partition.index)) {
+                Some(data) => self.chunk(partition, *from, data, may_lack_records),
+                None => Err(partition.error(ErrorCode::UnknownServerError)),
+            });
+        }
+        chunks
+    }
+
+    fn fetch_request(&self, fetch_offsets: &[(TopicPartition, i64)], wait: Duration) -> FetchRequest {
+        let max_bytes = i32::try_from(HTTP_CHUNK_BYTES).unwrap_or(i32::MAX);
+        let mut topics = Vec::with_capacity(fetch_offsets.len());
+        for (partition, from) in fetch_offsets {
+            let partitions = vec![FetchPartition {
+                partition: partition.index,
+                fetch_offset: *from,
+                partition_max_bytes: max_bytes,
+                ..Default::default()
+            }];
+            topics.push(FetchTopic { topic: partition.topic.name.clone(), partitions, ..Default::default() });
+        }
+        FetchRequest {
             max_wait_ms: i32::try_from(wait.as_millis()).unwrap_or(i32::MAX),
             min_bytes: 1,
             max_bytes,
             isolation_level: i8::from(self.reads_committed),
-            topics: wanted.iter().map(topic).collect(),
+            topics,
             ..FetchRequest::default()
-        };
-        let response = loop {
-            match self.call(leader, !wait.is_zero(), &request, FETCH).await {
-                // The caller is over its quota. The leader reads the next request when that has passed.
-                Ok(response) if response.responses.is_empty() && response.throttle_time_ms > 0 => {}
-                Ok(response) => break response,
-                Err(error) => return wanted.iter().map(|_| Err(error.clone())).collect(),
-            }
-        };
-        let mut answers = BTreeMap::new();
-        for topic in response.responses {
-            answers.extend(
-                topic.partitions.into_iter().map(|answer| ((topic.topic.clone(), answer.partition_index), answer)),
-            );
         }
-        let has_records = answers.values().any(|data| !records(data).is_empty());
-        let local_starts =
-            if has_records { BTreeMap::new() } else { self.local_starts(leader, wanted, &answers).await };
-        let is_in_bucket = |partition: &TopicPartition, from| {
-            local_starts.get(&(partition.topic.id, partition.index)).is_some_and(|start| from < *start)
-        };
-        let chunk = |(partition, from): &(TopicPartition, i64)| {
-            let data = answers.remove(&(partition.topic.name.clone(), partition.index));
-            let data = data.ok_or_else(|| partition.error(ErrorCode::UnknownServerError))?;
-            partition.check(data.error_code)?;
-            let end = if self.reads_committed { data.last_stable_offset } else { data.high_watermark };
-            if records(&data).is_empty() && (has_records || is_in_bucket(partition, *from)) {
-                // Others may have filled the response, or the block has not arrived yet.
-                return Ok(Chunk { batches: Vec::new(), offsets: *from..*from, bytes: 0, end });
-            }
-            let batches = Batch::all(records(&data)).map_err(|_| partition.error(ErrorCode::CorruptMessage))?;
-            Ok(Chunk::new(batches, data.aborted_transactions.unwrap_or_default(), *from, end))
-        };
-        wanted.iter().map(chunk).collect()
+    }
+
+    /// Converts the answer for one partition. An empty one covers all offsets to the end, unless it `may_lack_records`.
+    fn chunk(
+        &self,
+        partition: &TopicPartition,
+        from: i64,
+        data: PartitionData,
+        may_lack_records: bool,
+    ) -> Result<Chunk, HttpError> {
+        partition.check(data.error_code)?;
+        let end = if self.reads_committed { data.last_stable_offset } else { data.high_watermark };
+        if records(&data).is_empty() && may_lack_records {
+            return Ok(Chunk { batches: Vec::new(), offsets: from..from, bytes: 0, end });
+        }
+
+        let batches = Batch::all(records(&data)).map_err(|_| partition.error(ErrorCode::CorruptMessage))?;
+        Ok(Chunk::new(batches, data.aborted_transactions.unwrap_or_default(), from, end))
     }
 
     /// Returns the first offset on the leader's disk for the partitions that have answered without the records they have. That
@@ -309,24 +356,26 @@ impl RecordReader {
     async fn local_starts(
         &self,
         leader: i32,
-        wanted: &[(TopicPartition, i64)],
+        fetch_offsets: &[(TopicPartition, i64)],
         answers: &BTreeMap<(String, i32), PartitionData>,
     ) -> BTreeMap<(Uuid, i32), i64> {
-        let is_behind = |(partition, from): &&(TopicPartition, i64)| {
-            answers
-                .get(&(partition.topic.name.clone(), partition.index))
-                .is_some_and(|data| *from < data.last_stable_offset)
-        };
-        let behind: Vec<_> = wanted.iter().filter(is_behind).map(|(partition, _)| partition.clone()).collect();
+        let mut behind = Vec::new();
+        for (partition, from) in fetch_offsets {
+            let answer = answers.get(&(partition.topic.name.clone(), partition.index));
+            if answer.is_some_and(|data| *from < data.last_stable_offset) {
+                behind.push(partition.clone());
+            }
+        }
         if behind.is_empty() || !self.caller.shell.image().has_tiering() {
             return BTreeMap::new();
         }
-        let starts = self.list_offsets(leader, &behind, EARLIEST_LOCAL).await.into_iter();
-        behind
-            .iter()
-            .zip(starts)
-            .map(|(partition, start)| ((partition.topic.id, partition.index), start.unwrap_or(i64::MAX)))
-            .collect()
+
+        let offsets = self.list_offsets(leader, &behind, EARLIEST_LOCAL).await;
+        let mut starts = BTreeMap::new();
+        for (partition, start) in behind.iter().zip(offsets) {
+            starts.insert((partition.topic.id, partition.index), start.unwrap_or(i64::MAX));
+        }
+        starts
     }
 
     /// Fetches from one partition. Tries again for some time while its leader is missing, or waits for the bucket.
@@ -343,13 +392,15 @@ impl RecordReader {
                 Ok(leader) => self.fetch(leader, &[(partition.clone(), from)], wait).await.remove(0),
                 Err(error) => Err(error),
             };
-            if fetched.as_ref().is_ok_and(|chunk| chunk.offsets.end <= from && from < chunk.end) {
+
+            let waits_for_bucket = fetched.as_ref().is_ok_and(|chunk| chunk.offsets.end <= from && from < chunk.end);
+            if waits_for_bucket {
                 if Instant::now() >= bucket_deadline {
                     let message =
                         format!("{partition}: offset {from} is in the bucket, and has not arrived yet: try again");
                     return Err(HttpError::new(ErrorCode::KafkaStorageError, message));
                 }
-            } else if !may_pass(&fetched) || Instant::now() >= deadline {
+            } else if !is_retriable(&fetched) || Instant::now() >= deadline {
                 return fetched;
             }
             sleep(HTTP_LEADER_RETRY).await;
@@ -358,19 +409,22 @@ impl RecordReader {
 
     async fn call<R: Request + Sync>(
         &self,
-        node_id: i32,
-        waits: bool,
+        lane: FetchLane,
         request: &R,
         version: i16,
     ) -> Result<R::Response, HttpError> {
-        let open = self.connections.lock().get(&(node_id, waits)).cloned();
+        let open = self.connections.lock().get(&lane).cloned();
         let connection = match open {
             Some(open) => open,
-            None => Arc::new(BrokerConnection::open(&self.client, node_id).await?),
+            None => Arc::new(BrokerConnection::open(&self.client, lane.leader).await?),
         };
-        self.connections.lock().insert((node_id, waits), Arc::clone(&connection));
+        self.connections.lock().insert(lane, Arc::clone(&connection));
+
         let response = connection.call(request, version).await;
-        Ok(response.inspect_err(|_| drop(self.connections.lock().remove(&(node_id, waits))))?)
+        if response.is_err() {
+            self.connections.lock().remove(&lane);
+        }
+        Ok(response?)
     }
 
     /// Like [`Self::locate`], with what this node's replica knows to be committed. Waits for the disk.
@@ -378,14 +432,17 @@ impl RecordReader {
         let (replica, log) = self.replica(partition)?;
         let Position::Time(time) = position else { return Some(LocatedOffset::new(position, log, None)) };
         let offsets = Offset(log.start)..Offset(log.end);
-        let found = self.caller.shell.reads.find_local_timestamp(&replica, offsets, Timestamp(time))?;
-        Some(LocatedOffset::new(position, log, found.map(|record| record.offset.0)))
+        let first_record = self.caller.shell.reads.find_local_timestamp(&replica, offsets, Timestamp(time))?;
+        Some(LocatedOffset::new(position, log, first_record.map(|record| record.offset.0)))
     }
 
     /// Reads from this node's replica, with the checks of a Fetch. Waits for the disk. Returns nothing if the leader has to
     /// answer, also with an error.
     pub(super) async fn read_here(&self, partition: &TopicPartition, offsets: Range<i64>) -> Option<Chunk> {
-        let (replica, log) = self.replica(partition).filter(|(_, log)| log.contains(&offsets.start))?;
+        let (replica, log) = self.replica(partition)?;
+        if !log.contains(&offsets.start) {
+            return None;
+        }
         if !self.caller.allows(Operation::Read, ResourceType::Topic, &partition.topic.name) {
             return None;
         }
@@ -410,7 +467,9 @@ impl RecordReader {
     /// replica that is deleted.
     pub(super) fn change_here(&self, partition: &TopicPartition, end: i64) -> impl Future<Output = ()> + use<> {
         let waiter = FetchWaiter::new(1, self.reads_committed);
-        self.replica(partition).iter().for_each(|(replica, _)| replica.waiters().register(&waiter));
+        if let Some((replica, _)) = self.replica(partition) {
+            replica.waiters().register(&waiter);
+        }
         // Records may have arrived before the waiter was registered.
         let has_changed = self.end_here(partition) != Some(end);
         async move {
@@ -437,11 +496,18 @@ impl RecordReader {
         let client = (self.caller.name(), CLIENT_ID);
         let now = shell.clocks.uptime();
         let charged = shell.meters.charge_client(&shell.image().security.quotas, client, key, bytes as f64, now);
-        if let Some((wait, _)) = charged.filter(|(wait, _)| !wait.is_zero()) {
+        if let Some((wait, _)) = charged
+            && !wait.is_zero()
+        {
             shell.metrics.count_throttled(key, wait);
             sleep(wait).await;
         }
     }
+}
+
+/// Returns the items of lists with commas, without empty ones.
+pub(super) fn comma_separated<'a>(lists: impl Iterator<Item = &'a str>) -> impl Iterator<Item = &'a str> {
+    lists.flat_map(|list| list.split(',')).map(str::trim).filter(|item| !item.is_empty())
 }
 
 fn records(data: &PartitionData) -> Bytes {
@@ -449,6 +515,6 @@ fn records(data: &PartitionData) -> Bytes {
 }
 
 /// Whether this is an error that may be gone at the next try.
-pub(super) fn may_pass<T>(outcome: &Result<T, HttpError>) -> bool {
+pub(super) fn is_retriable<T>(outcome: &Result<T, HttpError>) -> bool {
     outcome.as_ref().is_err_and(|error| error.code.is_retriable() || error.code == ErrorCode::BrokerNotAvailable)
 }

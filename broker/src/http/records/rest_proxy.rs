@@ -1,5 +1,7 @@
 //! Writes records for programs that were made for version 2 of Kafka's REST Proxy, with its paths, bodies and errors.
 
+use std::sync::Arc;
+
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::header::{CONTENT_LENGTH, CONTENT_TYPE};
@@ -8,14 +10,15 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{any, post};
 use axum::{Router, middleware};
 use bytes::Bytes;
-use highwater_client::Record;
+use highwater_client::{Record, RecordMeta};
 use highwater_common::json::http::{Embedded, Encoder, Encoders};
+use highwater_core::controller::image::Topic;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_schema::{Form, Format};
 use serde::Deserialize;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::encoding::WriteSchemas;
 use super::find_topic;
@@ -63,18 +66,13 @@ async fn produce(
     body: Body,
 ) -> Result<Response, HttpError> {
     let topic = find_topic(&caller, ApiKey::Produce, Operation::Write, &path.topic)?;
-    let partition = |number: String| match TopicPartition::select(&topic, std::iter::once(number.as_str())) {
-        Ok(selected) if number.parse::<i32>().is_ok() => Ok(selected[0].index),
-        Ok(_) => Err(HttpError::new(ErrorCode::ResourceNotFound, format!("partition {number} is not a number"))),
-        Err(error) => Err(HttpError::new(ErrorCode::ResourceNotFound, error.message)),
-    };
-    let partition = path.partition.map(partition).transpose()?;
+    let partition = path.partition.map(|number| find_partition(&topic, &number)).transpose()?;
     let embedded = embedded(&headers)?;
     query.allow(&[])?;
 
     let body = whole_body(body, HTTP_BODY_BYTES).await?;
-    let parsed = parse(&caller, (topic.name.clone(), partition), embedded, Charset::of(&headers), body).await;
-    let Parsed { records, schema_ids: [key_id, value_id], encoded_bytes } = parsed?;
+    let parsed = parse(&caller, topic.name.clone(), partition, embedded, Charset::of(&headers), body).await?;
+    let Parsed { records, schema_ids: [key_id, value_id], encoded_bytes } = parsed;
     let _memory = caller.memory.take(encoded_bytes).await?;
     let mut writer = RecordWriter::new(&port, &caller, &topic).await?;
     for record in records {
@@ -84,16 +82,29 @@ async fn produce(
     let results = writer.results().await;
     let is_denied =
         results.iter().any(|result| result.as_ref().is_err_and(|error| error.status == StatusCode::FORBIDDEN));
-    let offsets = results.iter().map(|result| match result {
-        Ok(at) => json!({ "partition": at.partition, "offset": at.offset, "error_code": null, "error": null }),
+    let offsets: Vec<Value> = results.iter().map(describe_result).collect();
+    let answer = json!({ "offsets": offsets, "key_schema_id": key_id, "value_schema_id": value_id });
+    let status = if is_denied { StatusCode::FORBIDDEN } else { StatusCode::OK };
+    Ok((status, [(CONTENT_TYPE, ANSWER_TYPE)], format!("{answer}\n")).into_response())
+}
+
+fn find_partition(topic: &Arc<Topic>, number: &str) -> Result<i32, HttpError> {
+    match TopicPartition::select(topic, std::iter::once(number)) {
+        Ok(selected) if number.parse::<i32>().is_ok() => Ok(selected[0].index),
+        Ok(_) => Err(HttpError::new(ErrorCode::ResourceNotFound, format!("partition {number} is not a number"))),
+        Err(error) => Err(HttpError::new(ErrorCode::ResourceNotFound, error.message)),
+    }
+}
+
+fn describe_result(result: &Result<RecordMeta, HttpError>) -> Value {
+    match result {
+        Ok(written) => {
+            json!({ "partition": written.partition, "offset": written.offset, "error_code": null, "error": null })
+        }
         Err(error) => {
             json!({ "partition": null, "offset": null, "error_code": record_code(error), "error": error.message })
         }
-    });
-    let answer =
-        json!({ "offsets": offsets.collect::<Vec<_>>(), "key_schema_id": key_id, "value_schema_id": value_id });
-    let status = if is_denied { StatusCode::FORBIDDEN } else { StatusCode::OK };
-    Ok((status, [(CONTENT_TYPE, ANSWER_TYPE)], format!("{answer}\n")).into_response())
+    }
 }
 
 struct Parsed {
@@ -104,7 +115,8 @@ struct Parsed {
 
 async fn parse(
     caller: &Caller,
-    (topic, partition): (String, Option<i32>),
+    topic: String,
+    partition: Option<i32>,
     embedded: Embedded,
     charset: Charset,
     body: Bytes,
@@ -114,6 +126,7 @@ async fn parse(
         let records = PARSER.parse_rest_proxy((&topic, partition), embedded, text, &mut Encoders::default());
         return Ok(Parsed { records: records.map_err(unprocessable)?, schema_ids: [None; 2], encoded_bytes: 0 });
     };
+
     let schema_ids = embedded.schema_ids(text).map_err(unprocessable)?;
     let schemas = WriteSchemas::by_ids(caller, &topic, format, schema_ids).await.map_err(unprocessable)?;
     let encode = move |encoders: &mut Encoders| {

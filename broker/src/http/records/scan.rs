@@ -58,27 +58,31 @@ impl<'a> Scan<'a> {
         if !is_forward {
             chunk.batches.reverse();
         }
-        let behind = |offsets: Range<i64>| {
-            (if is_forward { offsets.end } else { offsets.start }).clamp(self.range.start, self.range.end)
+
+        let mut scanned = Scanned {
+            position: self.position_after(chunk.offsets),
+            timestamp: None,
+            bytes: 0,
+            undecoded: 0,
+            failure: None,
         };
-        let mut scanned =
-            Scanned { position: behind(chunk.offsets), timestamp: None, bytes: 0, undecoded: 0, failure: None };
         let mut left = self.max;
         for (number, batch) in chunk.batches.iter().enumerate() {
             let offsets = batch.header.base_offset..batch.header.next_offset().0;
             let matches = match self.matches(batch, left, &mut scanned.bytes) {
                 Ok(matches) => matches,
                 // The next scan begins with this batch.
-                Err(_) if number > 0 => return Scanned { position: behind(offsets.end..offsets.start), ..scanned },
+                Err(_) if number > 0 => return Scanned { position: self.position_before(offsets), ..scanned },
                 Err(error) => {
                     let failure = Some(self.unreadable(&offsets, &error));
-                    return Scanned { position: behind(offsets), failure, ..scanned };
+                    return Scanned { position: self.position_after(offsets), failure, ..scanned };
                 }
             };
+
             let newest = batch.header.claimed_timestamp();
             scanned.timestamp = Some(if is_forward { newest.min(batch.header.base_timestamp) } else { newest });
             for record in matches {
-                let position = behind(record.offset..record.offset + 1);
+                let position = self.position_after(record.offset..record.offset + 1);
                 left -= 1;
                 if !take(record) || left == 0 {
                     return Scanned { position, ..scanned };
@@ -86,6 +90,24 @@ impl<'a> Scan<'a> {
             }
         }
         scanned
+    }
+
+    /// Returns where a scan continues that has passed these offsets.
+    fn position_after(&self, offsets: Range<i64>) -> i64 {
+        let position = match self.direction {
+            ScanDirection::Forward => offsets.end,
+            ScanDirection::Backward => offsets.start,
+        };
+        position.clamp(self.range.start, self.range.end)
+    }
+
+    /// Returns where a scan continues that has stopped in front of these offsets.
+    fn position_before(&self, offsets: Range<i64>) -> i64 {
+        let position = match self.direction {
+            ScanDirection::Forward => offsets.start,
+            ScanDirection::Backward => offsets.end,
+        };
+        position.clamp(self.range.start, self.range.end)
     }
 
     /// Returns the first matches of a batch in the direction of the scan.
@@ -98,15 +120,16 @@ impl<'a> Scan<'a> {
         }
         // `records` decompresses the batch again.
         drop(encoded);
+
         // A producer can write any offsets into its records. Wrong ones must not move a reader back.
-        let mut wanted =
-            self.range.start.max(batch.header.base_offset)..self.range.end.min(batch.header.next_offset().0);
+        let mut start = self.range.start.max(batch.header.base_offset);
+        let end = self.range.end.min(batch.header.next_offset().0);
         for record in records(batch, HTTP_INFLATED_BYTES)?.with_header_limit(HTTP_BATCH_HEADERS) {
             let record = record?;
-            if !wanted.contains(&record.offset) || !self.filter.matches(&record) {
+            if !(start..end).contains(&record.offset) || !self.filter.matches(&record) {
                 continue;
             }
-            wanted.start = record.offset + 1;
+            start = record.offset + 1;
             match self.direction {
                 ScanDirection::Forward if matches.len() == most => break,
                 ScanDirection::Forward => matches.push_back(record),

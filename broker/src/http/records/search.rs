@@ -50,6 +50,7 @@ pub(in crate::http) async fn search(
         query.choose("direction", &[("forward", ScanDirection::Forward), ("backward", ScanDirection::Backward)])?;
     let direction =
         direction.unwrap_or(if from == Position::Latest { ScanDirection::Backward } else { ScanDirection::Forward });
+
     let reader = RecordReader::new(caller, &query).await?;
     let mut partitions = TopicPartition::select(&reader.topic(&topic)?, query.all("partition"))?;
     let cursor: Option<Cursor> = query.parse("cursor")?;
@@ -59,6 +60,7 @@ pub(in crate::http) async fn search(
             return Err(HttpError::invalid("the cursor belongs to another topic or to other partitions"));
         }
     }
+
     let mut search = Search {
         records: Arc::clone(&port.records),
         reader,
@@ -74,8 +76,10 @@ pub(in crate::http) async fn search(
         undecoded: 0,
         bytes: 0,
     };
+
     let busy = || HttpError::busy(format!("this node runs {SEARCHES} searches, its limit: try again"));
     let slot = port.records.searches.claim_place(search.reader.caller.memory.party()).await.ok_or_else(busy)?;
+
     let (stream, response) = EventStream::open(&search.reader.caller);
     let runtime = tokio::runtime::Handle::current();
     let run = move || {
@@ -88,7 +92,8 @@ pub(in crate::http) async fn search(
         }));
     };
     let spawned = std::thread::Builder::new().name("search".to_owned()).spawn(run);
-    spawned.map(|_| response).map_err(|error| HttpError::busy(format!("cannot start a thread: {error}")))
+    spawned.map_err(|error| HttpError::busy(format!("cannot start a thread: {error}")))?;
+    Ok(response)
 }
 
 struct Search {
@@ -131,19 +136,29 @@ impl Search {
     async fn locate(&mut self, partitions: Vec<TopicPartition>, from: Position, cursor: Option<Cursor>) {
         let located = self.reader.locate(&partitions, from, HTTP_LEADER_WAIT).await;
         for (partition, located) in partitions.into_iter().zip(located) {
-            match located.or_else(|error| self.reader.locate_here(&partition, from).ok_or(error)) {
-                Ok(LocatedOffset { offset, log }) => {
-                    let offset = cursor.as_ref().and_then(|cursor| cursor.get(&partition)).unwrap_or(offset);
-                    let offset = offset.clamp(log.start, log.end);
-                    let left =
-                        if self.direction == ScanDirection::Forward { offset..log.end } else { log.start..offset };
-                    self.total += left.end - left.start;
-                    let window = FIRST_WINDOW;
-                    let matches = VecDeque::new();
-                    self.partitions.push(PartitionSearch { partition, left, timestamp: None, window, matches });
+            let located = located.or_else(|error| self.reader.locate_here(&partition, from).ok_or(error));
+            let LocatedOffset { offset, log } = match located {
+                Ok(located) => located,
+                Err(error) => {
+                    self.events.named("failure", &partition.failure(&error));
+                    continue;
                 }
-                Err(error) => self.events.named("failure", &partition.failure(&error)),
-            }
+            };
+
+            let in_cursor = cursor.as_ref().and_then(|cursor| cursor.get(&partition));
+            let offset = in_cursor.unwrap_or(offset).clamp(log.start, log.end);
+            let left = match self.direction {
+                ScanDirection::Forward => offset..log.end,
+                ScanDirection::Backward => log.start..offset,
+            };
+            self.total += left.end - left.start;
+            self.partitions.push(PartitionSearch {
+                partition,
+                left,
+                timestamp: None,
+                window: FIRST_WINDOW,
+                matches: VecDeque::new(),
+            });
         }
     }
 
@@ -152,8 +167,8 @@ impl Search {
         while let Some(at) = self.next_partition()
             && self.matched < self.max
         {
-            if let Some(found) = self.partitions[at].matches.pop_front() {
-                self.events.data(&found.json);
+            if let Some(first_match) = self.partitions[at].matches.pop_front() {
+                self.events.data(&first_match.json);
                 self.matched += 1;
                 continue;
             }
@@ -167,6 +182,7 @@ impl Search {
             tokio::task::yield_now().await;
             std::thread::yield_now();
         }
+
         let mut end = self.progress();
         end["reason"] = json!(if self.next_partition().is_some() { "max" } else { "done" });
         self.events.named("end", &end);
@@ -176,19 +192,14 @@ impl Search {
     async fn send(&mut self, stream: &EventStream) -> Result<(), HttpError> {
         let sent = tokio::time::timeout(WRITE_STALL, stream.send(&mut self.events)).await;
         let stalled = format!("the caller read nothing for {} s", WRITE_STALL.as_secs());
-        sent.map_err(|_| HttpError::new(ErrorCode::RequestTimedOut, stalled))?.map(drop)
+        sent.map_err(|_| HttpError::new(ErrorCode::RequestTimedOut, stalled))??;
+        Ok(())
     }
 
     /// Returns the partition whose next match, or else whose next record, is the first in time.
     fn next_partition(&self) -> Option<usize> {
-        let rank = |search: &PartitionSearch| {
-            let timestamp = search.matches.front().map(|found| found.timestamp).or(search.timestamp);
-            let in_direction =
-                |time: i64| if self.direction == ScanDirection::Forward { time } else { time.saturating_neg() };
-            (timestamp.map(in_direction), search.matches.is_empty())
-        };
         let unfinished = self.partitions.iter().enumerate().filter(|(_, search)| !search.is_finished());
-        unfinished.min_by_key(|(_, search)| rank(search)).map(|(at, _)| at)
+        unfinished.min_by_key(|(_, search)| search.rank(self.direction)).map(|(at, _)| at)
     }
 
     /// Reads and scans one chunk of a partition.
@@ -198,6 +209,7 @@ impl Search {
         if self.reader.topic(&search.partition.topic.name)?.id != search.partition.topic.id {
             return Err(no_topic(&search.partition.topic.name));
         }
+
         let chunk = match search.read(&self.reader, self.direction).await {
             Ok(Some(chunk)) => chunk,
             Ok(None) => return Ok(()),
@@ -208,6 +220,7 @@ impl Search {
                 return Ok(());
             }
         };
+
         let partition = &search.partition;
         let range = search.left.clone();
         let max = self.max - self.matched;
@@ -224,6 +237,7 @@ impl Search {
             });
             room > 0
         });
+
         if let Some(error) = scanned.failure {
             self.events.named("failure", &partition.failure(&error));
         }
@@ -240,15 +254,16 @@ impl Search {
     fn progress(&self) -> Value {
         let left: i64 = self.partitions.iter().map(|search| search.left.end - search.left.start).sum();
         let unfinished = self.partitions.iter().filter(|search| !search.is_finished());
-        let cursor =
-            Cursor::of(unfinished.map(|search| (&search.partition, search.position(self.direction)))).to_string();
+        let positions = unfinished.map(|search| (&search.partition, search.position(self.direction)));
+        let cursor = Cursor::of(positions).to_string();
+
         let mut progress = json!({
             "scanned": self.total - left,
             "matched": self.matched,
             "bytes": self.bytes,
             "total": self.total,
             "elapsed_ms": self.started.elapsed().as_millis(),
-            "cursor": Some(cursor).filter(|cursor| !cursor.is_empty()),
+            "cursor": if cursor.is_empty() { None } else { Some(cursor) },
         });
         if self.format.decodes() {
             progress["undecoded"] = json!(self.undecoded);
@@ -262,11 +277,22 @@ impl PartitionSearch {
         self.left.is_empty() && self.matches.is_empty()
     }
 
+    /// Returns a key by which the partition that comes next is the smallest. One without a timestamp comes first, and
+    /// at equal times one with a match.
+    fn rank(&self, direction: ScanDirection) -> (Option<i64>, bool) {
+        let timestamp = self.matches.front().map(|first_match| first_match.timestamp).or(self.timestamp);
+        let in_direction = match direction {
+            ScanDirection::Forward => timestamp,
+            ScanDirection::Backward => timestamp.map(i64::saturating_neg),
+        };
+        (in_direction, self.matches.is_empty())
+    }
+
     /// Returns where another search would continue.
     fn position(&self, direction: ScanDirection) -> i64 {
         match direction {
-            ScanDirection::Forward => self.matches.front().map_or(self.left.start, |found| found.offset),
-            ScanDirection::Backward => self.matches.front().map_or(self.left.end, |found| found.offset + 1),
+            ScanDirection::Forward => self.matches.front().map_or(self.left.start, |first_match| first_match.offset),
+            ScanDirection::Backward => self.matches.front().map_or(self.left.end, |first_match| first_match.offset + 1),
         }
     }
 
@@ -283,16 +309,21 @@ impl PartitionSearch {
         let chunk = match read {
             Ok(chunk) if chunk.offsets.end > from => chunk,
             Err(error) if error.code != ErrorCode::OffsetOutOfRange => return Err(error),
-            _ => return self.follow_log(reader).await.map(|()| None),
+            _ => {
+                self.follow_log(reader).await?;
+                return Ok(None);
+            }
         };
+
         if direction == ScanDirection::Backward && chunk.offsets.end < end {
             self.window = ((end - from) / 2).clamp(1, end - chunk.offsets.end);
             return Ok(None);
         }
+
         // Aim at three quarters of a chunk, since records differ in size.
         let offsets_per_byte = (chunk.offsets.end - chunk.offsets.start) as f64 / chunk.bytes.max(1) as f64;
-        self.window =
-            ((offsets_per_byte * 0.75 * HTTP_CHUNK_BYTES as f64) as i64).clamp(1, self.window.saturating_mul(4));
+        let window = (offsets_per_byte * 0.75 * HTTP_CHUNK_BYTES as f64) as i64;
+        self.window = window.clamp(1, self.window.saturating_mul(4));
         Ok(Some(chunk))
     }
 

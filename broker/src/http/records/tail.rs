@@ -26,7 +26,9 @@ use tokio::time::Instant;
 use super::cursor::Cursor;
 use super::filter;
 use super::format;
-use super::reader::{self, Chunk, LocatedOffset, RecordReader, TopicPartition, may_pass};
+use super::reader::{
+    self, Chunk, FetchLane, LocatedOffset, RecordReader, TopicPartition, comma_separated, is_retriable,
+};
 use super::scan::Scan;
 use super::{RecordRoutes, no_topic};
 use crate::base::sharing::Party;
@@ -60,11 +62,14 @@ pub(in crate::http) async fn tail(
     let own = ["topic", "partition", "from", "lossless", "cursor"];
     query.allow(&[&own, filter::PARAMETERS, format::PARAMETERS, reader::PARAMETERS])?;
     let reader = Arc::new(RecordReader::new(caller, &query).await?);
-    let names = query.all("topic").flat_map(|list| list.split(',')).map(str::trim).filter(|name| !name.is_empty());
-    let topics = names.collect::<BTreeSet<_>>().into_iter().map(|name| reader.topic(name));
-    let topics = topics.collect::<Result<Vec<_>, _>>()?;
+    let names: BTreeSet<&str> = comma_separated(query.all("topic")).collect();
+    let mut topics = Vec::new();
+    for name in names {
+        topics.push(reader.topic(name)?);
+    }
     let party = Party::new(reader.caller.name(), topics.first().map(|topic| topic.id), ());
     reader.caller.memory.set_party(party);
+
     let filter = Arc::new(filter::of(&query)?);
     let format = format::of(&query)?;
     let partitions = partitions(&topics, &query, &headers)?;
@@ -93,10 +98,12 @@ pub(in crate::http) async fn tail(
         offsets_since_id: 0,
         waited: Duration::ZERO,
     };
+
     let busy = || HttpError::busy(format!("this node has {TAILS} tails, its limit: use another node"));
     let slot = port.records.tails.claim_place(party).await.ok_or_else(busy)?;
     // A caller that writes a record after it has seen the response finds it in the stream.
     tail.locate(HTTP_LEADER_WAIT).await?;
+
     let (stream, response) = EventStream::open(&tail.reader.caller);
     tokio::spawn(async move {
         stream.run(&tail.reader.caller.clone(), slot, tail.run(&stream)).await;
@@ -111,17 +118,20 @@ fn partitions(topics: &[Arc<Topic>], query: &Query, headers: &HeaderMap) -> Resu
         Some(id) => Some(id.parse().map_err(|why| HttpError::invalid(format!("Last-Event-ID {id}: {why}")))?),
         None => query.parse("cursor")?,
     };
-    let start = |partition: &TopicPartition| match cursor.as_ref().map(|cursor| cursor.get(partition)) {
-        None | Some(Some(..=UNKNOWN)) => from,
-        Some(Some(offset)) => Position::Offset(offset),
-        // It was created after the cursor.
-        Some(None) => Position::Earliest,
-    };
+
     let mut all = Vec::new();
     for topic in topics {
-        let selected = TopicPartition::select(topic, query.all("partition"))?;
-        all.extend(selected.into_iter().map(|partition| PartitionTail::new(start(&partition), partition)));
+        for partition in TopicPartition::select(topic, query.all("partition"))? {
+            let start = match cursor.as_ref().map(|cursor| cursor.get(&partition)) {
+                None | Some(Some(..=UNKNOWN)) => from,
+                Some(Some(offset)) => Position::Offset(offset),
+                // It was created after the cursor.
+                Some(None) => Position::Earliest,
+            };
+            all.push(PartitionTail::new(start, partition));
+        }
     }
+
     match all.len() {
         0 => Err(HttpError::invalid("name a topic, as in /v1/tail?topic=orders")),
         1..=TAIL_PARTITIONS => Ok(all),
@@ -149,7 +159,7 @@ struct Tail {
     /// Partitions that are tried again at `pause_end`.
     paused: Vec<usize>,
     pause_end: Instant,
-    /// Partitions for the next Fetch of each lane.
+    /// Partitions for the next Fetch of each lane. A lane has at most one running Fetch.
     queued: BTreeMap<FetchLane, Vec<usize>>,
     /// Partitions that wait for records in this node's replica. Each has a future in `watches`.
     watched: BTreeSet<usize>,
@@ -166,16 +176,14 @@ struct Tail {
     waited: Duration,
 }
 
-/// A connection to a leader. Each has at most one running Fetch.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct FetchLane {
-    leader: i32,
-    /// Whether its fetches wait for records.
-    waits: bool,
+/// The answer of a Fetch for one partition.
+struct FetchedPartition {
+    /// Its index in the partitions of the tail.
+    at: usize,
+    /// The offset that was asked for.
+    from: i64,
+    chunk: Result<Chunk, HttpError>,
 }
-
-/// The result of a Fetch: for each partition its index, the offset that was asked for, and the answer.
-type Fetched = (FetchLane, Vec<(usize, i64, Result<Chunk, HttpError>)>);
 
 struct PartitionTail {
     partition: TopicPartition,
@@ -211,19 +219,23 @@ impl Tail {
                 self.place(at)?;
             }
             self.send(stream).await?;
+
+            // A lane that is running keeps its queue. The others are running from now on.
             let due: Vec<_> = self.queued.extract_if(.., |lane, _| running.insert(*lane)).collect();
             if !due.is_empty() && (round == 0 || !self.behind.is_empty()) {
                 // A tail that may get many records waits for memory before it has them. `send` fails if there is none.
                 drop(self.reader.caller.memory.take(HTTP_CHUNK_BYTES).await);
             }
-            fetches.extend(due.into_iter().map(|(lane, places)| self.fetch(lane, places, round)));
+            for (lane, indexes) in due {
+                fetches.push(self.fetch(lane, indexes, round));
+            }
 
             let deadline = self.deadline();
             tokio::select! {
                 Some((lane, answers)) = fetches.next() => {
                     running.remove(&lane);
-                    for (at, from, chunk) in answers {
-                        self.take(at, from, chunk).await?;
+                    for FetchedPartition { at, from, chunk } in answers {
+                        self.add_fetched(at, from, chunk).await?;
                         if self.events.len() >= EVENT_BYTES / 2 {
                             self.send(stream).await?;
                         }
@@ -243,9 +255,17 @@ impl Tail {
 
     /// Returns when there is work even if no record arrives.
     fn deadline(&self) -> Instant {
-        let next_look = Instant::now() + if self.unplaced.is_empty() { HTTP_FETCH_WAIT } else { Duration::ZERO };
-        let pause_end = (!self.paused.is_empty()).then_some(self.pause_end);
-        pause_end.into_iter().chain(self.id_due).fold(next_look, Instant::min)
+        let mut deadline = Instant::now();
+        if self.unplaced.is_empty() {
+            deadline += HTTP_FETCH_WAIT;
+        }
+        if !self.paused.is_empty() {
+            deadline = deadline.min(self.pause_end);
+        }
+        if let Some(id_due) = self.id_due {
+            deadline = deadline.min(id_due);
+        }
+        deadline
     }
 
     /// Takes up the partitions that have waited long enough.
@@ -259,7 +279,9 @@ impl Tail {
             self.watch_check = now + WATCH_CHECK;
             self.stop_watching();
         }
-        self.unplaced[before..].iter().for_each(|at| self.partitions[*at].is_doubted = true);
+        for &at in &self.unplaced[before..] {
+            self.partitions[at].is_doubted = true;
+        }
     }
 
     fn stop_watching(&mut self) {
@@ -291,8 +313,10 @@ impl Tail {
         };
 
         let is_certain = end == next && leader == self.reader.caller.shell.node.identity().node_id;
-        let is_doubted = std::mem::take(&mut tail.is_doubted) && !is_certain || tail.failure.is_some();
-        if is_doubted || self.behind.contains(&at) || end > next && !tail.got_nothing {
+        let is_doubted = std::mem::take(&mut tail.is_doubted);
+        let needs_confirmation = (is_doubted && !is_certain) || tail.failure.is_some();
+        let has_new_records = self.behind.contains(&at) || (end > next && !tail.got_nothing);
+        if needs_confirmation || has_new_records {
             self.queued.entry(FetchLane { leader, waits: false }).or_default().push(at);
         } else if end == next {
             self.watched.insert(at);
@@ -314,37 +338,50 @@ impl Tail {
     fn fetch(
         &mut self,
         lane: FetchLane,
-        mut places: Vec<usize>,
+        mut indexes: Vec<usize>,
         round: usize,
-    ) -> impl Future<Output = Fetched> + use<> {
+    ) -> impl Future<Output = (FetchLane, Vec<FetchedPartition>)> + use<> {
         // The first partitions may fill a response, so they take turns. Each keeps its own, because all lanes share the rounds.
-        places.sort_by_key(|at| self.partitions[*at].last_first);
-        self.partitions[places[0]].last_first = Some(round);
-        let start = |tail: &PartitionTail| (tail.partition.clone(), tail.next.unwrap_or_default());
-        let wanted: Vec<_> = places.iter().map(|at| start(&self.partitions[*at])).collect();
+        indexes.sort_by_key(|at| self.partitions[*at].last_first);
+        self.partitions[indexes[0]].last_first = Some(round);
+
+        let mut fetch_offsets = Vec::with_capacity(indexes.len());
+        for &at in &indexes {
+            let tail = &self.partitions[at];
+            fetch_offsets.push((tail.partition.clone(), tail.next.unwrap_or_default()));
+        }
+
         let wait = if lane.waits { HTTP_FETCH_WAIT } else { Duration::ZERO };
-        let is_idle = lane.waits && !places.iter().any(|at| self.behind.contains(at));
-        let pause_ms = if is_idle { places.len() as u64 / PARTITIONS_PER_PAUSE_MS } else { 0 };
+        let is_idle = lane.waits && !indexes.iter().any(|at| self.behind.contains(at));
+        let pause_ms = if is_idle { indexes.len() as u64 / PARTITIONS_PER_PAUSE_MS } else { 0 };
         let reader = Arc::clone(&self.reader);
         async move {
             if pause_ms > 0 {
                 tokio::time::sleep(Duration::from_millis(pause_ms)).await;
             }
-            let chunks = reader.fetch(lane.leader, &wanted, wait).await;
-            let answers = places.into_iter().zip(wanted).zip(chunks).map(|((at, (_, from)), chunk)| (at, from, chunk));
-            (lane, answers.collect())
+            let chunks = reader.fetch(lane.leader, &fetch_offsets, wait).await;
+
+            let mut answers = Vec::with_capacity(chunks.len());
+            for ((at, (_, from)), chunk) in indexes.into_iter().zip(fetch_offsets).zip(chunks) {
+                answers.push(FetchedPartition { at, from, chunk });
+            }
+            (lane, answers)
         }
     }
 
     /// Adds new partitions. Fails if a topic is deleted, or the caller has lost its right.
     fn follow_topics(&mut self) -> Result<(), HttpError> {
         let image = Arc::downgrade(&self.reader.caller.shell.image());
-        if std::mem::replace(&mut self.image, image).ptr_eq(&self.image) {
+        if image.ptr_eq(&self.image) {
             return Ok(());
         }
+        self.image = image;
+
         for known in &mut self.topics {
-            let topic = Some(self.reader.topic(&known.name)?).filter(|topic| topic.id == known.id);
-            let topic = topic.ok_or_else(|| no_topic(&known.name))?;
+            let topic = self.reader.topic(&known.name)?;
+            if topic.id != known.id {
+                return Err(no_topic(&known.name));
+            }
             if self.has_all_partitions {
                 for added in topic.partitions.iter().skip(known.partitions.len()) {
                     let partition = TopicPartition { topic: Arc::clone(&topic), index: added.index };
@@ -360,15 +397,24 @@ impl Tail {
     /// Looks up the positions that partitions have to go to.
     async fn locate(&mut self, retry_time: Duration) -> Result<(), HttpError> {
         let mut seeks: BTreeMap<Position, Vec<usize>> = BTreeMap::new();
-        for (at, tail) in self.unplaced.iter().map(|at| (*at, &self.partitions[*at])).filter(|(_, tail)| tail.is_due())
-        {
-            // An offset only needs the start and the end of the log, so all of them share a request.
-            let shared = |seek| if let Position::Offset(_) = seek { Position::Earliest } else { seek };
-            tail.seek.into_iter().for_each(|seek| seeks.entry(shared(seek)).or_default().push(at));
+        for &at in &self.unplaced {
+            let tail = &self.partitions[at];
+            if !tail.is_due() {
+                continue;
+            }
+            let position = match tail.seek {
+                None => continue,
+                // An offset only needs the start and the end of the log, so all of them share a request.
+                Some(Position::Offset(_)) => Position::Earliest,
+                Some(position) => position,
+            };
+            seeks.entry(position).or_default().push(at);
         }
-        for (position, places) in seeks {
-            let partitions: Vec<_> = places.iter().map(|at| self.partitions[*at].partition.clone()).collect();
-            for (at, located) in places.into_iter().zip(self.reader.locate(&partitions, position, retry_time).await) {
+
+        for (position, indexes) in seeks {
+            let partitions: Vec<_> = indexes.iter().map(|at| self.partitions[*at].partition.clone()).collect();
+            let outcomes = self.reader.locate(&partitions, position, retry_time).await;
+            for (at, located) in indexes.into_iter().zip(outcomes) {
                 let tail = &mut self.partitions[at];
                 if let Some(located) = tail.note(located, &mut self.events)? {
                     tail.arrive(located, &mut self.events);
@@ -380,7 +426,7 @@ impl Tail {
     }
 
     /// Turns what was fetched from an offset into events.
-    async fn take(&mut self, at: usize, from: i64, fetched: Result<Chunk, HttpError>) -> Result<(), HttpError> {
+    async fn add_fetched(&mut self, at: usize, from: i64, fetched: Result<Chunk, HttpError>) -> Result<(), HttpError> {
         self.unplaced.push(at);
         let tail = &mut self.partitions[at];
         if tail.next != Some(from) || tail.seek.is_some() {
@@ -390,12 +436,16 @@ impl Tail {
             tail.seek = Some(Position::Offset(from));
             return Ok(());
         }
+
         let scan = Scan::forward(&tail.partition, from, &self.filter, HTTP_RECORDS);
         let fetched = match fetched {
-            Ok(chunk) => scan.find_schemas(&self.reader.caller, self.format, &chunk).await.map(|found| (chunk, found)),
+            Ok(chunk) => {
+                scan.find_schemas(&self.reader.caller, self.format, &chunk).await.map(|schemas| (chunk, schemas))
+            }
             Err(error) => Err(error),
         };
         let Some((chunk, schemas)) = tail.note(fetched, &mut self.events)? else { return Ok(()) };
+
         let mut next = chunk.offsets.end;
         let end = chunk.end;
         if !chunk.batches.is_empty() {
@@ -406,25 +456,32 @@ impl Tail {
             let has_schemas = schemas.is_some();
             let decode = move |chunk| {
                 let TopicPartition { topic, index } = &partition;
-                let scanned =
-                    Scan::forward(&partition, from, &filter, HTTP_RECORDS).run_with(schemas, chunk, |record| {
-                        events.data(&format.json(&topic.name, *index, &record));
-                        events.len() < EVENT_BYTES
-                    });
+                let scan = Scan::forward(&partition, from, &filter, HTTP_RECORDS);
+                let scanned = scan.run_with(schemas, chunk, |record| {
+                    events.data(&format.json(&topic.name, *index, &record));
+                    events.len() < EVENT_BYTES
+                });
                 // Without a filter, the records themselves say so.
                 if scanned.undecoded > 0 && !filter.is_empty() {
                     let count = json!({ "topic": topic.name, "partition": index, "records": scanned.undecoded });
                     events.named("undecoded", &count);
                 }
-                scanned.failure.iter().for_each(|error| events.named("failure", &partition.failure(error)));
+                if let Some(error) = &scanned.failure {
+                    events.named("failure", &partition.failure(error));
+                }
                 (events, scanned.position)
             };
             (self.events, next) =
                 self.records.decode(self.reader.caller.memory.party(), chunk, has_schemas, decode).await?;
         }
+
         tail.next = Some(next);
         tail.got_nothing = next == from;
-        _ = if next < end { self.behind.insert(at) } else { self.behind.remove(&at) };
+        if next < end {
+            self.behind.insert(at);
+        } else {
+            self.behind.remove(&at);
+        }
         if next != from {
             self.offsets_since_id = self.offsets_since_id.saturating_add(next - from);
             self.id_due.get_or_insert_with(|| Instant::now() + ID_DELAY);
@@ -452,11 +509,13 @@ impl Tail {
 
     /// Adds the position in all partitions to the events, if that is due.
     fn add_id(&mut self) {
+        let Some(due) = self.id_due else { return };
         let count = i64::try_from(self.partitions.len()).unwrap_or(i64::MAX);
-        let is_paid_for = self.offsets_since_id.saturating_mul(PARTITIONS_PER_RECORD) >= count;
-        if !self.id_due.is_some_and(|due| is_paid_for || due <= Instant::now()) {
+        let has_enough_records = self.offsets_since_id.saturating_mul(PARTITIONS_PER_RECORD) >= count;
+        if !has_enough_records && Instant::now() < due {
             return;
         }
+
         self.id_due = None;
         self.offsets_since_id = 0;
         if self.events.len() == 0 && self.is_event_source {
@@ -481,10 +540,13 @@ impl PartitionTail {
     /// Continues at the position that was looked up, and reports the offsets that this skips.
     fn arrive(&mut self, LocatedOffset { offset, log }: LocatedOffset, events: &mut EventBuffer) {
         let to = match self.seek.take() {
-            Some(Position::Offset(wanted)) => wanted.clamp(log.start, log.end),
+            Some(Position::Offset(requested)) => requested.clamp(log.start, log.end),
             _ => offset,
         };
-        if let Some(from) = self.next.replace(to).filter(|from| *from < to) {
+        let previous = self.next.replace(to);
+        if let Some(from) = previous
+            && from < to
+        {
             let TopicPartition { topic, index } = &self.partition;
             let gap =
                 json!({ "topic": topic.name, "partition": index, "from": from.to_string(), "to": to.to_string() });
@@ -495,16 +557,18 @@ impl PartitionTail {
     /// Returns nothing for an error that may pass. The reader hears of it once, if it lasts longer than an election.
     fn note<T>(&mut self, outcome: Result<T, HttpError>, events: &mut EventBuffer) -> Result<Option<T>, HttpError> {
         let error = match &outcome {
-            Err(error) if may_pass(&outcome) => error,
+            Err(error) if is_retriable(&outcome) => error,
             _ => {
                 self.failure = None;
                 return outcome.map(Some);
             }
         };
+
         let now = Instant::now();
         let failure = self.failure.get_or_insert(FailureStreak { first: now, last: now, is_reported: false });
         failure.last = now;
-        if failure.first.elapsed() >= HTTP_LEADER_WAIT && !std::mem::replace(&mut failure.is_reported, true) {
+        if failure.first.elapsed() >= HTTP_LEADER_WAIT && !failure.is_reported {
+            failure.is_reported = true;
             events.named("failure", &self.partition.failure(error));
         }
         Ok(None)
