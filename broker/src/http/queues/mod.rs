@@ -46,12 +46,14 @@ impl KeptQueues {
             self.0.clear();
             return Ok(caller.client().await?.queue(group));
         }
+
         let principal = caller.session.principal.clone();
         let host = caller.session.host.clone();
         let key = QueueKey { principal, host, group: group.to_owned() };
         if let Some(known) = self.0.get(&key) {
             return Ok(known);
         }
+
         let queue = caller.client().await?.queue(group);
         self.0.keep(key.clone(), &queue, HTTP_QUEUES);
         // Workers that arrive together have to get the same queue, in which they share their wait.
@@ -80,12 +82,15 @@ fn check_group(caller: &Caller, key: ApiKey, group: &str) -> Result<(), HttpErro
 /// Parses a field that is a whole number. The parser's own error would not name the field.
 fn number(name: &str, value: Option<Value>, limits: RangeInclusive<u64>) -> Result<Option<u64>, HttpError> {
     let Some(value) = value else { return Ok(None) };
-    let number = value.as_u64().filter(|number| limits.contains(number));
+    if let Some(number) = value.as_u64()
+        && limits.contains(&number)
+    {
+        return Ok(Some(number));
+    }
+
     let value = value.to_string();
     let (lowest, highest) = limits.into_inner();
-    let wrong =
-        || HttpError::invalid(format!("{name} is {value:.30}: write a whole number from {lowest} to {highest}"));
-    number.map(Some).ok_or_else(wrong)
+    Err(HttpError::invalid(format!("{name} is {value:.30}: write a whole number from {lowest} to {highest}")))
 }
 
 fn lock_time(value: Option<Value>) -> Result<Option<Duration>, HttpError> {

@@ -59,8 +59,11 @@ impl ReceiveBody {
             find_topic(caller, ApiKey::ReceiveRecords, Operation::Read, topic)?;
         }
 
-        let wanted = Receive::new(self.topics).max_records(max as usize).max_bytes(HTTP_RECEIVE_BYTES).wait(wait);
-        Ok(lock.into_iter().fold(wanted, Receive::lock))
+        let mut request = Receive::new(self.topics).max_records(max as usize).max_bytes(HTTP_RECEIVE_BYTES).wait(wait);
+        if let Some(lock) = lock {
+            request = request.lock(lock);
+        }
+        Ok(request)
     }
 }
 
@@ -76,13 +79,13 @@ pub(in crate::http) async fn receive(
     // There is no `preview`: a worker would finish records of which it has seen a part.
     query.allow(&[&["as"]])?;
     let format = format::of(&query)?;
-    let wanted = body.parse(&caller)?;
+    let request = body.parse(&caller)?;
     let queue = port.queues.get(&caller, &group).await?;
     // Once records are locked, it is too late to reject the request. While it waits, it holds no memory.
     drop(caller.memory.take(HTTP_RECEIVE_BYTES).await?);
 
     let (reply, received) = oneshot::channel();
-    tokio::spawn(receive_for(caller.clone(), queue.clone(), wanted, reply));
+    tokio::spawn(receive_for(caller.clone(), queue.clone(), request, reply));
     let failed = || HttpError::new(ErrorCode::UnknownServerError, "failed to receive records: see the node's log");
     let received = received.await.map_err(|_| failed())??;
 
@@ -98,7 +101,7 @@ pub(in crate::http) async fn receive(
         let copy = received.clone();
         let ids = port.records.run_decoding(caller.memory.party(), is_light, move || schema_ids(copy)).await?;
         match caller.decoder(ids).await {
-            Ok(found) => decoder = Some(found),
+            Ok(with_schemas) => decoder = Some(with_schemas),
             Err(error) => {
                 release(&queue, &received, DECODING_RETRY, &error.message).await;
                 return Err(error);
@@ -120,7 +123,7 @@ pub(in crate::http) async fn receive(
 async fn receive_for(
     caller: Caller,
     queue: Queue,
-    wanted: Receive,
+    request: Receive,
     mut reply: oneshot::Sender<Result<Received, HttpError>>,
 ) {
     let mut why_ended = None;
@@ -130,8 +133,11 @@ async fn receive_for(
             () = caller.ended() => why_ended = Some(caller.why_ended()),
         }
     };
-    let received = queue.receive_until(&wanted, stop).await;
-    let received = why_ended.map_or(received.map_err(HttpError::from), Err);
+    let received = queue.receive_until(&request, stop).await;
+    let received = match why_ended {
+        Some(error) => Err(error),
+        None => received.map_err(HttpError::from),
+    };
 
     if let Err(Ok(unsent)) = reply.send(received) {
         release(&queue, &unsent, Duration::ZERO, "the worker hung up").await;
@@ -140,14 +146,19 @@ async fn receive_for(
 
 /// Gives back records that no worker has seen. If this fails, the locks end with their time.
 async fn release(queue: &Queue, unsent: &Received, delay: Duration, reason: &str) {
-    let release = |receipt| Settlement::release(receipt, Some(delay)).reason(reason);
-    queue.settle(&unsent.receipts().map(release).collect::<Vec<_>>()).await;
+    let mut settlements = Vec::new();
+    for receipt in unsent.receipts() {
+        settlements.push(Settlement::release(receipt, Some(delay)).reason(reason));
+    }
+    queue.settle(&settlements).await;
 }
 
 fn schema_ids(received: Received) -> SchemaIds {
     let mut ids = SchemaIds::default();
     for ReceivedRecord { topic, record, .. } in received.into_records() {
-        record.into_iter().for_each(|record| ids.add(&topic, &stored(record)));
+        if let Ok(record) = record {
+            ids.add(&topic, &stored(record));
+        }
     }
     ids
 }

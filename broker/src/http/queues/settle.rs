@@ -65,13 +65,16 @@ pub(in crate::http) async fn settle(
         _ if failures > 0 => StatusCode::MULTI_STATUS,
         _ => StatusCode::OK,
     };
-    let results = items.iter().zip(results).map(|(item, result)| match result.map_err(HttpError::from) {
-        Ok(()) => json!({ "receipt": item.receipt.to_string(), "outcome": item.list.name() }),
-        Err(error) => {
-            json!({ "receipt": item.receipt.to_string(), "error": error.code.name(), "message": error.message })
-        }
-    });
-    Ok((status, Json(json!({ "results": results.collect::<Vec<_>>() }))).into_response())
+
+    let mut outcomes = Vec::new();
+    for (item, result) in items.iter().zip(results) {
+        let receipt = item.receipt.to_string();
+        outcomes.push(match result.map_err(HttpError::from) {
+            Ok(()) => json!({ "receipt": receipt, "outcome": item.list.name() }),
+            Err(error) => json!({ "receipt": receipt, "error": error.code.name(), "message": error.message }),
+        });
+    }
+    Ok((status, Json(json!({ "results": outcomes }))).into_response())
 }
 
 impl SettleBody {
@@ -150,7 +153,8 @@ impl SettleList {
             Self::Reject => Settlement::reject(receipt.clone()),
             Self::Renew => Settlement::renew(receipt.clone(), lock_time(take("lock_ms"))?),
         };
-        Ok(Item { list: self, receipt, settlement: settlement.reason(reason(take("reason"))?) })
+        let reason = reason(take("reason"))?;
+        Ok(Item { list: self, receipt, settlement: settlement.reason(reason) })
     }
 }
 
