@@ -14,19 +14,23 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::limits::{CONCURRENT_GROUPS, PART_WAIT};
-use super::progress::{self, Behind, GroupOffset, measure};
+use super::progress::{self, Behind, GroupOffset, PartitionProgress, measure};
 use super::topics::{config_change, describe_settings};
-use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, part, required};
+use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, note_missing, part, required};
 
 /// A group with its offsets.
-type Group = (GroupDescription, Vec<GroupOffset>);
+struct LoadedGroup {
+    description: GroupDescription,
+    offsets: Vec<GroupOffset>,
+}
 
-async fn load(admin: &Admin, listing: &GroupListing) -> highwater_client::Result<Group> {
+async fn load(admin: &Admin, listing: &GroupListing) -> highwater_client::Result<LoadedGroup> {
     let group = &listing.group;
     let is_share = listing.is_share_group();
     let describe =
         async { if is_share { admin.describe_share_group(group).await } else { admin.describe_group(group).await } };
-    tokio::try_join!(describe, progress::load(admin, group, is_share))
+    let (description, offsets) = tokio::try_join!(describe, progress::load(admin, group, is_share))?;
+    Ok(LoadedGroup { description, offsets })
 }
 
 /// A group that does not exist is none: a reset creates a consumer group.
@@ -50,36 +54,45 @@ pub(super) async fn list(caller: Caller) -> Answer {
     let listed = admin.list_live_groups(PART_WAIT).await?;
     let subscriptions = subscription_names(&admin).await?;
     let mut missing: BTreeSet<String> = listed.missing.iter().map(ToString::to_string).collect();
+
     // Callers who may describe the cluster get the names of all groups.
     let may_describe = |group: &str| caller.allows(Operation::Describe, ResourceType::Group, group);
     let deadline = Instant::now() + PART_WAIT;
     let requests = listed.groups.iter().map(|listing| async {
-        let is_allowed = may_describe(&listing.group);
-        if is_allowed { Some(part(deadline, "some groups", load(&admin, listing)).await) } else { None }
+        if !may_describe(&listing.group) {
+            return None;
+        }
+        Some(part(deadline, "some groups", load(&admin, listing)).await)
     });
     let answers: Vec<_> = stream::iter(requests.collect::<Vec<_>>()).buffered(CONCURRENT_GROUPS).collect().await;
-    let loaded: Vec<Option<Group>> =
-        answers.into_iter().map(|answer| answer?.map_err(|why| missing.insert(why)).ok()).collect();
-    let offsets: Vec<_> = loaded.iter().flatten().flat_map(|(_, offsets)| offsets).collect();
+    let mut loaded = Vec::new();
+    for answer in answers {
+        loaded.push(answer.and_then(|answer| note_missing(answer, &mut missing)));
+    }
+
+    // The lags are in the order of the groups and their offsets.
+    let offsets: Vec<_> = loaded.iter().flatten().flat_map(|group| &group.offsets).collect();
     let mut lags = measure(&caller, &offsets).await.into_iter();
     let now = caller.shell.clock().wall.0;
-    let groups = listed.groups.iter().zip(&loaded).map(|(listing, loaded)| {
+
+    let mut groups = Vec::new();
+    for (listing, loaded) in listed.groups.iter().zip(&loaded) {
         let mut topics: BTreeMap<&str, Behind> = BTreeMap::new();
-        for offset in loaded.iter().flat_map(|(_, offsets)| offsets) {
+        for offset in loaded.iter().flat_map(|group| &group.offsets) {
             topics.entry(&offset.topic).or_default().add(lags.next().flatten(), now);
         }
         let topics = topics.iter().map(|(topic, lag)| json!({ "topic": topic, "records": lag.records, "ms": lag.ms }));
-        json!({
+        groups.push(json!({
             "name": listing.group,
             "may_describe": may_describe(&listing.group),
             "state": listing.state,
             "is_share": listing.is_share_group(),
             "is_subscription": subscriptions.contains(&listing.group),
-            "members": loaded.as_ref().map(|(group, _)| group.members.len()),
+            "members": loaded.as_ref().map(|group| group.description.members.len()),
             "topics": topics.collect::<Vec<_>>(),
-        })
-    });
-    Ok(Json(json!({ "groups": groups.collect::<Vec<_>>(), "missing": missing })))
+        }));
+    }
+    Ok(Json(json!({ "groups": groups, "missing": missing })))
 }
 
 pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
@@ -89,24 +102,26 @@ pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
     let is_subscription = group.is_share_group() && subscription_names(&admin).await?.contains(&group.group);
     let lags = measure(&caller, &offsets.iter().collect::<Vec<_>>()).await;
     let now = caller.shell.clock().wall.0;
-    let mut partitions: BTreeMap<(&str, i32), (Option<String>, Behind)> = BTreeMap::new();
+
+    let mut partitions: BTreeMap<(&str, i32), PartitionProgress> = BTreeMap::new();
     for (topic, numbers) in group.members.iter().flat_map(|member| &member.partitions) {
-        partitions.extend(numbers.iter().map(|number| ((topic.as_str(), *number), Default::default())));
+        for number in numbers {
+            partitions.entry((topic, *number)).or_default();
+        }
     }
     // A partition without a commit has no lag, but may have unread records.
     let image = caller.shell.image();
     for name in offsets.iter().map(|offset| offset.topic.as_str()).collect::<BTreeSet<_>>() {
         let count = image.topic(name).map_or(0, |topic| topic.partitions.len());
-        partitions.extend((0..).take(count).map(|number| ((name, number), Default::default())));
+        for number in (0..).take(count) {
+            partitions.entry((name, number)).or_default();
+        }
     }
     for (committed, lag) in offsets.iter().zip(lags) {
-        let (offset, behind) = partitions.entry((&committed.topic, committed.partition)).or_default();
-        *offset = Some(committed.offset.to_string());
-        behind.add(lag, now);
+        partitions.entry((&committed.topic, committed.partition)).or_default().add(committed, lag, now);
     }
-    let partitions = partitions.iter().map(|((topic, partition), (offset, lag))| {
-        json!({ "topic": topic, "partition": partition, "offset": offset, "records": lag.records, "ms": lag.ms })
-    });
+
+    let partitions = partitions.iter().map(|(&(topic, partition), progress)| progress.describe(topic, partition));
     let members = group.members.iter().map(|member| {
         json!({
             "id": member.member, "instance": member.instance, "client": member.client, "host": member.host, "partitions": member.partitions,
@@ -155,8 +170,17 @@ pub(super) async fn preview_reset(caller: Caller, query: Query) -> Answer {
 pub(super) fn preview_rows(old: &[GroupOffset], new: &[CommittedOffset]) -> Value {
     let old: BTreeMap<_, _> =
         old.iter().map(|offset| ((&offset.topic, offset.partition), offset.offset.to_string())).collect();
-    let row = |CommittedOffset { topic, partition, offset }: &CommittedOffset| json!({ "topic": topic, "partition": partition, "old": old.get(&(topic, *partition)), "offset": offset.to_string() });
-    new.iter().map(row).collect()
+
+    let mut rows = Vec::new();
+    for CommittedOffset { topic, partition, offset } in new {
+        rows.push(json!({
+            "topic": topic,
+            "partition": partition,
+            "old": old.get(&(topic, *partition)),
+            "offset": offset.to_string(),
+        }));
+    }
+    Value::Array(rows)
 }
 
 /// Returns the new offsets in one topic. `partitions` and `to` are written as for the flags of `group reset`.

@@ -20,6 +20,7 @@ mod subscriptions;
 mod topics;
 mod transactions;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::Router;
@@ -98,5 +99,16 @@ async fn part<T>(
     match timeout_at(deadline, call).await {
         Ok(answer) => answer.map_err(|error| error.to_string()),
         Err(_) => Err(format!("no answer in time for {what}")),
+    }
+}
+
+/// Returns a part of an answer, or adds to `missing` why there is none.
+fn note_missing<T>(part: Result<T, String>, missing: &mut BTreeSet<String>) -> Option<T> {
+    match part {
+        Ok(part) => Some(part),
+        Err(why) => {
+            missing.insert(why);
+            None
+        }
     }
 }

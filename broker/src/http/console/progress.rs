@@ -3,6 +3,7 @@
 use highwater_client::admin::Admin;
 use highwater_core::group::ReportedOffset;
 use highwater_node::Lag;
+use serde_json::{Value, json};
 
 use super::Caller;
 use crate::metrics::lag;
@@ -36,6 +37,30 @@ impl Behind {
         self.records = Some(self.records.unwrap_or(0).saturating_add(records));
         let age = if records == 0 { Some(0) } else { since.map(|since| now.saturating_sub(since).max(0)) };
         self.ms = self.ms.max(age);
+    }
+}
+
+/// What a page shows of a group in one partition. A partition without an offset has no lag.
+#[derive(Default)]
+pub(super) struct PartitionProgress {
+    offset: Option<i64>,
+    behind: Behind,
+}
+
+impl PartitionProgress {
+    pub(super) fn add(&mut self, offset: &GroupOffset, lag: Option<Lag>, now: i64) {
+        self.offset = Some(offset.offset);
+        self.behind.add(lag, now);
+    }
+
+    pub(super) fn describe(&self, topic: &str, partition: i32) -> Value {
+        json!({
+            "topic": topic,
+            "partition": partition,
+            "offset": self.offset.map(|offset| offset.to_string()),
+            "records": self.behind.records,
+            "ms": self.behind.ms,
+        })
     }
 }
 

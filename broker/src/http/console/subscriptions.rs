@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::{StreamExt, stream};
-use highwater_client::admin::{Admin, AlteredSubscription, ResourceType, Subscription};
+use highwater_client::admin::{Admin, AlteredSubscription, PartitionDelivery, ResourceType, Subscription};
 use highwater_common::dead_letters::{SUBSCRIPTION_TOPIC_SETTING, prepare_subscription_topic};
 use highwater_common::json::status;
 use highwater_common::subscription::{self, ReplayError};
@@ -14,8 +14,8 @@ use tokio::time::Instant;
 
 use super::groups::{Reset, preview_rows};
 use super::limits::{CONCURRENT_GROUPS, PART_WAIT};
-use super::progress::{self, Behind, GroupOffset};
-use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, part, required};
+use super::progress::{self, Behind, GroupOffset, PartitionProgress};
+use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, note_missing, part, required};
 
 /// Returns the offsets of a subscription. It has no group until a leader has loaded one of its queues.
 async fn load_progress(admin: &Admin, name: &str) -> highwater_client::Result<Vec<GroupOffset>> {
@@ -46,15 +46,19 @@ pub(super) async fn list(caller: Caller) -> Answer {
     let requests =
         all.iter().map(|subscription| part(deadline, "the lag of some", load_progress(&admin, &subscription.name)));
     let answers: Vec<_> = stream::iter(requests.collect::<Vec<_>>()).buffered(CONCURRENT_GROUPS).collect().await;
-    let offsets: Vec<Vec<GroupOffset>> =
-        answers.into_iter().map(|answer| answer.map_err(|why| missing.insert(why)).unwrap_or_default()).collect();
+    let mut offsets = Vec::new();
+    for answer in answers {
+        offsets.push(note_missing(answer, &mut missing).unwrap_or_default());
+    }
 
     let mut lags = progress::measure(&caller, &offsets.iter().flatten().collect::<Vec<_>>()).await.into_iter();
     let now = caller.shell.clock().wall.0;
     let mut rows = Vec::new();
     for (subscription, offsets) in all.iter().zip(&offsets) {
         let mut behind = Behind::default();
-        lags.by_ref().take(offsets.len()).for_each(|lag| behind.add(lag, now));
+        for lag in lags.by_ref().take(offsets.len()) {
+            behind.add(lag, now);
+        }
         let mut row = summary(subscription);
         row["records"] = json!(behind.records);
         row["ms"] = json!(behind.ms);
@@ -69,28 +73,19 @@ pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
     let subscription = admin.describe_subscription(name).await?;
     let mut missing: BTreeSet<String> = unanswered(&subscription).collect();
     let offsets = part(Instant::now() + PART_WAIT, "its lag", load_progress(&admin, name)).await;
-    let offsets = offsets.map_err(|why| missing.insert(why)).unwrap_or_default();
+    let offsets = note_missing(offsets, &mut missing).unwrap_or_default();
     let lags = progress::measure(&caller, &offsets.iter().collect::<Vec<_>>()).await;
 
-    let mut partitions: BTreeMap<(&str, i32), (Option<i64>, Behind, Value)> = BTreeMap::new();
-    for (progress, lag) in offsets.iter().zip(lags) {
-        let (offset, behind, _) = partitions.entry((&progress.topic, progress.partition)).or_default();
-        *offset = Some(progress.offset);
-        behind.add(lag, caller.shell.clock().wall.0);
+    let mut partitions: BTreeMap<(&str, i32), PartitionRow<'_>> = BTreeMap::new();
+    for (offset, lag) in offsets.iter().zip(lags) {
+        let row = partitions.entry((&offset.topic, offset.partition)).or_default();
+        row.progress.add(offset, lag, caller.shell.clock().wall.0);
     }
-    for partition in &subscription.partitions {
-        let (_, _, delivery) = partitions.entry((&partition.topic, partition.partition)).or_default();
-        *delivery = json!({
-            "node": partition.node, "state": partition.state.name(), "in_flight": partition.in_flight, "last_error": partition.last_error,
-            "last_error_time": partition.last_error_ms,
-        });
+    for delivery in &subscription.partitions {
+        partitions.entry((&delivery.topic, delivery.partition)).or_default().delivery = Some(delivery);
     }
-    let partitions = partitions.iter().map(|((topic, partition), (offset, lag, delivery))| {
-        json!({
-            "topic": topic, "partition": partition, "offset": offset.map(|offset| offset.to_string()), "records": lag.records,
-            "ms": lag.ms, "delivery": delivery,
-        })
-    });
+
+    let partitions = partitions.iter().map(|(&(topic, partition), row)| row.describe(topic, partition));
     let settings = subscription.settings.iter().map(|setting| {
         let source = if setting.is_default { "default" } else { "subscription" };
         json!({ "name": setting.name, "value": setting.value, "source": source, "documentation": null, "is_secret": setting.is_secret })
@@ -102,6 +97,31 @@ pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
     answer["allowed"] = json!(allowed::operations(&caller, ResourceType::Group, name));
     answer["missing"] = json!(missing);
     Ok(Json(answer))
+}
+
+/// What the coordinator and the leader know about one partition.
+#[derive(Default)]
+struct PartitionRow<'a> {
+    progress: PartitionProgress,
+    delivery: Option<&'a PartitionDelivery>,
+}
+
+impl PartitionRow<'_> {
+    fn describe(&self, topic: &str, partition: i32) -> Value {
+        let mut object = self.progress.describe(topic, partition);
+        object["delivery"] = self.delivery.map_or(Value::Null, describe_delivery);
+        object
+    }
+}
+
+fn describe_delivery(delivery: &PartitionDelivery) -> Value {
+    json!({
+        "node": delivery.node,
+        "state": delivery.state.name(),
+        "in_flight": delivery.in_flight,
+        "last_error": delivery.last_error,
+        "last_error_time": delivery.last_error_ms,
+    })
 }
 
 #[derive(Deserialize)]

@@ -1,6 +1,7 @@
 //! Topics, their partitions and their settings.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use futures_util::future::join_all;
 use highwater_client::admin::{
@@ -18,7 +19,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, timeout_at};
 
 use super::limits::PART_WAIT;
-use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, part, required};
+use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, note_missing, part, required};
 
 /// In DeleteRecords, this offset stands for the high watermark.
 const HIGH_WATERMARK: i64 = -1;
@@ -27,7 +28,7 @@ const HIGH_WATERMARK: i64 = -1;
 #[derive(Default)]
 struct Logs {
     /// Log start and high watermark.
-    offsets: BTreeMap<(String, i32), (i64, i64)>,
+    offsets: BTreeMap<(String, i32), Range<i64>>,
     /// The size of the leader's replica.
     bytes: BTreeMap<(String, i32), i64>,
     remote: Remote,
@@ -44,36 +45,40 @@ impl Logs {
                 leaders.entry(partition.leader).or_default().insert((topic.name.clone(), partition.index));
             }
         }
+
         let may_see_sizes = caller.allows(Operation::Describe, ResourceType::Cluster, CLUSTER);
         let deadline = Instant::now() + PART_WAIT;
         let answers = join_all(leaders.iter().map(|(leader, partitions)| async move {
-            let ends = |(topic, index): &(String, i32)| {
-                [StartFrom::Earliest, StartFrom::Latest].map(|end| (topic.clone(), *index, end))
-            };
-            let wanted: Vec<_> = partitions.iter().flat_map(ends).collect();
+            let mut lookups = Vec::new();
+            for (topic, index) in partitions {
+                lookups.push((topic.clone(), *index, StartFrom::Earliest));
+                lookups.push((topic.clone(), *index, StartFrom::Latest));
+            }
             let dirs = async { if may_see_sizes { admin.describe_log_dirs(*leader).await } else { Ok(Vec::new()) } };
-            let both = async { tokio::try_join!(admin.list_offsets(&wanted), dirs) };
+            let both = async { tokio::try_join!(admin.list_offsets(&lookups), dirs) };
             part(deadline, &format!("the partitions that node {leader} leads"), both).await
         }));
         let remote = timeout_at(deadline, Remote::of_topics(admin, topics));
         let (answers, remote) = tokio::join!(answers, remote);
+
         let mut logs = Self { remote: remote.unwrap_or_default(), ..Self::default() };
         for (answer, partitions) in answers.into_iter().zip(leaders.values()) {
-            let Ok((offsets, dirs)) = answer.map_err(|why| logs.missing.insert(why)) else { continue };
-            let ranges = offsets.chunks_exact(2).map(|ends| (ends[0].offset, ends[1].offset));
+            let Some((offsets, dirs)) = note_missing(answer, &mut logs.missing) else { continue };
+            let ranges = offsets.chunks_exact(2).map(|ends| ends[0].offset..ends[1].offset);
             logs.offsets.extend(partitions.iter().cloned().zip(ranges));
-            let sizes = dirs
-                .into_iter()
-                .flat_map(|dir| dir.replicas)
-                .map(|replica| ((replica.topic, replica.partition), replica.bytes));
-            logs.bytes.extend(sizes.filter(|(partition, _)| partitions.contains(partition)));
+            for replica in dirs.into_iter().flat_map(|dir| dir.replicas) {
+                let key = (replica.topic, replica.partition);
+                if partitions.contains(&key) {
+                    logs.bytes.insert(key, replica.bytes);
+                }
+            }
         }
         logs
     }
 
     /// Returns the number of offsets on the leader's disk, which belong to its `bytes`.
     fn local_records(&self, key: &(String, i32)) -> Option<i64> {
-        let (start, end) = *self.offsets.get(key)?;
+        let Range { start, end } = *self.offsets.get(key)?;
         let local_start = self.remote.partitions.get(key).map_or(start, |partition| partition.local_start.max(start));
         Some((end - local_start).max(0))
     }
@@ -99,13 +104,13 @@ pub(super) async fn list(caller: Caller) -> Answer {
         json!({
             "name": topic.name,
             "id": topic.id.to_string(),
-            "end": keys().map(|key| Some(logs.offsets.get(&key)?.1)).sum::<Option<i64>>().map(|end| end.to_string()),
+            "end": keys().map(|key| Some(logs.offsets.get(&key)?.end)).sum::<Option<i64>>().map(|end| end.to_string()),
             "is_internal": topic.is_internal,
             "partitions": topic.partitions.len(),
             "replicas": topic.partitions.first().map_or(0, |partition| partition.replicas.len()),
             "leaderless": count(|partition| partition.leader < 0),
             "under_replicated": count(|partition| partition.isr.len() < partition.replicas.len()),
-            "records": keys().map(|key| logs.offsets.get(&key).map(|(start, end)| end - start)).sum::<Option<i64>>(),
+            "records": keys().map(|key| logs.offsets.get(&key).map(|log| log.end - log.start)).sum::<Option<i64>>(),
             "bytes": keys().map(|key| logs.bytes.get(&key)).sum::<Option<i64>>(),
             "local_records": keys().map(|key| logs.local_records(&key)).sum::<Option<i64>>(),
             "remote_bytes": logs.remote.bytes_of(&topic.name),
@@ -125,15 +130,19 @@ pub(super) async fn partitions(caller: Caller, query: Query) -> Answer {
     })?;
     let time = caller.shell.clock().wall.0;
     let mut logs = Logs::of(&caller, &admin, std::slice::from_ref(&topic)).await;
+
     // These are read after the high watermarks, so only an open transaction makes one of them lower.
     let ends: Vec<_> = logs.offsets.keys().map(|(topic, index)| (topic.clone(), *index, StartFrom::Latest)).collect();
     let admin = admin.isolation(Isolation::ReadCommitted);
     let stable = part(Instant::now() + PART_WAIT, "open transactions", admin.list_offsets(&ends)).await;
-    let stable = stable.map_err(|why| logs.missing.insert(why)).unwrap_or_default();
-    let open: BTreeMap<_, _> = (logs.offsets.iter().zip(stable))
-        .filter(|((_, (_, end)), stable)| stable.offset < *end)
-        .map(|((key, _), stable)| (key, stable.offset.to_string()))
-        .collect();
+    let stable = note_missing(stable, &mut logs.missing).unwrap_or_default();
+    let mut open = BTreeMap::new();
+    for ((key, log), stable) in logs.offsets.iter().zip(stable) {
+        if stable.offset < log.end {
+            open.insert(key, stable.offset.to_string());
+        }
+    }
+
     let describe = |partition: &Partition| {
         let key = (topic.name.clone(), partition.index);
         let offsets = logs.offsets.get(&key);
@@ -143,8 +152,8 @@ pub(super) async fn partitions(caller: Caller, query: Query) -> Answer {
             "epoch": partition.leader_epoch,
             "replicas": partition.replicas,
             "in_sync": partition.isr,
-            "start": offsets.map(|(start, _)| start.to_string()),
-            "end": offsets.map(|(_, end)| end.to_string()),
+            "start": offsets.map(|log| log.start.to_string()),
+            "end": offsets.map(|log| log.end.to_string()),
             "open_transaction": open.get(&key),
             "bytes": logs.bytes.get(&key),
             "local_records": logs.local_records(&key),

@@ -12,7 +12,7 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::limits::{CONCURRENT_TRANSACTIONS, PART_WAIT};
-use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, part, required};
+use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, note_missing, part, required};
 use crate::api::leaders::current::PartitionLeader;
 
 /// Returns the age of a transaction that is unfinished.
@@ -49,7 +49,7 @@ pub(super) async fn list(caller: Caller) -> Answer {
     let mut missing: BTreeSet<String> = missing_coordinators(&caller).into_iter().collect();
     let mut transactions = Vec::new();
     for (TransactionListing { id, state, coordinator, .. }, answer) in listed.iter().zip(answers) {
-        let described = answer.and_then(|answer| answer.map_err(|why| missing.insert(why)).ok());
+        let described = answer.and_then(|answer| note_missing(answer, &mut missing));
         let topics = described.iter().flat_map(|described| &described.partitions).map(|(topic, _)| topic);
         transactions.push(json!({
             "id": id,

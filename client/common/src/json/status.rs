@@ -1,6 +1,6 @@
 //! The status of mirrors, subscriptions and the bucket as JSON: the fields that `--json` and the console both have.
 //!
-//! Each of them adds the fields that it names in its own way, and all offsets, which only the console writes as strings.
+//! Each of them adds the fields that it names in its own way, and all offsets, which the console writes as strings.
 
 use highwater_client::admin::{Mirror, MirrorFinding, MirroredPartition, MirroredTopic, RemotePartition, Subscription};
 use serde_json::{Value, json};
