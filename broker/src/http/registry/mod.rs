@@ -17,7 +17,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use highwater_core::config::schema::DEFAULT_CONTEXT;
-use highwater_core::controller::registry::{Code, RegistryError, SubjectName, context_name};
+use highwater_core::controller::registry::{Code, RegistryError, SubjectName, Version, context_name};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_schema::Format;
 use percent_encoding::percent_decode_str;
@@ -59,6 +59,34 @@ struct Call {
     headers: HeaderMap,
     memory: Arc<RequestMemory>,
     body: Body,
+}
+
+/// Which versions a list has. A deleted one is soft-deleted.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ShownVersions {
+    Live,
+    Deleted,
+    All,
+}
+
+impl ShownVersions {
+    fn has_live(self) -> bool {
+        self != Self::Deleted
+    }
+
+    fn has_deleted(self) -> bool {
+        self != Self::Live
+    }
+
+    fn has(self, version: &Version) -> bool {
+        if version.is_deleted { self.has_deleted() } else { self.has_live() }
+    }
+}
+
+/// The parameters that ask for a part of a list.
+struct ListPage {
+    offset: usize,
+    limit: Option<usize>,
 }
 
 /// Whether a path is one of the registry.
@@ -203,23 +231,28 @@ impl Call {
         }
     }
 
-    /// Returns what `deleted` and `deletedOnly` ask for: whether to show what is live, and what is soft-deleted.
-    fn shown(&self) -> Result<(bool, bool), HttpError> {
+    /// Reads `deleted` and `deletedOnly`.
+    fn shown(&self) -> Result<ShownVersions, HttpError> {
         // Python's client has its own spelling.
-        let only_deleted = self.flag("deletedOnly")? || self.flag("deleted_only")?;
-        Ok((!only_deleted, only_deleted || self.flag("deleted")?))
+        if self.flag("deletedOnly")? || self.flag("deleted_only")? {
+            return Ok(ShownVersions::Deleted);
+        }
+        Ok(if self.flag("deleted")? { ShownVersions::All } else { ShownVersions::Live })
     }
 
-    /// Returns `offset`, and `limit` if there is one.
-    fn page(&self) -> Result<(usize, Option<usize>), HttpError> {
-        let count =
-            |name| self.query.parse::<i64>(name).map(|given| given.and_then(|count| usize::try_from(count).ok()));
-        Ok((count("offset")?.unwrap_or(0), count("limit")?))
+    fn page(&self) -> Result<ListPage, HttpError> {
+        Ok(ListPage { offset: self.count("offset")?.unwrap_or(0), limit: self.count("limit")? })
+    }
+
+    /// Reads a number. A negative one counts as none.
+    fn count(&self, name: &str) -> Result<Option<usize>, HttpError> {
+        let given: Option<i64> = self.query.parse(name)?;
+        Ok(given.and_then(|count| usize::try_from(count).ok()))
     }
 
     /// Answers with the page of a list that the query asks for.
     fn reply_page<T: Serialize>(&self, items: Vec<T>) -> CallResult {
-        let (offset, limit) = self.page()?;
+        let ListPage { offset, limit } = self.page()?;
         Ok(reply(&items.iter().skip(offset).take(limit.unwrap_or(usize::MAX)).collect::<Vec<_>>()))
     }
 }

@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use super::objects::SchemaObject;
 use super::subjects::{prefixes, visible};
-use super::{Call, CallResult, reply};
+use super::{Call, CallResult, ListPage, reply};
 use crate::http::limits::{LISTED_SCHEMA_BYTES, LISTED_SCHEMAS};
 use crate::mirror::state::fetch_from_source;
 use crate::registry::Reader;
@@ -28,18 +28,16 @@ pub(super) enum IdAnswer {
 }
 
 pub(super) async fn list(mut call: Call) -> CallResult {
-    let (shows_live, shows_deleted) = call.shown()?;
+    let shown = call.shown()?;
     let only_latest = call.flag("latestOnly")?;
-    let (offset, limit) = call.page()?;
+    let ListPage { offset, limit } = call.page()?;
     call.refuse("ruleType")?;
     call.writer.reader.catch_up().await;
     let prefixes = prefixes(&call, "")?;
     let all = visible(&call.writer.reader, &prefixes).flat_map(|(name, subject)| {
-        let shown = move || {
-            subject.versions().filter(move |version| if version.is_deleted { shows_deleted } else { shows_live })
-        };
-        let first = if only_latest { shown().next_back().map_or(0, |latest| latest.number) } else { 0 };
-        shown().filter(move |version| version.number >= first).map(move |version| (name, version))
+        let versions = move || subject.versions().filter(move |version| shown.has(version));
+        let first = if only_latest { versions().next_back().map_or(0, |latest| latest.number) } else { 0 };
+        versions().filter(move |version| version.number >= first).map(move |version| (name, version))
     });
 
     let mut page = Vec::new();
@@ -158,16 +156,14 @@ pub(super) async fn ids_of_guid(mut call: Call, guid: &str) -> CallResult {
     let ids = call.writer.reader.newest(|reader| {
         reader.schema("", SchemaId::Guid(guid))?;
         let registry = &reader.image.registry;
-        let is_visible = |(context, id): &(&str, i32)| {
-            registry
-                .schema(context, *id)
-                .is_some_and(|schema| schema.holders().any(|holder| reader.sees(&holder.subject)))
-        };
-        Ok(registry
-            .ids_of(guid)
-            .filter(is_visible)
-            .map(|(context, id)| json!({ "context": context, "id": id }))
-            .collect())
+        let mut ids = Vec::new();
+        for (context, id) in registry.ids_of(guid) {
+            let Some(schema) = registry.schema(context, id) else { continue };
+            if schema.holders().any(|holder| reader.sees(&holder.subject)) {
+                ids.push(json!({ "context": context, "id": id }));
+            }
+        }
+        Ok(ids)
     });
     let ids = ids.await?;
     call.reply_page(ids)

@@ -49,7 +49,9 @@ pub(super) async fn delete(mut call: Call, setting: SettingKind, subject: Option
     let name = name_of(&call, subject)?;
     let needed = subject.map(|_| name.clone());
     let clear = move |before: SubjectSettings| {
-        needed.as_ref().map(|name| setting.check_set(name, before)).transpose()?;
+        if let Some(name) = &needed {
+            setting.check_set(name, before)?;
+        }
         Ok(match setting {
             SettingKind::Config => SubjectSettings { config: Config::default(), ..before },
             SettingKind::Mode => SubjectSettings { mode: None, ..before },

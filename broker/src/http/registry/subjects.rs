@@ -28,15 +28,20 @@ pub(super) async fn contexts(mut call: Call) -> CallResult {
 }
 
 pub(super) async fn list(mut call: Call) -> CallResult {
-    let (shows_live, shows_deleted) = call.shown()?;
+    let shown = call.shown()?;
     call.writer.reader.catch_up().await;
     let prefixes = prefixes(&call, if call.context == DEFAULT_CONTEXT { ALL_CONTEXTS } else { "" })?;
-    let is_shown = |subject: &Subject| match subject.versions().rev().any(|version| !version.is_deleted) {
-        true => shows_live,
-        false => shows_deleted && subject.versions().next().is_some(),
-    };
-    let shown = visible(&call.writer.reader, &prefixes).filter(|(_, subject)| is_shown(subject));
-    call.reply_page(shown.map(|(name, _)| name.to_string()).collect())
+
+    let mut names = Vec::new();
+    for (name, subject) in visible(&call.writer.reader, &prefixes) {
+        let is_live = subject.versions().rev().any(|version| !version.is_deleted);
+        let is_shown =
+            if is_live { shown.has_live() } else { shown.has_deleted() && subject.versions().next().is_some() };
+        if is_shown {
+            names.push(name.to_string());
+        }
+    }
+    call.reply_page(names)
 }
 
 /// Reads `subjectPrefix`. Returns one prefix for each context.
@@ -57,13 +62,12 @@ pub(super) fn visible<'a>(
 
 pub(super) async fn versions(mut call: Call, subject: &str) -> CallResult {
     let subject = call.subject(subject)?;
-    let (shows_live, shows_deleted) = call.shown()?;
+    let shown = call.shown()?;
     let numbers = call.writer.reader.newest(|reader| {
         reader.require(Operation::Describe, &subject)?;
-        reader.image.registry.find(&subject, None, shows_deleted)?;
+        reader.image.registry.find(&subject, None, shown.has_deleted())?;
         let all = reader.image.registry.versions(&subject);
-        let shown = all.filter(|version| if version.is_deleted { shows_deleted } else { shows_live });
-        Ok(shown.map(|version| version.number).collect())
+        Ok(all.filter(|version| shown.has(version)).map(|version| version.number).collect())
     });
     let numbers = numbers.await?;
     call.reply_page(numbers)
