@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use axum::body::{Body, HttpBody};
 use axum::extract::Request;
-use axum::http::HeaderMap;
 use axum::http::header::{CONTENT_ENCODING, TRANSFER_ENCODING};
+use axum::http::{HeaderMap, HeaderName};
 use bytes::Bytes;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::records::batch::RecordsError;
@@ -71,18 +71,13 @@ pub(super) fn too_large(limit: usize) -> HttpError {
 
 /// Returns how a body is compressed.
 pub(super) fn encoding(headers: &HeaderMap) -> Result<Compression, HttpError> {
-    let codings = |name, plain: &str| {
-        let lines = headers.get_all(name).iter().map(|line| String::from_utf8_lossy(line.as_bytes()).to_lowercase());
-        let all = lines.collect::<Vec<_>>().join(",");
-        all.split(',').map(str::trim).filter(|coding| !["", plain].contains(coding)).collect::<Vec<_>>().join(", ")
-    };
-    let transfer = codings(TRANSFER_ENCODING, "chunked");
+    let transfer = codings(headers, TRANSFER_ENCODING, "chunked");
     if !transfer.is_empty() {
         return Err(HttpError::unsupported(format!(
             "Transfer-Encoding {transfer} is not supported: use Content-Encoding"
         )));
     }
-    match codings(CONTENT_ENCODING, "identity").as_str() {
+    match codings(headers, CONTENT_ENCODING, "identity").as_str() {
         // Some programs name their charset here. That compresses nothing.
         "" | "utf-8" | "utf8" => Ok(Compression::None),
         "gzip" | "x-gzip" => Ok(Compression::Gzip),
@@ -91,6 +86,20 @@ pub(super) fn encoding(headers: &HeaderMap) -> Result<Compression, HttpError> {
             Err(HttpError::unsupported(format!("Content-Encoding {other} is not supported: use gzip, zstd or none")))
         }
     }
+}
+
+/// Returns the codings in all lines of a header as one list in lower case, without the one that changes nothing.
+fn codings(headers: &HeaderMap, name: HeaderName, plain: &str) -> String {
+    let mut codings = Vec::new();
+    for line in headers.get_all(name) {
+        let line = String::from_utf8_lossy(line.as_bytes()).to_lowercase();
+        for coding in line.split(',').map(str::trim) {
+            if !coding.is_empty() && coding != plain {
+                codings.push(coding.to_owned());
+            }
+        }
+    }
+    codings.join(", ")
 }
 
 /// Decompresses a whole body.

@@ -91,8 +91,10 @@ impl Caller {
         let shell = port.shell()?;
         if !shell.config.identifies_clients() {
             let caller = Self::anonymous(port, request, only_reads)?;
-            return browser::check(&shell.config, request).map(|()| caller);
+            browser::check(&shell.config, request)?;
+            return Ok(caller);
         }
+
         browser::check(&shell.config, request)?;
         let address = check_for_login(shell, request)?;
         if let Some(header) = request.headers.get(AUTHORIZATION) {
@@ -160,7 +162,9 @@ impl Caller {
         let address = remote(request).address;
         let is_local = address.ip().to_canonical().is_loopback() && !is_proxied(request);
         let trusts_local = port.access.trusts_local;
-        match if port.is_registry || is_local && trusts_local { HttpOpen::All } else { port.access.open } {
+        let is_trusted = port.is_registry || (is_local && trusts_local);
+        let open = if is_trusted { HttpOpen::All } else { port.access.open };
+        match open {
             HttpOpen::All => Self::new(port, address, None),
             HttpOpen::Read if only_reads => Ok(Self { may_change: false, ..Self::new(port, address, None)? }),
             HttpOpen::Read | HttpOpen::None if !trusts_local => Err(HttpError::forbidden(

@@ -45,7 +45,9 @@ pub(super) async fn let_tails_reconnect(request: Request, next: Next) -> Respons
     let mut events = EventBuffer(format!("retry: {RETRY_MS}\n").into_bytes());
     events.named("failure", &serde_json::json!(error));
     // By the standard, an event without an id on a new connection makes the reader forget its id.
-    last_id.iter().for_each(|id| events.id(id));
+    if let Some(id) = &last_id {
+        events.id(id);
+    }
     ([(CONTENT_TYPE, EVENT_STREAM), (CONNECTION, "close")], events.0).into_response()
 }
 

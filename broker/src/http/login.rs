@@ -106,7 +106,10 @@ impl HttpLogin {
             }));
         };
         let login = Self { stamp: stamp.unwrap_or_else(|| password_stamp(shell, &user)), user, ends_ms: None };
-        Ok(lifetime.into_iter().fold(login, |login, lifetime| login.for_at_most(shell, lifetime)))
+        Ok(match lifetime {
+            Some(lifetime) => login.for_at_most(shell, lifetime),
+            None => login,
+        })
     }
 
     /// Returns this login, ending after some time at the latest.
