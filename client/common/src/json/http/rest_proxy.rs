@@ -36,7 +36,7 @@ struct GivenBody<'a> {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct GivenRecord<'a> {
+struct ProxyRecord<'a> {
     #[serde(borrow)]
     key: Option<&'a RawValue>,
     value: Option<&'a RawValue>,
@@ -62,7 +62,7 @@ impl Parser {
 
         let parse = |(json, number)| {
             let record =
-                object::<GivenRecord<'_>>(json).and_then(|given| given.record(topic, partition, embedded, encoders));
+                object::<ProxyRecord<'_>>(json).and_then(|given| given.record(topic, partition, embedded, encoders));
             record.map_err(|why| ParseError::Invalid(format!("record {number}: {why}")))
         };
         records.into_iter().zip(1..).map(parse).collect()
@@ -93,7 +93,7 @@ fn object<'a, T: Deserialize<'a>>(json: &'a str) -> Result<T, String> {
     serde_json::from_str(json).map_err(|why| format!("{}; {FORM}", brief(&why)))
 }
 
-impl GivenRecord<'_> {
+impl ProxyRecord<'_> {
     fn record(
         self,
         topic: &str,
