@@ -122,7 +122,8 @@ impl ConsumerConfig {
             assignment_interval_ms: bounded("assignment.interval.ms"),
             max_size: number(value, "group.consumer.max.size"),
             assignors,
-            migration: MigrationPolicy::from_name(&value("group.consumer.migration.policy")),
+            migration: MigrationPolicy::from_name(&value("group.consumer.migration.policy"))
+                .unwrap_or(MigrationPolicy::Bidirectional),
         }
     }
 
@@ -176,12 +177,13 @@ impl Assignor {
 }
 
 impl MigrationPolicy {
-    fn from_name(name: &str) -> Self {
+    pub(super) fn from_name(name: &str) -> Option<Self> {
         match name.trim().to_ascii_lowercase().as_str() {
-            "upgrade" => Self::Upgrade,
-            "downgrade" => Self::Downgrade,
-            "disabled" => Self::Disabled,
-            _ => Self::Bidirectional,
+            "bidirectional" => Some(Self::Bidirectional),
+            "upgrade" => Some(Self::Upgrade),
+            "downgrade" => Some(Self::Downgrade),
+            "disabled" => Some(Self::Disabled),
+            _ => None,
         }
     }
 

@@ -13,6 +13,7 @@ pub mod topic;
 use std::collections::BTreeMap;
 
 use self::address_limits::{ADDRESS_LIMITS, address_limits};
+use self::group::MigrationPolicy;
 
 /// Setting names with their values, as they were set.
 pub type Settings = BTreeMap<String, String>;
@@ -125,11 +126,20 @@ pub fn check(def: &ConfigDef, value: &str) -> Result<(), String> {
         _ if def.name == "remote.backup.ms" && value.trim().parse().is_ok_and(|ms: i64| ms != -1 && ms < 1000) => {
             wrong("Value must be at least 1000, or -1 for no backups")
         }
-        _ if def.name == "min.cleanable.dirty.ratio" && !(0.0..=1.0).contains(&value.parse().unwrap_or(-1.0)) => {
+        _ if matches!(def.name, "min.cleanable.dirty.ratio" | "log.cleaner.min.cleanable.ratio")
+            && !is_ratio(value) =>
+        {
             wrong("Value must be between 0 and 1")
+        }
+        _ if def.name == "group.consumer.migration.policy" && MigrationPolicy::from_name(value).is_none() => {
+            wrong("String must be one of: bidirectional, upgrade, downgrade, disabled")
         }
         _ => Ok(()),
     }
+}
+
+fn is_ratio(value: &str) -> bool {
+    value.trim().parse().is_ok_and(|ratio: f64| (0.0..=1.0).contains(&ratio))
 }
 
 /// Whether a value is `*`, or a list of partition:broker.
@@ -182,6 +192,9 @@ fn minimum(name: &str) -> Option<i64> {
         "max.message.bytes" | "message.max.bytes" | "segment.jitter.ms" | "flush.ms" | "index.interval.bytes" => 0,
         "delete.retention.ms" | "min.compaction.lag.ms" | "file.delete.delay.ms" => 0,
         "message.timestamp.before.max.ms" | "message.timestamp.after.max.ms" => 0,
+        "log.message.timestamp.before.max.ms" | "log.message.timestamp.after.max.ms" => 0,
+        "log.cleaner.delete.retention.ms" | "log.cleaner.min.compaction.lag.ms" => 0,
+        "log.cleaner.max.compaction.lag.ms" => 1,
         "share.retry.backoff.ms" | "share.record.max.age.ms" => 0,
         "group.share.max.size" | "group.share.max.share.sessions" => 1,
         "group.share.session.timeout.ms" | "group.share.heartbeat.interval.ms" => 1,
@@ -243,6 +256,34 @@ mod tests {
             assert!(verdict(name, good), "{name}={good}");
             assert!(!verdict(name, bad), "{name}={bad}");
         }
+    }
+
+    /// `log.message.timestamp.before.max.ms=-1` was accepted, and every topic then refused ordinary records.
+    #[test]
+    fn the_default_of_a_topic_setting_has_its_range() {
+        for (name, good, bad) in [
+            ("message.timestamp.before.max.ms", "0", "-1"),
+            ("message.timestamp.after.max.ms", "0", "-1"),
+            ("delete.retention.ms", "0", "-1"),
+            ("min.compaction.lag.ms", "0", "-1"),
+            ("max.compaction.lag.ms", "1", "0"),
+            ("min.cleanable.dirty.ratio", " 0.5 ", "50"),
+        ] {
+            let (default_name, _) = topic::synonyms(name)[0];
+            for def in [find(table::TOPIC, name), find(table::BROKER, default_name)] {
+                let def = def.expect("a setting");
+                assert_eq!(check(def, good), Ok(()));
+                assert!(check(def, bad).is_err(), "{}={bad}", def.name);
+            }
+        }
+    }
+
+    /// `disable` was accepted, and allowed every migration.
+    #[test]
+    fn an_unknown_migration_policy_is_refused() {
+        let def = find(table::BROKER, "group.consumer.migration.policy").expect("a setting");
+        assert_eq!(check(def, " DISABLED"), Ok(()));
+        assert!(check(def, "disable").is_err());
     }
 
     #[test]
