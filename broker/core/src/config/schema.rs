@@ -4,7 +4,8 @@ use super::Settings;
 
 /// The context of all subjects that name none.
 pub const DEFAULT_CONTEXT: &str = ".";
-const CONTEXT_BYTES: usize = 255;
+/// The longest name of a context, without its leading dot.
+const CONTEXT_BYTES: usize = 254;
 
 pub(super) const CONTEXT: &str = "schema.context";
 /// The strategies, and the classes that stand for them in Confluent's settings.
@@ -127,10 +128,22 @@ pub(crate) fn parse_context(text: &str) -> Result<String, String> {
     let name = text.trim().trim_matches(':');
     let name = name.strip_prefix('.').unwrap_or(name);
     let is_plain = |letter: char| letter.is_alphanumeric() || "._-".contains(letter);
-    if name.len() >= CONTEXT_BYTES || !name.chars().all(is_plain) {
+    if name.len() > CONTEXT_BYTES || !name.chars().all(is_plain) {
         return Err(format!(
             "{text:.CONTEXT_BYTES$} is no name for a context: use up to {CONTEXT_BYTES} letters, digits, '.', '_' and '-'"
         ));
     }
     Ok(format!(".{name}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The error said that 255 letters are allowed, and refused them.
+    #[test]
+    fn the_error_names_the_longest_context() {
+        assert!(parse_context(&"a".repeat(254)).is_ok());
+        assert!(parse_context(&"a".repeat(255)).unwrap_err().contains("up to 254 letters"));
+    }
 }
