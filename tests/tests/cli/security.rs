@@ -85,6 +85,17 @@ fn acls_are_written_in_words() {
     assert_eq!(broker.ok(&["acl", "list", "--json"], "").objects().len(), 2);
 }
 
+/// `acl why` said "denied", and advised an ACL that would have locked out all other users.
+#[test]
+fn a_resource_without_acls_may_be_open_to_all() {
+    let broker = TestBroker::with_settings(&[WITH_ACLS, &[("allow.everyone.if.no.acl.found", "true")]].concat());
+    let why = || broker.ok(&["acl", "why", "app", "write", "topic:t"], "").text().to_owned();
+    assert_eq!(why(), "allowed: no ACL names it, and allow.everyone.if.no.acl.found is true\n");
+
+    broker.ok(&["acl", "allow", "billing", "read", "topic:t"], "");
+    assert!(why().starts_with("denied"));
+}
+
 #[test]
 fn wrong_words_are_explained() {
     let broker = TestBroker::new();

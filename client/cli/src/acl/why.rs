@@ -2,7 +2,9 @@
 
 use std::net::IpAddr;
 
-use highwater_client::admin::{Acl, AclFilter, Admin, EVERYONE, Operation, PatternFilter, Permission, WILDCARD};
+use highwater_client::admin::{
+    Acl, AclFilter, Admin, ConfigResource, EVERYONE, Operation, PatternFilter, Permission, WILDCARD,
+};
 use highwater_protocol::acl_host::parse_address;
 use serde_json::json;
 
@@ -10,6 +12,8 @@ use super::terms::{self, AccessArguments, Resource};
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::output;
+
+const ALLOW_WITHOUT_ACLS: &str = "allow.everyone.if.no.acl.found";
 
 /// Arguments of `acl why`.
 #[derive(clap::Args, Clone, Debug)]
@@ -61,6 +65,8 @@ pub(super) struct Decision {
     acl: Option<Acl>,
     /// One that decides otherwise for other addresses.
     for_other_hosts: Option<Acl>,
+    /// Whether no ACL names the resource, and the cluster allows everything on such resources.
+    is_open_to_all: bool,
 }
 
 /// As a broker does: one ACL that forbids wins over all others.
@@ -80,19 +86,34 @@ pub(super) async fn decide(
     let principal = terms::principal(user);
     let applies = |acl: &Acl| {
         (acl.principal == principal || acl.principal == EVERYONE)
+            // A host that does not parse matches no client.
             && acl.addresses().is_some()
             && acl.operation.covers(operation, acl.permission)
     };
-    let found = admin.list_acls(&filter).await?.into_iter().filter(applies);
+    let of_resource = admin.list_acls(&filter).await?;
+    let is_open_to_all = of_resource.is_empty() && allows_without_acls(admin).await.unwrap_or(false);
+
+    let applying = of_resource.into_iter().filter(applies);
     let (here, elsewhere): (Vec<Acl>, Vec<Acl>) =
-        found.partition(|acl| acl.addresses().is_some_and(|addresses| addresses.contains(host)));
+        applying.partition(|acl| acl.addresses().is_some_and(|addresses| addresses.contains(host)));
+
+    // Deny sorts before Allow.
     let acl = here.into_iter().min_by_key(|acl| acl.permission);
     let overrules = |other: &Acl| match &acl {
         Some(acl) => other.permission < acl.permission,
         None => other.permission == Permission::Allow,
     };
     let for_other_hosts = elsewhere.into_iter().find(overrules);
-    Ok(Decision { acl, for_other_hosts })
+    Ok(Decision { acl, for_other_hosts, is_open_to_all })
+}
+
+/// Asks the first node for the setting. Returns `None` if it does not say, as to a user without DESCRIBE_CONFIGS on the cluster.
+async fn allows_without_acls(admin: &Admin) -> Option<bool> {
+    let cluster = admin.describe_cluster().await.ok()?;
+    let node = ConfigResource::Broker(cluster.brokers.first()?.id);
+    let entries = admin.describe_configs(&node, Some(&[ALLOW_WITHOUT_ACLS.to_owned()]), false).await.ok()?;
+    let value = entries.first()?.value.as_ref()?;
+    Some(value.trim().eq_ignore_ascii_case("true"))
 }
 
 impl Decision {
@@ -102,11 +123,12 @@ impl Decision {
     }
 
     fn is_allowed(&self) -> bool {
-        self.acl.as_ref().is_some_and(|acl| acl.permission == Permission::Allow)
+        self.is_open_to_all || self.acl.as_ref().is_some_and(|acl| acl.permission == Permission::Allow)
     }
 
     pub(super) fn explain(&self, user: &str, operation: Operation, resource: &Resource) -> String {
         match &self.acl {
+            None if self.is_open_to_all => format!("allowed: no ACL names it, and {ALLOW_WITHOUT_ACLS} is true"),
             None => {
                 let allow = terms::command("allow", user, operation, resource, "");
                 format!("denied, unless {user} is a super user or a node: no ACL allows it. {allow}")
