@@ -1,7 +1,6 @@
 //! Prints what a mirror does not copy, and what will not work here.
 
 use highwater_client::admin::{Admin, MirrorFinding, Severity};
-pub(super) use highwater_common::json::status::findings as objects;
 
 use crate::failure::Failure;
 use crate::output;
