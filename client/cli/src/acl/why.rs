@@ -5,8 +5,10 @@ use std::net::IpAddr;
 use highwater_client::admin::{
     Acl, AclFilter, Admin, ConfigResource, EVERYONE, Operation, PatternFilter, Permission, WILDCARD,
 };
+use highwater_common::silence::ANSWER_TIMEOUT;
 use highwater_protocol::acl_host::parse_address;
 use serde_json::json;
+use tokio::time::timeout;
 
 use super::terms::{self, AccessArguments, Resource};
 use crate::connect::Connect;
@@ -111,8 +113,8 @@ pub(super) async fn decide(
 async fn allows_without_acls(admin: &Admin) -> Option<bool> {
     let cluster = admin.describe_cluster().await.ok()?;
     let node = ConfigResource::Broker(cluster.brokers.first()?.id);
-    let entries = admin.describe_configs(&node, Some(&[ALLOW_WITHOUT_ACLS.to_owned()]), false).await.ok()?;
-    let value = entries.first()?.value.as_ref()?;
+    let entries = timeout(ANSWER_TIMEOUT, admin.describe_configs(&node, None, false)).await.ok()?.ok()?;
+    let value = entries.into_iter().find(|entry| entry.name == ALLOW_WITHOUT_ACLS)?.value?;
     Some(value.trim().eq_ignore_ascii_case("true"))
 }
 
