@@ -170,7 +170,8 @@ impl Restore {
         Ok(())
     }
 
-    /// Returns the time from which on all partitions of a topic have a backup, or 0 if that is unknown. `None` if it has no objects.
+    /// Returns the time from which on each partition of a topic that has a dated manifest has a backup. That is 0 if none has one,
+    /// and `None` if the topic has no objects.
     async fn first_backup(&self, source: TopicSource) -> Result<Option<i64>, BucketError> {
         for cluster_id in source.cluster_ids {
             let partitions = Contents::list_topic(&*self.bucket, cluster_id, source.topic_id).await?;

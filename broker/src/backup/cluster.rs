@@ -161,7 +161,7 @@ impl Restore {
         taken.extend(self.set_groups(shares).await?);
         let message =
             "These groups did not get their offsets, because this cluster has a group of another type with that id";
-        report.keep("groups_taken", message, taken);
+        report.warn_until_dismissed("groups_taken", message, taken);
         if !report.findings.is_empty() && self.shell.image().has_histories() {
             make_step(&self.shell, Step::keep_findings(report.findings.clone())).await?;
         }
@@ -195,7 +195,7 @@ impl Restore {
         let revoked = backup.state.take_rights_of(&newest.state);
         let message =
             "The newest backup lacks these rights, so they do not come back. `highwater acl allow` grants them again";
-        report.keep("revoked", message, revoked.iter().map(describe_right));
+        report.warn_until_dismissed("revoked", message, revoked.iter().map(describe_right));
         Ok(backup)
     }
 
@@ -318,7 +318,11 @@ impl Restore {
         report.warn_about("replaced_topics", message, replaced.map(|topic| topic.name.clone()));
         super::topic::report_replicas(&state.topics, after, report);
 
-        report.keep("not_applied", "These are not applied", state.omitted_settings.iter().cloned().chain(skipped));
+        report.warn_until_dismissed(
+            "not_applied",
+            "These are not applied",
+            state.omitted_settings.iter().cloned().chain(skipped),
+        );
         super::left_out::of_cluster(state, after, report);
 
         let access = self.shell.authorizer.decide(after, session, Operation::Alter, ResourceType::Cluster, CLUSTER);

@@ -13,7 +13,7 @@ pub(super) fn of_cluster(state: &SavedState, after: &Image, report: &mut Report)
             Holding::Users => {
                 let users = state.users.iter().filter(|user| after.security.credentials.of_user(user).is_none());
                 let message = "A backup has no passwords. Create these users again with `highwater user create`";
-                report.miss("users", message, holding, users.map(|user| (user.clone(), user.clone())));
+                report.warn_until_back("users", message, holding, users.map(|user| (user.clone(), user.clone())));
             }
             Holding::Subscriptions => {
                 let paused = after.subscriptions().filter(|subscription| !subscription.missing.is_empty());
@@ -22,11 +22,16 @@ pub(super) fn of_cluster(state: &SavedState, after: &Image, report: &mut Report)
                     (subscription.name.clone(), format!("{} ({secrets})", subscription.name))
                 });
                 let message = "These subscriptions come back paused. Set what they lack with `highwater subscription alter`, and resume them";
-                report.miss("subscriptions", message, holding, subjects);
+                report.warn_until_back("subscriptions", message, holding, subjects);
             }
             Holding::Mirrors => {
                 let message = "These mirrors do not come back. Their topics do, as ordinary ones that no longer follow their source";
-                report.miss("mirrors", message, holding, state.mirrors.iter().map(|name| (name.clone(), name.clone())));
+                report.warn_until_back(
+                    "mirrors",
+                    message,
+                    holding,
+                    state.mirrors.iter().map(|name| (name.clone(), name.clone())),
+                );
             }
             // These are carried. The step that does so names each one that it cannot.
             Holding::Acls

@@ -55,7 +55,7 @@ impl LostOffsets {
             time(self.read_at)
         );
         let mut report = Report::default();
-        report.keep("lost_offsets", &message, left);
+        report.warn_until_dismissed("lost_offsets", &message, left);
         if !report.findings.is_empty()
             && let Err((_, reason)) = make_step(shell, Step::keep_findings(report.findings)).await
         {

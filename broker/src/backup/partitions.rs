@@ -188,13 +188,13 @@ impl Survey {
 
         let without =
             self.names(topics, |backup| backup.is_none_or(|backup| backup.completeness == Completeness::Nothing));
-        report.keep("no_backup", "These have no backup, and come back empty", without);
+        report.warn_until_dismissed("no_backup", "These have no backup, and come back empty", without);
 
         let partly =
             self.names(topics, |backup| backup.is_some_and(|backup| backup.completeness == Completeness::Part));
         let message =
             "No backup of these had finished. They come back with their tiered records, or as they were last restored";
-        report.keep("unfinished_backup", message, partly);
+        report.warn_until_dismissed("unfinished_backup", message, partly);
 
         let unpinned = self.names(topics, |backup| backup.is_some_and(|backup| backup.lacks_pin));
         let message =
@@ -202,7 +202,11 @@ impl Survey {
         report.warn_about("not_pinned", message, unpinned);
 
         let missing = topics.iter().flat_map(|topic| self.missing(topic));
-        report.keep("missing_objects", "The objects with these offsets are gone from the bucket", missing);
+        report.warn_until_dismissed(
+            "missing_objects",
+            "The objects with these offsets are gone from the bucket",
+            missing,
+        );
 
         let expiring = self.names(topics, |backup| backup.is_some_and(|backup| backup.expires));
         let message = "Retention deletes the oldest records of these at once. If that is the default of the new nodes, raise it first. \
@@ -223,7 +227,11 @@ impl Survey {
                 old.push(format!("{name} ({})", time(oldest_ms)));
             }
         }
-        report.keep("old_backup", "The backups of these were overdue, and lack the records since that time", old);
+        report.warn_until_dismissed(
+            "old_backup",
+            "The backups of these were overdue, and lack the records since that time",
+            old,
+        );
     }
 
     fn backups(&self, topic: &SavedTopic) -> impl Iterator<Item = &PartitionBackup> {

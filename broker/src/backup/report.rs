@@ -74,7 +74,12 @@ impl Report {
     }
 
     /// Adds a warning that health keeps until it is dismissed, if it is about anything.
-    pub(super) fn keep(&mut self, kind: &str, message: &str, subjects: impl IntoIterator<Item = String>) {
+    pub(super) fn warn_until_dismissed(
+        &mut self,
+        kind: &str,
+        message: &str,
+        subjects: impl IntoIterator<Item = String>,
+    ) {
         let subjects: Vec<String> = subjects.into_iter().collect();
         if !subjects.is_empty() {
             self.findings.push(KeptFinding::new(&finding(message, &subjects.join(", ")), None));
@@ -83,7 +88,7 @@ impl Report {
     }
 
     /// Adds a warning that health keeps until the cluster has these things again. Each has its name, and how it is shown.
-    pub(super) fn miss(
+    pub(super) fn warn_until_back(
         &mut self,
         kind: &str,
         message: &str,
