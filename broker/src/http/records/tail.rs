@@ -125,7 +125,7 @@ fn partitions(topics: &[Arc<Topic>], query: &Query, headers: &HeaderMap) -> Resu
             let start = match cursor.as_ref().map(|cursor| cursor.get(&partition)) {
                 None | Some(Some(..=UNKNOWN)) => from,
                 Some(Some(offset)) => Position::Offset(offset),
-                // It was created after the cursor.
+                // The cursor lacks it: it is new, or was not asked for before.
                 Some(None) => Position::Earliest,
             };
             all.push(PartitionTail::new(start, partition));
@@ -555,6 +555,7 @@ impl PartitionTail {
     }
 
     /// Returns nothing for an error that may pass. The reader hears of it once, if it lasts longer than an election.
+    /// Any other error ends the tail.
     fn note<T>(&mut self, outcome: Result<T, HttpError>, events: &mut EventBuffer) -> Result<Option<T>, HttpError> {
         let error = match &outcome {
             Err(error) if is_retriable(&outcome) => error,
