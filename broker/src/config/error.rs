@@ -1,0 +1,45 @@
+//! The errors of a configuration.
+
+use std::path::PathBuf;
+
+use super::suggestion::did_you_mean;
+
+/// Why a configuration is rejected.
+#[derive(Debug, thiserror::Error)]
+pub enum ConfigError {
+    /// A file cannot be read.
+    #[error("cannot read {}: {source}", path.display())]
+    Unreadable {
+        /// Its name.
+        path: PathBuf,
+        /// The cause.
+        source: std::io::Error,
+    },
+    /// A file is not valid TOML.
+    #[error("{}: {reason}", path.display())]
+    NotToml {
+        /// Its name.
+        path: PathBuf,
+        /// The cause.
+        reason: String,
+    },
+    /// An unknown key.
+    #[error("unknown configuration key {key}{}", did_you_mean(suggestion.as_ref()))]
+    UnknownKey {
+        /// Its name.
+        key: String,
+        /// The most similar one that exists.
+        suggestion: Option<String>,
+    },
+    /// An unknown variable that begins with `HIGHWATER_`.
+    #[error("unknown environment variable {name}{}", did_you_mean(suggestion.as_ref()))]
+    UnknownVariable {
+        /// Its name.
+        name: String,
+        /// The most similar one that exists.
+        suggestion: Option<String>,
+    },
+    /// An invalid value.
+    #[error("{0}")]
+    BadValue(String),
+}

@@ -1,0 +1,140 @@
+//! Keys and values as the sources give them, and how one source overrides another.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::path::PathBuf;
+
+use highwater_core::config::{Settings, find, table};
+
+use super::first_users::{ADMIN, ADMIN_PASSWORD, BROKER_PASSWORD, BROKER_USER, PASSWORDS, USERS};
+use super::security::ENFORCE;
+use super::{ConfigError, KafkaOnlySettings, MIRROR_ALLOW, http, push};
+
+/// Highwater's own keys, as written in the file. In variables, `__` replaces the dot.
+pub(super) const KEYS: &[&str] = &[
+    "audit.events",
+    "audit.to",
+    "cluster.nodes",
+    "cluster.topics",
+    http::HOSTS,
+    http::OPEN,
+    http::ORIGINS,
+    http::TRUST_LOCAL,
+    "node.id",
+    "node.dir",
+    "node.volumes",
+    "node.kafka",
+    "node.http",
+    "node.peer",
+    "node.advertise",
+    "node.external",
+    "node.rack",
+    "node.registry",
+    "log.format",
+    "log.level",
+    push::ALLOW,
+    push::CA_FILE,
+    MIRROR_ALLOW,
+    ADMIN,
+    ADMIN_PASSWORD,
+    // Variables of Bitnami's image are kept under their own names.
+    USERS,
+    PASSWORDS,
+    BROKER_USER,
+    BROKER_PASSWORD,
+    ENFORCE,
+    "tls.dir",
+];
+
+/// Kafka's settings that mean the same as one of our own keys.
+const ALIASES: &[(&str, &str)] = &[
+    ("node.id", "node.id"),
+    ("broker.id", "node.id"),
+    ("broker.rack", "node.rack"),
+    ("listeners", "node.kafka"),
+    ("advertised.listeners", "node.advertise"),
+    ("log.dir", "node.dir"),
+    ("log.dirs", "node.dir"),
+    ("controller.quorum.voters", "cluster.nodes"),
+    ("controller.quorum.bootstrap.servers", "cluster.nodes"),
+];
+
+/// Keys and values as written, before they are checked.
+#[derive(Clone, Default)]
+pub struct RawConfig {
+    /// Highwater's own keys.
+    pub own: BTreeMap<String, String>,
+    /// Kafka's settings.
+    pub kafka: Settings,
+    /// Files that contain the value of one of Kafka's settings: a password.
+    pub secret_files: BTreeMap<String, PathBuf>,
+    /// Settings that only Apache Kafka knows.
+    pub foreign: KafkaOnlySettings,
+    /// The config providers, once all sources are read.
+    pub providers: highwater_text::providers::Providers,
+    /// Passwords for TLS whose placeholder cannot be replaced, with the reason. Reading one of them is an error.
+    pub unresolved_passwords: BTreeMap<String, String>,
+}
+
+/// The values may be passwords.
+impl fmt::Debug for RawConfig {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        to.debug_struct("RawConfig")
+            .field("own", &self.own.keys())
+            .field("kafka", &self.kafka.keys())
+            .finish_non_exhaustive()
+    }
+}
+
+impl RawConfig {
+    /// Copies Kafka's settings to our own keys of the same meaning. If one source sets both, our own key wins.
+    pub(super) fn apply_kafka_aliases(&mut self) -> Result<(), ConfigError> {
+        let set = |key: &str| self.kafka.get(key).filter(|value| !value.trim().is_empty());
+        let mut found = Vec::new();
+        for kafkas in ["controller.quorum.voters", "controller.quorum.bootstrap.servers"] {
+            found.extend(set(kafkas).map(|value| ("cluster.nodes", value.clone())));
+        }
+        for kafkas in ["log.dir", "log.dirs"] {
+            match set(kafkas) {
+                Some(value) if value.contains(',') => {
+                    return Err(ConfigError::BadValue(format!(
+                        "{kafkas} {value}: only one data directory is supported"
+                    )));
+                }
+                Some(value) => found.push(("node.dir", value.trim().to_owned())),
+                None => {}
+            }
+        }
+        for (ours, value) in found {
+            self.own.entry(ours.to_owned()).or_insert(value);
+        }
+        Ok(())
+    }
+
+    /// Sets one of our own keys, or one of Kafka's settings.
+    pub fn define(&mut self, key: &str, value: &str) {
+        let is_own = KEYS.contains(&key) && find(table::BROKER, key).is_none();
+        let keys = if is_own { &mut self.own } else { &mut self.kafka };
+        keys.insert(key.to_owned(), value.to_owned());
+    }
+
+    /// Returns these settings overridden by `other`, whichever of its names a setting has there.
+    pub fn overridden_by(mut self, other: Self) -> Self {
+        for (_, ours) in ALIASES.iter().filter(|(kafkas, _)| other.kafka.contains_key(*kafkas)) {
+            self.own.remove(*ours);
+        }
+        if ["log.dir", "log.dirs"].iter().any(|key| other.kafka.contains_key(*key))
+            || other.own.contains_key("node.dir")
+        {
+            self.own.remove("node.volumes");
+        }
+        self.secret_files.retain(|key, _| !other.kafka.contains_key(key));
+        self.kafka.retain(|key, _| !other.secret_files.contains_key(key));
+        self.secret_files.extend(other.secret_files);
+        let trimmed = |(key, value): (String, String)| (key.trim().to_owned(), value.trim().to_owned());
+        self.own.extend(other.own.into_iter().map(trimmed));
+        self.kafka.extend(other.kafka.into_iter().map(trimmed));
+        self.foreign.extend(other.foreign);
+        self
+    }
+}
