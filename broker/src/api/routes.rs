@@ -4,7 +4,7 @@ use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::message::ApiVersionsRequest;
 
-use super::request::route::{Route, audited, plain, unread};
+use super::request::route::{ApiRoute, audited, plain, unread};
 use super::request::{Answer, RequestContext};
 use super::{
     access, api_versions, cluster, configs, groups, mirrors, queues, records, subscriptions, topics, transactions,
@@ -14,7 +14,7 @@ use crate::base::actions::Actions;
 /// Makes a route of each line: `key => way to call(handler) [rights that it may ask for];`
 macro_rules! routes {
     ($($key:ident => $call:ident($handler:path) [$($operation:ident $resource:ident),*];)*) => {
-        &[$(Route {
+        &[$(ApiRoute {
             key: ApiKey::$key,
             needs: &[$((Operation::$operation, ResourceType::$resource)),*],
             handle: |context, reader, actions| $call(context, reader, actions, $handler),
@@ -23,7 +23,7 @@ macro_rules! routes {
 }
 
 /// In the order in which ApiVersions lists them. They are searched from the top.
-const ROUTES: &[Route] = routes! {
+const ROUTES: &[ApiRoute] = routes! {
     Produce => plain(records::produce::handle) [Write Topic, Write TransactionalId];
     Fetch => plain(records::fetch::handle) [Read Topic, ClusterAction Cluster];
     ListOffsets => plain(records::list_offsets::handle) [Describe Topic];
@@ -112,6 +112,6 @@ pub(crate) fn served_keys() -> impl Iterator<Item = ApiKey> {
 }
 
 /// Finds the route of a key, if the key is served.
-pub(super) fn find(key: ApiKey) -> Option<&'static Route> {
+pub(super) fn find(key: ApiKey) -> Option<&'static ApiRoute> {
     ROUTES.iter().find(|route| route.key == key)
 }

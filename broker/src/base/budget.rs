@@ -37,7 +37,7 @@ pub(crate) struct Budget {
     descriptors: Descriptors,
     /// Its segments get the descriptors that clients leave.
     node: OnceLock<Weak<Node>>,
-    usage: Mutex<Usage>,
+    usage: Mutex<SocketUsage>,
     socket_closed: Notify,
 }
 
@@ -77,7 +77,7 @@ pub(crate) enum ConnectionLimit {
 }
 
 #[derive(Default)]
-struct Usage {
+struct SocketUsage {
     of_clients: Sockets,
     of_peers: Sockets,
     last_socket: u64,
@@ -97,7 +97,7 @@ struct Sockets {
     crowded: Option<Instant>,
 }
 
-impl Usage {
+impl SocketUsage {
     fn sockets(&mut self, port: PortKind) -> &mut Sockets {
         if port == PortKind::Peers { &mut self.of_peers } else { &mut self.of_clients }
     }
@@ -218,7 +218,7 @@ impl Budget {
         (self.descriptors.connections() / 2).min(HTTP_REQUESTS)
     }
 
-    fn count_claim(&self, usage: &mut Usage, port: PortKind) -> Result<(), ConnectionLimit> {
+    fn count_claim(&self, usage: &mut SocketUsage, port: PortKind) -> Result<(), ConnectionLimit> {
         let connections = self.descriptors.connections();
         let limit = self.descriptors.limit();
         if usage.claims >= connections {

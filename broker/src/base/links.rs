@@ -20,7 +20,7 @@ const PIECES: usize = 256;
 const TLS_BYTES: usize = 256 * 1024;
 
 /// An open connection, and the frames that are not fully written yet.
-struct Writer {
+struct LinkWriter {
     stream: Arc<TcpStream>,
     /// Encrypts the frames, if the connection has TLS.
     tls: Option<Box<ClientConnection>>,
@@ -28,22 +28,22 @@ struct Writer {
 }
 
 /// The connection to a node for one kind of frames. It may be down.
-pub(crate) struct Link {
+pub(crate) struct PeerLink {
     queue: Arc<PeerQueue>,
     lane: Lane,
-    writer: Mutex<Option<Writer>>,
+    writer: Mutex<Option<LinkWriter>>,
     /// Notified when the socket is full, or the connection has failed.
     pub(crate) stuck: Notify,
 }
 
-impl Link {
+impl PeerLink {
     pub(crate) fn lane(&self) -> Lane {
         self.lane
     }
 
     pub(crate) fn connect(&self, stream: Arc<TcpStream>, mut tls: Option<Box<ClientConnection>>) {
         tls.iter_mut().for_each(|tls| tls.set_buffer_limit(Some(TLS_BYTES)));
-        *self.writer.lock() = Some(Writer { stream, tls, pieces: VecDeque::new() });
+        *self.writer.lock() = Some(LinkWriter { stream, tls, pieces: VecDeque::new() });
         self.write();
     }
 
@@ -75,7 +75,7 @@ impl Link {
     }
 }
 
-impl Writer {
+impl LinkWriter {
     /// Writes until the queue is empty. A full socket is returned as an error, `WouldBlock`.
     fn write(&mut self, queue: &PeerQueue, lane: Lane) -> io::Result<()> {
         let mut frames: Vec<Frame> = Vec::new();
@@ -132,11 +132,11 @@ impl Write for SocketWriter<'_> {
 
 /// The connections to all other nodes.
 #[derive(Default)]
-pub(crate) struct Links(RwLock<BTreeMap<i32, Vec<Arc<Link>>>>);
+pub(crate) struct Links(RwLock<BTreeMap<i32, Vec<Arc<PeerLink>>>>);
 
 impl Links {
-    pub(crate) fn open(&self, node_id: i32, lane: Lane, queue: Arc<PeerQueue>) -> Arc<Link> {
-        let link = Arc::new(Link { queue, lane, writer: Mutex::new(None), stuck: Notify::new() });
+    pub(crate) fn open(&self, node_id: i32, lane: Lane, queue: Arc<PeerQueue>) -> Arc<PeerLink> {
+        let link = Arc::new(PeerLink { queue, lane, writer: Mutex::new(None), stuck: Notify::new() });
         self.0.write().entry(node_id).or_default().push(Arc::clone(&link));
         link
     }

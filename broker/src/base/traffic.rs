@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use super::page::Page;
 
-/// Name and help of the metrics, in the order of [`Counters`].
+/// Name and help of the metrics, in the order of [`TrafficCounters`].
 const METRICS: [(&str, &str); 4] = [
     ("highwater_topic_bytes_in_total", "Bytes of the batches that producers have written to a topic on this node."),
     ("highwater_topic_records_in_total", "Records that producers have written to a topic on this node."),
@@ -18,7 +18,7 @@ const METRICS: [(&str, &str); 4] = [
 ];
 
 /// Bytes and records in, and bytes and records out.
-type Counters = [[AtomicU64; 2]; 2];
+type TrafficCounters = [[AtomicU64; 2]; 2];
 
 /// Which way records go.
 #[derive(Clone, Copy)]
@@ -37,11 +37,11 @@ pub(crate) struct Volume {
 
 /// The counters of the topics that have had traffic here. They outlive replicas, so that none falls when a partition moves away.
 #[derive(Default)]
-pub(crate) struct Traffic(RwLock<HashMap<Uuid, Counters>>);
+pub(crate) struct Traffic(RwLock<HashMap<Uuid, TrafficCounters>>);
 
 impl Traffic {
     pub(crate) fn count(&self, node: &Node, direction: Direction, volume: Volume) {
-        let add = |counters: &Counters| {
+        let add = |counters: &TrafficCounters| {
             let [bytes, records] = &counters[direction as usize];
             bytes.fetch_add(volume.bytes, Ordering::Relaxed);
             records.fetch_add(volume.records, Ordering::Relaxed);
@@ -67,7 +67,7 @@ impl Traffic {
         let own = node.identity().node_id;
         let mut rows = Vec::new();
         for topic in image.topics() {
-            let load = |counters: &Counters| {
+            let load = |counters: &TrafficCounters| {
                 counters.as_flattened().iter().map(|counter| counter.load(Ordering::Relaxed)).collect()
             };
             let counted: Option<Vec<u64>> = self.0.read().get(&topic.id).map(load);

@@ -20,23 +20,23 @@ static RULE: LazyLock<Regex> = LazyLock::new(|| {
 #[derive(Clone)]
 pub(crate) struct NameRules {
     text: String,
-    rules: Vec<Rule>,
+    rules: Vec<NameRule>,
 }
 
 #[derive(Clone)]
-enum Rule {
+enum NameRule {
     /// `DEFAULT`: the name stays as it is.
     Keep,
     Replace {
         pattern: Box<fancy_regex::Regex>,
-        replacement: Vec<Part>,
+        replacement: Vec<ReplacementPart>,
         case: Case,
     },
 }
 
 /// A part of a replacement.
 #[derive(Clone)]
-enum Part {
+enum ReplacementPart {
     Letter(char),
     Group(usize),
 }
@@ -58,7 +58,7 @@ impl NameRules {
             let found = RULE.captures(rest).ok_or_else(|| wrong("write RULE:PATTERN/REPLACEMENT/ or DEFAULT"))?;
             if let Some(pattern) = found.get(1) {
                 let pattern = compile(pattern.as_str()).map_err(|reason| wrong(&reason))?;
-                rules.push(Rule::Replace {
+                rules.push(NameRule::Replace {
                     replacement: parse_replacement(&found[2], &pattern).map_err(|reason| wrong(&reason))?,
                     pattern: Box::new(pattern),
                     case: match &found[3] {
@@ -68,7 +68,7 @@ impl NameRules {
                     },
                 });
             } else if found[0].contains("DEFAULT") {
-                rules.push(Rule::Keep);
+                rules.push(NameRule::Keep);
             }
             rest = &rest[found[0].len()..];
         }
@@ -78,15 +78,17 @@ impl NameRules {
     /// Returns the name of a user, or nothing if no rule fits the name of the certificate.
     pub(crate) fn apply(&self, name: &str) -> Option<String> {
         for rule in &self.rules {
-            let Rule::Replace { pattern, replacement, case } = rule else { return Some(name.to_owned()) };
+            let NameRule::Replace { pattern, replacement, case } = rule else { return Some(name.to_owned()) };
             // If it is unknown whether this rule fits, a later one must not decide.
             let Some(found) = pattern.captures(name).ok()? else { continue };
 
             let mut user = String::new();
             for part in replacement {
                 match part {
-                    Part::Letter(letter) => user.push(*letter),
-                    Part::Group(group) => user.push_str(found.get(*group).map_or("", |group| group.as_str())),
+                    ReplacementPart::Letter(letter) => user.push(*letter),
+                    ReplacementPart::Group(group) => {
+                        user.push_str(found.get(*group).map_or("", |group| group.as_str()))
+                    }
                 }
             }
             return Some(match case {
@@ -106,19 +108,19 @@ fn compile(pattern: &str) -> Result<fancy_regex::Regex, String> {
 
 /// Finds `$1` and `${name}`, as Java does: `$12` is group 1 and a 2 if there is no group 12. A group that does not exist
 /// is an error, because all clients would be the same user.
-fn parse_replacement(text: &str, pattern: &fancy_regex::Regex) -> Result<Vec<Part>, String> {
+fn parse_replacement(text: &str, pattern: &fancy_regex::Regex) -> Result<Vec<ReplacementPart>, String> {
     let digit = |sign: &char| sign.to_digit(10).map(|digit| digit as usize);
     let mut parts = Vec::new();
     let mut signs = text.chars().peekable();
     while let Some(sign) = signs.next() {
         if sign != '$' {
-            parts.extend(if sign == '\\' { signs.next() } else { Some(sign) }.map(Part::Letter));
+            parts.extend(if sign == '\\' { signs.next() } else { Some(sign) }.map(ReplacementPart::Letter));
             continue;
         }
         if signs.next_if_eq(&'{').is_some() {
             let name: String = std::iter::from_fn(|| signs.next_if(|sign| *sign != '}')).collect();
             let group = signs.next().and(pattern.capture_names().position(|known| known == Some(&name)));
-            parts.push(Part::Group(group.ok_or_else(|| format!("the pattern has no group ${{{name}}}"))?));
+            parts.push(ReplacementPart::Group(group.ok_or_else(|| format!("the pattern has no group ${{{name}}}"))?));
             continue;
         }
 
@@ -133,7 +135,7 @@ fn parse_replacement(text: &str, pattern: &fancy_regex::Regex) -> Result<Vec<Par
         if group >= pattern.captures_len() {
             return Err(format!("the pattern has no group ${group}"));
         }
-        parts.push(Part::Group(group));
+        parts.push(ReplacementPart::Group(group));
     }
     Ok(parts)
 }

@@ -10,19 +10,19 @@ use super::limits::{EVENT_PERIOD, EVENTS_OF_A_HOST, EVENTS_OF_A_KIND, WARNINGS_O
 
 /// The events of the current minute, by their message.
 #[derive(Default)]
-pub(super) struct Budget {
+pub(super) struct EventBudget {
     since: Option<Instant>,
-    kinds: BTreeMap<String, Counts>,
+    kinds: BTreeMap<String, EventCounts>,
 }
 
 #[derive(Default)]
-struct Counts {
+struct EventCounts {
     admitted: usize,
     by_host: HashMap<String, usize>,
     left_out: u64,
 }
 
-impl Budget {
+impl EventBudget {
     /// Counts an event, and returns whether to keep it.
     pub(super) fn admit(&mut self, event: &Event, has_room: bool, now: Instant) -> bool {
         self.since.get_or_insert(now);
@@ -50,7 +50,7 @@ impl Budget {
     /// Starts a new minute. Returns an event for each kind of which the last one left some out.
     pub(super) fn renew(&mut self) -> Vec<Event> {
         let exceeded = std::mem::take(self).kinds.into_iter().filter(|(_, counts)| counts.left_out > 0);
-        let summary = |(message, counts): (String, Counts)| {
+        let summary = |(message, counts): (String, EventCounts)| {
             let mut event = Event::new(Level::INFO, "too many events of one kind; only the log has all of them");
             event.add("kind", message);
             event.add("left_out", counts.left_out);

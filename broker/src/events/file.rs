@@ -17,7 +17,7 @@ const TAIL_BYTES: u64 = 16 * 1024;
 
 /// Which events to read: the newest `limit` of those that are recent enough.
 #[derive(Clone, Copy)]
-pub(crate) struct Selection {
+pub(crate) struct EventSelection {
     pub(crate) since_ms: i64,
     pub(crate) after_sequence: i64,
     pub(crate) limit: usize,
@@ -55,7 +55,10 @@ impl EventFile {
     }
 
     /// Returns events, the oldest first.
-    pub(super) fn read(&self, Selection { since_ms, after_sequence, limit }: Selection) -> Result<Vec<Event>> {
+    pub(super) fn read(
+        &self,
+        EventSelection { since_ms, after_sequence, limit }: EventSelection,
+    ) -> Result<Vec<Event>> {
         if self.last_sequence.is_some_and(|last| last <= after_sequence) {
             return Ok(Vec::new());
         }

@@ -20,10 +20,10 @@ use std::time::Instant;
 
 use parking_lot::{Condvar, Mutex};
 
-use self::budget::Budget;
+use self::budget::EventBudget;
 pub(crate) use self::event::Event;
 use self::file::EventFile;
-pub(crate) use self::file::Selection;
+pub(crate) use self::file::EventSelection;
 pub use self::layer::layer;
 use self::limits::{EVENT_RETRY, EVENT_WRITE_WAIT, QUEUED_EVENTS};
 pub use self::runtime::NodeRuntime;
@@ -32,16 +32,16 @@ pub(crate) use self::runtime::{current, inheriting};
 /// Takes the events of one node, and writes them on a thread of its own.
 #[derive(Default)]
 pub(crate) struct EventLog {
-    queue: Mutex<Queue>,
+    queue: Mutex<EventQueue>,
     changed: Condvar,
     /// `None` until the node has opened its directory. Locked before `queue`.
     file: Mutex<Option<EventFile>>,
 }
 
 #[derive(Default)]
-struct Queue {
+struct EventQueue {
     events: Vec<Event>,
-    budget: Budget,
+    budget: EventBudget,
     is_stopping: bool,
 }
 
@@ -78,7 +78,7 @@ impl EventLog {
     }
 
     /// Returns events, the oldest first. Waits for the disk.
-    pub(crate) fn read(&self, selection: Selection) -> std::io::Result<Vec<Event>> {
+    pub(crate) fn read(&self, selection: EventSelection) -> std::io::Result<Vec<Event>> {
         let mut file = self.file.lock();
         // Events that cannot be written are read from memory.
         drop(self.write(&mut file, false));

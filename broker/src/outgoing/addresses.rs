@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 /// Who can be reached at an address.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Scope {
+pub(super) enum AddressScope {
     /// A host of the internet.
     Public,
     /// A host of some private network, or nobody.
@@ -16,70 +16,70 @@ pub(super) enum Scope {
 }
 
 /// The first range that has an address decides. All others are public.
-const V4: [([u8; 4], u32, Scope); 17] = [
-    ([0, 0, 0, 0], 8, Scope::Unusable),
-    ([224, 0, 0, 0], 4, Scope::Unusable),
-    ([127, 0, 0, 0], 8, Scope::Local),
-    ([169, 254, 0, 0], 16, Scope::Local),
+const V4: [([u8; 4], u32, AddressScope); 17] = [
+    ([0, 0, 0, 0], 8, AddressScope::Unusable),
+    ([224, 0, 0, 0], 4, AddressScope::Unusable),
+    ([127, 0, 0, 0], 8, AddressScope::Local),
+    ([169, 254, 0, 0], 16, AddressScope::Local),
     // The services of Alibaba Cloud and Azure for their hosts, which are not link-local.
-    ([100, 100, 100, 200], 32, Scope::Local),
-    ([168, 63, 129, 16], 32, Scope::Local),
-    ([192, 0, 0, 0], 24, Scope::Local),
-    ([10, 0, 0, 0], 8, Scope::Private),
-    ([100, 64, 0, 0], 10, Scope::Private),
-    ([172, 16, 0, 0], 12, Scope::Private),
-    ([192, 0, 2, 0], 24, Scope::Private),
-    ([192, 88, 99, 0], 24, Scope::Private),
-    ([192, 168, 0, 0], 16, Scope::Private),
-    ([198, 18, 0, 0], 15, Scope::Private),
-    ([198, 51, 100, 0], 24, Scope::Private),
-    ([203, 0, 113, 0], 24, Scope::Private),
-    ([240, 0, 0, 0], 4, Scope::Private),
+    ([100, 100, 100, 200], 32, AddressScope::Local),
+    ([168, 63, 129, 16], 32, AddressScope::Local),
+    ([192, 0, 0, 0], 24, AddressScope::Local),
+    ([10, 0, 0, 0], 8, AddressScope::Private),
+    ([100, 64, 0, 0], 10, AddressScope::Private),
+    ([172, 16, 0, 0], 12, AddressScope::Private),
+    ([192, 0, 2, 0], 24, AddressScope::Private),
+    ([192, 88, 99, 0], 24, AddressScope::Private),
+    ([192, 168, 0, 0], 16, AddressScope::Private),
+    ([198, 18, 0, 0], 15, AddressScope::Private),
+    ([198, 51, 100, 0], 24, AddressScope::Private),
+    ([203, 0, 113, 0], 24, AddressScope::Private),
+    ([240, 0, 0, 0], 4, AddressScope::Private),
 ];
 
 /// The same by the first two groups. All others are private.
-const V6: [([u16; 2], u32, Scope); 9] = [
-    ([0xff00, 0], 8, Scope::Unusable),
+const V6: [([u16; 2], u32, AddressScope); 9] = [
+    ([0xff00, 0], 8, AddressScope::Unusable),
     // Loopback, and the old forms that carry an IPv4 address.
-    ([0, 0], 32, Scope::Local),
-    ([0xfe80, 0], 10, Scope::Local),
+    ([0, 0], 32, AddressScope::Local),
+    ([0xfe80, 0], 10, AddressScope::Local),
     // The services of Amazon EC2 and Google Cloud for their hosts.
-    ([0xfd00, 0xec2], 32, Scope::Local),
-    ([0xfd20, 0xce], 32, Scope::Local),
-    ([0x2001, 0], 23, Scope::Private),
-    ([0x2001, 0xdb8], 32, Scope::Private),
-    ([0x3fff, 0], 20, Scope::Private),
-    ([0x2000, 0], 3, Scope::Public),
+    ([0xfd00, 0xec2], 32, AddressScope::Local),
+    ([0xfd20, 0xce], 32, AddressScope::Local),
+    ([0x2001, 0], 23, AddressScope::Private),
+    ([0x2001, 0xdb8], 32, AddressScope::Private),
+    ([0x3fff, 0], 20, AddressScope::Private),
+    ([0x2000, 0], 3, AddressScope::Public),
 ];
 
-pub(super) fn scope(address: IpAddr) -> Scope {
+pub(super) fn scope(address: IpAddr) -> AddressScope {
     let address = address.to_canonical();
     let IpAddr::V6(v6) = address else {
         let range = V4.iter().find(|(first, bits, _)| is_in_range(address, IpAddr::from(*first), *bits));
-        return range.map_or(Scope::Public, |(.., scope)| *scope);
+        return range.map_or(AddressScope::Public, |(.., scope)| *scope);
     };
 
     let inner = |high: u16, low: u16| scope(Ipv4Addr::from_bits(u32::from(high) << 16 | u32::from(low)).into());
     match v6.segments() {
-        _ if v6.is_unspecified() => Scope::Unusable,
+        _ if v6.is_unspecified() => AddressScope::Unusable,
         // NAT64 and 6to4 lead to the IPv4 address inside.
         [0x64, 0xff9b, 0, 0, 0, 0, high, low] | [0x2002, high, low, ..] => inner(high, low),
-        [0x64, 0xff9b, 1, .., high, low] => inner(high, low).max(Scope::Private),
+        [0x64, 0xff9b, 1, .., high, low] => inner(high, low).max(AddressScope::Private),
         _ => {
             let first = |[high, low]: [u16; 2]| Ipv6Addr::new(high, low, 0, 0, 0, 0, 0, 0).into();
             let range = V6.iter().find(|(groups, bits, _)| is_in_range(address, first(*groups), *bits));
-            range.map_or(Scope::Private, |(.., scope)| *scope)
+            range.map_or(AddressScope::Private, |(.., scope)| *scope)
         }
     }
 }
 
-/// Whether a range has only addresses of [`Scope::Local`].
+/// Whether a range has only addresses of [`AddressScope::Local`].
 pub(super) fn is_local_range(first: IpAddr, bits: u32) -> bool {
     let last: IpAddr = match first {
         IpAddr::V4(first) => Ipv4Addr::from_bits(first.to_bits() | u32::MAX.checked_shr(bits).unwrap_or(0)).into(),
         IpAddr::V6(first) => Ipv6Addr::from_bits(first.to_bits() | u128::MAX.checked_shr(bits).unwrap_or(0)).into(),
     };
-    scope(first) == Scope::Local && scope(last) == Scope::Local
+    scope(first) == AddressScope::Local && scope(last) == AddressScope::Local
 }
 
 /// Whether two addresses of the same family have the same first bits.

@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use async_trait::async_trait;
 use highwater_http::{AddressCheck, Network};
 
-use super::addresses::{Scope, is_in_range, is_local_range, scope};
+use super::addresses::{AddressScope, is_in_range, is_local_range, scope};
 use crate::config::address::joined;
 use crate::config::{Destination, Hosts};
 
@@ -51,13 +51,14 @@ impl AddressCheck for Guard {
         for address in addresses {
             let scope = scope(*address);
             let allows = |hosts: &Hosts| match hosts {
-                Hosts::Public => scope == Scope::Public,
+                Hosts::Public => scope == AddressScope::Public,
                 // An operator who writes 0.0.0.0/0 does not mean this host, or the service with its credentials.
                 Hosts::Range(first, bits) => {
-                    let is_meant = scope <= Scope::Private || (scope == Scope::Local && is_local_range(*first, *bits));
+                    let is_meant = scope <= AddressScope::Private
+                        || (scope == AddressScope::Local && is_local_range(*first, *bits));
                     is_meant && is_in_range(*address, *first, *bits)
                 }
-                Hosts::Name(_) | Hosts::Suffix(_) => is_named && scope <= Scope::Private,
+                Hosts::Name(_) | Hosts::Suffix(_) => is_named && scope <= AddressScope::Private,
             };
             if !self.hosts(port).any(allows) {
                 let explain = if is_named { needs_range } else { unlisted };

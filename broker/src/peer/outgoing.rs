@@ -12,7 +12,7 @@ use super::dialer::Dialer;
 use super::hello::Hello;
 use super::tls::PeerStream;
 use crate::base::actions::Actions;
-use crate::base::links::Link;
+use crate::base::links::PeerLink;
 
 /// Pause before reconnecting.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
@@ -21,7 +21,7 @@ const REJECTED_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Frames that have waited longer for a connection are dropped.
 const MAX_FRAME_AGE: Duration = Duration::from_secs(2);
 
-pub(super) async fn maintain_connection(link: Arc<Link>, dialer: Arc<Dialer>, hello: Hello, served: ServingNode) {
+pub(super) async fn maintain_connection(link: Arc<PeerLink>, dialer: Arc<Dialer>, hello: Hello, served: ServingNode) {
     let to = &dialer.to;
     let mut last_reason = String::new();
     let mut emptied = Instant::now();
@@ -83,7 +83,7 @@ pub(super) async fn maintain_connection(link: Arc<Link>, dialer: Arc<Dialer>, he
 
 /// Continues writes that found the socket full, until the connection ends or this node has a new certificate, which is the error
 /// `Interrupted`. The other node sends nothing on the connection.
-async fn write(link: &Link, stream: PeerStream, mut renewals: Option<watch::Receiver<()>>) -> io::Error {
+async fn write(link: &PeerLink, stream: PeerStream, mut renewals: Option<watch::Receiver<()>>) -> io::Error {
     let (stream, tls) = stream.into_parts();
     let stream = Arc::new(stream);
     link.connect(Arc::clone(&stream), tls);

@@ -17,12 +17,12 @@ const LOOKUP_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a connection waits for a lookup, if there is the result of an earlier one.
 const LOOKUP_WAIT: Duration = Duration::from_millis(100);
 
-type Lookup = Pin<Box<dyn Future<Output = io::Result<Vec<SocketAddr>>> + Send>>;
+type AddressLookup = Pin<Box<dyn Future<Output = io::Result<Vec<SocketAddr>>> + Send>>;
 
 /// The addresses of one node.
 pub(super) struct Resolver {
     known: watch::Sender<Known>,
-    look_up: Box<dyn Fn() -> Lookup + Send + Sync>,
+    look_up: Box<dyn Fn() -> AddressLookup + Send + Sync>,
 }
 
 #[derive(Default)]
@@ -38,7 +38,7 @@ impl Resolver {
     pub(super) fn of(node: &PeerAddress) -> Self {
         let host = node.host.clone();
         let port = node.port;
-        let look_up = move || -> Lookup {
+        let look_up = move || -> AddressLookup {
             let host = host.clone();
             Box::pin(async move {
                 if let Ok(address) = host.parse::<IpAddr>() {
@@ -53,7 +53,7 @@ impl Resolver {
         Self::new(Box::new(look_up))
     }
 
-    fn new(look_up: Box<dyn Fn() -> Lookup + Send + Sync>) -> Self {
+    fn new(look_up: Box<dyn Fn() -> AddressLookup + Send + Sync>) -> Self {
         let resolver = Self { known: watch::Sender::default(), look_up };
         resolver.start_lookup_if_due();
         resolver
@@ -105,12 +105,12 @@ mod tests {
 
     use super::*;
 
-    type Answer = oneshot::Sender<io::Result<Vec<SocketAddr>>>;
+    type LookupSender = oneshot::Sender<io::Result<Vec<SocketAddr>>>;
 
     /// Returns a resolver, and its lookups, which the test answers.
-    fn resolver() -> (Resolver, mpsc::UnboundedReceiver<Answer>) {
+    fn resolver() -> (Resolver, mpsc::UnboundedReceiver<LookupSender>) {
         let (sender, lookups) = mpsc::unbounded_channel();
-        let look_up = move || -> Lookup {
+        let look_up = move || -> AddressLookup {
             let (answer, found) = oneshot::channel();
             sender.send(answer).expect("the test runs");
             Box::pin(async { found.await.map_err(io::Error::other)? })

@@ -26,7 +26,7 @@ use uuid::Uuid;
 use self::limits::QUEUE_LOOKERS;
 pub(crate) use self::sessions::{ShareSession, ShareSessions};
 pub(crate) use self::take::{Found, Taken};
-pub(crate) use self::watch::{News, Watch, Watches};
+pub(crate) use self::watch::{News, PartitionId, Watch, Watches};
 use crate::base::actions::Actions;
 use crate::base::clocks::Clocks;
 use crate::base::counters::Metrics;
@@ -34,7 +34,7 @@ use crate::base::heavy_tasks::HeavyTasks;
 use crate::base::notifiers::Notifiers;
 use crate::base::sharing::{Hold, Party, Pool, Pools};
 use crate::read::Reads;
-use crate::read::remote::Change;
+use crate::read::remote::DownloadSignal;
 
 /// Why a cluster has no queues, and what to do.
 pub(crate) const QUEUES_OFF: &str =
@@ -115,7 +115,7 @@ pub(crate) struct Queue {
     /// As whom it takes turns for reads and threads.
     pub(crate) party: Party,
     /// Set if the last take has found that its records are on their way from the bucket.
-    download: Arc<Mutex<Option<Change>>>,
+    download: Arc<Mutex<Option<DownloadSignal>>>,
 }
 
 /// Ends a wait in the machine when its future is dropped.

@@ -20,7 +20,7 @@ use super::{Queue, Queues};
 use crate::base::sharing::Party;
 
 /// A topic id and a partition's number.
-type PartitionId = (Uuid, i32);
+pub(crate) type PartitionId = (Uuid, i32);
 
 /// The watches of a node, by group.
 #[derive(Default)]

@@ -14,7 +14,7 @@ use highwater_protocol::message::fetch_response::{FetchableTopicResponse, Partit
 use uuid::Uuid;
 
 use crate::base::by_topic::by_topic;
-use crate::security::Session as ClientSession;
+use crate::security::Session;
 
 /// Epoch of a request without a session. It ends the session that it names.
 const FINAL_EPOCH: i32 = -1;
@@ -41,10 +41,10 @@ pub(crate) struct PartitionRequest {
     pub(crate) max_bytes: usize,
 }
 
-type Key = (Arc<str>, Uuid, i32);
+type PartitionKey = (Arc<str>, Uuid, i32);
 
 /// The client that a session belongs to. Others can guess the session's id, and would see its topics.
-pub(crate) type Owner = Option<Arc<ClientSession>>;
+pub(crate) type Owner = Option<Arc<Session>>;
 
 /// The offsets that the last response contained for a partition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -55,10 +55,10 @@ struct LastResponse {
 }
 
 #[derive(Debug)]
-struct Session {
+struct FetchSession {
     epoch: i32,
-    order: Vec<Key>,
-    partitions: BTreeMap<Key, (PartitionRequest, Option<LastResponse>)>,
+    order: Vec<PartitionKey>,
+    partitions: BTreeMap<PartitionKey, (PartitionRequest, Option<LastResponse>)>,
     used: Instant,
     /// Memory that its partitions use.
     bytes: usize,
@@ -77,14 +77,14 @@ pub(crate) struct SessionRequest {
 /// All sessions, limited in number and memory.
 #[derive(Debug)]
 pub(crate) struct Sessions {
-    sessions: BTreeMap<i32, Session>,
+    sessions: BTreeMap<i32, FetchSession>,
     max_sessions: usize,
     next_id: i32,
 }
 
-impl Session {
+impl FetchSession {
     /// Removes partitions from the order.
-    fn remove_from_order(&mut self, keys: &BTreeSet<Key>) {
+    fn remove_from_order(&mut self, keys: &BTreeSet<PartitionKey>) {
         if !keys.is_empty() {
             self.order.retain(|key| !keys.contains(key));
         }
@@ -169,7 +169,7 @@ impl Sessions {
     fn create(&mut self, request: &FetchRequest, owner: Owner, now: Instant) -> SessionRequest {
         let requested: Vec<PartitionRequest> = requested_partitions(&request.topics).collect();
         let cost: usize = requested.iter().map(cost).sum();
-        let is_in_use = |session: &Session| now.duration_since(session.used) < IN_USE;
+        let is_in_use = |session: &FetchSession| now.duration_since(session.used) < IN_USE;
         let is_full = self.sessions.len() >= self.max_sessions && self.sessions.values().all(is_in_use);
         if is_full || cost > SESSION_BYTES {
             return SessionRequest { session_id: 0, partitions: requested, is_incremental: false };
@@ -178,7 +178,7 @@ impl Sessions {
         let id = self.draw_id();
         let order = requested.iter().map(key).collect();
         let partitions = requested.iter().map(|requested| (key(requested), (requested.clone(), None))).collect();
-        self.sessions.insert(id, Session { epoch: 1, order, partitions, used: now, bytes: cost, owner });
+        self.sessions.insert(id, FetchSession { epoch: 1, order, partitions, used: now, bytes: cost, owner });
         SessionRequest { session_id: id, partitions: requested, is_incremental: false }
     }
 
@@ -206,7 +206,7 @@ impl Sessions {
             let name: Arc<str> = topic.topic.as_str().into();
             topic.partitions.iter().map(move |partition| (Arc::clone(&name), topic.topic_id, *partition))
         });
-        let forgotten: BTreeSet<Key> = forgotten.collect();
+        let forgotten: BTreeSet<PartitionKey> = forgotten.collect();
         session.partitions.retain(|key, (requested, _)| {
             let stays = !forgotten.contains(key);
             session.bytes -= if stays { 0 } else { cost(requested) };
@@ -259,7 +259,7 @@ fn cost(requested: &PartitionRequest) -> usize {
     requested.topic.len() + 300
 }
 
-fn key(requested: &PartitionRequest) -> Key {
+fn key(requested: &PartitionRequest) -> PartitionKey {
     (requested.topic.clone(), requested.topic_id, requested.partition)
 }
 
@@ -389,7 +389,7 @@ mod tests {
     /// A client that guessed the id of another client's session got the names of its topics, and could end it.
     #[test]
     fn a_session_belongs_to_its_client() {
-        let client = |last| Some(Arc::new(ClientSession::anonymous([127, 0, 0, last].into())));
+        let client = |last| Some(Arc::new(Session::anonymous([127, 0, 0, last].into())));
         let (now, mut sessions) = (Instant::now(), Sessions::new(10, 7));
         let first = sessions.begin(&request(0, 0, &[(0, 1)]), client(1), now).expect("starts");
         assert_eq!(first.session_id, 7);

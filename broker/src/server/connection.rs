@@ -88,7 +88,7 @@ struct PendingRequest {
 
 /// How far an incomplete request has arrived. The next [`READ_STALL_BYTES`] must arrive within [`READ_STALL`].
 #[derive(Clone, Copy)]
-struct Progress {
+struct RequestProgress {
     since: Instant,
     bytes: usize,
 }
@@ -116,7 +116,7 @@ struct Connection {
     lacks_memory: bool,
     actions: Actions,
     /// Progress of the incomplete request in the buffer.
-    progress: Option<Progress>,
+    progress: Option<RequestProgress>,
     last_input: Instant,
     is_stopping: bool,
     /// The client should have logged in again. Only requests from before are still answered.
@@ -531,7 +531,7 @@ impl Connection {
             self.large_since = Instant::now();
         }
         let bytes = self.read.len();
-        self.progress = (bytes > 0).then(|| Progress { since: Instant::now(), bytes });
+        self.progress = (bytes > 0).then(|| RequestProgress { since: Instant::now(), bytes });
     }
 
     fn fill(&mut self) -> Result<(), CloseReason> {
@@ -564,7 +564,7 @@ impl Connection {
                 }
                 self.last_input = Instant::now();
                 if self.progress.is_none_or(|progress| self.read.len() >= progress.bytes + READ_STALL_BYTES) {
-                    self.progress = Some(Progress { since: self.last_input, bytes: self.read.len() });
+                    self.progress = Some(RequestProgress { since: self.last_input, bytes: self.read.len() });
                 }
                 Ok(())
             }

@@ -44,7 +44,7 @@ pub(crate) enum LoginError {
 }
 
 /// What the next message of the client has to be.
-pub(crate) enum Exchange {
+pub(crate) enum SaslExchange {
     Plain,
     ScramFirst(ScramMechanism),
     ScramLast {
@@ -58,11 +58,11 @@ pub(crate) enum Exchange {
 }
 
 /// What follows from a message of the client.
-pub(crate) enum Step {
+pub(crate) enum SaslStep {
     /// The client has to answer this.
-    Challenge(Vec<u8>, Exchange),
+    Challenge(Vec<u8>, SaslExchange),
     /// The login fails once the client has seen this.
-    Rejected(Vec<u8>, Exchange, LoginError),
+    Rejected(Vec<u8>, SaslExchange, LoginError),
     /// The client is this user, for some time if it has a token.
     Done { message: Vec<u8>, user: String, proof: Proof, lifetime: Option<Duration> },
 }
@@ -70,7 +70,7 @@ pub(crate) enum Step {
 /// What a client gets for a bad token (RFC 7628).
 const BAD_TOKEN: &[u8] = br#"{"status":"invalid_token"}"#;
 
-impl Exchange {
+impl SaslExchange {
     pub(crate) fn start(mechanism: SaslMechanism) -> Self {
         match mechanism {
             SaslMechanism::Plain => Self::Plain,
@@ -87,7 +87,7 @@ impl Exchange {
         address: IpAddr,
         settings: &LoginSettings,
         message: &[u8],
-    ) -> Result<Step, (Option<String>, LoginError)> {
+    ) -> Result<SaslStep, (Option<String>, LoginError)> {
         match self {
             Self::Plain => plain(shell, address, settings, message).await,
             Self::ScramFirst(mechanism) => {
@@ -101,7 +101,7 @@ impl Exchange {
                     credential.unwrap_or_else(|| scram::false_credential(&secret(), mechanism, &first.user));
                 let challenge = Box::new(Challenge::new(mechanism, &first, credential, &nonce()));
                 let message = challenge.message().as_bytes().to_vec();
-                Ok(Step::Challenge(message, Self::ScramLast { user: first.user, proof, challenge }))
+                Ok(SaslStep::Challenge(message, Self::ScramLast { user: first.user, proof, challenge }))
             }
             Self::ScramLast { user, proof, challenge } => match (challenge.verify(message), proof) {
                 (Ok(message), Some(proof)) => Ok(done(message.into_bytes(), user, proof)),
@@ -110,9 +110,9 @@ impl Exchange {
             },
             Self::Token => match token(shell, settings, message).await {
                 Ok((user, lifetime)) => {
-                    Ok(Step::Done { message: Vec::new(), user, proof: Proof::Token, lifetime: Some(lifetime) })
+                    Ok(SaslStep::Done { message: Vec::new(), user, proof: Proof::Token, lifetime: Some(lifetime) })
                 }
-                Err(reason) => Ok(Step::Rejected(BAD_TOKEN.to_vec(), Self::RejectedToken, reason)),
+                Err(reason) => Ok(SaslStep::Rejected(BAD_TOKEN.to_vec(), Self::RejectedToken, reason)),
             },
             Self::RejectedToken => Err((None, LoginError::RejectedBefore)),
         }
@@ -125,7 +125,7 @@ async fn plain(
     address: IpAddr,
     LoginSettings { users, .. }: &LoginSettings,
     message: &[u8],
-) -> Result<Step, (Option<String>, LoginError)> {
+) -> Result<SaslStep, (Option<String>, LoginError)> {
     let malformed = || (None, LoginError::Malformed("the PLAIN message is not [name] NUL user NUL password"));
     let parts: Vec<&[u8]> = message.split(|byte| *byte == 0).collect();
     let [other, user, password] = parts[..] else { return Err(malformed()) };
@@ -176,8 +176,8 @@ fn parse_token(message: &str) -> Option<(Option<String>, &str)> {
     scheme.eq_ignore_ascii_case("bearer").then_some((other, token.trim_start()))
 }
 
-fn done(message: Vec<u8>, user: String, proof: Proof) -> Step {
-    Step::Done { message, user, proof, lifetime: None }
+fn done(message: Vec<u8>, user: String, proof: Proof) -> SaslStep {
+    SaslStep::Done { message, user, proof, lifetime: None }
 }
 
 fn password_proof(mechanism: ScramMechanism, credential: &Credential) -> Proof {

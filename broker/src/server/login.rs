@@ -18,7 +18,7 @@ use tokio::io::AsyncReadExt;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::Instant;
 
-use super::exchange::{Exchange, LoginError, Step};
+use super::exchange::{LoginError, SaslExchange, SaslStep};
 use super::handshake::{self, HandshakeError};
 use super::limits::{
     LARGE_TOKEN_BYTES, LARGE_TOKENS, LOGIN_INTERVAL, LOGIN_REQUEST_BYTES, LOGIN_REQUESTS, TOKEN_REQUEST_BYTES,
@@ -37,7 +37,7 @@ static LARGE_TOKEN_PLACES: Semaphore = Semaphore::const_new(LARGE_TOKENS);
 /// A login in progress: the client has chosen a mechanism.
 pub(super) struct StartedLogin {
     mechanism: SaslMechanism,
-    exchange: Exchange,
+    exchange: SaslExchange,
     /// After SaslHandshake 0 the client sends its messages without a request around them.
     is_bare: bool,
     /// The user whose session is renewed.
@@ -156,15 +156,15 @@ pub(crate) async fn log_in_at_once(
     let client = new_client(shell, address, 0);
     let mut failure = (None, LoginError::Mechanism);
     for settings in listeners {
-        failure = match Exchange::start(mechanism).next(shell, address.ip(), settings, message).await {
-            Ok(Step::Done { user, proof, lifetime, .. }) => {
+        failure = match SaslExchange::start(mechanism).next(shell, address.ip(), settings, message).await {
+            Ok(SaslStep::Done { user, proof, lifetime, .. }) => {
                 let login = Login { mechanism, user: user.clone(), proof, at: Instant::now(), ends: None };
                 shell.metrics.count_login(mechanism.name(), "ok");
                 report_success(shell, client, &Session::logged_in(address.ip(), login));
                 return Some((user, lifetime));
             }
-            Ok(Step::Rejected(_, _, reason)) => (None, reason),
-            Ok(Step::Challenge(..)) => (None, LoginError::Mechanism),
+            Ok(SaslStep::Rejected(_, _, reason)) => (None, reason),
+            Ok(SaslStep::Challenge(..)) => (None, LoginError::Mechanism),
             Err(failure) => failure,
         };
     }
@@ -258,7 +258,7 @@ impl StartedLogin {
                 let is_bare = header.version == 0;
                 Ok(Reply::Next(
                     response,
-                    Some(Self { mechanism, exchange: Exchange::start(mechanism), is_bare, renews: None }),
+                    Some(Self { mechanism, exchange: SaslExchange::start(mechanism), is_bare, renews: None }),
                 ))
             }
             None => Err(FailedLogin { response, ..LoginError::Mechanism.into() }),
@@ -280,21 +280,21 @@ impl StartedLogin {
             Err(FailedLogin { response, user, mechanism: Some(mechanism), reason })
         };
         match exchange.next(shell, client.address.ip(), settings, &message).await {
-            Ok(Step::Challenge(message, exchange)) => {
+            Ok(SaslStep::Challenge(message, exchange)) => {
                 let next = Self { mechanism, exchange, is_bare, renews };
                 Ok(Reply::Next(reply(header.as_ref(), message, None), Some(next)))
             }
-            Ok(Step::Rejected(message, exchange, reason)) => {
+            Ok(SaslStep::Rejected(message, exchange, reason)) => {
                 let failed =
                     FailedLogin { response: Response::default(), user: None, mechanism: Some(mechanism), reason };
                 failed.report(shell, client);
                 let next = Self { mechanism, exchange, is_bare, renews };
                 Ok(Reply::Next(reply(header.as_ref(), message, None), Some(next)))
             }
-            Ok(Step::Done { user, .. }) if renews.as_ref().is_some_and(|before| *before != user) => {
+            Ok(SaslStep::Done { user, .. }) if renews.as_ref().is_some_and(|before| *before != user) => {
                 refused(Some(user), LoginError::OtherUser)
             }
-            Ok(Step::Done { message, user, proof, lifetime }) => {
+            Ok(SaslStep::Done { message, user, proof, lifetime }) => {
                 let now = Instant::now();
                 let longest = settings.session_times.get(&mechanism).copied();
                 let time = longest.into_iter().chain(lifetime).min();

@@ -33,7 +33,7 @@ struct CertificateFiles {
 }
 
 /// What new connections use.
-struct Credentials {
+struct TlsCredentials {
     chain: Vec<CertificateDer<'static>>,
     server: Arc<ServerConfig>,
     /// For connections to other nodes.
@@ -56,7 +56,7 @@ pub(crate) struct Certificate {
     listeners: Vec<(String, String)>,
     /// The nodes of the cluster, if they know each other by certificates like this one.
     nodes: Option<NodeList>,
-    current: Mutex<Arc<Credentials>>,
+    current: Mutex<Arc<TlsCredentials>>,
     last: Mutex<LastReading>,
     failures: AtomicU64,
     warned_of_expiry: Mutex<Option<Instant>>,
@@ -149,7 +149,7 @@ impl Certificate {
             listeners.first().map_or("the port for other nodes".to_owned(), |(name, _)| format!("listener {name}"));
         let named = |reason: String| format!("{user} has no usable certificate: {reason}");
         let files = CertificateFiles::read(settings).map_err(named)?;
-        let credentials = Credentials::new(settings, &files, nodes.as_ref()).map_err(named)?;
+        let credentials = TlsCredentials::new(settings, &files, nodes.as_ref()).map_err(named)?;
         let certificate = Self {
             settings: settings.clone(),
             listeners,
@@ -211,7 +211,7 @@ impl Certificate {
         }
         *last = LastReading { files: files.clone(), is_settled: is_same, problem: last.problem.take() };
         let file = &self.settings.certificate;
-        match files.and_then(|files| Credentials::new(&self.settings, &files, self.nodes.as_ref())) {
+        match files.and_then(|files| TlsCredentials::new(&self.settings, &files, self.nodes.as_ref())) {
             Ok(credentials) => {
                 last.is_settled = true;
                 last.problem = None;
@@ -231,7 +231,7 @@ impl Certificate {
 
     /// Returns the files with the time at which the first certificate in each expires.
     fn expiries(&self) -> Vec<(String, UnixTime)> {
-        let Credentials { chain, authorities, .. } = &**self.current.lock();
+        let TlsCredentials { chain, authorities, .. } = &**self.current.lock();
         let earliest =
             |certificates: &[CertificateDer<'_>]| certificates.iter().filter_map(expiry).min_by_key(UnixTime::as_secs);
         let files = [(Some(&self.settings.certificate), chain), (self.settings.authorities.as_ref(), authorities)];
@@ -295,7 +295,7 @@ fn revocations(authorities: &PemSource) -> Option<PemSource> {
     file.exists().then_some(PemSource::File(file, "ca.crl"))
 }
 
-impl Credentials {
+impl TlsCredentials {
     fn new(settings: &TlsSettings, files: &CertificateFiles, nodes: Option<&NodeList>) -> Result<Self, String> {
         let provider = Arc::new(allowed_ciphers(&settings.cipher_suites)?);
         let versions = allowed_versions(&settings.protocols)?;

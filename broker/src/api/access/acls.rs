@@ -14,6 +14,7 @@ use highwater_protocol::message::{
     DescribeAclsResponse,
 };
 
+use super::ErrorWithMessage;
 use crate::api::request::changes::{Change, ChangeRequest, change};
 use crate::api::request::errors::controller_code;
 use crate::api::request::rights::missing_right;
@@ -21,9 +22,6 @@ use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::limits::CONTROLLER_WAIT;
 use crate::security::access::{Resource, acl_resource};
-
-/// An error code with its message.
-type Failure = (ErrorCode, Option<String>);
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeAclsRequest, _: &mut Actions) -> Answer {
     context.respond(&match describe_acls(context, &request) {
@@ -37,7 +35,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeAclsRequest, _
 fn describe_acls(
     context: &RequestContext,
     request: &DescribeAclsRequest,
-) -> Result<Vec<DescribeAclsResource>, Failure> {
+) -> Result<Vec<DescribeAclsResource>, ErrorWithMessage> {
     check(context, Operation::Describe)?;
     let numbers =
         [request.resource_type_filter, request.pattern_type_filter, request.operation, request.permission_type];
@@ -73,7 +71,7 @@ fn describe_acls(
 
 pub(crate) fn create(context: &RequestContext, request: CreateAclsRequest, actions: &mut Actions) -> Answer {
     let count = request.creations.len();
-    let failed = move |(code, error_message): Failure| CreateAclsResponse {
+    let failed = move |(code, error_message): ErrorWithMessage| CreateAclsResponse {
         results: vec![AclCreationResult { error_code: code.number(), error_message }; count],
         ..CreateAclsResponse::default()
     };
@@ -91,7 +89,7 @@ pub(crate) fn create(context: &RequestContext, request: CreateAclsRequest, actio
 
 pub(crate) fn delete(context: &RequestContext, request: DeleteAclsRequest, actions: &mut Actions) -> Answer {
     let count = request.filters.len();
-    let failed = move |(code, error_message): Failure| {
+    let failed = move |(code, error_message): ErrorWithMessage| {
         let result = DeleteAclsFilterResult { error_code: code.number(), error_message, matching_acls: Vec::new() };
         DeleteAclsResponse { filter_results: vec![result; count], ..DeleteAclsResponse::default() }
     };
@@ -108,7 +106,7 @@ pub(crate) fn delete(context: &RequestContext, request: DeleteAclsRequest, actio
 }
 
 /// Checks that ACLs are in use, and that the client may do this with them.
-fn check(context: &RequestContext, operation: Operation) -> Result<(), Failure> {
+fn check(context: &RequestContext, operation: Operation) -> Result<(), ErrorWithMessage> {
     context.require(operation, Resource::Cluster).map_err(|code| (code, Some(missing_right(operation))))?;
     if !context.shell.authorizer.has_acls() {
         return Err((
@@ -119,7 +117,7 @@ fn check(context: &RequestContext, operation: Operation) -> Result<(), Failure> 
     check_level(&context.shell.image()).map_err(with_message)
 }
 
-fn with_message((code, message): (ErrorCode, String)) -> Failure {
+fn with_message((code, message): (ErrorCode, String)) -> ErrorWithMessage {
     (code, Some(message))
 }
 

@@ -16,6 +16,7 @@ use highwater_protocol::message::{
     alter_client_quotas_response as altered,
 };
 
+use super::ErrorWithMessage;
 use crate::api::request::changes::{Change, ChangeRequest, change};
 use crate::api::request::errors::controller_code;
 use crate::api::request::rights::missing_right;
@@ -23,9 +24,6 @@ use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::limits::CONTROLLER_WAIT;
 use crate::security::access::Resource;
-
-/// An error code with its message.
-type Failure = (ErrorCode, Option<String>);
 
 /// Which names of a type a filter finds.
 enum Wanted {
@@ -73,7 +71,7 @@ fn fits(filter: &BTreeMap<&str, Wanted>, is_strict: bool, entity: &Entity) -> bo
     filter.iter().all(has) && (!is_strict || parts.len() == filter.len())
 }
 
-fn parse_filter(components: &[ComponentData]) -> Result<BTreeMap<&str, Wanted>, Failure> {
+fn parse_filter(components: &[ComponentData]) -> Result<BTreeMap<&str, Wanted>, ErrorWithMessage> {
     const EXACT: i8 = 0;
     const DEFAULT: i8 = 1;
     const SPECIFIED: i8 = 2;
@@ -117,7 +115,7 @@ fn parse_filter(components: &[ComponentData]) -> Result<BTreeMap<&str, Wanted>, 
 
 pub(crate) fn alter(context: &RequestContext, request: AlterClientQuotasRequest, actions: &mut Actions) -> Answer {
     let entities: Vec<_> = request.entries.iter().map(named_entity).collect();
-    let failed = move |(code, error_message): Failure| {
+    let failed = move |(code, error_message): ErrorWithMessage| {
         let entry =
             |entity| altered::EntryData { error_code: code.number(), error_message: error_message.clone(), entity };
         AlterClientQuotasResponse {
@@ -146,7 +144,7 @@ fn named_entity(change: &asked::EntryData) -> Vec<altered::EntityData> {
     part.collect()
 }
 
-fn check(context: &RequestContext, operation: Operation) -> Result<(), Failure> {
+fn check(context: &RequestContext, operation: Operation) -> Result<(), ErrorWithMessage> {
     context.require(operation, Resource::Cluster).map_err(|code| (code, None))?;
     check_level(&context.shell.image()).map_err(|(code, message)| (code, Some(message)))
 }

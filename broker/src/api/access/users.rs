@@ -18,6 +18,7 @@ use highwater_protocol::message::{
     DescribeUserScramCredentialsResponse,
 };
 
+use super::ErrorWithMessage;
 use crate::api::request::changes::{Change, ChangeRequest, change, codes};
 use crate::api::request::errors::controller_code;
 use crate::api::request::rights::missing_right;
@@ -26,9 +27,6 @@ use crate::base::actions::Actions;
 use crate::base::limits::CONTROLLER_WAIT;
 use crate::security::access::Resource;
 use crate::security::password::credential_of_salted;
-
-/// An error code with its message.
-type Failure = (ErrorCode, Option<String>);
 
 /// Describes all users, or those that are named. Nobody can learn more than the mechanisms and numbers of iterations.
 pub(crate) fn describe(
@@ -95,7 +93,7 @@ pub(crate) fn alter(
     let mut users: Vec<String> = edits.iter().map(|edit| edit.user.clone()).collect();
     users.sort_unstable();
     users.dedup();
-    let failed = move |(code, error_message): Failure| {
+    let failed = move |(code, error_message): ErrorWithMessage| {
         let result = |user| AlterUserScramCredentialsResult {
             user,
             error_code: code.number(),
@@ -123,7 +121,7 @@ fn upsertion(given: ScramCredentialUpsertion) -> CredentialEdit {
     CredentialEdit { user: given.name, mechanism: given.mechanism, credential: Some(credential), only_if_new: false }
 }
 
-fn check(context: &RequestContext, operation: Operation) -> Result<(), Failure> {
+fn check(context: &RequestContext, operation: Operation) -> Result<(), ErrorWithMessage> {
     context.require(operation, Resource::Cluster).map_err(|code| (code, Some(missing_right(operation))))?;
     check_level(&context.shell.image()).map_err(|(code, message)| (code, Some(message)))
 }

@@ -11,7 +11,7 @@ use highwater_protocol::message::{DescribeEventsRequest, DescribeEventsResponse}
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
-use crate::events::{Event, Selection};
+use crate::events::{Event, EventSelection};
 use crate::security::access::Resource;
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeEventsRequest, _: &mut Actions) -> Answer {
@@ -19,7 +19,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeEventsRequest,
         return context.respond(&failed(code, missing_right(Operation::Describe)));
     }
     let limit = usize::try_from(request.max_events).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX);
-    let selection = Selection { since_ms: request.since_ms, after_sequence: request.after_sequence, limit };
+    let selection = EventSelection { since_ms: request.since_ms, after_sequence: request.after_sequence, limit };
     let log = context.shell.events.clone();
     context.respond_exclusively(async move {
         let read = tokio::task::spawn_blocking(move || log.read(selection)).await;

@@ -16,11 +16,8 @@ use uuid::Uuid;
 
 use super::request::RequestContext;
 use super::request::rights::Rights;
-use crate::queue::{QUEUES_OFF, Queue};
+use crate::queue::{PartitionId, QUEUES_OFF, Queue};
 use crate::security::access::Resource;
-
-/// A topic id and a partition's number.
-type PartitionId = (Uuid, i32);
 
 /// Checks that the cluster has queues, and that the client may use those of a group.
 fn check_group(rights: &Rights<'_>, group: Option<&str>) -> Result<(), QueueError> {

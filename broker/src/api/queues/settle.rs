@@ -22,7 +22,7 @@ use crate::security::EventKind;
 use crate::security::access::Resource;
 
 /// The positions of records in a request, and what it says about them.
-type Claims = (Vec<usize>, Vec<(Offset, Claim)>);
+type PartitionClaims = (Vec<usize>, Vec<(Offset, Claim)>);
 
 pub(crate) fn handle(context: &RequestContext, request: SettleRecordsRequest, _: &mut Actions) -> Answer {
     let owned_context = context.clone();
@@ -57,7 +57,7 @@ async fn settle(
     let origin = origin(&rights, request)?;
 
     let mut results = vec![Ok(()); request.records.len()];
-    let mut by_partition: BTreeMap<PartitionId, Claims> = BTreeMap::new();
+    let mut by_partition: BTreeMap<PartitionId, PartitionClaims> = BTreeMap::new();
     for (position, record) in request.records.iter().enumerate() {
         match claim(record) {
             Ok(claim) => {

@@ -48,7 +48,7 @@ struct FoundOffset {
 const NOTHING: FoundOffset = FoundOffset { offset: -1, timestamp: -1, epoch: -1 };
 
 /// The answer for a partition, or the search that finds it.
-enum Lookup {
+enum OffsetLookup {
     Known(FoundOffset),
     /// By a timestamp, or without one for the highest.
     Search(Arc<dyn Partition>, Range<Offset>, Option<Timestamp>),
@@ -81,7 +81,7 @@ pub(crate) fn handle(context: &RequestContext, request: ListOffsetsRequest, _: &
 }
 
 /// Returns a lookup for each requested partition.
-fn lookups(context: &RequestContext, request: &ListOffsetsRequest) -> Vec<Result<Lookup, ErrorCode>> {
+fn lookups(context: &RequestContext, request: &ListOffsetsRequest) -> Vec<Result<OffsetLookup, ErrorCode>> {
     let image = context.shell.image();
     let rights = context.rights(&image);
     let mut times: BTreeMap<(&str, i32), usize> = BTreeMap::new();
@@ -94,7 +94,7 @@ fn lookups(context: &RequestContext, request: &ListOffsetsRequest) -> Vec<Result
         if times.get(&(topic, partition.partition_index)).is_some_and(|times| *times > 1) {
             Err(ErrorCode::InvalidRequest)
         } else if request.replica_id == DEBUGGING {
-            replica_offset(&rights, topic, partition).map(Lookup::Known)
+            replica_offset(&rights, topic, partition).map(OffsetLookup::Known)
         } else {
             leader_offset(&rights, topic, partition, read::isolation(request.isolation_level))
         }
@@ -105,13 +105,13 @@ fn lookups(context: &RequestContext, request: &ListOffsetsRequest) -> Vec<Result
 /// As in Kafka, only a search that may need the bucket has a deadline.
 async fn search_in_time(
     context: &RequestContext,
-    lookup: Result<Lookup, ErrorCode>,
+    lookup: Result<OffsetLookup, ErrorCode>,
     deadline: Option<Instant>,
 ) -> Result<FoundOffset, ErrorCode> {
     let lookup = lookup?;
     let is_tiered = match &lookup {
-        Lookup::Known(_) => false,
-        Lookup::Search(partition, ..) => partition.manifest().is_some_and(|manifest| !manifest.rows().is_empty()),
+        OffsetLookup::Known(_) => false,
+        OffsetLookup::Search(partition, ..) => partition.manifest().is_some_and(|manifest| !manifest.rows().is_empty()),
     };
     let searching = search(context, lookup);
     match deadline {
@@ -120,14 +120,14 @@ async fn search_in_time(
     }
 }
 
-async fn search(context: &RequestContext, lookup: Lookup) -> Result<FoundOffset, ErrorCode> {
+async fn search(context: &RequestContext, lookup: OffsetLookup) -> Result<FoundOffset, ErrorCode> {
     let reads = &context.shell.reads;
     let found = match lookup {
-        Lookup::Known(found) => return Ok(found),
-        Lookup::Search(partition, offsets, Some(timestamp)) => {
+        OffsetLookup::Known(found) => return Ok(found),
+        OffsetLookup::Search(partition, offsets, Some(timestamp)) => {
             reads.find_timestamp(context.party(&partition.key().topic), &partition, offsets, timestamp).await?
         }
-        Lookup::Search(partition, offsets, None) => {
+        OffsetLookup::Search(partition, offsets, None) => {
             reads.find_max_timestamp(context.party(&partition.key().topic), &partition, offsets).await?
         }
     };
@@ -193,7 +193,7 @@ fn leader_offset(
     topic: &str,
     wanted: &ListOffsetsPartition,
     isolation: Isolation,
-) -> Result<Lookup, ErrorCode> {
+) -> Result<OffsetLookup, ErrorCode> {
     let context = rights.context;
     let partition = rights.partition(Operation::Describe, topic, Uuid::nil(), wanted.partition_index)?;
     let serving = partition.serving().ok_or(ErrorCode::NotLeaderOrFollower)?;
@@ -216,16 +216,16 @@ fn leader_offset(
     };
     let tiered_to =
         || partition.manifest().filter(|manifest| !manifest.rows().is_empty()).map(|manifest| manifest.tiered_to);
-    Ok(Lookup::Known(match wanted.timestamp {
+    Ok(OffsetLookup::Known(match wanted.timestamp {
         LATEST => FoundOffset { offset: offsets.end.0, timestamp: -1, epoch: serving.epoch.0 },
         EARLIEST => at(offsets.start),
         EARLIEST_LOCAL => at(offsets.start.max(partition.reader().first_offset())),
         LATEST_TIERED => tiered_to().map_or(NOTHING, |end| at(Offset(end.0 - 1))),
         EARLIEST_PENDING_UPLOAD if !rights.image.is_tiered(topic) => NOTHING,
         EARLIEST_PENDING_UPLOAD => at(tiered_to().unwrap_or_default().max(offsets.start)),
-        MAX_TIMESTAMP => return Ok(Lookup::Search(partition, offsets, None)),
+        MAX_TIMESTAMP => return Ok(OffsetLookup::Search(partition, offsets, None)),
         timestamp if timestamp < 0 => return Err(ErrorCode::UnsupportedVersion),
-        timestamp => return Ok(Lookup::Search(partition, offsets, Some(Timestamp(timestamp)))),
+        timestamp => return Ok(OffsetLookup::Search(partition, offsets, Some(Timestamp(timestamp)))),
     }))
 }
 

@@ -66,13 +66,13 @@ struct PartitionAppend {
     replica: Arc<Replica<DataMachine>>,
     transaction: Option<BatchTransaction>,
     log_start: i64,
-    records: Records,
+    records: AppendRecords,
     /// The name of the topic, as long as the schemas of the records have to be validated.
     unvalidated: Option<Arc<str>>,
     bad_schema: Option<Box<BadRecord>>,
 }
 
-enum Records {
+enum AppendRecords {
     /// The disk is full. Contains the error message.
     DiskFull(String),
     Batch(PreparedBatch),
@@ -97,7 +97,7 @@ pub(crate) fn handle(context: &RequestContext, request: ProduceRequest, actions:
         prepare_partition(&rights, &PartitionName { name, id, partition }, records, &options)
     });
     let timeout = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
-    let submission = Submission { options, timeout, throttle_time_ms, is_unanswered: request.acks == 0 };
+    let submission = ProduceSubmission { options, timeout, throttle_time_ms, is_unanswered: request.acks == 0 };
     let mut prepared =
         parts.iter().flat_map(|(_, _, partitions)| partitions).filter_map(|(_, part)| part.as_ref().ok());
     if prepared.all(|part| part.heavy_memory().is_none() && part.unvalidated.is_none()) {
@@ -110,7 +110,7 @@ pub(crate) fn handle(context: &RequestContext, request: ProduceRequest, actions:
 async fn submit_heavy(
     context: RequestContext,
     mut parts: ByTopic<Result<PartitionAppend, ProduceError>>,
-    mut submission: Submission,
+    mut submission: ProduceSubmission,
 ) -> Answer {
     // Each batch is a turn of its own, so that a request with many holds up nobody.
     for (_, _, partitions) in &mut parts {
@@ -149,14 +149,14 @@ async fn submit_heavy(
 fn submit(
     context: &RequestContext,
     parts: ByTopic<Result<PartitionAppend, ProduceError>>,
-    submission: &Submission,
+    submission: &ProduceSubmission,
     actions: &mut Actions,
 ) -> Answer {
     let topics = map_partitions(parts, |_, _, _, part| {
         let PartitionAppend { replica, records, transaction, bad_schema, .. } = part?;
         let request = match records {
-            Records::DiskFull(message) => Request::ProduceOnFullDisk(message),
-            Records::Batch(PreparedBatch::Ready { batch, header, bad_times }) => Request::Produce {
+            AppendRecords::DiskFull(message) => Request::ProduceOnFullDisk(message),
+            AppendRecords::Batch(PreparedBatch::Ready { batch, header, bad_times }) => Request::Produce {
                 batch,
                 header,
                 acks: submission.options.acks.clone().map_err(ProduceError::from)?,
@@ -165,7 +165,7 @@ fn submit(
                 has_letters: submission.options.has_dead_letters,
                 transaction,
             },
-            Records::Batch(PreparedBatch::Heavy(..)) => unreachable!("slow work is finished before submitting"),
+            AppendRecords::Batch(PreparedBatch::Heavy(..)) => unreachable!("slow work is finished before submitting"),
         };
         let mut volume = Volume { topic_id: replica.key().topic_id, ..Volume::default() };
         if let Request::Produce { header, batch, .. } = &request {
@@ -244,7 +244,7 @@ impl ProduceOptions {
 }
 
 /// What is still needed of a request after its records were taken.
-struct Submission {
+struct ProduceSubmission {
     options: ProduceOptions,
     timeout: Duration,
     throttle_time_ms: i32,
@@ -359,7 +359,7 @@ fn prepare_partition(
     options.acks.clone().map_err(ProduceError::from)?;
     let log_start = replica.serving().map_or(-1, |serving| serving.view.log_start.0);
     if let Some(reason) = shell.node.why_no_room(replica.key()) {
-        let records = Records::DiskFull(reason);
+        let records = AppendRecords::DiskFull(reason);
         return Ok(PartitionAppend {
             replica,
             transaction: None,
@@ -392,7 +392,7 @@ fn prepare_partition(
         replica,
         transaction,
         log_start,
-        records: Records::Batch(batch),
+        records: AppendRecords::Batch(batch),
         unvalidated,
         bad_schema: None,
     })
@@ -401,15 +401,16 @@ fn prepare_partition(
 impl PartitionAppend {
     /// Returns how much memory is needed to finish a slow preparation, if there is one.
     fn heavy_memory(&self) -> Option<usize> {
-        matches!(self.records, Records::Batch(PreparedBatch::Heavy(..))).then(|| memory_needed(&self.replica.config()))
+        matches!(self.records, AppendRecords::Batch(PreparedBatch::Heavy(..)))
+            .then(|| memory_needed(&self.replica.config()))
     }
 
     /// Finishes a slow preparation. May take seconds.
     fn finish_heavy(self, config: &TopicConfig, wall: Timestamp) -> Result<Self, ProduceError> {
         let records = match self.records {
-            Records::Batch(PreparedBatch::Heavy(batch, header)) => {
+            AppendRecords::Batch(PreparedBatch::Heavy(batch, header)) => {
                 let prepared = prepare(batch, header, config, wall, WorkLimit::Unlimited);
-                Records::Batch(prepared.map_err(|problem| problem.into_produce_error(self.log_start))?)
+                AppendRecords::Batch(prepared.map_err(|problem| problem.into_produce_error(self.log_start))?)
             }
             done => done,
         };
@@ -419,7 +420,7 @@ impl PartitionAppend {
     /// Validates the schemas of its records, if that is still to be done.
     async fn validate(&mut self, validator: &mut Validator<'_>) -> Result<(), ProduceError> {
         if let Some(topic) = &self.unvalidated
-            && let Records::Batch(PreparedBatch::Ready { batch, header, .. }) = &mut self.records
+            && let AppendRecords::Batch(PreparedBatch::Ready { batch, header, .. }) = &mut self.records
         {
             let checked = validator.check(topic, &self.replica.config(), *header, batch).await;
             self.bad_schema =

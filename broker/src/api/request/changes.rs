@@ -47,17 +47,17 @@ pub(super) fn report<R: ChangeRequest + Send + 'static>(
     actions: &mut Actions,
     handler: Handler<R>,
 ) -> Answer {
-    let report = Report { context: context.clone(), request: Some(request.clone()) };
+    let report = ChangeReport { context: context.clone(), request: Some(request.clone()) };
     report.follow(handler(context, request, actions))
 }
 
-struct Report<R: ChangeRequest> {
+struct ChangeReport<R: ChangeRequest> {
     context: RequestContext,
     /// `None` once it was reported.
     request: Option<R>,
 }
 
-impl<R: ChangeRequest + Send + 'static> Report<R> {
+impl<R: ChangeRequest + Send + 'static> ChangeReport<R> {
     fn follow(mut self, answer: Answer) -> Answer {
         match answer {
             Answer::Ready(response) => Answer::Ready(self.finish(response)),
@@ -78,7 +78,7 @@ impl<R: ChangeRequest + Send + 'static> Report<R> {
     }
 }
 
-impl<R: ChangeRequest> Report<R> {
+impl<R: ChangeRequest> ChangeReport<R> {
     fn report(&mut self, response: Option<&R::Response>) {
         let Some(request) = self.request.take() else { return };
         request.changes(response).into_iter().for_each(|change| record(&self.context, change));
@@ -154,7 +154,7 @@ pub(crate) fn report_created(context: &RequestContext, created: &CreatableTopicR
     );
 }
 
-impl<R: ChangeRequest> Drop for Report<R> {
+impl<R: ChangeRequest> Drop for ChangeReport<R> {
     fn drop(&mut self) {
         self.report(None);
     }

@@ -22,7 +22,7 @@ use parking_lot::Mutex;
 use super::mute::Mute;
 use super::response::Response;
 use super::rights::RightsChecked;
-use super::route::{Needs, Route};
+use super::route::{ApiRoute, Needs};
 use crate::base::broad_requests::SharedRequest;
 use crate::base::limits::READ_BYTES;
 use crate::base::sharing::{Party, Permit};
@@ -88,7 +88,7 @@ impl RequestContext {
         client: RemoteClient,
         session: &Arc<Session>,
         mute: &Arc<Mute>,
-        route: &Route,
+        route: &ApiRoute,
         RequestHeader { version, correlation_id, client_id, .. }: RequestHeader,
     ) -> Self {
         let image = shell.image();

@@ -11,7 +11,7 @@ use super::{Answer, RequestContext};
 use crate::base::actions::Actions;
 
 /// An API key that is served.
-pub(crate) struct Route {
+pub(crate) struct ApiRoute {
     pub(crate) key: ApiKey,
     pub(crate) needs: Needs,
     /// Decodes a request's body and handles it.

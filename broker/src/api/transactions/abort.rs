@@ -8,14 +8,14 @@ use crate::api::request::{RequestContext, changes};
 
 /// An InitProducerId that has found a transaction open. It is reported when it is dropped, so also if the client disconnects
 /// before the answer.
-pub(super) struct Abort<'a> {
+pub(super) struct AbortReport<'a> {
     context: &'a RequestContext,
     id: &'a str,
     producer_id: i64,
     code: Option<ErrorCode>,
 }
 
-impl<'a> Abort<'a> {
+impl<'a> AbortReport<'a> {
     /// Returns one if the id has an open transaction.
     pub(super) async fn of(context: &'a RequestContext, id: &'a str) -> Option<Self> {
         let Ok(Reply::Described(found)) = ask(context, id, Request::Describe(id.into())).await else { return None };
@@ -27,7 +27,7 @@ impl<'a> Abort<'a> {
     }
 }
 
-impl Drop for Abort<'_> {
+impl Drop for AbortReport<'_> {
     fn drop(&mut self) {
         changes::report_abort(self.context, self.id, self.producer_id, self.code.map(ErrorCode::number));
     }

@@ -89,7 +89,7 @@ pub(super) fn init(context: &RequestContext, id: String, request: &InitProducerI
     let timeout_ms = request.transaction_timeout_ms;
     let context_later = context.clone();
     context.respond_later(async move {
-        let abort = if producer.is_none() { abort::Abort::of(&context_later, &id).await } else { None };
+        let abort = if producer.is_none() { abort::AbortReport::of(&context_later, &id).await } else { None };
         let request = Request::Init { id: id.as_str().into(), timeout_ms, producer, unused_id: None };
         let reply = ask(&context_later, &id, request).await;
         if let Some(abort) = abort {

@@ -106,12 +106,12 @@ fn record_line(line: Line, record: &Record) -> Line {
 }
 
 /// Bytes as text, or as base64 in a field named accordingly, like the output of `consume`.
-struct Text {
+struct ShownBytes {
     is_base64: bool,
     value: Value,
 }
 
-impl Text {
+impl ShownBytes {
     fn name(&self, name: &'static str) -> &'static str {
         match (self.is_base64, name) {
             (false, name) => name,
@@ -121,11 +121,11 @@ impl Text {
     }
 }
 
-fn text(bytes: Option<&Bytes>) -> Text {
+fn text(bytes: Option<&Bytes>) -> ShownBytes {
     match bytes.map(|bytes| std::str::from_utf8(bytes).map_err(|_| STANDARD.encode(bytes))) {
-        None => Text { is_base64: false, value: Value::Null },
-        Some(Ok(text)) => Text { is_base64: false, value: text.into() },
-        Some(Err(base64)) => Text { is_base64: true, value: base64.into() },
+        None => ShownBytes { is_base64: false, value: Value::Null },
+        Some(Ok(text)) => ShownBytes { is_base64: false, value: text.into() },
+        Some(Err(base64)) => ShownBytes { is_base64: true, value: base64.into() },
     }
 }
 

@@ -19,14 +19,14 @@ pub(super) enum Severity {
 
 /// A problem in a file.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Finding {
+pub(super) struct FileFinding {
     pub(super) severity: Severity,
     pub(super) path: PathBuf,
     pub(super) position: u64,
     pub(super) reason: String,
 }
 
-impl Finding {
+impl FileFinding {
     pub(super) fn new(severity: Severity, path: &Path, position: u64, reason: impl Into<String>) -> Self {
         Self { severity, path: path.to_owned(), position, reason: reason.into() }
     }

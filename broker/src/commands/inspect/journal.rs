@@ -10,7 +10,7 @@ use highwater_storage::journal::place::Place;
 
 use super::Selection;
 use super::entry::journal_record;
-use super::finding::{Finding, Severity};
+use super::finding::{FileFinding, Severity};
 use super::line::{Line, LineWriter};
 
 /// Attempts to read a consistent journal while another process writes it.
@@ -87,7 +87,7 @@ pub(super) fn print_file(file: &JournalFile, depth: usize, with_records: bool, o
 }
 
 /// Adds the problems of a journal that belongs to this many logs.
-pub(super) fn findings(journal: &JournalReport, dir: &Path, logs: usize, findings: &mut Vec<Finding>) {
+pub(super) fn findings(journal: &JournalReport, dir: &Path, logs: usize, findings: &mut Vec<FileFinding>) {
     for gap in &journal.replay.gaps {
         let reason = match gap.count {
             Some(1) => "a record is missing here before a good one: the logs in it may have lost entries".to_owned(),
@@ -96,16 +96,16 @@ pub(super) fn findings(journal: &JournalReport, dir: &Path, logs: usize, finding
             ),
             None => "the first record of the newest file is damaged: every log may have lost entries".to_owned(),
         };
-        findings.push(Finding::damage(&gap.path, gap.position, reason));
+        findings.push(FileFinding::damage(&gap.path, gap.position, reason));
     }
     let newest = journal.files.iter().max_by_key(|file| file.records.last().map(|record| record.sequence));
     if let Some((path, position)) = newest.and_then(|file| Some((&file.path, file.torn?))) {
         let reason = "the last record is an unfinished write, which was never acknowledged; a start ignores it";
-        findings.push(Finding::new(Severity::Torn, path, position, reason));
+        findings.push(FileFinding::new(Severity::Torn, path, position, reason));
     }
     if journal.replay.sequence == 0 && logs > 0 {
         let path = journal.files.first().map_or(dir, |file| &file.path);
-        findings.push(Finding::damage(path, 0, "the journal has no good record, but there are logs"));
+        findings.push(FileFinding::damage(path, 0, "the journal has no good record, but there are logs"));
     }
-    findings.extend(journal.failed.iter().map(|error| Finding::of(error, dir)));
+    findings.extend(journal.failed.iter().map(|error| FileFinding::of(error, dir)));
 }

@@ -15,7 +15,7 @@ use highwater_storage::journal::record::{LogId, SegmentPosition};
 use serde_json::{Value, json};
 
 use super::entry::{self, checkpoint};
-use super::finding::{Finding, Severity};
+use super::finding::{FileFinding, Severity};
 use super::line::{Line, LineWriter};
 use super::{Selection, Summary};
 
@@ -45,10 +45,10 @@ impl LogDir<'_> {
         let recovered = self.recovered(id.as_ref().ok().copied(), &replayed, tally);
         self.print(id.as_ref().ok(), &replayed, recovered.as_ref(), out);
         if let Err(error) = id {
-            tally.findings.push(Finding::of(&error, &self.dir.join(META)));
+            tally.findings.push(FileFinding::of(&error, &self.dir.join(META)));
         }
         if replayed.as_ref().is_some_and(|log| log.is_dropped) {
-            tally.findings.push(Finding::new(
+            tally.findings.push(FileFinding::new(
                 Severity::Note,
                 &self.dir,
                 0,
@@ -68,7 +68,7 @@ impl LogDir<'_> {
                 "{}; entries up to index {} were durable, but only those up to {} are good",
                 damage.reason, damage.last_durable.index.0, damage.last_good.index.0
             );
-            tally.findings.push(Finding::damage(&damage.path, damage.position, reason));
+            tally.findings.push(FileFinding::damage(&damage.path, damage.position, reason));
         }
     }
 
@@ -92,7 +92,7 @@ impl LogDir<'_> {
         match catch_unwind(AssertUnwindSafe(run)) {
             Ok(Ok(recovered)) => return Some(recovered),
             Ok(Err(error)) => self.failed(error, &self.dir, tally),
-            Err(_) => tally.findings.push(Finding::damage(&self.dir, 0, "recovery fails on this log")),
+            Err(_) => tally.findings.push(FileFinding::damage(&self.dir, 0, "recovery fails on this log")),
         }
         None
     }
@@ -148,7 +148,7 @@ impl LogDir<'_> {
                     "its remaining records have been merged into {}; a start deletes it",
                     before.path.display()
                 );
-                tally.findings.push(Finding::new(Severity::Note, path, 0, reason));
+                tally.findings.push(FileFinding::new(Severity::Note, path, 0, reason));
                 continue;
             }
             let before = after.take().filter(|before| match inspect::base_offset(path) {
@@ -185,7 +185,7 @@ impl LogDir<'_> {
         let Ok(first) = inspect::first_index(self.disk.as_ref(), path) else { return };
         if newest.is_some_and(|newest| first.0 > newest.0.saturating_add(1)) {
             let reason = "entries between the newest snapshot and the first segment are missing";
-            tally.findings.push(Finding::damage(path, 0, reason));
+            tally.findings.push(FileFinding::damage(path, 0, reason));
         }
     }
 
@@ -195,7 +195,7 @@ impl LogDir<'_> {
         let path = inspect::segment_path(&self.dir, end.base_offset);
         if end.position.0 > 0 && !paths.contains(&path) {
             let reason = format!("the segment is missing; its first {} bytes were synced", end.position.0);
-            tally.findings.push(Finding::damage(&path, 0, reason));
+            tally.findings.push(FileFinding::damage(&path, 0, reason));
         }
     }
 
@@ -216,7 +216,7 @@ impl LogDir<'_> {
         let is_gone = matches!(&error, StorageError::Io { source, .. } if source.kind() == ErrorKind::NotFound)
             || self.disk.list(&self.dir).is_err_and(|error| error.kind() == ErrorKind::NotFound);
         if !(self.is_used && is_gone) {
-            tally.findings.push(Finding::of(&error, path));
+            tally.findings.push(FileFinding::of(&error, path));
         }
     }
 }
@@ -231,36 +231,36 @@ impl LogContext<'_> {
     }
 
     /// Adds the problems of a segment and its index.
-    fn check_segment(&self, read: &SegmentReport, findings: &mut Vec<Finding>) {
+    fn check_segment(&self, read: &SegmentReport, findings: &mut Vec<FileFinding>) {
         if let Some((position, reason)) = &read.bad {
             findings.push(self.finding(&read.path, *position, read.next_index, reason.clone()));
         } else if let Some(end) = self.checkpoint().filter(|end| end.base_offset == read.base_offset)
             && read.end < end.position.0
         {
             let reason = format!("the file is shorter than the {} bytes that were synced", end.position.0);
-            findings.push(Finding::damage(&read.path, read.end, reason));
+            findings.push(FileFinding::damage(&read.path, read.end, reason));
         }
         if let IndexState::Bad { position, reason } = &read.index {
             let reason = format!("{reason}; the node rebuilds it from the segment");
-            findings.push(Finding::new(Severity::Note, &read.path.with_extension("index"), *position, reason));
+            findings.push(FileFinding::new(Severity::Note, &read.path.with_extension("index"), *position, reason));
         }
     }
 
     /// Judges a damaged or missing entry: damage, an unfinished write, or harmless.
-    fn finding(&self, path: &Path, position: u64, index: Index, reason: String) -> Finding {
+    fn finding(&self, path: &Path, position: u64, index: Index, reason: String) -> FileFinding {
         let base = inspect::base_offset(path).unwrap_or(Offset(0));
         let is_synced = self.checkpoint().is_some_and(|end| (base, position) < (end.base_offset, end.position.0));
         let Some(log) = self.replayed else {
-            return Finding::damage(path, position, reason);
+            return FileFinding::damage(path, position, reason);
         };
         if is_synced || self.recovered.is_none_or(|recovered| recovered.damage.is_some()) {
-            Finding::damage(path, position, reason)
+            FileFinding::damage(path, position, reason)
         } else if index <= log.state.last.index {
             let reason = format!("{reason}; a start restores this from the journal");
-            Finding::new(Severity::Note, path, position, reason)
+            FileFinding::new(Severity::Note, path, position, reason)
         } else {
             let why = if self.is_used { "a node may be writing it" } else { "a start truncates it" };
-            Finding::new(Severity::Torn, path, position, format!("{reason}; not acknowledged as durable: {why}"))
+            FileFinding::new(Severity::Torn, path, position, format!("{reason}; not acknowledged as durable: {why}"))
         }
     }
 

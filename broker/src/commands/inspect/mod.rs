@@ -26,11 +26,11 @@ use highwater_storage::entry::Frame;
 use highwater_storage::error::StorageError;
 use highwater_storage::inspect::{self, META, Replay, ScratchDisk, SegmentEntry, SegmentReport};
 
-use self::finding::{Finding, Severity};
+use self::finding::{FileFinding, Severity};
 use self::line::{Line, LineWriter};
 use self::log::LogDir;
 use self::topics::Topics;
-use self::usage::{Usage, usage};
+use self::usage::{DirectoryUsage, usage};
 
 /// Exit status for damage: durable data that is bad or missing.
 const DAMAGED: u8 = 4;
@@ -76,7 +76,7 @@ pub(crate) struct Selection {
 /// What has been checked, and the problems found.
 #[derive(Default)]
 pub(crate) struct Summary {
-    findings: Vec<Finding>,
+    findings: Vec<FileFinding>,
     logs: u64,
     segments: u64,
     bytes: u64,
@@ -120,7 +120,7 @@ pub fn run(arguments: &InspectArguments) -> ExitCode {
 }
 
 /// Prints everything, and returns the first damage.
-fn inspect_path(arguments: &InspectArguments) -> Result<Option<Finding>, InspectError> {
+fn inspect_path(arguments: &InspectArguments) -> Result<Option<FileFinding>, InspectError> {
     let disk: Arc<dyn Disk> = Arc::new(ScratchDisk::over(Arc::new(OsDisk)));
     let mut out = LineWriter::new(arguments.json, arguments.verify);
     let mut tally = Summary { is_part: arguments.from.is_some() || arguments.to.is_some(), ..Summary::default() };
@@ -190,12 +190,12 @@ fn inspect_log_dir(
     // To the journal, the logs in `kept` are deleted.
     let logs = dir.parent().filter(|parent| parent.ends_with("logs"));
     let root = logs.and_then(Path::parent).filter(|root| root.join("journal").is_dir());
-    let is_used = root.is_some_and(|root| usage(root) != Usage::Free);
+    let is_used = root.is_some_and(|root| usage(root) != DirectoryUsage::Free);
     let replay = match root.map(|root| (root, journal::read(disk, root, is_used))) {
         Some((_, Ok(journal))) => Some(journal.replay),
         // The records can still be saved.
         Some((root, Err(error @ StorageError::WrongJournal { .. }))) => {
-            tally.findings.push(Finding::of(&error, &root.join("journal")));
+            tally.findings.push(FileFinding::of(&error, &root.join("journal")));
             None
         }
         Some((_, Err(error))) => return Err(unreadable(error)),
@@ -214,7 +214,7 @@ fn inspect_journal(
     out: &mut LineWriter,
     tally: &mut Summary,
 ) -> Result<(), InspectError> {
-    let is_used = dir.parent().is_some_and(|root| usage(root) != Usage::Free);
+    let is_used = dir.parent().is_some_and(|root| usage(root) != DirectoryUsage::Free);
     let read = journal::read_files(disk, dir, is_used).map_err(unreadable)?;
     if read.files.is_empty() && read.failed.is_empty() {
         let what = "neither a data directory, nor the directory of a log or the journal";
@@ -237,7 +237,7 @@ fn inspect_file(
         "log" => log::inspect_segment(disk, path, None, shown, 0, out).map(|read| {
             tally.segment(&read);
             if let Some((position, reason)) = &read.bad {
-                tally.findings.push(Finding::damage(path, *position, reason.clone()));
+                tally.findings.push(FileFinding::damage(path, *position, reason.clone()));
             }
         }),
         "index" => inspect::index(disk.as_ref(), path).map(|index| {
@@ -248,7 +248,7 @@ fn inspect_file(
             journal::print_file(&file, 0, true, out);
             if let Some(position) = file.torn {
                 let reason = "incomplete record: an unfinished write, or damage if a later file continues after it";
-                tally.findings.push(Finding::new(Severity::Torn, path, position, reason));
+                tally.findings.push(FileFinding::new(Severity::Torn, path, position, reason));
             }
         }),
         "snapshot" => log::print_snapshot(disk.as_ref(), path, 0, out),
@@ -270,7 +270,7 @@ fn inspect_file(
         }
     };
     if let Err(error) = looked {
-        tally.findings.push(Finding::of(&error, path));
+        tally.findings.push(FileFinding::of(&error, path));
     }
     Ok(())
 }
@@ -303,11 +303,11 @@ fn identity(disk: &Arc<dyn Disk>, root: &Path, line: Line, tally: &mut Summary) 
         ),
         Ok(None) => Some(line),
         Err(NodeError::Storage(error)) => {
-            tally.findings.push(Finding::of(&error, &path));
+            tally.findings.push(FileFinding::of(&error, &path));
             None
         }
         Err(error) => {
-            tally.findings.push(Finding::damage(&path, 0, error.to_string()));
+            tally.findings.push(FileFinding::damage(&path, 0, error.to_string()));
             None
         }
     }
@@ -317,7 +317,7 @@ fn identity(disk: &Arc<dyn Disk>, root: &Path, line: Line, tally: &mut Summary) 
 struct DataDirectory<'a> {
     disk: &'a Arc<dyn Disk>,
     root: PathBuf,
-    usage: Usage,
+    usage: DirectoryUsage,
     journal: Option<inspect::JournalReport>,
 }
 
@@ -331,11 +331,11 @@ impl<'a> DataDirectory<'a> {
         let usage = usage(root);
         let line = Line::new("directory", 0).with("path", root.display().to_string());
         let line = match usage {
-            Usage::Free => line.with("in_use", false),
-            Usage::By(process) => line.with("in_use", true).with("used_by_process", process),
-            Usage::Unknown => line,
+            DirectoryUsage::Free => line.with("in_use", false),
+            DirectoryUsage::By(process) => line.with("in_use", true).with("used_by_process", process),
+            DirectoryUsage::Unknown => line,
         };
-        if let Usage::By(process) = usage {
+        if let DirectoryUsage::By(process) = usage {
             eprintln!(
                 "highwater: {} is in use by process {process}, so this shows no single point in time",
                 root.display()
@@ -346,14 +346,14 @@ impl<'a> DataDirectory<'a> {
         match ProgressFile::read(disk.as_ref(), root).map(|progress| progress.refused()) {
             Ok(None) => {}
             Ok(Some(refusal)) => line = line.with("refused", refusal.name()),
-            Err(error) => tally.findings.push(Finding::damage(&root.join(PROGRESS_FILE), 0, error.to_string())),
+            Err(error) => tally.findings.push(FileFinding::damage(&root.join(PROGRESS_FILE), 0, error.to_string())),
         }
         out.line(&line);
         let dir = root.join("journal");
-        let journal = match journal::read(disk, root, usage != Usage::Free) {
+        let journal = match journal::read(disk, root, usage != DirectoryUsage::Free) {
             Ok(journal) => Some(journal),
             Err(error) => {
-                tally.findings.push(Finding::of(&error, &dir));
+                tally.findings.push(FileFinding::of(&error, &dir));
                 None
             }
         };
@@ -390,7 +390,7 @@ impl<'a> DataDirectory<'a> {
             if let Ok(id) = inspect::log_id(self.disk.as_ref(), &dir) {
                 if known.contains(&id) {
                     let reason = format!("this is a copy: another directory has the same log id {}", id.0);
-                    tally.findings.push(Finding::damage(&dir.join(META), 0, reason));
+                    tally.findings.push(FileFinding::damage(&dir.join(META), 0, reason));
                 }
                 known.push(id);
             }
@@ -412,8 +412,8 @@ impl<'a> DataDirectory<'a> {
                         id.0
                     );
                     // A damaged log.meta has been reported already, and may belong to this log.
-                    if known.len() == names.len() && self.usage == Usage::Free {
-                        tally.findings.push(Finding::damage(&logs, 0, reason));
+                    if known.len() == names.len() && self.usage == DirectoryUsage::Free {
+                        tally.findings.push(FileFinding::damage(&logs, 0, reason));
                     }
                 }
             }
@@ -431,7 +431,7 @@ impl<'a> DataDirectory<'a> {
         out: &mut LineWriter,
         tally: &mut Summary,
     ) {
-        let is_used = self.usage != Usage::Free;
+        let is_used = self.usage != DirectoryUsage::Free;
         let before = tally.findings.len();
         let damages = tally.damages();
         let folder = LogDir { disk: self.disk, dir: dir.clone(), topic, journal: Some(replay), is_used };
@@ -444,7 +444,7 @@ impl<'a> DataDirectory<'a> {
         let folder = LogDir { disk: self.disk, dir, topic, journal: Some(&again.replay), is_used };
         folder.inspect(shown, &mut LineWriter::new(false, true), &mut second);
         let found = tally.findings.split_off(before);
-        let is_there = |finding: &Finding| {
+        let is_there = |finding: &FileFinding| {
             second.findings.iter().any(|other| (&other.path, other.position) == (&finding.path, finding.position))
         };
         tally
@@ -457,7 +457,7 @@ impl<'a> DataDirectory<'a> {
         let entries = match self.disk.list(logs) {
             Ok(entries) => entries,
             Err(error) => {
-                tally.findings.push(Finding::damage(logs, 0, format!("cannot list the directory: {error}")));
+                tally.findings.push(FileFinding::damage(logs, 0, format!("cannot list the directory: {error}")));
                 return Vec::new();
             }
         };
@@ -465,12 +465,12 @@ impl<'a> DataDirectory<'a> {
         let (left, names) = folders.partition::<Vec<_>, _>(|name| inspect::is_leftover(name));
         for name in left {
             let reason = "a log that was being created or deleted; a start deletes it";
-            tally.findings.push(Finding::new(Severity::Note, &logs.join(name), 0, reason));
+            tally.findings.push(FileFinding::new(Severity::Note, &logs.join(name), 0, reason));
         }
         let (names, strange) =
             names.into_iter().partition(|name| is_log_name(name) || self.has_files(&logs.join(name)));
         for name in strange {
-            tally.findings.push(Finding::new(Severity::Note, &logs.join(name), 0, "not a log; a start ignores it"));
+            tally.findings.push(FileFinding::new(Severity::Note, &logs.join(name), 0, "not a log; a start ignores it"));
         }
         names
     }
@@ -518,7 +518,7 @@ impl Summary {
 
     /// Prints each problem once, and how much was checked.
     fn print(&mut self, out: &mut LineWriter) {
-        let mut reported: Vec<Finding> = Vec::new();
+        let mut reported: Vec<FileFinding> = Vec::new();
         for finding in self.findings.drain(..) {
             if !reported.contains(&finding) {
                 out.always(&finding.line());

@@ -7,7 +7,7 @@ use std::path::Path;
 
 /// Whether a process uses a data directory.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Usage {
+pub(super) enum DirectoryUsage {
     /// No process on this host.
     Free,
     /// The process with this id.
@@ -17,15 +17,15 @@ pub(super) enum Usage {
 }
 
 /// Looks up the directory's lock in the kernel's list.
-pub(super) fn usage(dir: &Path) -> Usage {
-    let Ok(lock) = fs::metadata(dir.join("lock")) else { return Usage::Free };
-    let Ok(locks) = fs::read_to_string("/proc/locks") else { return Usage::Unknown };
+pub(super) fn usage(dir: &Path) -> DirectoryUsage {
+    let Ok(lock) = fs::metadata(dir.join("lock")) else { return DirectoryUsage::Free };
+    let Ok(locks) = fs::read_to_string("/proc/locks") else { return DirectoryUsage::Unknown };
     let major = rustix::fs::major(lock.dev());
     let minor = rustix::fs::minor(lock.dev());
     let name = format!("{major:02x}:{minor:02x}:{}", lock.ino());
     match locks.lines().find_map(|line| holder(line, &name)) {
-        Some(process) => Usage::By(process),
-        None => Usage::Free,
+        Some(process) => DirectoryUsage::By(process),
+        None => DirectoryUsage::Free,
     }
 }
 
@@ -47,11 +47,11 @@ mod tests {
     #[test]
     fn a_held_lock_is_detected_without_taking_it() {
         let dir = tempfile::tempdir().expect("a directory");
-        assert_eq!(usage(dir.path()), Usage::Free);
+        assert_eq!(usage(dir.path()), DirectoryUsage::Free);
         let lock = DirectoryLock::take(dir.path()).expect("takes");
-        assert_eq!(usage(dir.path()), Usage::By(std::process::id()));
+        assert_eq!(usage(dir.path()), DirectoryUsage::By(std::process::id()));
         drop(lock);
-        assert_eq!(usage(dir.path()), Usage::Free);
+        assert_eq!(usage(dir.path()), DirectoryUsage::Free);
     }
 
     #[test]

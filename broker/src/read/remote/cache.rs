@@ -19,7 +19,7 @@ use crate::read::limits::{
 
 /// Names a block or a trailer.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(super) struct Key {
+pub(super) struct BlockKey {
     pub(super) topic_id: Uuid,
     /// The random part of the object's key.
     pub(super) name: u64,
@@ -34,7 +34,7 @@ pub(super) enum Content {
 }
 
 /// What a reader finds.
-pub(super) enum Lookup {
+pub(super) enum CacheLookup {
     Ready {
         content: Content,
         is_ahead: bool,
@@ -54,15 +54,15 @@ pub(super) enum Presence<'a> {
 
 #[derive(Default)]
 pub(super) struct Cache {
-    entries: HashMap<Key, Entry>,
+    entries: HashMap<BlockKey, BlockEntry>,
     /// The blocks that were read to their end, in that order.
-    finished: VecDeque<Key>,
+    finished: VecDeque<BlockKey>,
 }
 
-struct Entry {
+struct BlockEntry {
     /// The reader whose share it counts against.
     owner: Party,
-    state: State,
+    state: DownloadState,
     /// When a reader last asked for it, or it arrived.
     touched: Instant,
     /// When the first of the downloads began that have not succeeded.
@@ -73,15 +73,15 @@ struct Entry {
     is_ahead: bool,
 }
 
-enum State {
+enum DownloadState {
     Loading,
     Failed(Instant),
-    Ready { content: Content, since: Instant, progress: Progress },
+    Ready { content: Content, since: Instant, progress: ReadProgress },
 }
 
 /// How far readers have come in a block.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Progress {
+enum ReadProgress {
     Unread,
     Begun,
     Finished,
@@ -89,53 +89,58 @@ enum Progress {
 
 impl Cache {
     /// Whether a reader has to start a download.
-    pub(super) fn needs_download(&self, key: &Key, now: Instant) -> bool {
+    pub(super) fn needs_download(&self, key: &BlockKey, now: Instant) -> bool {
         match self.entries.get(key) {
-            Some(entry) => matches!(entry.state, State::Failed(at) if now - at >= REMOTE_RETRY),
+            Some(entry) => matches!(entry.state, DownloadState::Failed(at) if now - at >= REMOTE_RETRY),
             None => self.entries.len() < REMOTE_ENTRIES,
         }
     }
 
     /// Looks for a reader, which keeps the entry in the cache. A failure counts until another download has succeeded.
-    pub(super) fn look_up(&mut self, key: &Key, now: Instant) -> Lookup {
-        let Some(entry) = self.entries.get_mut(key) else { return Lookup::Pending };
+    pub(super) fn look_up(&mut self, key: &BlockKey, now: Instant) -> CacheLookup {
+        let Some(entry) = self.entries.get_mut(key) else { return CacheLookup::Pending };
         entry.touched = now;
-        if let State::Ready { content, progress, .. } = &mut entry.state {
-            *progress = Progress::Begun.max(*progress);
-            return Lookup::Ready { content: content.clone(), is_ahead: entry.is_ahead };
+        if let DownloadState::Ready { content, progress, .. } = &mut entry.state {
+            *progress = ReadProgress::Begun.max(*progress);
+            return CacheLookup::Ready { content: content.clone(), is_ahead: entry.is_ahead };
         }
 
         let is_late = entry.tried_since.is_some_and(|since| now - since >= REMOTE_FAILURE_TIME);
         match &entry.failure {
-            None | Some(BucketError::Failed(_)) if !is_late => Lookup::Pending,
-            Some(error) => Lookup::Failed(error.clone()),
+            None | Some(BucketError::Failed(_)) if !is_late => CacheLookup::Pending,
+            Some(error) => CacheLookup::Failed(error.clone()),
             None => {
                 let seconds = REMOTE_FAILURE_TIME.as_secs();
-                Lookup::Failed(BucketError::Failed(format!("the bucket has not delivered an object for {seconds} s")))
+                CacheLookup::Failed(BucketError::Failed(format!(
+                    "the bucket has not delivered an object for {seconds} s"
+                )))
             }
         }
     }
 
     /// Returns what is there, without counting as a reader.
-    pub(super) fn peek(&self, key: &Key) -> Presence<'_> {
+    pub(super) fn peek(&self, key: &BlockKey) -> Presence<'_> {
         match self.entries.get(key).map(|entry| &entry.state) {
-            Some(State::Ready { content, .. }) => Presence::Ready(content),
-            Some(State::Loading | State::Failed(_)) => Presence::Requested,
+            Some(DownloadState::Ready { content, .. }) => Presence::Ready(content),
+            Some(DownloadState::Loading | DownloadState::Failed(_)) => Presence::Requested,
             None => Presence::Absent,
         }
     }
 
     /// Notes that a download is about to wait for its turn.
-    pub(super) fn request(&mut self, key: Key, owner: Party, is_ahead: bool, now: Instant) {
+    pub(super) fn request(&mut self, key: BlockKey, owner: Party, is_ahead: bool, now: Instant) {
         let (tried_since, failure) = match self.entries.remove(&key) {
             Some(earlier) => (earlier.tried_since, earlier.failure),
             None => (None, None),
         };
-        self.entries.insert(key, Entry { owner, state: State::Loading, touched: now, tried_since, failure, is_ahead });
+        self.entries.insert(
+            key,
+            BlockEntry { owner, state: DownloadState::Loading, touched: now, tried_since, failure, is_ahead },
+        );
     }
 
     /// Drops a download that has not begun, if its readers have left. Returns whether it did.
-    pub(super) fn drop_if_unwanted(&mut self, key: &Key, now: Instant) -> bool {
+    pub(super) fn drop_if_unwanted(&mut self, key: &BlockKey, now: Instant) -> bool {
         let is_unwanted = self.entries.get(key).is_none_or(|entry| now - entry.touched >= REMOTE_PIN_TIME);
         if is_unwanted {
             self.entries.remove(key);
@@ -144,32 +149,34 @@ impl Cache {
     }
 
     /// Notes that a download begins.
-    pub(super) fn begin(&mut self, key: &Key, now: Instant) {
+    pub(super) fn begin(&mut self, key: &BlockKey, now: Instant) {
         if let Some(entry) = self.entries.get_mut(key) {
             entry.tried_since.get_or_insert(now);
         }
     }
 
-    pub(super) fn end(&mut self, key: &Key, result: Result<Content, BucketError>, now: Instant) {
+    pub(super) fn end(&mut self, key: &BlockKey, result: Result<Content, BucketError>, now: Instant) {
         let Some(entry) = self.entries.get_mut(key) else { return };
         match result {
             Ok(content) => {
-                entry.state = State::Ready { content, since: now, progress: Progress::Unread };
+                entry.state = DownloadState::Ready { content, since: now, progress: ReadProgress::Unread };
                 entry.touched = now;
                 entry.tried_since = None;
                 entry.failure = None;
             }
             Err(error) => {
-                entry.state = State::Failed(now);
+                entry.state = DownloadState::Failed(now);
                 entry.failure = Some(error);
             }
         }
     }
 
     /// Notes that a reader has got the last batch of a block. Returns whether the block is there.
-    pub(super) fn finish(&mut self, key: &Key) -> bool {
-        let Some(Entry { state: State::Ready { progress, .. }, .. }) = self.entries.get_mut(key) else { return false };
-        if std::mem::replace(progress, Progress::Finished) != Progress::Finished {
+    pub(super) fn finish(&mut self, key: &BlockKey) -> bool {
+        let Some(BlockEntry { state: DownloadState::Ready { progress, .. }, .. }) = self.entries.get_mut(key) else {
+            return false;
+        };
+        if std::mem::replace(progress, ReadProgress::Finished) != ReadProgress::Finished {
             self.finished.push_back(*key);
         }
         true
@@ -185,31 +192,33 @@ impl Cache {
         let candidates = self.entries.iter().filter(|(_, entry)| entry.may_go(memory, bytes, now));
         let key = *candidates.min_by_key(|(_, entry)| entry.touched)?.0;
         let entry = self.entries.remove(&key)?;
-        Some(matches!(entry.state, State::Ready { progress: Progress::Unread, .. }))
+        Some(matches!(entry.state, DownloadState::Ready { progress: ReadProgress::Unread, .. }))
     }
 
     /// Frees what nobody has asked for lately.
     pub(super) fn expire(&mut self, now: Instant) {
         let is_crowded = self.entries.len() > REMOTE_TRAILERS;
         self.entries.retain(|_, entry| match entry.state {
-            State::Loading => true,
-            State::Ready { content: Content::Trailer(_), .. } if is_crowded => now - entry.touched < REMOTE_PIN_TIME,
+            DownloadState::Loading => true,
+            DownloadState::Ready { content: Content::Trailer(_), .. } if is_crowded => {
+                now - entry.touched < REMOTE_PIN_TIME
+            }
             _ => now - entry.touched < REMOTE_IDLE_TIME,
         });
         self.finished.retain(|key| self.entries.contains_key(key));
     }
 }
 
-impl Entry {
+impl BlockEntry {
     /// Whether it is a block that its readers have left, or that is beyond their share.
     fn may_go(&self, memory: &Pool, wanted_bytes: usize, now: Instant) -> bool {
-        let State::Ready { content: Content::Block(_), since, progress } = self.state else { return false };
+        let DownloadState::Ready { content: Content::Block(_), since, progress } = self.state else { return false };
 
         let age = now - since;
         if now - self.touched >= REMOTE_PIN_TIME || age >= REMOTE_LONGEST_PIN_TIME {
             return true;
         }
-        if age < REMOTE_GRACE || (progress == Progress::Unread && !self.is_ahead) {
+        if age < REMOTE_GRACE || (progress == ReadProgress::Unread && !self.is_ahead) {
             return false;
         }
 

@@ -16,14 +16,14 @@ use highwater_storage::object::{Block, BlockInfo, Trailer};
 use tokio::sync::watch;
 
 use super::RemoteReads;
-use super::cache::{Content, Key, Presence};
+use super::cache::{BlockKey, Content, Presence};
 use crate::base::memory_limit::scaled;
 use crate::base::sharing::{Hold, Party, Permit, Pool, Pools};
 use crate::read::limits::{REMOTE_COPIED_BYTES, REMOTE_FAILURE_TIME, REMOTE_SMALLEST_BLOCK};
 
 /// A block of an object, or its trailer.
 #[derive(Clone, Copy)]
-pub(super) struct Part<'a> {
+pub(super) struct ObjectPart<'a> {
     pub(super) party: Party,
     pub(super) folder: Folder,
     pub(super) row: &'a Row,
@@ -31,7 +31,7 @@ pub(super) struct Part<'a> {
 }
 
 /// What is in use.
-pub(super) struct Usage {
+pub(super) struct DownloadUsage {
     pub(super) bytes: Arc<Pool>,
     pub(super) downloads: Arc<Pool>,
     /// The room for copies in responses, in bytes.
@@ -42,7 +42,7 @@ pub(super) struct Usage {
 
 /// A download, apart from its reader.
 struct Download {
-    key: Key,
+    key: BlockKey,
     object: String,
     range: Range<u64>,
     block: Option<BlockInfo>,
@@ -53,7 +53,7 @@ struct Download {
 struct CountedBytes {
     bytes: Bytes,
     room: Permit,
-    usage: Arc<Usage>,
+    usage: Arc<DownloadUsage>,
 }
 
 impl AsRef<[u8]> for CountedBytes {
@@ -80,7 +80,7 @@ impl AsRef<[u8]> for CopiedBytes {
     }
 }
 
-impl Usage {
+impl DownloadUsage {
     pub(super) fn new(pools: &Pools, config: RemoteConfig) -> Arc<Self> {
         Arc::new(Self {
             bytes: pools.add("bucket_cache_bytes", config.cache_bytes, Hold::Brief),
@@ -97,9 +97,9 @@ impl Usage {
     }
 }
 
-impl Part<'_> {
-    pub(super) fn key(&self) -> Key {
-        Key { topic_id: self.folder.topic_id, name: self.row.name, position: self.range().start }
+impl ObjectPart<'_> {
+    pub(super) fn key(&self) -> BlockKey {
+        BlockKey { topic_id: self.folder.topic_id, name: self.row.name, position: self.range().start }
     }
 
     fn range(&self) -> Range<u64> {
@@ -130,7 +130,7 @@ impl Download {
 
 impl RemoteReads {
     /// Starts a download that the cache has been told of. It waits for its turn.
-    pub(super) fn download(self: &Arc<Self>, part: Part<'_>) {
+    pub(super) fn download(self: &Arc<Self>, part: ObjectPart<'_>) {
         let reads = Arc::clone(self);
         let download = part.download();
         let party = part.party;
@@ -149,7 +149,7 @@ impl RemoteReads {
     }
 
     /// Starts a download that nobody waits for, if there is room now and no other one waits.
-    pub(super) fn download_ahead(self: &Arc<Self>, part: Part<'_>) {
+    pub(super) fn download_ahead(self: &Arc<Self>, part: ObjectPart<'_>) {
         if self.usage.bytes.has_waiters() || self.usage.downloads.has_waiters() {
             return;
         }

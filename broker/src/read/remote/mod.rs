@@ -23,8 +23,8 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 use uuid::Uuid;
 
-use self::cache::{Cache, Content, Key, Lookup, Presence};
-use self::downloads::{Part, Usage};
+use self::cache::{BlockKey, Cache, CacheLookup, Content, Presence};
+use self::downloads::{DownloadUsage, ObjectPart};
 use crate::base::sharing::{Party, Pools};
 use crate::bucket::Buckets;
 use crate::read::limits::{REMOTE_BLOCKS_AHEAD, REMOTE_CHECK, REMOTE_LOG_INTERVAL};
@@ -36,7 +36,7 @@ pub(crate) struct RemoteReads {
     runtime: Handle,
     config: Mutex<RemoteConfig>,
     cache: Mutex<Cache>,
-    usage: Arc<Usage>,
+    usage: Arc<DownloadUsage>,
     /// One of the downloads that wait for memory evicts blocks for all of them.
     evicting: tokio::sync::Mutex<()>,
     counts: Mutex<RemoteCounts>,
@@ -60,7 +60,7 @@ pub(crate) struct RemoteCounts {
 pub(crate) struct RemoteSlice {
     pub(crate) batches: BlockSlice,
     /// Their block, if they are its last ones.
-    finishes: Option<Key>,
+    finishes: Option<BlockKey>,
     /// The size of their block.
     block_bytes: u64,
     party: Party,
@@ -69,7 +69,7 @@ pub(crate) struct RemoteSlice {
 /// Why a read has no result.
 pub(crate) enum Unread {
     /// Try again after this.
-    Later(Change),
+    Later(DownloadSignal),
     /// The bucket cannot deliver the records.
     BucketFailed,
     Failed(ErrorCode),
@@ -82,11 +82,11 @@ impl From<ErrorCode> for Unread {
 }
 
 /// The next moment at which a read may get further.
-pub(crate) struct Change(watch::Receiver<()>);
+pub(crate) struct DownloadSignal(watch::Receiver<()>);
 
-impl Change {
+impl DownloadSignal {
     /// Take it before looking, so that no change is missed.
-    fn of(usage: &Usage) -> Self {
+    fn of(usage: &DownloadUsage) -> Self {
         Self(usage.changed.subscribe())
     }
 
@@ -104,7 +104,7 @@ impl RemoteReads {
             runtime: Handle::current(),
             config: Mutex::new(node.remote_config()),
             cache: Mutex::default(),
-            usage: Usage::new(pools, node.remote_config()),
+            usage: DownloadUsage::new(pools, node.remote_config()),
             evicting: tokio::sync::Mutex::default(),
             counts: Mutex::default(),
             logged_at: Mutex::default(),
@@ -127,8 +127,8 @@ impl RemoteReads {
         RemoteCounts { cache_bytes: self.usage.bytes.used(), ..self.counts.lock().clone() }
     }
 
-    pub(super) fn change(&self) -> Change {
-        Change::of(&self.usage)
+    pub(super) fn change(&self) -> DownloadSignal {
+        DownloadSignal::of(&self.usage)
     }
 
     /// Returns the batches of a range if their block is in memory, and else has it downloaded.
@@ -142,7 +142,7 @@ impl RemoteReads {
         let row = &range.rows[0];
         let trailer = self.trailer(party, folder, row)?;
         let info = trailer.blocks_from(range.offsets.start).first().expect("a row ends with its last block");
-        let part = Part { party, folder, row, block: Some(info) };
+        let part = ObjectPart { party, folder, row, block: Some(info) };
         let (Content::Block(block), is_ahead) = self.content(part)? else { unreachable!("a block has its own key") };
 
         let Some(batches) = range.slice(&block) else { return Ok(None) };
@@ -171,18 +171,19 @@ impl RemoteReads {
     fn read_ahead(self: &Arc<Self>, party: Party, folder: Folder, rows: &[Row], from: Offset) {
         let mut left = REMOTE_BLOCKS_AHEAD;
         for row in rows {
-            let Some(Content::Trailer(trailer)) = self.content_ahead(Part { party, folder, row, block: None }) else {
+            let Some(Content::Trailer(trailer)) = self.content_ahead(ObjectPart { party, folder, row, block: None })
+            else {
                 left = left.saturating_sub(1);
                 continue;
             };
             for info in trailer.blocks_from(from).iter().take(left) {
-                self.content_ahead(Part { party, folder, row, block: Some(info) });
+                self.content_ahead(ObjectPart { party, folder, row, block: Some(info) });
                 left -= 1;
             }
         }
     }
 
-    fn content_ahead(self: &Arc<Self>, part: Part<'_>) -> Option<Content> {
+    fn content_ahead(self: &Arc<Self>, part: ObjectPart<'_>) -> Option<Content> {
         let cache = self.cache.lock();
         match cache.peek(&part.key()) {
             Presence::Ready(content) => Some(content.clone()),
@@ -197,7 +198,7 @@ impl RemoteReads {
     }
 
     fn trailer(self: &Arc<Self>, party: Party, folder: Folder, row: &Row) -> Result<Arc<Trailer>, Unread> {
-        match self.content(Part { party, folder, row, block: None })? {
+        match self.content(ObjectPart { party, folder, row, block: None })? {
             (Content::Trailer(trailer), _) => Ok(trailer),
             (Content::Block(_), _) => unreachable!("a trailer has its own key"),
         }
@@ -210,13 +211,13 @@ impl RemoteReads {
         row: &Row,
         info: &BlockInfo,
     ) -> Result<Arc<Block>, Unread> {
-        let part = Part { party, folder, row, block: Some(info) };
+        let part = ObjectPart { party, folder, row, block: Some(info) };
         let (Content::Block(block), _) = self.content(part)? else { unreachable!("a block has its own key") };
         Ok(block)
     }
 
     /// Returns a part, and whether it was read ahead.
-    fn content(self: &Arc<Self>, part: Part<'_>) -> Result<(Content, bool), Unread> {
+    fn content(self: &Arc<Self>, part: ObjectPart<'_>) -> Result<(Content, bool), Unread> {
         // The subscription comes before the look, so that a download that ends in between wakes the reader.
         let change = self.change();
         let now = Instant::now();
@@ -226,9 +227,9 @@ impl RemoteReads {
             self.download(part);
         }
         match cache.look_up(&part.key(), now) {
-            Lookup::Ready { content, is_ahead } => Ok((content, is_ahead)),
-            Lookup::Pending => Err(Unread::Later(change)),
-            Lookup::Failed(error) => {
+            CacheLookup::Ready { content, is_ahead } => Ok((content, is_ahead)),
+            CacheLookup::Pending => Err(Unread::Later(change)),
+            CacheLookup::Failed(error) => {
                 self.report(&error, now);
                 Err(Unread::BucketFailed)
             }

@@ -11,7 +11,7 @@ use highwater_protocol::ids::{Offset, Timestamp};
 use highwater_storage::object::{Block, BlockInfo};
 use highwater_storage::reader::TimedRecord;
 
-use super::downloads::Part;
+use super::downloads::ObjectPart;
 use super::{RemoteReads, retry_until_read};
 use crate::base::sharing::Party;
 
@@ -75,7 +75,7 @@ impl RemoteReads {
         let block = retry_until_read(|| self.block(party, folder, row, info)).await?;
         let found = tokio::task::spawn_blocking(move || look(&block)).await;
         // A search of many partitions must not hold the cache for a consumer that may never come.
-        self.cache.lock().finish(&Part { party, folder, row, block: Some(info) }.key());
+        self.cache.lock().finish(&ObjectPart { party, folder, row, block: Some(info) }.key());
         found.map_err(|_| ErrorCode::KafkaStorageError)
     }
 }

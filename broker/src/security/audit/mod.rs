@@ -27,12 +27,12 @@ const ROUND: Duration = Duration::from_secs(1);
 /// Takes events, and writes them on a thread of its own.
 pub(crate) struct Audit {
     pub(crate) settings: AuditSettings,
-    events: Mutex<Events>,
+    events: Mutex<AuditQueue>,
     changed: Condvar,
 }
 
 #[derive(Default)]
-struct Events {
+struct AuditQueue {
     /// Events to write, with the time and count of each.
     queue: Vec<(Timestamp, AuditEvent, u64)>,
     /// Events that were written less than a minute ago, and how often each has come again.
@@ -100,7 +100,7 @@ impl Audit {
     }
 }
 
-impl Events {
+impl AuditQueue {
     fn take_due(&mut self, now: Instant) -> Vec<(Timestamp, AuditEvent, u64)> {
         let mut lines = take(&mut self.queue);
         let is_stopping = self.is_stopping;

@@ -15,10 +15,10 @@ const MODE: u32 = 0o640;
 
 pub(super) struct Output {
     node_id: i32,
-    to: Destination,
+    to: AuditSink,
 }
 
-enum Destination {
+enum AuditSink {
     Log,
     File { path: PathBuf, open: Option<File>, has_failed: bool },
 }
@@ -26,8 +26,8 @@ enum Destination {
 impl Output {
     pub(super) fn new(to: AuditOutput, node_id: i32) -> Self {
         let to = match to {
-            AuditOutput::Log => Destination::Log,
-            AuditOutput::File(path) => Destination::File { path, open: None, has_failed: false },
+            AuditOutput::Log => AuditSink::Log,
+            AuditOutput::File(path) => AuditSink::File { path, open: None, has_failed: false },
         };
         Self { node_id, to }
     }
@@ -35,7 +35,7 @@ impl Output {
     pub(super) fn write(&mut self, events: &[(Timestamp, AuditEvent, u64)]) {
         let line = |(time, event, count): &(Timestamp, AuditEvent, u64)| event.line(*time, self.node_id, *count);
         match &mut self.to {
-            Destination::Log => {
+            AuditSink::Log => {
                 for event in events {
                     if event.1.is_failure() {
                         tracing::warn!(target: "audit", "{}", line(event));
@@ -44,7 +44,7 @@ impl Output {
                     }
                 }
             }
-            Destination::File { path, open, has_failed } => {
+            AuditSink::File { path, open, has_failed } => {
                 let lines: String = events.iter().map(|event| line(event) + "\n").collect();
                 let written = append(path, open, &lines);
                 if let Err(error) = &written

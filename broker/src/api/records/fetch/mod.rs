@@ -30,7 +30,7 @@ use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::traffic::{Direction, Volume};
-use crate::read::remote::{Change, Unread};
+use crate::read::remote::{DownloadSignal, Unread};
 use crate::read::sessions::{self, PartitionRequest, SessionRequest, is_urgent};
 use crate::read::{self, Records, wait_until_readable};
 use crate::security::access::Resource;
@@ -194,7 +194,7 @@ struct FetchResult {
     /// Partitions that were read to their end, but have acknowledged later records.
     unflushed: Vec<Arc<dyn Partition>>,
     /// Set if a partition waits for the bucket.
-    download: Option<Change>,
+    download: Option<DownloadSignal>,
 }
 
 impl FetchResult {
