@@ -27,9 +27,9 @@ pub(super) struct ReadableView {
 pub(super) fn readable_view(
     shell: &Shell,
     partition: &Arc<dyn Partition>,
-    limits: &FetchOptions,
+    options: &FetchOptions,
 ) -> Result<ReadableView, ErrorCode> {
-    if limits.is_follower {
+    if options.is_follower {
         return Err(ErrorCode::NotLeaderOrFollower);
     }
     if let Some(serving) = partition.serving() {
@@ -38,7 +38,7 @@ pub(super) fn readable_view(
     let key = partition.key();
     let leader = shell.node.leader(key.topic_id, key.partition).filter(|leader| shell.node.is_alive(leader.node_id));
     match (leader, partition.committed()) {
-        (Some(leader), Some(view)) if limits.rack.is_some() => {
+        (Some(leader), Some(view)) if options.rack.is_some() => {
             Ok(ReadableView { view, epoch: leader.epoch, is_led: false })
         }
         _ if Arc::clone(partition).state().offline.is_some() => Err(ErrorCode::KafkaStorageError),
@@ -52,9 +52,9 @@ pub(super) fn preferred_replica(
     shell: &Shell,
     image: &Image,
     partition: &Arc<dyn Partition>,
-    limits: &FetchOptions,
+    options: &FetchOptions,
 ) -> Option<i32> {
-    let rack = limits.rack.as_deref().filter(|rack| !rack.is_empty())?;
+    let rack = options.rack.as_deref().filter(|rack| !rack.is_empty())?;
     let is_in_rack = |node_id: i32| {
         let broker = image.brokers.get(&node_id).filter(|broker| !broker.is_fenced);
         broker.is_some_and(|broker| broker.rack.as_deref() == Some(rack)) && shell.node.is_alive(node_id)
@@ -62,12 +62,14 @@ pub(super) fn preferred_replica(
     if is_in_rack(shell.node.identity().node_id) {
         return None;
     }
+
     let key = partition.key();
-    let near: Vec<i32> =
-        image.partition(key.topic_id, key.partition)?.nodes().filter(|node_id| is_in_rack(*node_id)).collect();
-    if near.is_empty() {
+    let assignment = image.partition(key.topic_id, key.partition)?;
+    let nodes_in_rack: Vec<i32> = assignment.nodes().filter(|node_id| is_in_rack(*node_id)).collect();
+    if nodes_in_rack.is_empty() {
         return None;
     }
-    let close = Arc::clone(partition).nearly_caught_up_nodes();
-    near.into_iter().find(|node_id| close.contains(node_id))
+
+    let caught_up = Arc::clone(partition).nearly_caught_up_nodes();
+    nodes_in_rack.into_iter().find(|node_id| caught_up.contains(node_id))
 }

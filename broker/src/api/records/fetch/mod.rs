@@ -36,6 +36,8 @@ use crate::read::{self, Records, wait_until_readable};
 use crate::security::access::Resource;
 use crate::shell::Shell;
 
+/// First version with fetch sessions.
+const WITH_SESSIONS: i16 = 7;
 /// First version with topic ids instead of names.
 const BY_ID: i16 = 13;
 /// First version whose response names the current leader of a partition that is led elsewhere (KIP-951).
@@ -58,8 +60,9 @@ async fn run(context: &RequestContext, request: FetchRequest) -> Response {
     let image = shell.image();
     let rights = context.rights(&image);
     let allowance = context.fetch_allowance();
+
     // No session starts with an empty response.
-    let has_session = context.version >= 7 && (allowance.is_ok() || sessions::continues(&request));
+    let has_session = context.version >= WITH_SESSIONS && (allowance.is_ok() || sessions::continues(&request));
     let session_request = if has_session {
         shell.sessions.lock().begin(&request, context.limited_client(), std::time::Instant::now())
     } else {
@@ -72,6 +75,7 @@ async fn run(context: &RequestContext, request: FetchRequest) -> Response {
             return context.encode(&body, Vec::new());
         }
     };
+
     let max_bytes = match allowance {
         Ok(bytes) => bytes,
         // The client has used more than its quota. It asks again for the same records.
@@ -81,60 +85,72 @@ async fn run(context: &RequestContext, request: FetchRequest) -> Response {
             return context.encode(&body, Vec::new());
         }
     };
-    let mut limits = FetchOptions::of(shell, &request, context.version);
-    limits.max_bytes = limits.max_bytes.min(max_bytes);
-    limits.min_bytes = limits.min_bytes.min(limits.max_bytes);
+    let mut options = FetchOptions::of(shell, &request, context.version);
+    options.max_bytes = options.max_bytes.min(max_bytes);
+    options.min_bytes = options.min_bytes.min(options.max_bytes);
+
+    let requested = &session_request.partitions;
     let started = tokio::time::Instant::now();
-    let mut found = FetchResult::read(&rights, &session_request.partitions, &limits);
-    if !found.unflushed.is_empty() {
-        wait_until_readable(&found.unflushed).await;
-        found = FetchResult::read(&context.rights(&shell.image()), &session_request.partitions, &limits);
+    let mut result = FetchResult::read(&rights, requested, &options);
+    if !result.unflushed.is_empty() {
+        wait_until_readable(&result.unflushed).await;
+        result = FetchResult::read_with_current_rights(context, requested, &options);
     }
-    while !found.is_sufficient(&limits) && tokio::time::Instant::now() < started + found.max_wait(shell, &limits) {
-        let here = found.bytes;
-        let waiter = FetchWaiter::new(limits.min_bytes - here, limits.isolation == Isolation::ReadCommitted);
-        for wanted in &session_request.partitions {
-            if let Ok(partition) = find_partition(&rights, wanted, &limits) {
+
+    while !result.is_sufficient(&options) && tokio::time::Instant::now() < started + result.max_wait(shell, &options) {
+        let bytes_before = result.bytes;
+        let waiter = FetchWaiter::new(options.min_bytes - bytes_before, options.isolation == Isolation::ReadCommitted);
+        for partition_request in requested {
+            if let Ok(partition) = find_partition(&rights, partition_request, &options) {
                 partition.waiters().register(&waiter);
             }
         }
+
         // Read again, for records that arrived before the waiter was registered.
-        let reading = tokio::time::Instant::now();
-        found = FetchResult::read(&rights, &session_request.partitions, &limits);
-        if found.bytes == here && !found.is_sufficient(&limits) {
-            // Whether woken or timed out, return what there is now, and what the client may still read.
-            let deadline = started + found.max_wait(shell, &limits);
-            let download = found.download.take();
-            let has_download = download.is_some();
-            match download {
-                Some(change) => {
-                    // A fetch of thousands of partitions does not read them all again for each block that arrives.
-                    if reading.elapsed() > WIDE_FETCH_TIME {
-                        tokio::time::sleep_until(deadline.min(reading + 10 * reading.elapsed())).await;
-                    }
-                    drop(tokio::time::timeout_at(deadline, select(pin!(waiter.arrived()), pin!(change.wait()))).await)
+        let read_started = tokio::time::Instant::now();
+        result = FetchResult::read(&rights, requested, &options);
+        if result.bytes != bytes_before || result.is_sufficient(&options) {
+            continue;
+        }
+
+        // `max_wait` depends on the download, so it comes before that is taken.
+        let deadline = started + result.max_wait(shell, &options);
+        let download = result.download.take();
+        let has_download = download.is_some();
+        match download {
+            Some(download) => {
+                // A fetch of thousands of partitions does not read them all again for each block that arrives.
+                if read_started.elapsed() > WIDE_FETCH_TIME {
+                    tokio::time::sleep_until(deadline.min(read_started + 10 * read_started.elapsed())).await;
                 }
-                None => drop(tokio::time::timeout_at(deadline, waiter.arrived()).await),
+                drop(tokio::time::timeout_at(deadline, select(pin!(waiter.arrived()), pin!(download.wait()))).await)
             }
-            found = FetchResult::read(&context.rights(&shell.image()), &session_request.partitions, &limits);
-            // It may have been another block that arrived.
-            if !has_download {
-                break;
-            }
+            None => drop(tokio::time::timeout_at(deadline, waiter.arrived()).await),
+        }
+
+        // Whether woken or timed out, return what there is now, and what the client may still read.
+        result = FetchResult::read_with_current_rights(context, requested, &options);
+        // With a download, it may have been another block that arrived.
+        if !has_download {
+            break;
         }
     }
-    if found.confirm_out_of_range(&rights, &limits).await {
-        found = FetchResult::read(&context.rights(&shell.image()), &session_request.partitions, &limits);
+
+    if result.confirm_out_of_range(&rights, &options).await {
+        result = FetchResult::read_with_current_rights(context, requested, &options);
     }
-    let names_leaders = context.version >= NAMES_LEADERS && found.add_current_leaders(shell).await;
+
+    let names_leaders = context.version >= NAMES_LEADERS && result.add_current_leaders(shell).await;
     let node_endpoints = if names_leaders {
         endpoints(context, |node_id, host, port, rack| NodeEndpoint { node_id, host, port, rack })
     } else {
         Vec::new()
     };
-    let throttle_time_ms = context.charge(QuotaKey::ConsumerByteRate, found.bytes as f64);
-    found.count_traffic(shell);
-    let (partitions, slices) = found.into_payloads(context).await;
+
+    let throttle_time_ms = context.charge(QuotaKey::ConsumerByteRate, result.bytes as f64);
+    result.count_traffic(shell);
+
+    let (partitions, slices) = result.into_payloads(context).await;
     let responses = shell.sessions.lock().finish(&session_request, partitions);
     let session_id = session_request.session_id;
     let body = FetchResponse { throttle_time_ms, session_id, responses, node_endpoints, ..FetchResponse::default() };
@@ -185,9 +201,17 @@ impl PartitionSlice {
     }
 }
 
+/// Result of reading one partition.
+struct PartitionResult {
+    request: PartitionRequest,
+    /// Its part of the response, still without the records.
+    data: PartitionData,
+    slice: Option<PartitionSlice>,
+}
+
 /// Result of reading all requested partitions once.
 struct FetchResult {
-    partitions: Vec<(PartitionRequest, PartitionData, Option<PartitionSlice>)>,
+    partitions: Vec<PartitionResult>,
     bytes: usize,
     /// Whether to respond without waiting: there is an error or other news, or the response is full.
     is_urgent: bool,
@@ -198,22 +222,36 @@ struct FetchResult {
 }
 
 impl FetchResult {
-    fn read(rights: &Rights<'_>, wanted: &[PartitionRequest], limits: &FetchOptions) -> Self {
-        let mut found =
+    fn read(rights: &Rights<'_>, requests: &[PartitionRequest], options: &FetchOptions) -> Self {
+        let mut result =
             Self { partitions: Vec::new(), bytes: 0, is_urgent: false, unflushed: Vec::new(), download: None };
-        for wanted in wanted {
-            let (data, range) = read_partition(rights, wanted, limits, &mut found);
-            found.bytes += range.as_ref().map_or(0, |range| range.records.length());
-            found.is_urgent |= range.as_ref().is_some_and(PartitionSlice::has_more);
-            found.partitions.push((wanted.clone(), data, range));
+        for request in requests {
+            let (data, slice) = read_partition(rights, request, options, &mut result);
+            if let Some(slice) = &slice {
+                result.bytes += slice.records.length();
+                result.is_urgent |= slice.has_more();
+            }
+            result.partitions.push(PartitionResult { request: request.clone(), data, slice });
         }
-        found
+        result
+    }
+
+    /// Reads after a wait, during which the client may have lost rights.
+    fn read_with_current_rights(
+        context: &RequestContext,
+        requests: &[PartitionRequest],
+        options: &FetchOptions,
+    ) -> Self {
+        let image = context.shell.image();
+        Self::read(&context.rights(&image), requests, options)
+    }
+
+    fn slices(&self) -> impl Iterator<Item = &PartitionSlice> {
+        self.partitions.iter().filter_map(|partition| partition.slice.as_ref())
     }
 
     fn count_traffic(&self, shell: &Shell) {
-        for PartitionSlice { partition, records, .. } in
-            self.partitions.iter().filter_map(|(_, _, range)| range.as_ref())
-        {
+        for PartitionSlice { partition, records, .. } in self.slices() {
             let bytes = records.length() as u64;
             let offsets = records.offsets();
             let records = offsets.end.0.abs_diff(offsets.start.0);
@@ -223,24 +261,30 @@ impl FetchResult {
     }
 
     /// Returns how long the fetch may take. If it has no records at all, it waits a little for the bucket in any case.
-    fn max_wait(&self, shell: &Shell, limits: &FetchOptions) -> Duration {
+    fn max_wait(&self, shell: &Shell, options: &FetchOptions) -> Duration {
         if self.download.is_none() || self.bytes > 0 {
-            return limits.max_wait;
+            return options.max_wait;
         }
-        limits.max_wait.max(Duration::from_millis(shell.reads.remote.config().fetch_wait_ms))
+        options.max_wait.max(Duration::from_millis(shell.reads.remote.config().fetch_wait_ms))
     }
 
     /// Whether the response can be sent without waiting for more records.
-    fn is_sufficient(&self, limits: &FetchOptions) -> bool {
-        self.is_urgent || self.partitions.is_empty() || self.bytes >= limits.min_bytes
+    fn is_sufficient(&self, options: &FetchOptions) -> bool {
+        self.is_urgent || self.partitions.is_empty() || self.bytes >= options.min_bytes
     }
 
     /// Confirms the leadership of partitions whose offset is out of range, because this error resets a consumer.
     /// Returns whether there are any, which must then be read again.
-    async fn confirm_out_of_range(&self, rights: &Rights<'_>, limits: &FetchOptions) -> bool {
-        let code = ErrorCode::OffsetOutOfRange.number();
-        let said = self.partitions.iter().filter(|(_, data, _)| data.error_code == code).map(|(wanted, ..)| wanted);
-        let doubted: Vec<_> = said.filter_map(|requested| find_partition(rights, requested, limits).ok()).collect();
+    async fn confirm_out_of_range(&self, rights: &Rights<'_>, options: &FetchOptions) -> bool {
+        let mut doubted = Vec::new();
+        for PartitionResult { request, data, .. } in &self.partitions {
+            if data.error_code == ErrorCode::OffsetOutOfRange.number()
+                && let Ok(partition) = find_partition(rights, request, options)
+            {
+                doubted.push(partition);
+            }
+        }
+
         rights.context.shell.reads.confirm_leadership(&doubted).await;
         !doubted.is_empty()
     }
@@ -250,12 +294,12 @@ impl FetchResult {
     async fn add_current_leaders(&mut self, shell: &Shell) -> bool {
         let until = tokio::time::Instant::now() + NEW_LEADER_WAIT;
         let mut names_any = false;
-        for (wanted, data, _) in &mut self.partitions {
+        for PartitionResult { request, data, .. } in &mut self.partitions {
             let leader = match ErrorCode::from_number(data.error_code) {
                 ErrorCode::NotLeaderOrFollower => {
-                    new_leader(shell, &wanted.topic, wanted.topic_id, wanted.partition, until).await
+                    new_leader(shell, &request.topic, request.topic_id, request.partition, until).await
                 }
-                ErrorCode::FencedLeaderEpoch => shell.node.leader(wanted.topic_id, wanted.partition),
+                ErrorCode::FencedLeaderEpoch => shell.node.leader(request.topic_id, request.partition),
                 _ => continue,
             };
             names_any = true;
@@ -267,15 +311,14 @@ impl FetchResult {
     }
 
     async fn into_payloads(self, context: &RequestContext) -> (Vec<(PartitionRequest, PartitionData)>, Vec<Slice>) {
-        let ranges = self.partitions.iter().filter_map(|(_, _, range)| range.as_ref());
-        let copied_bytes = ranges.map(|range| range.records.copied_bytes()).sum();
+        let copied_bytes = self.slices().map(|slice| slice.records.copied_bytes()).sum();
         context.reserve_response(copied_bytes).await;
 
         let reads = &context.shell.reads;
         let mut partitions = Vec::new();
         let mut slices = Vec::new();
-        for (wanted, mut data, range) in self.partitions {
-            if let Some(PartitionSlice { partition, records, below }) = range {
+        for PartitionResult { request, mut data, slice } in self.partitions {
+            if let Some(PartitionSlice { partition, records, below }) = slice {
                 let party = context.party(&partition.key().topic);
                 if let Records::Local(slice) = &records {
                     reads.read_ahead(party, partition.as_ref(), slice, below, self.bytes);
@@ -285,7 +328,7 @@ impl FetchResult {
                     Err(code) => data.error_code = code.number(),
                 }
             }
-            partitions.push((wanted, data));
+            partitions.push((request, data));
         }
         (partitions, slices)
     }
@@ -293,46 +336,46 @@ impl FetchResult {
 
 fn read_partition(
     rights: &Rights<'_>,
-    wanted: &PartitionRequest,
-    limits: &FetchOptions,
-    found: &mut FetchResult,
+    request: &PartitionRequest,
+    options: &FetchOptions,
+    result: &mut FetchResult,
 ) -> (PartitionData, Option<PartitionSlice>) {
     let empty = PartitionData {
-        partition_index: wanted.partition,
+        partition_index: request.partition,
         high_watermark: -1,
         records: Some(Payload::default()),
         aborted_transactions: None,
         ..PartitionData::default()
     };
-    let partition = match find_partition(rights, wanted, limits) {
+    let partition = match find_partition(rights, request, options) {
         Ok(partition) => partition,
         Err(code) => {
-            found.is_urgent = true;
-            return (
-                PartitionData { error_code: code.number(), aborted_transactions: Some(Vec::new()), ..empty },
-                None,
-            );
+            result.is_urgent = true;
+            let data = PartitionData { error_code: code.number(), aborted_transactions: Some(Vec::new()), ..empty };
+            return (data, None);
         }
     };
-    let aborted_transactions = (limits.isolation == Isolation::ReadCommitted).then(Vec::new);
+
+    let aborted_transactions = (options.isolation == Isolation::ReadCommitted).then(Vec::new);
     let mut data = PartitionData { aborted_transactions, ..empty.clone() };
-    let left = limits.max_bytes.saturating_sub(found.bytes);
-    match find_records(rights, &partition, wanted, limits, left, found.bytes == 0, &mut data) {
+    let bytes_left = options.max_bytes.saturating_sub(result.bytes);
+    let is_first = result.bytes == 0;
+    match find_records(rights, &partition, request, options, bytes_left, is_first, &mut data) {
         Ok(read) => {
-            found.is_urgent |= is_urgent(&data);
+            result.is_urgent |= is_urgent(&data);
             let is_at_end = read.as_ref().is_none_or(|(below, records)| records.offsets().end >= *below);
             if is_at_end && partition.acknowledged_end().0 > data.high_watermark {
-                found.unflushed.push(Arc::clone(&partition));
+                result.unflushed.push(Arc::clone(&partition));
             }
             (data, read.map(|(below, records)| PartitionSlice { partition, records, below }))
         }
-        Err(Unread::Later(change)) => {
-            found.download.get_or_insert(change);
+        Err(Unread::Later(download)) => {
+            result.download.get_or_insert(download);
             (data, None)
         }
         // An error response contains no offsets, so that no consumer uses them.
         Err(Unread::Failed(code)) => {
-            found.is_urgent = true;
+            result.is_urgent = true;
             (PartitionData { error_code: code.number(), ..empty }, None)
         }
         // Most clients ask again at once, so this error waits as an empty response does.
@@ -347,16 +390,16 @@ fn read_partition(
 fn find_records(
     rights: &Rights<'_>,
     partition: &Arc<dyn Partition>,
-    wanted: &PartitionRequest,
-    limits: &FetchOptions,
-    left: usize,
+    request: &PartitionRequest,
+    options: &FetchOptions,
+    bytes_left: usize,
     is_first: bool,
     data: &mut PartitionData,
 ) -> Result<Option<(Offset, Records)>, Unread> {
     let shell = &rights.context.shell;
-    let ReadableView { view, epoch, is_led } = readable_view(shell, partition, limits)?;
-    if wanted.current_leader_epoch >= 0 {
-        match wanted.current_leader_epoch.cmp(&epoch.0) {
+    let ReadableView { view, epoch, is_led } = readable_view(shell, partition, options)?;
+    if request.current_leader_epoch >= 0 {
+        match request.current_leader_epoch.cmp(&epoch.0) {
             std::cmp::Ordering::Less => return Err(ErrorCode::FencedLeaderEpoch.into()),
             std::cmp::Ordering::Greater => return Err(ErrorCode::UnknownLeaderEpoch.into()),
             std::cmp::Ordering::Equal => {}
@@ -367,11 +410,11 @@ fn find_records(
     data.last_stable_offset = view.last_stable_offset.0;
     data.log_start_offset = view.log_start.0;
 
-    let from = Offset(wanted.offset);
+    let from = Offset(request.offset);
     if from > view.high_watermark {
         // The record may exist on the leader, or not be committed yet: with acks=1, producers report offsets before
         // that. A consumer that sends no epoch may take a follower for the leader, and would reset for no reason.
-        if from <= partition.reader().next_offset() || (!is_led && wanted.current_leader_epoch < 0) {
+        if from <= partition.reader().next_offset() || (!is_led && request.current_leader_epoch < 0) {
             return Ok(None);
         }
         // A consumer that keeps its own offsets may have read further at the source of a mirror.
@@ -384,7 +427,7 @@ fn find_records(
             return Err(ErrorCode::OffsetOutOfRange.into());
         }
     }
-    if let Some(diverging) = diverging_epoch(partition, epoch, &view, wanted)? {
+    if let Some(diverging) = diverging_epoch(partition, epoch, &view, request)? {
         data.diverging_epoch = diverging;
         return Ok(None);
     }
@@ -392,21 +435,21 @@ fn find_records(
         return Err(ErrorCode::OffsetOutOfRange.into());
     }
 
-    if is_led && let Some(node_id) = preferred_replica(shell, rights.image, partition, limits) {
+    if is_led && let Some(node_id) = preferred_replica(shell, rights.image, partition, options) {
         data.preferred_read_replica = node_id;
         return Ok(None);
     }
 
-    let below = read::readable(&view, limits.isolation).end;
-    let max_bytes = left.min(wanted.max_bytes);
+    let below = read::readable(&view, options.isolation).end;
+    let max_bytes = bytes_left.min(request.max_bytes);
     if max_bytes == 0 && !is_first {
         return Ok(None);
     }
     let party = rights.context.party(&partition.key().topic);
-    let Some(records) = shell.reads.find(party, partition, from..below, max_bytes, is_first, limits.isolation)? else {
+    let Some(records) = shell.reads.find(party, partition, from..below, max_bytes, is_first, options.isolation)? else {
         return Ok(None);
     };
-    if limits.isolation == Isolation::ReadCommitted {
+    if options.isolation == Isolation::ReadCommitted {
         data.aborted_transactions = Some(read::aborted_transactions(records.aborted()));
     }
     Ok(Some((below, records)))
@@ -415,17 +458,17 @@ fn find_records(
 /// Finds a requested partition on this node.
 fn find_partition(
     rights: &Rights<'_>,
-    wanted: &PartitionRequest,
-    limits: &FetchOptions,
+    request: &PartitionRequest,
+    options: &FetchOptions,
 ) -> Result<Arc<dyn Partition>, ErrorCode> {
-    if limits.by_id && wanted.topic_id.is_nil() {
+    if options.by_id && request.topic_id.is_nil() {
         return Err(ErrorCode::UnknownTopicId);
     }
-    if limits.is_follower {
+    if options.is_follower {
         let denied = |_| ErrorCode::TopicAuthorizationFailed;
         rights.require(Operation::ClusterAction, Resource::Cluster).map_err(denied)?;
     }
-    rights.partition(Operation::Read, &wanted.topic, wanted.topic_id, wanted.partition)
+    rights.partition(Operation::Read, &request.topic, request.topic_id, request.partition)
 }
 
 /// Returns where the log diverges from what a consumer has read (KIP-320), if the last epoch that it read ended before
@@ -434,16 +477,19 @@ fn diverging_epoch(
     partition: &Arc<dyn Partition>,
     epoch: LeaderEpoch,
     view: &View,
-    wanted: &PartitionRequest,
+    request: &PartitionRequest,
 ) -> Result<Option<EpochEndOffset>, ErrorCode> {
-    if wanted.last_fetched_epoch < 0 {
+    if request.last_fetched_epoch < 0 {
         return Ok(None);
     }
-    if wanted.last_fetched_epoch > epoch.0 {
+    if request.last_fetched_epoch > epoch.0 {
         return Err(ErrorCode::OffsetOutOfRange);
     }
-    let end = partition.epoch_end(LeaderEpoch(wanted.last_fetched_epoch), view.high_watermark);
-    let (epoch, end) = end.map_or((wanted.last_fetched_epoch, view.log_start), |(epoch, end)| (epoch.0, end));
-    let has_parted = epoch < wanted.last_fetched_epoch || end.0 < wanted.offset;
-    Ok(has_parted.then_some(EpochEndOffset { epoch, end_offset: end.0 }))
+
+    let (epoch, end) = match partition.epoch_end(LeaderEpoch(request.last_fetched_epoch), view.high_watermark) {
+        Some((epoch, end)) => (epoch.0, end),
+        None => (request.last_fetched_epoch, view.log_start),
+    };
+    let has_diverged = epoch < request.last_fetched_epoch || end.0 < request.offset;
+    Ok(has_diverged.then_some(EpochEndOffset { epoch, end_offset: end.0 }))
 }
