@@ -48,14 +48,18 @@ pub(crate) fn handle(
 ) -> Result<Answer, DecodeError> {
     let mut reader = Reader::new(frame);
     let header = RequestHeader::decode(&mut reader)?;
-    let route = ApiKey::from_number(header.key).and_then(routes::find).ok_or(DecodeError::UnknownKey(header.key))?;
+    let Some(route) = ApiKey::from_number(header.key).and_then(routes::find) else {
+        return Err(DecodeError::UnknownKey(header.key));
+    };
     let key = route.key;
     shell.metrics.count_request(key);
+
     let context = RequestContext::new(shell, client, session, mute, route, header);
     let (low, high) = key.versions();
     if !(low..=high).contains(&context.version) {
         return reject_version(&context, key, context.version);
     }
+
     if !context.has_quotas {
         return (route.handle)(&context, reader, actions);
     }

@@ -54,40 +54,48 @@ pub(super) fn prepare(
     mut header: BatchHeader,
     config: &TopicConfig,
     wall: Timestamp,
-    effort: WorkLimit,
+    work_limit: WorkLimit,
 ) -> Result<PreparedBatch, BatchError> {
-    let from = header.compression()?;
-    if let Some(codec) = config.compression.filter(|codec| *codec != from) {
-        if effort == WorkLimit::Small {
+    let producer_codec = header.compression()?;
+    if let Some(codec) = config.compression
+        && codec != producer_codec
+    {
+        if work_limit == WorkLimit::Small {
             return Ok(PreparedBatch::Heavy(batch, header));
         }
         let whole = Batch { header, bytes: Bytes::from(batch) };
-        let inflated = config.max_decompressed_bytes;
-        let packed = config.max_message_bytes;
-        batch = recompress(&whole, codec, config.level(codec), inflated, packed)?;
+        batch =
+            recompress(&whole, codec, config.level(codec), config.max_decompressed_bytes, config.max_message_bytes)?;
         header = validate(&batch)?;
     }
+
     if !config.log_append_time && header.is_log_append_time() {
         // The topic uses the producer's timestamps, so ignore the batch's mark for the broker's.
         stamp_create_time(&mut batch);
         header = BatchHeader::decode(&batch)?;
     }
-    let limit = match effort {
+
+    let limit = match work_limit {
         WorkLimit::Small => config.max_decompressed_bytes.min(INFLATED_HERE),
         WorkLimit::Unlimited => config.max_decompressed_bytes,
     };
-    let checked = check_delays(&batch, &header, config, wall, limit);
-    let look = match checked.and_then(|()| check_records(&batch, &header, config, wall, limit)) {
+    let checked = check_delays(&batch, &header, config, wall, limit)
+        .and_then(|()| check_records(&batch, &header, config, wall, limit));
+    let RecordCheck { newest, bad_times } = match checked {
+        Ok(check) => check,
         Err(BatchError::Records(RecordsError::TooLarge(_))) if limit < config.max_decompressed_bytes => {
             return Ok(PreparedBatch::Heavy(batch, header));
         }
-        look => look?,
+        Err(error) => return Err(error),
     };
-    if let Some(newest) = look.newest.filter(|newest| *newest != header.max_timestamp) {
+
+    if let Some(newest) = newest
+        && newest != header.max_timestamp
+    {
         stamp_max_timestamp(&mut batch, Timestamp(newest));
         header = BatchHeader::decode(&batch)?;
     }
-    Ok(PreparedBatch::Ready { batch, header, bad_times: look.bad_times })
+    Ok(PreparedBatch::Ready { batch, header, bad_times })
 }
 
 /// Returns how much memory [`prepare`] may need. The size of zstd's tables depends on the level.
@@ -188,8 +196,9 @@ fn check_records(
 ) -> Result<RecordCheck, BatchError> {
     let is_early = |timestamp: i64| wall.0.saturating_sub(timestamp) > config.timestamp_before_max_ms;
     let is_late = |timestamp: i64| timestamp.saturating_sub(wall.0) > config.timestamp_after_max_ms;
+
     let mut newest = None;
-    let is_timed = if config.log_append_time {
+    let may_have_bad_times = if config.log_append_time {
         false
     } else if header.compression()? == Compression::None {
         let times = timestamp_range(batch, config.max_decompressed_bytes)?;
@@ -198,9 +207,10 @@ fn check_records(
     } else {
         config.limits_timestamps() || header.max_timestamp < header.base_timestamp || is_late(header.max_timestamp)
     };
-    if !is_timed && !config.compacts() {
+    if !may_have_bad_times && !config.compacts() {
         return Ok(RecordCheck { newest, bad_times: Vec::new() });
     }
+
     let mut number = 0;
     let mut highest = -1;
     let mut keyless = Vec::new();
@@ -218,6 +228,7 @@ fn check_records(
         number += 1;
         true
     })?;
+
     if !keyless.is_empty() {
         return Err(BatchError::Keyless(keyless));
     }
@@ -254,10 +265,10 @@ mod tests {
     fn prepared(
         batch: BytesMut,
         settings: &[(&str, &str)],
-        effort: WorkLimit,
+        work_limit: WorkLimit,
     ) -> Option<(BytesMut, BatchHeader, Vec<i32>)> {
         let header = validate(&batch).expect("valid");
-        match prepare(batch, header, &config(settings), Timestamp(WALL), effort) {
+        match prepare(batch, header, &config(settings), Timestamp(WALL), work_limit) {
             Ok(PreparedBatch::Ready { batch, header, bad_times }) => Some((batch, header, bad_times)),
             Ok(PreparedBatch::Heavy(..)) => None,
             Err(_) => panic!("the batch is good"),

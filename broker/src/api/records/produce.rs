@@ -85,9 +85,8 @@ pub(crate) fn handle(context: &RequestContext, request: ProduceRequest, actions:
     let image = shell.image();
     let rights = context.rights(&image);
     let options = ProduceOptions::of(&rights, &request);
-    let records = request.topic_data.iter().flat_map(|topic| &topic.partition_data).flat_map(|data| &data.records);
-    let bytes: usize = records.map(BytesMut::len).sum();
-    let throttle_time_ms = context.charge(QuotaKey::ProducerByteRate, bytes as f64);
+    let throttle_time_ms = context.charge(QuotaKey::ProducerByteRate, record_bytes(&request) as f64);
+
     let named = request.topic_data.into_iter().flat_map(|topic| {
         let name = topic.name;
         let id = topic.topic_id;
@@ -96,14 +95,33 @@ pub(crate) fn handle(context: &RequestContext, request: ProduceRequest, actions:
     let parts = map_partitions(by_topic(named), |name, id, partition, records| {
         prepare_partition(&rights, &PartitionName { name, id, partition }, records, &options)
     });
+
     let timeout = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
     let submission = ProduceSubmission { options, timeout, throttle_time_ms, is_unanswered: request.acks == 0 };
-    let mut prepared =
-        parts.iter().flat_map(|(_, _, partitions)| partitions).filter_map(|(_, part)| part.as_ref().ok());
-    if prepared.all(|part| part.heavy_memory().is_none() && part.unvalidated.is_none()) {
-        return submit(context, parts, &submission, actions);
+    if has_slow_work(&parts) {
+        return Answer::Preparing(Box::pin(submit_heavy(context.clone(), parts, submission)));
     }
-    Answer::Preparing(Box::pin(submit_heavy(context.clone(), parts, submission)))
+    submit(context, parts, &submission, actions)
+}
+
+/// Returns the size of all batches of a request.
+fn record_bytes(request: &ProduceRequest) -> usize {
+    let partitions = request.topic_data.iter().flat_map(|topic| &topic.partition_data);
+    partitions.flat_map(|partition| &partition.records).map(BytesMut::len).sum()
+}
+
+/// Whether any batch needs work that is too slow for a thread that serves sockets.
+fn has_slow_work(parts: &ByTopic<Result<PartitionAppend, ProduceError>>) -> bool {
+    for (_, _, partitions) in parts {
+        for (_, part) in partitions {
+            if let Ok(append) = part
+                && (append.heavy_memory().is_some() || append.unvalidated.is_some())
+            {
+                return true;
+            }
+        }
+    }
+    false
 }
 
 /// Finishes slow preparations on another thread, then submits all parts.
@@ -167,14 +185,18 @@ fn submit(
             },
             AppendRecords::Batch(PreparedBatch::Heavy(..)) => unreachable!("slow work is finished before submitting"),
         };
+
         let mut volume = Volume { topic_id: replica.key().topic_id, ..Volume::default() };
         if let Request::Produce { header, batch, .. } = &request {
             volume.bytes = batch.len() as u64;
             volume.records = header.count.unsigned_abs().into();
             context.shell.metrics.records_in.fetch_add(volume.records, Ordering::Relaxed);
         }
-        Ok((actions.submit_batch(&replica, request, submission.options.clock), volume))
+
+        let reply = actions.submit_batch(&replica, request, submission.options.clock);
+        Ok((reply, volume))
     });
+
     if submission.is_unanswered {
         return Answer::ErrorOnly(Box::pin(first_error(Arc::clone(&context.shell), topics)));
     }
@@ -214,22 +236,37 @@ impl ProduceOptions {
             -1 => Ok(Acks::All),
             other => Err((ErrorCode::InvalidRequiredAcks, format!("acks must be -1, 0 or 1, not {other}"))),
         };
+
         let partitions = request.topic_data.iter().flat_map(|topic| &topic.partition_data);
         let headers = partitions.filter_map(|data| BatchHeader::decode(data.records.as_ref()?).ok());
         let mut producers = headers.filter(BatchHeader::is_transactional).map(|header| header.producer_id);
-        let first = producers.next();
-        let may_use = |id: &&str| rights.may(Operation::Write, Resource::TransactionalId(id));
-        let transactional_id = if first.is_some() { request.transactional_id.as_deref().filter(may_use) } else { None };
+        let first_producer = producers.next();
+        let has_transactional = first_producer.is_some();
+        let has_many_producers = producers.any(|producer| Some(producer) != first_producer);
+
+        let mut transactional_id = None;
+        if has_transactional
+            && let Some(id) = request.transactional_id.as_deref()
+            && rights.may(Operation::Write, Resource::TransactionalId(id))
+        {
+            transactional_id = Some(Arc::from(id));
+        }
+
+        let timeout_ms = match u64::try_from(request.timeout_ms) {
+            Ok(0) | Err(_) => OWN_WORK_MS,
+            Ok(timeout_ms) => timeout_ms,
+        };
+
+        let context = rights.context;
         Self {
             acks,
-            version: rights.context.version,
-            transactional_id: transactional_id.map(Arc::from),
-            has_transactional: first.is_some(),
-            has_dead_letters: rights.context.client.is_delegated
-                && rights.context.client_id.as_deref() == Some(LETTER_CLIENT_ID),
-            has_many_producers: producers.any(|other| Some(other) != first),
-            timeout_ms: u64::try_from(request.timeout_ms).ok().filter(|ms| *ms > 0).unwrap_or(OWN_WORK_MS),
-            clock: rights.context.shell.clock(),
+            version: context.version,
+            transactional_id,
+            has_transactional,
+            has_dead_letters: context.client.is_delegated && context.client_id.as_deref() == Some(LETTER_CLIENT_ID),
+            has_many_producers,
+            timeout_ms,
+            clock: context.shell.clock(),
         }
     }
 
@@ -269,31 +306,30 @@ async fn answer(
 ) -> ProduceResponse {
     let deadline = CommitDeadline::after(timeout);
     let mut responses = Vec::new();
-    let mut moved = None;
+    // Set at the first partition that is led elsewhere. All of them share one wait for new leaders.
+    let mut leader_deadline = None;
     for (name, topic_id, partitions) in topics {
         let mut partition_responses = Vec::new();
         for (index, waiting) in partitions {
             let mut response = match waiting {
                 Err(rejected) => error_response(index, rejected),
                 Ok((reply, volume)) => match deadline.wait(&context, (&name, topic_id, index), reply).await {
-                    None => error_response(
-                        index,
-                        ProduceError::plain(
-                            ErrorCode::RequestTimedOut,
-                            "the records are written, but not yet durable on enough replicas".to_owned(),
-                        ),
-                    ),
+                    None => {
+                        let message = "the records are written, but not yet durable on enough replicas".to_owned();
+                        error_response(index, ProduceError::plain(ErrorCode::RequestTimedOut, message))
+                    }
                     Some(reply) => {
                         let response = partition_response(index, reply, || log_start(&context, &name, topic_id, index));
                         count_if_written(&context.shell, response, volume)
                     }
                 },
             };
+
             if response.error_code == ErrorCode::TransactionAbortable.number() && context.version < KNOWS_ABORTABLE {
                 response.error_code = ErrorCode::InvalidTxnState.number();
             }
             if response.error_code == ErrorCode::NotLeaderOrFollower.number() {
-                let until = *moved.get_or_insert_with(|| Instant::now() + NEW_LEADER_WAIT);
+                let until = *leader_deadline.get_or_insert_with(|| Instant::now() + NEW_LEADER_WAIT);
                 // Boxed, because this is rare and would make each response larger.
                 let successor = Box::pin(new_leader(&context.shell, &name, topic_id, index, until)).await;
                 if let Some(Leader { node_id: leader_id, epoch }) = successor
@@ -306,7 +342,8 @@ async fn answer(
         }
         responses.push(TopicProduceResponse { name, topic_id, partition_responses });
     }
-    let node_endpoints = if moved.is_some() && context.version >= NAMES_LEADERS {
+
+    let node_endpoints = if leader_deadline.is_some() && context.version >= NAMES_LEADERS {
         endpoints(&context, |node_id, host, port, rack| NodeEndpoint { node_id, host, port, rack })
     } else {
         Vec::new()
@@ -320,7 +357,8 @@ async fn first_error(shell: Arc<Shell>, topics: PendingTopics) -> Option<ErrorCo
         let code = match waiting {
             Err(rejected) => rejected.code.number(),
             Ok((reply, volume)) => {
-                count_if_written(&shell, partition_response(index, reply.await, || -1), volume).error_code
+                let response = partition_response(index, reply.await, || -1);
+                count_if_written(&shell, response, volume).error_code
             }
         };
         if code != 0 {
@@ -357,6 +395,7 @@ fn prepare_partition(
         .replica(Operation::Write, target.name, target.id, target.partition)
         .map_err(|code| ProduceError::plain(code, unavailable_message(target, code)))?;
     options.acks.clone().map_err(ProduceError::from)?;
+
     let log_start = replica.serving().map_or(-1, |serving| serving.view.log_start.0);
     if let Some(reason) = shell.node.why_no_room(replica.key()) {
         let records = AppendRecords::DiskFull(reason);
@@ -369,11 +408,13 @@ fn prepare_partition(
             bad_schema: None,
         });
     }
+
     let mut batch = records.unwrap_or_default();
     let transaction = batch_transaction(rights.image, &batch, options)?;
     let header = validate(&batch).map_err(|error| ProduceError::from_records_error(&error, log_start))?;
     batch.truncate(header.total_bytes());
     check_against_request(&header, options, log_start)?;
+
     let config = options.config(&replica);
     // Kafka checks the size before and after recompression.
     if let Some(message) = config.too_large(header.total_bytes()) {
@@ -385,9 +426,15 @@ fn prepare_partition(
     let mut unvalidated = None;
     if config.schemas.validates() {
         let topic = rights.image.topic_by_id(replica.key().topic_id).map_or(target.name, |topic| &topic.name);
-        let passes = matches!(&batch, PreparedBatch::Ready { batch, header, .. } if passes_at_once(shell, topic, &config, (header, batch)));
-        unvalidated = (!passes).then(|| topic.into());
+        let passes = match &batch {
+            PreparedBatch::Ready { batch, header, .. } => passes_at_once(shell, topic, &config, (header, batch)),
+            PreparedBatch::Heavy(..) => false,
+        };
+        if !passes {
+            unvalidated = Some(topic.into());
+        }
     }
+
     Ok(PartitionAppend {
         replica,
         transaction,
@@ -401,8 +448,10 @@ fn prepare_partition(
 impl PartitionAppend {
     /// Returns how much memory is needed to finish a slow preparation, if there is one.
     fn heavy_memory(&self) -> Option<usize> {
-        matches!(self.records, AppendRecords::Batch(PreparedBatch::Heavy(..)))
-            .then(|| memory_needed(&self.replica.config()))
+        match self.records {
+            AppendRecords::Batch(PreparedBatch::Heavy(..)) => Some(memory_needed(&self.replica.config())),
+            AppendRecords::Batch(PreparedBatch::Ready { .. }) | AppendRecords::DiskFull(_) => None,
+        }
     }
 
     /// Finishes a slow preparation. May take seconds.
@@ -423,8 +472,8 @@ impl PartitionAppend {
             && let AppendRecords::Batch(PreparedBatch::Ready { batch, header, .. }) = &mut self.records
         {
             let checked = validator.check(topic, &self.replica.config(), *header, batch).await;
-            self.bad_schema =
-                checked.map_err(|error| ProduceError::from_records_error(&error, self.log_start))?.map(Box::new);
+            let bad_record = checked.map_err(|error| ProduceError::from_records_error(&error, self.log_start))?;
+            self.bad_schema = bad_record.map(Box::new);
         }
         Ok(())
     }
@@ -530,7 +579,10 @@ fn partition_response(
             error_response(index, ProduceError { code, message, records, log_start })
         }
         Ok(other) => unreachable!("unexpected reply to a produce: {other:?}"),
-        Err(refusal) => error_response(index, ProduceError::plain(replica_error_code(&refusal), refusal.to_string())),
+        Err(rejection) => {
+            let error = ProduceError::plain(replica_error_code(&rejection), rejection.to_string());
+            error_response(index, error)
+        }
     }
 }
 

@@ -53,11 +53,14 @@ impl<'a> Validator<'a> {
             let topic = Arc::clone(topic);
             let own_config = Arc::clone(config);
             let lent = std::mem::take(batch);
-            let work = move || (validate(&shell, &topic, &own_config.schemas, (&header, &lent), limit), lent);
+            let work = move || {
+                let verdict = validate(&shell, &topic, &own_config.schemas, (&header, &lent), limit);
+                (verdict, lent)
+            };
+            let finished = self.context.shell.heavy.run(party, limit, work).await;
             // A panic there closes the connection, as it does on this thread.
-            let verdict;
-            (verdict, *batch) =
-                self.context.shell.heavy.run(party, limit, work).await.expect("validating records must not panic");
+            let (verdict, returned) = finished.expect("validating records must not panic");
+            *batch = returned;
 
             match verdict {
                 Ok(()) => return Ok(None),
@@ -76,8 +79,10 @@ impl<'a> Validator<'a> {
                 Err(Failure::Record { position, mut message, id, .. }) => {
                     // The reason names types and fields.
                     let reader = Reader::new(&self.context.shell, &self.context.session, "");
-                    let read = id.and_then(|id| reader.schema(&config.schemas.context, id).err());
-                    if let Some(denial) = read.filter(|error| error.code == Code::Denied) {
+                    if let Some(id) = id
+                        && let Err(denial) = reader.schema(&config.schemas.context, id)
+                        && denial.code == Code::Denied
+                    {
                         message = format!("the topic refuses record {position}, and {denial}");
                     }
                     return Ok(Some(BadRecord { code: ErrorCode::InvalidRecord, message, position: Some(position) }));
