@@ -105,8 +105,9 @@ pub(crate) fn readable(view: &View, isolation: Isolation) -> Range<Offset> {
 
 /// Returns aborted transactions as a response to Fetch lists them.
 pub(crate) fn aborted_transactions(aborted: &[Aborted]) -> Vec<AbortedTransaction> {
-    let all = aborted.iter();
-    all.map(|aborted| AbortedTransaction { producer_id: aborted.producer_id, first_offset: aborted.first_offset.0 })
+    aborted
+        .iter()
+        .map(|aborted| AbortedTransaction { producer_id: aborted.producer_id, first_offset: aborted.first_offset.0 })
         .collect()
 }
 
@@ -143,9 +144,13 @@ impl Reads {
         max_bytes: usize,
         isolation: Isolation,
     ) -> Option<Slice> {
-        match partition.find(offsets, max_bytes, true, isolation).map_err(|error| self.report(partition, error)) {
+        match partition.find(offsets, max_bytes, true, isolation) {
             Ok(Found::Local(slice)) => Some(slice),
-            _ => None,
+            Ok(Found::Remote(_) | Found::Nothing | Found::NotYet) => None,
+            Err(error) => {
+                self.report(partition, error);
+                None
+            }
         }
     }
 
@@ -194,10 +199,13 @@ impl Reads {
         if let Some(read) = slice.read_resident() {
             return read.map_err(|error| self.report(partition, error));
         }
+
         self.metrics.cold_reads.fetch_add(1, Ordering::Relaxed);
         let _memory = self.cold_memory.take(party, slice.length).await;
-        let read = tokio::task::spawn_blocking(move || slice.read_verified()).await;
-        read.map_err(|_| ErrorCode::KafkaStorageError)?.map_err(|error| self.report(partition, error))
+        let Ok(read) = tokio::task::spawn_blocking(move || slice.read_verified()).await else {
+            return Err(ErrorCode::KafkaStorageError);
+        };
+        read.map_err(|error| self.report(partition, error))
     }
 
     /// Returns batches as part of a response. A large slice that is verified and in the page cache joins `slices` instead of
@@ -220,14 +228,16 @@ impl Reads {
             return read.map(Payload::Bytes).map_err(failed);
         }
 
-        let is_ready = can_be_sent(&slice) || {
+        let mut is_ready = can_be_sent(&slice);
+        if !is_ready {
             self.ahead.wait_for(partition.log_id(), &slice).await;
-            can_be_sent(&slice)
-        };
+            is_ready = can_be_sent(&slice);
+        }
         let (slice, bytes) = if is_ready {
             (slice, None)
         } else {
-            self.read_cold(party, slice).await.ok_or(ErrorCode::KafkaStorageError)?.map_err(failed)?
+            let Some(read) = self.read_cold(party, slice).await else { return Err(ErrorCode::KafkaStorageError) };
+            read.map_err(failed)?
         };
         if let Some(bytes) = bytes {
             return Ok(Payload::Bytes(bytes));
@@ -251,8 +261,10 @@ impl Reads {
                 return Ok((slice, None));
             }
             let bytes = slice.read_verified()?;
-            let is_at_hand = can_be_sent(&slice);
-            Ok((slice, (!is_at_hand).then_some(bytes)))
+            if can_be_sent(&slice) {
+                return Ok((slice, None));
+            }
+            Ok((slice, Some(bytes)))
         });
         read.await.ok()
     }

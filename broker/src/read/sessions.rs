@@ -54,11 +54,19 @@ struct LastResponse {
     log_start: i64,
 }
 
+/// What a session remembers of a partition.
+#[derive(Debug)]
+struct SessionPartition {
+    request: PartitionRequest,
+    /// `None` before the first response, and after an error.
+    last_response: Option<LastResponse>,
+}
+
 #[derive(Debug)]
 struct FetchSession {
     epoch: i32,
     order: Vec<PartitionKey>,
-    partitions: BTreeMap<PartitionKey, (PartitionRequest, Option<LastResponse>)>,
+    partitions: BTreeMap<PartitionKey, SessionPartition>,
     used: Instant,
     /// Memory that its partitions use.
     bytes: usize,
@@ -83,6 +91,36 @@ pub(crate) struct Sessions {
 }
 
 impl FetchSession {
+    /// Adds a partition, or replaces what the consumer requests of it.
+    fn update(&mut self, request: PartitionRequest) {
+        let key = key(&request);
+        match self.partitions.get_mut(&key) {
+            // Keep sharing the first copy of the name: the memory of a second one would not be counted.
+            Some(known) => known.request = PartitionRequest { topic: Arc::clone(&known.request.topic), ..request },
+            None => {
+                self.bytes += cost(&request);
+                self.order.push(key.clone());
+                self.partitions.insert(key, SessionPartition { request, last_response: None });
+            }
+        }
+    }
+
+    /// Removes partitions from the session.
+    fn forget(&mut self, keys: &BTreeSet<PartitionKey>) {
+        for key in keys {
+            if let Some(partition) = self.partitions.remove(key) {
+                self.bytes -= cost(&partition.request);
+            }
+        }
+        self.remove_from_order(keys);
+    }
+
+    /// Returns what the consumer requests of each partition, in the order in which they are served.
+    fn requests(&self) -> Vec<PartitionRequest> {
+        let partitions = self.order.iter().filter_map(|key| self.partitions.get(key));
+        partitions.map(|partition| partition.request.clone()).collect()
+    }
+
     /// Removes partitions from the order.
     fn remove_from_order(&mut self, keys: &BTreeSet<PartitionKey>) {
         if !keys.is_empty() {
@@ -103,8 +141,8 @@ pub(crate) fn continues(request: &FetchRequest) -> bool {
 }
 
 impl Sessions {
-    pub(crate) fn new(most: usize, first_id: i32) -> Self {
-        Self { sessions: BTreeMap::new(), max_sessions: most, next_id: first_id.max(1) }
+    pub(crate) fn new(max_sessions: usize, first_id: i32) -> Self {
+        Self { sessions: BTreeMap::new(), max_sessions, next_id: first_id.max(1) }
     }
 
     /// Returns the number of sessions.
@@ -141,19 +179,21 @@ impl Sessions {
         let Some(session) = self.sessions.get_mut(&session_request.session_id) else {
             return group_by_topic(partitions);
         };
+
         let mut kept = Vec::new();
         let mut served = Vec::new();
         for (requested, data) in partitions {
             let key = key(&requested);
-            let Some((_, last)) = session.partitions.get_mut(&key) else { continue };
-            let now = LastResponse {
+            let Some(known) = session.partitions.get_mut(&key) else { continue };
+            let offsets = LastResponse {
                 high_watermark: data.high_watermark,
                 last_stable_offset: data.last_stable_offset,
                 log_start: data.log_start_offset,
             };
             let has_records = data.records.as_ref().is_some_and(|records| !records.is_empty());
-            let is_news = has_records || is_urgent(&data) || *last != Some(now);
-            *last = if data.error_code == 0 { Some(now) } else { None };
+            let is_news = has_records || is_urgent(&data) || known.last_response != Some(offsets);
+            known.last_response = if data.error_code == 0 { Some(offsets) } else { None };
+
             if has_records {
                 served.push(key);
             }
@@ -161,6 +201,7 @@ impl Sessions {
                 kept.push((requested, data));
             }
         }
+
         session.remove_from_order(&served.iter().cloned().collect());
         session.order.extend(served);
         group_by_topic(kept)
@@ -174,10 +215,14 @@ impl Sessions {
         if is_full || cost > SESSION_BYTES {
             return SessionRequest { session_id: 0, partitions: requested, is_incremental: false };
         }
+
         self.make_room(1, cost);
         let id = self.draw_id();
         let order = requested.iter().map(key).collect();
-        let partitions = requested.iter().map(|requested| (key(requested), (requested.clone(), None))).collect();
+        let partitions = requested
+            .iter()
+            .map(|request| (key(request), SessionPartition { request: request.clone(), last_response: None }))
+            .collect();
         self.sessions.insert(id, FetchSession { epoch: 1, order, partitions, used: now, bytes: cost, owner });
         SessionRequest { session_id: id, partitions: requested, is_incremental: false }
     }
@@ -189,40 +234,21 @@ impl Sessions {
         }
         session.epoch = if session.epoch == i32::MAX { 1 } else { session.epoch + 1 };
         session.used = now;
-        let before = session.bytes;
+
+        let bytes_before = session.bytes;
         for requested in requested_partitions(&request.topics) {
-            let key = key(&requested);
-            match session.partitions.get_mut(&key) {
-                // Keep sharing the first copy of the name: the memory of a second one would not be counted.
-                Some((known, _)) => *known = PartitionRequest { topic: Arc::clone(&known.topic), ..requested },
-                None => {
-                    session.bytes += cost(&requested);
-                    session.order.push(key.clone());
-                    session.partitions.insert(key, (requested, None));
-                }
-            }
+            session.update(requested);
         }
-        let forgotten = request.forgotten_topics_data.iter().flat_map(|topic| {
-            let name: Arc<str> = topic.topic.as_str().into();
-            topic.partitions.iter().map(move |partition| (Arc::clone(&name), topic.topic_id, *partition))
-        });
-        let forgotten: BTreeSet<PartitionKey> = forgotten.collect();
-        session.partitions.retain(|key, (requested, _)| {
-            let stays = !forgotten.contains(key);
-            session.bytes -= if stays { 0 } else { cost(requested) };
-            stays
-        });
-        session.remove_from_order(&forgotten);
+        session.forget(&forgotten_partitions(request));
         if session.order.is_empty() {
             // No partitions are left.
             self.sessions.remove(&request.session_id);
             return SessionRequest::without_session(request);
         }
-        let requested =
-            session.order.iter().filter_map(|key| session.partitions.get(key)).map(|(requested, _)| requested.clone());
+
         let session_request =
-            SessionRequest { session_id: request.session_id, partitions: requested.collect(), is_incremental: true };
-        if session.bytes > before {
+            SessionRequest { session_id: request.session_id, partitions: session.requests(), is_incremental: true };
+        if session.bytes > bytes_before {
             self.make_room(0, 0);
         }
         Ok(session_request)
@@ -232,9 +258,9 @@ impl Sessions {
     fn make_room(&mut self, more: usize, cost: usize) {
         let mut held: usize = self.sessions.values().map(|session| session.bytes).sum();
         while self.sessions.len() + more > self.max_sessions || held + cost > SESSION_BYTES {
-            let Some((id, _)) = self.sessions.iter().min_by_key(|(_, session)| session.used) else { return };
-            let gone = self.sessions.remove(&{ *id });
-            held -= gone.map_or(0, |session| session.bytes);
+            let Some((&id, oldest)) = self.sessions.iter().min_by_key(|(_, session)| session.used) else { return };
+            held -= oldest.bytes;
+            self.sessions.remove(&id);
         }
     }
 
@@ -284,6 +310,18 @@ fn group_by_topic(partitions: Vec<(PartitionRequest, PartitionData)>) -> Vec<Fet
         }
     }
     topics
+}
+
+/// Returns the partitions that a request removes from its session.
+fn forgotten_partitions(request: &FetchRequest) -> BTreeSet<PartitionKey> {
+    let mut forgotten = BTreeSet::new();
+    for topic in &request.forgotten_topics_data {
+        let name: Arc<str> = topic.topic.as_str().into();
+        for partition in &topic.partitions {
+            forgotten.insert((Arc::clone(&name), topic.topic_id, *partition));
+        }
+    }
+    forgotten
 }
 
 /// Returns the requested partitions, each once.
@@ -349,7 +387,7 @@ mod tests {
         let moved = sessions.begin(&request(7, 2, &[(1, 4)]), None, now).expect("continues");
         assert_eq!(moved.partitions.iter().map(|wanted| wanted.offset).collect::<Vec<_>>(), [1, 4]);
         let mut partitions = sessions.sessions[&7].partitions.iter();
-        assert!(partitions.all(|((name, ..), (wanted, _))| Arc::ptr_eq(name, &wanted.topic)), "one copy of a name");
+        assert!(partitions.all(|((name, ..), known)| Arc::ptr_eq(name, &known.request.topic)), "one copy of a name");
     }
 
     /// Sessions with many partitions and long names could use unlimited memory, and removing partitions took quadratic
@@ -380,7 +418,7 @@ mod tests {
         forgets.forgotten_topics_data = vec![ForgottenTopic { topic, partitions, ..Default::default() }];
         assert_eq!(sessions.begin(&forgets, None, now).expect("continues").partitions.len(), 1);
         let left = &sessions.sessions[&last];
-        assert_eq!((left.bytes, left.order.len()), (cost(&left.partitions.values().next().expect("one").0), 1));
+        assert_eq!((left.bytes, left.order.len()), (cost(&left.partitions.values().next().expect("one").request), 1));
         // The session grows above the limit, and is ended itself.
         sessions.begin(&named(last, 2, 5000), None, now).expect("is served one last time");
         assert_eq!(sessions.len(), 0);

@@ -184,13 +184,14 @@ impl Cache {
 
     /// Removes the block that was finished first. Returns whether there was one.
     pub(super) fn evict_finished(&mut self) -> bool {
-        self.finished.pop_front().is_some_and(|key| self.entries.remove(&key).is_some())
+        let Some(key) = self.finished.pop_front() else { return false };
+        self.entries.remove(&key).is_some()
     }
 
     /// Removes the least used of the blocks that may go, for a download of this size. Returns whether it was unread.
     pub(super) fn evict(&mut self, memory: &Pool, bytes: usize, now: Instant) -> Option<bool> {
         let candidates = self.entries.iter().filter(|(_, entry)| entry.may_go(memory, bytes, now));
-        let key = *candidates.min_by_key(|(_, entry)| entry.touched)?.0;
+        let (&key, _) = candidates.min_by_key(|(_, entry)| entry.touched)?;
         let entry = self.entries.remove(&key)?;
         Some(matches!(entry.state, DownloadState::Ready { progress: ReadProgress::Unread, .. }))
     }
