@@ -221,7 +221,9 @@ impl Queue {
         let mut checked = Vec::new();
         for (offset, claim) in claims {
             let result = self.check_claim(offset, &claim).await;
-            checked.extend(result.is_ok().then_some((offset, claim)));
+            if result.is_ok() {
+                checked.push((offset, claim));
+            }
             results.push(result);
         }
         if checked.is_empty() {
@@ -230,8 +232,11 @@ impl Queue {
 
         loop {
             if let QueueReply::Settled(settled) = self.ask(Action::SettleEach(checked.clone())).await? {
+                // The machine has answered only the claims that passed their check, in the same order.
                 let open = results.iter_mut().filter(|result| result.is_ok());
-                open.zip(settled).for_each(|(result, settled)| *result = settled);
+                for (result, outcome) in open.zip(settled) {
+                    *result = outcome;
+                }
                 return Ok(results);
             }
             self.loaded().await?;
@@ -243,22 +248,28 @@ impl Queue {
         let view = self.serving()?.view;
         // After a recovery or a loss of page caches, other records have the offsets beyond the end of a term.
         let is_same_record = |term| {
-            let end = self.partition().epoch_end(term, view.high_watermark);
-            (Offset(0)..end.map_or(view.log_start, |(_, end)| end)).contains(&offset)
+            let term_end = match self.partition().epoch_end(term, view.high_watermark) {
+                Some((_, end)) => end,
+                None => view.log_start,
+            };
+            (Offset(0)..term_end).contains(&offset)
         };
+
         let code = match claim {
             Claim::Locked(lock, Verdict::Done) if !is_same_record(lock.term) => ErrorCode::InvalidRecordState,
-            Claim::Resend(term) if !(term.is_none_or(is_same_record) && self.has_record(offset).await?) => {
+            Claim::Locked(..) => return Ok(()),
+            Claim::Resend(term) => {
+                if term.is_none_or(is_same_record) && self.has_record(offset).await? {
+                    return Ok(());
+                }
                 ErrorCode::OffsetOutOfRange
             }
-            Claim::Locked(..) | Claim::Resend(_) => return Ok(()),
         };
+
         let topic = self.topic();
         let partition = self.id.partition;
-        Err(QueueError::new(
-            code,
-            format!("partition {partition} of {topic} no longer has the record of offset {}", offset.0),
-        ))
+        let message = format!("partition {partition} of {topic} no longer has the record of offset {}", offset.0);
+        Err(QueueError::new(code, message))
     }
 
     /// Ends all locks of a holder.
@@ -274,8 +285,10 @@ impl Queue {
 
     /// Returns the records that wait for their dead letters, if there are any.
     pub(crate) async fn letters(&self) -> Result<Option<Letters>, QueueError> {
-        let QueueReply::Letters(letters) = self.ask(Action::Letters).await? else { return Ok(None) };
-        Ok(Some(letters).filter(|letters| !letters.records.is_empty()))
+        match self.ask(Action::Letters).await? {
+            QueueReply::Letters(letters) if !letters.records.is_empty() => Ok(Some(letters)),
+            _ => Ok(None),
+        }
     }
 
     /// Finishes records whose letters were written, or given up.

@@ -8,10 +8,9 @@ use highwater_core::queue::{Holder, Origin};
 use highwater_protocol::error_code::ErrorCode;
 use parking_lot::Mutex;
 use tokio::sync::watch;
-use uuid::Uuid;
 
 use super::limits::SESSION_UNKNOWN_PARTITIONS;
-use super::{Queue, Queues};
+use super::{PartitionId, Queue, Queues};
 
 /// All share sessions of a node, by group and member.
 #[derive(Default)]
@@ -32,9 +31,9 @@ pub(crate) struct ShareSession {
 struct SessionState {
     /// The epoch of the last request.
     epoch: i32,
-    partitions: BTreeSet<(Uuid, i32)>,
+    partitions: BTreeSet<PartitionId>,
     /// The partitions in which it may have locks.
-    used: BTreeSet<(Uuid, i32)>,
+    used: BTreeSet<PartitionId>,
 }
 
 impl ShareSessions {
@@ -52,16 +51,23 @@ impl ShareSessions {
             return Err(ErrorCode::ShareSessionLimitReached);
         }
 
-        let continued = all.get(&key).filter(|earlier| earlier.connection == connection);
-        let used = continued.map(|earlier| std::mem::take(&mut earlier.state.lock().used)).unwrap_or_default();
+        let (holder, used) = match all.get(&key) {
+            // Without its partitions, the earlier session releases nothing when it ends below.
+            Some(earlier) if earlier.connection == connection => {
+                let used = std::mem::take(&mut earlier.state.lock().used);
+                (earlier.holder, used)
+            }
+            _ => (queues.new_holder(), BTreeSet::new()),
+        };
         let session = Arc::new(ShareSession {
             group: key.0.clone(),
             member: key.1.clone(),
-            holder: continued.map_or_else(|| queues.new_holder(), |earlier| earlier.holder),
+            holder,
             connection,
             is_ended: watch::Sender::new(false),
             state: Mutex::new(SessionState { used, ..SessionState::default() }),
         });
+
         let earlier = all.insert(key, Arc::clone(&session));
         drop(all);
         if let Some(earlier) = earlier {
@@ -72,11 +78,14 @@ impl ShareSessions {
 
     /// Returns the session that a request with this epoch continues. The epoch -1 of a last request is always right.
     pub(crate) fn resume(&self, (group, member): (&str, &str), epoch: i32) -> Result<Arc<ShareSession>, ErrorCode> {
-        let session = self.0.lock().get(&(group.to_owned(), member.to_owned())).cloned();
+        let key = (group.to_owned(), member.to_owned());
+        let session = self.0.lock().get(&key).cloned();
         let session = session.ok_or(ErrorCode::ShareSessionNotFound)?;
+
         if epoch != -1 {
             let mut state = session.state.lock();
-            if epoch != state.epoch.checked_add(1).unwrap_or(1) {
+            let next_epoch = state.epoch.checked_add(1).unwrap_or(1);
+            if epoch != next_epoch {
                 return Err(ErrorCode::InvalidShareSessionEpoch);
             }
             state.epoch = epoch;
@@ -98,7 +107,9 @@ impl ShareSessions {
     /// Ends the sessions of a connection that was closed.
     pub(crate) fn close_connection(&self, queues: &Arc<Queues>, connection: u64) {
         let ended: Vec<_> = self.0.lock().extract_if(.., |_, session| session.connection == connection).collect();
-        ended.iter().for_each(|(_, session)| session.end(queues));
+        for (_, session) in &ended {
+            session.end(queues);
+        }
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -107,7 +118,7 @@ impl ShareSessions {
 }
 
 impl ShareSession {
-    pub(crate) fn has(&self, partition: &(Uuid, i32)) -> bool {
+    pub(crate) fn has(&self, partition: &PartitionId) -> bool {
         self.state.lock().partitions.contains(partition)
     }
 
@@ -115,18 +126,20 @@ impl ShareSession {
     /// node may not know yet.
     pub(crate) fn update(
         &self,
-        added: impl Iterator<Item = (Uuid, i32)>,
-        forgotten: impl Iterator<Item = (Uuid, i32)>,
-        exists: impl Fn((Uuid, i32)) -> bool,
-    ) -> Vec<(Uuid, i32)> {
+        added: impl Iterator<Item = PartitionId>,
+        forgotten: impl Iterator<Item = PartitionId>,
+        exists: impl Fn(PartitionId) -> bool,
+    ) -> Vec<PartitionId> {
         let mut state = self.state.lock();
         state.partitions.extend(added);
         for partition in forgotten {
             state.partitions.remove(&partition);
         }
-        let all: Vec<(Uuid, i32)> = state.partitions.iter().copied().collect();
+
+        let all: Vec<PartitionId> = state.partitions.iter().copied().collect();
         if all.len() > SESSION_UNKNOWN_PARTITIONS {
-            for partition in all.iter().filter(|partition| !exists(**partition)).skip(SESSION_UNKNOWN_PARTITIONS) {
+            let unknown = all.iter().filter(|partition| !exists(**partition));
+            for partition in unknown.skip(SESSION_UNKNOWN_PARTITIONS) {
                 state.partitions.remove(partition);
             }
         }
@@ -135,6 +148,7 @@ impl ShareSession {
 
     /// Notes that the session has got locks in a queue. If it has ended meanwhile, releases them and returns `false`.
     pub(crate) fn keep_locks(&self, queue: &Queue) -> bool {
+        // `end` sets its flag first and takes the partitions second. With the opposite order here, one of both releases.
         self.state.lock().used.insert((queue.id.topic_id, queue.id.partition));
         let is_ended = *self.is_ended.borrow();
         if is_ended {

@@ -9,7 +9,7 @@ use highwater_core::queue::{
 use highwater_node::Serving;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{LeaderEpoch, Offset};
-use highwater_storage::reader::{Isolation, Slice};
+use highwater_storage::reader::Isolation;
 
 use super::Queue;
 use super::limits::{QUEUE_DECODE_BYTES, QUEUE_READS};
@@ -71,12 +71,16 @@ impl Queue {
                 Found::Nothing => return Ok(Found::Nothing),
                 Found::Loading => return Ok(Found::Loading),
             };
-            // The first record has to be alone, and waits for another answer.
-            if limits.has_others && last_start.replace(wanted.offsets.start) == Some(wanted.offsets.start) {
-                return Ok(Found::Nothing);
+            if limits.has_others {
+                // The first record has to be alone, and waits for another answer.
+                if last_start == Some(wanted.offsets.start) {
+                    return Ok(Found::Nothing);
+                }
+                last_start = Some(wanted.offsets.start);
             }
-            let end = if wanted.reads_committed { view.last_stable_offset } else { view.high_watermark };
-            let end = end.max(wanted.offsets.end);
+
+            let readable_end = if wanted.reads_committed { view.last_stable_offset } else { view.high_watermark };
+            let end = readable_end.max(wanted.offsets.end);
             let slice = match self.reads().find_wanted(self.party, &self.partition(), &wanted, end, limits.max_bytes) {
                 Ok(slice) => slice,
                 Err(Unread::Failed(code)) => return Err(unreadable(code)),
@@ -91,7 +95,8 @@ impl Queue {
                 return Ok(Found::Nothing);
             }
 
-            let (batches, read) = self.find_records(self.batches(slice, end).await?, wanted, epoch).await?;
+            let batches = self.batches(slice, end).await?;
+            let (batches, read) = self.find_records(batches, wanted, epoch).await?;
             let QueueReply::Locked(locked) = self.ask(Action::Lock(holder, limits, read)).await? else {
                 return Ok(Found::Loading);
             };
@@ -102,18 +107,19 @@ impl Queue {
                     lock: locked.lock,
                     is_isolated: locked.is_isolated,
                 };
-                let volume = Volume {
-                    topic_id: self.id.topic_id,
-                    bytes: taken.records.len() as u64,
-                    records: taken.count() as u64,
-                };
-                let services = &self.queues.services;
-                services.metrics.traffic.count(&services.node, Direction::Out, volume);
+                self.count_traffic(&taken);
                 return Ok(Found::Records(taken));
             }
             tokio::task::yield_now().await;
         }
         Ok(Found::Nothing)
+    }
+
+    fn count_traffic(&self, taken: &Taken) {
+        let volume =
+            Volume { topic_id: self.id.topic_id, bytes: taken.records.len() as u64, records: taken.count() as u64 };
+        let services = &self.queues.services;
+        services.metrics.traffic.count(&services.node, Direction::Out, volume);
     }
 
     /// Returns what a take of so many records would read. Locks nothing.
@@ -124,9 +130,13 @@ impl Queue {
             QueueReply::Nothing => Ok(Found::Nothing),
             QueueReply::FindStart(time) => {
                 let offsets = view.log_start..view.high_watermark;
-                let found = self.reads().find_timestamp(self.party, &self.partition(), offsets, time).await;
-                let start = found.map_err(unreadable)?.map_or(view.last_stable_offset, |record| record.offset);
-                self.ask(Action::Begin(start)).await.map(|_| Found::Loading)
+                let search = self.reads().find_timestamp(self.party, &self.partition(), offsets, time).await;
+                let start = match search.map_err(unreadable)? {
+                    Some(record) => record.offset,
+                    None => view.last_stable_offset,
+                };
+                self.ask(Action::Begin(start)).await?;
+                Ok(Found::Loading)
             }
             _ => Ok(Found::Loading),
         }
@@ -137,32 +147,37 @@ impl Queue {
         let Found::Records(wanted) = self.peek(usize::MAX).await? else { return Ok(0) };
         let end = wanted.offsets.end;
         let slice = match self.reads().find_wanted(self.party, &self.partition(), &wanted, end, max_bytes) {
-            Ok(Some(Records::Local(slice))) => Some(slice),
-            Ok(None) => None,
+            Ok(Some(Records::Local(slice))) => slice,
+            Ok(None) => return Ok(0),
             Ok(Some(Records::Remote(_))) | Err(Unread::Later(_)) => return Ok(max_bytes),
             Err(Unread::Failed(code)) => return Err(unreadable(code)),
             Err(Unread::BucketFailed) => return Err(unreadable(ErrorCode::KafkaStorageError)),
         };
+
         // Waiting brings no more bytes if the window, a segment or the limit ends the read.
-        let is_cut = |slice: &Slice| self.serving().is_ok_and(|serving| slice.next < serving.view.last_stable_offset);
-        Ok(slice.map_or(0, |slice| if is_cut(&slice) { max_bytes } else { slice.length }))
+        let ends_early = self.serving().is_ok_and(|serving| slice.next < serving.view.last_stable_offset);
+        Ok(if ends_early { max_bytes } else { slice.length })
     }
 
     /// Reads the batches of some offsets, from the first on, as far as they fit. Empty if the log no longer has any of them.
     pub(crate) async fn read(&self, offsets: RangeInclusive<i64>, max_bytes: usize) -> Result<Bytes, QueueError> {
         let partition = self.partition();
         let end = Offset(offsets.end().saturating_add(1));
-        let found = retry_until_read(|| {
+        let search = retry_until_read(|| {
             let view = partition.serving().ok_or(ErrorCode::NotLeaderOrFollower)?.view;
             let offsets = Offset(*offsets.start()).max(view.log_start)..end.min(view.high_watermark);
             self.reads().find(self.party, &partition, offsets, max_bytes, true, Isolation::ReadUncommitted)
         });
-        Ok(self.batches(found.await.map_err(unreadable)?, end).await?.bytes)
+        let records = search.await.map_err(unreadable)?;
+
+        let batches = self.batches(records, end).await?;
+        Ok(batches.bytes)
     }
 
     /// Whether the log has a user's record at an offset.
     pub(super) async fn has_record(&self, offset: Offset) -> Result<bool, QueueError> {
-        let batches = Batches { bytes: self.read(offset.0..=offset.0, 0).await?, next: offset, aborted: Vec::new() };
+        let bytes = self.read(offset.0..=offset.0, 0).await?;
+        let batches = Batches { bytes, next: offset, aborted: Vec::new() };
         let wanted = Wanted { offsets: offset..offset, reads_committed: false, needs_timestamps: false };
         let (_, read) = self.find_records(batches, wanted, LeaderEpoch::default()).await?;
         Ok(read.runs.iter().any(|run| (run.first..=run.last).contains(&offset.0)))

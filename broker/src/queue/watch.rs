@@ -94,8 +94,10 @@ impl Watch {
         let mut quiet = quiet.range(first..).peekable();
         let mut others = Vec::new();
         for partition in partitions {
+            // Both are sorted, so skip the quiet queues before this partition.
             while quiet.next_if(|(id, _)| *id < partition).is_some() {}
-            if quiet.next_if(|(id, _)| *id == partition).is_none_or(|(_, queue)| queue.has_news()) {
+            let watched = quiet.next_if(|(id, _)| *id == partition);
+            if watched.is_none_or(|(_, queue)| queue.has_news()) {
                 others.push(*partition);
             }
         }
@@ -117,7 +119,9 @@ impl Watch {
         let waiter = queue.queues.new_number();
         let alarm = Arc::new(Alarm { partition, has_rung: AtomicBool::new(false), news: self.news.clone() });
         let mut answer = queue.ask(Action::Wait { waiter, for_records: true }).map(drop).boxed();
-        let is_quiet = answer.poll_unpin(&mut Context::from_waker(&Waker::from(Arc::clone(&alarm)))).is_pending();
+        // The one poll leaves the alarm as the waker of the answer.
+        let waker = Waker::from(Arc::clone(&alarm));
+        let is_quiet = answer.poll_unpin(&mut Context::from_waker(&waker)).is_pending();
         if is_quiet {
             quiet.insert(partition, QuietQueue { waiter, alarm, _answer: answer });
         }
@@ -159,6 +163,11 @@ impl Wake for Alarm {
 impl News {
     /// Completes when one of some sorted partitions may have records.
     pub(crate) async fn about(&mut self, partitions: &[PartitionId]) {
-        while self.0.recv().await.is_ok_and(|partition| partitions.binary_search(&partition).is_err()) {}
+        // An error ends the wait, too: alarms may have been missed.
+        while let Ok(partition) = self.0.recv().await {
+            if partitions.binary_search(&partition).is_ok() {
+                return;
+            }
+        }
     }
 }

@@ -73,12 +73,17 @@ impl Acknowledgements {
         for (partition, batches) in named.filter(|(_, batches)| !batches.is_empty()) {
             by_partition.entry(partition).or_default().extend(batches);
         }
-        let submit = |(partition, batches): (PartitionId, Vec<Batch>)| {
-            let saved = open(rights, &session.group, partition, Origin::Members)
-                .and_then(|queue| Ok(queue.settle(session.holder, settlements(&batches, may_renew)?)));
-            (partition, async move { saved?.await.map_err(for_share_consumer) }.boxed())
-        };
-        Self(by_partition.into_iter().map(submit).collect())
+
+        let mut saves = BTreeMap::new();
+        for (partition, batches) in by_partition {
+            let submitted = open(rights, &session.group, partition, Origin::Members).and_then(|queue| {
+                let settlements = settlements(&batches, may_renew)?;
+                Ok(queue.settle(session.holder, settlements))
+            });
+            let saved = async move { submitted?.await.map_err(for_share_consumer) };
+            saves.insert(partition, saved.boxed());
+        }
+        Self(saves)
     }
 
     pub(super) async fn results(self) -> BTreeMap<PartitionId, Result<(), QueueError>> {

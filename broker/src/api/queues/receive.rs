@@ -29,10 +29,10 @@ pub(crate) fn handle(context: &RequestContext, request: ReceiveRecordsRequest, _
 /// Checks a lock's duration.
 pub(super) fn lock_time(ms: i64) -> Result<LockTime, QueueError> {
     let allowed = QUEUE_LOCK_MS;
-    let within = u64::try_from(ms).ok().filter(|ms| allowed.contains(ms));
-    within
-        .map(LockTime::Millis)
-        .ok_or_else(|| invalid(format!("a lock lasts {} to {} ms, not {ms}", allowed.start(), allowed.end())))
+    match u64::try_from(ms) {
+        Ok(ms) if allowed.contains(&ms) => Ok(LockTime::Millis(ms)),
+        _ => Err(invalid(format!("a lock lasts {} to {} ms, not {ms}", allowed.start(), allowed.end()))),
+    }
 }
 
 async fn receive(
@@ -43,10 +43,12 @@ async fn receive(
     let group = request.group_id.as_str();
     let image = shell.image();
     check_group(&context.rights(&image), Some(group))?;
+
     let lock = if request.lock_ms == 0 { LockTime::OfGroup } else { lock_time(request.lock_ms.into())? };
-    let wait_ms = u64::try_from(request.max_wait_ms).ok().filter(|ms| *ms <= RECEIVE_WAIT_MS);
-    let wait_ms = wait_ms
-        .ok_or_else(|| invalid(format!("a wait lasts 0 to {RECEIVE_WAIT_MS} ms, not {}", request.max_wait_ms)))?;
+    let wait_ms = match u64::try_from(request.max_wait_ms) {
+        Ok(wait_ms) if wait_ms <= RECEIVE_WAIT_MS => wait_ms,
+        _ => return Err(invalid(format!("a wait lasts 0 to {RECEIVE_WAIT_MS} ms, not {}", request.max_wait_ms))),
+    };
     let size = |number: i32| usize::try_from(number).map_err(|_| invalid(format!("a limit cannot be {number}")));
     let limits = Limits {
         max_records: size(request.max_records)?,
@@ -55,6 +57,7 @@ async fn receive(
         lock,
         has_others: request.has_others,
     };
+
     if image.topic(OFFSETS_TOPIC).is_none() {
         create_topic(shell, OFFSETS_TOPIC).await;
     }
@@ -64,6 +67,7 @@ async fn receive(
     let mut partitions: Vec<PartitionId> = named.collect();
     partitions.sort_unstable();
     partitions.dedup();
+
     let taking = Taking {
         context,
         group,

@@ -21,8 +21,13 @@ use crate::base::actions::Actions;
 use crate::security::EventKind;
 use crate::security::access::Resource;
 
-/// The positions of records in a request, and what it says about them.
-type PartitionClaims = (Vec<usize>, Vec<(Offset, Claim)>);
+/// What a request says about the records of one partition.
+#[derive(Default)]
+struct PartitionClaims {
+    /// The position of each claim in the request.
+    positions: Vec<usize>,
+    claims: Vec<(Offset, Claim)>,
+}
 
 pub(crate) fn handle(context: &RequestContext, request: SettleRecordsRequest, _: &mut Actions) -> Answer {
     let owned_context = context.clone();
@@ -61,19 +66,25 @@ async fn settle(
     for (position, record) in request.records.iter().enumerate() {
         match claim(record) {
             Ok(claim) => {
-                let (positions, claims) = by_partition.entry((record.topic_id, record.partition)).or_default();
-                positions.push(position);
-                claims.push((Offset(record.offset), claim));
+                let partition = by_partition.entry((record.topic_id, record.partition)).or_default();
+                partition.positions.push(position);
+                partition.claims.push((Offset(record.offset), claim));
             }
             Err(error) => results[position] = Err(error),
         }
     }
+
     let mut settling = Vec::new();
-    for (partition, (positions, claims)) in by_partition {
+    for (partition, PartitionClaims { positions, claims }) in by_partition {
         let queue = open(&rights, group, partition, origin);
         settling.push(async move {
-            let settled = async { queue?.settle_each(claims).await }.await;
-            settled.unwrap_or_else(|error| vec![Err(error); positions.len()]).into_iter().zip(positions)
+            let settled = match queue {
+                Ok(queue) => queue.settle_each(claims).await,
+                Err(error) => Err(error),
+            };
+            // An error of the queue is the result of each of its records.
+            let settled = settled.unwrap_or_else(|error| vec![Err(error); positions.len()]);
+            settled.into_iter().zip(positions)
         });
     }
     for (result, position) in join_all(settling).await.into_iter().flatten() {

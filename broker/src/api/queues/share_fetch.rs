@@ -79,11 +79,14 @@ fn begin(context: &RequestContext, request: &mut ShareFetchRequest) -> Result<Fe
             let batches = partition.acknowledgement_batches.into_iter();
             let batches: Vec<_> =
                 batches.map(|batch| (batch.first_offset, batch.last_offset, batch.acknowledge_types)).collect();
-            named.push((topic.topic_id, partition.partition_index));
-            acknowledged
-                .extend((!batches.is_empty()).then_some(((topic.topic_id, partition.partition_index), batches)));
+            let id = (topic.topic_id, partition.partition_index);
+            named.push(id);
+            if !batches.is_empty() {
+                acknowledged.push((id, batches));
+            }
         }
     }
+
     let session = match epoch {
         0 if !acknowledged.is_empty() => {
             return Err(invalid("a request that opens a share session cannot acknowledge records"));
@@ -94,19 +97,23 @@ fn begin(context: &RequestContext, request: &mut ShareFetchRequest) -> Result<Fe
     let session = session.map_err(session_error)?;
 
     let acknowledgements = Acknowledgements::submit(&rights, &session, acknowledged.into_iter(), request.is_renew_ack);
+
     let forgotten = request.forgotten_topics_data.iter();
     let forgotten = forgotten.flat_map(|topic| topic.partitions.iter().map(|partition| (topic.topic_id, *partition)));
     let exists = |(topic_id, partition)| image.partition(topic_id, partition).is_some();
     let mut added: Vec<PartitionId> = named.into_iter().filter(|partition| !session.has(partition)).collect();
     let mut partitions = session.update(added.iter().copied(), forgotten, exists);
     added.retain(|partition| partitions.binary_search(partition).is_ok());
-    if epoch == -1 {
+
+    let is_last = epoch == -1;
+    if is_last {
+        // This releases the session's locks, so the acknowledgements were submitted first.
         shell.queues.sessions.close(&shell.queues, &session);
     }
-    if epoch == -1 || request.is_renew_ack {
+    if is_last || request.is_renew_ack {
         added.clear();
     }
-    if epoch == -1 || request.max_records <= 0 || request.max_bytes <= 0 {
+    if is_last || request.max_records <= 0 || request.max_bytes <= 0 {
         partitions.clear();
     }
     Ok(Fetch { session, acknowledgements, added, partitions })
@@ -163,16 +170,16 @@ async fn answer(context: &RequestContext, request: &ShareFetchRequest, fetch: Fe
     let until = Instant::now() + NEW_LEADER_WAIT;
     for ((topic_id, partition_index), mut data) in all {
         data.partition_index = partition_index;
-        if let Some((leader_id, leader_epoch)) =
-            leader_for(context, (topic_id, partition_index), data.error_code, until).await
-        {
+        let leader = leader_for(context, (topic_id, partition_index), data.error_code, until).await;
+        if let Some((leader_id, leader_epoch)) = leader {
             data.current_leader = LeaderIdAndEpoch { leader_id, leader_epoch };
             response.node_endpoints =
                 endpoints(context, |node_id, host, port, rack| NodeEndpoint { node_id, host, port, rack });
         }
-        match response.responses.last_mut().filter(|topic| topic.topic_id == topic_id) {
-            Some(topic) => topic.partitions.push(data),
-            None => response.responses.push(ShareFetchableTopicResponse { topic_id, partitions: vec![data] }),
+
+        match response.responses.last_mut() {
+            Some(topic) if topic.topic_id == topic_id => topic.partitions.push(data),
+            _ => response.responses.push(ShareFetchableTopicResponse { topic_id, partitions: vec![data] }),
         }
     }
     response

@@ -41,10 +41,15 @@ pub(super) struct Takings {
     pub(super) has_records: bool,
     pub(super) is_isolated: bool,
     pub(super) throttle_time_ms: i32,
-    /// The queues without records, and whether each is loaded.
-    empty: Vec<(Queue, bool)>,
+    empty: Vec<EmptyQueue>,
     /// Whether the watch waits at further queues.
     is_watching: bool,
+}
+
+/// A queue in which a request has found no records.
+struct EmptyQueue {
+    queue: Queue,
+    is_loaded: bool,
 }
 
 impl Taking<'_> {
@@ -61,7 +66,8 @@ impl Taking<'_> {
                 (self.partitions.len() > QUEUE_LOOKS).then(|| shell.queues.watches.of(&shell.queues, self.group));
             let news = watch.as_deref().map(Watch::news);
             let takings = self.take_once(watch.as_deref()).await?;
-            let is_loading = takings.empty.iter().any(|(_, is_loaded)| !is_loaded);
+
+            let is_loading = takings.empty.iter().any(|empty| !empty.is_loaded);
             // The client may rely on where a new queue begins as soon as it has an answer (queue rule 7).
             let deadline = started + if is_loading { self.max_wait.max(QUEUE_LOAD_WAIT) } else { self.max_wait };
             let is_news = takings.has_records || !takings.partitions.is_empty();
@@ -115,19 +121,25 @@ impl Taking<'_> {
                 }
                 context.shell.queues.wait_for_next_looks(context.party(self.group)).await;
             }
-            let found = match open(&rights, self.group, partition, self.origin) {
+
+            let result = match open(&rights, self.group, partition, self.origin) {
                 Ok(queue) => self.take_from(queue, watch, left, &mut takings).await,
                 Err(error) => Err(error),
             };
-            if let Ok(Some(taken)) = &found {
-                left.max_records = left.max_records.saturating_sub(taken.count());
-                left.max_bytes = left.max_bytes.saturating_sub(taken.records.len());
-                bytes += taken.records.len();
-                left.has_others = true;
-                takings.is_isolated = taken.is_isolated;
+            match result {
+                Ok(Some(taken)) => {
+                    left.max_records = left.max_records.saturating_sub(taken.count());
+                    left.max_bytes = left.max_bytes.saturating_sub(taken.records.len());
+                    left.has_others = true;
+                    bytes += taken.records.len();
+                    takings.is_isolated = taken.is_isolated;
+                    takings.partitions.push((partition, Ok(taken)));
+                }
+                Ok(None) => {}
+                Err(error) => takings.partitions.push((partition, Err(error))),
             }
-            takings.partitions.extend(found.transpose().map(|result| (partition, result)));
         }
+
         context.count_response(bytes);
         takings.throttle_time_ms = context.charge(QuotaKey::ConsumerByteRate, bytes as f64);
         Ok(takings)
@@ -164,16 +176,25 @@ impl Taking<'_> {
             queue.peek(1).await?.map(|_| None)
         };
         match found {
-            Found::Records(Some(_)) if self.session.is_some_and(|session| !session.keep_locks(&queue)) => {
-                return Err(QueueError::new(ErrorCode::UnknownServerError, "the share session has ended"));
-            }
             Found::Records(taken) => {
+                if taken.is_some()
+                    && let Some(session) = self.session
+                    && !session.keep_locks(&queue)
+                {
+                    return Err(QueueError::new(ErrorCode::UnknownServerError, "the share session has ended"));
+                }
                 takings.has_records = true;
                 return Ok(taken);
             }
-            Found::Nothing if watch.is_some_and(|watch| watch.add(&queue)) => takings.is_watching = true,
-            Found::Nothing => takings.empty.push((queue, true)),
-            Found::Loading => takings.empty.push((queue, false)),
+            Found::Nothing => {
+                let is_watched = watch.is_some_and(|watch| watch.add(&queue));
+                if is_watched {
+                    takings.is_watching = true;
+                } else {
+                    takings.empty.push(EmptyQueue { queue, is_loaded: true });
+                }
+            }
+            Found::Loading => takings.empty.push(EmptyQueue { queue, is_loaded: false }),
         }
         Ok(None)
     }
@@ -187,14 +208,18 @@ impl Taking<'_> {
         for &partition in &self.partitions {
             let Ok(queue) = open(&rights, self.group, partition, self.origin) else { return };
             let Ok(()) = queue.loaded().await else { return };
-            missing = missing.saturating_sub(queue.available_bytes(missing).await.unwrap_or(missing));
+            let Ok(available) = queue.available_bytes(missing).await else { return };
+            missing = missing.saturating_sub(available);
             if missing == 0 {
                 return;
             }
             queues.push(queue);
         }
+
         let waiter = FetchWaiter::new(missing, false);
-        queues.iter().for_each(|queue| queue.partition().waiters().register(&waiter));
+        for queue in &queues {
+            queue.partition().waiters().register(&waiter);
+        }
         waiter.arrived().await;
     }
 
@@ -214,7 +239,7 @@ impl Taking<'_> {
 }
 
 /// Waits for the records of a queue that is loaded, or else for its load.
-async fn wait((queue, is_loaded): &(Queue, bool)) -> (PartitionId, Result<(), QueueError>) {
+async fn wait(EmptyQueue { queue, is_loaded }: &EmptyQueue) -> (PartitionId, Result<(), QueueError>) {
     let result = if *is_loaded { queue.wait().await } else { queue.loaded().await };
     ((queue.id.topic_id, queue.id.partition), result)
 }
