@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::io;
+use std::net::SocketAddr;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -133,8 +134,12 @@ pub(crate) async fn serve(
     session: Arc<Session>,
     stopping: watch::Receiver<bool>,
 ) {
-    let count = || CountedClient::new(&shell.metrics, (stream.is_tls(), session.proven_by()));
-    let counted = (!matches!(stream, Transport::Delegated(_))).then(count);
+    let counted = match stream {
+        Transport::Delegated(_) => None,
+        Transport::Plain(_) | Transport::Tls(_) => {
+            Some(CountedClient::new(&shell.metrics, (stream.is_tls(), session.proven_by())))
+        }
+    };
     let mut connection = Connection {
         party: Party::new(session.user(), &session.host, client.connection.number),
         large_since: Instant::now(),
@@ -157,12 +162,18 @@ pub(crate) async fn serve(
         is_expired: false,
         login_due: None,
     };
+
     let guarded = std::panic::AssertUnwindSafe(connection.run(stopping)).catch_unwind();
     let ended = guarded.await.unwrap_or(CloseReason::Handler);
+
     connection.stream.close();
     connection.actions.run(&connection.shell.notifiers);
     connection.shell.queues.sessions.close_connection(&connection.shell.queues, client.connection.number);
-    let client = client.address;
+    report_close(&connection.shell, client.address, ended);
+}
+
+/// Logs why a connection was closed. Only an unusual reason is counted, and gets a warning.
+fn report_close(shell: &Shell, client: SocketAddr, ended: CloseReason) {
     match ended {
         CloseReason::ByClient | CloseReason::Stopping => tracing::debug!(%client, reason = %ended, "connection closed"),
         CloseReason::Io(error) if error.kind() == io::ErrorKind::ConnectionReset => {
@@ -173,7 +184,7 @@ pub(crate) async fn serve(
             tracing::debug!(%client, reason = %ended, "connection closed")
         }
         ended => {
-            connection.shell.metrics.connections_closed.fetch_add(1, Ordering::Relaxed);
+            shell.metrics.connections_closed.fetch_add(1, Ordering::Relaxed);
             tracing::warn!(%client, reason = %ended, "connection closed");
         }
     }
@@ -191,15 +202,19 @@ impl Connection {
         let ended =
             |session: &Arc<Session>, due| Arc::clone(session).ended(Arc::clone(&node), Arc::clone(&notifiers), due);
         let mut session_end = pin!(ended(&session, login_due));
+
         loop {
             if let Err(ended) = self.take_frames().await {
                 return ended;
             }
+
+            // The client has logged in again, or has got more time for that.
             if !Arc::ptr_eq(&session, &self.session) || login_due != self.login_due {
                 session = Arc::clone(&self.session);
                 login_due = self.login_due;
                 session_end.set(ended(&session, login_due));
             }
+
             let mut ready = match self.take_responses() {
                 Ok(ready) => ready,
                 Err(ended) => return ended,
@@ -220,6 +235,7 @@ impl Connection {
                 self.restart_progress();
                 continue;
             }
+
             if let Err(ended) = self.wait(stop.as_mut(), session_end.as_mut(), alarm.as_mut()).await {
                 return ended;
             }
@@ -228,13 +244,13 @@ impl Connection {
 
     /// Handles all complete requests in the buffer.
     async fn take_frames(&mut self) -> Result<(), CloseReason> {
-        let mut taken = Ok(());
+        let mut result = Ok(());
         while self.may_take() && !self.shell.node.is_congested() {
             let length = match self.frame_length() {
                 Ok(Some(length)) => length,
                 Ok(None) => break,
                 Err(ended) => {
-                    taken = Err(ended);
+                    result = Err(ended);
                     break;
                 }
             };
@@ -242,42 +258,57 @@ impl Connection {
                 self.expire();
                 break;
             }
+
             self.reserve(length).await?;
             if self.lacks_memory {
                 break;
             }
+
+            // The request takes the buffer's memory with it. `is_login` looks at the frame while it is still in the buffer.
             let memory = self.buffer_memory.take();
             let is_login = self.is_login();
-            self.read.advance(LENGTH_BYTES);
-            // A small last request takes the whole buffer, which frees it.
-            let is_last = self.read.len() == length && length < SMALL_BYTES;
-            let frame = if is_last { self.take_buffer() } else { self.read.split_to(length) };
-            if length > REUSED_BUFFER_BYTES {
-                self.read = BytesMut::from(&self.read[..]);
-            }
-            // The rest is the beginning of another request, whose time limit starts now.
-            self.restart_progress();
-            self.shell.metrics.bytes_in.fetch_add(length as u64, Ordering::Relaxed);
+            let frame = self.split_frame(length);
+
             if is_login {
                 let response = self.log_in_again(frame).await?;
                 let answer = Answer::Ready(response);
                 self.pending.push_back(PendingRequest { answer, is_fetch: false, is_produce: false, _memory: memory });
-                continue;
-            }
-            let is_fetch = FETCHES.iter().any(|key| frame.starts_with(&key.number().to_be_bytes()));
-            let is_produce = frame.starts_with(&ApiKey::Produce.number().to_be_bytes());
-            self.client.has_fetched |= is_fetch;
-            self.actions.more_records_follow = self.next_is_produce();
-            match api::handle(&self.shell, self.client, &self.session, &self.mute, frame, &mut self.actions) {
-                Ok(answer) => self.pending.push_back(PendingRequest { answer, is_fetch, is_produce, _memory: memory }),
-                Err(error) => {
-                    taken = Err(error.into());
-                    break;
-                }
+            } else if let Err(error) = self.start_request(frame, memory) {
+                result = Err(error.into());
+                break;
             }
         }
+
         self.actions.run(&self.shell.notifiers);
-        taken
+        result
+    }
+
+    /// Takes the first request out of the buffer, without its length.
+    fn split_frame(&mut self, length: usize) -> BytesMut {
+        self.read.advance(LENGTH_BYTES);
+        // A small last request takes the whole buffer, which frees it.
+        let is_last = self.read.len() == length && length < SMALL_BYTES;
+        let frame = if is_last { self.take_buffer() } else { self.read.split_to(length) };
+        if length > REUSED_BUFFER_BYTES {
+            self.read = BytesMut::from(&self.read[..]);
+        }
+
+        // The rest is the beginning of another request, whose time limit starts now.
+        self.restart_progress();
+        self.shell.metrics.bytes_in.fetch_add(length as u64, Ordering::Relaxed);
+        frame
+    }
+
+    /// Passes a request to its handler, and queues the answer.
+    fn start_request(&mut self, frame: BytesMut, memory: Option<Permit>) -> Result<(), DecodeError> {
+        let is_fetch = FETCHES.iter().any(|key| has_key(&frame, *key));
+        let is_produce = has_key(&frame, ApiKey::Produce);
+        self.client.has_fetched |= is_fetch;
+        self.actions.more_records_follow = self.next_is_produce();
+
+        let answer = api::handle(&self.shell, self.client, &self.session, &self.mute, frame, &mut self.actions)?;
+        self.pending.push_back(PendingRequest { answer, is_fetch, is_produce, _memory: memory });
+        Ok(())
     }
 
     /// Whether the next request may start. A login waits for all requests before it.
@@ -293,23 +324,25 @@ impl Connection {
 
     /// Whether the next request has to wait until the produce requests before it are answered.
     fn waits_for_records(&self) -> bool {
-        let Some(frame) = self.read.get(LENGTH_BYTES..) else { return false };
-        AFTER_RECORDS.iter().any(|key| frame.starts_with(&key.number().to_be_bytes()))
-            && self.pending.iter().any(|request| request.is_produce)
+        AFTER_RECORDS.iter().any(|key| self.next_has_key(*key)) && self.pending.iter().any(|request| request.is_produce)
     }
 
     /// Whether the next request is a produce request, and has arrived completely.
     fn next_is_produce(&self) -> bool {
-        matches!(self.frame_length(), Ok(Some(_)))
-            && self.read[LENGTH_BYTES..].starts_with(&ApiKey::Produce.number().to_be_bytes())
+        matches!(self.frame_length(), Ok(Some(_))) && self.next_has_key(ApiKey::Produce)
+    }
+
+    /// Whether the next request has this key. It may be incomplete.
+    fn next_has_key(&self, key: ApiKey) -> bool {
+        self.read.get(LENGTH_BYTES..).is_some_and(|frame| has_key(frame, key))
     }
 
     /// Whether the next request belongs to a login.
     fn is_login(&self) -> bool {
-        let key = ApiKey::SaslHandshake.number().to_be_bytes();
-        self.login.is_some()
-            || self.read.get(LENGTH_BYTES..).is_some_and(|frame| frame.starts_with(&key))
-                && self.shell.config.listeners[self.client.listener].login.is_some()
+        if self.login.is_some() {
+            return true;
+        }
+        self.next_has_key(ApiKey::SaslHandshake) && self.shell.config.listeners[self.client.listener].login.is_some()
     }
 
     /// Handles a request of a client that logs in on a live connection.
@@ -410,25 +443,30 @@ impl Connection {
         while bytes < WRITE_BATCH_BYTES
             && let Some(first) = self.pending.front_mut()
         {
-            let answered = match &mut first.answer {
-                Answer::Ready(response) => Some(Some(std::mem::take(response))),
+            let response = match &mut first.answer {
+                Answer::Ready(response) => Some(std::mem::take(response)),
                 Answer::Reconnect if ready.is_empty() => return Err(CloseReason::Outdated),
-                Answer::Preparing(_) | Answer::Reconnect => None,
+                Answer::Preparing(_) | Answer::Reconnect => break,
                 // Computing it would keep others waiting while this client reads none of its responses.
-                Answer::Exclusive(_) if !ready.is_empty() => None,
-                Answer::Pending(future) | Answer::Exclusive(future) => future.as_mut().now_or_never().map(Some),
-                Answer::ErrorOnly(refusal) => match refusal.as_mut().now_or_never() {
-                    Some(Some(code)) if ready.is_empty() => return Err(CloseReason::Refused(code)),
-                    Some(None) => Some(None),
-                    // Send the finished responses first.
-                    Some(Some(code)) => {
-                        first.answer = Answer::ErrorOnly(Box::pin(std::future::ready(Some(code))));
-                        None
-                    }
-                    None => None,
+                Answer::Exclusive(_) if !ready.is_empty() => break,
+                Answer::Pending(future) | Answer::Exclusive(future) => match future.as_mut().now_or_never() {
+                    Some(response) => Some(response),
+                    None => break,
                 },
+                Answer::ErrorOnly(future) => {
+                    let Some(error) = future.as_mut().now_or_never() else { break };
+                    match error {
+                        None => None,
+                        Some(code) if ready.is_empty() => return Err(CloseReason::Refused(code)),
+                        // Send the finished responses first.
+                        Some(code) => {
+                            first.answer = Answer::ErrorOnly(Box::pin(std::future::ready(Some(code))));
+                            break;
+                        }
+                    }
+                }
             };
-            let Some(response) = answered else { break };
+
             self.pending.pop_front();
             self.lacks_memory = false;
             if let Some(response) = response {
@@ -456,12 +494,14 @@ impl Connection {
         if self.is_closing() && self.pending.is_empty() {
             return Err(self.reason_to_close());
         }
+
         let may_read = may_take && !self.is_stopping;
         let muted = if self.is_closing() { None } else { self.mute.end() };
         let deadline = muted.unwrap_or_else(|| self.deadline(is_congested));
         if self.is_closing() || alarm.is_elapsed() || deadline < alarm.deadline() {
             alarm.as_mut().reset(deadline);
         }
+
         let is_preparing = self.is_preparing();
         let mut pending = self.pending.iter_mut();
         let newest = PrepareNewest(if is_preparing { pending.next_back() } else { None });
@@ -501,8 +541,12 @@ impl Connection {
             () = self.shell.budget.memory.overstayed(self.party, self.large_since), if holds_memory => {
                 Err(CloseReason::HoldsMemory)
             }
-            () = alarm => if muted.is_some() || Instant::now() < deadline { Ok(()) } else { self.handle_timeout(is_congested) },
+            () = alarm => {
+                let is_due = muted.is_none() && Instant::now() >= deadline;
+                if is_due { self.handle_timeout(is_congested) } else { Ok(()) }
+            }
         };
+
         if !may_read {
             self.restart_progress();
         }
@@ -512,8 +556,9 @@ impl Connection {
     /// Ends a session whose client has not logged in again. What it has written is acknowledged, but it gets no more records.
     fn expire(&mut self) {
         self.is_expired = true;
-        let first_fetch = self.pending.iter().position(|request| request.is_fetch);
-        self.pending.truncate(first_fetch.unwrap_or(self.pending.len()));
+        if let Some(first_fetch) = self.pending.iter().position(|request| request.is_fetch) {
+            self.pending.truncate(first_fetch);
+        }
     }
 
     /// Whether the connection closes after the pending responses.
@@ -555,6 +600,7 @@ impl Connection {
             }
             self.stream.read_buf(&mut self.read).now_or_never()
         };
+
         match taken {
             None => Ok(()),
             Some(Ok(0)) => Err(CloseReason::ByClient),
@@ -603,7 +649,7 @@ impl Connection {
             drop(self.take_buffer());
             return Ok(());
         }
-        if is_congested || !self.pending.is_empty() && !self.is_closing() {
+        if is_congested || (!self.pending.is_empty() && !self.is_closing()) {
             return Ok(());
         }
         if self.is_closing() {
@@ -615,6 +661,11 @@ impl Connection {
             Err(CloseReason::Slow)
         }
     }
+}
+
+/// Whether a request, without its length, has this key.
+fn has_key(frame: &[u8], key: ApiKey) -> bool {
+    frame.starts_with(&key.number().to_be_bytes())
 }
 
 /// Completes when the newest request lets others start. Safe to drop: the request keeps its state.
