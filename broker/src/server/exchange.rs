@@ -43,6 +43,23 @@ pub(crate) enum LoginError {
     RejectedBefore,
 }
 
+/// Why a message ends a login, and whose login that was.
+pub(crate) struct SaslFailure {
+    /// The user that the client claims to be, if it has named one.
+    pub(crate) user: Option<String>,
+    pub(crate) reason: LoginError,
+}
+
+impl SaslFailure {
+    pub(crate) fn without_user(reason: LoginError) -> Self {
+        Self { user: None, reason }
+    }
+
+    fn of_user(user: String, reason: LoginError) -> Self {
+        Self { user: Some(user), reason }
+    }
+}
+
 /// What the next message of the client has to be.
 pub(crate) enum SaslExchange {
     Plain,
@@ -80,33 +97,21 @@ impl SaslExchange {
         }
     }
 
-    /// Handles the client's next message. Returns the user, if it is known, with the reason for a failure.
+    /// Handles the client's next message.
     pub(crate) async fn next(
         self,
         shell: &Shell,
         address: IpAddr,
         settings: &LoginSettings,
         message: &[u8],
-    ) -> Result<SaslStep, (Option<String>, LoginError)> {
+    ) -> Result<SaslStep, SaslFailure> {
         match self {
             Self::Plain => plain(shell, address, settings, message).await,
-            Self::ScramFirst(mechanism) => {
-                let first = ClientFirst::parse(message).map_err(|error| (None, error))?;
-                let image = shell.image();
-                let credential = image.security.credentials.get(&first.user, mechanism).cloned();
-                let proof = credential.as_ref().map(|credential| password_proof(mechanism, credential));
-                // A cluster without a secret has no users that could be told from others.
-                let secret = || image.security.secret.clone().unwrap_or(ClusterSecret([0; SECRET_BYTES]));
-                let credential =
-                    credential.unwrap_or_else(|| scram::false_credential(&secret(), mechanism, &first.user));
-                let challenge = Box::new(Challenge::new(mechanism, &first, credential, &nonce()));
-                let message = challenge.message().as_bytes().to_vec();
-                Ok(SaslStep::Challenge(message, Self::ScramLast { user: first.user, proof, challenge }))
-            }
+            Self::ScramFirst(mechanism) => scram_first(shell, mechanism, message),
             Self::ScramLast { user, proof, challenge } => match (challenge.verify(message), proof) {
                 (Ok(message), Some(proof)) => Ok(done(message.into_bytes(), user, proof)),
-                (Err(error), Some(_)) => Err((Some(user), error)),
-                (_, None) => Err((Some(user), LoginError::UnknownUser)),
+                (Err(error), Some(_)) => Err(SaslFailure::of_user(user, error)),
+                (_, None) => Err(SaslFailure::of_user(user, LoginError::UnknownUser)),
             },
             Self::Token => match token(shell, settings, message).await {
                 Ok((user, lifetime)) => {
@@ -114,9 +119,30 @@ impl SaslExchange {
                 }
                 Err(reason) => Ok(SaslStep::Rejected(BAD_TOKEN.to_vec(), Self::RejectedToken, reason)),
             },
-            Self::RejectedToken => Err((None, LoginError::RejectedBefore)),
+            Self::RejectedToken => Err(SaslFailure::without_user(LoginError::RejectedBefore)),
         }
     }
+}
+
+/// Answers the first SCRAM message. An unknown user gets a challenge, too, and fails only at the last message.
+fn scram_first(shell: &Shell, mechanism: ScramMechanism, message: &[u8]) -> Result<SaslStep, SaslFailure> {
+    let first = ClientFirst::parse(message).map_err(SaslFailure::without_user)?;
+
+    let image = shell.image();
+    let stored = image.security.credentials.get(&first.user, mechanism);
+    let proof = stored.map(|credential| password_proof(mechanism, credential));
+    let credential = match stored {
+        Some(credential) => credential.clone(),
+        None => {
+            // A cluster without a secret has no users that could be told from others.
+            let secret = image.security.secret.clone().unwrap_or(ClusterSecret([0; SECRET_BYTES]));
+            scram::false_credential(&secret, mechanism, &first.user)
+        }
+    };
+
+    let challenge = Box::new(Challenge::new(mechanism, &first, credential, &nonce()));
+    let message = challenge.message().as_bytes().to_vec();
+    Ok(SaslStep::Challenge(message, SaslExchange::ScramLast { user: first.user, proof, challenge }))
 }
 
 /// Checks `[name] NUL user NUL password` (RFC 4616).
@@ -125,8 +151,9 @@ async fn plain(
     address: IpAddr,
     LoginSettings { users, .. }: &LoginSettings,
     message: &[u8],
-) -> Result<SaslStep, (Option<String>, LoginError)> {
-    let malformed = || (None, LoginError::Malformed("the PLAIN message is not [name] NUL user NUL password"));
+) -> Result<SaslStep, SaslFailure> {
+    let malformed =
+        || SaslFailure::without_user(LoginError::Malformed("the PLAIN message is not [name] NUL user NUL password"));
     let parts: Vec<&[u8]> = message.split(|byte| *byte == 0).collect();
     let [other, user, password] = parts[..] else { return Err(malformed()) };
     let user = std::str::from_utf8(user).map_err(|_| malformed())?.to_owned();
@@ -134,21 +161,23 @@ async fn plain(
         return Err(malformed());
     }
     if !other.is_empty() && other != user.as_bytes() {
-        return Err((Some(user), LoginError::OtherUser));
+        return Err(SaslFailure::of_user(user, LoginError::OtherUser));
     }
+
     if let Some(known) = users.get(&user)
         && bool::from(known.text().as_bytes().ct_eq(password))
     {
         return Ok(done(Vec::new(), user, Proof::Settings));
     }
+
     let image = shell.image();
-    match shell.passwords.fits(&image, address, &user, password).await {
-        Some((mechanism, credential)) => Ok(done(Vec::new(), user, password_proof(mechanism, &credential))),
-        None if image.security.credentials.of_user(&user).is_none() && !users.contains_key(&user) => {
-            Err((Some(user), LoginError::UnknownUser))
-        }
-        None => Err((Some(user), LoginError::WrongPassword)),
+    if let Some((mechanism, credential)) = shell.passwords.fits(&image, address, &user, password).await {
+        return Ok(done(Vec::new(), user, password_proof(mechanism, &credential)));
     }
+
+    let exists = image.security.credentials.of_user(&user).is_some() || users.contains_key(&user);
+    let reason = if exists { LoginError::WrongPassword } else { LoginError::UnknownUser };
+    Err(SaslFailure::of_user(user, reason))
 }
 
 /// Checks a token (RFC 7628), and returns its user and how long it is good.
@@ -172,7 +201,8 @@ fn parse_token(message: &str) -> Option<(Option<String>, &str)> {
         "" => None,
         other => Some(scram::name(other.strip_prefix("a=")?)?),
     };
-    let (scheme, token) = pairs.split('\x01').find_map(|pair| pair.strip_prefix("auth="))?.split_once(' ')?;
+    let authorization = pairs.split('\x01').find_map(|pair| pair.strip_prefix("auth="))?;
+    let (scheme, token) = authorization.split_once(' ')?;
     scheme.eq_ignore_ascii_case("bearer").then_some((other, token.trim_start()))
 }
 

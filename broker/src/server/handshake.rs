@@ -78,11 +78,13 @@ impl Entrance {
         if reported.len() >= REJECTIONS {
             reported.retain(|_, at| at.elapsed() < REJECTION_INTERVAL);
         }
-        let reason = (address, reason.to_string());
-        if reported.get(&reason).is_some_and(|at| at.elapsed() < REJECTION_INTERVAL) || reported.len() >= REJECTIONS {
+
+        let key = (address, reason.to_string());
+        let is_recent = reported.get(&key).is_some_and(|at| at.elapsed() < REJECTION_INTERVAL);
+        if is_recent || reported.len() >= REJECTIONS {
             return false;
         }
-        reported.insert(reason, Instant::now());
+        reported.insert(key, Instant::now());
         true
     }
 }
@@ -97,7 +99,8 @@ pub(super) async fn prepare(
     if entrance.certificate.is_none() && entrance.login.is_none() {
         return Some((Transport::Plain(stream), Session::anonymous(client.address.ip())));
     }
-    let made = match Unfinished::start(entrance, client.address.ip()) {
+
+    let outcome = match Unfinished::start(entrance, client.address.ip()) {
         Some(unfinished) => {
             let entered = tokio::select! {
                 entered = timeout(HANDSHAKE_TIME, enter(stream, client, entrance, shell)) => {
@@ -113,7 +116,8 @@ pub(super) async fn prepare(
         }
         None => Err(HandshakeError::TooMany),
     };
-    match made {
+
+    match outcome {
         Ok(entered) => Some(entered),
         // Probes of load balancers do this all day.
         Err(HandshakeError::ByClient | HandshakeError::Login) => None,
@@ -156,18 +160,20 @@ async fn enter(
         Ok(Err(_) | Ok(0)) => return Err(HandshakeError::ByClient),
         Ok(Ok(_)) => {}
     }
-    // Closed without a byte: a Kafka client would take an alert for the length of a response.
+
     let may_be_anyone = shell.config.security.reports_only;
     let anonymous = || Session::anonymous(client.address.ip());
     let (mut stream, known) = match (&entrance.certificate, first == [TLS_HANDSHAKE]) {
         (Some(certificate), true) => start_tls(stream, client, certificate).await?,
         (Some(_), false) if may_be_anyone => (Transport::Plain(stream), None),
         (None, false) => (Transport::Plain(stream), None),
+        // Closed without a byte: a Kafka client would take an alert for the length of a response.
         (Some(_), false) => {
             return Err(HandshakeError::Plaintext(if entrance.login.is_some() { "SASL_SSL" } else { "SSL" }));
         }
         (None, true) => return Err(HandshakeError::Tls),
     };
+
     let session = match (&entrance.login, known) {
         (Some(settings), Some(known)) if settings.accepts_certificates => reported(known, shell, client),
         // Who wants to log in may do so on the live connection.
@@ -191,20 +197,18 @@ async fn start_tls(
     certificate: &Certificate,
 ) -> Result<(Transport, Option<Session>), HandshakeError> {
     let acceptor = TlsAcceptor::from(certificate.current());
-    let mut made =
-        acceptor.accept(BoundedStream { socket: stream, left: Some(HANDSHAKE_BYTES) }).await.map_err(failed)?;
-    made.get_mut().0.left = None;
-    let presented = made.get_ref().1.peer_certificates().and_then(|chain| chain.first());
-    let known = presented.map(|presented| {
+    let bounded = BoundedStream { socket: stream, left: Some(HANDSHAKE_BYTES) };
+    let mut tls = acceptor.accept(bounded).await.map_err(failed)?;
+    let (bounded, connection) = tls.get_mut();
+    bounded.left = None;
+
+    let mut session = None;
+    if let Some(presented) = connection.peer_certificates().and_then(|chain| chain.first()) {
         let is_administrator = certificate.is_of_node(presented);
-        Ok(Session::certified(
-            client.address.ip(),
-            certificate.principal(presented, is_administrator)?,
-            is_administrator,
-        ))
-    });
-    let known = known.transpose().map_err(HandshakeError::Certificate)?;
-    Ok((Transport::tls(made), known))
+        let principal = certificate.principal(presented, is_administrator).map_err(HandshakeError::Certificate)?;
+        session = Some(Session::certified(client.address.ip(), principal, is_administrator));
+    }
+    Ok((Transport::tls(tls), session))
 }
 
 pub(super) fn failed(error: io::Error) -> HandshakeError {
@@ -234,13 +238,17 @@ impl<'a> Unfinished<'a> {
         if from_address >= HANDSHAKES_PER_ADDRESS {
             return None;
         }
-        if unfinished.values().map(VecDeque::len).sum::<usize>() >= HANDSHAKES {
-            let most = unfinished
-                .values_mut()
-                .max_by_key(|of_address| of_address.len())
-                .filter(|of_address| of_address.len() > from_address + 1)?;
-            most.pop_front()?.notify_one();
+
+        let total: usize = unfinished.values().map(VecDeque::len).sum();
+        if total >= HANDSHAKES {
+            let busiest = unfinished.values_mut().max_by_key(|of_address| of_address.len())?;
+            if busiest.len() <= from_address + 1 {
+                return None;
+            }
+            let oldest = busiest.pop_front()?;
+            oldest.notify_one();
         }
+
         let ended = Arc::new(Notify::new());
         unfinished.entry(address).or_default().push_back(Arc::clone(&ended));
         Some(Self { entrance, address, ended })

@@ -34,48 +34,59 @@ pub(crate) async fn accept(
             accepted = socket.accept() => accepted,
             _ = stopping.changed() => return,
         };
-        match accepted {
-            // The client tries another node.
-            Ok(_) if shell.node.is_deposed() => {}
-            Ok((stream, address)) => {
-                let taken = ConnectionSlot::take(&shell, address.ip()).await;
-                let (slot, wait) = match taken.and_then(|slot| Ok((slot, time_to_wait(&shell, address.ip())?))) {
-                    Ok(taken) => taken,
-                    Err(reason) => {
-                        tracing::warn!(client = %address, %reason, "too many connections; closed a new one");
-                        continue;
-                    }
-                };
-                set_socket_options(&stream, address.ip());
-                let follows = shell.config.listeners[listener].follows_client;
-                let reached_at = if follows { neighbour::reached_address(&stream, address) } else { None };
-                let client = RemoteClient { reached_at, ..new_client(&shell, address, listener) };
-                let shell = Arc::clone(&shell);
-                let mut stopping = stopping.clone();
-                let entrance = Arc::clone(&entrance);
-                tokio::spawn(async move {
-                    let entering = async {
-                        if !wait.is_zero() {
-                            tokio::time::sleep(wait).await;
-                        }
-                        handshake::prepare(stream, client, &entrance, &shell).await
-                    };
-                    let entered = tokio::select! {
-                        entered = entering => entered,
-                        _ = stopping.wait_for(|is_stopping| *is_stopping) => None,
-                    };
-                    let Some((stream, session)) = entered else { return drop(slot) };
-                    connection::serve(stream, shell, client, Arc::new(session), stopping).await;
-                    drop(slot);
-                });
-            }
+        let (stream, address) = match accepted {
+            Ok(accepted) => accepted,
             Err(error) => {
                 // Most likely there are no free file descriptors. Open connections continue, and accepting is retried.
                 tracing::warn!(%error, "failed to accept a connection");
-                tokio::time::sleep(std::time::Duration::from_millis(50)).await;
+                tokio::time::sleep(Duration::from_millis(50)).await;
+                continue;
             }
+        };
+        if shell.node.is_deposed() {
+            // The client tries another node.
+            continue;
         }
+
+        let (slot, wait) = match admit(&shell, address.ip()).await {
+            Ok(admitted) => admitted,
+            Err(reason) => {
+                tracing::warn!(client = %address, %reason, "too many connections; closed a new one");
+                continue;
+            }
+        };
+
+        set_socket_options(&stream, address.ip());
+        let follows = shell.config.listeners[listener].follows_client;
+        let reached_at = if follows { neighbour::reached_address(&stream, address) } else { None };
+        let client = RemoteClient { reached_at, ..new_client(&shell, address, listener) };
+
+        let shell = Arc::clone(&shell);
+        let mut stopping = stopping.clone();
+        let entrance = Arc::clone(&entrance);
+        tokio::spawn(async move {
+            let entering = async {
+                if !wait.is_zero() {
+                    tokio::time::sleep(wait).await;
+                }
+                handshake::prepare(stream, client, &entrance, &shell).await
+            };
+            let entered = tokio::select! {
+                entered = entering => entered,
+                _ = stopping.wait_for(|is_stopping| *is_stopping) => None,
+            };
+            let Some((stream, session)) = entered else { return drop(slot) };
+            connection::serve(stream, shell, client, Arc::new(session), stopping).await;
+            drop(slot);
+        });
     }
+}
+
+/// Counts a new connection against all limits. Returns its slot, and how long it has to wait.
+async fn admit(shell: &Shell, address: IpAddr) -> Result<(ConnectionSlot, Duration), ConnectionLimit> {
+    let slot = ConnectionSlot::take(shell, address).await?;
+    let wait = time_to_wait(shell, address)?;
+    Ok((slot, wait))
 }
 
 /// Returns the client of a connection that opens now.

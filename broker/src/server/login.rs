@@ -18,7 +18,7 @@ use tokio::io::AsyncReadExt;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::Instant;
 
-use super::exchange::{LoginError, SaslExchange, SaslStep};
+use super::exchange::{LoginError, SaslExchange, SaslFailure, SaslStep};
 use super::handshake::{self, HandshakeError};
 use super::limits::{
     LARGE_TOKEN_BYTES, LARGE_TOKENS, LOGIN_INTERVAL, LOGIN_REQUEST_BYTES, LOGIN_REQUESTS, TOKEN_REQUEST_BYTES,
@@ -154,7 +154,7 @@ pub(crate) async fn log_in_at_once(
     message: &[u8],
 ) -> Option<(String, Option<Duration>)> {
     let client = new_client(shell, address, 0);
-    let mut failure = (None, LoginError::Mechanism);
+    let mut failure = SaslFailure::without_user(LoginError::Mechanism);
     for settings in listeners {
         failure = match SaslExchange::start(mechanism).next(shell, address.ip(), settings, message).await {
             Ok(SaslStep::Done { user, proof, lifetime, .. }) => {
@@ -163,13 +163,15 @@ pub(crate) async fn log_in_at_once(
                 report_success(shell, client, &Session::logged_in(address.ip(), login));
                 return Some((user, lifetime));
             }
-            Ok(SaslStep::Rejected(_, _, reason)) => (None, reason),
-            Ok(SaslStep::Challenge(..)) => (None, LoginError::Mechanism),
+            Ok(SaslStep::Rejected(_, _, reason)) => SaslFailure::without_user(reason),
+            Ok(SaslStep::Challenge(..)) => SaslFailure::without_user(LoginError::Mechanism),
             Err(failure) => failure,
         };
     }
-    let (user, reason) = failure;
-    FailedLogin { response: Response::default(), user, mechanism: Some(mechanism), reason }.report(shell, client);
+
+    let SaslFailure { user, reason } = failure;
+    let failed = FailedLogin { response: Response::default(), user, mechanism: Some(mechanism), reason };
+    failed.report(shell, client);
     None
 }
 
@@ -209,10 +211,14 @@ async fn read_frame(
     stream.read_exact(&mut length).await.map_err(handshake::failed)?;
     let length = checked_length(i32::from_be_bytes(length), limit).map_err(HandshakeError::Request)?;
     let place = if length > LARGE_TOKEN_BYTES { LARGE_TOKEN_PLACES.acquire().await.ok() } else { None };
+
     // The buffer grows with what arrives.
     let mut frame = Vec::new();
     stream.take(length as u64).read_to_end(&mut frame).await.map_err(handshake::failed)?;
-    if frame.len() < length { Err(HandshakeError::ByClient) } else { Ok((BytesMut::from(&frame[..]), place)) }
+    if frame.len() < length {
+        return Err(HandshakeError::ByClient);
+    }
+    Ok((BytesMut::from(&frame[..]), place))
 }
 
 impl StartedLogin {
@@ -253,16 +259,11 @@ impl StartedLogin {
             mechanisms: settings.mechanisms.iter().map(|mechanism| mechanism.name().to_owned()).collect(),
         };
         let response = encode(header, &body);
-        match mechanism {
-            Some(mechanism) => {
-                let is_bare = header.version == 0;
-                Ok(Reply::Next(
-                    response,
-                    Some(Self { mechanism, exchange: SaslExchange::start(mechanism), is_bare, renews: None }),
-                ))
-            }
-            None => Err(FailedLogin { response, ..LoginError::Mechanism.into() }),
-        }
+
+        let Some(mechanism) = mechanism else { return Err(FailedLogin { response, ..LoginError::Mechanism.into() }) };
+        let exchange = SaslExchange::start(mechanism);
+        let started = Self { mechanism, exchange, is_bare: header.version == 0, renews: None };
+        Ok(Reply::Next(response, Some(started)))
     }
 
     /// Handles SaslAuthenticate, or a bare message.
@@ -275,8 +276,8 @@ impl StartedLogin {
     ) -> Result<Reply, FailedLogin> {
         let Self { mechanism, exchange, is_bare, renews } = self;
         let (header, message) = if is_bare { (None, frame.freeze()) } else { authenticate_request(frame)? };
-        let refused = |user, reason| {
-            let response = header.as_ref().map(|header| refusal(header, mechanism)).unwrap_or_default();
+        let rejected = |user, reason| {
+            let response = header.as_ref().map(|header| rejection(header, mechanism)).unwrap_or_default();
             Err(FailedLogin { response, user, mechanism: Some(mechanism), reason })
         };
         match exchange.next(shell, client.address.ip(), settings, &message).await {
@@ -292,7 +293,7 @@ impl StartedLogin {
                 Ok(Reply::Next(reply(header.as_ref(), message, None), Some(next)))
             }
             Ok(SaslStep::Done { user, .. }) if renews.as_ref().is_some_and(|before| *before != user) => {
-                refused(Some(user), LoginError::OtherUser)
+                rejected(Some(user), LoginError::OtherUser)
             }
             Ok(SaslStep::Done { message, user, proof, lifetime }) => {
                 let now = Instant::now();
@@ -303,7 +304,7 @@ impl StartedLogin {
                 let session = Session::logged_in(client.address.ip(), login);
                 Ok(Reply::Done(reply(header.as_ref(), message, time), session))
             }
-            Err((user, reason)) => refused(user, reason),
+            Err(SaslFailure { user, reason }) => rejected(user, reason),
         }
     }
 }
@@ -334,7 +335,7 @@ fn reply(header: Option<&RequestHeader>, message: Vec<u8>, session_time: Option<
 }
 
 /// Says the same for every reason.
-fn refusal(header: &RequestHeader, mechanism: SaslMechanism) -> Response {
+fn rejection(header: &RequestHeader, mechanism: SaslMechanism) -> Response {
     let message = format!(
         "Authentication failed during authentication due to invalid credentials with SASL mechanism {}",
         mechanism.name()

@@ -46,6 +46,7 @@ impl<'a> ClientFirst<'a> {
         if !matches!(binding, Some("n" | "y")) {
             return Err(LoginError::Malformed("channel binding is not supported"));
         }
+
         let mut attributes = bare.split(',');
         let user = attributes.next().and_then(|attribute| attribute.strip_prefix("n="));
         let user = user.and_then(name).ok_or(LoginError::Malformed("no valid user name"))?;
@@ -55,12 +56,15 @@ impl<'a> ClientFirst<'a> {
         if attributes.any(|attribute| attribute.eq_ignore_ascii_case("tokenauth=true")) {
             return Err(LoginError::Malformed("delegation tokens are not supported"));
         }
+
         match other_user {
             None | Some("") => {}
             Some(other) if other.strip_prefix("a=").and_then(name).is_some_and(|other| other == user) => {}
             Some(_) => return Err(LoginError::OtherUser),
         }
-        Ok(Self { header: &message[..message.len() - bare.len()], bare, user, nonce })
+
+        let header = &message[..message.len() - bare.len()];
+        Ok(Self { header, bare, user, nonce })
     }
 }
 
@@ -87,8 +91,10 @@ impl Challenge {
 
     /// Checks the client's last message, and returns the broker's, which proves that the broker knows the user.
     pub(crate) fn verify(&self, message: &[u8]) -> Result<String, LoginError> {
-        let (unproven, proof) =
-            text(message)?.rsplit_once(",p=").ok_or(LoginError::Malformed("the last SCRAM message has no proof"))?;
+        let Some((unproven, proof)) = text(message)?.rsplit_once(",p=") else {
+            return Err(LoginError::Malformed("the last SCRAM message has no proof"));
+        };
+
         let mut attributes = unproven.split(',');
         let header = attributes.next().and_then(|attribute| attribute.strip_prefix("c="));
         if header != Some(&BASE64.encode(&self.header)) {
@@ -99,6 +105,8 @@ impl Challenge {
         if nonce != self.nonce && nonce.strip_prefix(self.client_nonce()) != Some(&self.nonce) {
             return Err(LoginError::Malformed("another nonce than in the first message"));
         }
+
+        // The proof is the client's key XOR its signature, and the node has stored the hash of that key.
         let proof = BASE64.decode(proof).map_err(|_| LoginError::Malformed("the proof is not base64"))?;
         let signed = format!("{},{unproven}", self.signed);
         let signature = sign(self.mechanism, &self.credential.stored_key, signed.as_bytes());
@@ -110,8 +118,9 @@ impl Challenge {
         if !bool::from(stored_key.as_ref().ct_eq(&self.credential.stored_key)) {
             return Err(LoginError::WrongPassword);
         }
-        let signature = sign(self.mechanism, &self.credential.server_key, signed.as_bytes());
-        Ok(format!("v={}", BASE64.encode(signature)))
+
+        let server_signature = sign(self.mechanism, &self.credential.server_key, signed.as_bytes());
+        Ok(format!("v={}", BASE64.encode(server_signature)))
     }
 }
 
