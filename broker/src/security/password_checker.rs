@@ -51,18 +51,23 @@ impl PasswordChecker {
         user: &str,
         password: &[u8],
     ) -> Option<(ScramMechanism, Credential)> {
-        let found = |mechanism| Some((mechanism, image.security.credentials.get(user, mechanism)?.clone()));
-        for (mechanism, credential) in ScramMechanism::ALL.into_iter().filter_map(found) {
-            if self.is_known(&self.entry(user, password, &credential)) {
-                return Some((mechanism, credential));
+        let credentials = &image.security.credentials;
+        for mechanism in ScramMechanism::ALL {
+            if let Some(credential) = credentials.get(user, mechanism)
+                && self.is_known(&self.entry(user, password, credential))
+            {
+                return Some((mechanism, credential.clone()));
             }
         }
+
         for mechanism in ScramMechanism::ALL {
-            let credential = found(mechanism).map(|(_, credential)| credential);
+            let credential = credentials.get(user, mechanism).cloned();
+            // Without a credential the password is hashed all the same, so that the time does not reveal who exists.
             let (salt, iterations) = match &credential {
                 Some(credential) => (credential.salt.clone(), credential.iterations),
                 None => (Vec::new(), *ITERATIONS.start()),
             };
+
             let copy = Zeroizing::new(password.to_vec());
             // The name of the user is only a claim so far.
             let check = self.checks.take(Party::new("", counted_as(address), user), 1).await;
@@ -72,6 +77,7 @@ impl PasswordChecker {
             });
             let hashed = hashed.await?;
             drop(check);
+
             if let Some(credential) = credential
                 && bool::from(hashed.stored_key.ct_eq(&credential.stored_key))
             {

@@ -122,7 +122,11 @@ impl Session {
             return std::future::pending().await;
         }
         let mut changes = notifiers.security.subscribe();
-        while self.is_valid(&node.image()) && changes.changed().await.is_ok() {}
+        while self.is_valid(&node.image()) {
+            if changes.changed().await.is_err() {
+                return;
+            }
+        }
     }
 
     /// Whether the user that logged in still exists. A changed password does not end a session.

@@ -97,16 +97,20 @@ impl Rights<'_> {
     /// Returns the operations that the client may do with a resource, one bit for each of Kafka's. There are none if the
     /// client may not see the resource.
     pub(crate) fn operations(&self, resource: Resource<'_>) -> i32 {
-        let bit = |operation: &Operation| 1 << operation.number();
-        let is_allowed = |operation: &Operation| self.decide(*operation, resource) == Access::Allowed;
-        match self.context.is_limited {
-            false => resource.operations(),
-            true if !is_allowed(&Operation::Describe) => 0,
-            true => {
-                Operation::ALL.iter().filter(|operation| is_allowed(operation)).map(bit).sum::<i32>()
-                    & resource.operations()
+        if !self.context.is_limited {
+            return resource.operations();
+        }
+        if self.decide(Operation::Describe, resource) != Access::Allowed {
+            return 0;
+        }
+
+        let mut allowed = 0;
+        for operation in Operation::ALL.iter() {
+            if self.decide(*operation, resource) == Access::Allowed {
+                allowed |= 1 << operation.number();
             }
         }
+        allowed & resource.operations()
     }
 
     /// Returns a partition of any topic, for reading.
@@ -147,8 +151,12 @@ impl Rights<'_> {
             self.require(operation, Resource::Topic(&topic.name))?;
             topic
         };
+
         let is_known = usize::try_from(partition).is_ok_and(|partition| partition < topic.partitions.len());
-        is_known.then_some(topic).ok_or(ErrorCode::UnknownTopicOrPartition)
+        if !is_known {
+            return Err(ErrorCode::UnknownTopicOrPartition);
+        }
+        Ok(topic)
     }
 
     fn check_listed(&self, operation: Operation, resource: Resource<'_>) {

@@ -31,10 +31,18 @@ pub(crate) struct Audit {
     changed: Condvar,
 }
 
+/// One line of the audit log.
+struct AuditLine {
+    time: Timestamp,
+    event: AuditEvent,
+    /// How many equal events it stands for.
+    count: u64,
+}
+
 #[derive(Default)]
 struct AuditQueue {
-    /// Events to write, with the time and count of each.
-    queue: Vec<(Timestamp, AuditEvent, u64)>,
+    /// Lines to write.
+    queue: Vec<AuditLine>,
     /// Events that were written less than a minute ago, and how often each has come again.
     recent: HashMap<AuditEvent, Repeated>,
     /// Events that found no room.
@@ -78,13 +86,13 @@ impl Audit {
             events.lost += 1;
         } else {
             events.recent.insert(event.clone(), Repeated { since: Instant::now(), count: 0 });
-            events.queue.push((Timestamp::now(), event, 1));
+            events.queue.push(AuditLine::now(event, 1));
             self.changed.notify_one();
         }
     }
 
     /// Waits for lines to write. Returns `None` after the last ones.
-    fn next_lines(&self) -> Option<Vec<(Timestamp, AuditEvent, u64)>> {
+    fn next_lines(&self) -> Option<Vec<AuditLine>> {
         let mut events = self.events.lock();
         loop {
             let is_stopping = events.is_stopping;
@@ -100,20 +108,28 @@ impl Audit {
     }
 }
 
+impl AuditLine {
+    fn now(event: AuditEvent, count: u64) -> Self {
+        Self { time: Timestamp::now(), event, count }
+    }
+}
+
 impl AuditQueue {
-    fn take_due(&mut self, now: Instant) -> Vec<(Timestamp, AuditEvent, u64)> {
+    fn take_due(&mut self, now: Instant) -> Vec<AuditLine> {
         let mut lines = take(&mut self.queue);
-        let is_stopping = self.is_stopping;
-        if self.lost > 0 {
-            lines.insert(0, (Timestamp::now(), AuditEvent::lost(), take(&mut self.lost)));
+        let lost = take(&mut self.lost);
+        if lost > 0 {
+            lines.insert(0, AuditLine::now(AuditEvent::lost(), lost));
         }
+
+        let is_stopping = self.is_stopping;
         self.recent.retain(|event, repeated| {
             if !is_stopping && now.saturating_duration_since(repeated.since) < COUNTING {
                 return true;
             }
             let count = take(&mut repeated.count);
             if count > 0 {
-                lines.push((Timestamp::now(), event.clone(), count));
+                lines.push(AuditLine::now(event.clone(), count));
             }
             repeated.since = now;
             count > 0 && !is_stopping
@@ -130,8 +146,8 @@ mod tests {
         AuditEvent::new(EventKind::Denied).with("resource", topic)
     }
 
-    fn counts(lines: &[(Timestamp, AuditEvent, u64)]) -> Vec<u64> {
-        lines.iter().map(|(_, _, count)| *count).collect()
+    fn counts(lines: &[AuditLine]) -> Vec<u64> {
+        lines.iter().map(|line| line.count).collect()
     }
 
     #[test]
@@ -157,7 +173,7 @@ mod tests {
             audit.record(denied(&number.to_string()));
         }
         let lines = audit.events.lock().take_due(Instant::now());
-        assert_eq!((lines.len(), lines[0].2), (AUDIT_EVENTS + 1, 3));
-        assert_eq!(lines[0].1, AuditEvent::lost());
+        assert_eq!((lines.len(), lines[0].count), (AUDIT_EVENTS + 1, 3));
+        assert_eq!(lines[0].event, AuditEvent::lost());
     }
 }

@@ -5,9 +5,7 @@ use std::io::{Result, Write as _};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-use jiff::Timestamp;
-
-use super::AuditEvent;
+use super::AuditLine;
 use crate::config::AuditOutput;
 
 /// The owner writes, the group reads.
@@ -32,21 +30,21 @@ impl Output {
         Self { node_id, to }
     }
 
-    pub(super) fn write(&mut self, events: &[(Timestamp, AuditEvent, u64)]) {
-        let line = |(time, event, count): &(Timestamp, AuditEvent, u64)| event.line(*time, self.node_id, *count);
+    pub(super) fn write(&mut self, lines: &[AuditLine]) {
+        let text = |line: &AuditLine| line.event.line(line.time, self.node_id, line.count);
         match &mut self.to {
             AuditSink::Log => {
-                for event in events {
-                    if event.1.is_failure() {
-                        tracing::warn!(target: "audit", "{}", line(event));
+                for line in lines {
+                    if line.event.is_failure() {
+                        tracing::warn!(target: "audit", "{}", text(line));
                     } else {
-                        tracing::info!(target: "audit", "{}", line(event));
+                        tracing::info!(target: "audit", "{}", text(line));
                     }
                 }
             }
             AuditSink::File { path, open, has_failed } => {
-                let lines: String = events.iter().map(|event| line(event) + "\n").collect();
-                let written = append(path, open, &lines);
+                let all: String = lines.iter().map(|line| text(line) + "\n").collect();
+                let written = append(path, open, &all);
                 if let Err(error) = &written
                     && !*has_failed
                 {
@@ -74,7 +72,7 @@ fn append(path: &Path, open: &mut Option<File>, lines: &str) -> Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::security::audit::EventKind;
+    use crate::security::audit::{AuditEvent, EventKind};
 
     #[test]
     fn a_renamed_file_is_opened_again() {
@@ -82,7 +80,7 @@ mod tests {
         let (path, old) = (dir.path().join("audit.log"), dir.path().join("audit.log.1"));
         let mut output = Output::new(AuditOutput::File(path.clone()), 1);
         let mut write = |outcome: &str| {
-            output.write(&[(Timestamp::now(), AuditEvent::new(EventKind::Login).with("outcome", outcome), 1)]);
+            output.write(&[AuditLine::now(AuditEvent::new(EventKind::Login).with("outcome", outcome), 1)]);
         };
         write("first");
         write("second");

@@ -19,7 +19,7 @@ pub(super) struct KeyStore {
     /// Shortest time between two readings because of tokens.
     interval: Duration,
     /// None of the keys has signed a token.
-    wanted: Notify,
+    read_request: Notify,
     /// When the last finished reading began.
     last: watch::Sender<Option<Instant>>,
 }
@@ -36,7 +36,7 @@ impl KeyStore {
             settings: settings.clone(),
             keys: Mutex::new(Arc::new(keys)),
             interval,
-            wanted: Notify::new(),
+            read_request: Notify::new(),
             last: watch::Sender::new(None),
         })
     }
@@ -45,14 +45,18 @@ impl KeyStore {
     /// rejected only after the next one. All logins that wait share that reading.
     pub(super) async fn verify(&self, token: &SignedToken<'_>) -> Result<Claims, String> {
         let arrival = Instant::now();
-        let known = || Arc::clone(&self.keys.lock());
-        if let Ok(claims) = token.verify(&known()) {
+        if let Ok(claims) = token.verify(&self.current_keys()) {
             return Ok(claims);
         }
-        self.wanted.notify_one();
+
+        self.read_request.notify_one();
         // Without an answer in time, the login fails.
         drop(timeout(KEY_WAIT, self.last.subscribe().wait_for(|began| *began >= Some(arrival))).await);
-        token.verify(&known())
+        token.verify(&self.current_keys())
+    }
+
+    fn current_keys(&self) -> Arc<KeySet> {
+        Arc::clone(&self.keys.lock())
     }
 
     /// Reads the keys regularly, and when none of them has signed a token.
@@ -68,16 +72,18 @@ impl KeyStore {
                     tracing::warn!(%source, %reason, known, "failed to read the keys for tokens; the node keeps those it has");
                 }
             }
+            // After the keys are stored, because this wakes the logins that wait for them.
             self.last.send_replace(Some(began));
+
             let pause = if self.keys.lock().is_empty() { retry } else { self.settings.refresh };
             retry = retry.saturating_mul(2).min(longest);
-            let wanted = async {
-                self.wanted.notified().await;
+            let read_request = async {
+                self.read_request.notified().await;
                 sleep_until(began + self.interval).await;
             };
             tokio::select! {
                 () = sleep(pause) => {}
-                () = wanted => {}
+                () = read_request => {}
             }
         }
     }

@@ -52,7 +52,8 @@ impl TokenCheckers {
 impl TokenChecker {
     /// Checks a token, or returns why it is rejected. May wait for new keys.
     pub(crate) async fn check(&self, token: &str) -> Result<Token, String> {
-        let claims = self.0.verify(&SignedToken::parse(token)?).await?;
+        let token = SignedToken::parse(token)?;
+        let claims = self.0.verify(&token).await?;
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         self.0.settings.check(&claims, now.as_secs_f64())
     }
@@ -61,38 +62,53 @@ impl TokenChecker {
 impl TokenSettings {
     /// Checks the claims of a signed token. `now` counts seconds since 1970, as claims do.
     fn check(&self, claims: &Claims, now: f64) -> Result<Token, String> {
+        let lifetime = self.check_times(claims, now)?;
+
+        if self.issuer.is_some() && claims.get("iss").and_then(Value::as_str) != self.issuer.as_deref() {
+            return Err(differs(claims, "iss", "sasl.oauthbearer.expected.issuer"));
+        }
+        if !self.audiences.is_empty() && !self.has_expected_audience(claims) {
+            return Err(differs(claims, "aud", "sasl.oauthbearer.expected.audience"));
+        }
+
+        match claims.get(&self.user_claim).and_then(Value::as_str) {
+            Some(user) if !user.is_empty() => Ok(Token { user: user.to_owned(), lifetime }),
+            _ => Err(format!("the token has no text in its claim {}, the user", self.user_claim)),
+        }
+    }
+
+    /// Checks that a token is valid now. Returns how long it stays valid.
+    fn check_times(&self, claims: &Claims, now: f64) -> Result<Duration, String> {
+        let issued = time_claim(claims, "iat")?;
+        let expires = time_claim(claims, "exp")?;
+        let begins = if claims.contains_key("nbf") { time_claim(claims, "nbf")?.max(issued) } else { issued };
+
         let skew = self.clock_skew.as_secs_f64();
-        let seconds = |claim: &str| {
-            let time = claims.get(claim).and_then(Value::as_f64);
-            time.ok_or_else(|| format!("the token has no time in its claim {claim}"))
-        };
-        let issued = seconds("iat")?;
-        let expires = seconds("exp")?;
-        let begins = if claims.contains_key("nbf") { seconds("nbf")?.max(issued) } else { issued };
         if expires + skew <= now {
             return Err("the token has expired".to_owned());
         }
         if begins > now + skew {
             return Err("the token is not valid yet".to_owned());
         }
-        if self.issuer.is_some() && claims.get("iss").and_then(Value::as_str) != self.issuer.as_deref() {
-            return Err(differs(claims, "iss", "sasl.oauthbearer.expected.issuer"));
-        }
-        let is_expected = |claimed: &Value| self.audiences.iter().any(|audience| claimed == audience);
-        let is_for_us = match claims.get("aud") {
-            Some(Value::Array(all)) => all.iter().any(is_expected),
-            single => single.is_some_and(is_expected),
-        };
-        if !is_for_us && !self.audiences.is_empty() {
-            return Err(differs(claims, "aud", "sasl.oauthbearer.expected.audience"));
-        }
-        let user = claims.get(&self.user_claim).and_then(Value::as_str).filter(|user| !user.is_empty());
-        let user = user.ok_or_else(|| format!("the token has no text in its claim {}, the user", self.user_claim))?;
+
         // To a clock that is behind, a token may be good that has expired here.
         let left = if expires > now { expires - now } else { expires + skew - now };
-        let lifetime = Duration::try_from_secs_f64(left).unwrap_or(Duration::MAX).min(TOKEN_TIME);
-        Ok(Token { user: user.to_owned(), lifetime })
+        Ok(Duration::try_from_secs_f64(left).unwrap_or(Duration::MAX).min(TOKEN_TIME))
     }
+
+    fn has_expected_audience(&self, claims: &Claims) -> bool {
+        let is_expected = |claimed: &Value| self.audiences.iter().any(|audience| claimed == audience);
+        match claims.get("aud") {
+            Some(Value::Array(all)) => all.iter().any(is_expected),
+            single => single.is_some_and(is_expected),
+        }
+    }
+}
+
+/// Returns a claim that counts seconds since 1970.
+fn time_claim(claims: &Claims, claim: &str) -> Result<f64, String> {
+    let time = claims.get(claim).and_then(Value::as_f64);
+    time.ok_or_else(|| format!("the token has no time in its claim {claim}"))
 }
 
 fn differs(claims: &Claims, claim: &str, setting: &str) -> String {
