@@ -35,7 +35,10 @@ async fn create_topic(shell: &Arc<Shell>, topic: &FirstTopic) {
     let deadline = Instant::now() + FIRST_TOPICS_BROKER_WAIT;
     loop {
         let result = request_topic(shell, topic).await;
-        let code = result.as_ref().map_or_else(|code| *code, |result| ErrorCode::from_number(result.error_code));
+        let code = match &result {
+            Ok(result) => ErrorCode::from_number(result.error_code),
+            Err(code) => *code,
+        };
         match (code, result) {
             (ErrorCode::None, Ok(result)) => {
                 shell.notifiers.reconciler.notify();
@@ -58,17 +61,19 @@ async fn create_topic(shell: &Arc<Shell>, topic: &FirstTopic) {
 }
 
 async fn request_topic(shell: &Arc<Shell>, topic: &FirstTopic) -> Result<CreatableTopicResult, ErrorCode> {
-    let policy = topic.cleanup_policy.iter();
-    let policy =
-        policy.map(|policy| CreatableTopicConfig { name: "cleanup.policy".to_owned(), value: Some(policy.clone()) });
-    let wanted = CreatableTopic {
+    let mut configs = Vec::new();
+    if let Some(policy) = &topic.cleanup_policy {
+        configs.push(CreatableTopicConfig { name: "cleanup.policy".to_owned(), value: Some(policy.clone()) });
+    }
+    let creatable = CreatableTopic {
         name: topic.name.clone(),
         num_partitions: topic.partitions,
         replication_factor: topic.replicas,
-        configs: policy.collect(),
+        configs,
         ..CreatableTopic::default()
     };
-    let request = CreateTopicsRequest { topics: vec![wanted], ..CreateTopicsRequest::default() };
+    let request = CreateTopicsRequest { topics: vec![creatable], ..CreateTopicsRequest::default() };
+
     let ids = vec![shell.node.random_id()];
     let fixed = Arc::clone(shell.node.static_config());
     let mut actions = Actions::default();

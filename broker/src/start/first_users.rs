@@ -43,7 +43,8 @@ fn exists(shell: &Shell, user: &str) -> bool {
     shell.image().security.credentials.of_user(user).is_some()
 }
 
-/// Creates a user, unless another broker does at the same time: all get the same password.
+/// Creates a user, unless another broker does at the same time: all get the same password. Returns false if the caller
+/// has to try again.
 async fn create_user(shell: &Arc<Shell>, user: &str, password: &Password) -> bool {
     if !shell.image().has_security() {
         return false;
@@ -59,22 +60,19 @@ async fn create_user(shell: &Arc<Shell>, user: &str, password: &Password) -> boo
         credential: Some(credential),
         only_if_new: true,
     };
+
     let mut actions = Actions::default();
     let request = Request::AlterCredentials(derived.map(edit).to_vec());
     let reply = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
     actions.run(&shell.notifiers);
-    match reply.await {
-        Ok(Reply::AlterCredentials(response)) => match response.results.first() {
-            Some(failed) if failed.error_code != 0 => {
-                let reason = failed.error_message.as_deref().unwrap_or_default();
-                tracing::error!(user, reason, "failed to create a configured user");
-                true
-            }
-            _ => {
-                tracing::info!(user, "created a configured user");
-                true
-            }
-        },
-        _ => false,
+    let Ok(Reply::AlterCredentials(response)) = reply.await else { return false };
+
+    match response.results.first() {
+        Some(failed) if failed.error_code != 0 => {
+            let reason = failed.error_message.as_deref().unwrap_or_default();
+            tracing::error!(user, reason, "failed to create a configured user");
+        }
+        _ => tracing::info!(user, "created a configured user"),
     }
+    true
 }

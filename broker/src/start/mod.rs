@@ -28,7 +28,7 @@ use tokio::sync::watch;
 use self::banner::Banner;
 pub use self::error::StartError;
 use self::limits::{ENFORCEMENT_WARNING, READY_CHECK, REFUSAL_NOTICE};
-use self::ports::KafkaPorts;
+use self::ports::{ClientPorts, KafkaPorts};
 pub use self::running::Running;
 use self::threads::NodeThreads;
 use crate::api::cluster::{operations, warnings};
@@ -85,7 +85,7 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
     let tokens = TokenCheckers::open(&config.listeners).map_err(StartError::Tokens)?;
     let authorities = endpoints::authorities(&config)?;
     let peer_tls = peer_tls(&config, &certificates);
-    let (kafka, http_socket, registry_socket) = ports::bind(&config).await?;
+    let ClientPorts { kafka, http: http_socket, registry: registry_socket } = ports::bind(&config).await?;
     let http_address = ports::local_address(&http_socket);
     let registry_address = registry_socket.as_ref().map_or(http_address, ports::local_address);
 
@@ -104,6 +104,7 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
 
     let ServingNode { node, notifiers, clocks } =
         open_node(&config, &kafka, peers.as_ref(), &budget, &mut tasks).await?;
+
     let metrics = Arc::new(Metrics::new(served_keys()));
     let first_session = i32::try_from(random() & 0x3fff_ffff).expect("30 bits fit");
     let kafka_addresses: Vec<_> = kafka.sockets.iter().filter_map(|socket| socket.local_addr().ok()).collect();
@@ -149,6 +150,7 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
         tokens,
         config,
     });
+
     let node_threads = NodeThreads::new(&shell, kafka_addresses);
     let threads = start_threads(&node_threads, &shell).map_err(StartError::Thread)?;
 
@@ -186,8 +188,8 @@ fn own_clients(delegate: Delegate, peers: Option<PeerPort>) -> Arc<OwnClients> {
 /// Returns how nodes know each other, if they do so by certificates.
 fn peer_tls(config: &Config, certificates: &Certificates) -> Option<PeerTls> {
     let certificate = config.peer_tls.as_ref().and_then(|settings| certificates.get(settings));
-    if config.peer.is_some() && certificate.is_none() && config.listeners.iter().any(|listener| listener.tls.is_some())
-    {
+    let clients_have_tls = config.listeners.iter().any(|listener| listener.tls.is_some());
+    if config.peer.is_some() && certificate.is_none() && clients_have_tls {
         tracing::warn!(
             "nodes connect to each other without TLS, which is for clients only; keep their port on a private network, or set \
              security.inter.broker.protocol=SSL"
@@ -237,7 +239,10 @@ async fn open_node(
 
     let serving = ServingNode { node, notifiers: Arc::new(Notifiers::default()), clocks };
     match peers {
-        Some(port) => tasks.extend(port.connect(serving.clone(), config.future_peer.clone().map(|(_, bind)| bind))),
+        Some(port) => {
+            let future_bind = config.future_peer.as_ref().map(|(_, bind)| bind.clone());
+            tasks.extend(port.connect(serving.clone(), future_bind));
+        }
         None => tasks.push(connect_alone(serving.clone())),
     }
     actions.run(&serving.notifiers);

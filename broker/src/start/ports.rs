@@ -16,8 +16,15 @@ pub(super) struct KafkaPorts {
     pub(super) advertised: Vec<Listener>,
 }
 
+/// The sockets for all clients.
+pub(super) struct ClientPorts {
+    pub(super) kafka: KafkaPorts,
+    pub(super) http: TcpListener,
+    pub(super) registry: Option<TcpListener>,
+}
+
 /// Binds the ports for Kafka clients, and listens on the one for HTTP, and on that of the schema registry if there is one.
-pub(super) async fn bind(config: &Config) -> Result<(KafkaPorts, TcpListener, Option<TcpListener>), StartError> {
+pub(super) async fn bind(config: &Config) -> Result<ClientPorts, StartError> {
     let mut kafka = KafkaPorts { sockets: Vec::new(), advertised: Vec::new() };
     for listener in &config.listeners {
         let bound = bind_first_free(&listener.bind).await;
@@ -35,7 +42,7 @@ pub(super) async fn bind(config: &Config) -> Result<(KafkaPorts, TcpListener, Op
     for listener in registry.iter().chain([&http]) {
         check_ports(config, &kafka.sockets, local_address(listener))?;
     }
-    Ok((kafka, http, registry))
+    Ok(ClientPorts { kafka, http, registry })
 }
 
 /// Listens for other nodes.
@@ -45,35 +52,34 @@ pub(super) async fn listen_for_peers(config: &Config, address: &str) -> Result<T
 
 /// Checks that no two listeners share a port. The operating system reports that only once both of them listen.
 fn check_ports(config: &Config, kafka: &[TcpSocket], http: SocketAddr) -> Result<(), StartError> {
-    let kafka = config.listeners.iter().zip(kafka);
-    let bound = kafka.filter_map(|(listener, socket)| {
-        let address = socket.local_addr().ok()?;
-        Some((format!("{}://{address}", listener.name), address))
-    });
     let mut taken = vec![(format!("http://{http}"), http)];
-    for (name, address) in bound {
-        let overlaps = |other: &SocketAddr| {
-            let any = address.ip().is_unspecified() || other.ip().is_unspecified();
-            address.port() == other.port() && (any || address.ip() == other.ip())
-        };
-        if let Some((other, _)) = taken.iter().find(|(_, other)| overlaps(other)) {
-            return Err(StartError::SamePort(other.clone(), name));
+    for (listener, socket) in config.listeners.iter().zip(kafka) {
+        let Ok(address) = socket.local_addr() else { continue };
+        let name = format!("{}://{address}", listener.name);
+        if let Some((other_name, _)) = taken.iter().find(|(_, other)| overlap(address, *other)) {
+            return Err(StartError::SamePort(other_name.clone(), name));
         }
         taken.push((name, address));
     }
     Ok(())
 }
 
+/// Whether two sockets with these addresses would accept the same connections.
+fn overlap(address: SocketAddr, other: SocketAddr) -> bool {
+    let has_wildcard = address.ip().is_unspecified() || other.ip().is_unspecified();
+    address.port() == other.port() && (has_wildcard || address.ip() == other.ip())
+}
+
 /// Binds the first free address of a host name. Returns the socket and its port.
 async fn bind_first_free(name: &str) -> std::io::Result<(TcpSocket, u16)> {
-    let mut taken = Err(std::io::Error::other("the host name has no address"));
+    let mut last_error = std::io::Error::other("the host name has no address");
     for address in tokio::net::lookup_host(name).await? {
-        taken = bind_socket(address);
-        if taken.is_ok() {
-            break;
+        match bind_socket(address) {
+            Ok(bound) => return Ok(bound),
+            Err(error) => last_error = error,
         }
     }
-    taken
+    Err(last_error)
 }
 
 fn bind_socket(address: SocketAddr) -> std::io::Result<(TcpSocket, u16)> {
@@ -116,9 +122,15 @@ fn peer_setting(config: &Config, bind: &str) -> &'static str {
 
 /// Whether Kafka's `listeners` has an address. Its entries may lack the host.
 fn is_in_listeners(config: &Config, bind: &str) -> bool {
-    let entries = config.kafka_settings.get("listeners").into_iter().flat_map(|all| all.split(','));
-    let mut addresses = entries.filter_map(|entry| Some(entry.trim().split_once("://")?.1));
-    addresses.any(|address| address == bind || address.starts_with(':') && bind.ends_with(address))
+    let Some(listeners) = config.kafka_settings.get("listeners") else { return false };
+    for entry in listeners.split(',') {
+        let Some((_, address)) = entry.trim().split_once("://") else { continue };
+        let lacks_host = address.starts_with(':');
+        if address == bind || (lacks_host && bind.ends_with(address)) {
+            return true;
+        }
+    }
+    false
 }
 
 pub(super) fn local_address(listener: &TcpListener) -> SocketAddr {

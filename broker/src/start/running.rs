@@ -71,7 +71,10 @@ impl Running {
         }
 
         let mut actions = Actions::default();
-        self.shell.node.stop(&mut actions).inspect_err(|_| self.shell.events.write_last())?;
+        if let Err(error) = self.shell.node.stop(&mut actions) {
+            self.shell.events.write_last();
+            return Err(error);
+        }
         actions.run(&self.shell.notifiers);
         tracing::info!(node_id, "node stopped");
         self.shell.events.write_last();

@@ -98,29 +98,30 @@ impl NodeThreads {
 
     /// Starts the threads of the node.
     pub(crate) fn start(&self) -> std::io::Result<Vec<std::thread::JoinHandle<()>>> {
-        let spawn = |name: &str, run: fn(&Self)| {
-            let threads = self.clone();
-            let name = name.to_owned();
-            std::thread::Builder::new().name(name.clone()).spawn(events::inheriting(move || {
-                // Without this thread, the node would keep running for a while, and then hang.
-                if catch_unwind(AssertUnwindSafe(|| run(&threads))).is_err() {
-                    tracing::error!(thread = name, "a thread panicked; exiting");
-                    exit();
-                }
-            }))
-        };
         Ok(vec![
-            spawn("flusher", Self::flusher)?,
-            spawn("ticker", Self::ticker)?,
-            spawn("reconciler", Self::reconciler)?,
-            spawn("maintenance", Self::maintenance)?,
-            spawn("reader", Self::reader)?,
-            spawn("cleaner", Self::cleaner)?,
-            spawn("heartbeats", Self::heartbeats)?,
-            spawn("retention", Self::retention)?,
-            spawn("tiering", Self::tiering)?,
-            spawn("timestamps", Self::timestamps)?,
+            self.spawn("flusher", Self::flusher)?,
+            self.spawn("ticker", Self::ticker)?,
+            self.spawn("reconciler", Self::reconciler)?,
+            self.spawn("maintenance", Self::maintenance)?,
+            self.spawn("reader", Self::reader)?,
+            self.spawn("cleaner", Self::cleaner)?,
+            self.spawn("heartbeats", Self::heartbeats)?,
+            self.spawn("retention", Self::retention)?,
+            self.spawn("tiering", Self::tiering)?,
+            self.spawn("timestamps", Self::timestamps)?,
         ])
+    }
+
+    fn spawn(&self, name: &str, run: fn(&Self)) -> std::io::Result<std::thread::JoinHandle<()>> {
+        let threads = self.clone();
+        let name = name.to_owned();
+        std::thread::Builder::new().name(name.clone()).spawn(events::inheriting(move || {
+            // Without this thread, the node would keep running for a while, and then hang.
+            if catch_unwind(AssertUnwindSafe(|| run(&threads))).is_err() {
+                tracing::error!(thread = name, "a thread panicked; exiting");
+                exit();
+            }
+        }))
     }
 
     /// Tells all threads to stop.
@@ -304,7 +305,9 @@ impl NodeThreads {
                 trusted = Instant::now();
                 self.node.store().begin_trust_round();
             }
-            self.metrics.count_scrubbed(self.node.scrub(self.clocks.read().now, &mut actions));
+
+            let scrubbed = self.node.scrub(self.clocks.read().now, &mut actions);
+            self.metrics.count_scrubbed(scrubbed);
             actions.run(&self.notifiers);
         }
     }
@@ -343,15 +346,15 @@ impl NodeThreads {
 
     /// Returns a function that sleeps as long as so many bytes may take. A new rate applies to a running compaction, too.
     fn cleaner_throttle(&self) -> impl FnMut(u64) -> Result<(), StorageError> {
-        let step =
-            || (self.node.cleaner_config().bytes_per_second.max(0.0) * THROTTLE_SLEEP.as_secs_f64(), Instant::now());
         let mut owed_bytes = 0.0;
-        let (mut step_bytes, mut read_at) = step();
+        let mut step_bytes = self.cleaner_step_bytes();
+        let mut read_at = Instant::now();
         move |bytes| {
             owed_bytes += bytes as f64;
             while !self.is_stopping() {
                 if read_at.elapsed() >= CLEANER_SETTINGS_INTERVAL {
-                    (step_bytes, read_at) = step();
+                    step_bytes = self.cleaner_step_bytes();
+                    read_at = Instant::now();
                 }
                 if owed_bytes <= step_bytes {
                     return Ok(());
@@ -362,10 +365,17 @@ impl NodeThreads {
             Err(StorageError::Interrupted)
         }
     }
+
+    /// Returns how many bytes compaction may handle for each [`THROTTLE_SLEEP`].
+    fn cleaner_step_bytes(&self) -> f64 {
+        self.node.cleaner_config().bytes_per_second.max(0.0) * THROTTLE_SLEEP.as_secs_f64()
+    }
 }
 
 /// Ends the process, once the file of events says why.
 fn exit() -> ! {
-    events::current().inspect(|events| events.write_last());
+    if let Some(events) = events::current() {
+        events.write_last();
+    }
     std::process::exit(EXIT_FATAL)
 }
