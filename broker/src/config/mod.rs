@@ -153,48 +153,33 @@ const HIDDEN: &str = "(hidden)";
 
 impl Config {
     /// Checks all keys and values.
-    pub fn resolve(given: RawConfig) -> Result<Self, ConfigError> {
+    pub fn resolve(mut given: RawConfig) -> Result<Self, ConfigError> {
         for key in given.own.keys() {
             if !KEYS.contains(&key.as_str()) {
                 return Err(unknown_own_key(key));
             }
         }
-        let mut given = given;
+
         given.replace_placeholders()?;
         let unresolved_hosts = given.resolve_limited_hosts();
         // Clients can see Kafka's settings of a broker, and this one.
         given.kafka.extend(given.own.remove_entry(ENFORCE));
-        for (key, value) in &mut given.kafka {
-            let def = find_setting(key).ok_or_else(|| unknown_kafka_key(key))?;
-            *value = units::setting(key, value).map_err(ConfigError::BadValue)?;
-            check(def, value).map_err(ConfigError::BadValue)?;
-        }
-        if let Some((written, meant)) = given.foreign.misspelt() {
-            return Err(ConfigError::BadValue(format!("unknown setting {written}: did you mean {meant}?")));
-        }
+        check_kafka_settings(&mut given)?;
         given.apply_kafka_aliases()?;
-        let own = |key: &str| given.own.get(key).cloned();
-        let setting = |key: &str| {
-            let default = find(table::BROKER, key).and_then(|def| def.default).unwrap_or_default();
-            given.kafka.get(key).map_or(default, String::as_str).trim().to_owned()
-        };
-        let number = |key: &str| setting(key).parse::<i64>().unwrap_or(-1);
-        let size = |key: &str| usize::try_from(number(key)).unwrap_or(usize::MAX);
-        let long = |key: &str| u64::try_from(number(key)).unwrap_or(u64::MAX);
-        let is_set = |key: &&str| given.kafka.contains_key(*key);
-        let kafkas_id = ["node.id", "broker.id"].into_iter().find(is_set);
-        let id = own("node.id").or_else(|| kafkas_id.map(setting)).map(|id| parse_node_id(&id)).transpose()?;
-        check_roles(&setting("process.roles"))?;
-        let NodeAddresses { node_id, nodes, peer, future_peer, listeners } =
-            node_addresses(&given, id.filter(|id| *id >= 0))?;
+
+        let id = configured_node_id(&given)?;
+        check_roles(given.setting_or_default("process.roles"))?;
+        let NodeAddresses { node_id, nodes, peer, future_peer, listeners } = node_addresses(&given, id)?;
         without_effect::check(&given, &listeners)?;
         bucket::check(&given)?;
+
         let (dir, unused_volume) = data_dir(&given);
-        let request_memory_bytes = if number("queued.max.request.bytes") < 0 {
+        let request_memory_bytes = if given.setting_number("queued.max.request.bytes") < 0 {
             scaled(REQUEST_BYTES)
         } else {
-            size("queued.max.request.bytes")
+            given.limit_usize("queued.max.request.bytes")
         };
+        let own = |key: &str| given.own.get(key).cloned();
         Ok(Self {
             node_id,
             tls: tls::of_directory(&given)?,
@@ -218,19 +203,25 @@ impl Config {
             rack: own("node.rack").or_else(|| given.kafka.get("broker.rack").cloned()),
             json_logs: own("log.format").map_or(Ok(false), |format| logging::is_json(&format))?,
             log_level: logging::checked_level(&own("log.level").unwrap_or_else(|| "info".to_owned()))?,
-            max_idle: Duration::from_millis(long("connections.max.idle.ms").min(u64::from(u32::MAX))),
-            max_request_bytes: size("socket.request.max.bytes"),
+            max_idle: Duration::from_millis(given.limit_u64("connections.max.idle.ms").min(u64::from(u32::MAX))),
+            max_request_bytes: given.limit_usize("socket.request.max.bytes"),
             request_memory_bytes,
-            fetch_max_bytes: size("fetch.max.bytes"),
-            fetch_sessions: size("max.incremental.fetch.session.cache.slots"),
-            selects_by_rack: setting("replica.selector.class").ends_with("RackAwareReplicaSelector"),
-            retention_check: Duration::from_millis(long("log.retention.check.interval.ms")),
-            linger: setting("group.coordinator.append.linger.ms").parse().ok().map(Duration::from_millis),
-            free_space_floor_bytes: long("log.free.space.floor.bytes"),
-            unsynced_max_bytes: long("log.unsynced.max.bytes"),
-            journal_dir: Some(setting("log.journal.dir")).filter(|dir| !dir.is_empty()).map(PathBuf::from),
-            journal_file_bytes: long("log.journal.file.bytes"),
-            scrub_bytes_per_second: long("log.scrub.bytes.per.second"),
+            fetch_max_bytes: given.limit_usize("fetch.max.bytes"),
+            fetch_sessions: given.limit_usize("max.incremental.fetch.session.cache.slots"),
+            selects_by_rack: given.setting_or_default("replica.selector.class").ends_with("RackAwareReplicaSelector"),
+            retention_check: Duration::from_millis(given.limit_u64("log.retention.check.interval.ms")),
+            linger: given
+                .setting_or_default("group.coordinator.append.linger.ms")
+                .parse()
+                .ok()
+                .map(Duration::from_millis),
+            free_space_floor_bytes: given.limit_u64("log.free.space.floor.bytes"),
+            unsynced_max_bytes: given.limit_u64("log.unsynced.max.bytes"),
+            journal_dir: Some(given.setting_or_default("log.journal.dir"))
+                .filter(|dir| !dir.is_empty())
+                .map(PathBuf::from),
+            journal_file_bytes: given.limit_u64("log.journal.file.bytes"),
+            scrub_bytes_per_second: given.limit_u64("log.scrub.bytes.per.second"),
             unresolved_passwords: given.unresolved_passwords.into_keys().collect(),
             foreign: given.foreign,
             kafka_settings: without_passwords(given.kafka),
@@ -271,15 +262,21 @@ impl Config {
 
     /// Logs settings for listeners that do not exist.
     fn log_unused_listeners(&self) {
-        let peers = self.kafka_settings.get("controller.listener.names").map_or("CONTROLLER", String::as_str);
-        let is_listener = |name: &str| {
-            let mut names =
-                self.listeners.iter().map(|listener| listener.name.as_str()).chain(peers.split(',').map(str::trim));
-            names.any(|known| known.eq_ignore_ascii_case(name))
-        };
-        for key in self.kafka_settings.keys().filter(|key| listener_of(key).is_some_and(|name| !is_listener(name))) {
-            tracing::warn!(setting = key, "ignoring a setting of a listener that does not exist; see listeners");
+        for key in self.kafka_settings.keys() {
+            if let Some(name) = listener_of(key)
+                && !self.has_listener(name)
+            {
+                tracing::warn!(setting = key, "ignoring a setting of a listener that does not exist; see listeners");
+            }
         }
+    }
+
+    /// Whether a listener for clients or for peers has this name.
+    fn has_listener(&self, name: &str) -> bool {
+        let for_clients = self.listeners.iter().map(|listener| listener.name.as_str());
+        let peers = self.kafka_settings.get("controller.listener.names").map_or("CONTROLLER", String::as_str);
+        let for_peers = peers.split(',').map(str::trim);
+        for_clients.chain(for_peers).any(|known| known.eq_ignore_ascii_case(name))
     }
 
     /// Checks a node that has no data yet. It must know its cluster, and its directory must not contain Apache Kafka's
@@ -300,6 +297,34 @@ impl Config {
             None => Ok(()),
         }
     }
+}
+
+/// Checks the names and values of Kafka's settings, and converts values with units to plain numbers.
+fn check_kafka_settings(given: &mut RawConfig) -> Result<(), ConfigError> {
+    for (key, value) in &mut given.kafka {
+        let def = find_setting(key).ok_or_else(|| unknown_kafka_key(key))?;
+        *value = units::setting(key, value).map_err(ConfigError::BadValue)?;
+        check(def, value).map_err(ConfigError::BadValue)?;
+    }
+
+    if let Some((written, meant)) = given.foreign.misspelt() {
+        return Err(ConfigError::BadValue(format!("unknown setting {written}: did you mean {meant}?")));
+    }
+    Ok(())
+}
+
+/// Returns the node's id, if any of its three keys sets one. A negative id counts as none.
+fn configured_node_id(given: &RawConfig) -> Result<Option<i32>, ConfigError> {
+    let text = if let Some(own) = given.own.get("node.id") {
+        own.as_str()
+    } else if let Some(kafkas) = given.kafka.get("node.id").or(given.kafka.get("broker.id")) {
+        kafkas.trim()
+    } else {
+        return Ok(None);
+    };
+
+    let id = parse_node_id(text)?;
+    Ok(if id >= 0 { Some(id) } else { None })
 }
 
 /// Passwords are read into the settings of their listener. These here are shown to clients.
@@ -336,7 +361,11 @@ fn node_addresses(given: &RawConfig, id: Option<i32>) -> Result<NodeAddresses, C
     let mut nodes = nodes::parse_nodes(given.own.get("cluster.nodes").map_or("", String::as_str))?;
     quorum_bootstrap::assign_id(given, &mut nodes, id, &host)?;
     let this = if nodes.is_empty() { None } else { Some(nodes::this_node(&nodes, id, &host)?.clone()) };
-    let name = this.as_ref().map(|node| node.host.as_str()).filter(|name| *name != "localhost").unwrap_or(&host);
+    let name = match &this {
+        Some(node) if node.host != "localhost" => &node.host,
+        _ => &host,
+    };
+
     // A list with only this node means a single node without peers.
     let is_alone = nodes.len() < 2;
     let listeners = listeners::for_clients(given, &ThisHost { name, is_alone })?;
@@ -345,16 +374,17 @@ fn node_addresses(given: &RawConfig, id: Option<i32>) -> Result<NodeAddresses, C
         Some(peer) => Ok(Some(peer.clone())),
         None => listeners::for_peers(given).map(|bind| bind.or_else(|| this.as_ref().map(PeerAddress::bind))),
     };
+
     if is_alone {
         // Kafka's settings for TLS between nodes are only read for a list of several nodes, and the port must not open without them.
         let is_usable = tls::for_peers(given).ok() == tls::of_directory(given).ok();
         let future_peer = if is_usable { this.zip(peer.ok().flatten()) } else { None };
         return Ok(NodeAddresses { node_id, nodes: Vec::new(), peer: None, future_peer, listeners });
     }
+
     let peer = peer?;
-    if let Some(taken) =
-        listeners.iter().find(|listener| !listener.bind.ends_with(":0") && peer.as_ref() == Some(&listener.bind))
-    {
+    let is_for_peers = |bind: &String| !bind.ends_with(":0") && peer.as_ref() == Some(bind);
+    if let Some(taken) = listeners.iter().find(|listener| is_for_peers(&listener.bind)) {
         return Err(ConfigError::BadValue(format!(
             "{} is used for clients ({}) and for other nodes: set another port in cluster.nodes, on all nodes",
             taken.bind, taken.name
@@ -382,10 +412,9 @@ fn host_name() -> String {
 
 /// Rejects Kafka's nodes that are only a broker or only a controller.
 fn check_roles(roles: &str) -> Result<(), ConfigError> {
-    let is_one = |role: &&str| ["broker", "controller"].contains(role);
     let roles: Vec<&str> = roles.split(',').map(str::trim).filter(|role| !role.is_empty()).collect();
     match roles.as_slice() {
-        [role] if is_one(role) => Err(ConfigError::BadValue(format!(
+        [role @ ("broker" | "controller")] => Err(ConfigError::BadValue(format!(
             "process.roles {role}: every node is broker and controller. Remove process.roles and all nodes that are only controllers, and list all brokers in cluster.nodes"
         ))),
         _ => Ok(()),
@@ -394,8 +423,8 @@ fn check_roles(roles: &str) -> Result<(), ConfigError> {
 
 fn unknown_own_key(key: &str) -> ConfigError {
     let is_kafkas = find(table::BROKER, key).is_some();
-    let kafkas = || format!("{key} in the table [kafka]");
-    let suggestion = if is_kafkas { Some(kafkas()) } else { nearest(key, KEYS.iter().copied()) };
+    let suggestion =
+        if is_kafkas { Some(format!("{key} in the table [kafka]")) } else { nearest(key, KEYS.iter().copied()) };
     ConfigError::UnknownKey { key: key.to_owned(), suggestion }
 }
 

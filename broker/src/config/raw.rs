@@ -89,26 +89,47 @@ impl fmt::Debug for RawConfig {
 impl RawConfig {
     /// Copies Kafka's settings to our own keys of the same meaning. If one source sets both, our own key wins.
     pub(super) fn apply_kafka_aliases(&mut self) -> Result<(), ConfigError> {
-        let set = |key: &str| self.kafka.get(key).filter(|value| !value.trim().is_empty());
-        let mut found = Vec::new();
+        let non_blank = |key: &str| self.kafka.get(key).filter(|value| !value.trim().is_empty());
+
+        let mut aliased = Vec::new();
         for kafkas in ["controller.quorum.voters", "controller.quorum.bootstrap.servers"] {
-            found.extend(set(kafkas).map(|value| ("cluster.nodes", value.clone())));
-        }
-        for kafkas in ["log.dir", "log.dirs"] {
-            match set(kafkas) {
-                Some(value) if value.contains(',') => {
-                    return Err(ConfigError::BadValue(format!(
-                        "{kafkas} {value}: only one data directory is supported"
-                    )));
-                }
-                Some(value) => found.push(("node.dir", value.trim().to_owned())),
-                None => {}
+            if let Some(value) = non_blank(kafkas) {
+                aliased.push(("cluster.nodes", value.clone()));
             }
         }
-        for (ours, value) in found {
+        for kafkas in ["log.dir", "log.dirs"] {
+            let Some(value) = non_blank(kafkas) else { continue };
+            if value.contains(',') {
+                return Err(ConfigError::BadValue(format!("{kafkas} {value}: only one data directory is supported")));
+            }
+            aliased.push(("node.dir", value.trim().to_owned()));
+        }
+
+        for (ours, value) in aliased {
             self.own.entry(ours.to_owned()).or_insert(value);
         }
         Ok(())
+    }
+
+    /// Returns the value of one of Kafka's settings, or else its default.
+    pub(super) fn setting_or_default(&self, key: &str) -> &str {
+        let default = find(table::BROKER, key).and_then(|def| def.default).unwrap_or_default();
+        self.kafka.get(key).map_or(default, String::as_str).trim()
+    }
+
+    /// Returns such a value as a number, or -1 if it is none.
+    pub(super) fn setting_number(&self, key: &str) -> i64 {
+        self.setting_or_default(key).parse().unwrap_or(-1)
+    }
+
+    /// Returns such a number as a limit. A negative one is no limit.
+    pub(super) fn limit_usize(&self, key: &str) -> usize {
+        usize::try_from(self.setting_number(key)).unwrap_or(usize::MAX)
+    }
+
+    /// Like [`Self::limit_usize`].
+    pub(super) fn limit_u64(&self, key: &str) -> u64 {
+        u64::try_from(self.setting_number(key)).unwrap_or(u64::MAX)
     }
 
     /// Sets one of our own keys, or one of Kafka's settings.
@@ -120,17 +141,24 @@ impl RawConfig {
 
     /// Returns these settings overridden by `other`, whichever of its names a setting has there.
     pub fn overridden_by(mut self, other: Self) -> Self {
-        for (_, ours) in ALIASES.iter().filter(|(kafkas, _)| other.kafka.contains_key(*kafkas)) {
-            self.own.remove(*ours);
+        for (kafkas, ours) in ALIASES {
+            if other.kafka.contains_key(*kafkas) {
+                self.own.remove(*ours);
+            }
         }
-        if ["log.dir", "log.dirs"].iter().any(|key| other.kafka.contains_key(*key))
-            || other.own.contains_key("node.dir")
-        {
+
+        let sets_dir = other.kafka.contains_key("log.dir")
+            || other.kafka.contains_key("log.dirs")
+            || other.own.contains_key("node.dir");
+        if sets_dir {
             self.own.remove("node.volumes");
         }
+
+        // A password's value and its file override each other.
         self.secret_files.retain(|key, _| !other.kafka.contains_key(key));
         self.kafka.retain(|key, _| !other.secret_files.contains_key(key));
         self.secret_files.extend(other.secret_files);
+
         let trimmed = |(key, value): (String, String)| (key.trim().to_owned(), value.trim().to_owned());
         self.own.extend(other.own.into_iter().map(trimmed));
         self.kafka.extend(other.kafka.into_iter().map(trimmed));
