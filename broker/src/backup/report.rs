@@ -1,4 +1,5 @@
-//! What a restore tells its operator. It is kept with the script, so fields may be added, but never changed or removed.
+//! What a restore tells its operator. It is stored in the bucket with the `Script` of the restore. So
+//! fields may be added, but never changed or removed.
 
 use highwater_core::controller::findings::KeptFinding;
 use highwater_core::controller::holdings::Holding;

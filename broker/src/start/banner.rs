@@ -28,7 +28,7 @@ pub struct Banner {
     pub listeners: Vec<AdvertisedListener>,
     /// All nodes of the cluster with their addresses for peers. Empty for a single node.
     pub nodes: Vec<String>,
-    /// Whether nodes know each other by certificates.
+    /// Whether peers need a certificate. That is false with `security.enforce=false`, even if they have TLS.
     #[serde(skip)]
     pub has_peer_tls: bool,
     /// Address for HTTP.

@@ -50,8 +50,13 @@ impl Lags {
     /// Returns the records that a queue has yet to finish, without those that are not due, and the age of its start.
     pub(crate) fn of_queue(&self, shell: &Shell, image: &Image, queue: &ReportedQueue) -> Option<Lag> {
         let mut lags = queue_positions(queue).map(|position| self.of(shell, image, position));
+        // A queue that has not begun has no position. The inner `None` is a lag that is unknown.
         let from_start = lags.next()??;
-        let from_end = lags.next().unwrap_or(Some(from_start))?;
+        let from_end = match lags.next() {
+            Some(from_end) => from_end?,
+            None => from_start,
+        };
+
         // Retention may have deleted records that the queue still lists.
         Some(Lag { records: from_end.records.saturating_add(queue.waiting).min(from_start.records), ..from_start })
     }

@@ -67,10 +67,11 @@ pub(super) async fn alter(
     response.changed = settings::change(&mut mirror, &request.settings).map_err(invalid)?;
     let source = checked(shell, &mirror)?;
     if !request.force && response.changed.iter().any(|name| side_of(name) == SOURCE) {
+        // Connecting is the check: the gate of `Source` refuses a broker with another cluster id.
         cluster_id(&source).await?;
     }
-    let is_changed = !request.force && response.changed.iter().any(|name| side_of(name) == REGISTRY);
-    if is_changed && let Some(registry) = source.registry() {
+    let checks_registry = !request.force && response.changed.iter().any(|name| side_of(name) == REGISTRY);
+    if checks_registry && let Some(registry) = source.registry() {
         registry.subjects(None, false).await.map_err(|error| unusable(error.to_string()))?;
     }
     if response.changed.is_empty() { Ok(()) } else { put(shell, request, mirror).await }

@@ -45,7 +45,8 @@ pub(super) fn session_error(code: ErrorCode) -> QueueError {
     QueueError::new(code, message)
 }
 
-/// Returns the node and the epoch of a partition's leader, or -1 for both, if its error says that the leader has changed.
+/// Returns `None` unless `code` says that the leader has changed. Then waits for the new one, and returns its node and its epoch,
+/// or -1 for both if there is none by `until`.
 pub(super) async fn leader_for(
     context: &RequestContext,
     (topic_id, partition): PartitionId,
