@@ -11,15 +11,20 @@ use crate::shared_log::{SegmentInfo, info};
 
 impl LogHandle {
     /// Returns the segments, oldest first, each with the highest timestamp of its records. Without any timestamp it is
-    /// the file's modification time, as in Kafka. Segments after the first one that is `until` or newer may have none.
+    /// the file's modification time, as in Kafka.
+    ///
+    /// Records are read only up to the first segment that is `until` or newer, or whose age is unknown. Later segments are not
+    /// read, so their `max_timestamp` may be `None`.
     pub fn ages(&self, until: Timestamp) -> Result<Vec<SegmentInfo>, StorageError> {
         let segments = self.0.state.read().segments.clone();
-        let mut is_kept = false;
+        let mut has_reached_until = false;
         let mut infos = Vec::with_capacity(segments.len());
         for segment in &segments {
-            if !is_kept {
-                segment.compute_timestamps(until.0, &mut { u64::MAX })?;
+            if !has_reached_until {
+                let mut unlimited_bytes = u64::MAX;
+                segment.compute_timestamps(until.0, &mut unlimited_bytes)?;
             }
+
             let mut info = info(segment);
             let is_certain = segment.content.read().is_max_timestamp_certain(until.0);
             info.max_timestamp = match info.max_timestamp.filter(|newest| newest.0 >= 0) {
@@ -27,7 +32,8 @@ impl LogHandle {
                 None => segment.file()?.modified().ok().flatten(),
                 newest => newest,
             };
-            is_kept |= info.max_timestamp.is_none_or(|newest| newest >= until);
+
+            has_reached_until |= info.max_timestamp.is_none_or(|newest| newest >= until);
             infos.push(info);
         }
         Ok(infos)

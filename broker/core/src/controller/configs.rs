@@ -14,11 +14,10 @@ use highwater_protocol::message::{
 
 use super::change::Change;
 use super::deletion::check_protection;
-use super::image::{Image, ResourceType};
-use super::registry::check_level;
+use super::image::{Image, NO_NODE, ResourceType};
 use super::room::Room;
 use super::topics::{check_topic_name, duplicates};
-use super::{Reply, error_fields, tiering};
+use super::{Reply, error_fields, registry, tiering};
 use crate::config::address_limits::{ADDRESS_LIMITS, address_limits};
 use crate::config::describe::{BrokerSettings, broker_value};
 use crate::config::schema::SchemaRules;
@@ -40,7 +39,7 @@ const MAX_SETTINGS: usize = 1000;
 const LEAST_CONNECTIONS: i64 = 2;
 
 const DELAY: &str = "delivery.delay.enable";
-const DEFAULT_POLICY: &str = "log.cleanup.policy";
+const LOG_CLEANUP_POLICY: &str = "log.cleanup.policy";
 
 const SET: i8 = 0;
 const DELETE: i8 = 1;
@@ -241,7 +240,7 @@ fn config_changes(
         if kind == ResourceType::Group
             && let Some(value) = &value
         {
-            check_group_value(edit.name, value, &image.broker_settings(-1, fixed))
+            check_group_value(edit.name, value, &image.broker_settings(NO_NODE, fixed))
                 .map_err(|reason| (ErrorCode::InvalidConfig, reason))?;
         }
         match value {
@@ -259,7 +258,7 @@ fn config_changes(
     if kind == ResourceType::Broker {
         tiering::check_nodes(image, wanted.resource, now, &after, fixed)?;
     }
-    if kind == ResourceType::Broker && now.get(DEFAULT_POLICY) != after.get(DEFAULT_POLICY) {
+    if kind == ResourceType::Broker && now.get(LOG_CLEANUP_POLICY) != after.get(LOG_CLEANUP_POLICY) {
         check_default_policy(image, &after)?;
     }
     check_existence(image, kind, wanted.resource)?;
@@ -382,10 +381,13 @@ fn check_value(kind: ResourceType, def: &ConfigDef, value: &str) -> Result<(), R
 
 /// Rejects delayed delivery in a topic that some broker would compact: a newer record of the same key would silently
 /// remove a delayed one.
+///
+/// This only tells the user of the conflict. The records are protected by `TopicConfig::compacts`, which is false for a topic
+/// with delayed delivery, whatever its policy.
 pub(super) fn check_delay(image: &Image, topic: &Settings, fixed: &Settings) -> Result<(), Rejection> {
     let compacts_on = |node_id: &i32| {
         let own = topic.get("cleanup.policy").map(String::as_str);
-        own.or_else(|| image.broker_settings(*node_id, fixed).get(DEFAULT_POLICY)).is_some_and(compacts)
+        own.or_else(|| image.broker_settings(*node_id, fixed).get(LOG_CLEANUP_POLICY)).is_some_and(compacts)
     };
     if !delays(topic) || !image.brokers.keys().any(compacts_on) {
         return Ok(());
@@ -399,12 +401,13 @@ pub(super) fn check_validation(image: &Image, topic: &Settings) -> Result<(), Re
     if !SchemaRules::of(topic).validates() {
         return Ok(());
     }
-    check_level(image).map_err(|error| (ErrorCode::UnsupportedVersion, error.message))
+    registry::check_level(image).map_err(|error| (ErrorCode::UnsupportedVersion, error.message))
 }
 
-/// Rejects a default that would compact a topic that is tiered or has delayed delivery.
+/// Rejects a default that would compact a topic that is tiered or has delayed delivery. As with [`check_delay`], the
+/// real guard is `TopicConfig::compacts`.
 fn check_default_policy(image: &Image, broker: &Settings) -> Result<(), Rejection> {
-    if !broker.get(DEFAULT_POLICY).is_some_and(|policy| compacts(policy)) {
+    if !broker.get(LOG_CLEANUP_POLICY).is_some_and(|policy| compacts(policy)) {
         return Ok(());
     }
     let reason = |name: &str| {
@@ -440,12 +443,14 @@ fn check_group_value(name: &str, value: &str, broker: &BrokerSettings<'_>) -> Re
                 "Invalid value {value} for configuration {name}: Value must be 0, or at least 1000 ms"
             ));
         }
-        "errors.deadletterqueue.topic.name" => return check_letter_topic(value.trim(), broker),
+        "errors.deadletterqueue.topic.name" => return check_dead_letter_topic(value.trim(), broker),
         _ => {}
     }
     let Some((family, rest)) = name.split_once('.') else { return Ok(()) };
+
+    // The name of a limit has no `num.`: `group.streams.max.standby.replicas` limits `streams.num.standby.replicas`.
+    let rest = rest.strip_prefix("num.").unwrap_or(rest);
     let bound = |which: &str| -> Option<i64> {
-        let rest = rest.strip_prefix("num.").unwrap_or(rest);
         broker_value(&format!("group.{family}.{which}.{rest}"), broker).trim().parse().ok()
     };
     let low = bound("min").unwrap_or(i64::MIN);
@@ -472,7 +477,7 @@ fn check_offset_reset(value: &str) -> Result<(), String> {
 }
 
 /// Checks the name of a group's topic for dead letters. An empty one turns them off.
-fn check_letter_topic(name: &str, broker: &BrokerSettings<'_>) -> Result<(), String> {
+fn check_dead_letter_topic(name: &str, broker: &BrokerSettings<'_>) -> Result<(), String> {
     if name.is_empty() {
         return Ok(());
     }
@@ -493,7 +498,7 @@ fn check_letter_topic(name: &str, broker: &BrokerSettings<'_>) -> Result<(), Str
 
 /// Whether it is a client attribute with a pattern.
 fn is_pattern(word: &str) -> bool {
-    const TOLD: [&str; 6] = [
+    const CLIENT_ATTRIBUTES: [&str; 6] = [
         "client_instance_id",
         "client_id",
         "client_software_name",
@@ -501,8 +506,9 @@ fn is_pattern(word: &str) -> bool {
         "client_source_address",
         "client_source_port",
     ];
-    word.split_once('=')
-        .is_some_and(|(name, pattern)| TOLD.contains(&name.trim()) && has_balanced_brackets(pattern.trim()))
+    word.split_once('=').is_some_and(|(name, pattern)| {
+        CLIENT_ATTRIBUTES.contains(&name.trim()) && has_balanced_brackets(pattern.trim())
+    })
 }
 
 /// Whether a pattern is not empty and its brackets are balanced. Patterns have no effect here.

@@ -26,6 +26,9 @@ use crate::config::describe::{BrokerSettings, broker_value, topic_values};
 use crate::config::topic::TopicConfig;
 use crate::config::{Settings, find, table};
 
+/// Stands for a node id where the settings of the whole cluster are meant, without those set for a single broker.
+pub(super) const NO_NODE: i32 = -1;
+
 /// The type of resource that a setting belongs to.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum ResourceType {

@@ -51,6 +51,9 @@ impl Partition {
     /// Whether the replicas that are not withdrawn may lack a majority. During a membership change, the controller does not
     /// know who votes: the old replicas, the new ones, or the new ones with a leader that is about to leave. All of these
     /// must have a majority.
+    ///
+    /// This is not the negation of [`Self::has_majority`]. It ignores which nodes are alive, and is false unless a replica has
+    /// withdrawn or a sole voter has followers.
     pub fn lacks_majority(&self) -> bool {
         let is_able = self.has_usable_majority(self.known_voters())
             && self.has_usable_majority(self.replicas.iter())
@@ -62,7 +65,8 @@ impl Partition {
         is_in_doubt && !is_able
     }
 
-    /// Returns how many replicas vote, as far as the controller knows, and how many of them are able to on live nodes.
+    /// Returns two counts: the replicas that vote, as far as the controller knows, and those of them that are able to vote
+    /// and on live nodes.
     pub fn voters(&self, is_alive: impl Fn(i32) -> bool) -> (usize, usize) {
         let mut all = 0;
         let mut able = 0;
@@ -75,7 +79,8 @@ impl Partition {
         (all, able)
     }
 
-    /// Whether a majority of the replicas is able to vote. Without one, there is no leader.
+    /// Whether a majority of the replicas is able to vote. Without one, there is no leader. [`Self::lacks_majority`] is not
+    /// its negation.
     pub fn has_majority(&self, is_alive: impl Fn(i32) -> bool) -> bool {
         let (all, able) = self.voters(is_alive);
         able * 2 > all
@@ -140,12 +145,13 @@ impl Partition {
         Self { recovered_in_term: term, ..self.with_sole_voter(chosen, term, next_replica) }
     }
 
-    /// Returns the partition with new ids for all replicas. The one with the given log is the only voter until others join.
-    pub(super) fn with_sole_voter(&self, longest: &LogEnd, term: u64, next_replica: &mut u32) -> Self {
-        debug_assert!(term > longest.known_term, "the sole voter would use a term again");
+    /// Returns the partition with new ids for all replicas. The one with the chosen log is the only voter until others join.
+    /// That log is the longest, or an operator's choice.
+    pub(super) fn with_sole_voter(&self, chosen: &LogEnd, term: u64, next_replica: &mut u32) -> Self {
+        debug_assert!(term > chosen.known_term, "the sole voter would use a term again");
 
         // No old id stays, so that no other log can vote again (safety rules 12 and 13).
-        let node_id = ReplicaId::from_raft_id(longest.raft_id).node_id;
+        let node_id = ReplicaId::from_raft_id(chosen.raft_id).node_id;
         let replicas: Vec<ReplicaId> = self.nodes().map(|node_id| new_replica(node_id, next_replica)).collect();
 
         // The log may be on a node that a reassignment is leaving. Its replica then leaves again, once the others have joined.
@@ -166,7 +172,7 @@ impl Partition {
             founders: self.founders.clone(),
             reassigned_from: if has_arrived { Vec::new() } else { self.reassigned_from.clone() },
             log_ends: Vec::new(),
-            sole_voter: Some(SoleVoter { raft_id: first.raft_id, term, last: longest.last }),
+            sole_voter: Some(SoleVoter { raft_id: first.raft_id, term, last: chosen.last }),
             recovers_from: 0,
             recovered_in_term: self.recovered_in_term,
         }

@@ -2,7 +2,7 @@
 
 use highwater_protocol::error_code::ErrorCode;
 
-use super::image::{Image, ResourceType};
+use super::image::{Image, NO_NODE, ResourceType};
 use crate::config::Settings;
 use crate::config::tiering::{BUCKET, ENABLE, TieringConfig, is_true};
 use crate::rejection::Rejection;
@@ -47,11 +47,11 @@ pub(super) fn check_topic(image: &Image, now: &Settings, after: &Settings, fixed
 
     if !has(now, ENABLE) {
         check_level(image)?;
-        if image.broker_settings(-1, fixed).get(BUCKET).is_none_or(|url| url.trim().is_empty()) {
+        if image.broker_settings(NO_NODE, fixed).get(BUCKET).is_none_or(|url| url.trim().is_empty()) {
             return invalid(format!("{ENABLE}=true needs a bucket: set {BUCKET} to s3://NAME/PREFIX or file:///PATH"));
         }
     }
-    let config = image.config_with(after, -1, fixed);
+    let config = image.config_with(after, NO_NODE, fixed);
     // A node may have started with that default since. It does not apply to the topic, and must not block other changes.
     if config.cleanup_policy.contains("compact") && (!has(now, ENABLE) || after.contains_key("cleanup.policy")) {
         return invalid(format!(

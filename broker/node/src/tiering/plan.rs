@@ -46,6 +46,7 @@ impl RestorePlan {
     ) -> Result<Option<Self>, BucketError> {
         let mut plan = Self::of_manifest(bucket, contents, point).await?;
         if plan.as_ref().is_none_or(Self::is_blank) && contents.keys.contains(&contents.folder.plan_key()) {
+            // Without a manifest this is `None`, which is below every offset.
             let end = plan.as_ref().map(Self::next_offset);
             let restored_from = Self::load(bucket, contents.folder).await?;
             if point.includes(restored_from.manifest.saved_at) && Some(restored_from.next_offset()) > end {
@@ -71,6 +72,8 @@ impl RestorePlan {
         let Some(mut manifest) = SavedManifest::read(bucket, source, name).await? else {
             return Err(BucketError::Failed(format!("the backup {manifest_key} was just deleted: try again")));
         };
+        // Before `highwater.version` 11, a leader reuses one name for all its manifests. That name has no time, so the choice
+        // above could not check it.
         if name.is_reused() && !point.includes(manifest.saved_at) {
             return Ok(None);
         }
@@ -153,11 +156,14 @@ impl RestorePlan {
         saved.objects().any(|row| missing.contains(&row.name))
     }
 
-    /// Returns the keys of the manifests that the restored partition need not settle.
+    /// Returns the keys of the manifests that the restored partition need not settle. To settle a manifest is to compare the log
+    /// with it, and to hold it unless the log continues it (tiering rule 13).
     pub(super) fn settled(&self) -> Vec<String> {
         let mut keys = self.manifest.settled.clone();
-        if self.missing.is_empty() && parse_manifest_key(&self.manifest_key).is_some_and(|(_, name)| !name.is_reused())
-        {
+
+        // A reused name may stand for a later manifest by now, because its leader overwrites it.
+        let has_unique_name = parse_manifest_key(&self.manifest_key).is_some_and(|(_, name)| !name.is_reused());
+        if self.missing.is_empty() && has_unique_name {
             keys.push(self.manifest_key.clone());
         }
         keys

@@ -199,7 +199,8 @@ impl MirroredTopic {
         self.ends.get(usize::try_from(partition).ok()?).copied().filter(|end| *end >= 0)
     }
 
-    /// Whether its promotion has not begun.
+    /// Whether the mirror still copies it. This is true until its promotion begins, also while it is paused, and says nothing
+    /// about how far the copy has come.
     pub fn is_copied(&self) -> bool {
         matches!(self.phase(), Phase::Copying | Phase::Paused)
     }
