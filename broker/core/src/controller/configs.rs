@@ -60,6 +60,13 @@ struct ConfigOperation<'a> {
     value: Option<&'a str>,
 }
 
+/// What becomes of the settings that an update does not name.
+#[derive(Clone, Copy)]
+enum Unnamed {
+    Kept,
+    Removed,
+}
+
 /// The room for resources that exist only because they have settings.
 struct Rooms {
     groups: Room,
@@ -82,12 +89,14 @@ impl Rooms {
         if added.is_empty() {
             return Ok(());
         }
+
         check_length("the name of the resource", resource).map_err(invalid)?;
         added.iter().try_for_each(|name| check_length("the name of a setting", name)).map_err(invalid)?;
         if after.len() > MAX_SETTINGS {
             let message = format!("this makes {} settings, and the limit is {MAX_SETTINGS}: remove some", after.len());
             return Err((ErrorCode::PolicyViolation, message));
         }
+
         match (kind, resource.parse::<i32>()) {
             // No broker would read them.
             (ResourceType::Broker, Ok(id)) if id.to_string() != resource => {
@@ -108,14 +117,15 @@ pub(super) fn alter(image: &Image, request: &AlterConfigsRequest, fixed: &Settin
     let mut responses = Vec::new();
     let mut rooms = Rooms::of(image);
     for resource in &request.resources {
-        let set = |name, value| ConfigOperation { name, operation: SET, value };
-        let wanted = ResourceUpdate {
-            kind: resource.resource_type,
-            resource: &resource.resource_name,
-            operations: resource.configs.iter().map(|config| set(&config.name, config.value.as_deref())).collect(),
-        };
-        let is_repeated = repeated.contains(&(wanted.kind, wanted.resource));
-        let verdict = config_changes((image, fixed), &wanted, is_repeated, &mut rooms, |_| Settings::new());
+        let mut operations = Vec::new();
+        for config in &resource.configs {
+            operations.push(ConfigOperation { name: &config.name, operation: SET, value: config.value.as_deref() });
+        }
+        let update = ResourceUpdate { kind: resource.resource_type, resource: &resource.resource_name, operations };
+
+        let is_repeated = repeated.contains(&(update.kind, update.resource));
+        let verdict = config_changes(image, fixed, &update, is_repeated, &mut rooms, Unnamed::Removed);
+
         let mut response = AlterConfigsResourceResponse {
             resource_type: resource.resource_type,
             resource_name: resource.resource_name.clone(),
@@ -139,18 +149,16 @@ pub(super) fn incremental_alter(
     let mut responses = Vec::new();
     let mut rooms = Rooms::of(image);
     for resource in &request.resources {
-        let operation = |name, operation, value| ConfigOperation { name, operation, value };
-        let wanted = ResourceUpdate {
-            kind: resource.resource_type,
-            resource: &resource.resource_name,
-            operations: resource
-                .configs
-                .iter()
-                .map(|config| operation(&config.name, config.config_operation, config.value.as_deref()))
-                .collect(),
-        };
-        let is_repeated = repeated.contains(&(wanted.kind, wanted.resource));
-        let verdict = config_changes((image, fixed), &wanted, is_repeated, &mut rooms, Settings::clone);
+        let mut operations = Vec::new();
+        for config in &resource.configs {
+            let value = config.value.as_deref();
+            operations.push(ConfigOperation { name: &config.name, operation: config.config_operation, value });
+        }
+        let update = ResourceUpdate { kind: resource.resource_type, resource: &resource.resource_name, operations };
+
+        let is_repeated = repeated.contains(&(update.kind, update.resource));
+        let verdict = config_changes(image, fixed, &update, is_repeated, &mut rooms, Unnamed::Kept);
+
         let mut response = IncrementalResponse {
             resource_type: resource.resource_type,
             resource_name: resource.resource_name.clone(),
@@ -172,8 +180,8 @@ pub(super) fn set(
     value: &str,
 ) -> Result<Vec<Change>, Rejection> {
     let operations = vec![ConfigOperation { name, operation: SET, value: Some(value) }];
-    let wanted = ResourceUpdate { kind: kind.number(), resource, operations };
-    config_changes((image, fixed), &wanted, false, &mut Rooms::of(image), Settings::clone)
+    let update = ResourceUpdate { kind: kind.number(), resource, operations };
+    config_changes(image, fixed, &update, false, &mut Rooms::of(image), Unnamed::Kept)
 }
 
 /// Returns the changes that give a topic these settings, and no others.
@@ -184,9 +192,9 @@ pub(super) fn replace_of_topic(
     settings: &Settings,
 ) -> Result<Vec<Change>, Rejection> {
     let operations = settings.iter().map(|(name, value)| ConfigOperation { name, operation: SET, value: Some(value) });
-    let wanted =
+    let update =
         ResourceUpdate { kind: ResourceType::Topic.number(), resource: topic, operations: operations.collect() };
-    config_changes((image, fixed), &wanted, false, &mut Rooms::of(image), |_| Settings::new())
+    config_changes(image, fixed, &update, false, &mut Rooms::of(image), Unnamed::Removed)
 }
 
 fn collect_changes(
@@ -204,38 +212,23 @@ fn collect_changes(
     }
 }
 
-/// Returns the changes for one resource. `before` makes the settings to start from out of those in force.
+/// Returns the changes for one resource.
 fn config_changes(
-    (image, fixed): (&Image, &Settings),
-    wanted: &ResourceUpdate<'_>,
+    image: &Image,
+    fixed: &Settings,
+    update: &ResourceUpdate<'_>,
     is_repeated: bool,
     rooms: &mut Rooms,
-    before: impl FnOnce(&Settings) -> Settings,
+    unnamed: Unnamed,
 ) -> Result<Vec<Change>, Rejection> {
-    let invalid = |message: String| (ErrorCode::InvalidRequest, message);
-    if is_repeated {
-        return Err(invalid("Each resource must appear at most once.".to_owned()));
-    }
-    let names = || wanted.operations.iter().map(|edit| edit.name);
-    if !duplicates(names()).is_empty() {
-        return Err(invalid("Error due to duplicate config keys".to_owned()));
-    }
-    let is_null = |edit: &&ConfigOperation<'_>| edit.value.is_none() && edit.operation != DELETE;
-    if let Some(null) = wanted.operations.iter().find(is_null) {
-        return Err(invalid(format!("Null value not supported for : {}", null.name)));
-    }
-    let kind = ResourceType::from_number(wanted.kind)
-        .ok_or_else(|| invalid(format!("Unknown resource type {}", wanted.kind)))?;
-    check_resource_name(kind, wanted.resource)?;
-    if kind == ResourceType::Broker
-        && wanted.resource.is_empty()
-        && let Some(listener) = names().find(|name| name.contains("listener"))
-    {
-        return Err(invalid(format!("{listener} can only be set for a single broker")));
-    }
-    let now = image.settings(kind, wanted.resource);
-    let mut after = before(now);
-    for edit in &wanted.operations {
+    let kind = check_update(update, is_repeated)?;
+
+    let now = image.settings(kind, update.resource);
+    let mut after = match unnamed {
+        Unnamed::Kept => now.clone(),
+        Unnamed::Removed => Settings::new(),
+    };
+    for edit in &update.operations {
         let value = new_value(kind, now, edit)?;
         if kind == ResourceType::Group
             && let Some(value) = &value
@@ -248,6 +241,7 @@ fn config_changes(
             None => after.remove(edit.name),
         };
     }
+
     if kind == ResourceType::Topic {
         check_topic(&after).map_err(|reason| (ErrorCode::InvalidConfig, reason))?;
         check_protection(image, &after)?;
@@ -256,17 +250,53 @@ fn config_changes(
         tiering::check_topic(image, now, &after, fixed)?;
     }
     if kind == ResourceType::Broker {
-        tiering::check_nodes(image, wanted.resource, now, &after, fixed)?;
+        tiering::check_nodes(image, update.resource, now, &after, fixed)?;
+        if now.get(LOG_CLEANUP_POLICY) != after.get(LOG_CLEANUP_POLICY) {
+            check_default_policy(image, &after)?;
+        }
     }
-    if kind == ResourceType::Broker && now.get(LOG_CLEANUP_POLICY) != after.get(LOG_CLEANUP_POLICY) {
-        check_default_policy(image, &after)?;
+    check_existence(image, kind, update.resource)?;
+    rooms.take(kind, update.resource, now, &after)?;
+
+    let mut changes = Vec::new();
+    for name in now.keys() {
+        if !after.contains_key(name) {
+            changes.push(Change::set(kind, update.resource, name, None));
+        }
     }
-    check_existence(image, kind, wanted.resource)?;
-    rooms.take(kind, wanted.resource, now, &after)?;
-    let removed = now.keys().filter(|name| !after.contains_key(*name)).map(|name| (name, None));
-    let new = after.iter().filter(|(name, value)| now.get(*name) != Some(*value));
-    let changed = removed.chain(new.map(|(name, value)| (name, Some(value.clone()))));
-    Ok(changed.map(|(name, value)| Change::set(kind, wanted.resource, name, value)).collect())
+    for (name, value) in &after {
+        if now.get(name) != Some(value) {
+            changes.push(Change::set(kind, update.resource, name, Some(value.clone())));
+        }
+    }
+    Ok(changes)
+}
+
+/// Checks what needs no image, and returns the type of the resource.
+fn check_update(update: &ResourceUpdate<'_>, is_repeated: bool) -> Result<ResourceType, Rejection> {
+    let invalid = |message: String| (ErrorCode::InvalidRequest, message);
+    if is_repeated {
+        return Err(invalid("Each resource must appear at most once.".to_owned()));
+    }
+    if !duplicates(update.operations.iter().map(|edit| edit.name)).is_empty() {
+        return Err(invalid("Error due to duplicate config keys".to_owned()));
+    }
+    for edit in &update.operations {
+        if edit.value.is_none() && edit.operation != DELETE {
+            return Err(invalid(format!("Null value not supported for : {}", edit.name)));
+        }
+    }
+
+    let Some(kind) = ResourceType::from_number(update.kind) else {
+        return Err(invalid(format!("Unknown resource type {}", update.kind)));
+    };
+    check_resource_name(kind, update.resource)?;
+
+    let is_for_all_brokers = kind == ResourceType::Broker && update.resource.is_empty();
+    if is_for_all_brokers && let Some(edit) = update.operations.iter().find(|edit| edit.name.contains("listener")) {
+        return Err(invalid(format!("{} can only be set for a single broker", edit.name)));
+    }
+    Ok(kind)
 }
 
 /// Returns the value after SET, DELETE, APPEND or SUBTRACT. DELETE also accepts unknown settings.
@@ -274,6 +304,7 @@ fn new_value(kind: ResourceType, now: &Settings, edit: &ConfigOperation<'_>) -> 
     if edit.operation == DELETE {
         return Ok(None);
     }
+
     let def = definition(kind, edit.name)?;
     let value = edit.value.unwrap_or_default();
     let result = match edit.operation {
@@ -284,24 +315,13 @@ fn new_value(kind: ResourceType, now: &Settings, edit: &ConfigOperation<'_>) -> 
             return Err((ErrorCode::InvalidConfig, message));
         }
         APPEND | SUBTRACT => {
-            let words = |list: &str| -> Vec<String> {
-                list.split(',').map(str::trim).filter(|word| !word.is_empty()).map(str::to_owned).collect()
-            };
-            // Appending an empty list means appending one empty word, which no list accepts.
-            let added = if value.is_empty() && edit.operation == APPEND { vec![String::new()] } else { words(value) };
-            let mut left =
-                words(now.get(edit.name).map(String::as_str).or(def.and_then(|def| def.default)).unwrap_or_default());
-            for word in added {
-                if edit.operation == SUBTRACT {
-                    left.retain(|known| *known != word);
-                } else if !left.contains(&word) {
-                    left.push(word);
-                }
-            }
-            left.join(",")
+            let default = def.and_then(|def| def.default);
+            let list = now.get(edit.name).map(String::as_str).or(default).unwrap_or_default();
+            if edit.operation == APPEND { append(list, value) } else { subtract(list, value) }
         }
         other => return Err((ErrorCode::InvalidRequest, format!("Unknown operation type {other}"))),
     };
+
     if result.len() > VALUE_BYTES {
         let message =
             format!("The configuration value of {} exceeds the maximum value size of {VALUE_BYTES} bytes.", edit.name);
@@ -314,6 +334,33 @@ fn new_value(kind: ResourceType, now: &Settings, edit: &ConfigOperation<'_>) -> 
     Ok(Some(result))
 }
 
+/// Adds the words that a list lacks to its end.
+fn append(list: &str, added: &str) -> String {
+    // Appending an empty list means appending one empty word, which no list accepts.
+    let added = if added.is_empty() { vec![""] } else { words(added) };
+
+    let mut list = words(list);
+    for word in added {
+        if !list.contains(&word) {
+            list.push(word);
+        }
+    }
+    list.join(",")
+}
+
+fn subtract(list: &str, removed: &str) -> String {
+    let mut list = words(list);
+    for word in words(removed) {
+        list.retain(|known| *known != word);
+    }
+    list.join(",")
+}
+
+/// Splits a list at its commas, and drops empty words.
+fn words(list: &str) -> Vec<&str> {
+    list.split(',').map(str::trim).filter(|word| !word.is_empty()).collect()
+}
+
 /// Like Kafka, allows a thread count to be at most halved or doubled at a time.
 fn check_threads(def: &ConfigDef, now: &Settings, value: &str) -> Result<(), Rejection> {
     const THREADS: [&str; 6] = [
@@ -324,20 +371,20 @@ fn check_threads(def: &ConfigDef, now: &Settings, value: &str) -> Result<(), Rej
         "num.recovery.threads.per.data.dir",
         "num.replica.fetchers",
     ];
-    let current =
-        now.get(def.name).map(String::as_str).or(def.default).and_then(|value| value.trim().parse::<i64>().ok());
-    match (current, value.trim().parse::<i64>()) {
-        (Some(current), Ok(wanted)) if THREADS.contains(&def.name) => {
-            let low: i64 = current / 2;
-            let high: i64 = current * 2;
-            if wanted >= 1 && (low..=high).contains(&wanted) {
-                return Ok(());
-            }
-            let message = format!("{} is {current}, and can only change to a value between {low} and {high}", def.name);
-            Err((ErrorCode::InvalidRequest, message))
-        }
-        _ => Ok(()),
+    if !THREADS.contains(&def.name) {
+        return Ok(());
     }
+    let Some(current) = now.get(def.name).map(String::as_str).or(def.default) else { return Ok(()) };
+    let Ok(current) = current.trim().parse::<i64>() else { return Ok(()) };
+    let Ok(threads) = value.trim().parse::<i64>() else { return Ok(()) };
+
+    let low = current / 2;
+    let high = current * 2;
+    if threads >= 1 && (low..=high).contains(&threads) {
+        return Ok(());
+    }
+    let message = format!("{} is {current}, and can only change to a value between {low} and {high}", def.name);
+    Err((ErrorCode::InvalidRequest, message))
 }
 
 /// Checks a value. Like Kafka, returns INVALID_REQUEST for brokers, and INVALID_CONFIG for all other resources.
@@ -369,12 +416,10 @@ fn check_value(kind: ResourceType, def: &ConfigDef, value: &str) -> Result<(), R
                 format!("Invalid value {value} for interval.ms, interval must be between 100 and 3600000 (1 hour)");
             Err((ErrorCode::InvalidRequest, message))
         }
-        (ResourceType::ClientMetrics, "match") => {
-            match value.split(',').map(str::trim).filter(|word| !word.is_empty()).find(|word| !is_pattern(word)) {
-                Some(word) => Err((ErrorCode::InvalidConfig, format!("Illegal client matching pattern: {word}"))),
-                None => Ok(()),
-            }
-        }
+        (ResourceType::ClientMetrics, "match") => match words(value).into_iter().find(|word| !is_pattern(word)) {
+            Some(word) => Err((ErrorCode::InvalidConfig, format!("Illegal client matching pattern: {word}"))),
+            None => Ok(()),
+        },
         _ => Ok(()),
     }
 }
@@ -410,19 +455,24 @@ fn check_default_policy(image: &Image, broker: &Settings) -> Result<(), Rejectio
     if !broker.get(LOG_CLEANUP_POLICY).is_some_and(|policy| compacts(policy)) {
         return Ok(());
     }
-    let reason = |name: &str| {
+
+    for name in image.configured_resources(ResourceType::Topic) {
         let topic = image.settings(ResourceType::Topic, name);
-        let setting = delays(topic).then_some(DELAY).or(image.is_tiered(name).then_some(ENABLE));
-        let setting = setting?;
         if topic.contains_key("cleanup.policy") {
-            return None;
+            continue;
         }
-        Some(format!(
-            "topic {name} has {setting}=true, and cannot be compacted: set its cleanup.policy to delete first"
-        ))
-    };
-    let found = image.configured_resources(ResourceType::Topic).find_map(reason);
-    found.map_or(Ok(()), |reason| Err((ErrorCode::InvalidRequest, reason)))
+        let setting = if delays(topic) {
+            DELAY
+        } else if image.is_tiered(name) {
+            ENABLE
+        } else {
+            continue;
+        };
+        let message =
+            format!("topic {name} has {setting}=true, and cannot be compacted: set its cleanup.policy to delete first");
+        return Err((ErrorCode::InvalidRequest, message));
+    }
+    Ok(())
 }
 
 fn delays(topic: &Settings) -> bool {
@@ -455,6 +505,7 @@ fn check_group_value(name: &str, value: &str, broker: &BrokerSettings<'_>) -> Re
     };
     let low = bound("min").unwrap_or(i64::MIN);
     let high = bound("max").unwrap_or(i64::MAX);
+
     match value.trim().parse::<i64>() {
         Ok(number) if number < low || number > high => {
             let bounds =

@@ -110,7 +110,7 @@ impl Supported {
 impl Image {
     /// Whether all brokers remember how far each other's data directories have come.
     pub fn has_progress(&self) -> bool {
-        self.features.get(FORMATS).is_some_and(|level| *level >= PROGRESS_LEVEL)
+        self.has_formats(PROGRESS_LEVEL)
     }
 
     /// Returns the level of `share.version` in force: 0 without queues, 1 with them, 2 with dead letters too.
@@ -123,25 +123,25 @@ impl Image {
 
     /// Whether all brokers know schemas.
     pub fn has_registry(&self) -> bool {
-        self.features.get(FORMATS).is_some_and(|level| *level >= REGISTRY_LEVEL)
+        self.has_formats(REGISTRY_LEVEL)
     }
 
     /// Whether all brokers know tiered storage and backups.
     pub fn has_tiering(&self) -> bool {
-        self.features.get(FORMATS).is_some_and(|level| *level >= TIERING_LEVEL)
+        self.has_formats(TIERING_LEVEL)
     }
 
     /// Whether all brokers know mirrors.
     pub fn has_mirrors(&self) -> bool {
-        self.features.get(FORMATS).is_some_and(|level| *level >= MIRRORS_LEVEL)
+        self.has_formats(MIRRORS_LEVEL)
     }
 
     /// Whether all brokers keep earlier backups.
     pub fn has_histories(&self) -> bool {
-        self.features.get(FORMATS).is_some_and(|level| *level >= HISTORIES_LEVEL)
+        self.has_formats(HISTORIES_LEVEL)
     }
 
-    /// Rejects what needs that.
+    /// Rejects a request unless all brokers keep earlier backups.
     pub fn check_histories(&self) -> Result<(), Rejection> {
         if self.has_histories() {
             return Ok(());
@@ -152,17 +152,22 @@ impl Image {
 
     /// Whether all brokers know the records of unfinished ranges.
     pub(crate) fn has_queue_ranges(&self) -> bool {
-        self.features.get(FORMATS).is_some_and(|level| *level >= QUEUE_RANGES_LEVEL)
+        self.has_formats(QUEUE_RANGES_LEVEL)
     }
 
     /// Whether the cluster is known to be at a level without journals on other disks.
     pub fn lacks_journal_links(&self) -> bool {
-        !self.brokers.is_empty() && self.features.get(FORMATS).is_none_or(|level| *level < JOURNAL_LEVEL)
+        !self.brokers.is_empty() && !self.has_formats(JOURNAL_LEVEL)
     }
 
     /// Whether all brokers can store share groups and subscriptions.
     pub(super) fn has_queue_formats(&self) -> bool {
-        self.features.get(FORMATS).is_some_and(|level| *level >= QUEUES_LEVEL)
+        self.has_formats(QUEUES_LEVEL)
+    }
+
+    /// Whether `highwater.version` is finalized at this level or a higher one.
+    fn has_formats(&self, level: i16) -> bool {
+        self.features.get(FORMATS).is_some_and(|finalized| *finalized >= level)
     }
 }
 
@@ -170,8 +175,12 @@ impl Image {
 pub(super) fn update(image: &Image, request: &UpdateFeaturesRequest) -> (Vec<Change>, Reply) {
     let mut response = UpdateFeaturesResponse { error_message: None, ..UpdateFeaturesResponse::default() };
     let mut levels = image.features.clone();
-    let mut formats = request.feature_updates.iter().filter(|update| update.feature == FORMATS);
-    let has_queue_formats = image.has_queue_formats() || formats.any(|update| update.max_version_level >= QUEUES_LEVEL);
+    let adds_queue_formats = request
+        .feature_updates
+        .iter()
+        .any(|update| update.feature == FORMATS && update.max_version_level >= QUEUES_LEVEL);
+    let has_queue_formats = image.has_queue_formats() || adds_queue_formats;
+
     for update in &request.feature_updates {
         let mut verdict = check_update(image, &levels, update);
         if verdict.is_ok() && update.feature == SHARE && update.max_version_level > 0 && !has_queue_formats {
@@ -188,28 +197,33 @@ pub(super) fn update(image: &Image, request: &UpdateFeaturesRequest) -> (Vec<Cha
         }
         levels.insert(update.feature.clone(), update.max_version_level);
     }
-    let done = |update: &FeatureUpdateKey| UpdatableFeatureResult {
-        feature: update.feature.clone(),
-        error_code: 0,
-        error_message: None,
-    };
-    response.results = request.feature_updates.iter().map(done).collect();
+
+    for update in &request.feature_updates {
+        let feature = update.feature.clone();
+        response.results.push(UpdatableFeatureResult { feature, error_code: 0, error_message: None });
+    }
     if request.validate_only {
         return (Vec::new(), Reply::UpdateFeatures(response));
     }
 
-    let is_new = |(name, level): &(&String, &i16)| image.features.get(*name).copied().unwrap_or(0) != **level;
-    let changed = levels.iter().filter(is_new);
-    (changed.map(|(name, level)| finalized(name, *level)).collect(), Reply::UpdateFeatures(response))
+    let mut changes = Vec::new();
+    for (name, level) in &levels {
+        let before = image.features.get(name).copied().unwrap_or(0);
+        if *level != before {
+            changes.push(finalized(name, *level));
+        }
+    }
+    (changes, Reply::UpdateFeatures(response))
 }
 
 fn check_update(image: &Image, levels: &BTreeMap<String, i16>, update: &FeatureUpdateKey) -> Result<(), String> {
     let name = &update.feature;
-    let wanted = update.max_version_level;
-    let now = levels.get(name).copied().unwrap_or(0);
+    let new_level = update.max_version_level;
+    let old_level = levels.get(name).copied().unwrap_or(0);
     // Version 0 of the request has a flag instead.
-    let way = if update.allow_downgrade { SAFE_DOWNGRADE } else { update.upgrade_type };
-    if wanted < 0 {
+    let upgrade_type = if update.allow_downgrade { SAFE_DOWNGRADE } else { update.upgrade_type };
+
+    if new_level < 0 {
         return Err("A feature version cannot be less than 0.".to_owned());
     }
     if !image.brokers.values().any(|broker| broker.supported.0.contains_key(name)) {
@@ -217,25 +231,26 @@ fn check_update(image: &Image, levels: &BTreeMap<String, i16>, update: &FeatureU
     }
     for (node_id, broker) in &image.brokers {
         match broker.supported.0.get(name) {
-            Some(levels) if levels.contains(&wanted) => {}
+            Some(levels) if levels.contains(&new_level) => {}
             Some(levels) => {
                 let lowest = levels.start();
                 let highest = levels.end();
                 return Err(format!("Broker {node_id} only supports versions {lowest}-{highest}"));
             }
-            None if wanted == 0 => {}
+            None if new_level == 0 => {}
             None => return Err(format!("Broker {node_id} does not support this feature.")),
         }
     }
-    if name == FORMATS && wanted < now {
+
+    if name == FORMATS && new_level < old_level {
         return Err("This level cannot be lowered, because data stays in the newer format.".to_owned());
     }
-    match way {
-        UPGRADE if wanted < now => Err(
+    match upgrade_type {
+        UPGRADE if new_level < old_level => Err(
             "Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade."
                 .to_owned(),
         ),
-        SAFE_DOWNGRADE | UNSAFE_DOWNGRADE if wanted > now => Err("Can't downgrade to a newer version.".to_owned()),
+        SAFE_DOWNGRADE | UNSAFE_DOWNGRADE if new_level > old_level => Err("Can't downgrade to a newer version.".to_owned()),
         UPGRADE | SAFE_DOWNGRADE | UNSAFE_DOWNGRADE => Ok(()),
         _ => Err("The controller does not support the given upgrade type.".to_owned()),
     }
