@@ -218,8 +218,9 @@ impl Beginning {
 impl BucketState {
     /// Returns where a partition begins.
     pub fn beginning(&self, topic_id: Uuid, partition: i32) -> Beginning {
-        let of_topic = self.beginnings.get(&topic_id).zip(usize::try_from(partition).ok());
-        of_topic.and_then(|(all, place)| all.get(place).copied()).unwrap_or_default()
+        let Some(partitions) = self.beginnings.get(&topic_id) else { return Beginning::default() };
+        let Ok(index) = usize::try_from(partition) else { return Beginning::default() };
+        partitions.get(index).copied().unwrap_or_default()
     }
 
     /// Returns the change that gives a partition another beginning from now on.
@@ -227,10 +228,10 @@ impl BucketState {
         if self.beginning(topic_id, partition) == beginning {
             return None;
         }
-        let place = usize::try_from(partition).ok()?;
+        let index = usize::try_from(partition).ok()?;
         let mut partitions = self.beginnings.get(&topic_id).map(|all| all.to_vec()).unwrap_or_default();
-        partitions.resize(partitions.len().max(place + 1), Beginning::default());
-        partitions[place] = beginning;
+        partitions.resize(partitions.len().max(index + 1), Beginning::default());
+        partitions[index] = beginning;
         Some(BucketChange::Beginnings(Beginnings { topic_id: topic_id.as_bytes().to_vec(), partitions }).into())
     }
 
@@ -284,18 +285,21 @@ impl Owner {
 /// Returns the change that remembers a topic that is being deleted. Only such a change ever lets a folder be emptied: an
 /// image that lacks a topic may be old (tiering rule 7).
 pub(super) fn remember_deleted(image: &Image, topic: &Topic, now: Timestamp) -> Option<Change> {
-    let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
-    (image.bucket.owner.is_some() && image.bucket.deleted.size() < MAX_DELETED_TOPICS).then(|| {
-        Change::from(BucketChange::Deleted(DeletedTopic {
-            id: topic.id.as_bytes().to_vec(),
-            name: topic.name.clone(),
-            partitions: count(topic.partitions.len()),
-            replicas: count(topic.partitions.first().map_or(1, |first| first.replicas.len())),
-            settings: image.settings(ResourceType::Topic, &topic.name).clone(),
-            deleted_at: now.0,
-            revision: 0,
-        }))
-    })
+    if image.bucket.owner.is_none() || image.bucket.deleted.size() >= MAX_DELETED_TOPICS {
+        return None;
+    }
+
+    let replicas = topic.partitions.first().map_or(1, |first| first.replicas.len());
+    let deleted = DeletedTopic {
+        id: topic.id.as_bytes().to_vec(),
+        name: topic.name.clone(),
+        partitions: u32::try_from(topic.partitions.len()).unwrap_or(u32::MAX),
+        replicas: u32::try_from(replicas).unwrap_or(u32::MAX),
+        settings: image.settings(ResourceType::Topic, &topic.name).clone(),
+        deleted_at: now.0,
+        revision: 0,
+    };
+    Some(BucketChange::Deleted(deleted).into())
 }
 
 pub(super) fn decide(image: &Image, edit: BucketEdit) -> (Vec<Change>, Reply) {
@@ -325,20 +329,20 @@ fn change_of(image: &Image, edit: BucketEdit) -> Result<BucketChange, Rejection>
             BucketChange::Owner(owner.with_token(token, owner.takes_over).after_intrusion())
         }
         BucketEdit::Keep(id) => {
-            let gone = "the objects of that topic were deleted, because remote.delete.delay.ms has passed";
-            let topic = image.bucket.deleted.get(&uuid_of(&id)).ok_or((ErrorCode::UnknownTopicId, gone.to_owned()))?;
-            BucketChange::Deleted(DeletedTopic {
-                revision: topic.revision.wrapping_add(1),
-                ..DeletedTopic::clone(topic)
-            })
+            let Some(topic) = image.bucket.deleted.get(&uuid_of(&id)) else {
+                let message = "the objects of that topic were deleted, because remote.delete.delay.ms has passed";
+                return Err((ErrorCode::UnknownTopicId, message.to_owned()));
+            };
+            let revision = topic.revision.wrapping_add(1);
+            BucketChange::Deleted(DeletedTopic { revision, ..DeletedTopic::clone(topic) })
         }
         BucketEdit::Emptied(id) => BucketChange::Emptied(id),
-        BucketEdit::Advance(wanted) => {
+        BucketEdit::Advance(requested) => {
             image.check_histories()?;
             let present = image.bucket.history;
             BucketChange::History(History {
-                number: present.number.max(wanted.number),
-                saved_state: present.saved_state.max(wanted.saved_state),
+                number: present.number.max(requested.number),
+                saved_state: present.saved_state.max(requested.saved_state),
             })
         }
         BucketEdit::Abandon(id) if image.knows_topic(uuid_of(&id)) => {

@@ -43,27 +43,29 @@ pub struct PartitionEnd {
 }
 
 /// Begins a promotion, unless the mirror has got a topic or a partition that nobody has compared (mirror rule 8).
-pub(super) fn begin(image: &Image, mirror: &Mirror, wanted: &Promotion) -> Result<Vec<Change>, Rejection> {
+pub(super) fn begin(image: &Image, mirror: &Mirror, promotion: &Promotion) -> Result<Vec<Change>, Rejection> {
     let mut changes = Vec::new();
-    for (name, compared) in &wanted.topics {
+    for (name, compared) in &promotion.topics {
         let topic = own_topic(image, mirror, name)?;
         let partitions = image.topic(name).expect("its entry goes with it").partitions.len();
         let mut has_grown = usize::try_from(*compared) != Ok(partitions);
         if planted!(NewPartitionPromoted) {
             has_grown = false;
         }
-        if topic.is_copied() && has_grown {
+        if !topic.is_copied() {
+            continue;
+        }
+        if has_grown {
             return Err((CONFLICT, format!("topic {name} has just got more partitions: try again")));
         }
-        if topic.is_copied() {
-            let phase = Phase::Promoting.into();
-            changes.push(MirroredTopic { phase, ends: vec![-1; partitions], ..topic.clone() }.into());
-        }
+
+        let phase = Phase::Promoting.into();
+        changes.push(MirroredTopic { phase, ends: vec![-1; partitions], ..topic.clone() }.into());
     }
 
-    if wanted.is_final && !mirror.is_promoted {
+    if promotion.is_final && !mirror.is_promoted {
         let mut left = image.mirrors.topics_of(&mirror.name).filter(|topic| topic.is_copied());
-        if let Some(topic) = left.find(|topic| !wanted.topics.contains_key(&topic.name)) {
+        if let Some(topic) = left.find(|topic| !promotion.topics.contains_key(&topic.name)) {
             return Err((CONFLICT, format!("mirror {} has just got topic {}: try again", mirror.name, topic.name)));
         }
         // The offsets of groups are still copied.
@@ -79,11 +81,14 @@ pub(super) fn begin(image: &Image, mirror: &Mirror, wanted: &Promotion) -> Resul
 pub(super) fn note_ends(image: &Image, report: Ends) -> Vec<Change> {
     let mut changed: BTreeMap<&str, MirroredTopic> = BTreeMap::new();
     for PartitionEnd { topic_id, partition, end } in report.ends {
-        let topic = image.topic_by_id(uuid_of(&topic_id)).and_then(|topic| image.mirrors.topic(&topic.name));
-        let Some(topic) = topic else { continue };
-        let Ok(place) = usize::try_from(partition) else { continue };
-        if topic.phase() == Phase::Promoting && topic.ends.get(place).is_some_and(|known| *known < 0) {
-            changed.entry(&topic.name).or_insert_with(|| MirroredTopic::clone(topic)).ends[place] = end;
+        let Some(local) = image.topic_by_id(uuid_of(&topic_id)) else { continue };
+        let Some(topic) = image.mirrors.topic(&local.name) else { continue };
+        let Ok(index) = usize::try_from(partition) else { continue };
+
+        let is_unreported = topic.ends.get(index).is_some_and(|known| *known < 0);
+        if topic.phase() == Phase::Promoting && is_unreported {
+            let updated = changed.entry(&topic.name).or_insert_with(|| MirroredTopic::clone(topic));
+            updated.ends[index] = end;
         }
     }
 

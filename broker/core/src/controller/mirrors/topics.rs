@@ -63,11 +63,12 @@ impl SourceTopic {
         if !known.is_copied() {
             return true;
         }
-        let (all, updated) = self.updated(image, known);
-        !self.has_grown(image)
-            && !self.is_another(known)
-            && updated == *known
-            && all == *image.settings(ResourceType::Topic, &self.name)
+        if self.has_grown(image) || self.is_another(known) {
+            return false;
+        }
+
+        let (local_settings, updated) = self.updated(image, known);
+        updated == *known && local_settings == *image.settings(ResourceType::Topic, &self.name)
     }
 
     /// Finds what the mirror knows of it, even if it was deleted after its promotion.
@@ -79,37 +80,40 @@ impl SourceTopic {
         image.topic(&self.name).is_some_and(|topic| topic.partitions.len() < self.partitions as usize)
     }
 
+    /// Whether the source has deleted the known topic and created one with the same name.
     fn is_another(&self, known: &MirroredTopic) -> bool {
-        let was = known.source_uuid();
-        let is = uuid_of(&self.source_id);
-        !was.is_nil() && !is.is_nil() && was != is
+        let known_id = known.source_uuid();
+        let source_id = uuid_of(&self.source_id);
+        !known_id.is_nil() && !source_id.is_nil() && known_id != source_id
     }
 
     /// Returns the settings of the local topic, among which those of an operator stay, and its new entry.
     fn updated(&self, image: &Image, known: &MirroredTopic) -> (Settings, MirroredTopic) {
-        let mut all = image.settings(ResourceType::Topic, &self.name).clone();
-        all.retain(|name, value| known.settings.get(name) != Some(value));
+        // A local setting is an operator's unless it has the value that the mirror gave it.
+        let mut local_settings = image.settings(ResourceType::Topic, &self.name).clone();
+        local_settings.retain(|name, value| known.settings.get(name) != Some(value));
+
         let mut settings = self.settings.clone();
-        settings.retain(|name, _| !all.contains_key(name));
-        all.extend(settings.clone());
+        settings.retain(|name, _| !local_settings.contains_key(name));
+        local_settings.extend(settings.clone());
 
         // An upgrade of the source may give its topics ids.
         let is_first_id = known.source_uuid().is_nil() && !uuid_of(&self.source_id).is_nil();
-        let source_id = if is_first_id { &self.source_id } else { &known.source_id }.clone();
-        (all, MirroredTopic { settings, source_id, ..known.clone() })
+        let source_id = if is_first_id { self.source_id.clone() } else { known.source_id.clone() };
+        (local_settings, MirroredTopic { settings, source_id, ..known.clone() })
     }
 }
 
 pub(super) fn copy(
     image: &Image,
     mirror: &Mirror,
-    wanted: &SourceTopics,
+    source: &SourceTopics,
     fixed: &Settings,
     full_nodes: &[i32],
 ) -> Result<(Vec<Change>, Reply), Rejection> {
     image.check_not_restoring()?;
-    let names = || wanted.topics.iter().map(|topic| topic.name.as_str());
-    if wanted.topics.len() > TOPICS_PER_EDIT || !duplicates(names()).is_empty() {
+    let names = source.topics.iter().map(|topic| topic.name.as_str());
+    if source.topics.len() > TOPICS_PER_EDIT || !duplicates(names).is_empty() {
         let message = format!("a request can name at most {TOPICS_PER_EDIT} topics of a mirror, and each only once");
         return Err((ErrorCode::InvalidRequest, message));
     }
@@ -117,7 +121,7 @@ pub(super) fn copy(
     let placement = Placement::of(image).avoiding(full_nodes).for_any_number_of_partitions();
     let mut draft = TopicsDraft { image, mirror, fixed, placement, changes: Vec::new() };
     let mut results = Vec::new();
-    for topic in &wanted.topics {
+    for topic in &source.topics {
         let copied = match topic.known(image, mirror) {
             None if mirror.is_promoted => Ok(()),
             None => draft.create(topic),
@@ -132,10 +136,8 @@ pub(super) fn copy(
     if draft.placement.next_replica != image.next_replica {
         draft.changes.push(Kind::NextReplica(draft.placement.next_replica).into());
     }
-    Ok((
-        draft.changes,
-        Reply::CreateTopics(CreateTopicsResponse { topics: results, ..CreateTopicsResponse::default() }),
-    ))
+    let response = CreateTopicsResponse { topics: results, ..CreateTopicsResponse::default() };
+    Ok((draft.changes, Reply::CreateTopics(response)))
 }
 
 impl TopicsDraft<'_> {
@@ -148,14 +150,16 @@ impl TopicsDraft<'_> {
         }
 
         let config = |(name, value)| CreatableTopicConfig { name, value: Some(value) };
-        let wanted = CreatableTopic {
+        let request = CreatableTopic {
             name: name.clone(),
             num_partitions: i32::try_from(topic.partitions).unwrap_or(i32::MAX),
             replication_factor: -1,
             configs: settings.clone().into_iter().map(config).collect(),
             ..CreatableTopic::default()
         };
-        self.changes.extend(creation::create_one(self.image, &wanted, id, self.fixed, &mut self.placement)?);
+        let created = creation::create_one(self.image, &request, id, self.fixed, &mut self.placement)?;
+        self.changes.extend(created);
+
         let mirror = self.mirror.name.clone();
         let id = topic.new_id.clone();
         self.changes.push(MirroredTopic { name, mirror, id, source_id, settings, ..MirroredTopic::default() }.into());
@@ -173,13 +177,13 @@ impl TopicsDraft<'_> {
         }
         if topic.has_grown(self.image) {
             let count = i32::try_from(topic.partitions).unwrap_or(i32::MAX);
-            let wanted = CreatePartitionsTopic { name: name.clone(), count, assignments: None };
-            let grown = create_partitions::with_new_partitions(self.image, &wanted, &mut self.placement)?;
+            let request = CreatePartitionsTopic { name: name.clone(), count, assignments: None };
+            let grown = create_partitions::with_new_partitions(self.image, &request, &mut self.placement)?;
             self.changes.push(Kind::Topic(grown).into());
         }
 
-        let (all, updated) = topic.updated(self.image, known);
-        self.changes.extend(configs::replace_of_topic(self.image, self.fixed, name, &all)?);
+        let (local_settings, updated) = topic.updated(self.image, known);
+        self.changes.extend(configs::replace_of_topic(self.image, self.fixed, name, &local_settings)?);
         if updated != *known {
             self.changes.push(updated.into());
         }
