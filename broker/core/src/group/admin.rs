@@ -51,17 +51,18 @@ impl GroupMachine {
 
     pub(super) fn report(&self, at: &LeaderContext<'_>) -> Vec<GroupReport> {
         let image = &at.cluster.image;
-        let report = |(id, group): (&String, &Group)| GroupReport {
-            id: id.clone(),
-            members: match group {
+        let mut reports = Vec::new();
+        for (id, group) in &self.groups {
+            let members = match group {
                 Group::Classic(group) => group.members().count(),
                 Group::Consumer(group, _) => group.members.len(),
                 Group::Share(group) => group.members.len(),
-            },
-            offsets: self.offsets.report(id, image),
-            queues: self.report_queues(id, image, at.wall),
-        };
-        self.groups.iter().map(report).collect()
+            };
+            let offsets = self.offsets.report(id, image);
+            let queues = self.report_queues(id, image, at.wall);
+            reports.push(GroupReport { id: id.clone(), members, offsets, queues });
+        }
+        reports
     }
 
     pub(super) fn fetch_offsets(
@@ -74,30 +75,30 @@ impl GroupMachine {
             Some(Group::Consumer(group, _)) => group.check_fetch(request.member_id.as_deref(), request.member_epoch),
             Some(Group::Classic(_) | Group::Share(_)) | None => Ok(()),
         };
-        match verdict {
-            Ok(()) if requires_stable && self.pending.has_group(&request.group_id) => {
-                let mut found = self.offsets.fetch(request, image);
-                self.reject_unstable(&mut found);
-                found
-            }
-            Ok(()) => self.offsets.fetch(request, image),
-            Err(code) => OffsetFetchResponseGroup {
+        if let Err(code) = verdict {
+            return OffsetFetchResponseGroup {
                 group_id: request.group_id.clone(),
                 error_code: code.number(),
                 ..OffsetFetchResponseGroup::default()
-            },
+            };
         }
+
+        let mut response = self.offsets.fetch(request, image);
+        if requires_stable && self.pending.has_group(&request.group_id) {
+            self.reject_unstable(&mut response);
+        }
+        response
     }
 
     /// Replaces the offsets that a transaction is about to change by an error, after which clients ask again.
-    fn reject_unstable(&self, found: &mut OffsetFetchResponseGroup) {
+    fn reject_unstable(&self, response: &mut OffsetFetchResponseGroup) {
         if planted!(PendingOffsetsUnseen) {
             return;
         }
-        for topic in &mut found.topics {
+        for topic in &mut response.topics {
             for partition in &mut topic.partitions {
                 let index = partition.partition_index;
-                if self.pending.has(&found.group_id, &topic.name, index) {
+                if self.pending.has(&response.group_id, &topic.name, index) {
                     *partition = OffsetFetchResponsePartitions {
                         partition_index: index,
                         committed_offset: -1,
@@ -111,27 +112,23 @@ impl GroupMachine {
     }
 
     pub(super) fn list(&self, request: &ListGroupsRequest) -> Vec<ListedGroup> {
-        let is_wanted =
-            |given: &[String], own: &str| given.is_empty() || given.iter().any(|name| name.eq_ignore_ascii_case(own));
-        let listed = |(id, group): (&String, &Group)| {
+        let mut listed = Vec::new();
+        for (id, group) in &self.groups {
             let (protocol_type, group_state, group_type) = match group {
                 Group::Classic(group) => (group.protocol_type().unwrap_or_default(), group.state().name(), "classic"),
                 Group::Consumer(group, _) => (CONSUMER, group.state().name(), "consumer"),
                 Group::Share(group) => ("share", group.state(), "share"),
             };
-            ListedGroup {
-                group_id: id.clone(),
-                protocol_type: protocol_type.to_owned(),
-                group_state: group_state.to_owned(),
-                group_type: group_type.to_owned(),
+            if passes(&request.states_filter, group_state) && passes(&request.types_filter, group_type) {
+                listed.push(ListedGroup {
+                    group_id: id.clone(),
+                    protocol_type: protocol_type.to_owned(),
+                    group_state: group_state.to_owned(),
+                    group_type: group_type.to_owned(),
+                });
             }
-        };
-        self.groups
-            .iter()
-            .map(listed)
-            .filter(|group| is_wanted(&request.states_filter, &group.group_state))
-            .filter(|group| is_wanted(&request.types_filter, &group.group_type))
-            .collect()
+        }
+        listed
     }
 
     pub(super) fn delete(&mut self, id: &str, at: &LeaderContext<'_>, out: &mut Decision) -> ErrorCode {
@@ -145,9 +142,11 @@ impl GroupMachine {
         if !is_empty {
             return ErrorCode::NonEmptyGroup;
         }
+
         // The marker of an open transaction must not bring the group back.
         let pending = self.pending.keys(id).map(|key| Change::offset(&key, None));
-        match records::within_limit(self.offsets.delete_group(id).chain(pending), at.config.max_message_bytes) {
+        let tombstones = self.offsets.delete_group(id).chain(pending);
+        match records::within_limit(tombstones, at.config.max_message_bytes) {
             None => return ErrorCode::MessageTooLarge,
             Some(changes) => out.changes = changes,
         }
@@ -191,6 +190,7 @@ impl GroupMachine {
             Some(Group::Classic(group)) if !group.has_consumers() => return rejection(ErrorCode::NonEmptyGroup),
             Some(Group::Classic(group)) => group.subscribed_topics(),
         };
+
         // Until the members have agreed on a protocol, the subscriptions of the group are unknown.
         let is_read =
             |topic: &OffsetDeleteRequestTopic| subscribed.as_ref().is_none_or(|topics| topics.contains(&topic.name));
@@ -202,17 +202,23 @@ impl GroupMachine {
             None => return rejection(ErrorCode::MessageTooLarge),
             Some(changes) => out.changes = changes,
         }
-        let answered = |topic: &OffsetDeleteRequestTopic| {
+
+        let mut topics = Vec::new();
+        for topic in &request.topics {
             let code = if is_read(topic) { ErrorCode::GroupSubscribedToTopic } else { ErrorCode::None };
             let partitions = topic.partitions.iter().map(|partition| OffsetDeleteResponsePartition {
                 partition_index: partition.partition_index,
                 error_code: code.number(),
             });
-            OffsetDeleteResponseTopic { name: topic.name.clone(), partitions: partitions.collect() }
-        };
-        let topics = request.topics.iter().map(answered).collect();
+            topics.push(OffsetDeleteResponseTopic { name: topic.name.clone(), partitions: partitions.collect() });
+        }
         OffsetDeleteResponse { topics, ..OffsetDeleteResponse::default() }
     }
+}
+
+/// Whether a filter of ListGroups has a name. An empty filter lets all names pass.
+fn passes(filter: &[String], name: &str) -> bool {
+    filter.is_empty() || filter.iter().any(|allowed| allowed.eq_ignore_ascii_case(name))
 }
 
 fn describe_classic(group: &ClassicGroup, group_id: String) -> DescribedGroup {

@@ -55,35 +55,43 @@ impl GroupMachine {
 
     /// Returns the state of every partition of the topics that a group uses.
     pub(in crate::group) fn report_queues(&self, id: &str, image: &Image, wall: Timestamp) -> Vec<ReportedQueue> {
-        let queues = self.queues_of(id);
-        let mut topics: Vec<&Topic> = queues.topics().filter_map(|id| Some(&**image.topic_by_id(id)?)).collect();
-        topics.sort_unstable_by_key(|topic| &topic.name);
         let Ok(Some(group)) = self.share_group(id) else { return Vec::new() };
         let origin = Origin::try_from(group.value.origin).unwrap_or_default();
+
         // A receive stops at the first partitions with records. The others have a backlog too, unless the group begins at the end.
         let reset = image.settings(ResourceType::Group, id).get("share.auto.offset.reset");
-        let has_backlog =
-            origin == Origin::Http && !reset.is_some_and(|reset| reset.trim().eq_ignore_ascii_case("latest"));
-        let reports = topics.into_iter().flat_map(|topic| {
-            topic.partitions.iter().map(move |partition| report_queue(queues, origin, topic, partition.index, wall))
-        });
-        let mut reports: Vec<ReportedQueue> = reports.collect();
-        for report in reports.iter_mut().filter(|report| has_backlog && report.end == NOT_BEGUN) {
-            report.start = 0;
-            report.end = 0;
+        let begins_at_end = reset.is_some_and(|reset| reset.trim().eq_ignore_ascii_case("latest"));
+        let has_backlog = origin == Origin::Http && !begins_at_end;
+
+        let queues = self.queues_of(id);
+        let mut topics: Vec<_> = queues.topics().filter_map(|topic_id| image.topic_by_id(topic_id)).collect();
+        topics.sort_unstable_by_key(|topic| &topic.name);
+
+        let mut reports = Vec::new();
+        for topic in topics {
+            for partition in &topic.partitions {
+                let mut report = report_queue(queues, origin, topic, partition.index, wall);
+                if has_backlog && report.end == NOT_BEGUN {
+                    report.start = 0;
+                    report.end = 0;
+                }
+                reports.push(report);
+            }
         }
         reports
     }
 
     /// Deletes a share group that nobody uses.
     pub(in crate::group) fn delete_share_group(&mut self, id: &str, image: &Image, out: &mut Decision) -> ErrorCode {
-        let is_unused = |group: &ShareGroup| match group.has_subscription() {
-            true => group.is_left_behind(id, image),
-            false => group.members.is_empty(),
+        let is_unused = match self.share_group(id) {
+            Ok(Some(group)) if group.has_subscription() => group.is_left_behind(id, image),
+            Ok(Some(group)) => group.members.is_empty(),
+            Ok(None) | Err(_) => false,
         };
-        if !self.share_group(id).ok().flatten().is_some_and(is_unused) {
+        if !is_unused {
             return ErrorCode::NonEmptyGroup;
         }
+
         self.remove_share_group(id, out);
         self.soft.sweeps.add(id);
         ErrorCode::None
@@ -93,8 +101,9 @@ impl GroupMachine {
     pub(super) fn remove_share_group(&self, id: &str, out: &mut Decision) {
         let queues = self.queues_of(id);
         out.changes.push(Change::share_group(id, None));
-        out.replaced
-            .extend(queues.topics().flat_map(|topic_id| queues.partitions(topic_id)).map(|at| queue_id(id, at)));
+        for topic_id in queues.topics() {
+            out.replaced.extend(queues.partitions(topic_id).map(|partition| queue_id(id, partition)));
+        }
     }
 
     /// AlterShareGroupOffsets: gives queues a new generation that begins at an offset.
@@ -151,9 +160,14 @@ impl GroupMachine {
 
         let queues = self.queues_of(id);
         let topic_ids: BTreeSet<Uuid> = starts.keys().map(|(topic_id, _)| *topic_id).collect();
-        let topics =
-            topic_ids.into_iter().filter(|id| queues.topic(*id).is_none()).filter_map(|id| image.topic_by_id(id));
-        changes.extend(topics.map(|topic| topic_record(id, topic, generation, image)));
+        for topic_id in topic_ids {
+            if queues.topic(topic_id).is_none()
+                && let Some(topic) = image.topic_by_id(topic_id)
+            {
+                changes.push(topic_record(id, topic, generation, image));
+            }
+        }
+
         let resets = starts.iter().map(|(partition, start)| {
             Change::queue(id, *partition, Some(&Queue::new(generation, start.clone()).value()))
         });
@@ -162,13 +176,22 @@ impl GroupMachine {
             let delayed = queues.delayed(*partition).into_iter().flat_map(|delayed| delayed.range(..start.end));
             delayed.map(|(offset, value)| Change::delayed(id, (*partition, generation), *offset, Some(value)))
         });
-        out.changes =
-            within_limit(changes.into_iter().chain(resets).chain(kept), at.config.max_message_bytes).ok_or_else(|| {
-                let message = format!("{} partitions and their delayed records do not fit into one entry: send several requests, or reset to offsets before the delayed records.", starts.len());
-                GroupError::new(ErrorCode::MessageTooLarge, message)
-            })?;
+        let changes = changes.into_iter().chain(resets).chain(kept);
+        let Some(changes) = within_limit(changes, at.config.max_message_bytes) else {
+            let message = format!(
+                "{} partitions and their delayed records do not fit into one entry: send several requests, or reset to \
+                 offsets before the delayed records.",
+                starts.len()
+            );
+            return Err(GroupError::new(ErrorCode::MessageTooLarge, message));
+        };
+        out.changes = changes;
 
-        out.replaced.extend(starts.keys().filter(|at| queues.queue(**at).is_some()).map(|at| queue_id(id, *at)));
+        for partition in starts.keys() {
+            if queues.queue(*partition).is_some() {
+                out.replaced.push(queue_id(id, *partition));
+            }
+        }
         self.soft.sweeps.add(id);
         Ok(())
     }
@@ -213,16 +236,20 @@ impl GroupMachine {
     fn idle_share_group(&self, id: &str, image: &Image) -> Result<Option<&ShareGroup>, GroupError> {
         let group = self.share_group(id)?;
         let subscription = if group.is_none_or(ShareGroup::has_subscription) { image.subscription(id) } else { None };
-        let (code, message) = if group.is_some_and(|group| group.differs_from(id, image)) {
-            (ErrorCode::CoordinatorLoadInProgress, format!("Subscription {id} has just changed: try again."))
-        } else if subscription.is_some_and(|subscription| !subscription.is_paused) {
-            (ErrorCode::NonEmptyGroup, format!("Subscription {id} is running: pause it first."))
-        } else if group.is_some_and(|group| !group.members.is_empty()) {
-            (ErrorCode::NonEmptyGroup, format!("Group {id} has members: stop them first."))
-        } else {
-            return Ok(group);
-        };
-        Err(GroupError::new(code, message))
+
+        if group.is_some_and(|group| group.differs_from(id, image)) {
+            let message = format!("Subscription {id} has just changed: try again.");
+            return Err(GroupError::new(ErrorCode::CoordinatorLoadInProgress, message));
+        }
+        if subscription.is_some_and(|subscription| !subscription.is_paused) {
+            let message = format!("Subscription {id} is running: pause it first.");
+            return Err(GroupError::new(ErrorCode::NonEmptyGroup, message));
+        }
+        if group.is_some_and(|group| !group.members.is_empty()) {
+            let message = format!("Group {id} has members: stop them first.");
+            return Err(GroupError::new(ErrorCode::NonEmptyGroup, message));
+        }
+        Ok(group)
     }
 }
 
@@ -264,10 +291,13 @@ fn report_queue(
 }
 
 fn describe_member(id: &str, member: &ShareMemberValue, image: &Image) -> Member {
-    let named = |AssignedTopic { topic_id, partitions }: &AssignedTopic| {
-        let topic_name = image.topic_by_id(*topic_id)?.name.clone();
-        Some(TopicPartitions { topic_id: *topic_id, topic_name, partitions: partitions.clone() })
-    };
+    let mut topic_partitions = Vec::new();
+    for AssignedTopic { topic_id, partitions } in &member.assignment {
+        let Some(topic) = image.topic_by_id(*topic_id) else { continue };
+        let topic_name = topic.name.clone();
+        topic_partitions.push(TopicPartitions { topic_id: *topic_id, topic_name, partitions: partitions.clone() });
+    }
+
     Member {
         member_id: id.to_owned(),
         rack_id: member.rack_id.clone(),
@@ -275,7 +305,7 @@ fn describe_member(id: &str, member: &ShareMemberValue, image: &Image) -> Member
         client_id: member.client_id.clone(),
         client_host: member.client_host.clone(),
         subscribed_topic_names: member.subscribed_topic_names.clone(),
-        assignment: Assignment { topic_partitions: member.assignment.iter().filter_map(named).collect() },
+        assignment: Assignment { topic_partitions },
     }
 }
 
@@ -288,5 +318,8 @@ fn missing(id: &str) -> GroupError {
 }
 
 fn error_fields(verdict: Result<(), GroupError>) -> (i16, Option<String>) {
-    verdict.map_or_else(|rejection| (rejection.code.number(), Some(rejection.message)), |()| (0, None))
+    match verdict {
+        Ok(()) => (0, None),
+        Err(rejection) => (rejection.code.number(), Some(rejection.message)),
+    }
 }

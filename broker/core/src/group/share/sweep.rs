@@ -53,7 +53,7 @@ impl GroupMachine {
         let image = &at.cluster.image;
         let mut ids = std::mem::take(&mut self.soft.sweeps.ids);
         let is_left_behind = |id: &&String| {
-            self.groups.get(*id).and_then(Group::as_share).is_some_and(|of| of.is_left_behind(id, image))
+            self.groups.get(*id).and_then(Group::as_share).is_some_and(|group| group.is_left_behind(id, image))
         };
         for id in ids.iter().filter(is_left_behind).take(MAX_CHANGES_PER_BATCH) {
             self.remove_share_group(id, out);
@@ -62,14 +62,16 @@ impl GroupMachine {
         if out.changes.is_empty() {
             // An id stays until nothing is found, because each tombstone may turn further records into leftovers.
             ids.retain(|id| {
-                let queues = self.queues_of(id);
                 let before = out.changes.len();
                 let room = MAX_CHANGES_PER_BATCH.saturating_sub(before);
-                let deleted = queues.deleted_topics(image).map(|topic_id| Change::share_topic(id, topic_id, None));
-                if room > 0 {
-                    out.changes.extend(deleted.chain(queues.leftovers(id)).take(room));
+                if room == 0 {
+                    return true;
                 }
-                room == 0 || out.changes.len() > before
+
+                let queues = self.queues_of(id);
+                let deleted = queues.deleted_topics(image).map(|topic_id| Change::share_topic(id, topic_id, None));
+                out.changes.extend(deleted.chain(queues.leftovers(id)).take(room));
+                out.changes.len() > before
             });
         }
 
