@@ -56,8 +56,8 @@ pub(super) fn check_change(group: &ConsumerGroup, before: &Member, member: &Memb
 /// Rejects an expression that exceeds the group's limit. The member's old expression does not count if no other member uses
 /// it.
 fn check_room(group: &ConsumerGroup, before: &Member) -> Result<(), GroupError> {
-    let given_up = usize::from(group.regex_subscriber_count(&before.regex) == 1);
-    if group.regex_subscribers.len() - given_up < MAX_REGEXES {
+    let freed = usize::from(group.regex_subscriber_count(&before.regex) == 1);
+    if group.regex_subscribers.len() - freed < MAX_REGEXES {
         return Ok(());
     }
     let message = format!(
@@ -87,13 +87,18 @@ pub(super) fn note_change(
             subscribed.insert(&member.regex);
         }
     }
-    let last = group.resolved_regexes.values().next().map(|resolved| resolved.timestamp);
-    let is_within = |pause_ms| last.is_some_and(|last| (last..=last + pause_ms).contains(&at.wall.0));
-    if subscribed.is_empty() || soft.match_regexes_at.is_some() || is_within(MIN_REFRESH_MS) {
+    if subscribed.is_empty() || soft.match_regexes_at.is_some() {
         return;
     }
-    let is_unknown = |regex: &&str| !group.resolved_regexes.contains_key(*regex);
-    if subscribed.iter().any(is_unknown) || !soft.has_matched_all || !is_within(MAX_REFRESH_MS) {
+
+    let last_match = group.resolved_regexes.values().next().map(|resolved| resolved.timestamp);
+    let has_matched_within = |pause_ms| last_match.is_some_and(|last| (last..=last + pause_ms).contains(&at.wall.0));
+    if has_matched_within(MIN_REFRESH_MS) {
+        return;
+    }
+
+    let has_unresolved = subscribed.iter().any(|regex| !group.resolved_regexes.contains_key(*regex));
+    if has_unresolved || !soft.has_matched_all || !has_matched_within(MAX_REFRESH_MS) {
         soft.match_regexes_at = Some(at.now);
     }
 }
@@ -110,8 +115,9 @@ pub(in crate::group) fn resolve(
         soft.unmatched_regexes = group.regex_subscribers.keys().cloned().collect();
         soft.has_matched_all = true;
     }
-    let change = ConsumerRecords(&group.id);
-    let mut all: BTreeMap<&str, BTreeSet<String>> =
+
+    let records = ConsumerRecords(&group.id);
+    let mut matched: BTreeMap<&str, BTreeSet<String>> =
         group.resolved_regexes.iter().map(|(regex, resolved)| (regex.as_str(), resolved.topics.clone())).collect();
     let mut has_changed = false;
     for _ in 0..REGEXES_PER_STEP {
@@ -119,18 +125,23 @@ pub(in crate::group) fn resolve(
         // No member may use it any more.
         let Some((regex, _)) = group.regex_subscribers.get_key_value(&next) else { continue };
         let topics = matching_topics(regex, &soft.viewers_of(group, regex), at.image);
-        has_changed |= all.get(regex.as_str()).map_or(!topics.is_empty(), |before| *before != topics);
+        has_changed |= match matched.get(regex.as_str()) {
+            Some(before) => *before != topics,
+            None => !topics.is_empty(),
+        };
+
         let resolved = ResolvedRegex { topics: topics.clone(), version: 0, timestamp: at.wall.0 };
-        out.push(change.regex(regex, Some(&resolved)));
-        all.insert(regex, topics);
+        out.push(records.regex(regex, Some(&resolved)));
+        matched.insert(regex, topics);
     }
     soft.match_regexes_at = (!soft.unmatched_regexes.is_empty()).then_some(at.now);
-    has_changed |= group.epoch == group.assignment_epoch && has_unsubscribed_targets(group, &all, at.image);
+
+    has_changed |= group.epoch == group.assignment_epoch && has_unsubscribed_targets(group, &matched, at.image);
     let mut topics: BTreeSet<&String> = group.members.values().flat_map(|member| &member.topics).collect();
-    topics.extend(all.values().flatten());
+    topics.extend(matched.values().flatten());
     let hash = metadata_hash(topics.into_iter(), at.image);
     if has_changed || hash != group.metadata_hash {
-        out.push(change.metadata(Some((group.epoch + 1, hash))));
+        out.push(records.metadata(Some((group.epoch + 1, hash))));
         soft.is_hash_current = true;
     }
 }

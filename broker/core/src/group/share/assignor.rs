@@ -40,17 +40,27 @@ fn distribute(topics: &BTreeMap<Uuid, i32>, mut members: Vec<(&ShareSubscriber, 
     if partitions.is_empty() {
         return;
     }
+
+    // A place is one member's share of one partition. `free` counts the open places of each partition.
     let sharing = members.len().div_ceil(partitions.len());
     let mut free: BTreeMap<PartitionId, usize> = partitions.iter().map(|partition| (*partition, sharing)).collect();
+
+    // `room` counts the places that each member can still take. They are spread evenly.
     let places = sharing * partitions.len();
     let count = members.len();
-    let mut room: Vec<usize> =
-        (0..count).map(|index| (places * (index + 1)).div_ceil(count) - (places * index).div_ceil(count)).collect();
+    let mut room: Vec<usize> = Vec::with_capacity(count);
+    for member in 0..count {
+        let first_place = (places * member).div_ceil(count);
+        let end_place = (places * (member + 1)).div_ceil(count);
+        room.push(end_place - first_place);
+    }
 
+    // Members first keep the partitions that they have.
     for ((member, target), room) in members.iter_mut().zip(&mut room) {
         for topic_id in topics.keys() {
             for index in member.assigned.get(topic_id).into_iter().flatten() {
-                if let Some(free) = free.get_mut(&(*topic_id, *index)).filter(|free| **free > 0 && *room > 0) {
+                let Some(free) = free.get_mut(&(*topic_id, *index)) else { continue };
+                if *free > 0 && *room > 0 {
                     target.entry(*topic_id).or_default().insert(*index);
                     *free -= 1;
                     *room -= 1;

@@ -25,10 +25,11 @@ pub(super) fn assign(spec: &Spec) -> Target {
     let mut balance = Balance::from_previous(spec);
     // Topics with many partitions per subscriber matter most, and those with few subscribers leave the least choice.
     let mut topics: Vec<Uuid> = balance.subscribers.keys().copied().collect();
-    topics.sort_by(|topic, other| balance.weight(*other, *topic).then(topic.cmp(other)));
+    topics.sort_by(|topic, other| balance.compare_weights(*other, *topic).then(topic.cmp(other)));
     for topic in &topics {
         balance.assign_free(*topic);
     }
+
     for _ in 0..ROUNDS {
         let moved: usize = topics.iter().map(|topic| balance.even_out_topic(*topic)).sum();
         if moved == 0 {
@@ -50,9 +51,11 @@ impl<'a> Balance<'a> {
         }
         for (id, member) in &spec.members {
             for (topic, partitions) in &member.assigned {
-                let there =
-                    if member.topics.contains(topic) { spec.topics.get(topic).copied().unwrap_or(0) } else { 0 };
-                for partition in partitions.range(0..there) {
+                if !member.topics.contains(topic) {
+                    continue;
+                }
+                let partition_count = spec.topics.get(topic).copied().unwrap_or(0);
+                for partition in partitions.range(0..partition_count) {
                     let owner = *balance.owners.entry(*topic).or_default().entry(*partition).or_insert(id);
                     if owner == id {
                         *balance.loads.entry(id).or_default() += 1;
@@ -64,11 +67,13 @@ impl<'a> Balance<'a> {
     }
 
     /// Compares two topics by their number of partitions per subscriber, then by their number of subscribers.
-    fn weight(&self, topic: Uuid, other: Uuid) -> std::cmp::Ordering {
+    fn compare_weights(&self, topic: Uuid, other: Uuid) -> std::cmp::Ordering {
         let count = |topic: Uuid| u64::try_from(self.spec.topics.get(&topic).copied().unwrap_or(0)).unwrap_or(0);
         let subscribers = |topic: Uuid| self.subscribers.get(&topic).map_or(0, |all| all.len() as u64);
-        let each = (count(topic) * subscribers(other)).cmp(&(count(other) * subscribers(topic)));
-        each.then(subscribers(other).cmp(&subscribers(topic)))
+
+        // Compares the two fractions by cross-multiplying.
+        let per_subscriber = (count(topic) * subscribers(other)).cmp(&(count(other) * subscribers(topic)));
+        per_subscriber.then(subscribers(other).cmp(&subscribers(topic)))
     }
 
     /// Assigns the free partitions of a topic, each to the member with the fewest partitions.
@@ -90,31 +95,39 @@ impl<'a> Balance<'a> {
     fn even_out_topic(&mut self, topic: Uuid) -> usize {
         let subscribers = self.subscribers.get(&topic).into_iter().flatten();
         let loads = subscribers.map(|id| self.loads.get(id).copied().unwrap_or(0));
-        if loads.clone().max().unwrap_or(0) <= loads.min().unwrap_or(0) + 1 {
+        let highest_load = loads.clone().max().unwrap_or(0);
+        let lowest_load = loads.min().unwrap_or(0);
+        if highest_load <= lowest_load + 1 {
             return 0;
         }
+
         let mut by_load = self.by_load(topic);
         let owners = self.owners.entry(topic).or_default();
         let mut owned: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
         for (partition, owner) in owners.iter() {
             owned.entry(owner).or_default().push(*partition);
         }
+
         // Members with partitions of this topic.
         let mut givers: BTreeSet<(usize, &str)> =
             by_load.iter().filter(|(_, id)| owned.contains_key(id)).copied().collect();
         let mut moved = 0;
-        while let (Some((most, giver)), Some((least, taker))) = (givers.pop_last(), by_load.first().copied()) {
+        while let Some((most, giver)) = givers.pop_last() {
+            let Some((least, taker)) = by_load.first().copied() else { break };
             if most <= least + 1 {
                 break;
             }
+
             let Some(given) = owned.get_mut(giver) else { continue };
             let Some(partition) = given.pop() else { continue };
             let can_give_more = !given.is_empty();
             owners.insert(partition, taker);
+
             by_load.remove(&(most, giver));
             by_load.remove(&(least, taker));
             by_load.extend([(most - 1, giver), (least + 1, taker)]);
             self.loads.extend([(giver, most - 1), (taker, least + 1)]);
+
             if can_give_more {
                 givers.insert((most - 1, giver));
             }

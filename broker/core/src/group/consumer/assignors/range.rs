@@ -20,24 +20,27 @@ struct UnassignedRange {
 pub(super) fn assign(spec: &Spec) -> Target {
     let mut members: Vec<(&String, &Subscriber)> = spec.members.iter().collect();
     members.sort_by_key(|(id, member)| (member.instance_id.is_none(), member.instance_id.as_ref(), *id));
+
     let mut subscribers: BTreeMap<Uuid, i32> = BTreeMap::new();
     for topic in members.iter().flat_map(|(_, member)| &member.topics) {
         *subscribers.entry(*topic).or_default() += 1;
     }
-    let run = |(topic, count): (&Uuid, &i32)| {
-        let partitions = spec.topics.get(topic).copied().unwrap_or(0);
-        (*topic, UnassignedRange { next: 0, quota: partitions / count, extra: partitions % count })
-    };
-    let mut runs: BTreeMap<Uuid, UnassignedRange> = subscribers.iter().map(run).collect();
+
+    let mut unassigned: BTreeMap<Uuid, UnassignedRange> = BTreeMap::new();
+    for (topic, count) in subscribers {
+        let partitions = spec.topics.get(&topic).copied().unwrap_or(0);
+        unassigned.insert(topic, UnassignedRange { next: 0, quota: partitions / count, extra: partitions % count });
+    }
+
     let mut target = Target::new();
     for (id, member) in members {
-        let given = target.entry(id.clone()).or_default();
+        let assigned = target.entry(id.clone()).or_default();
         for topic in &member.topics {
-            let Some(run) = runs.get_mut(topic) else { continue };
-            let begin = run.next;
-            run.next += run.quota + i32::from(run.extra > 0);
-            run.extra -= 1;
-            given.insert(*topic, (begin..run.next).collect());
+            let Some(rest) = unassigned.get_mut(topic) else { continue };
+            let begin = rest.next;
+            rest.next += rest.quota + i32::from(rest.extra > 0);
+            rest.extra -= 1;
+            assigned.insert(*topic, (begin..rest.next).collect());
         }
     }
     target

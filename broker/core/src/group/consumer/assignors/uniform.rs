@@ -20,16 +20,18 @@ pub(super) fn assign(spec: &Spec) -> Target {
     let mut target = Target::new();
     let mut unfilled: Vec<(String, usize)> = Vec::new();
     for (id, member) in &spec.members {
-        let given = target.entry(id.clone()).or_default();
+        let assigned = target.entry(id.clone()).or_default();
         let mut count = 0;
-        let had = member.assigned.iter().flat_map(|(topic, of)| of.iter().map(move |partition| (*topic, *partition)));
-        for (topic, partition) in had {
-            let most = quota + usize::from(extra > 0);
-            if count < most && free.remove(&(topic, partition)) {
-                given.entry(topic).or_default().insert(partition);
-                count += 1;
+        let limit = quota + usize::from(extra > 0);
+        for (topic, partitions) in &member.assigned {
+            for partition in partitions {
+                if count < limit && free.remove(&(*topic, *partition)) {
+                    assigned.entry(*topic).or_default().insert(*partition);
+                    count += 1;
+                }
             }
         }
+
         if count > quota {
             extra -= 1;
         } else {
@@ -44,9 +46,9 @@ pub(super) fn assign(spec: &Spec) -> Target {
             room += 1;
             extra -= 1;
         }
-        let Some(given) = target.get_mut(&id) else { continue };
+        let Some(assigned) = target.get_mut(&id) else { continue };
         for (topic, partition) in free.by_ref().take(room) {
-            given.entry(topic).or_default().insert(partition);
+            assigned.entry(topic).or_default().insert(partition);
         }
     }
     target
