@@ -51,7 +51,8 @@ impl<'a> RestoreDraft<'a> {
             StepAction::Partition(lost) => return self.restore_partition(lost),
             StepAction::Schemas(schemas) => return self.add_schemas(schemas),
             StepAction::KeepFindings(new) => {
-                return self.set_findings(KeptFindings::of(self.image.open_findings().cloned().chain(new.list)));
+                let findings = KeptFindings::of(self.image.open_findings().cloned().chain(new.list));
+                return self.set_findings(findings);
             }
             StepAction::DismissFindings(()) => return self.set_findings(KeptFindings::default()),
             StepAction::Begin(begin) if state.phase() == Phase::None => return self.begin(run, begin),
@@ -64,11 +65,15 @@ impl<'a> RestoreDraft<'a> {
                 return Err(invalid("the controller lacks an earlier step of the restore: run it again"));
             }
             StepAction::Changes(command) => {
-                command.changes.into_iter().try_for_each(|change| self.add_change(change))?;
+                for change in command.changes {
+                    self.add_change(change)?;
+                }
                 Phase::Running
             }
-            StepAction::Topics(all) => {
-                all.topics.into_iter().try_for_each(|topic| self.add_topic(topic))?;
+            StepAction::Topics(chunk) => {
+                for topic in chunk.topics {
+                    self.add_topic(topic)?;
+                }
                 Phase::Running
             }
             StepAction::Finish(()) => Phase::Finished,
@@ -94,7 +99,9 @@ impl<'a> RestoreDraft<'a> {
             if let Some(topic) = self.image.topic_by_id(uuid_of(&id)) {
                 // Its folder has to be emptied. Without a name, nobody takes it for the topic of the backup.
                 let nameless = Topic { name: String::new(), ..Topic::clone(topic) };
-                remember_deleted(&self.image, &nameless, self.now).into_iter().for_each(|change| self.push(change));
+                if let Some(change) = remember_deleted(&self.image, &nameless, self.now) {
+                    self.push(change);
+                }
             }
             self.push(Kind::TopicDeleted(id));
         }
@@ -121,8 +128,8 @@ impl<'a> RestoreDraft<'a> {
             Kind::Acl(acl) => ("an ACL".to_owned(), Ok(acls::restore(image, &acl)?)),
             Kind::Quota(quota) => (format!("a quota {}", quota.key), quotas::restore(image, quota)),
             Kind::Config(config) => {
-                let of = if config.resource.is_empty() { "the cluster" } else { &config.resource };
-                (format!("{} of {of}", config.name), self.setting(&config))
+                let resource = if config.resource.is_empty() { "the cluster" } else { &config.resource };
+                (format!("{} of {resource}", config.name), self.setting(&config))
             }
             Kind::Subscription(saved) => {
                 let new = Subscription::from_backup(*saved, |_, _, start| start);
@@ -137,7 +144,7 @@ impl<'a> RestoreDraft<'a> {
             _ => return Err(invalid("the backup has a change that no backup should have")),
         };
         match checked {
-            Ok(changes) => changes.into_iter().for_each(|change| self.push(change)),
+            Ok(changes) => self.push_all(changes),
             Err((_, why)) => self.skipped.push(format!("{what} ({why})")),
         }
         Ok(())
@@ -146,13 +153,21 @@ impl<'a> RestoreDraft<'a> {
     /// The new cluster keeps what its operator has set, and its way to the bucket.
     fn setting(&self, config: &ConfigChange) -> Result<Vec<Change>, Rejection> {
         let kind = i8::try_from(config.resource_type).ok().and_then(ResourceType::from_number);
-        let kind = kind.filter(|kind| *kind != ResourceType::Topic).ok_or_else(newer_release)?;
-        let value = config.value.as_deref().unwrap_or_default();
-        match self.image.settings(kind, &config.resource).get(&config.name) {
-            _ if [BUCKET, "remote.region"].contains(&config.name.as_str()) => Ok(Vec::new()),
-            Some(own) if own != value => Err(invalid(&format!("it was {value}, and this cluster keeps {own}"))),
-            _ => configs::set(&self.image, self.fixed, (kind, &config.resource), &config.name, value),
+        let kind = match kind {
+            None | Some(ResourceType::Topic) => return Err(newer_release()),
+            Some(kind) => kind,
+        };
+        if [BUCKET, "remote.region"].contains(&config.name.as_str()) {
+            return Ok(Vec::new());
         }
+
+        let value = config.value.as_deref().unwrap_or_default();
+        if let Some(own) = self.image.settings(kind, &config.resource).get(&config.name)
+            && own != value
+        {
+            return Err(invalid(&format!("it was {value}, and this cluster keeps {own}")));
+        }
+        configs::set(&self.image, self.fixed, (kind, &config.resource), &config.name, value)
     }
 
     fn skip_ids(&mut self, SkipIds { used, random }: SkipIds) -> Result<(), Rejection> {
@@ -211,25 +226,32 @@ impl<'a> RestoreDraft<'a> {
             return Err(invalid(&format!("topic {name} has the id {id}, which is in use")));
         }
 
-        let possible = u32::try_from(self.image.staying_brokers().count()).unwrap_or(u32::MAX).min(replicas);
-        let wanted = CreatableTopic {
+        // This cluster may have fewer brokers than the topic had replicas. The topic then keeps its old number as the target.
+        let brokers = u32::try_from(self.image.staying_brokers().count()).unwrap_or(u32::MAX);
+        let possible_replicas = brokers.min(replicas);
+        let target = if possible_replicas < replicas { replicas.max(target_replicas) } else { target_replicas };
+
+        let configs = settings.into_iter().map(|(name, value)| CreatableTopicConfig { name, value: Some(value) });
+        let request = CreatableTopic {
             name,
             num_partitions: i32::try_from(beginnings.len()).unwrap_or(i32::MAX),
-            replication_factor: i16::try_from(possible).unwrap_or(i16::MAX),
-            configs: settings
-                .into_iter()
-                .map(|(name, value)| CreatableTopicConfig { name, value: Some(value) })
-                .collect(),
+            replication_factor: i16::try_from(possible_replicas).unwrap_or(i16::MAX),
+            configs: configs.collect(),
             ..CreatableTopic::default()
         };
-        let target = if possible < replicas { replicas.max(target_replicas) } else { target_replicas };
         let placement = Placement::of(&self.image).avoiding(self.full_nodes).for_any_number_of_partitions();
-        let changes = creation::create_restored(&self.image, &wanted, (id, target), self.fixed, placement)
-            .map_err(|(code, why)| (code, format!("topic {}: {why}", wanted.name)))?;
+        let changes = creation::create_restored(&self.image, &request, (id, target), self.fixed, placement)
+            .map_err(|(code, why)| (code, format!("topic {}: {why}", request.name)))?;
 
-        changes.into_iter().for_each(|change| self.push(change));
+        self.push_all(changes);
         self.push(BucketChange::Beginnings(Beginnings { topic_id: id.as_bytes().to_vec(), partitions: beginnings }));
         Ok(())
+    }
+
+    fn push_all(&mut self, changes: Vec<Change>) {
+        for change in changes {
+            self.push(change);
+        }
     }
 
     fn push(&mut self, change: impl Into<Change>) {

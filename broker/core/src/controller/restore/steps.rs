@@ -118,20 +118,30 @@ impl Step {
     /// Returns all later steps; the last one opens the groups. The topics must have their beginnings. `clamp` returns the offset
     /// that takes the place of an old one in a partition.
     pub fn after_begin(run: u64, state: SavedState, clamp: impl Fn(Uuid, i32, i64) -> i64) -> Vec<Self> {
-        let clamped = |change: Change| match change.kind {
-            Some(Kind::Subscription(saved)) => {
-                Kind::Subscription(Box::new(Subscription::from_backup(*saved, &clamp).as_change())).into()
+        let mut changes: Vec<Change> = Vec::new();
+        for change in state.changes {
+            match change.kind {
+                Some(Kind::Subscription(saved)) => {
+                    let clamped = Subscription::from_backup(*saved, &clamp);
+                    changes.push(Kind::Subscription(Box::new(clamped.as_change())).into());
+                }
+                _ => changes.push(change),
             }
-            _ => change,
-        };
-        let deleted = state.deleted.into_iter().map(|topic| BucketChange::Deleted(topic).into());
+        }
+        for topic in state.deleted {
+            changes.push(BucketChange::Deleted(topic).into());
+        }
 
         // Topics come after the ACLs that protect them, and after the schemas and the defaults that they need.
-        let changes = chunks(state.changes.into_iter().map(clamped).chain(deleted), Message::encoded_len);
-        let changes = changes.into_iter().map(|changes| StepAction::Changes(Command { changes }));
-        let topics = chunks(state.topics, |topic| topic.encoded_len() + 16 * topic.beginnings.len());
-        let topics = topics.into_iter().map(|topics| StepAction::Topics(Topics { topics }));
-        let actions = changes.chain(topics).chain([StepAction::Finish(())]);
+        let mut actions = Vec::new();
+        for changes in chunks(changes, Message::encoded_len) {
+            actions.push(StepAction::Changes(Command { changes }));
+        }
+        for topics in chunks(state.topics, |topic| topic.encoded_len() + 16 * topic.beginnings.len()) {
+            actions.push(StepAction::Topics(Topics { topics }));
+        }
+        actions.push(StepAction::Finish(()));
+
         (1..).zip(actions).map(|(number, action)| Self { run, number, action: Some(action) }).collect()
     }
 
@@ -158,8 +168,12 @@ impl Step {
 
     /// Returns the requests that add the schemas of a restored topic. No new schema gets an id up to `last_id` afterwards.
     pub fn schemas(adoption: Adoption, last_id: i32) -> Vec<Self> {
-        let chunks = [Vec::new()].into_iter().chain(chunks(adoption.versions, Message::encoded_len));
-        chunks.map(|versions| Self::single(StepAction::Schemas(Schemas { versions, last_id }))).collect()
+        // The first request has no versions, so that there is one even if there is nothing to add.
+        let mut steps = vec![Self::single(StepAction::Schemas(Schemas { versions: Vec::new(), last_id }))];
+        for versions in chunks(adoption.versions, Message::encoded_len) {
+            steps.push(Self::single(StepAction::Schemas(Schemas { versions, last_id })));
+        }
+        steps
     }
 
     /// Returns the request that adds findings.

@@ -48,6 +48,7 @@ impl Edit<'_> {
         if image.subscription(name).is_some() {
             return Err(exists(name));
         }
+
         let (given, secret) = self.applied_to(&Settings::new()).map_err(invalid)?;
         let changed = given.keys().cloned().collect();
         let subscription = Subscription {
@@ -70,8 +71,12 @@ impl Edit<'_> {
     pub fn alter(&self, image: &Image, old: &Subscription) -> Result<Edited, Rejection> {
         let (given, secret) = self.applied_to(&old.given).map_err(invalid)?;
         let names: BTreeSet<&String> = given.keys().chain(old.given.keys()).collect();
-        let is_changed = |name: &&String| value_of(&given, name) != value_of(&old.given, name);
-        let changed: Vec<String> = names.into_iter().filter(is_changed).cloned().collect();
+        let mut changed: Vec<String> = Vec::new();
+        for name in names {
+            if value_of(&given, name) != value_of(&old.given, name) {
+                changed.push(name.clone());
+            }
+        }
         if changed.iter().any(|name| name == START) {
             let advice = format!("`highwater subscription replay {} --from` moves a subscription", old.name);
             return Err(invalid(format!("start cannot be changed: {advice}")));
@@ -86,6 +91,7 @@ impl Edit<'_> {
             new.replaced_secret = old.given.get(SECRET).map(|secret| (secret.clone(), until_ms));
         }
         new.given = given;
+
         let named = self.settings.iter().filter_map(|setting| Some(normalized(&setting.name, None).ok()?.0));
         new.missing = new.still_missing(old, &named.collect());
         new.owner = self.owner.clone();
@@ -101,6 +107,7 @@ impl Edit<'_> {
                 self.settings.len()
             ));
         }
+
         let mut changes = BTreeMap::new();
         for setting in self.settings {
             let (name, value) = normalized(&setting.name, setting.value.as_deref())?;
@@ -122,9 +129,12 @@ impl Edit<'_> {
         }
 
         let needs_secret = given.get(SECRET).is_none_or(|secret| secret.eq_ignore_ascii_case(NEW_SECRET));
-        let secret = needs_secret.then(|| secret_of(&self.key));
-        given.extend(secret.clone().map(|secret| (SECRET.to_owned(), secret)));
-        Ok((given, secret))
+        if !needs_secret {
+            return Ok((given, None));
+        }
+        let secret = secret_of(&self.key);
+        given.insert(SECRET.to_owned(), secret.clone());
+        Ok((given, Some(secret)))
     }
 }
 
