@@ -55,13 +55,17 @@ impl Registry {
             return Ok(());
         }
         for name in deletion.numbers.iter().map(|number| subject.version(*number)) {
-            let mut others = self.referrers(&name).filter(|referrer| {
-                referrer.subject != *subject || deletion.numbers.binary_search(&referrer.number).is_err()
-            });
-            if let Some(referrer) = others.find(|referrer| deletion.is_permanent || self.is_live(referrer)) {
-                let how = if deletion.is_permanent { " permanently" } else { "" };
-                let message = format!("{name} is referenced by {referrer}: keep it, or delete that{how} first");
-                return Err(RegistryError::new(Code::Referenced, message));
+            for referrer in self.referrers(&name) {
+                let is_deleted_too =
+                    referrer.subject == *subject && deletion.numbers.binary_search(&referrer.number).is_ok();
+                if is_deleted_too {
+                    continue;
+                }
+                if deletion.is_permanent || self.is_live(referrer) {
+                    let how = if deletion.is_permanent { " permanently" } else { "" };
+                    let message = format!("{name} is referenced by {referrer}: keep it, or delete that{how} first");
+                    return Err(RegistryError::new(Code::Referenced, message));
+                }
             }
         }
         Ok(())

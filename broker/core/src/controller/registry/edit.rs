@@ -113,18 +113,23 @@ pub(in crate::controller) fn decide(image: &Image, edit: &Edit) -> (Vec<Change>,
 fn changes(image: &Image, edit: &Edit) -> Result<Vec<Change>, RegistryError> {
     let Some(step) = image.registry.step(edit)? else { return Ok(Vec::new()) };
     let picks_id = matches!(&edit.action, Some(Action::Register(new)) if new.id.is_none());
-    let mirror = image.mirrors.iter().find(|mirror| !mirror.is_promoted);
-    match mirror {
-        // The next ids are those that the source gives out.
-        Some(mirror) if picks_id && !image.registry.has_own_range() => {
-            let skip = image.registry.skip_ids(mirror.random_number());
-            let mut skipped = image.clone();
-            skipped.fold(skip.clone());
-            let version = skipped.registry.step(edit)?.map(|step| step.of(&edit.subject));
-            Ok([skip].into_iter().chain(version).collect())
+    let running_mirror = image.mirrors.iter().find(|mirror| !mirror.is_promoted);
+    if let Some(mirror) = running_mirror
+        && picks_id
+        && !image.registry.has_own_range()
+    {
+        // The next ids are those that the source gives out. So they are skipped, and the id is picked again.
+        let skip = image.registry.skip_ids(mirror.random_number());
+        let mut skipped = image.clone();
+        skipped.fold(skip.clone());
+
+        let mut changes = vec![skip];
+        if let Some(step) = skipped.registry.step(edit)? {
+            changes.push(step.of(&edit.subject));
         }
-        _ => Ok(vec![step.of(&edit.subject)]),
+        return Ok(changes);
     }
+    Ok(vec![step.of(&edit.subject)])
 }
 
 impl Registry {
@@ -137,7 +142,8 @@ impl Registry {
         }
         let read = read.into_iter().map(|subject| Revision { number: self.revision(&subject), subject }).collect();
         let edit = Edit { subject: subject.clone(), read, max_bytes, action: Some(action) };
-        self.step(&edit).map(|_| edit)
+        self.step(&edit)?;
+        Ok(edit)
     }
 
     /// Finds the version that a registration has made, or would not make again.
@@ -182,13 +188,15 @@ impl Registry {
         let step = match action {
             Action::Register(new) => RegistryStep::Version(self.new_version(subject, new)?.into()),
             Action::Delete(deletion) => {
-                self.check_deletion(subject, deletion).map(|()| RegistryStep::Deleted(deletion.clone()))?
+                self.check_deletion(subject, deletion)?;
+                RegistryStep::Deleted(deletion.clone())
             }
             Action::Configure(new) => {
                 self.check_import_mode(subject, new)?;
                 RegistryStep::Settings(NewSettings { settings: new.settings, revision: None })
             }
         };
+
         let cost = self.cost(subject, &step);
         // An administrator can still make a full registry read-only.
         if cost > 0 && !subject.is_context() && self.bytes + cost > edit.max_bytes {
@@ -220,9 +228,16 @@ impl Registry {
     fn picked_id(&self, subject: &SubjectName, definition: &Definition) -> Result<i32, RegistryError> {
         self.check_mode(subject, &[Mode::ReadWrite], "registration without an id")?;
         let context = subject.context.as_str();
-        let is_same = |id: &i32| self.schema(context, *id).is_some_and(|schema| schema.definition.is_same(definition));
-        let known = self.ids_of(definition.guid()).filter(|(of, _)| *of == context).map(|(_, id)| id).find(is_same);
-        known.or(self.highest_id(context).max(self.id_floor).checked_add(1)).ok_or_else(|| {
+        for (other_context, id) in self.ids_of(definition.guid()) {
+            if other_context == context
+                && self.schema(context, id).is_some_and(|schema| schema.definition.is_same(definition))
+            {
+                return Ok(id);
+            }
+        }
+
+        let last_id = self.highest_id(context).max(self.id_floor);
+        last_id.checked_add(1).ok_or_else(|| {
             RegistryError::new(Code::TooLarge, format!("context {context} has used all ids: import with a free one"))
         })
     }
@@ -263,16 +278,15 @@ impl Registry {
 
         let next = self.versions(subject).next_back().map_or(1, |version| version.number.saturating_add(1));
         let number = new.version.unwrap_or(next);
-        if new.id.is_some()
-            && let Some(Version { id, .. }) = self.version(&subject.version(number))
-        {
+        let is_import = new.id.is_some();
+        if is_import && let Some(Version { id, .. }) = self.version(&subject.version(number)) {
             return Err(not_permitted(format!("{} has the id {id}: import another version", subject.version(number))));
         }
-        if new.id.is_some() && !(1..=HIGHEST_IMPORTED).contains(&number) {
+        if is_import && !(1..=HIGHEST_IMPORTED).contains(&number) {
             let message = format!("version {number} is not from 1 to {HIGHEST_IMPORTED}");
             return Err(RegistryError::new(Code::InvalidSchema, message));
         }
-        if new.id.is_none() && number != next {
+        if !is_import && number != next {
             let message = format!("the next version of {subject} is {next}, not {number}: leave the version out");
             return Err(RegistryError::new(Code::InvalidSchema, message));
         }
@@ -282,14 +296,21 @@ impl Registry {
     /// An import can name any GUID, and MD5 has collisions.
     fn check_guid(&self, definition: &Definition) -> Result<(), RegistryError> {
         let guid = definition.guid();
-        let known = self.ids_of(guid).next().and_then(|(context, id)| self.schema(context, id));
-        // In another context, the same references have other subjects.
-        let meanings = |of: &Definition| -> Vec<_> {
-            let target_guid = |target| self.version(target).map(|version| version.definition.guid());
-            of.references.iter().map(|reference| (reference.name.clone(), target_guid(&reference.target))).collect()
+        let Some((context, id)) = self.ids_of(guid).next() else { return Ok(()) };
+        let Some(stored) = self.schema(context, id) else { return Ok(()) };
+
+        // In another context, the same references have other subjects. So they are compared by the GUIDs of their targets.
+        let references_by_guid = |definition: &Definition| {
+            let mut references = Vec::new();
+            for reference in &definition.references {
+                let target_guid = self.version(&reference.target).map(|version| version.definition.guid());
+                references.push((reference.name.clone(), target_guid));
+            }
+            references
         };
-        let is_like = |stored: &Definition| stored.has_text_of(definition) && meanings(stored) == meanings(definition);
-        if known.is_some_and(|schema| !is_like(&schema.definition)) {
+        let is_alike = stored.definition.has_text_of(definition)
+            && references_by_guid(&stored.definition) == references_by_guid(definition);
+        if !is_alike {
             let advice = "import it without a guid, or change its text or metadata";
             return Err(not_permitted(format!("GUID {guid} holds another schema: {advice}")));
         }
@@ -300,16 +321,18 @@ impl Registry {
         if new.is_forced || new.settings.mode() != Mode::Import || self.settings(subject).mode() == Mode::Import {
             return Ok(());
         }
-        let is_below = |name: &&SubjectName| {
-            subject.is_global() || name.context == subject.context && (subject.is_context() || *name == subject)
-        };
-        match self.subjects.keys().filter(is_below).find(|name| self.live_versions(name).next().is_some()) {
-            Some(name) => Err(not_permitted(format!(
-                "subject {name} has live versions, and its producers cannot register in the mode IMPORT: add force=true to \
-                 enter it anyway"
-            ))),
-            None => Ok(()),
+
+        for name in self.subjects.keys() {
+            let is_in_context = name.context == subject.context;
+            let is_below = subject.is_global() || (is_in_context && (subject.is_context() || name == subject));
+            if is_below && self.live_versions(name).next().is_some() {
+                return Err(not_permitted(format!(
+                    "subject {name} has live versions, and its producers cannot register in the mode IMPORT: add force=true to \
+                     enter it anyway"
+                )));
+            }
         }
+        Ok(())
     }
 }
 
