@@ -45,30 +45,39 @@ impl Action {
     /// Returns what gives a mirror all these ACLs of its source and no others, unless it has them.
     pub fn acls(image: &Image, mirror: &Mirror, source: &[Acl]) -> Option<Self> {
         let source: BTreeSet<&Acl> = source.iter().collect();
-        let own = added(image, &mirror.name).into_iter().flat_map(|added| &added.acls);
-        let access = Access {
-            acls: source
-                .iter()
-                .filter(|acl| takes_acl(image, &mirror.name, acl))
-                .map(|acl| acls::change(acl))
-                .collect(),
-            removed_acls: own.filter(|acl| !source.contains(acl)).map(acls::change).collect(),
-            quotas: Vec::new(),
-        };
+        let mut access = Access::default();
+        for acl in &source {
+            if takes_acl(image, &mirror.name, acl) {
+                access.acls.push(acls::change(acl));
+            }
+        }
+        if let Some(added) = added(image, &mirror.name) {
+            for acl in &added.acls {
+                if !source.contains(acl) {
+                    access.removed_acls.push(acls::change(acl));
+                }
+            }
+        }
         (access != Access::default()).then_some(Self::Access(access))
     }
 
     /// The same for quotas.
     pub fn quotas(image: &Image, mirror: &Mirror, source: &[(Entity, QuotaKey, f64)]) -> Option<Self> {
         let named: BTreeSet<_> = source.iter().map(|(entity, key, _)| (entity, *key)).collect();
-        let own = added(image, &mirror.name).into_iter().flat_map(|added| added.quotas.keys());
-        let gone =
-            own.filter(|(entity, key)| !named.contains(&(entity, *key))).map(|(entity, key)| (entity, *key, None));
-        let set = source.iter().map(|(entity, key, value)| (entity, *key, Some(*value)));
-        let new = set.filter(|(entity, key, value)| takes_quota(image, &mirror.name, (entity, *key), *value));
-
-        let quotas: Vec<_> = gone.chain(new).map(|(entity, key, value)| quotas::stored(entity, key, value)).collect();
-        (!quotas.is_empty()).then(|| Self::Access(Access { quotas, ..Access::default() }))
+        let mut access = Access::default();
+        if let Some(added) = added(image, &mirror.name) {
+            for (entity, key) in added.quotas.keys() {
+                if !named.contains(&(entity, *key)) {
+                    access.quotas.push(quotas::stored(entity, *key, None));
+                }
+            }
+        }
+        for (entity, key, value) in source {
+            if takes_quota(image, &mirror.name, (entity, *key), Some(*value)) {
+                access.quotas.push(quotas::stored(entity, *key, Some(*value)));
+            }
+        }
+        (!access.quotas.is_empty()).then_some(Self::Access(access))
     }
 }
 
@@ -88,10 +97,10 @@ impl Added {
     }
 
     pub(super) fn as_changes(&self, mirror: &str) -> Vec<Change> {
-        let acls = self.acls.iter().map(|acl| AddedChange { acl: Some(acls::change(acl)), ..of(mirror) });
+        let acls = self.acls.iter().map(|acl| AddedChange { acl: Some(acls::change(acl)), ..empty_change(mirror) });
         let quotas = self.quotas.iter().map(|((entity, key), rate)| AddedChange {
             quota: Some(quotas::stored(entity, *key, Some(rate.0))),
-            ..of(mirror)
+            ..empty_change(mirror)
         });
         acls.chain(quotas).map(Change::from).collect()
     }
@@ -103,11 +112,17 @@ pub fn check_quota(image: &Image, entity: &Entity, key: QuotaKey, value: f64) ->
 }
 
 /// Makes all changes or none: an ALLOW without the DENY beside it would open something.
-pub(super) fn changes(image: &Image, mirror: &Mirror, wanted: Access) -> Result<Vec<Change>, Rejection> {
+pub(super) fn changes(image: &Image, mirror: &Mirror, access: Access) -> Result<Vec<Change>, Rejection> {
     let mut draft = AccessDraft { image: image.clone(), mirror: &mirror.name, changes: Vec::new() };
-    wanted.removed_acls.into_iter().try_for_each(|acl| draft.remove_acl(acl))?;
-    wanted.acls.into_iter().try_for_each(|acl| draft.add_acl(acl))?;
-    wanted.quotas.into_iter().try_for_each(|quota| draft.set_quota(quota))?;
+    for acl in access.removed_acls {
+        draft.remove_acl(acl)?;
+    }
+    for acl in access.acls {
+        draft.add_acl(acl)?;
+    }
+    for quota in access.quotas {
+        draft.set_quota(quota)?;
+    }
     Ok(draft.changes)
 }
 
@@ -116,8 +131,10 @@ impl AccessDraft<'_> {
         let acl = acls::read(&change).ok_or_else(unknown)?;
         acl.check().map_err(|why| (ErrorCode::InvalidRequest, format!("cannot copy an ACL of the source: {why}")))?;
         if takes_acl(&self.image, self.mirror, &acl) {
-            acls::restore(&self.image, &change)?.into_iter().for_each(|change| self.push(change));
-            self.push(AddedChange { acl: Some(change), ..of(self.mirror) });
+            for checked in acls::restore(&self.image, &change)? {
+                self.push(checked);
+            }
+            self.push(AddedChange { acl: Some(change), ..empty_change(self.mirror) });
         }
         Ok(())
     }
@@ -126,7 +143,7 @@ impl AccessDraft<'_> {
     fn remove_acl(&mut self, change: AclChange) -> Result<(), Rejection> {
         let acl = acls::read(&change).ok_or_else(unknown)?;
         if added(&self.image, self.mirror).is_some_and(|added| added.acls.contains(&acl)) {
-            self.push(AddedChange { removed_acl: Some(change.clone()), ..of(self.mirror) });
+            self.push(AddedChange { removed_acl: Some(change.clone()), ..empty_change(self.mirror) });
             if !is_of_a_mirror(&self.image, &acl) {
                 self.push(Kind::AclRemoved(change));
             }
@@ -138,12 +155,14 @@ impl AccessDraft<'_> {
         let (entity, key, value) = quotas::read(change.clone()).ok_or_else(unknown)?;
         let is_taken = takes_quota(&self.image, self.mirror, (&entity, key), value);
         if is_taken && value.is_some() {
-            quotas::restore(&self.image, change.clone())?.into_iter().for_each(|change| self.push(change));
+            for checked in quotas::restore(&self.image, change.clone())? {
+                self.push(checked);
+            }
         } else if is_taken {
             self.push(Kind::Quota(change.clone()));
         }
         if (is_taken || value.is_none()) && added_quota(&self.image, self.mirror, (&entity, key)) != value {
-            self.push(AddedChange { quota: Some(change), ..of(self.mirror) });
+            self.push(AddedChange { quota: Some(change), ..empty_change(self.mirror) });
         }
         Ok(())
     }
@@ -179,7 +198,7 @@ fn added<'a>(image: &'a Image, mirror: &str) -> Option<&'a Added> {
     image.mirrors.added.get(mirror)
 }
 
-fn of(mirror: &str) -> AddedChange {
+fn empty_change(mirror: &str) -> AddedChange {
     AddedChange { mirror: mirror.to_owned(), ..AddedChange::default() }
 }
 

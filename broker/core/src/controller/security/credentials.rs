@@ -103,6 +103,12 @@ pub struct CredentialEdit {
     pub only_if_new: bool,
 }
 
+/// What the edits of one user in a request come to.
+struct UserOutcome<'a> {
+    last_edit: &'a CredentialEdit,
+    changes: Result<Vec<Change>, Rejection>,
+}
+
 impl CredentialEdit {
     /// Whether this is the new credential for one that `before` removes.
     fn replaces(&self, before: &Self) -> bool {
@@ -146,63 +152,78 @@ impl Credentials {
     }
 
     pub(super) fn remove(&mut self, change: &CredentialRemovedChange) {
-        let mechanism = i8::try_from(change.mechanism).ok().and_then(ScramMechanism::from_number);
-        if let (Some(mechanism), Some(of_user)) = (mechanism, self.0.get_mut(&change.user)) {
-            of_user.remove(&mechanism);
-            if of_user.is_empty() {
-                self.0.remove_mut(&change.user);
-            }
+        let Some(mechanism) = i8::try_from(change.mechanism).ok().and_then(ScramMechanism::from_number) else { return };
+        let Some(of_user) = self.0.get_mut(&change.user) else { return };
+        of_user.remove(&mechanism);
+        if of_user.is_empty() {
+            self.0.remove_mut(&change.user);
         }
     }
 
     pub(super) fn as_changes(&self) -> Vec<Change> {
-        let of_user = |(user, credentials): (&String, &BTreeMap<ScramMechanism, Credential>)| {
-            credentials
-                .iter()
-                .map(|(mechanism, credential)| change(user, *mechanism, credential, credential.since))
-                .collect::<Vec<_>>()
-        };
-        self.0.iter().flat_map(of_user).collect()
+        let mut changes = Vec::new();
+        for (user, credentials) in self.users() {
+            for (mechanism, credential) in credentials {
+                changes.push(change(user, *mechanism, credential, credential.since));
+            }
+        }
+        changes
     }
 }
 
 /// Changes credentials. As in Kafka there is one result for each user, and a user who is named twice gets an error. But a removal may
 /// be followed by a new credential for the same mechanism: live connections end, and the user exists all the time.
 pub(in super::super) fn alter(image: &Image, edits: &[CredentialEdit]) -> (Vec<Change>, Reply) {
-    let mut results: BTreeMap<&str, (&CredentialEdit, Result<Vec<Change>, Rejection>)> = BTreeMap::new();
+    let mut outcomes: BTreeMap<&str, UserOutcome<'_>> = BTreeMap::new();
     for edit in edits {
-        let result = match results.remove(edit.user.as_str()) {
-            // A new user gets a credential for each mechanism.
-            Some((before, result)) if !(edit.only_if_new && result.is_ok() || edit.replaces(before)) => {
-                let message = "A user credential cannot be altered twice in the same request";
-                Err((ErrorCode::DuplicateResource, message.to_owned()))
-            }
-            before => {
-                let before = before.and_then(|(_, result)| result.ok()).unwrap_or_default();
-                let checked = check_level(image).and_then(|()| checked(image, edit));
-                checked.map(|change| before.into_iter().chain(change).collect())
-            }
-        };
-        results.insert(&edit.user, (edit, result));
+        let earlier = outcomes.remove(edit.user.as_str());
+        let changes = add_edit(image, earlier, edit);
+        outcomes.insert(&edit.user, UserOutcome { last_edit: edit, changes });
     }
+
     let mut changes = Vec::new();
+    let mut results = Vec::new();
     let mut room = Room::new(image.security.credentials.count(), MAX_USERS, "users");
-    let result = |(user, (edit, result)): (&str, (&CredentialEdit, Result<Vec<Change>, Rejection>))| {
+    for (user, mut outcome) in outcomes {
         // A user from a node's configuration is the way back into a cluster that nobody can administer.
-        let needs_room = image.security.credentials.of_user(user).is_none() && !edit.only_if_new;
-        let result = result.and_then(|changes| if needs_room { room.take().map(|()| changes) } else { Ok(changes) });
-        let (error_code, error_message) = match result {
-            Ok(change) => {
-                changes.extend(change);
+        let needs_room = image.security.credentials.of_user(user).is_none() && !outcome.last_edit.only_if_new;
+        if outcome.changes.is_ok()
+            && needs_room
+            && let Err(rejection) = room.take()
+        {
+            outcome.changes = Err(rejection);
+        }
+
+        let (error_code, error_message) = match outcome.changes {
+            Ok(of_user) => {
+                changes.extend(of_user);
                 (0, None)
             }
             Err(rejection) => error_fields(rejection),
         };
-        AlterUserScramCredentialsResult { user: user.to_owned(), error_code, error_message }
-    };
-    let results = results.into_iter().map(result).collect();
+        results.push(AlterUserScramCredentialsResult { user: user.to_owned(), error_code, error_message });
+    }
+
     let response = AlterUserScramCredentialsResponse { results, ..AlterUserScramCredentialsResponse::default() };
     (changes, Reply::AlterCredentials(response))
+}
+
+/// Returns the changes of a user after one more edit.
+fn add_edit(image: &Image, earlier: Option<UserOutcome<'_>>, edit: &CredentialEdit) -> Result<Vec<Change>, Rejection> {
+    let mut changes = Vec::new();
+    if let Some(earlier) = earlier {
+        // A new user gets a credential for each mechanism.
+        let is_further_mechanism = edit.only_if_new && earlier.changes.is_ok();
+        if !is_further_mechanism && !edit.replaces(earlier.last_edit) {
+            let message = "A user credential cannot be altered twice in the same request";
+            return Err((ErrorCode::DuplicateResource, message.to_owned()));
+        }
+        changes = earlier.changes.unwrap_or_default();
+    }
+
+    check_level(image)?;
+    changes.extend(checked(image, edit)?);
+    Ok(changes)
 }
 
 pub(super) fn checked(image: &Image, edit: &CredentialEdit) -> Result<Option<Change>, Rejection> {

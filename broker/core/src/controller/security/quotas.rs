@@ -163,17 +163,19 @@ impl Quotas {
             (None, Some(&client_id)),
             (None, Some(&Name::Default)),
         ];
-        order.into_iter().find_map(|(of_user, of_client)| {
+        for (of_user, of_client) in order {
             let entity = Entity { user: of_user.cloned(), client_id: of_client.cloned(), ip: None };
-            let rate = self.get(&entity, key)?;
+            let Some(rate) = self.get(&entity, key) else { continue };
+
             // Everybody whom a default applies to has a rate of their own.
             let sharing = Entity {
                 user: of_user.map(|_| user.clone()),
                 client_id: of_client.map(|_| client_id.clone()),
                 ip: None,
             };
-            Some((sharing, rate))
-        })
+            return Some((sharing, rate));
+        }
+        None
     }
 
     /// Returns the quota for new connections of an address, and whom it is shared by. `host` stands for all addresses that the
@@ -203,10 +205,13 @@ impl Quotas {
     }
 
     pub(in super::super) fn as_changes(&self) -> Vec<Change> {
-        let of_entity = |(entity, values): (&Entity, &BTreeMap<QuotaKey, Rate>)| {
-            values.iter().map(|(key, rate)| change(entity, *key, Some(rate.0))).collect::<Vec<_>>()
-        };
-        self.0.iter().flat_map(of_entity).collect()
+        let mut changes = Vec::new();
+        for (entity, values) in self.iter() {
+            for (key, rate) in values {
+                changes.push(change(entity, *key, Some(rate.0)));
+            }
+        }
+        changes
     }
 }
 
@@ -238,7 +243,8 @@ pub(in super::super) fn read(change: QuotaChange) -> Option<(Entity, QuotaKey, O
 pub(in super::super) fn alter(image: &Image, request: &AlterClientQuotasRequest) -> (Vec<Change>, Reply) {
     let mut changes = Vec::new();
     let mut room = room(image);
-    let result = |entry: &EntryData| {
+    let mut entries = Vec::new();
+    for entry in &request.entries {
         let (error_code, error_message) = match check_level(image).and_then(|()| checked(image, entry, &mut room)) {
             Ok(of_entry) => {
                 changes.extend(of_entry);
@@ -246,13 +252,14 @@ pub(in super::super) fn alter(image: &Image, request: &AlterClientQuotasRequest)
             }
             Err(rejection) => error_fields(rejection),
         };
-        let part = |part: &EntityData| altered::EntityData {
+
+        let entity = entry.entity.iter().map(|part| altered::EntityData {
             entity_type: part.entity_type.clone(),
             entity_name: part.entity_name.clone(),
-        };
-        altered::EntryData { error_code, error_message, entity: entry.entity.iter().map(part).collect() }
-    };
-    let entries = request.entries.iter().map(result).collect();
+        });
+        entries.push(altered::EntryData { error_code, error_message, entity: entity.collect() });
+    }
+
     if request.validate_only {
         changes.clear();
     }
@@ -261,12 +268,15 @@ pub(in super::super) fn alter(image: &Image, request: &AlterClientQuotasRequest)
 
 /// Returns the change that sets a quota of a backup or a mirror.
 pub(in super::super) fn restore(image: &Image, saved: QuotaChange) -> Result<Vec<Change>, Rejection> {
-    let parts = [("user", saved.user), ("client-id", saved.client_id), ("ip", saved.ip)];
-    let part = |(kind, subject): (&str, Option<QuotaSubject>)| {
-        Some(EntityData { entity_type: kind.to_owned(), entity_name: subject?.name })
-    };
+    let mut entity = Vec::new();
+    for (kind, subject) in [("user", saved.user), ("client-id", saved.client_id), ("ip", saved.ip)] {
+        if let Some(subject) = subject {
+            entity.push(EntityData { entity_type: kind.to_owned(), entity_name: subject.name });
+        }
+    }
+
     let ops = vec![OpData { key: saved.key, value: saved.value.unwrap_or_default(), remove: false }];
-    checked(image, &EntryData { entity: parts.into_iter().filter_map(part).collect(), ops }, &mut room(image))
+    checked(image, &EntryData { entity, ops }, &mut room(image))
 }
 
 fn room(image: &Image) -> Room {
@@ -296,6 +306,7 @@ fn checked(image: &Image, entry: &EntryData, room: &mut Room) -> Result<Vec<Chan
             changes.push(change(&entity, key, value));
         }
     }
+
     if !changes.is_empty() && !image.security.quotas.0.contains_key(&entity) {
         check_new(image, &entity)?;
         room.take()?;
@@ -335,12 +346,14 @@ fn entity_of(parts: &[EntityData]) -> Result<Entity, Rejection> {
         }
         *part = Some(entity_name.clone().map_or(Name::Default, Name::Only));
     }
+
     if let Some(Name::Only(address)) = &mut entity.ip {
         match parse_address(address) {
             Some(parsed) => *address = address_name(parsed),
             None => return invalid(format!("{address} is not a valid IP address")),
         }
     }
+
     match &entity {
         Entity { user: None, client_id: None, ip: None } => invalid("Invalid empty client quota entity".to_owned()),
         Entity { user: None, client_id: None, .. } | Entity { ip: None, .. } => Ok(entity),
@@ -351,11 +364,14 @@ fn entity_of(parts: &[EntityData]) -> Result<Entity, Rejection> {
 fn checked_key(entity: &Entity, operation: &OpData) -> Result<QuotaKey, Rejection> {
     let OpData { key: name, value, .. } = operation;
     let Some(key) = QuotaKey::from_name(name) else { return invalid(format!("Invalid configuration key {name}")) };
-    match (key == QuotaKey::ConnectionCreationRate, entity.ip.is_some()) {
-        (true, false) => return invalid(format!("Invalid configuration key {name}: only addresses have it")),
-        (false, true) => return invalid(format!("Invalid configuration key {name}: addresses do not have it")),
-        _ => {}
+    let is_key_of_addresses = key == QuotaKey::ConnectionCreationRate;
+    if is_key_of_addresses && entity.ip.is_none() {
+        return invalid(format!("Invalid configuration key {name}: only addresses have it"));
     }
+    if !is_key_of_addresses && entity.ip.is_some() {
+        return invalid(format!("Invalid configuration key {name}: addresses do not have it"));
+    }
+
     if value.is_nan() || *value <= 0.0 {
         return invalid(format!("Quota {name} must be greater than 0"));
     }
