@@ -166,7 +166,7 @@ impl Image {
     }
 
     /// Whether `highwater.version` is finalized at this level or a higher one.
-    fn has_formats(&self, level: i16) -> bool {
+    pub(super) fn has_formats(&self, level: i16) -> bool {
         self.features.get(FORMATS).is_some_and(|finalized| *finalized >= level)
     }
 }

@@ -363,7 +363,7 @@ impl Image {
 
     /// Whether all brokers know users and ACLs.
     pub fn has_security(&self) -> bool {
-        self.features.get(FORMATS).is_some_and(|level| *level >= SECURITY_LEVEL)
+        self.has_formats(SECURITY_LEVEL)
     }
 
     /// Whether the cluster still has a level without users and ACLs. An image that knows no level says no, so that nobody gets in
@@ -377,12 +377,12 @@ impl Image {
         if planted!(TransactionsBeforeUpgrade) {
             return true;
         }
-        self.features.get(FORMATS).is_some_and(|level| *level >= TRANSACTIONS_LEVEL)
+        self.has_formats(TRANSACTIONS_LEVEL)
     }
 
     /// Whether all brokers know the list of nodes, planned moves and `delete.protection`.
     pub fn has_operations(&self) -> bool {
-        self.features.get(FORMATS).is_some_and(|level| *level >= OPERATIONS_LEVEL)
+        self.has_formats(OPERATIONS_LEVEL)
     }
 
     /// Returns the brokers that are not being removed.
@@ -431,8 +431,9 @@ impl Image {
     pub fn config_with(&self, own: &Settings, node_id: i32, fixed: &Settings) -> TopicConfig {
         let broker = self.broker_settings(node_id, fixed);
         let value = |name: &str| {
-            let described = find(table::TOPIC, name).map(|def| topic_values(def, own, &broker));
-            described.and_then(|found| found.into_iter().next()).and_then(|first| first.value).unwrap_or_default()
+            let Some(def) = find(table::TOPIC, name) else { return Default::default() };
+            let in_force = topic_values(def, own, &broker).into_iter().next();
+            in_force.and_then(|described| described.value).unwrap_or_default()
         };
         let expiration = broker_value("producer.id.expiration.ms", &broker).parse().unwrap_or(86_400_000);
         TopicConfig::from_values(&value, expiration)
@@ -453,7 +454,7 @@ impl Image {
             Some(Kind::NextProducerId(id)) => self.next_producer_id = id,
             Some(Kind::NextReplica(number)) => self.next_replica = number,
             Some(Kind::Controllers(change)) => self.controllers = Some(Partition::from_change(0, change)),
-            Some(Kind::Partition(at)) => self.fold_partition(at),
+            Some(Kind::Partition(changed)) => self.fold_partition(changed),
             Some(Kind::Feature(feature)) => {
                 // Level 0 means not finalized.
                 match i16::try_from(feature.level).unwrap_or(i16::MAX) {
@@ -500,28 +501,31 @@ impl Image {
         changes.extend(self.brokers.values().map(|broker| Kind::Broker(broker.as_change()).into()));
         changes.extend(self.topics().map(|topic| Kind::Topic(topic.as_change()).into()));
         for ((kind, resource), settings) in self.configs.iter() {
-            changes.extend(settings.iter().map(|(name, value)| {
-                Kind::Config(ConfigChange {
+            for (name, value) in settings {
+                let config = ConfigChange {
                     resource_type: i32::from(kind.number()),
                     resource: resource.clone(),
                     name: name.clone(),
                     value: Some(value.clone()),
-                })
-                .into()
-            }));
+                };
+                changes.push(Kind::Config(config).into());
+            }
         }
-        changes.extend(
-            self.features.iter().map(|(name, level)| {
-                Kind::Feature(FeatureChange { name: name.clone(), level: i32::from(*level) }).into()
-            }),
-        );
+
+        for (name, level) in &self.features {
+            changes.push(Kind::Feature(FeatureChange { name: name.clone(), level: i32::from(*level) }).into());
+        }
+        // Folding a level raises the epoch, so the real one comes after all levels.
         changes.push(Kind::FeaturesEpoch(self.features_epoch).into());
+
         changes.extend(self.security.as_changes());
         changes.extend(self.operations.as_changes());
         changes.extend(self.subscriptions().map(|stored| Kind::Subscription(Box::new(stored.as_change())).into()));
         changes.extend(self.registry.as_changes());
         changes.extend(self.bucket.as_changes());
-        changes.extend((self.restore.phase() != Phase::None).then(|| Kind::Restore(self.restore.clone()).into()));
+        if self.restore.phase() != Phase::None {
+            changes.push(Kind::Restore(self.restore.clone()).into());
+        }
         changes.extend(self.mirrors.as_changes());
         if !self.findings.list.is_empty() {
             changes.push(Kind::Findings(KeptFindings::clone(&self.findings)).into());
@@ -534,6 +538,7 @@ impl Image {
         let partitions =
             (0..).zip(topic.partitions).map(|(index, change)| Partition::from_change(index, change)).collect();
         let topic = Topic { name: topic.name, id, partitions, target_replicas: topic.target_replicas };
+
         if let Some(before) = self.topics.get(&topic.name) {
             self.summary.remove_topic(before);
         }
@@ -552,40 +557,40 @@ impl Image {
         self.remove_settings(&(ResourceType::Topic, topic.name.clone()));
     }
 
-    fn fold_partition(&mut self, at: ChangedPartition) {
-        let Some(name) = self.names.get(&uuid_of(&at.topic_id)) else { return };
-        let index = usize::try_from(at.index).unwrap_or(usize::MAX);
-        if let Some(partition) =
-            self.topics.get_mut(name).and_then(|topic| Arc::make_mut(topic).partitions.get_mut(index))
-        {
-            self.summary.remove_partition(name, partition);
-            *partition = Partition::from_change(partition.index, at.partition);
-            self.summary.add_partition(name, partition);
-        }
+    fn fold_partition(&mut self, changed: ChangedPartition) {
+        let Some(name) = self.names.get(&uuid_of(&changed.topic_id)) else { return };
+        let Some(topic) = self.topics.get_mut(name) else { return };
+        let index = usize::try_from(changed.index).unwrap_or(usize::MAX);
+        let Some(partition) = Arc::make_mut(topic).partitions.get_mut(index) else { return };
+
+        self.summary.remove_partition(name, partition);
+        *partition = Partition::from_change(partition.index, changed.partition);
+        self.summary.add_partition(name, partition);
     }
 
     fn fold_config(&mut self, config: ConfigChange) {
         let kind = i8::try_from(config.resource_type).ok().and_then(ResourceType::from_number);
         let Some(kind) = kind else { return };
-        let place = (kind, config.resource);
-        if self.configs.get(&place).is_none() {
-            self.configs.insert(place.clone(), Settings::new());
+        let key = (kind, config.resource);
+        if self.configs.get(&key).is_none() {
+            self.configs.insert(key.clone(), Settings::new());
             *self.configured.entry(kind).or_default() += 1;
         }
-        let settings = self.configs.get_mut(&place).expect("it was just inserted");
+
+        let settings = self.configs.get_mut(&key).expect("it was just inserted");
         match config.value {
             Some(value) => settings.insert(config.name, value),
             None => settings.remove(&config.name),
         };
         if settings.is_empty() {
-            self.remove_settings(&place);
+            self.remove_settings(&key);
         }
     }
 
-    fn remove_settings(&mut self, place: &(ResourceType, String)) {
-        if self.configs.get(place).is_some() {
-            self.configs.remove(place);
-            self.configured.entry(place.0).and_modify(|count| *count -= 1);
+    fn remove_settings(&mut self, key: &(ResourceType, String)) {
+        if self.configs.get(key).is_some() {
+            self.configs.remove(key);
+            self.configured.entry(key.0).and_modify(|count| *count -= 1);
             self.configured.retain(|_, count| *count > 0);
         }
     }
