@@ -80,6 +80,7 @@ impl GroupMachine {
         if let Err(rejection) = self.check_share_member(&heartbeat.request, context(at)) {
             return rejection_response(rejection);
         }
+
         let response = ShareGroupHeartbeatResponse { member_id: Some(member_id.clone()), ..Default::default() };
         if *member_epoch == LEAVE_EPOCH {
             self.remove_share_members(id, &[member_id.clone()].into(), &at.cluster.image, out);
@@ -149,9 +150,14 @@ impl GroupMachine {
     fn check_share_member(&self, request: &ShareGroupHeartbeatRequest, at: Context<'_>) -> Result<(), GroupError> {
         let ShareGroupHeartbeatRequest { group_id: id, member_id, member_epoch: epoch, .. } = request;
         let group = self.share_group(id)?;
-        if group.map_or_else(|| at.image.subscription(id).is_some(), ShareGroup::has_subscription) {
+        let is_subscription = match group {
+            Some(group) => group.has_subscription(),
+            None => at.image.subscription(id).is_some(),
+        };
+        if is_subscription {
             return Err(taken_by_subscription(id));
         }
+
         let reject = |code, message: String| Err(GroupError::new(code, message));
         let Some(group) = group else {
             return match epoch {
@@ -199,9 +205,11 @@ fn stay(
     let has_resubscribed = before.is_none_or(|before| before.subscribed_topic_names != member.subscribed_topic_names);
     if has_resubscribed || !soft.is_hash_current {
         let names = update.topics();
-        let topics = names.iter().filter_map(|name| at.image.topic(name));
-        let new = topics.filter(|topic| queues.topic(topic.id).is_none());
-        out.extend(new.map(|topic| topic_record(id, topic, generation, at.image)));
+        for topic in names.iter().filter_map(|name| at.image.topic(name)) {
+            if queues.topic(topic.id).is_none() {
+                out.push(topic_record(id, topic, generation, at.image));
+            }
+        }
 
         let hash = metadata_hash(names.into_iter(), at.image);
         if has_resubscribed || hash != update.value.metadata_hash {
@@ -213,17 +221,17 @@ fn stay(
     update.assign_if_due(soft, at);
 
     let value = update.value;
-    let target = soft.target.as_ref().and_then(|target| target.get(member_id)).into_iter().flatten();
-    // The target may be older than the member's subscription.
-    let is_subscribed = |topic_id| {
-        at.image
-            .topic_by_id(topic_id)
-            .is_some_and(|topic| member.subscribed_topic_names.binary_search(&topic.name).is_ok())
-    };
-    member.assignment = target
-        .filter(|(topic_id, _)| is_subscribed(**topic_id))
-        .map(|(topic_id, own)| AssignedTopic { topic_id: *topic_id, partitions: own.iter().copied().collect() })
-        .collect();
+    let target = soft.target.as_ref().and_then(|target| target.get(member_id));
+    member.assignment = Vec::new();
+    for (topic_id, partitions) in target.into_iter().flatten() {
+        // The target may be older than the member's subscription.
+        let Some(topic) = at.image.topic_by_id(*topic_id) else { continue };
+        if member.subscribed_topic_names.binary_search(&topic.name).is_ok() {
+            let partitions = partitions.iter().copied().collect();
+            member.assignment.push(AssignedTopic { topic_id: *topic_id, partitions });
+        }
+    }
+
     if member.epoch != value.assignment_epoch {
         member.previous_epoch = member.epoch;
         member.epoch = value.assignment_epoch;

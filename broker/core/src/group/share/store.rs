@@ -76,14 +76,19 @@ impl<'a> StoreDraft<'a> {
             return None;
         }
         match operation {
-            StoreOperation::Load(origin) => match self.find_or_create_group(&id, Origin::try_from(origin).ok()?) {
-                Ok(group_origin) => Some(self.load(id, fence, group_origin?)),
-                Err(rejection) => Some(StoreResult::NoGroup(rejection.message)),
-            },
-            StoreOperation::Save(save) => Some(self.save(id, fence, save)),
-            StoreOperation::Check(generation) => {
-                Some(self.check(&id, generation, fence).err().unwrap_or(StoreResult::Saved(())))
+            StoreOperation::Load(origin) => {
+                let caller = Origin::try_from(origin).ok()?;
+                match self.find_or_create_group(&id, caller) {
+                    Ok(Some(group_origin)) => Some(self.load(id, fence, group_origin)),
+                    Ok(None) => None,
+                    Err(rejection) => Some(StoreResult::NoGroup(rejection.message)),
+                }
             }
+            StoreOperation::Save(save) => Some(self.save(id, fence, save)),
+            StoreOperation::Check(generation) => match self.check(&id, generation, fence) {
+                Ok(_) => Some(StoreResult::Saved(())),
+                Err(rejection) => Some(rejection),
+            },
         }
     }
 
@@ -98,8 +103,12 @@ impl<'a> StoreDraft<'a> {
         if !has_queues || self.image.partition(queue.topic_id, queue.partition).is_none() {
             return Ok(None);
         }
+
         let group = self.machine.share_group(id)?.or_else(|| self.groups.get(id));
-        let is_subscription = group.map_or_else(|| self.image.subscription(id).is_some(), ShareGroup::has_subscription);
+        let is_subscription = match group {
+            Some(group) => group.has_subscription(),
+            None => self.image.subscription(id).is_some(),
+        };
         match (group, caller) {
             // Either the group is about to be removed, or the image is about to change.
             (Some(group), _) if group.differs_from(id, self.image) => Ok(None),
@@ -131,7 +140,10 @@ impl<'a> StoreDraft<'a> {
         if fence < queue.fence {
             return StoreResult::Fenced(());
         }
-        if let Some(topic) = self.image.topic_by_id(id.topic_id).filter(|topic| stored.topic(topic.id).is_none()) {
+
+        if let Some(topic) = self.image.topic_by_id(id.topic_id)
+            && stored.topic(topic.id).is_none()
+        {
             let record = topic_record(&id.group, topic, self.generation, self.image);
             self.topics.insert((id.group.clone(), topic.id), record);
         }
@@ -143,6 +155,7 @@ impl<'a> StoreDraft<'a> {
         let subscription_id = subscription.map(|subscription| subscription.id.as_bytes().to_vec()).unwrap_or_default();
         let loaded =
             Loaded { generation: queue.generation, origin, queue: queue.state.clone(), delayed, subscription_id };
+
         queue.fence = fence;
         self.set(id, queue);
         StoreResult::Loaded(loaded)
@@ -202,16 +215,19 @@ impl<'a> StoreDraft<'a> {
     }
 
     fn delayed(&self, id: &QueueId) -> Vec<DelayedRecord> {
-        let mut all = self.stored(&id.group).delayed((id.topic_id, id.partition)).cloned().unwrap_or_default();
+        let mut by_offset = self.stored(&id.group).delayed((id.topic_id, id.partition)).cloned().unwrap_or_default();
         for (offset, value) in self.queues.get(id).into_iter().flat_map(|changed| &changed.delayed) {
             match value {
-                Some(value) => all.insert(*offset, value.clone()),
-                None => all.remove(offset),
+                Some(value) => by_offset.insert(*offset, value.clone()),
+                None => by_offset.remove(offset),
             };
         }
-        let record =
-            |(offset, DelayedRecordValue { attempts, not_before })| DelayedRecord { offset, attempts, not_before };
-        all.into_iter().map(record).collect()
+
+        let mut records = Vec::with_capacity(by_offset.len());
+        for (offset, DelayedRecordValue { attempts, not_before }) in by_offset {
+            records.push(DelayedRecord { offset, attempts, not_before });
+        }
+        records
     }
 
     fn set(&mut self, id: QueueId, queue: Queue) -> &mut ChangedQueue {
