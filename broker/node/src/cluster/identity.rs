@@ -68,12 +68,12 @@ impl Identity {
         random: &mut dyn FnMut() -> u64,
     ) -> Result<Self, NodeError> {
         match Self::read(disk, root)? {
-            Some(found) if found.node_id == node_id => Ok(found),
-            Some(found) => Err(NodeError::Identity(format!(
+            Some(stored) if stored.node_id == node_id => Ok(stored),
+            Some(stored) => Err(NodeError::Identity(format!(
                 "the data directory {} belongs to node.id {}, and this node was started as node.id {node_id}: \
                  start it with the id of this directory, or with its own directory",
                 root.display(),
-                found.node_id
+                stored.node_id
             ))),
             None if has_logs(disk, root) => Err(NodeError::Identity(format!(
                 "{} is missing, but its directory has logs: restore the file from a backup of this directory; the logs are untouched",
@@ -81,9 +81,10 @@ impl Identity {
             ))),
             None => {
                 let directory_id = random_uuid(random);
-                let made = Self { node_id, directory_id, cluster_id: Uuid::nil(), founders: Vec::new(), raft_id: 0 };
-                made.save(disk, root)?;
-                Ok(made)
+                let identity =
+                    Self { node_id, directory_id, cluster_id: Uuid::nil(), founders: Vec::new(), raft_id: 0 };
+                identity.save(disk, root)?;
+                Ok(identity)
             }
         }
     }
@@ -181,7 +182,8 @@ fn founder_raft_id(node_id: i32) -> u64 {
 
 /// Returns a random (version 4) UUID.
 pub(crate) fn random_uuid(random: &mut dyn FnMut() -> u64) -> Uuid {
-    let high = random();
-    let low = random();
-    uuid::Builder::from_random_bytes((u128::from(high) << 64 | u128::from(low)).to_be_bytes()).into_uuid()
+    let high = u128::from(random());
+    let low = u128::from(random());
+    let bytes = (high << 64 | low).to_be_bytes();
+    uuid::Builder::from_random_bytes(bytes).into_uuid()
 }

@@ -94,7 +94,9 @@ impl ProgressFile {
         // The journal has lost the records of such runs.
         self.runs.retain(|run| run.first_sequence < first_sequence);
         self.runs.push(Run { incarnation, first_sequence });
-        self.runs.drain(..self.runs.len().saturating_sub(RUNS_KEPT));
+
+        let excess = self.runs.len().saturating_sub(RUNS_KEPT);
+        self.runs.drain(..excess);
     }
 
     /// Whether a directory that is at `now` has been at the mark `seen`. A mark from before all runs that it remembers counts as yes.
