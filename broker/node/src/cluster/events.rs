@@ -132,21 +132,25 @@ pub(crate) fn log_topic_changes(before: &Image, image: &Image) {
     let mut deleted = EventGroup::default();
     let mut grown = EventGroup::default();
     let mut reconfigured = EventGroup::default();
-    for (then, now) in image.topics_changed_since(before) {
-        let kept = then.zip(now).filter(|(then, now)| then.id == now.id);
-        let described = |topic: &Topic| match topic.partitions.len() {
-            1 => format!("{} (1 partition)", topic.name),
-            count => format!("{} ({count} partitions)", topic.name),
-        };
-        match kept {
-            Some((then, now)) if then.partitions.len() != now.partitions.len() => grown.add(|| described(now)),
-            Some(_) => {}
-            None => {
-                then.into_iter().for_each(|then| deleted.add(|| then.name.clone()));
-                now.into_iter().for_each(|now| created.add(|| described(now)));
+    for versions in image.topics_changed_since(before) {
+        match versions {
+            (Some(old), Some(new)) if old.id == new.id => {
+                if old.partitions.len() != new.partitions.len() {
+                    grown.add(|| describe_topic(new));
+                }
+            }
+            // With both versions, the topic was deleted and created again.
+            (old, new) => {
+                if let Some(old) = old {
+                    deleted.add(|| old.name.clone());
+                }
+                if let Some(new) = new {
+                    created.add(|| describe_topic(new));
+                }
             }
         }
     }
+
     for name in image.settings_changed_since(before, ResourceType::Topic) {
         let id = |image: &Image| image.topic(name).map(|topic| topic.id);
         let settings = [before, image].map(|image| image.settings(ResourceType::Topic, name));
@@ -155,6 +159,7 @@ pub(crate) fn log_topic_changes(before: &Image, image: &Image) {
             reconfigured.add(|| format!("{name} ({})", difference(settings)));
         }
     }
+
     for (topics, event) in [
         (created, "topics created"),
         (deleted, "topics deleted"),
@@ -164,6 +169,13 @@ pub(crate) fn log_topic_changes(before: &Image, image: &Image) {
         if topics.count > 0 {
             tracing::info!(count = topics.count, topics = topics.listed(), "{event}");
         }
+    }
+}
+
+fn describe_topic(topic: &Topic) -> String {
+    match topic.partitions.len() {
+        1 => format!("{} (1 partition)", topic.name),
+        count => format!("{} ({count} partitions)", topic.name),
     }
 }
 
