@@ -49,10 +49,14 @@ pub(super) async fn run(arguments: PromoteArguments) -> Result<(), Failure> {
     let admin = target.client().await?.admin();
     findings::print_before_promotion(&admin, &target.name).await;
     if arguments.force && !arguments.dry_run {
-        let action = |loss| format!("promote {}{loss}", target.subject(topics));
-        match loss(&admin, target, topics).await {
-            loss if arguments.yes => eprintln!("about to {}", action(loss.unwrap_or_default())),
-            loss => confirm::destruction(&action(loss?), false)?,
+        let loss = loss(&admin, target, topics).await;
+        let subject = target.subject(topics);
+        if arguments.yes {
+            // The operator has decided already, and the loss is only a notice: a failed lookup must not stop the promotion.
+            eprintln!("about to promote {subject}{}", loss.unwrap_or_default());
+        } else {
+            let loss = loss?;
+            confirm::destruction(&format!("promote {subject}{loss}"), false)?;
         }
     }
 
