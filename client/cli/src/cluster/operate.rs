@@ -88,11 +88,7 @@ pub(super) async fn add(AddArguments { node: (id, address), options }: AddArgume
     admin.alter_nodes(NodeChange::Add(id, address.clone()), options.dry_run).await?;
     let nodes = admin.describe_nodes().await?;
 
-    let active = nodes.nodes.iter().filter(|node| node.id != id && node.mode == NodeMode::Active);
-    let peers = active.filter_map(|node| Some(format!("{}={}", node.id, node.peer_address.as_ref()?)));
-    let mut peers: Vec<String> = peers.take(3).collect();
-    peers.push(format!("{id}={address}"));
-    let list = peers.join(",");
+    let list = nodes_flag(&nodes, id, &address);
     let start = format!("highwater serve --id {id} --nodes {list} --dir DIR --kafka 0.0.0.0:9092");
 
     let report = |result: &str, sentence: &str| {
@@ -116,6 +112,23 @@ pub(super) async fn add(AddArguments { node: (id, address), options }: AddArgume
     report("joined", &format!("node {id} has joined; `highwater cluster balance` gives it its share of the partitions"))
 }
 
+/// Returns the value of `--nodes` for a new node: up to three active nodes, and itself.
+fn nodes_flag(nodes: &Nodes, id: i32, address: &str) -> String {
+    let mut peers = Vec::new();
+    for node in &nodes.nodes {
+        if node.id != id
+            && node.mode == NodeMode::Active
+            && let Some(peer_address) = &node.peer_address
+        {
+            peers.push(format!("{}={peer_address}", node.id));
+        }
+    }
+    peers.truncate(3);
+
+    peers.push(format!("{id}={address}"));
+    peers.join(",")
+}
+
 fn has_joined(nodes: &Nodes, id: i32) -> bool {
     find(nodes, id).is_some_and(|node| node.is_alive && node.mode != NodeMode::Joining)
 }
@@ -123,29 +136,29 @@ fn has_joined(nodes: &Nodes, id: i32) -> bool {
 /// Runs `cluster drain`.
 pub(super) async fn drain(NodeArguments { node: id, options }: NodeArguments) -> Result<(), Failure> {
     let admin = options.admin().await?;
-    let leaders = find(&admin.describe_nodes().await?, id).map_or(0, |node| node.leaders);
+    let before = admin.describe_nodes().await?;
+    let leaders = find(&before, id).map_or(0, |node| node.leaders);
     admin.alter_nodes(NodeChange::Drain(id), options.dry_run).await?;
 
     let partitions = wording::count(leaders, "partition");
-    let (result, sentence) = if options.dry_run {
-        (
-            "planned",
-            format!("node {id} can be drained: {partitions} would get other leaders, and keep a majority without it"),
-        )
-    } else if options.wait {
-        wait_until_drained(&admin, id).await?;
-        (
-            "drained",
-            format!("node {id} is drained, and may be stopped; afterwards, run `highwater cluster undrain {id}`"),
-        )
-    } else {
-        (
-            "draining",
-            format!("draining node {id}: {partitions} get other leaders; add --wait to see when it may be stopped"),
-        )
+    let report = |result: &str, sentence: &str| {
+        output::changed(options.json, &json!({ "node": id, "leaders": leaders, "result": result }), sentence)
     };
+    if options.dry_run {
+        let sentence =
+            format!("node {id} can be drained: {partitions} would get other leaders, and keep a majority without it");
+        return report("planned", &sentence);
+    }
+    if !options.wait {
+        let sentence =
+            format!("draining node {id}: {partitions} get other leaders; add --wait to see when it may be stopped");
+        return report("draining", &sentence);
+    }
 
-    output::changed(options.json, &json!({ "node": id, "leaders": leaders, "result": result }), &sentence)
+    wait_until_drained(&admin, id).await?;
+    let sentence =
+        format!("node {id} is drained, and may be stopped; afterwards, run `highwater cluster undrain {id}`");
+    report("drained", &sentence)
 }
 
 /// Waits until a node has lost all leaderships that others can take. Fails if any are left.
@@ -173,25 +186,12 @@ async fn wait_until_drained(admin: &Admin, id: i32) -> Result<(), Failure> {
 /// Runs `cluster undrain`.
 pub(super) async fn undrain(NodeArguments { node: id, options }: NodeArguments) -> Result<(), Failure> {
     let admin = options.admin().await?;
-    let was_leaving = find(&admin.describe_nodes().await?, id).is_some_and(|node| node.mode == NodeMode::Leaving);
+    let before = admin.describe_nodes().await?;
+    let was_leaving = find(&before, id).is_some_and(|node| node.mode == NodeMode::Leaving);
     admin.alter_nodes(NodeChange::Undrain(id), options.dry_run).await?;
 
     if options.wait {
-        let mut deadline = Instant::now() + LEADERSHIPS_RETURN;
-        let left = async |nodes: &Nodes, _| {
-            if !find(nodes, id)?.is_alive {
-                deadline = Instant::now() + LEADERSHIPS_RETURN;
-                return Some(format!("waiting for node {id} to start"));
-            }
-            let topics = admin.list_topics().await.unwrap_or_default();
-            let partitions = topics.iter().flat_map(|topic| &topic.partitions);
-            let left = partitions
-                .filter(|partition| partition.replicas.first() == Some(&id) && partition.leader != id)
-                .count();
-            (left > 0 && Instant::now() < deadline)
-                .then(|| format!("{} left to return", wording::count(left, "leadership")))
-        };
-        until(&admin, left).await?;
+        wait_for_leaderships(&admin, id).await?;
     }
 
     let (result, sentence) =
@@ -202,6 +202,29 @@ pub(super) async fn undrain(NodeArguments { node: id, options }: NodeArguments) 
         ""
     };
     output::changed(options.json, &json!({ "node": id, "result": result }), &format!("node {id} {sentence}{advice}"))
+}
+
+/// Waits until a node leads the partitions that prefer it, or has been alive for [`LEADERSHIPS_RETURN`].
+async fn wait_for_leaderships(admin: &Admin, id: i32) -> Result<(), Failure> {
+    let mut deadline = Instant::now() + LEADERSHIPS_RETURN;
+    let left = async |nodes: &Nodes, _| {
+        let node = find(nodes, id)?;
+        if !node.is_alive {
+            deadline = Instant::now() + LEADERSHIPS_RETURN;
+            return Some(format!("waiting for node {id} to start"));
+        }
+
+        let topics = admin.list_topics().await.unwrap_or_default();
+        let partitions = topics.iter().flat_map(|topic| &topic.partitions);
+        let preferring = partitions.filter(|partition| partition.replicas.first() == Some(&id));
+        let left = preferring.filter(|partition| partition.leader != id).count();
+        if left == 0 || Instant::now() >= deadline {
+            return None;
+        }
+        Some(format!("{} left to return", wording::count(left, "leadership")))
+    };
+    until(admin, left).await?;
+    Ok(())
 }
 
 /// Runs `cluster remove`.
@@ -222,14 +245,16 @@ pub(super) async fn remove(arguments: RemoveArguments) -> Result<(), Failure> {
 
     if mode.is_some() && !options.wait {
         let advice = format!("`highwater cluster remove {id} --wait` says when its host may be switched off");
-        return options.report(
-            &moves,
-            "removing",
-            Some(id),
-            &format!("removing node {id}, with {}; {advice}", summary(&moves)),
-        );
+        let sentence = format!("removing node {id}, with {}; {advice}", summary(&moves));
+        return options.report(&moves, "removing", Some(id), &sentence);
     }
 
+    wait_until_removed(&admin, id).await?;
+    options.report(&moves, "removed", Some(id), &format!("node {id} is removed; its host may be switched off"))
+}
+
+/// Waits while a node is leaving. Fails if it is still in the cluster afterwards.
+async fn wait_until_removed(admin: &Admin, id: i32) -> Result<(), Failure> {
     let left = async |nodes: &Nodes, progress: Option<String>| {
         let node = find(nodes, id).filter(|node| node.mode == NodeMode::Leaving)?;
         if node.replicas == 0 {
@@ -237,35 +262,28 @@ pub(super) async fn remove(arguments: RemoveArguments) -> Result<(), Failure> {
             let reason = silent.map(|other| format!("; waiting, because node {} is silent", other.id));
             return Some(format!("taking node {id} out of the cluster{}", reason.unwrap_or_default()));
         }
-        match progress {
-            Some(progress) => Some(progress),
-            None => match admin.alter_nodes(NodeChange::Remove(id), true).await {
-                Ok(_) => Some(format!("{} left", wording::count(node.replicas, "replica"))),
-                Err(error) => Some(format!("waiting: {error}")),
-            },
+        if progress.is_some() {
+            return progress;
+        }
+
+        // A dry run tells whether something prevents the removal.
+        match admin.alter_nodes(NodeChange::Remove(id), true).await {
+            Ok(_) => Some(format!("{} left", wording::count(node.replicas, "replica"))),
+            Err(error) => Some(format!("waiting: {error}")),
         }
     };
-    if find(&until(&admin, left).await?, id).is_some() {
+    let nodes = until(admin, left).await?;
+
+    if find(&nodes, id).is_some() {
         return Err(Failure::error(format!("somebody has cancelled the removal of node {id}")));
     }
-    options.report(&moves, "removed", Some(id), &format!("node {id} is removed; its host may be switched off"))
+    Ok(())
 }
 
 /// Runs `cluster balance`.
 pub(super) async fn balance(options: Options) -> Result<(), Failure> {
     let admin = options.admin().await?;
-    let deadline = Instant::now() + JOINS_WITHIN;
-    let joining = |nodes: &Nodes| nodes.nodes.iter().find(|node| node.mode == NodeMode::Joining).map(|node| node.id);
-    let waiting = async |nodes: &Nodes, _| {
-        let id = joining(nodes)?;
-        (Instant::now() < deadline).then(|| format!("waiting for node {id} to start"))
-    };
-    let nodes = until(&admin, waiting).await?;
-    if let Some(id) = joining(&nodes) {
-        return Err(Failure::error(format!(
-            "node {id} was added, and has not joined: start it first, or run `highwater cluster remove {id}`"
-        )));
-    }
+    let nodes = wait_until_all_joined(&admin).await?;
 
     for node in nodes.nodes.iter().filter(|node| !node.is_alive || node.mode == NodeMode::Drained) {
         let state = if node.is_alive { "drained" } else { "silent" };
@@ -296,6 +314,30 @@ pub(super) async fn balance(options: Options) -> Result<(), Failure> {
         return Err(Failure::error(format!("somebody has cancelled or replaced {left} of the {} moves", moves.len())));
     }
     options.report(&moves, "balanced", None, "all moves have finished")
+}
+
+/// Returns the nodes once none is joining. Fails if one still is after [`JOINS_WITHIN`].
+async fn wait_until_all_joined(admin: &Admin) -> Result<Nodes, Failure> {
+    let deadline = Instant::now() + JOINS_WITHIN;
+    let waiting = async |nodes: &Nodes, _| {
+        let id = first_joining(nodes)?;
+        if Instant::now() >= deadline {
+            return None;
+        }
+        Some(format!("waiting for node {id} to start"))
+    };
+    let nodes = until(admin, waiting).await?;
+
+    if let Some(id) = first_joining(&nodes) {
+        return Err(Failure::error(format!(
+            "node {id} was added, and has not joined: start it first, or run `highwater cluster remove {id}`"
+        )));
+    }
+    Ok(nodes)
+}
+
+fn first_joining(nodes: &Nodes) -> Option<i32> {
+    nodes.nodes.iter().find(|node| node.mode == NodeMode::Joining).map(|node| node.id)
 }
 
 /// Counts the moves whose partitions exist, and have other replicas than planned.
@@ -376,17 +418,12 @@ impl Options {
     }
 
     fn report(&self, moves: &[PartitionMove], result: &str, node: Option<i32>, sentence: &str) -> Result<(), Failure> {
-        let object = |moving: &PartitionMove| {
-            json!({
-                "topic": moving.partition.topic, "partition": moving.partition.partition, "from": moving.from,
-                "to": moving.to, "bytes": moving.bytes, "bytes_left": moving.bytes_left,
-                "is_running": moving.is_running, "obstacle": moving.obstacle,
-            })
-        };
         let bytes: i64 = moves.iter().map(|moving| moving.bytes).sum();
-        let mut report =
-            json!({ "result": result, "bytes": bytes, "moves": moves.iter().map(object).collect::<Vec<Value>>() });
-        node.into_iter().for_each(|node| report["node"] = node.into());
+        let objects: Vec<Value> = moves.iter().map(move_object).collect();
+        let mut report = json!({ "result": result, "bytes": bytes, "moves": objects });
+        if let Some(node) = node {
+            report["node"] = node.into();
+        }
         output::changed(self.json, &report, sentence)
     }
 
@@ -399,6 +436,14 @@ impl Options {
 }
 
 const MOVE_COLUMNS: [&str; 5] = ["TOPIC", "PARTITION", "FROM", "TO", "SIZE"];
+
+fn move_object(moving: &PartitionMove) -> Value {
+    json!({
+        "topic": moving.partition.topic, "partition": moving.partition.partition, "from": moving.from,
+        "to": moving.to, "bytes": moving.bytes, "bytes_left": moving.bytes_left,
+        "is_running": moving.is_running, "obstacle": moving.obstacle,
+    })
+}
 
 fn move_row(moving: &PartitionMove) -> Vec<String> {
     let topic = moving.partition.topic.clone();
