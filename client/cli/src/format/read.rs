@@ -67,7 +67,7 @@ impl InputFormat {
     /// Reads the next record. Returns `None` at the end of the input.
     pub(crate) fn read(&self, source: &mut impl BufRead) -> Result<Option<CliRecord>, String> {
         self.skip_empty_lines(source)?;
-        if source.fill_buf().map_err(|error| error.to_string())?.is_empty() {
+        if peek(source)?.is_none() {
             return Ok(None);
         }
         let mut state =
@@ -95,7 +95,6 @@ fn has_binary_numbers(pieces: &[Piece]) -> bool {
 
 /// Checks that every part has an end: by its length, by the text after it, or because it is JSON.
 fn check(pieces: &[Piece], is_record: bool) -> Result<(), String> {
-    let name = name_of;
     let mut lengths: Vec<Part> = Vec::new();
     let mut has_count = false;
     for (at, piece) in pieces.iter().enumerate() {
@@ -103,7 +102,7 @@ fn check(pieces: &[Piece], is_record: bool) -> Result<(), String> {
         let is_ended = matches!(next, Some(Piece::Literal(_)));
         match piece {
             Piece::Number(Number::Count, _) | Piece::Attribute(_) => {
-                return Err(format!("{} works only for consume", name(piece)));
+                return Err(format!("{} works only for consume", name_of(piece)));
             }
             Piece::Number(number, width) => {
                 // The last piece is followed by the first one of the next record.
@@ -113,7 +112,7 @@ fn check(pieces: &[Piece], is_record: bool) -> Result<(), String> {
                 if *width == Width::Ascii && !is_apart {
                     return Err(format!(
                         "{} has no end: write something after it that is not a digit, or give it a width, as in {{big32}}",
-                        name(piece)
+                        name_of(piece)
                     ));
                 }
                 if let Number::Length(part) = number {
@@ -126,7 +125,7 @@ fn check(pieces: &[Piece], is_record: bool) -> Result<(), String> {
                 if *coding != Coding::Json && !lengths.contains(part) && !is_ended && !is_last {
                     return Err(format!(
                         "{} has no end: write something after it, or its length before it",
-                        name(piece)
+                        name_of(piece)
                     ));
                 }
             }
@@ -182,32 +181,41 @@ struct PartialRecord {
 fn read_pieces(pieces: &[Piece], source: &mut impl BufRead, state: &mut PartialRecord) -> Result<(), String> {
     let mut pieces = pieces.iter().peekable();
     while let Some(piece) = pieces.next() {
-        let end =
-            pieces.peek().and_then(|next| if let Piece::Literal(end) = next { Some(end.as_slice()) } else { None });
+        let end = match pieces.peek() {
+            Some(Piece::Literal(end)) => Some(end.as_slice()),
+            _ => None,
+        };
+
+        // A piece that is read up to the literal after it consumes that literal too.
         let mut took_end = false;
         match piece {
-            Piece::Literal(wanted) => literal(wanted, state.is_text, source)?,
-            Piece::Number(what, width) => take_number(*what, number(*width, name_of(piece), source)?, state)?,
+            Piece::Literal(expected) => literal(expected, state.is_text, source)?,
+            Piece::Number(what, width) => {
+                let number = number(*width, name_of(piece), source)?;
+                take_number(*what, number, state)?;
+            }
             Piece::Time(format) => {
-                state.record.timestamp = Some(time(format, &timed(format, end, state.is_text, source)?)?);
+                let text = timed(format, end, state.is_text, source)?;
+                state.record.timestamp = Some(time(format, &text)?);
                 took_end = end.is_some();
             }
+            Piece::Bytes(part, Coding::Json) => {
+                let bytes = json(source)?;
+                state.put(*part, bytes, true)?;
+            }
             Piece::Bytes(part, coding) => {
-                let length = state.length(*part);
-                let bytes = match (coding, length) {
-                    (Coding::Json, _) => json(source)?,
-                    (_, Some(length)) if length < 0 => None,
-                    (_, Some(length)) => Some(decoded(*coding, exactly(encoded_length(*coding, length)?, source)?)?),
-                    (_, None) => {
-                        took_end = end.is_some();
-                        let bytes = until(end, state.is_text, source)?;
-                        if state.is_a_line {
-                            check_line(&bytes, end)?;
-                        }
-                        Some(decoded(*coding, bytes)?)
+                if let Some(length) = state.length(*part) {
+                    let bytes = read_with_length(*coding, length, source)?;
+                    state.put(*part, bytes, true)?;
+                } else {
+                    let text = until(end, state.is_text, source)?;
+                    if state.is_a_line {
+                        check_line(&text, end)?;
                     }
-                };
-                state.put(*part, bytes, length.is_some() || *coding == Coding::Json)?;
+                    let bytes = decoded(*coding, text)?;
+                    state.put(*part, Some(bytes), false)?;
+                    took_end = end.is_some();
+                }
             }
             Piece::Headers(inner) => {
                 for _ in 0..state.headers {
@@ -222,6 +230,15 @@ fn read_pieces(pieces: &[Piece], source: &mut impl BufRead, state: &mut PartialR
         }
     }
     Ok(())
+}
+
+/// Reads a part that has `length` bytes once it is decoded. A negative length means null.
+fn read_with_length(coding: Coding, length: i64, source: &mut impl BufRead) -> Result<Option<Bytes>, String> {
+    if length < 0 {
+        return Ok(None);
+    }
+    let text = exactly(encoded_length(coding, length)?, source)?;
+    decoded(coding, text).map(Some)
 }
 
 fn read_header(inner: &[Piece], is_text: bool, source: &mut impl BufRead) -> Result<Header, String> {
@@ -404,7 +421,8 @@ fn timed(format: &str, end: Option<&[u8]>, is_text: bool, source: &mut impl BufR
     let mut text = until(end, is_text, source)?;
     let Some(end) = end.filter(|end| !end.is_empty()) else { return Ok(text) };
     let sample = super::write::time(format, SAMPLE)?;
-    for _ in 0..sample.as_bytes().windows(end.len()).filter(|window| *window == end).count() {
+    let inner_ends = sample.as_bytes().windows(end.len()).filter(|window| *window == end).count();
+    for _ in 0..inner_ends {
         text.extend_from_slice(end);
         text.extend(until(Some(end), is_text, source)?);
     }
@@ -446,12 +464,13 @@ fn decoded(coding: Coding, text: Vec<u8>) -> Result<Bytes, String> {
 fn unhex(text: &[u8]) -> Result<Vec<u8>, String> {
     let wrong = || format!("{} is not hexadecimal", quoted(text));
     let digit = |byte: &u8| char::from(*byte).to_digit(16).and_then(|digit| u8::try_from(digit).ok()).ok_or_else(wrong);
-    text.chunks(2)
-        .map(|pair| match pair {
-            [high, low] => Ok((digit(high)? << 4) | digit(low)?),
-            _ => Err(wrong()),
-        })
-        .collect()
+
+    let mut bytes = Vec::new();
+    for pair in text.chunks(2) {
+        let [high, low] = pair else { return Err(wrong()) };
+        bytes.push((digit(high)? << 4) | digit(low)?);
+    }
+    Ok(bytes)
 }
 
 /// Reads one JSON value and nothing after it.
