@@ -124,7 +124,7 @@ impl WantedCluster {
         let id = units::number::<i32>(0)(&entry.key)
             .map_err(|_| entry.mistake("write the id of a node, as in [brokers.2.settings]"))?;
         let [own] = entry.fields(["settings"])?;
-        let own = own.as_ref().map(settings).transpose()?.unwrap_or_default();
+        let own = optional_settings(own)?;
         if self.brokers.iter().any(|(other, _, _)| *other == ConfigResource::Broker(id)) {
             return Err(entry.mistake("this node is there twice"));
         }
@@ -136,13 +136,15 @@ impl WantedCluster {
         let [partitions, replicas, own] = entry.fields(["partitions", "replicas", "settings"])?;
         let topic = WantedTopic {
             at: entry.at,
-            partitions: partitions
-                .map(|field| field.parsed(units::number(1)).map(|count| (field.at, count)))
-                .transpose()?,
-            replicas: replicas
-                .map(|field| field.parsed(units::number(1)).map(|count| (field.at, count)))
-                .transpose()?,
-            settings: own.as_ref().map(settings).transpose()?.unwrap_or_default(),
+            partitions: match partitions {
+                Some(field) => Some((field.at, field.parsed(units::number(1))?)),
+                None => None,
+            },
+            replicas: match replicas {
+                Some(field) => Some((field.at, field.parsed(units::number(1))?)),
+                None => None,
+            },
+            settings: optional_settings(own)?,
         };
         self.topics.insert(entry.key.clone(), topic);
         Ok(())
@@ -150,7 +152,7 @@ impl WantedCluster {
 
     fn add_group(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
         let [own] = entry.fields(["settings"])?;
-        self.groups.insert(entry.key.clone(), (entry.at, own.as_ref().map(settings).transpose()?.unwrap_or_default()));
+        self.groups.insert(entry.key.clone(), (entry.at, optional_settings(own)?));
         Ok(())
     }
 
@@ -174,13 +176,19 @@ impl WantedCluster {
 
     fn add_quota(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
         let entity = quota::entity(entry.key.trim()).map_err(|why| Mistake::new(entry.at, why))?;
-        let limits = entry.fields(quota_limits::LIMITS.map(|(own, _)| own))?.into_iter().zip(quota_limits::LIMITS);
-        let limits = limits
-            .filter_map(|(limit, (own, _))| Some(limit?.parsed(|text| quota_limits::parse(&format!("{own}={text}")))));
-        match self.quotas.insert(entity, (entry.at, limits.collect::<Result<_, _>>()?)) {
-            Some(_) => Err(entry.mistake("this quota is there twice")),
-            None => Ok(()),
+        let fields = entry.fields(quota_limits::LIMITS.map(|(own, _)| own))?;
+
+        let mut limits = BTreeMap::new();
+        for (field, (own, _)) in fields.into_iter().zip(quota_limits::LIMITS) {
+            let Some(field) = field else { continue };
+            let (name, value) = field.parsed(|text| quota_limits::parse(&format!("{own}={text}")))?;
+            limits.insert(name, value);
         }
+
+        if self.quotas.insert(entity, (entry.at, limits)).is_some() {
+            return Err(entry.mistake("this quota is there twice"));
+        }
+        Ok(())
     }
 
     fn add_acls(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
@@ -212,11 +220,14 @@ impl WantedCluster {
         };
 
         let words = operations.joined()?;
-        for (user, host) in users.iter().flat_map(|user| hosts.iter().map(move |host| (user, *host))) {
-            let acls = acl::rules(permission, user, &words, &resources, host).map_err(|why| operations.mistake(why))?;
-            self.acls.extend(acls.into_iter().map(|acl| (acl, entry.at)));
-            if self.acls.len() > MAX_ACLS {
-                return Err(entry.mistake(format!("the file makes more than {MAX_ACLS} ACLs, which is the limit")));
+        for user in &users {
+            for &host in &hosts {
+                let acls =
+                    acl::rules(permission, user, &words, &resources, host).map_err(|why| operations.mistake(why))?;
+                self.acls.extend(acls.into_iter().map(|acl| (acl, entry.at)));
+                if self.acls.len() > MAX_ACLS {
+                    return Err(entry.mistake(format!("the file makes more than {MAX_ACLS} ACLs, which is the limit")));
+                }
             }
         }
         Ok(())
@@ -230,6 +241,13 @@ fn for_each_entry(
 ) -> Result<(), Mistake> {
     let Some(table) = table else { return Ok(()) };
     table.entries()?.iter().try_for_each(visit)
+}
+
+fn optional_settings(table: Option<Entry<'_>>) -> Result<Settings, Mistake> {
+    match table {
+        Some(table) => settings(&table),
+        None => Ok(Settings::new()),
+    }
 }
 
 fn settings(table: &Entry<'_>) -> Result<Settings, Mistake> {
@@ -269,8 +287,10 @@ impl Password {
     /// Reads the password. A relative path begins at the directory of `file`.
     pub(super) fn read(&self, file: &Path) -> Result<String, String> {
         let password = match &self.source {
-            SecretSource::File(path) => password::read(&Path::new(".").join(file).with_file_name("").join(path))
-                .map_err(|failure| failure.to_string())?,
+            SecretSource::File(path) => {
+                let folder = Path::new(".").join(file).with_file_name("");
+                password::read(&folder.join(path)).map_err(|failure| failure.to_string())?
+            }
             SecretSource::Variable(name) => password::of_variable(name, &format!("{}_env", self.kind.noun()))?,
         };
         // The cluster trims a header or a secret, and takes an empty one for none. The spaces of a password count.

@@ -47,10 +47,16 @@ struct SchemaTable {
     references: Vec<(String, VersionName)>,
     metadata: Option<Value>,
     rule_set: Option<Value>,
-    /// The id and the version.
-    numbers: Option<(i32, i32)>,
+    numbers: Option<ImportedNumbers>,
     guid: Option<String>,
     is_deleted: bool,
+}
+
+/// The numbers under which a schema is imported.
+#[derive(Clone, Copy)]
+struct ImportedNumbers {
+    id: i32,
+    version: i32,
 }
 
 enum Text {
@@ -65,20 +71,25 @@ impl SubjectTable {
         let schemas = match (versions, own.iter().flatten().next()) {
             (Some(_), Some(other)) => return Err(other.mistake("write it in each of the versions")),
             (Some(versions), None) => {
-                let parse = |table: &Entry<'_>| SchemaTable::parse(table, table.fields(KEYS)?);
-                versions.elements().iter().map(parse).collect::<Result<_, _>>()?
+                let mut schemas = Vec::new();
+                for table in versions.elements() {
+                    schemas.push(SchemaTable::parse(&table, table.fields(KEYS)?)?);
+                }
+                schemas
             }
             (None, Some(_)) => vec![SchemaTable::parse(entry, own)?],
             (None, None) => Vec::new(),
         };
 
         let fields = config.as_ref().map(Entry::entries).transpose()?.unwrap_or_default();
-        let config = fields.iter().map(|field| field.parsed(|text| schema::config_field(&field.key, text)));
         let mode = mode.map(|mode| mode.parsed(schema::parse_mode)).transpose()?;
         if entry.key.is_empty() {
             return Err(Mistake::new(entry.at, "name a subject, as in [schemas.orders-value]"));
         }
-        Ok(Self { name: entry.key.clone(), config: config.collect::<Result<_, _>>()?, mode, schemas })
+
+        let config = fields.iter().map(|field| field.parsed(|text| schema::config_field(&field.key, text)));
+        let config = config.collect::<Result<_, _>>()?;
+        Ok(Self { name: entry.key.clone(), config, mode, schemas })
     }
 }
 
@@ -91,14 +102,21 @@ impl SchemaTable {
             (None, Some(file), _) => Text::File(file.name()?),
             _ => return Err(table.mistake("write either schema or file")),
         };
-        let numbers =
-            match (id, version) {
-                (Some(id), Some(version)) => Some((id.parsed(units::number(0))?, version.parsed(units::number(1))?)),
-                (None, None) if guid.is_none() && deleted.is_none() => None,
-                _ => return Err(table.mistake(
-                    "write both id and version to import it, or none of id, version, guid and deleted to register it",
-                )),
-            };
+
+        let numbers = match (id, version) {
+            (Some(id), Some(version)) => {
+                let id = id.parsed(units::number(0))?;
+                let version = version.parsed(units::number(1))?;
+                Some(ImportedNumbers { id, version })
+            }
+            (None, None) if guid.is_none() && deleted.is_none() => None,
+            _ => {
+                let advice =
+                    "write both id and version to import it, or none of id, version, guid and deleted to register it";
+                return Err(table.mistake(advice));
+            }
+        };
+
         let references: Vec<_> =
             references.iter().flat_map(Entry::elements).map(|element| reference(&element)).collect::<Result<_, _>>()?;
         if numbers.is_some() && (import_paths.is_some() || references.iter().any(|(_, to)| to.number().is_none())) {
@@ -147,8 +165,9 @@ impl SchemaTable {
         }
     }
 
-    fn version(&self, root: &Root, (id, number): (i32, i32)) -> Result<SubjectVersion, Failure> {
-        let mut version = SubjectVersion::new(&root.subject, number, id, root.read()?.0);
+    fn version(&self, root: &Root, numbers: ImportedNumbers) -> Result<SubjectVersion, Failure> {
+        let definition = root.read()?.0;
+        let mut version = SubjectVersion::new(&root.subject, numbers.version, numbers.id, definition);
         for (name, to) in &self.references {
             let number = to.number().expect("that was checked");
             version.definition.references.push(Reference {
@@ -157,7 +176,8 @@ impl SchemaTable {
                 version: number,
             });
         }
-        (version.guid, version.is_deleted) = (self.guid.clone(), self.is_deleted);
+        version.guid = self.guid.clone();
+        version.is_deleted = self.is_deleted;
         Ok(version)
     }
 }
@@ -182,20 +202,27 @@ pub(super) async fn compare(
     let line_ends: Vec<usize> = text.match_indices('\n').map(|(at, _)| at).collect();
     let mut wanted = WantedSchemas::default();
     for SubjectTable { name, config, mode, schemas } in tables {
-        wanted.contents.configs.extend((!config.is_empty()).then(|| (name.clone(), config.clone())));
-        wanted.contents.modes.extend(mode.clone().map(|mode| (name.clone(), mode)));
+        if !config.is_empty() {
+            wanted.contents.configs.insert(name.clone(), config.clone());
+        }
+        if let Some(mode) = mode {
+            wanted.contents.modes.insert(name.clone(), mode.clone());
+        }
+
         for table in schemas {
-            let place =
-                format!("{}, line {}", arguments.file.display(), line_ends.partition_point(|end| *end < table.at) + 1);
+            let line = line_ends.partition_point(|end| *end < table.at) + 1;
+            let place = format!("{}, line {line}", arguments.file.display());
             let root = table.root(name, &arguments.file, &place);
             let Some(numbers) = table.numbers else {
                 wanted.drafts.add(&root)?;
                 continue;
             };
-            if !wanted.contents.schemas.insert(table.version(&root, numbers)?) {
+
+            let version = table.version(&root, numbers)?;
+            if !wanted.contents.schemas.insert(version) {
                 return Err(Failure::Usage(format!("{place}: this version is there twice")));
             }
-            wanted.places.insert((name.clone(), numbers.1), place);
+            wanted.places.insert((name.clone(), numbers.version), place);
         }
     }
 
@@ -206,17 +233,26 @@ pub(super) async fn compare(
 
 /// Returns the tables of all that the registry has.
 pub(super) async fn tables(flags: &RegistryFlags, connect: &Connect) -> Result<Vec<String>, Failure> {
-    let Contents { configs, modes, schemas } = Contents::read(&flags.open(connect).await?).await?;
+    let registry = flags.open(connect).await?;
+    let Contents { configs, modes, schemas } = Contents::read(&registry).await?;
+    let names: BTreeSet<_> = configs.keys().chain(modes.keys()).chain(schemas.subjects()).collect();
+
     let mut tables = Vec::new();
-    for name in configs.keys().chain(modes.keys()).chain(schemas.subjects()).collect::<BTreeSet<_>>() {
+    for name in names {
         let mut own = String::new();
         for (field, value) in configs.get(name).into_iter().flatten() {
             own += &format!("config.{} = {}\n", key(field), quoted(&schema::config_text(value)));
         }
-        own.extend(modes.get(name).map(|mode| format!("mode = {}\n", quoted(mode))));
-        tables.extend((!own.is_empty()).then(|| format!("[schemas.{}]\n{own}", key(name))));
-        tables
-            .extend(schemas.of(name).map(|version| format!("[[schemas.{}.versions]]\n{}", key(name), lines(version))));
+        if let Some(mode) = modes.get(name) {
+            own += &format!("mode = {}\n", quoted(mode));
+        }
+        if !own.is_empty() {
+            tables.push(format!("[schemas.{}]\n{own}", key(name)));
+        }
+
+        for version in schemas.of(name) {
+            tables.push(format!("[[schemas.{}.versions]]\n{}", key(name), lines(version)));
+        }
     }
     Ok(tables)
 }
@@ -224,8 +260,12 @@ pub(super) async fn tables(flags: &RegistryFlags, connect: &Connect) -> Result<V
 fn lines(SubjectVersion { version, id, guid, is_deleted, definition, .. }: &SubjectVersion) -> String {
     let Definition { format, text, references, metadata, rule_set, .. } = definition;
     let mut lines = format!("version = {version}\nid = {id}\n");
-    lines.extend(guid.as_ref().map(|guid| format!("guid = {}\n", quoted(guid))));
-    lines.extend(is_deleted.then_some("deleted = true\n"));
+    if let Some(guid) = guid {
+        lines += &format!("guid = {}\n", quoted(guid));
+    }
+    if *is_deleted {
+        lines += "deleted = true\n";
+    }
     lines += &format!("type = {}\nschema = {}\n", quoted(format.name()), literal(text));
     if !references.is_empty() {
         let inline_table = |Reference { name, subject, version }: &Reference| {
@@ -234,7 +274,9 @@ fn lines(SubjectVersion { version, id, guid, is_deleted, definition, .. }: &Subj
         lines += &format!("references = [{}]\n", references.iter().map(inline_table).collect::<Vec<_>>().join(", "));
     }
     for (name, object) in [("metadata", metadata), ("rule_set", rule_set)] {
-        lines.extend(object.as_ref().map(|object| format!("{name} = {}\n", literal(&object.to_string()))));
+        if let Some(object) = object {
+            lines += &format!("{name} = {}\n", literal(&object.to_string()));
+        }
     }
     lines
 }
