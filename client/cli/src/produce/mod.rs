@@ -25,7 +25,7 @@ use crate::failure::Failure;
 use crate::format::{Format, InputFormat};
 use crate::input::{self, CsvFlags, Input, Layout};
 use crate::output;
-use crate::progress::{Line, Progress};
+use crate::progress::Progress;
 
 /// The most records that wait for acknowledgement. The producer limits their bytes.
 const MAX_PENDING: usize = 100_000;
@@ -132,9 +132,10 @@ fn reading(text: &str) -> Result<InputFormat, String> {
 }
 
 fn header(text: &str) -> Result<(String, String), String> {
-    let pair =
-        text.split_once(':').or_else(|| text.split_once('=')).ok_or_else(|| format!("{text} is not KEY:VALUE"))?;
-    Ok((pair.0.to_owned(), pair.1.to_owned()))
+    let Some((key, value)) = text.split_once(':').or_else(|| text.split_once('=')) else {
+        return Err(format!("{text} is not KEY:VALUE"));
+    };
+    Ok((key.to_owned(), value.to_owned()))
 }
 
 fn codec(text: &str) -> Result<Compression, String> {
@@ -153,57 +154,50 @@ fn acks(text: &str) -> Result<Acks, String> {
 
 /// Runs `produce`.
 pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
-    if arguments.input != InputKind::Csv && (arguments.csv.separator.is_some() || arguments.csv.strings) {
-        return Err(Failure::Usage("--separator and --strings need --input csv".to_owned()));
-    }
-    if arguments.binary && matches!(arguments.input, InputKind::Array | InputKind::Csv) {
-        return Err(Failure::Usage("CSV and JSON arrays are text: leave out --binary".to_owned()));
-    }
+    check_input_flags(&arguments)?;
     let client = arguments.connect.client().await?;
     let topic = arguments.topic();
     let is_own = topic == OWN_TOPIC;
-    if !is_own && !arguments.create {
+
+    // A topic that is named here, and must exist, is checked before any input is read. Others are checked with their records.
+    let is_checked_now = !is_own && !arguments.create;
+    if is_checked_now {
         client.admin().describe_topic(&topic).await.map_err(|error| missing(error.needing(Operation::Write)))?;
     }
+
     let is_delayed = arguments.delay.is_set();
     let topics = if arguments.create {
         Some(KnownTopics::new(client.admin(), source(&arguments, &client).await?, is_delayed))
     } else {
         None
     };
+
     let mut delaying = is_delayed.then(|| DelayingTopics::new(client.admin()));
-    if !is_own
-        && !arguments.create
-        && let Some(delaying) = &mut delaying
-    {
+    if is_checked_now && let Some(delaying) = &mut delaying {
         delaying.check(&topic.as_ref().into()).await?;
     }
+
     let mut encoders = arguments.schemas.encoders(&arguments.connect, &client).await?;
-    if !is_own
-        && !arguments.create
-        && let Some(encoders) = &mut encoders
-    {
+    if is_checked_now && let Some(encoders) = &mut encoders {
         encoders.of(&topic.as_ref().into()).await?;
     }
-    // Without `--create` nothing is created, also where the broker would create topics for any producer.
-    let mut builder = arguments.connect.producer(client.producer())?.create_topics(false);
-    if let Some(compression) = arguments.compression {
-        builder = builder.compression(compression);
-    }
-    if let Some(acks) = arguments.acks {
-        builder = builder.acks(acks);
-    }
-    let producer = builder.build();
+
+    let producer = build_producer(&arguments, &client)?;
     let (sent, waiting) = mpsc::channel(MAX_PENDING);
     let is_typed = arguments.is_stdin_read() && std::io::stdin().is_terminal();
     let progress = (!arguments.quiet && !is_typed).then(|| Progress::start("records", None));
     let (progress, line) = progress.unzip();
     let reporter = DelayReporter { producer: producer.clone(), progress: progress.unwrap_or_default(), reported: None };
     let report = tokio::spawn(collect_deliveries(waiting, reporter));
-    let read =
-        RecordSender { arguments: &arguments, producer: &producer, topics, delaying, encoders, sent }.send_all().await;
+
+    let sender = RecordSender { arguments: &arguments, producer: &producer, topics, delaying, encoders, sent };
+    let read = sender.send_all().await;
     producer.close().await;
-    line.into_iter().for_each(Line::end);
+    if let Some(line) = line {
+        line.end();
+    }
+
+    // The records that were sent before an error in the input are reported too.
     let report = report.await.map_err(|error| Failure::Error(error.to_string()))?;
     if arguments.json {
         let topic = (!is_own).then_some(&*topic);
@@ -213,6 +207,28 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
     }
     read?;
     report.result()
+}
+
+fn check_input_flags(arguments: &ProduceArguments) -> Result<(), Failure> {
+    if arguments.input != InputKind::Csv && (arguments.csv.separator.is_some() || arguments.csv.strings) {
+        return Err(Failure::Usage("--separator and --strings need --input csv".to_owned()));
+    }
+    if arguments.binary && matches!(arguments.input, InputKind::Array | InputKind::Csv) {
+        return Err(Failure::Usage("CSV and JSON arrays are text: leave out --binary".to_owned()));
+    }
+    Ok(())
+}
+
+fn build_producer(arguments: &ProduceArguments, client: &Client) -> Result<Producer, Failure> {
+    // Without `--create` nothing is created, also where the broker would create topics for any producer.
+    let mut builder = arguments.connect.producer(client.producer())?.create_topics(false);
+    if let Some(compression) = arguments.compression {
+        builder = builder.compression(compression);
+    }
+    if let Some(acks) = arguments.acks {
+        builder = builder.acks(acks);
+    }
+    Ok(builder.build())
 }
 
 /// Connects to the cluster that copied records come from.
@@ -349,11 +365,9 @@ fn with_arguments(arguments: &ProduceArguments, mut record: CliRecord) -> CliRec
     if arguments.tombstone {
         record.value = record.value.filter(|value| !value.is_empty());
     }
-    let header = |(key, value): &(String, String)| Header {
-        key: Bytes::from(key.clone()),
-        value: Some(Bytes::from(value.clone())),
-    };
-    record.headers.extend(arguments.headers.iter().map(header));
+    for (key, value) in &arguments.headers {
+        record.headers.push(Header { key: Bytes::from(key.clone()), value: Some(Bytes::from(value.clone())) });
+    }
     arguments.delay.apply(&mut record);
     record
 }
@@ -376,12 +390,12 @@ impl Report {
     /// Returns the result of the command. The arguments were valid, so a failed record is never a usage error.
     fn result(self) -> Result<(), Failure> {
         let text = format!("{} failed", wording::count(self.failed, "record"));
-        match self.first.map(|error| error.code()) {
-            None => Ok(()),
-            Some(Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId)) => {
+        let Some(first) = self.first else { return Ok(()) };
+        match first.code() {
+            Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId) => {
                 Err(Failure::NotFound(format!("{text}: add --create to create missing topics")))
             }
-            Some(_) => Err(Failure::Error(text)),
+            _ => Err(Failure::Error(text)),
         }
     }
 }
@@ -399,7 +413,11 @@ impl DelayReporter {
     async fn wait(&mut self, mut delivery: Delivery) -> Result<(), Error> {
         loop {
             match tokio::time::timeout(REPORT_DELAY, &mut delivery).await {
-                Ok(done) => return done.map(|_| self.reported = None),
+                Ok(Ok(_)) => {
+                    self.reported = None;
+                    return Ok(());
+                }
+                Ok(Err(error)) => return Err(error),
                 Err(_) => self.report(),
             }
         }
@@ -408,7 +426,8 @@ impl DelayReporter {
     fn report(&mut self) {
         let (records, cause) = self.producer.unacknowledged();
         let code = cause.as_ref().and_then(Error::code);
-        if self.reported.replace(code) != Some(code) {
+        if self.reported != Some(code) {
+            self.reported = Some(code);
             let records = wording::count(u64::try_from(records).unwrap_or(u64::MAX), "record");
             let cause = cause.map_or_else(|| "no response yet".to_owned(), |cause| cause.to_string());
             self.progress.say(&format!("highwater: retrying, {records} not acknowledged: {cause}"));
