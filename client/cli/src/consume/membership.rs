@@ -55,14 +55,7 @@ pub(super) async fn run(
         return Ok(());
     }
     if !arguments.membership.regex {
-        for topic in &arguments.topics.all() {
-            match client.admin().describe_topic(topic).await {
-                Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) && !arguments.exit => {
-                    eprintln!("highwater: topic {topic} does not exist yet; waiting for it");
-                }
-                described => drop(described.map_err(|error| error.needing(Operation::Read))?),
-            }
-        }
+        check_topics(client, arguments).await?;
     }
     // The coordinator's own error would be about assignors.
     if client.admin().describe_share_group(group).await.is_ok() {
@@ -70,6 +63,7 @@ pub(super) async fn run(
             "{group} is a share group or a subscription: read a share group with --share in place of --group, or choose another name"
         )));
     }
+
     let admin = client.admin().isolation(arguments.isolation()?);
     let signals = StopSignals::new()?;
     let mut consumer = consumer(group, client, arguments).await?;
@@ -86,6 +80,20 @@ pub(super) async fn run(
     if arguments.num.is_some() && arguments.idle.is_none() && reader.limits.records > 0 && reader.limits.is_time_over()
     {
         return Err(reader.limits.missing_records(&reader.printer));
+    }
+    Ok(())
+}
+
+/// Fails if a topic cannot be described. Without `--exit`, it need not exist yet.
+async fn check_topics(client: &Client, arguments: &ConsumeArguments) -> Result<(), Failure> {
+    for topic in &arguments.topics.all() {
+        match client.admin().describe_topic(topic).await {
+            Ok(_) => {}
+            Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) && !arguments.exit => {
+                eprintln!("highwater: topic {topic} does not exist yet; waiting for it");
+            }
+            Err(error) => return Err(error.needing(Operation::Read).into()),
+        }
     }
     Ok(())
 }
@@ -117,7 +125,9 @@ async fn consumer(group: &str, client: &Client, arguments: &ConsumeArguments) ->
     if membership.regex {
         builder = builder.pattern(arguments.topics.all().join("|"));
     } else {
-        builder = arguments.topics.all().iter().fold(builder, |builder, topic| builder.topic(topic));
+        for topic in &arguments.topics.all() {
+            builder = builder.topic(topic);
+        }
     }
 
     // Flags win over a file, but their defaults do not.
@@ -133,7 +143,8 @@ async fn consumer(group: &str, client: &Client, arguments: &ConsumeArguments) ->
         }
         builder.group(group)
     };
-    Ok(arguments.connect.consumer(builder, flags)?.isolation(arguments.isolation()?).build().await?)
+    let builder = arguments.connect.consumer(builder, flags)?;
+    Ok(builder.isolation(arguments.isolation()?).build().await?)
 }
 
 struct GroupReader {
@@ -174,7 +185,9 @@ impl Backlog {
             let queries: Vec<_> =
                 new.iter().map(|partition| (partition.topic.clone(), partition.partition, StartFrom::Latest)).collect();
             let ends = self.admin.list_offsets(&queries).await?;
-            self.ends.extend(new.into_iter().zip(ends.into_iter().map(|end| end.offset)));
+            for (partition, end) in new.into_iter().zip(ends) {
+                self.ends.insert(partition, end.offset);
+            }
         }
 
         let is_read = |partition: &TopicPartition| {

@@ -95,7 +95,9 @@ impl ConsumeArguments {
     }
 
     fn isolation(&self) -> Result<Isolation, Failure> {
-        match self.connect.value_of("isolation.level")?.map(|level| level.parse()).transpose()? {
+        let setting = self.connect.value_of("isolation.level")?;
+        let level = setting.map(|level| level.parse()).transpose()?;
+        match level {
             Some(Isolation::ReadUncommitted) if self.committed => {
                 Err(Failure::Usage("--committed contradicts isolation.level=read_uncommitted: remove one".to_owned()))
             }
@@ -158,7 +160,9 @@ impl Limits {
     }
 
     fn records_arrived(&mut self) {
-        self.deadline = self.idle.map(|idle| Instant::now() + idle).or(self.deadline);
+        if let Some(idle) = self.idle {
+            self.deadline = Some(Instant::now() + idle);
+        }
     }
 
     fn is_time_over(&self) -> bool {

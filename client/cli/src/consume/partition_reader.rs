@@ -40,8 +40,10 @@ pub(super) async fn run(
     let mut reader = PartitionReader::new(client, arguments, &selection, printer, deadline);
     if reader.limits.records > 0 && !reader.is_at_end() {
         let filled = selection.ranges.iter().filter(|range| !range.is_empty());
-        reader.read(filled.map(|range| (range.topic.clone(), range.partition, range.begin)).collect()).await?;
+        let begin = filled.map(|range| (range.topic.clone(), range.partition, range.begin)).collect();
+        reader.read(begin).await?;
     }
+
     if arguments.num.is_some() && arguments.idle.is_none() && reader.limits.records > 0 && !reader.is_at_end() {
         return Err(reader.limits.missing_records(&reader.printer));
     }
@@ -103,9 +105,11 @@ impl<'a> PartitionReader<'a> {
     async fn read(&mut self, begin: Vec<PartitionOffset>) -> Result<(), Failure> {
         let mut consumer = self.consumer(begin).await?;
         while self.limits.records > 0 && !self.is_at_end() {
-            if self.end_time.take_if(|time| *time <= now_ms()).is_some() {
+            if self.end_time.is_some_and(|time| time <= now_ms()) {
+                self.end_time = None;
                 self.set_ends().await?;
             }
+
             let (most, wait) = self.limits.next_poll();
             match consumer.poll(most, wait).await {
                 Ok(records) => self.print(&mut consumer, records).await?,
@@ -113,21 +117,23 @@ impl<'a> PartitionReader<'a> {
                 Err(error) if is_unknown_topic(&error) => self.next_topic_check = Instant::now(),
                 Err(error) => warn_if_transient(error)?,
             }
+
             if self.last_position_check.elapsed() >= POLL_INTERVAL {
                 self.finish_reached(&mut consumer)?;
                 self.last_position_check = Instant::now();
             }
+
             if self.next_topic_check <= Instant::now() {
                 let new = self.check_topics(&mut consumer).await?;
                 if !new.is_empty() {
-                    let old = consumer
-                        .positions()
-                        .into_iter()
-                        .filter(|(topic, partition, _)| self.is_read(topic, *partition));
-                    consumer = self.consumer(old.chain(new).collect()).await?;
+                    let mut begin = consumer.positions();
+                    begin.retain(|(topic, partition, _)| self.is_read(topic, *partition));
+                    begin.extend(new);
+                    consumer = self.consumer(begin).await?;
                 }
                 self.next_topic_check = Instant::now() + TOPIC_CHECK_INTERVAL;
             }
+
             if self.limits.is_time_over() {
                 break;
             }
@@ -153,7 +159,8 @@ impl<'a> PartitionReader<'a> {
         let admin = self.client.admin().isolation(self.arguments.isolation()?);
         for (topic, ends) in &mut self.ends {
             let open: Vec<i32> = ends.iter().filter(|(_, end)| **end == i64::MAX).map(|(index, _)| *index).collect();
-            for (partition, offsets) in open.iter().zip(resolve(&admin, topic, &open, [Position::Latest]).await?) {
+            let resolved = resolve(&admin, topic, &open, [Position::Latest]).await?;
+            for (partition, offsets) in open.iter().zip(resolved) {
                 let [end] = offsets?;
                 ends.insert(*partition, end);
             }

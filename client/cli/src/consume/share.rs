@@ -41,7 +41,10 @@ pub(super) async fn run(
         admin.describe_topic(topic).await.map_err(|error| error.needing(Operation::Read))?;
     }
 
-    let builder = topics.iter().fold(client.share_consumer(group), |builder, topic| builder.topic(topic));
+    let mut builder = client.share_consumer(group);
+    for topic in &topics {
+        builder = builder.topic(topic);
+    }
     let builder = arguments.connect.share_consumer(builder)?;
     begin_new_topics(&admin, group, &topics, start).await?;
     let signals = StopSignals::new()?;
@@ -85,7 +88,8 @@ async fn check_group(admin: &Admin, group: &str) -> Result<(), Failure> {
         Err(error) => return Err(error.needing(Operation::Read).into()),
     }
     match admin.describe_group(group).await {
-        Ok(found) if !found.is_share_group() => {
+        Ok(description) if description.is_share_group() => Ok(()),
+        Ok(_) => {
             Err(Failure::Usage(format!("{group} is a consumer group: join it with --group, or name another group")))
         }
         // The group is new, or its members read topics that this worker may not see.
@@ -94,7 +98,7 @@ async fn check_group(admin: &Admin, group: &str) -> Result<(), Failure> {
         {
             Ok(())
         }
-        described => Ok(described.map(drop).map_err(|error| error.needing(Operation::Read))?),
+        Err(error) => Err(error.needing(Operation::Read).into()),
     }
 }
 
@@ -162,12 +166,17 @@ struct ShareBacklog<'a> {
 impl ShareBacklog<'_> {
     async fn is_empty(&self, idle: Duration) -> Result<bool, Failure> {
         let offsets = self.admin.share_group_offsets(self.group).await?;
-        let is_done = |lag: Option<i64>| lag.map_or(idle >= UNKNOWN_LAG_WAIT, |lag| lag == 0);
-        Ok(self.topics.iter().all(|topic| {
+        let has_waited = idle >= UNKNOWN_LAG_WAIT;
+        for topic in self.topics {
             let lags: Vec<_> =
                 offsets.iter().filter(|offset| offset.topic == *topic).map(|offset| offset.lag).collect();
-            if lags.is_empty() { is_done(None) } else { lags.into_iter().all(is_done) }
-        }))
+            let has_lag = lags.iter().flatten().any(|lag| *lag != 0);
+            let is_unknown = lags.is_empty() || lags.contains(&None);
+            if has_lag || (is_unknown && !has_waited) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 }
 
@@ -223,24 +232,29 @@ impl Worker {
             printed += 1;
         }
 
-        // A slow reader may take longer than the locks last.
-        let mut writing = tokio::task::spawn_blocking(move || output::write(&out));
-        let written = loop {
-            let left = records.first().and_then(|first| self.consumer.lock_time_left(first));
-            if let Ok(written) =
-                timeout(left.map_or(Duration::MAX, |left| left / 3).max(SHORTEST_RENEWAL), &mut writing).await
-            {
-                break written;
-            }
-            records.iter().for_each(|delivery| self.consumer.renew(delivery));
-            // If this fails, so does the acceptance, which is reported.
-            self.consumer.commit().await;
-        };
-        written.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))?;
+        self.write_renewing_locks(out, records).await?;
         for delivery in &records[..printed] {
             self.consumer.accept(delivery);
             self.limits.records -= 1;
         }
         result
+    }
+
+    /// Writes `out`, and renews the locks of `records` meanwhile: a slow reader may take longer than they last.
+    async fn write_renewing_locks(&mut self, out: Vec<u8>, records: &[ShareRecord]) -> Result<(), Failure> {
+        let mut writing = tokio::task::spawn_blocking(move || output::write(&out));
+        loop {
+            let left = records.first().and_then(|first| self.consumer.lock_time_left(first));
+            let until_renewal = left.map_or(Duration::MAX, |left| left / 3).max(SHORTEST_RENEWAL);
+            if let Ok(written) = timeout(until_renewal, &mut writing).await {
+                return written.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()));
+            }
+
+            for delivery in records {
+                self.consumer.renew(delivery);
+            }
+            // If this fails, so does the acceptance, which is reported.
+            self.consumer.commit().await;
+        }
     }
 }
