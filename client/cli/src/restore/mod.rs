@@ -104,15 +104,18 @@ pub(crate) async fn run(arguments: RestoreArguments) -> Result<(), Failure> {
     show::plan(&plan, true)?;
     confirm::destruction(&question(&restore, &plan), arguments.yes || show::is_done(&plan))?;
 
-    let report =
-        admin.restore_with(restore.clone(), options, false).await.map_err(|error| match error.is_retriable() {
-            true => Failure::from(error).about("the restore may be half done, and the same command continues it"),
-            false => error.into(),
-        })?;
+    let report = match admin.restore_with(restore.clone(), options, false).await {
+        Ok(report) => report,
+        Err(error) if error.is_retriable() => {
+            return Err(Failure::from(error).about("the restore may be half done, and the same command continues it"));
+        }
+        Err(error) => return Err(error.into()),
+    };
     show::further_warnings(&plan, &report);
     if !arguments.no_wait {
         waiting::until_served(&client, &report.topics).await?;
     }
+
     let (result, sentence) = outcome(&restore, &report, arguments.no_wait);
     if arguments.json {
         return show::object(&report, result);
@@ -132,16 +135,20 @@ impl RestoreArguments {
         if let Some((topic, before_ms)) = self.delete_backups.as_ref().zip(self.before) {
             return Some(Restore::DeleteBackups { topic: topic.trim().to_owned(), before_ms });
         }
-        match self.old.as_ref().zip(self.new.as_ref()) {
-            Some((old, new)) => Some(Restore::Topic {
+        if let Some((old, new)) = self.old.as_ref().zip(self.new.as_ref()) {
+            return Some(Restore::Topic {
                 cluster: self.source.clone(),
                 topic: old.trim().to_owned(),
                 new_name: new.trim().to_owned(),
-            }),
-            None if self.take_over => Some(Restore::TakeOver),
-            None if self.cancel => Some(Restore::Cancel),
-            None => self.source.clone().map(Restore::Cluster),
+            });
         }
+        if self.take_over {
+            return Some(Restore::TakeOver);
+        }
+        if self.cancel {
+            return Some(Restore::Cancel);
+        }
+        self.source.clone().map(Restore::Cluster)
     }
 }
 

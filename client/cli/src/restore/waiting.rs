@@ -62,13 +62,16 @@ pub(super) async fn until_served(client: &Client, topics: &[TopicBackup]) -> Res
     Ok(())
 }
 
+async fn leader_of(client: &Client, topic: &str, partition: i32) -> Option<i32> {
+    let metadata = client.metadata(Some(&[topic])).await.ok()?;
+    let partitions = &metadata.topics.get(topic)?.partitions;
+    let leader = partitions.get(usize::try_from(partition).ok()?)?.leader;
+    (leader >= 0).then_some(leader)
+}
+
 /// Asks the leader of a partition why it does not serve.
 async fn why_unserved(client: &Client, TopicPartition { topic, partition }: &TopicPartition) -> String {
-    let metadata = client.metadata(Some(&[topic])).await.ok();
-    let leader = metadata.and_then(|metadata| {
-        Some(metadata.topics.get(topic)?.partitions.get(usize::try_from(*partition).ok()?)?.leader)
-    });
-    let Some(leader) = leader.filter(|leader| *leader >= 0) else {
+    let Some(leader) = leader_of(client, topic, *partition).await else {
         return format!("; {topic}-{partition} has no leader");
     };
     let described = client.admin().describe_remote_storage(leader, Some(&[topic]), false).await.unwrap_or_default();
