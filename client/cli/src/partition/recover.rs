@@ -81,10 +81,12 @@ pub(super) async fn run(arguments: RecoverArguments) -> Result<(), Failure> {
     }
 
     for plan in &plans {
-        match arguments {
-            RecoverArguments { dry_run: true, json: true, .. } => output::object(&plan.object("planned"))?,
-            RecoverArguments { dry_run: true, .. } => output::line(&plan.description())?,
-            _ => eprintln!("{}", plan.description()),
+        if !arguments.dry_run {
+            eprintln!("{}", plan.description());
+        } else if arguments.json {
+            output::object(&plan.object("planned"))?;
+        } else {
+            output::line(&plan.description())?;
         }
     }
     if arguments.dry_run {
@@ -108,10 +110,14 @@ async fn carry_out_all(
 ) -> Result<(), Failure> {
     let group = |plan: &RecoveryPlan| (plan.action, plan.chosen, plan.remains.conflicting());
     plans.sort_by_key(group);
-    for some in plans.chunk_by(|plan, next| group(plan) == group(next)).flat_map(|same| same.chunks(AT_A_TIME)) {
-        carry_out(admin, some).await?;
-        for plan in some {
-            ends.extend(plan.end().map(|end| (plan.remains.partition.clone(), end)));
+
+    let groups = plans.chunk_by(|plan, next| group(plan) == group(next));
+    for batch in groups.flat_map(|alike| alike.chunks(AT_A_TIME)) {
+        carry_out(admin, batch).await?;
+        for plan in batch {
+            if let Some(end) = plan.end() {
+                ends.insert(plan.remains.partition.clone(), end);
+            }
             output::changed(json, &plan.object("recovered"), &plan.result())?;
         }
     }
@@ -251,16 +257,29 @@ async fn replicas(
 ) -> Vec<Replica> {
     let mut replicas = Vec::new();
     for &broker in &partition.replicas {
-        let end = match silent.get(&broker) {
-            Some(reason) => Err(reason.clone()),
-            None => match tokio::time::timeout(2 * ANSWER_TIMEOUT, admin.replica_log_end(id, broker)).await {
-                Ok(end) => end.map_err(|error| error.to_string()),
-                Err(_) => {
-                    Err(silent.entry(broker).or_insert(format!("no answer within {:?}", 2 * ANSWER_TIMEOUT)).clone())
-                }
-            },
-        };
-        replicas.push(Replica { broker, fault: faults.get(&(id.clone(), broker)).copied(), end });
+        let end = log_end(admin, id, broker, silent).await;
+        let fault = faults.get(&(id.clone(), broker)).copied();
+        replicas.push(Replica { broker, fault, end });
     }
     replicas
+}
+
+/// Returns where the log of a replica ends, or why that is unknown. Adds the broker to `silent` if it does not answer in time.
+async fn log_end(
+    admin: &Admin,
+    id: &TopicPartition,
+    broker: i32,
+    silent: &mut BTreeMap<i32, String>,
+) -> Result<(i64, i32), String> {
+    if let Some(reason) = silent.get(&broker) {
+        return Err(reason.clone());
+    }
+
+    let limit = 2 * ANSWER_TIMEOUT;
+    let Ok(end) = tokio::time::timeout(limit, admin.replica_log_end(id, broker)).await else {
+        let reason = format!("no answer within {limit:?}");
+        silent.insert(broker, reason.clone());
+        return Err(reason);
+    };
+    end.map_err(|error| error.to_string())
 }
