@@ -16,6 +16,8 @@ use crate::failure::Failure;
 const DEFAULT_CONTEXT: &str = ":.:";
 /// The scope that all contexts inherit from.
 const GLOBAL: &str = ":.__GLOBAL:";
+/// A subject that does not exist.
+const NO_SUBJECT: Option<&str> = Some("highwater-export-no-such-subject");
 /// The code of an invalid subject.
 const INVALID_SUBJECT: i32 = 42208;
 
@@ -79,18 +81,30 @@ impl Contents {
 
         let mut scopes = BTreeSet::from_iter(subjects);
         scopes.insert(DEFAULT_CONTEXT.to_owned());
-        let (has_any_config, has_any_mode) = answers_for_any_subject(registry).await?;
+        // Some registries report a config, or a mode, also for a subject that does not exist.
+        let has_any_config = is_set(registry.config(NO_SUBJECT, false).await)?;
+        let has_any_mode = is_set(registry.mode(NO_SUBJECT, false).await)?;
         if registry.context().is_none() {
             scopes.extend(registry.contexts().await?.iter().map(|context| in_context(Some(context), "")));
-            scopes.extend((!has_any_config).then(|| GLOBAL.to_owned()));
+            if !has_any_config {
+                scopes.insert(GLOBAL.to_owned());
+            }
         }
+
         let requests =
             stream::iter(scopes).map(async |name| Ok::<_, Failure>((settings(registry, &name).await?, name)));
         let all: Vec<_> = requests.buffered(CONCURRENT_REQUESTS).try_collect().await?;
         for ((config, mode), name) in all {
-            contents.configs.extend(config.filter(|config| !config.is_empty()).map(|config| (name.clone(), config)));
-            contents.modes.extend(mode.map(|mode| (name, mode)));
+            if let Some(config) = config
+                && !config.is_empty()
+            {
+                contents.configs.insert(name.clone(), config);
+            }
+            if let Some(mode) = mode {
+                contents.modes.insert(name, mode);
+            }
         }
+
         if has_any_config {
             contents.read_differing_configs(registry).await?;
         }
@@ -134,13 +148,21 @@ impl Contents {
     /// Apicurio says `NONE` for a subject without a level of its own, so only the level in force tells which have one.
     async fn read_differing_configs(&mut self, registry: &Registry) -> Result<(), Failure> {
         let default = self.configs.remove(DEFAULT_CONTEXT);
-        let requests = stream::iter(std::mem::take(&mut self.configs).into_keys())
-            .map(async |name| Ok::<_, Failure>((registry.config(Some(&name), true).await?, name)));
+        let names = std::mem::take(&mut self.configs).into_keys();
+        let requests =
+            stream::iter(names).map(async |name| Ok::<_, Failure>((registry.config(Some(&name), true).await?, name)));
         let all: Vec<_> = requests.buffered(CONCURRENT_REQUESTS).try_collect().await?;
-        for (config, name) in all.into_iter().filter(|(config, _)| *config != default) {
-            self.configs.extend(config.map(|config| (name, config)));
+
+        for (config, name) in all {
+            if config != default
+                && let Some(config) = config
+            {
+                self.configs.insert(name, config);
+            }
         }
-        self.configs.extend(default.map(|config| (DEFAULT_CONTEXT.to_owned(), config)));
+        if let Some(default) = default {
+            self.configs.insert(DEFAULT_CONTEXT.to_owned(), default);
+        }
         Ok(())
     }
 
@@ -194,27 +216,24 @@ pub(super) async fn settings(registry: &Registry, name: &str) -> Result<(Option<
     let is_missing = |error: &RegistryError| {
         error.kind() == RegistryErrorKind::Unsupported || name == GLOBAL && error.code() == Some(INVALID_SUBJECT)
     };
-    let config = registry
-        .config(scope(name), false)
-        .await
-        .or_else(|error| if is_missing(&error) { Ok(None) } else { Err(error) })?;
-    let mode = registry
-        .mode(scope(name), false)
-        .await
-        .or_else(|error| if is_missing(&error) { Ok(None) } else { Err(error) })?;
+    let config = match registry.config(scope(name), false).await {
+        Err(error) if is_missing(&error) => None,
+        config => config?,
+    };
+    let mode = match registry.mode(scope(name), false).await {
+        Err(error) if is_missing(&error) => None,
+        mode => mode?,
+    };
     Ok((config, mode))
 }
 
-/// Returns whether a subject that does not exist seems to have a config, and a mode, of its own.
-async fn answers_for_any_subject(registry: &Registry) -> Result<(bool, bool), Failure> {
-    const NO_SUBJECT: Option<&str> = Some("highwater-export-no-such-subject");
-    let is_set = |answer: Result<bool, RegistryError>| match answer {
+/// Returns whether the registry has answered with a setting. One that it lacks or denies counts as not set.
+fn is_set<T>(answer: Result<Option<T>, RegistryError>) -> Result<bool, RegistryError> {
+    match answer {
+        Ok(setting) => Ok(setting.is_some()),
         Err(error) if matches!(error.kind(), RegistryErrorKind::Unsupported | RegistryErrorKind::Denied) => Ok(false),
-        answer => answer,
-    };
-    let has_config = is_set(registry.config(NO_SUBJECT, false).await.map(|config| config.is_some()))?;
-    let has_mode = is_set(registry.mode(NO_SUBJECT, false).await.map(|mode| mode.is_some()))?;
-    Ok((has_config, has_mode))
+        Err(error) => Err(error),
+    }
 }
 
 /// Returns the subjects of all contexts, or of the one that the URL names.
@@ -254,7 +273,8 @@ pub(super) async fn versions(
 }
 
 pub(super) async fn live_numbers(registry: &Registry, subject: &str) -> Result<BTreeSet<i32>, Failure> {
-    Ok(or_empty(registry.versions(subject, false).await.map_err(Failure::from))?.into_iter().collect())
+    let numbers = registry.versions(subject, false).await.map_err(Failure::from);
+    Ok(or_empty(numbers)?.into_iter().collect())
 }
 
 /// A subject that does not exist has no versions.

@@ -65,9 +65,15 @@ fn reference(text: &str) -> Result<(String, VersionName), String> {
 
 impl FileArguments {
     fn subject(&self) -> Option<String> {
-        let of_topic = |topic| format!("{topic}-{}", if self.key { "key" } else { "value" });
-        let positional = self.second.as_ref().map(|_| self.first.to_string_lossy().into_owned());
-        self.subject.clone().or(positional).or_else(|| self.topic.as_ref().map(of_topic))
+        if let Some(subject) = &self.subject {
+            return Some(subject.clone());
+        }
+        if self.second.is_some() {
+            return Some(self.first.to_string_lossy().into_owned());
+        }
+        let topic = self.topic.as_ref()?;
+        let part = if self.key { "key" } else { "value" };
+        Some(format!("{topic}-{part}"))
     }
 
     fn drafts(&self) -> Result<Drafts, Failure> {
@@ -96,7 +102,10 @@ pub(super) async fn register(arguments: FileArguments) -> Result<(), Failure> {
     let drafts = arguments.drafts()?;
     let registry = arguments.target.open().await?;
     let candidates = review::review(&registry, &drafts, &Contents::default()).await?;
-    candidates.iter().flat_map(findings).for_each(|line| eprintln!("{line}"));
+    for line in candidates.iter().flat_map(findings) {
+        eprintln!("{line}");
+    }
+
     verdict(&candidates).map_err(|failure| failure.about("nothing was registered"))?;
     for candidate in candidates.iter().filter(|candidate| candidate.existing.is_none()) {
         if let Some(why) = obstacle(&registry, &candidate.subject, false).await? {
@@ -128,31 +137,41 @@ pub(super) async fn check(arguments: FileArguments) -> Result<(), Failure> {
     let drafts = arguments.drafts()?;
     let has_subject = arguments.subject().is_some();
     let nothing = Contents::default();
-    let candidates = match (has_subject, arguments.references.is_empty()) {
-        (true, _) => review::review(&arguments.target.open().await?, &drafts, &nothing).await?,
-        (false, true) => review::parse(None, &drafts, &nothing).await?,
-        (false, false) => review::parse(Some(&arguments.target.open().await?), &drafts, &nothing).await?,
+    let candidates = if has_subject {
+        let registry = arguments.target.open().await?;
+        review::review(&registry, &drafts, &nothing).await?
+    } else if arguments.references.is_empty() {
+        review::parse(None, &drafts, &nothing).await?
+    } else {
+        let registry = arguments.target.open().await?;
+        review::parse(Some(&registry), &drafts, &nothing).await?
     };
 
-    let printed = candidates.iter().try_for_each(|candidate| {
-        let Candidate { subject, place, existing, problems, warnings, .. } = candidate;
-        if arguments.json {
-            return output::object(&json!({
-                "file": place.name, "subject": has_subject.then_some(subject), "compatible": has_subject.then_some(problems.is_empty()),
-                "version": existing.as_ref().map(|one| one.version), "problems": problems, "warnings": warnings,
-            }));
-        }
-        let summary = match existing {
-            _ if !has_subject => format!("is a valid {} schema", candidate.definition.format),
-            Some(existing) => format!("is already version {} of {subject}", existing.version),
-            None if problems.is_empty() => format!("is compatible with {subject}"),
-            None => format!("is not compatible with {subject}"),
-        };
-        output::line(&format!("{} {}", place.name, output::escaped(&summary)))?;
-        findings(candidate).try_for_each(|line| output::line(&line))
-    });
+    let printed = candidates.iter().try_for_each(|candidate| print_checked(candidate, has_subject, arguments.json));
     // The verdict counts also if the reader has gone.
     verdict(&candidates).and(printed)
+}
+
+fn print_checked(candidate: &Candidate, has_subject: bool, is_json: bool) -> Result<(), Failure> {
+    let Candidate { subject, place, existing, problems, warnings, .. } = candidate;
+    if is_json {
+        return output::object(&json!({
+            "file": place.name, "subject": has_subject.then_some(subject), "compatible": has_subject.then_some(problems.is_empty()),
+            "version": existing.as_ref().map(|existing| existing.version), "problems": problems, "warnings": warnings,
+        }));
+    }
+
+    let summary = if !has_subject {
+        format!("is a valid {} schema", candidate.definition.format)
+    } else if let Some(existing) = existing {
+        format!("is already version {} of {subject}", existing.version)
+    } else if problems.is_empty() {
+        format!("is compatible with {subject}")
+    } else {
+        format!("is not compatible with {subject}")
+    };
+    output::line(&format!("{} {}", place.name, output::escaped(&summary)))?;
+    findings(candidate).try_for_each(|line| output::line(&line))
 }
 
 fn findings(candidate: &Candidate) -> impl Iterator<Item = String> {
