@@ -127,12 +127,15 @@ pub(crate) async fn run(command: QuotaCommand) -> Result<(), Failure> {
 async fn existing(connect: &Connect, entity: &QuotaEntity, named: &[String]) -> Result<Vec<String>, Failure> {
     let missing = |what: &str| Failure::NotFound(format!("{} has no {what}", entity_text(entity)));
     let quotas = connect.client().await?.admin().list_quotas().await?;
-    let found = quotas.into_iter().find(|quota| quota.entity == *entity).ok_or_else(|| missing("quota"))?;
-    match named.iter().find(|name| !found.limits.contains_key(*name)) {
-        Some(name) => Err(missing(name)),
-        None if named.is_empty() => Ok(found.limits.into_keys().collect()),
-        None => Ok(named.to_vec()),
+    let quota = quotas.into_iter().find(|quota| quota.entity == *entity).ok_or_else(|| missing("quota"))?;
+
+    if named.is_empty() {
+        return Ok(quota.limits.into_keys().collect());
     }
+    if let Some(name) = named.iter().find(|name| !quota.limits.contains_key(*name)) {
+        return Err(missing(name));
+    }
+    Ok(named.to_vec())
 }
 
 async fn alter(
@@ -149,16 +152,22 @@ async fn alter(
 async fn list(arguments: ListArguments) -> Result<(), Failure> {
     let quotas = arguments.connect.client().await?.admin().list_quotas().await?;
     if arguments.json {
-        return quotas
-            .iter()
-            .try_for_each(|Quota { entity, limits }| output::object(&json!({ "entity": entity, "limits": limits })));
+        for Quota { entity, limits } in &quotas {
+            output::object(&json!({ "entity": entity, "limits": limits }))?;
+        }
+        return Ok(());
     }
-    let row = |quota: &Quota| {
-        let limit = |(_, kafkas): (&str, &str)| quota.limits.get(kafkas).map_or("-".to_owned(), ToString::to_string);
-        [vec![entity_text(&quota.entity)], quota_limits::LIMITS.map(limit).to_vec()].concat()
-    };
+
+    let mut rows = Vec::new();
+    for quota in &quotas {
+        let mut row = vec![entity_text(&quota.entity)];
+        for (_, kafkas) in quota_limits::LIMITS {
+            row.push(quota.limits.get(kafkas).map_or("-".to_owned(), ToString::to_string));
+        }
+        rows.push(row);
+    }
     let names = ["ENTITY", "PRODUCE B/S", "CONSUME B/S", "REQUESTS %", "PARTITIONS /S", "CONNECTIONS /S"];
-    output::table(&names, &quotas.iter().map(row).collect::<Vec<_>>())
+    output::table(&names, &rows)
 }
 
 #[cfg(test)]

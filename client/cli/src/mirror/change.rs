@@ -96,7 +96,7 @@ impl MirrorOptions {
         ];
         for (name, value) in given {
             if value.is_some() {
-                settings.extend([(name.to_owned(), value)]);
+                settings.insert(name.to_owned(), value);
             }
         }
 
@@ -111,7 +111,9 @@ pub(super) async fn create(CreateArguments { change, from }: CreateArguments) ->
     if !settings.contains_key(SOURCE) {
         return Err(Failure::Usage("name the cluster to copy with --source HOST:PORT".to_owned()));
     }
-    settings.extend(from.map(|from| ("from".to_owned(), Some(from.to_string()))));
+    if let Some(from) = from {
+        settings.insert("from".to_owned(), Some(from.to_string()));
+    }
     let pairs: Vec<_> = settings.iter().filter_map(|(name, value)| Some((name.as_str(), value.as_deref()?))).collect();
 
     let MirrorOptions { target, dry_run, .. } = &change;
@@ -119,8 +121,9 @@ pub(super) async fn create(CreateArguments { change, from }: CreateArguments) ->
     let plan = match admin.create_mirror(&target.name, &pairs, *dry_run).await {
         Err(error) if error.code() == Some(ErrorCode::PolicyViolation) && !dry_run => {
             // The error names only the first cause.
-            let checked = admin.create_mirror(&target.name, &pairs, true).await;
-            checked.iter().for_each(|plan| findings::warn(&plan.findings));
+            if let Ok(plan) = admin.create_mirror(&target.name, &pairs, true).await {
+                findings::warn(&plan.findings);
+            }
             return Err(error.into());
         }
         plan => plan?,
@@ -149,7 +152,8 @@ pub(super) async fn alter(AlterArguments { change, unset }: AlterArguments) -> R
 
     let MirrorOptions { target, dry_run, .. } = &change;
     let admin = target.client().await?.admin();
-    remove_old_properties(&mut settings, &admin.describe_mirror(&target.name).await?);
+    let mirror = admin.describe_mirror(&target.name).await?;
+    remove_old_properties(&mut settings, &mirror);
     let pairs: Vec<_> = settings.iter().map(|(name, value)| (name.as_str(), value.as_deref())).collect();
     let changed = admin.alter_mirror(&target.name, &pairs, *dry_run).await?;
 

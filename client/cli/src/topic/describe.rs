@@ -91,8 +91,14 @@ async fn offsets(client: &Client, topic: &Topic, remote: &Remote) -> Result<Vec<
     };
     let indices = || topic.partitions.iter().map(|partition| partition.index);
     let serving: Vec<i32> = indices().filter(serves).collect();
-    let mut found = ends(client, &topic.name, &serving, Position::Latest).await?.into_iter();
-    Ok(indices().map(|index| serves(&index).then(|| found.next()).flatten().unwrap_or_default()).collect())
+    let mut of_serving = ends(client, &topic.name, &serving, Position::Latest).await?.into_iter();
+
+    let mut offsets = Vec::new();
+    for index in indices() {
+        let known = if serves(&index) { of_serving.next() } else { None };
+        offsets.push(known.unwrap_or_default());
+    }
+    Ok(offsets)
 }
 
 impl TopicDescription {

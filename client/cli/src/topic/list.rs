@@ -47,13 +47,15 @@ pub(crate) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     {
         eprintln!("no topic matches '{filter}'; `highwater topics` lists all");
     }
+
     let sizes = if arguments.size { Some(sizes(&client.admin()).await?) } else { None };
     let size = |topic: &Topic| sizes.as_ref().map(|sizes| sizes.get(&topic.name).copied().unwrap_or(0));
     let remote = if arguments.size { Remote::of_topics(&client.admin(), &topics).await } else { Remote::default() };
     let has_tiered = topics.iter().any(|topic| remote.bytes_of(&topic.name).is_some());
     topics.sort_by_key(|topic| Reverse(size(topic)));
+
     if arguments.json {
-        return topics.iter().try_for_each(|topic| {
+        for topic in &topics {
             let mut object = json!({
                 "topic": topic.name, "id": topic.id.to_string(), "partitions": topic.partitions.len(),
                 "replication_factor": replicas(topic), "is_internal": topic.is_internal,
@@ -64,21 +66,31 @@ pub(crate) async fn run(arguments: ListArguments) -> Result<(), Failure> {
             if let Some(bytes) = remote.bytes_of(&topic.name) {
                 object["remote_bytes"] = json!(bytes);
             }
-            output::object(&object)
-        });
+            output::object(&object)?;
+        }
+        return Ok(());
     }
-    let row = |topic: &Topic| {
+
+    let mut rows = Vec::new();
+    for topic in &topics {
         let mut row = vec![topic.name.clone(), topic.partitions.len().to_string(), replicas(topic).to_string()];
-        row.extend(size(topic).map(units::human_size));
+        if let Some(bytes) = size(topic) {
+            row.push(units::human_size(bytes));
+        }
         if has_tiered {
             row.push(remote.bytes_of(&topic.name).map_or_else(|| "-".to_owned(), units::human_size));
         }
-        row
-    };
+        rows.push(row);
+    }
+
     let mut names = vec!["TOPIC", "PARTITIONS", "REPLICAS"];
-    names.extend(arguments.size.then_some("SIZE"));
-    names.extend(has_tiered.then_some("REMOTE"));
-    output::table(&names, &topics.iter().map(row).collect::<Vec<_>>())
+    if arguments.size {
+        names.push("SIZE");
+    }
+    if has_tiered {
+        names.push("REMOTE");
+    }
+    output::table(&names, &rows)
 }
 
 /// Adds up the sizes of all replicas of each topic. Standard error names brokers that do not answer.
