@@ -65,19 +65,19 @@ impl Admin {
         let code =
             |response: &ShareGroupDescribeResponse| response.groups.first().map(|described| described.error_code);
         let (coordinator, mut response) = self.call_coordinator(group, &request, code).await?;
-        let found = response.groups.pop().ok_or_else(missing_result)?;
-        let result = (found.error_code, found.error_message.as_deref());
+        let described = response.groups.pop().ok_or_else(missing_result)?;
+        let result = (described.error_code, described.error_message.as_deref());
         self.check_share_code(result, "describing", group, "", Operation::Describe)?;
 
         Ok(GroupDescription {
-            group: found.group_id,
-            state: found.group_state,
+            group: described.group_id,
+            state: described.group_state,
             protocol_type: SHARE.to_owned(),
             kind: SHARE.to_owned(),
-            protocol: found.assignor_name,
-            epochs: Some((found.group_epoch, found.assignment_epoch)),
+            protocol: described.assignor_name,
+            epochs: Some((described.group_epoch, described.assignment_epoch)),
             coordinator,
-            members: found.members.into_iter().map(member).collect(),
+            members: described.members.into_iter().map(member).collect(),
         })
     }
 
@@ -89,25 +89,29 @@ impl Admin {
         };
         let (_, mut response) =
             self.call_coordinator(group, &DescribeShareGroupOffsetsRequest { groups }, code).await?;
-        let found = response.groups.pop().ok_or_else(missing_result)?;
+        let described = response.groups.pop().ok_or_else(missing_result)?;
         let action = "looking up the offsets of";
-        let result = (found.error_code, found.error_message.as_deref());
+        let result = (described.error_code, described.error_message.as_deref());
         self.check_share_code(result, action, group, "", Operation::Describe)?;
 
         let mut offsets = Vec::new();
-        for topic in found.topics {
+        for topic in described.topics {
             for partition in topic.partitions {
                 let result = (partition.error_code, partition.error_message.as_deref());
-                match self.check_share_code(result, action, group, &topic.topic_name, Operation::Describe) {
-                    // One partition without a leader does not hide the others.
-                    Err(error) if !error.is_retriable() => return Err(error),
-                    _ => offsets.push(ShareGroupOffset {
-                        topic: topic.topic_name.clone(),
-                        partition: partition.partition_index,
-                        start: (partition.start_offset >= 0).then_some(partition.start_offset),
-                        lag: (partition.lag >= 0 && partition.error_code == 0).then_some(partition.lag),
-                    }),
+                let checked = self.check_share_code(result, action, group, &topic.topic_name, Operation::Describe);
+                // One partition without a leader does not hide the others.
+                if let Err(error) = checked
+                    && !error.is_retriable()
+                {
+                    return Err(error);
                 }
+
+                offsets.push(ShareGroupOffset {
+                    topic: topic.topic_name.clone(),
+                    partition: partition.partition_index,
+                    start: (partition.start_offset >= 0).then_some(partition.start_offset),
+                    lag: (partition.lag >= 0 && partition.error_code == 0).then_some(partition.lag),
+                });
             }
         }
         offsets.sort();
@@ -186,7 +190,9 @@ impl Admin {
             topic => format!("{action} share group {group} in topic {topic}"),
         };
         let advice = (code == ErrorCode::NonEmptyGroup.number()).then_some("the group has members: stop them first");
-        let checked = check_code(code, what, message.filter(|message| !message.is_empty()).or(advice));
+        let message = message.filter(|message| !message.is_empty());
+        let checked = check_code(code, what, message.or(advice));
+
         match denied_name(code, group, topic) {
             // The broker does not say which topic of the group's members this client may not see.
             "" => checked,

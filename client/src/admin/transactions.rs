@@ -103,20 +103,23 @@ impl Admin {
     }
 
     async fn list_transactions_once(&self) -> Result<Vec<TransactionListing>> {
-        let mut found = Vec::new();
+        let mut listings = Vec::new();
         for broker in self.client.metadata(Some(&[])).await?.brokers {
             let response = self.client.call(broker.id, &ListTransactionsRequest::default()).await?;
             check_code(response.error_code, || format!("listing the transactions of broker {}", broker.id), None)?;
-            found.extend(response.transaction_states.into_iter().map(|transaction| TransactionListing {
-                id: transaction.transactional_id,
-                state: transaction.transaction_state,
-                producer_id: transaction.producer_id,
-                coordinator: broker.id,
-            }));
+            for transaction in response.transaction_states {
+                listings.push(TransactionListing {
+                    id: transaction.transactional_id,
+                    state: transaction.transaction_state,
+                    producer_id: transaction.producer_id,
+                    coordinator: broker.id,
+                });
+            }
         }
-        found.sort_by(|listing, other| listing.id.cmp(&other.id));
-        found.dedup_by(|listing, other| listing.id == other.id);
-        Ok(found)
+
+        listings.sort_by(|listing, other| listing.id.cmp(&other.id));
+        listings.dedup_by(|listing, other| listing.id == other.id);
+        Ok(listings)
     }
 
     /// Returns the state of a transactional id. Fails if it does not exist.
@@ -125,22 +128,28 @@ impl Admin {
         let code = |response: &DescribeTransactionsResponse| Some(response.transaction_states.first()?.error_code);
         let (coordinator, mut response) =
             self.call_coordinator_versioned(i16::MAX, (KeyType::TransactionalId, id), request, code).await?;
-        let found = response.transaction_states.pop().ok_or_else(missing_result)?;
+        let transaction = response.transaction_states.pop().ok_or_else(missing_result)?;
+
         let what = || format!("describing transactional id {id}");
-        let is_unknown = found.error_code == ErrorCode::TransactionalIdNotFound.number();
+        let is_unknown = transaction.error_code == ErrorCode::TransactionalIdNotFound.number();
         let advice = is_unknown.then_some("`highwater txn list` shows all ids");
-        check_code(found.error_code, what, advice).needs(&self.client, Operation::Describe, id)?;
-        let mut partitions: Vec<_> = found.topics.into_iter().map(|topic| (topic.topic, topic.partitions)).collect();
+        check_code(transaction.error_code, what, advice).needs(&self.client, Operation::Describe, id)?;
+
+        let mut partitions: Vec<_> =
+            transaction.topics.into_iter().map(|topic| (topic.topic, topic.partitions)).collect();
         partitions.sort();
-        partitions.iter_mut().for_each(|(_, numbers)| numbers.sort_unstable());
+        for (_, numbers) in &mut partitions {
+            numbers.sort_unstable();
+        }
+
         Ok(TransactionDescription {
-            id: found.transactional_id,
-            state: found.transaction_state,
-            producer_id: found.producer_id,
-            producer_epoch: found.producer_epoch,
+            id: transaction.transactional_id,
+            state: transaction.transaction_state,
+            producer_id: transaction.producer_id,
+            producer_epoch: transaction.producer_epoch,
             coordinator,
-            timeout: Duration::from_millis(u64::try_from(found.transaction_timeout_ms).unwrap_or(0)),
-            started_at: Some(found.transaction_start_time_ms).filter(|time| *time >= 0),
+            timeout: Duration::from_millis(u64::try_from(transaction.transaction_timeout_ms).unwrap_or(0)),
+            started_at: Some(transaction.transaction_start_time_ms).filter(|time| *time >= 0),
             partitions,
         })
     }
@@ -148,18 +157,20 @@ impl Admin {
     /// Aborts the open transaction of an id by fencing its producer, as a new instance would. A commit that reaches the
     /// coordinator first still counts. Returns false, and changes nothing, if no transaction is open.
     pub async fn abort_transaction(&self, id: &str) -> Result<bool> {
-        let found = self.describe_transaction(id).await.map_err(|error| error.needing(Operation::Write))?;
-        if !found.is_open() {
+        let transaction = self.describe_transaction(id).await.map_err(|error| error.needing(Operation::Write))?;
+        if !transaction.is_open() {
             return Ok(false);
         }
+
         let request = |_| InitProducerIdRequest {
             transactional_id: Some(id.to_owned()),
-            transaction_timeout_ms: milliseconds(found.timeout),
+            transaction_timeout_ms: milliseconds(transaction.timeout),
             ..InitProducerIdRequest::default()
         };
         let key = (KeyType::TransactionalId, id);
         let (_, response) =
             self.call_coordinator_versioned(i16::MAX, key, request, |response| Some(response.error_code)).await?;
+
         let what = || format!("aborting the transaction of {id}");
         check_code(response.error_code, what, None).needs(&self.client, Operation::Write, id)?;
         Ok(true)
@@ -175,9 +186,9 @@ impl Admin {
     pub async fn describe_producers_each(&self, topic: &str) -> Result<Vec<Result<ActiveProducer>>> {
         let deadline = Instant::now() + LEADER_TIMEOUT;
         loop {
-            let found = while_leaders_move(|| self.describe_producers_once(topic)).await?;
-            if found.iter().all(Result::is_ok) || Instant::now() >= deadline {
-                return Ok(found);
+            let results = while_leaders_move(|| self.describe_producers_once(topic)).await?;
+            if results.iter().all(Result::is_ok) || Instant::now() >= deadline {
+                return Ok(results);
             }
             tokio::time::sleep(RETRY_BACKOFF).await;
         }
@@ -185,49 +196,53 @@ impl Admin {
 
     async fn describe_producers_once(&self, topic: &str) -> Result<Vec<Result<ActiveProducer>>> {
         let described = self.describe_topic(topic).await.map_err(|error| error.needing(Operation::Read))?;
-        let mut found = Vec::new();
-        let mut missing = Vec::new();
+        let mut errors = Vec::new();
         let mut leaders: BTreeMap<i32, Vec<i32>> = BTreeMap::new();
         for partition in &described.partitions {
             match described.leader_of(partition.index) {
                 Ok(leader) => leaders.entry(leader).or_default().push(partition.index),
-                Err(error) => missing.push(error),
+                Err(error) => errors.push(error),
             }
         }
 
+        let mut producers = Vec::new();
         for (leader, partitions) in leaders {
             match self.producers_of_leader(leader, topic, partitions).await {
-                Ok(producers) => found.extend(producers),
-                Err(error) if may_pass(&error) => missing.push(error),
+                Ok(of_leader) => producers.extend(of_leader),
+                Err(error) if may_pass(&error) => errors.push(error),
                 Err(error) => return Err(error),
             }
         }
-        found.sort_by_key(|producer| (producer.partition, producer.producer_id));
-        Ok(found.into_iter().map(Ok).chain(missing.into_iter().map(Err)).collect())
+        producers.sort_by_key(|producer| (producer.partition, producer.producer_id));
+
+        let mut results: Vec<_> = producers.into_iter().map(Ok).collect();
+        results.extend(errors.into_iter().map(Err));
+        Ok(results)
     }
 
     async fn producers_of_leader(&self, leader: i32, topic: &str, partitions: Vec<i32>) -> Result<Vec<ActiveProducer>> {
         let topics = vec![TopicRequest { name: topic.to_owned(), partition_indexes: partitions }];
         let response = self.client.call(leader, &DescribeProducersRequest { topics }).await?;
-        let mut found = Vec::new();
+
+        let mut producers = Vec::new();
         for answer in response.topics.into_iter().flat_map(|topic| topic.partitions) {
             let partition = answer.partition_index;
             let what = || format!("describing the producers of {topic}-{partition}");
-            check_code(answer.error_code, what, answer.error_message.as_deref()).needs(
-                &self.client,
-                Operation::Read,
-                topic,
-            )?;
-            found.extend(answer.active_producers.into_iter().map(|producer| ActiveProducer {
-                partition,
-                producer_id: producer.producer_id,
-                producer_epoch: producer.producer_epoch,
-                last_sequence: producer.last_sequence,
-                last_timestamp: producer.last_timestamp,
-                transaction_start: Some(producer.current_txn_start_offset).filter(|offset| *offset >= 0),
-            }));
+            let message = answer.error_message.as_deref();
+            check_code(answer.error_code, what, message).needs(&self.client, Operation::Read, topic)?;
+
+            for producer in answer.active_producers {
+                producers.push(ActiveProducer {
+                    partition,
+                    producer_id: producer.producer_id,
+                    producer_epoch: producer.producer_epoch,
+                    last_sequence: producer.last_sequence,
+                    last_timestamp: producer.last_timestamp,
+                    transaction_start: Some(producer.current_txn_start_offset).filter(|offset| *offset >= 0),
+                });
+            }
         }
-        Ok(found)
+        Ok(producers)
     }
 }
 
