@@ -28,11 +28,10 @@ impl Admin {
             permission_type: filter.permission.map_or(ANY, Permission::number),
         };
         let response = self.client.call_any(&request).await?;
-        check_code(response.error_code, || "listing ACLs".to_owned(), response.error_message.as_deref()).needs(
-            &self.client,
-            Operation::Describe,
-            "",
-        )?;
+        let what = || "listing ACLs".to_owned();
+        let message = response.error_message.as_deref();
+        check_code(response.error_code, what, message).needs(&self.client, Operation::Describe, "")?;
+
         let mut acls = Vec::new();
         for resource in response.resources {
             for entry in resource.acls {
@@ -81,16 +80,15 @@ impl Admin {
         if response.results.len() != acls.len() {
             return Err(missing_result());
         }
-        let checked = response.results.iter().zip(acls).map(|(result, acl)| {
+
+        let mut results = Vec::new();
+        for (result, acl) in response.results.iter().zip(acls) {
             let Acl { permission, operation, principal, resource_name, .. } = acl;
             let what = || format!("creating the ACL {permission} {operation} for {principal} on {resource_name}");
-            check_code(result.error_code, what, result.error_message.as_deref()).needs(
-                &self.client,
-                Operation::Alter,
-                "",
-            )
-        });
-        Ok(checked.collect())
+            let checked = check_code(result.error_code, what, result.error_message.as_deref());
+            results.push(checked.needs(&self.client, Operation::Alter, ""));
+        }
+        Ok(results)
     }
 
     /// Deletes the ACLs that a filter finds, and returns them.
@@ -128,11 +126,9 @@ impl Admin {
 
     fn deleted_acls(&self, result: DeleteAclsFilterResult) -> Result<Vec<Acl>> {
         let what = || "deleting ACLs".to_owned();
-        check_code(result.error_code, what, result.error_message.as_deref()).needs(
-            &self.client,
-            Operation::Alter,
-            "",
-        )?;
+        let message = result.error_message.as_deref();
+        check_code(result.error_code, what, message).needs(&self.client, Operation::Alter, "")?;
+
         let mut deleted = Vec::new();
         for entry in result.matching_acls {
             check_code(entry.error_code, what, entry.error_message.as_deref())?;

@@ -152,16 +152,58 @@ impl Admin {
     /// # }
     /// ```
     pub async fn events(&self, query: &EventQuery) -> Result<Events> {
+        let answers = self.ask_nodes(query).await?;
+
+        let mut all = Vec::new();
+        let mut unanswered = BTreeMap::new();
+        let mut cursors = query.cursors.clone();
+        let mut answered = Vec::new();
+        for (node, answer) in answers {
+            match answer {
+                Ok(events) => {
+                    answered.push(node);
+                    if let Some(last) = events.last() {
+                        cursors.insert(node, last.sequence);
+                    }
+                    let events = events.into_iter().map(|reported| event(node, reported));
+                    all.extend(events.filter(|event| event.level >= query.level));
+                }
+                Err(error) if matches!(error.kind(), Kind::Denied | Kind::Login) => return Err(error),
+                Err(error) => {
+                    unanswered.insert(node, error);
+                }
+            }
+        }
+
+        let mut returned = merged(query.returned.clone(), all);
+        let new = &returned[query.returned.len()..];
+        let skipped = new.len().saturating_sub(query.limit.unwrap_or(usize::MAX));
+        let events = new[skipped..].to_vec();
+
+        let is_cut = query.limit.is_some_and(|limit| limit <= new.len());
+        let begin_ms =
+            if is_cut { events.first().or(new.last()).map(|event| event.timestamp_ms) } else { query.begin_ms };
+        let newest_ms = returned.iter().map(|event| event.timestamp_ms).max().unwrap_or_default();
+        returned.retain(|event| event.timestamp_ms.abs_diff(newest_ms) <= SAME_EVENT_MS);
+        let next = EventQuery { limit: None, cursors, begin_ms, returned, ..query.clone() };
+        Ok(Events { events, answered, unanswered, next })
+    }
+
+    /// Asks the nodes of a query at the same time, and returns their answers by node id.
+    async fn ask_nodes(&self, query: &EventQuery) -> Result<BTreeMap<i32, Result<Vec<DescribedEvent>>>> {
         let cluster = self.find_nodes().await?;
         if let Some(unknown) = query.nodes.iter().find(|id| cluster.brokers.iter().all(|broker| broker.id != **id)) {
             let all: Vec<String> = cluster.brokers.iter().map(|broker| broker.id.to_string()).collect();
             let message = format!("node {unknown} does not exist: the ids in the cluster are {}", all.join(","));
             return Err(Error::new(Kind::Config, message));
         }
+
         let mut answers = JoinSet::new();
-        for node in
-            cluster.brokers.into_iter().filter(|broker| query.nodes.is_empty() || query.nodes.contains(&broker.id))
-        {
+        for node in cluster.brokers {
+            if !query.nodes.is_empty() && !query.nodes.contains(&node.id) {
+                continue;
+            }
+
             let admin = self.clone();
             let request = query.request(node.id);
             let is_fenced = cluster.fenced.contains(&node.id);
@@ -171,36 +213,7 @@ impl Admin {
                 (node.id, answer.unwrap_or_else(silent))
             });
         }
-        let mut all = Vec::new();
-        let mut unanswered = BTreeMap::new();
-        let mut cursors = query.cursors.clone();
-        let mut answered = Vec::new();
-        for (node, answer) in BTreeMap::from_iter(answers.join_all().await) {
-            match answer {
-                Ok(events) => {
-                    answered.push(node);
-                    cursors.extend(events.last().map(|last| (node, last.sequence)));
-                    let events = events.into_iter().map(|reported| event(node, reported));
-                    all.extend(events.filter(|event| event.level >= query.level));
-                }
-                Err(error) if matches!(error.kind(), Kind::Denied | Kind::Login) => return Err(error),
-                Err(error) => drop(unanswered.insert(node, error)),
-            }
-        }
-        let mut returned = merged(query.returned.clone(), all);
-        let new = &returned[query.returned.len()..];
-        let events = new[new.len().saturating_sub(query.limit.unwrap_or(usize::MAX))..].to_vec();
-        let is_cut = query.limit.is_some_and(|limit| limit <= new.len());
-        let begin_ms =
-            if is_cut { events.first().or(new.last()).map(|event| event.timestamp_ms) } else { query.begin_ms };
-        let newest_ms = returned.iter().map(|event| event.timestamp_ms).max().unwrap_or_default();
-        returned.retain(|event| event.timestamp_ms.abs_diff(newest_ms) <= SAME_EVENT_MS);
-        Ok(Events {
-            events,
-            answered,
-            unanswered,
-            next: EventQuery { limit: None, cursors, begin_ms, returned, ..query.clone() },
-        })
+        Ok(BTreeMap::from_iter(answers.join_all().await))
     }
 
     /// Returns all nodes, and lets the client learn their addresses. Does not wait long for one that hangs.
@@ -223,19 +236,19 @@ impl Admin {
         request: &DescribeEventsRequest,
     ) -> Result<Vec<DescribedEvent>> {
         // The metadata leaves out a fenced node, whose events may tell why it is fenced.
-        let connection = match is_fenced {
-            true => Arc::new(Connection::connect(&node.address(), self.client.settings()).await?),
-            false => self.client.connection(node.id).await?,
+        let connection = if is_fenced {
+            Arc::new(Connection::connect(&node.address(), self.client.settings()).await?)
+        } else {
+            self.client.connection(node.id).await?
         };
         if connection.version(ApiKey::DescribeEvents).is_err() {
             return Err(Error::new(Kind::Protocol, "it keeps no events: it has an older release, or is not Highwater"));
         }
+
         let response = connection.call(request).await?;
-        check_code(response.error_code, || "describing events".to_owned(), response.error_message.as_deref()).needs(
-            &self.client,
-            Operation::Describe,
-            "",
-        )?;
+        let what = || "describing events".to_owned();
+        let message = response.error_message.as_deref();
+        check_code(response.error_code, what, message).needs(&self.client, Operation::Describe, "")?;
         Ok(response.events)
     }
 }
@@ -250,7 +263,10 @@ fn merged(mut events: Vec<Event>, mut new: Vec<Event>) -> Vec<Event> {
     new.sort_by_key(|event| (event.timestamp_ms, event.nodes[0]));
     let text = |event: &Event| (event.message.clone(), event.fields.clone());
     let mut by_text: HashMap<_, Vec<usize>> = HashMap::new();
-    events.iter().enumerate().for_each(|(at, event)| by_text.entry(text(event)).or_default().push(at));
+    for (at, event) in events.iter().enumerate() {
+        by_text.entry(text(event)).or_default().push(at);
+    }
+
     for event in new {
         let equal = by_text.entry(text(&event)).or_default();
         let node = event.nodes[0];
