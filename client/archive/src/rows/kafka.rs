@@ -67,6 +67,8 @@ impl KafkaColumns {
     }
 
     /// `errors` are those of the value. `keeps_value` asks for `kafka_value` even without any.
+    ///
+    /// A column that gets nothing here, such as that of a missing key, becomes null in [`Leaves::finish_row`].
     pub(super) fn push(&self, record: &Record<'_>, mut errors: Vec<String>, keeps_value: bool, leaves: &mut Leaves) {
         let [partition, offset, timestamp, key, headers, tombstone, value, error] = self.0;
         leaves.push_number(partition, 0, record.partition.into());
@@ -98,6 +100,9 @@ impl KafkaColumns {
 }
 
 /// Returns whether all keys are UTF-8.
+///
+/// It pushes its own nulls, which stand for an empty list or a header without a value. Those of [`Leaves::finish_row`]
+/// would make the whole list null.
 fn push_headers(record: &Record<'_>, leaf: usize, leaves: &mut Leaves) -> bool {
     if record.headers.is_empty() {
         leaves.push_nulls(leaf..leaf + 2, 0, NO_HEADERS);
