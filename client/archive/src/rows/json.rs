@@ -47,12 +47,20 @@ impl<'a> Json<'a> {
 
         tokens.clear();
         let mut parser = Parser { bytes, position: 0, tokens };
-        match parser.value(0).map(|()| parser.peek()) {
-            Ok(None) => Ok(Json { text, tokens }),
-            Ok(Some(_)) => Err(format!("is not JSON: more follows its end, at byte {}", parser.position)),
-            Err(Mistake::Lacks(what)) => Err(format!("is not JSON: it needs {what} at byte {}", parser.position)),
-            Err(Mistake::Exceeds(limit, what)) => Err(format!("has more than {limit} {what}, which is the limit")),
+        match parser.value(0) {
+            Ok(()) => {}
+            Err(Mistake::Lacks(what)) => {
+                return Err(format!("is not JSON: it needs {what} at byte {}", parser.position));
+            }
+            Err(Mistake::Exceeds(limit, what)) => {
+                return Err(format!("has more than {limit} {what}, which is the limit"));
+            }
         }
+
+        if parser.peek().is_some() {
+            return Err(format!("is not JSON: more follows its end, at byte {}", parser.position));
+        }
+        Ok(Json { text, tokens })
     }
 
     pub(crate) fn kind(self) -> Kind {
@@ -83,7 +91,11 @@ impl<'a> Json<'a> {
     /// Returns the items of an array, or the keys and values of an object in turn.
     pub(crate) fn items(self) -> impl Iterator<Item = Json<'a>> {
         let mut rest = &self.tokens[1..];
-        std::iter::from_fn(move || Some(Json { tokens: rest.split_off(..rest.first()?.count as usize)?, ..self }))
+        std::iter::from_fn(move || {
+            let count = rest.first()?.count as usize;
+            let tokens = rest.split_off(..count)?;
+            Some(Json { text: self.text, tokens })
+        })
     }
 
     /// Returns the keys and values of an object.
@@ -109,18 +121,31 @@ pub(crate) fn is_number(text: &str) -> bool {
 
 /// Counts the bytes before the first quote, backslash or control character. It tests eight at a time.
 fn plain_bytes(bytes: &[u8]) -> usize {
-    let each = |byte: u8| u64::from_le_bytes([byte; 8]);
-    // Sets the top bit of the first byte below the limit, and of none before it.
-    let below = |word: u64, limit: u8| word.wrapping_sub(each(limit)) & !word & each(0x80);
-
     let (words, rest) = bytes.as_chunks();
     for (index, word) in words.iter().map(|word| u64::from_le_bytes(*word)).enumerate() {
-        let special = below(word ^ each(b'"'), 1) | below(word ^ each(b'\\'), 1) | below(word, b' ');
+        let special = mark_equal(word, b'"') | mark_equal(word, b'\\') | mark_below(word, b' ');
         if special != 0 {
             return 8 * index + special.trailing_zeros() as usize / 8;
         }
     }
     8 * words.len() + rest.iter().take_while(|byte| !matches!(byte, b'"' | b'\\' | ..b' ')).count()
+}
+
+/// Sets the top bit of the first byte that is `byte`, and of none before it.
+#[inline]
+fn mark_equal(word: u64, byte: u8) -> u64 {
+    mark_below(word ^ repeated(byte), 1)
+}
+
+/// Sets the top bit of the first byte below the limit, and of none before it.
+#[inline]
+fn mark_below(word: u64, limit: u8) -> u64 {
+    word.wrapping_sub(repeated(limit)) & !word & repeated(0x80)
+}
+
+#[inline]
+fn repeated(byte: u8) -> u64 {
+    u64::from_le_bytes([byte; 8])
 }
 
 enum Mistake {
@@ -144,16 +169,30 @@ impl Parser<'_> {
         }
         self.tokens.push(Token { kind: Kind::Null, has_escapes: false, start, end: start, count: 1 });
 
-        let (kind, has_escapes) = match first {
-            Some(b'"') => (Kind::String, self.string()?),
-            Some(b'-' | b'0'..=b'9') => self.number().map(|()| (Kind::Number, false))?,
+        let mut has_escapes = false;
+        let kind = match first {
+            Some(b'"') => {
+                has_escapes = self.string()?;
+                Kind::String
+            }
+            Some(b'-' | b'0'..=b'9') => {
+                self.number()?;
+                Kind::Number
+            }
             Some(b'{' | b'[') if depth == limits::JSON_LEVELS => return Err(Mistake::Exceeds(depth, "levels")),
-            Some(b'{') => self.items(b'}', depth + 1).map(|()| (Kind::Object, false))?,
-            Some(b'[') => self.items(b']', depth + 1).map(|()| (Kind::Array, false))?,
-            _ if self.take_word(b"true") || self.take_word(b"false") => (Kind::Boolean, false),
-            _ if self.take_word(b"null") => (Kind::Null, false),
+            Some(b'{') => {
+                self.items(b'}', depth + 1)?;
+                Kind::Object
+            }
+            Some(b'[') => {
+                self.items(b']', depth + 1)?;
+                Kind::Array
+            }
+            _ if self.take_word(b"true") || self.take_word(b"false") => Kind::Boolean,
+            _ if self.take_word(b"null") => Kind::Null,
             _ => return Err(Mistake::Lacks("a value")),
         };
+
         let end = self.position as u32;
         let count = (self.tokens.len() - index) as u32;
         self.tokens[index] = Token { kind, has_escapes, start, end, count };
@@ -203,16 +242,24 @@ impl Parser<'_> {
     }
 
     fn unicode_escape(&mut self) -> Result<(), Mistake> {
-        let unit_at = |position: usize| {
-            let digits = self.bytes.get(position..position + 6)?.strip_prefix(b"\\u")?;
-            digits.iter().try_fold(0, |unit, digit| Some(unit * 16 + char::from(*digit).to_digit(16)?))
-        };
-        self.position += match unit_at(self.position).ok_or(Mistake::Lacks("a valid escape"))? {
-            0xd800..0xdc00 if matches!(unit_at(self.position + 6), Some(0xdc00..0xe000)) => 12,
+        let unit = self.code_unit_at(self.position).ok_or(Mistake::Lacks("a valid escape"))?;
+        let length = match unit {
+            0xd800..0xdc00 if matches!(self.code_unit_at(self.position + 6), Some(0xdc00..0xe000)) => 12,
             0xd800..0xe000 => return Err(Mistake::Lacks("the other half of a surrogate pair")),
             _ => 6,
         };
+        self.position += length;
         Ok(())
+    }
+
+    /// Reads the six bytes of `\uXXXX`.
+    fn code_unit_at(&self, position: usize) -> Option<u32> {
+        let digits = self.bytes.get(position..position + 6)?.strip_prefix(b"\\u")?;
+        let mut unit = 0;
+        for digit in digits {
+            unit = unit * 16 + char::from(*digit).to_digit(16)?;
+        }
+        Some(unit)
     }
 
     fn number(&mut self) -> Result<(), Mistake> {
@@ -224,7 +271,9 @@ impl Parser<'_> {
             self.digits()?;
         }
         if self.take(b'e') || self.take(b'E') {
-            let _ = self.take(b'+') || self.take(b'-');
+            if !self.take(b'+') {
+                self.take(b'-');
+            }
             self.digits()?;
         }
         Ok(())

@@ -46,22 +46,23 @@ pub(super) fn fields() -> Vec<Field> {
 impl KafkaColumns {
     /// Fails if the table has changed so that no record fits.
     pub(super) fn find(table: &[Field]) -> Result<Self, String> {
-        if let Some(Field { name, .. }) = table.iter().find(|field| field.is_required && !NAMES.contains(&&*field.name))
-        {
+        let required = table.iter().find(|field| field.is_required && !NAMES.contains(&field.name.as_str()));
+        if let Some(Field { name, .. }) = required {
             return Err(format!("the table's column {name:?} is required, and records may lack it; make it optional"));
         }
 
         let mut leaves = [0; NAMES.len()];
         for (leaf, expected) in leaves.iter_mut().zip(fields()) {
             let column = with_leaves(table, 0).find(|(field, _)| is_alike(field, &expected));
-            *leaf = column.map(|(_, leaves)| leaves.start).ok_or_else(|| {
+            let Some((_, column_leaves)) = column else {
                 let need = if expected.is_required { "required" } else { "optional" };
-                format!(
+                return Err(format!(
                     "the table has no {need} column {} of the type {}; if it was renamed or changed, undo that, or else \
                      archive to a new table",
                     expected.name, expected.kind
-                )
-            })?;
+                ));
+            };
+            *leaf = column_leaves.start;
         }
         Ok(Self(leaves))
     }
@@ -107,6 +108,7 @@ fn push_headers(record: &Record<'_>, leaf: usize, leaves: &mut Leaves) -> bool {
     if record.headers.is_empty() {
         leaves.push_nulls(leaf..leaf + 2, 0, NO_HEADERS);
     }
+
     let mut is_text = true;
     for (index, (key, value)) in record.headers.iter().enumerate() {
         let repetition = i16::from(index > 0);

@@ -63,12 +63,17 @@ impl Leaves {
     pub(super) fn take_back(&mut self, leaves: Range<usize>) {
         for leaf in &mut self.leaves[leaves] {
             while leaf.rows > self.rows {
-                leaf.rows -= usize::from(leaf.repetitions.pop() == Some(0));
+                let began_row = leaf.repetitions.pop() == Some(0);
+                if began_row {
+                    leaf.rows -= 1;
+                }
                 if leaf.definitions.pop() == Some(leaf.defined) {
                     leaf.values.pop();
                 }
             }
-            leaf.bytes.truncate(leaf.values.last().map_or(0, |end| *end as usize));
+
+            let bytes_end = leaf.values.last().map_or(0, |end| *end as usize);
+            leaf.bytes.truncate(bytes_end);
         }
     }
 
@@ -92,7 +97,10 @@ impl Leaves {
             recycle(&mut leaf.values);
             recycle(&mut leaf.bytes);
         }
-        (self.rows, self.cells, self.bytes) = (0, 0, 0);
+
+        self.rows = 0;
+        self.cells = 0;
+        self.bytes = 0;
     }
 
     #[inline]

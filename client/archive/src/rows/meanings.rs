@@ -31,16 +31,24 @@ pub(super) fn column_type(meaning: Meaning) -> Type {
 pub(super) fn convert(json: Json<'_>, meaning: Meaning) -> Option<(Scalar<'_>, bool)> {
     let scalar = match meaning {
         Meaning::Decimal { scale } if json.kind() == Kind::Object => {
-            Scalar::Decimal(number::decimal(&decimal_text(json)?, DECIMAL_DIGITS, column_scale(scale))?)
+            let text = decimal_text(json)?;
+            Scalar::Decimal(number::decimal(&text, DECIMAL_DIGITS, column_scale(scale))?)
         }
         Meaning::Decimal { scale } => {
             return scalar::convert(json, &Outline::Decimal { precision: DECIMAL_DIGITS, scale: column_scale(scale) });
         }
         Meaning::Date => {
             let days: i64 = json.content().parse().ok()?;
-            TIMESTAMPS_MS.contains(&days.checked_mul(DAY_MS)?).then_some(Scalar::Integer(days))?
+            let timestamp_ms = days.checked_mul(DAY_MS)?;
+            if !TIMESTAMPS_MS.contains(&timestamp_ms) {
+                return None;
+            }
+            Scalar::Integer(days)
         }
-        Meaning::Time { digits } => Scalar::Text(time_of_day(&json.content(), digits)?.to_string().into()),
+        Meaning::Time { digits } => {
+            let time = time_of_day(&json.content(), digits)?;
+            Scalar::Text(time.to_string().into())
+        }
         Meaning::LocalTimestamp { digits } => return scalar::convert_epoch(json, 6 - digits.cast_signed()),
         Meaning::Timestamp => return scalar::convert(json, &Outline::Timestamp),
     };
@@ -55,7 +63,9 @@ fn column_scale(scale: Option<u32>) -> u32 {
 fn decimal_text(object: Json<'_>) -> Option<String> {
     let scale: i32 = object.member("scale")?.content().parse().ok()?;
     let bytes = STANDARD.decode(&*object.member("value")?.content()).ok()?;
-    let mut unscaled = -i128::from(bytes.first().is_some_and(|first| *first >= 0x80));
+
+    let is_negative = bytes.first().is_some_and(|first| *first >= 0x80);
+    let mut unscaled: i128 = if is_negative { -1 } else { 0 };
     for byte in bytes {
         unscaled = unscaled.checked_mul(256)? + i128::from(byte);
     }

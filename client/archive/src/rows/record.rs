@@ -37,17 +37,26 @@ impl<'a> Record<'a> {
     /// Returns the schema that the key seems to name, and whether it may as well be a number of 64 bits.
     pub(crate) fn key_schema_id(&self) -> Option<(SchemaId, bool)> {
         let has_header = self.schema_header(Part::Key).is_some();
-        let key = self.key.filter(|key| has_header || matches!(key, [0 | 1, ..]))?;
-        Some((self.split(Part::Key).ok()?.0, !has_header && key.len() == size_of::<i64>()))
+        let key = self.key?;
+        let has_magic_byte = matches!(key, [0 | 1, ..]);
+        if !has_header && !has_magic_byte {
+            return None;
+        }
+
+        let (id, _) = self.split(Part::Key).ok()?;
+        let may_be_number = !has_header && key.len() == size_of::<i64>();
+        Some((id, may_be_number))
     }
 
     fn schema_header(&self, part: Part) -> Option<&'a [u8]> {
-        self.headers.iter().rfind(|(key, _)| *key == part.header().as_bytes())?.1
+        let (_, value) = self.headers.iter().rfind(|(key, _)| *key == part.header().as_bytes())?;
+        *value
     }
 
     /// Returns the timestamp, if `kafka_timestamp` can hold it.
     pub(super) fn valid_timestamp(&self) -> Option<i64> {
-        Some(self.timestamp).filter(|timestamp| *timestamp != NO_TIMESTAMP && TIMESTAMPS_MS.contains(timestamp))
+        let is_valid = self.timestamp != NO_TIMESTAMP && TIMESTAMPS_MS.contains(&self.timestamp);
+        is_valid.then_some(self.timestamp)
     }
 
     /// Returns the day of `kafka_timestamp`, counted from 1970-01-01.

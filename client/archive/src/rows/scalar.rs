@@ -39,7 +39,11 @@ pub(super) fn convert<'a>(json: Json<'a>, outline: &Outline) -> Option<(Scalar<'
     let digits = || (json.kind() == Kind::Number || json::is_number(text)).then_some(text);
     let scalar = match outline {
         Outline::Boolean => Scalar::Integer(text.parse::<bool>().ok()?.into()),
-        Outline::Int => Scalar::Integer(i32::try_from(number::long(digits()?)?).ok()?.into()),
+        Outline::Int => {
+            let long = number::long(digits()?)?;
+            let int = i32::try_from(long).ok()?;
+            Scalar::Integer(int.into())
+        }
         Outline::Long => Scalar::Integer(number::long(digits()?)?),
         Outline::Float => Scalar::Float(digits().map_or_else(|| special_float(text), number::float)?),
         Outline::Double => {
@@ -65,15 +69,27 @@ pub(super) fn convert<'a>(json: Json<'a>, outline: &Outline) -> Option<(Scalar<'
 
 /// Converts a time since 1970, whose unit is 10^`scale` microseconds.
 pub(super) fn convert_epoch(json: Json<'_>, scale: i32) -> Option<(Scalar<'_>, bool)> {
-    let text = Some(json.content()).filter(|text| json::is_number(text))?;
+    let text = json.content();
+    if !json::is_number(&text) {
+        return None;
+    }
+
     let (micros, is_exact) = number::scaled(&text, scale)?;
-    let micros = i64::try_from(micros).ok().filter(|micros| TIMESTAMPS_MS.contains(&micros.div_euclid(1_000)))?;
+    let micros = i64::try_from(micros).ok()?;
+    if !TIMESTAMPS_MS.contains(&micros.div_euclid(1_000)) {
+        return None;
+    }
     Some((Scalar::Integer(micros), is_exact))
 }
 
 /// Returns the bytes that Iceberg gives a decimal in Parquet, or `None` if it is stored as an integer.
 pub(crate) fn decimal_bytes(precision: u32) -> Option<usize> {
-    (precision > 18).then(|| (10_u128.saturating_pow(precision).ilog2() as usize + 2).div_ceil(8))
+    if precision <= 18 {
+        return None;
+    }
+    let magnitude_bits = 10_u128.saturating_pow(precision).ilog2() as usize + 1;
+    let bits_with_sign = magnitude_bits + 1;
+    Some(bits_with_sign.div_ceil(8))
 }
 
 fn special_float(text: &str) -> Option<f64> {
@@ -86,7 +102,10 @@ fn special_float(text: &str) -> Option<f64> {
 }
 
 fn days(text: &str) -> Option<i64> {
-    let pieces = pieces(text).filter(|pieces| pieces.time().is_none() && pieces.date().year() >= 1)?;
+    let pieces = pieces(text)?;
+    if pieces.time().is_some() || pieces.date().year() < 1 {
+        return None;
+    }
     Some(pieces.date().duration_since(EPOCH).as_hours() / 24)
 }
 
@@ -134,7 +153,10 @@ fn spelled_otherwise(text: &str) -> Option<SignedDuration> {
 
 /// Takes only `YYYY-MM-DD…`. The parser would also take an id such as `20260101`.
 fn pieces(text: &str) -> Option<Pieces<'_>> {
-    text.as_bytes().get(4).filter(|byte| **byte == b'-').and_then(|_| Pieces::parse(text).ok())
+    if text.as_bytes().get(4) != Some(&b'-') {
+        return None;
+    }
+    Pieces::parse(text).ok()
 }
 
 fn microseconds(time: SignedDuration, text: &str) -> Option<(Scalar<'static>, bool)> {
