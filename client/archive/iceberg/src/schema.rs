@@ -106,9 +106,10 @@ impl Field {
 
     /// Reads the element of a list, or the key or value of a map.
     fn part_from_json(json: &Value, name: &str) -> Option<Box<Self>> {
-        let field = Self::optional(id_of(&json[format!("{name}-id")])?, name, Type::from_json(&json[name])?);
+        let id = id_of(&json[format!("{name}-id")])?;
+        let kind = Type::from_json(&json[name])?;
         let is_required = name == "key" || json[format!("{name}-required")].as_bool()?;
-        Some(Box::new(Self { is_required, ..field }))
+        Some(Box::new(Self { is_required, ..Self::optional(id, name, kind) }))
     }
 }
 
@@ -118,12 +119,16 @@ impl Type {
         use Type::*;
 
         if let Some(length) = name.strip_prefix("fixed[") {
-            return Some(Fixed(length.strip_suffix(']')?.trim().parse().ok()?));
+            let length = length.strip_suffix(']')?.trim().parse().ok()?;
+            return Some(Fixed(length));
         }
         if let Some(numbers) = name.strip_prefix("decimal(") {
             let (precision, scale) = numbers.strip_suffix(')')?.split_once(',')?;
-            return Some(Decimal { precision: precision.trim().parse().ok()?, scale: scale.trim().parse().ok()? });
+            let precision = precision.trim().parse().ok()?;
+            let scale = scale.trim().parse().ok()?;
+            return Some(Decimal { precision, scale });
         }
+
         [Boolean, Int, Long, Float, Double, Date, Time, Timestamp, Timestamptz, String, Uuid, Binary]
             .into_iter()
             .find(|kind| kind.to_string() == name)

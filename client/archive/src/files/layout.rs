@@ -10,11 +10,12 @@ use parquet::schema::types::{SchemaDescPtr, SchemaDescriptor, Type as ParquetTyp
 use crate::rows::decimal_bytes;
 
 pub(super) fn parquet_schema(schema: &Schema) -> Result<SchemaDescPtr> {
-    let root = ParquetType::group_type_builder("table").with_fields(all(schema.fields.iter())?).build()?;
+    let fields = parquet_types(schema.fields.iter())?;
+    let root = ParquetType::group_type_builder("table").with_fields(fields).build()?;
     Ok(SchemaDescriptor::new(root.into()).into())
 }
 
-fn all<'a>(fields: impl Iterator<Item = &'a Field>) -> Result<Vec<TypePtr>> {
+fn parquet_types<'a>(fields: impl Iterator<Item = &'a Field>) -> Result<Vec<TypePtr>> {
     fields.map(|field| parquet_type(field).map(Arc::new)).collect()
 }
 
@@ -30,7 +31,7 @@ fn parquet_type(field: &Field) -> Result<ParquetType> {
     };
 
     let leaf = match &field.kind {
-        Type::Struct(fields) => return group(None, all(fields.iter())?),
+        Type::Struct(fields) => return group(None, parquet_types(fields.iter())?),
         Type::List(element) => return group(Some(LogicalType::List), repeated("list", &[element])?),
         Type::Map { key, value } => return group(Some(LogicalType::Map), repeated("key_value", &[key, value])?),
         Type::Boolean => leaf(Physical::BOOLEAN, None),
@@ -62,6 +63,8 @@ fn parquet_type(field: &Field) -> Result<ParquetType> {
 
 /// The middle one of the three levels of a list or map.
 fn repeated(name: &str, fields: &[&Field]) -> Result<Vec<TypePtr>> {
-    let group = ParquetType::group_type_builder(name).with_repetition(Repetition::REPEATED);
-    Ok(vec![group.with_fields(all(fields.iter().copied())?).build()?.into()])
+    let fields = parquet_types(fields.iter().copied())?;
+    let group =
+        ParquetType::group_type_builder(name).with_repetition(Repetition::REPEATED).with_fields(fields).build()?;
+    Ok(vec![group.into()])
 }

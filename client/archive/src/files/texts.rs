@@ -16,8 +16,11 @@ pub(crate) fn last_texts(file: Bytes, column: &str) -> Result<Vec<String>> {
     let Some(group) = reader.num_row_groups().checked_sub(1) else { return Ok(Vec::new()) };
 
     let mut leaves = chunk::empty_leaves(schema);
-    chunk::read(reader.get_row_group(group)?.get_column_reader(index)?, &mut leaves, index)?;
+    let row_group = reader.get_row_group(group)?;
+    chunk::read(row_group.get_column_reader(index)?, &mut leaves, index)?;
+
     let leaf = &leaves.leaves[index];
-    let last = leaf.values.len().saturating_sub(SAMPLE_RECORDS)..leaf.values.len();
+    let count = leaf.values.len();
+    let last = count.saturating_sub(SAMPLE_RECORDS)..count;
     Ok(chunk::arrays(leaf, last).map(|text| String::from_utf8_lossy(text.data()).into_owned()).collect())
 }

@@ -50,8 +50,8 @@ impl DeclaredColumn {
     pub fn can_become(&self, other: &Self) -> bool {
         let types = scalar_type(&self.outline).zip(scalar_type(&other.outline));
         let is_wider = types.is_some_and(|(narrow, wide)| narrow != wide && holds(&wide, &narrow));
-        (&self.path, self.epoch_scale) == (&other.path, other.epoch_scale)
-            && (self.outline == other.outline || is_wider)
+        let has_same_values = self.path == other.path && self.epoch_scale == other.epoch_scale;
+        has_same_values && (self.outline == other.outline || is_wider)
     }
 }
 
@@ -91,16 +91,28 @@ impl fmt::Display for DeclaredColumn {
         if let Outline::Decimal { precision, scale } = self.outline {
             write!(f, "decimal({precision},{scale})=")?;
         } else {
-            let kind = TYPES.iter().find(|(_, outline, scale)| (outline, scale) == (&self.outline, &self.epoch_scale));
-            write!(f, "{}=", kind.expect("it has one of the types").0)?;
+            let known = TYPES.iter().find(|(_, outline, scale)| *outline == self.outline && *scale == self.epoch_scale);
+            let (type_name, ..) = known.expect("it has one of the types");
+            write!(f, "{type_name}=")?;
         }
-        self.path.iter().try_for_each(|key| write!(f, "/{}", key.replace('~', "~0").replace('/', "~1")))
+
+        for key in &self.path {
+            let escaped = key.replace('~', "~0").replace('/', "~1");
+            write!(f, "/{escaped}")?;
+        }
+        Ok(())
     }
 }
 
 fn split_name(text: &str) -> Option<(String, &str)> {
-    let quoted = split_quoted(text).and_then(|(name, rest)| Some((name, rest.trim_start().strip_prefix(':')?)));
-    quoted.or_else(|| text.split_once(':').map(|(name, rest)| (name.trim().to_owned(), rest)))
+    if let Some((name, rest)) = split_quoted(text)
+        && let Some(rest) = rest.trim_start().strip_prefix(':')
+    {
+        return Some((name, rest));
+    }
+
+    let (name, rest) = text.split_once(':')?;
+    Some((name.trim().to_owned(), rest))
 }
 
 fn parse_type(name: &str) -> Result<(Outline, Option<i32>), String> {

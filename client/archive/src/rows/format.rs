@@ -37,7 +37,10 @@ impl Format {
     pub fn first_schema(&self) -> Result<Schema, String> {
         let schema = Schema { id: 0, fields: kafka::fields() };
         let last_field_id = schema.field_ids().into_iter().max().expect("it has fields");
-        Ok(Columns { schema, last_field_id }.widened(&self.fields()?)?.schema)
+        let kafka_columns = Columns { schema, last_field_id };
+
+        let columns = kafka_columns.widened(&self.fields()?)?;
+        Ok(columns.schema)
     }
 
     pub fn to_properties(&self) -> BTreeMap<String, String> {
@@ -51,19 +54,18 @@ impl Format {
 
     /// Returns `None` for a table that is no archive.
     pub fn from_properties(properties: &BTreeMap<String, String>) -> Result<Option<Self>, String> {
-        let invalid = |property: &str, why: String| {
-            format!("the table's property {property} is not valid: {why}; undo its change, or use a newer Highwater")
-        };
-        Ok(match properties.get(FORMAT_PROPERTY).map(String::as_str) {
-            None => None,
-            Some("raw") => Some(Self::Raw),
-            Some("schema") => Some(Self::Schema),
-            Some("json") => {
-                let columns = parse_columns(properties.get(COLUMNS_PROPERTY).map_or("[]", String::as_str));
-                Some(Self::Json(columns.map_err(|why| invalid(COLUMNS_PROPERTY, why))?))
+        let Some(name) = properties.get(FORMAT_PROPERTY) else { return Ok(None) };
+        let format = match name.as_str() {
+            "raw" => Self::Raw,
+            "schema" => Self::Schema,
+            "json" => {
+                let json = properties.get(COLUMNS_PROPERTY).map_or("[]", String::as_str);
+                let columns = parse_columns(json).map_err(|why| invalid_property(COLUMNS_PROPERTY, &why))?;
+                Self::Json(columns)
             }
-            Some(other) => return Err(invalid(FORMAT_PROPERTY, format!("{other:?} is no format"))),
-        })
+            other => return Err(invalid_property(FORMAT_PROPERTY, &format!("{other:?} is no format"))),
+        };
+        Ok(Some(format))
     }
 
     /// Returns the columns that it has before any record, beside `kafka_*`.
@@ -91,6 +93,10 @@ pub(super) fn json_names() -> Names {
     let mut names = Names::reserved();
     names.insert(VALUE_COLUMN, &Type::String);
     names
+}
+
+fn invalid_property(property: &str, why: &str) -> String {
+    format!("the table's property {property} is not valid: {why}; undo its change, or use a newer Highwater")
 }
 
 fn parse_columns(json: &str) -> Result<Vec<DeclaredColumn>, String> {

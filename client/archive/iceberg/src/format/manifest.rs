@@ -120,10 +120,12 @@ impl Manifest {
         ];
         let bytes = entry_layout(spec.field_id).write(&properties, &to_json(entries))?;
 
-        let with_status = |status| entries.iter().filter(move |entry| entry.status == status);
-        let rows =
-            |status| with_status(status).fold(0, |sum: u64, entry| sum.saturating_add(entry.data_file.record_count));
-        let oldest = with_status(EXISTING).filter_map(|entry| entry.sequence_number).min();
+        let added = Totals::of(entries, ADDED);
+        let existing = Totals::of(entries, EXISTING);
+        let deleted = Totals::of(entries, DELETED);
+        let existing_entries = entries.iter().filter(|entry| entry.status == EXISTING);
+        let oldest = existing_entries.filter_map(|entry| entry.sequence_number).min();
+
         let manifest = Self {
             manifest_path,
             manifest_length: bytes.len() as u64,
@@ -132,12 +134,12 @@ impl Manifest {
             sequence_number: snapshot.sequence_number,
             min_sequence_number: oldest.unwrap_or(snapshot.sequence_number),
             added_snapshot_id: snapshot.snapshot_id,
-            added_files_count: with_status(ADDED).count() as u32,
-            existing_files_count: with_status(EXISTING).count() as u32,
-            deleted_files_count: with_status(DELETED).count() as u32,
-            added_rows_count: rows(ADDED),
-            existing_rows_count: rows(EXISTING),
-            deleted_rows_count: rows(DELETED),
+            added_files_count: added.files,
+            existing_files_count: existing.files,
+            deleted_files_count: deleted.files,
+            added_rows_count: added.rows,
+            existing_rows_count: existing.rows,
+            deleted_rows_count: deleted.rows,
             partitions: carried(&range_of_days(entries)),
             key_metadata: None,
         };
@@ -147,21 +149,17 @@ impl Manifest {
 
 impl Entry {
     pub(crate) fn added(file: &DataFile, snapshot_id: i64) -> Self {
-        let by_column = |value: fn(&ColumnMetrics) -> Option<Value>| {
-            let pair = |column: &ColumnMetrics| Some(json!({"key": column.field_id, "value": value(column)?}));
-            carried(&file.columns.iter().filter_map(pair).collect())
-        };
         let data_file = ListedFile {
             file_path: file.location.clone(),
             file_format: "PARQUET".to_owned(),
             partition: BTreeMap::from([(DAY_FIELD.to_owned(), file.day.into())]),
             record_count: file.records,
             file_size_in_bytes: file.bytes,
-            column_sizes: by_column(|column| Some(column.bytes.into())),
-            value_counts: by_column(|column| Some(column.values.into())),
-            null_value_counts: by_column(|column| Some(column.nulls.into())),
-            lower_bounds: by_column(|column| Some(STANDARD.encode(&column.bounds.as_ref()?.0).into())),
-            upper_bounds: by_column(|column| Some(STANDARD.encode(&column.bounds.as_ref()?.1).into())),
+            column_sizes: metric(file, |column| Some(column.bytes.into())),
+            value_counts: metric(file, |column| Some(column.values.into())),
+            null_value_counts: metric(file, |column| Some(column.nulls.into())),
+            lower_bounds: metric(file, |column| Some(STANDARD.encode(&column.bounds.as_ref()?.0).into())),
+            upper_bounds: metric(file, |column| Some(STANDARD.encode(&column.bounds.as_ref()?.1).into())),
             ..ListedFile::default()
         };
         let snapshot_id = Some(snapshot_id);
@@ -176,13 +174,33 @@ impl Entry {
     }
 
     pub(crate) fn nulls(&self, field_id: i32) -> Option<u64> {
-        let counts: Vec<Value> = serde_json::from_str(self.data_file.null_value_counts.as_ref()?.get()).ok()?;
-        counts.iter().find(|count| count["key"] == field_id)?["value"].as_u64()
+        let json = self.data_file.null_value_counts.as_ref()?.get();
+        let counts: Vec<Value> = serde_json::from_str(json).ok()?;
+        let count = counts.iter().find(|count| count["key"] == field_id)?;
+        count["value"].as_u64()
     }
 
     /// Means something only in a manifest that is partitioned by day.
     pub(crate) fn day(&self) -> Option<i32> {
         self.data_file.partition.values().next()?.as_i64()?.try_into().ok()
+    }
+}
+
+/// What the entries of one status add up to.
+#[derive(Default)]
+struct Totals {
+    files: u32,
+    rows: u64,
+}
+
+impl Totals {
+    fn of(entries: &[Entry], status: i32) -> Self {
+        let mut totals = Self::default();
+        for entry in entries.iter().filter(|entry| entry.status == status) {
+            totals.files += 1;
+            totals.rows = totals.rows.saturating_add(entry.data_file.record_count);
+        }
+        totals
     }
 }
 
@@ -214,6 +232,17 @@ fn to_json(records: &[impl Serialize]) -> Vec<String> {
 
 fn carried(value: &Value) -> Carried {
     Some(to_raw_value(value).expect("it is JSON"))
+}
+
+/// Returns one metric of each column that has it, by the column's field id.
+fn metric(file: &DataFile, value_of: fn(&ColumnMetrics) -> Option<Value>) -> Carried {
+    let mut pairs = Vec::new();
+    for column in &file.columns {
+        if let Some(value) = value_of(column) {
+            pairs.push(json!({"key": column.field_id, "value": value}));
+        }
+    }
+    carried(&Value::Array(pairs))
 }
 
 fn range_of_days(entries: &[Entry]) -> Value {
