@@ -66,8 +66,9 @@ impl Certificate {
     /// Returns the first and the last moment at which it is valid.
     pub(crate) fn validity(&self) -> (UnixTime, UnixTime) {
         let validity = self.0.tbs_certificate().validity();
-        let [first, last] = [validity.not_before, validity.not_after].map(|time| time.to_unix_duration());
-        (UnixTime::since_unix_epoch(first), UnixTime::since_unix_epoch(last))
+        let first = UnixTime::since_unix_epoch(validity.not_before.to_unix_duration());
+        let last = UnixTime::since_unix_epoch(validity.not_after.to_unix_duration());
+        (first, last)
     }
 
     pub(crate) fn public_key(&self) -> &[u8] {
@@ -81,9 +82,13 @@ impl Certificate {
         }
         let numbers = Vec::<UintRef<'_>>::from_der(self.public_key()).ok()?;
         let modulus = numbers.first()?.as_bytes();
-        let advice = format!("create a new key of at least {SHORTEST_RSA_BITS} bits");
         let bits = modulus.len() * 8;
-        (bits < SHORTEST_RSA_BITS).then(|| format!("has an RSA key of {bits} bits, which can be broken: {advice}"))
+        if bits >= SHORTEST_RSA_BITS {
+            return None;
+        }
+
+        let advice = format!("create a new key of at least {SHORTEST_RSA_BITS} bits");
+        Some(format!("has an RSA key of {bits} bits, which can be broken: {advice}"))
     }
 
     /// Says why its signature proves nothing, if that is so.

@@ -59,7 +59,7 @@ impl KeyStore {
     /// Returns the certificate that belongs to the key, followed by those that issued it.
     pub fn chain(&self, passwords: &Passwords<'_>) -> Result<Vec<CertificateDer<'static>>, String> {
         match self.pkcs12(passwords)? {
-            Some(store) => some(store.chain()),
+            Some(store) => at_least_one(store.chain()),
             None => self.plain_certificates(),
         }
     }
@@ -67,7 +67,7 @@ impl KeyStore {
     /// Returns all certificates.
     pub fn certificates(&self, passwords: &Passwords<'_>) -> Result<Vec<CertificateDer<'static>>, String> {
         match self.pkcs12(passwords)? {
-            Some(store) => some(store.certificates()),
+            Some(store) => at_least_one(store.certificates()),
             None => self.plain_certificates(),
         }
     }
@@ -81,10 +81,12 @@ impl KeyStore {
         if let Some(key) = self.der_key() {
             return Ok(key.clone_key());
         }
+
         let lines = self.pem()?;
         if !lines.contains("ENCRYPTED") {
             return PrivateKeyDer::from_pem_slice(lines.as_bytes()).map_err(|error| format!("{MISSING}: {error}"));
         }
+
         let Some(password) = passwords.key else {
             return Err("the private key is encrypted; set ssl.key.password".to_owned());
         };
@@ -100,14 +102,24 @@ impl KeyStore {
 
     /// Returns the text of a PEM file, with each marker and each line of Base64 on a line of its own.
     pub fn pem(&self) -> Result<String, String> {
-        highwater_text::file::decode(&self.0).map(|text| in_lines(&text)).map_err(|_| UNKNOWN_FORMAT.to_owned())
+        let text = highwater_text::file::decode(&self.0).map_err(|_| UNKNOWN_FORMAT.to_owned())?;
+        Ok(in_lines(&text))
     }
 
     fn der_key(&self) -> Option<PrivateKeyDer<'_>> {
         // This looks only at the first bytes, in which a damaged key store is like a key in PKCS#8.
         let key = PrivateKeyDer::try_from(self.0.as_slice()).ok()?;
-        (!matches!(key, PrivateKeyDer::Pkcs8(_)) || pkcs8::PrivateKeyInfoRef::try_from(self.0.as_slice()).is_ok())
-            .then_some(key)
+        if matches!(key, PrivateKeyDer::Pkcs8(_)) && pkcs8::PrivateKeyInfoRef::try_from(self.0.as_slice()).is_err() {
+            return None;
+        }
+        Some(key)
+    }
+
+    /// Whether it is one certificate or key in DER, or PEM.
+    fn is_der_or_pem(&self) -> bool {
+        Certificate::read(&self.0).is_some()
+            || self.der_key().is_some()
+            || self.pem().is_ok_and(|lines| !lines.is_empty())
     }
 
     /// Returns the certificates of a file that is no key store.
@@ -116,9 +128,9 @@ impl KeyStore {
             return Ok(vec![self.0.clone().into()]);
         }
         let lines = self.pem()?;
-        let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(lines.as_bytes()).collect();
-        let found = found.map_err(|error| format!("a certificate in it is damaged: {error}"))?;
-        some(found).map_err(|missing| match lines.lines().next() {
+        let certificates: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(lines.as_bytes()).collect();
+        let certificates = certificates.map_err(|error| format!("a certificate in it is damaged: {error}"))?;
+        at_least_one(certificates).map_err(|missing| match lines.lines().next() {
             Some("-----BEGIN PKCS7-----") => {
                 format!("{missing}; convert it with `openssl pkcs7 -print_certs -in FILE`")
             }
@@ -140,15 +152,12 @@ impl KeyStore {
         if self.0.first() != Some(&DER_SEQUENCE) {
             return Ok(None);
         }
+
         let password = passwords.store.unwrap_or_default();
-        let is_other = || {
-            Certificate::read(&self.0).is_some()
-                || self.der_key().is_some()
-                || self.pem().is_ok_and(|lines| !lines.is_empty())
-        };
-        let reason = match Pkcs12::read(&self.0, password, passwords.key.unwrap_or(password)) {
+        let key_password = passwords.key.unwrap_or(password);
+        let reason = match Pkcs12::read(&self.0, password, key_password) {
             Ok(store) => return Ok(Some(store)),
-            Err(DecryptError::Damaged) if is_other() => return Ok(None),
+            Err(DecryptError::Damaged) if self.is_der_or_pem() => return Ok(None),
             Err(DecryptError::Damaged) if self.0.get(1) == Some(&BER_OPEN_LENGTH) => {
                 format!("the key store is in BER, as Bouncy Castle and Firefox write it; {CONVERT}")
             }
@@ -169,8 +178,11 @@ impl KeyStore {
     }
 }
 
-fn some(found: Vec<CertificateDer<'static>>) -> Result<Vec<CertificateDer<'static>>, String> {
-    if found.is_empty() { Err("there is no certificate in it".to_owned()) } else { Ok(found) }
+fn at_least_one(certificates: Vec<CertificateDer<'static>>) -> Result<Vec<CertificateDer<'static>>, String> {
+    if certificates.is_empty() {
+        return Err("there is no certificate in it".to_owned());
+    }
+    Ok(certificates)
 }
 
 /// Returns an encrypted key in the format PKCS#8. Keys of the older format are encrypted with MD5.
@@ -190,10 +202,10 @@ fn in_lines(text: &str) -> String {
             is_inside = part.starts_with("BEGIN ");
             lines.push_str(&format!("-----{part}-----\n"));
         } else if is_inside {
-            part.split_whitespace().for_each(|line| {
+            for line in part.split_whitespace() {
                 lines.push_str(line);
                 lines.push('\n');
-            });
+            }
         }
     }
     lines

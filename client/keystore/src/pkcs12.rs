@@ -38,7 +38,8 @@ impl Pkcs12 {
     /// Reads an `EncryptedPrivateKeyInfo` as the only entry of a key store.
     pub(crate) fn of_key(encrypted: &[u8], password: &str) -> Result<Self, DecryptError> {
         let entry = SafeBag { bag_id: PKCS_12_PKCS8_KEY_BAG_OID, bag_value: encrypted.to_vec(), bag_attributes: None };
-        decrypt(data(&vec![entry]).map_err(|_| DecryptError::Damaged)?, password).map(Self)
+        let part = data(&vec![entry]).map_err(|_| DecryptError::Damaged)?;
+        decrypt(part, password).map(Self)
     }
 
     /// Returns the first private key.
@@ -51,6 +52,7 @@ impl Pkcs12 {
         let Pkcs12Archive { keys, certs, .. } = &self.0;
         let id = keys.first().and_then(|key| key.local_key_id.as_ref()).map(|id| &id.0);
         let own = certs.iter().find(|entry| id.is_some() && entry.local_key_id.as_ref() == id);
+
         let mut next = own.or(certs.first()).map(|entry| &entry.cert);
         let mut chain = Vec::new();
         while let Some(certificate) = next {
@@ -69,9 +71,10 @@ impl Pkcs12 {
 
 /// Decrypts one part as a key store of its own, because `p12-keystore` takes one password for a whole store.
 fn decrypt(part: ContentInfo, password: &str) -> Result<Pkcs12Archive, DecryptError> {
-    let store =
-        data(&vec![part]).and_then(|auth_safe| Pfx { version: Version::V3, auth_safe, mac_data: None }.to_der());
-    let store = store.map_err(|_| DecryptError::Damaged)?;
+    let auth_safe = data(&vec![part]).map_err(|_| DecryptError::Damaged)?;
+    let store = Pfx { version: Version::V3, auth_safe, mac_data: None };
+    let store = store.to_der().map_err(|_| DecryptError::Damaged)?;
+
     Pkcs12Archive::from_pkcs12(&store, password).map_err(|error| match error {
         Error::UnsupportedEncryptionScheme | Error::UnsupportedContentType => DecryptError::Algorithm,
         Error::DerError(error) if matches!(error.kind(), ErrorKind::OidUnknown { .. }) => DecryptError::Algorithm,

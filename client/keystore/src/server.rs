@@ -39,16 +39,25 @@ impl ServerVerifier {
         }
 
         let Some(name) = common_name(certificate) else { return Err(error) };
-        let (pattern, host) = match (name.strip_prefix("*."), host.as_ref().split_once('.')) {
-            (Some(domain), Some((_, rest))) if domain.contains('.') => (domain, rest),
-            _ => (name.as_str(), host.as_ref()),
-        };
-        if pattern.eq_ignore_ascii_case(host) {
+        if matches_host(&name, host.as_ref()) {
             return Ok(());
         }
-        let presented = [presented.as_slice(), &[format!("DnsName({name:?})")]].concat();
+
+        let mut presented = presented.clone();
+        presented.push(format!("DnsName({name:?})"));
         Err(CertificateError::NotValidForNameContext { expected: expected.clone(), presented }.into())
     }
+}
+
+/// Whether a name is for a host. `*.` stands for one label, before a domain of at least two.
+fn matches_host(name: &str, host: &str) -> bool {
+    if let Some(domain) = name.strip_prefix("*.")
+        && domain.contains('.')
+        && let Some((_, host_domain)) = host.split_once('.')
+    {
+        return domain.eq_ignore_ascii_case(host_domain);
+    }
+    name.eq_ignore_ascii_case(host)
 }
 
 /// Returns the most specific common name.

@@ -63,8 +63,13 @@ impl Trust {
 
     /// Rejects the certificates in these lists. Returns nothing if a list is not from a trusted CA.
     pub fn with_revoked(self, revoked: Vec<CertRevocationList<'static>>) -> Option<Self> {
-        let is_trusted = |issuer: &[u8]| self.roots.roots.iter().any(|root| root.subject.as_ref() == issuer);
-        revoked.iter().all(|list| is_trusted(list.issuer())).then_some(Self { revoked, ..self })
+        for list in &revoked {
+            let is_trusted = self.roots.roots.iter().any(|root| root.subject.as_ref() == list.issuer());
+            if !is_trusted {
+                return None;
+            }
+        }
+        Some(Self { revoked, ..self })
     }
 
     /// Whether it trusts nobody.
@@ -100,6 +105,7 @@ impl Trust {
                 return self.verify_known(presented, &certificate, now).map_err(to_tls_error);
             }
         }
+
         let verify = |usage| self.verify_chain(presented, intermediates, now, usage);
         let verified = match purpose {
             Purpose::Server => verify(KeyUsage::server_auth()),
@@ -143,11 +149,13 @@ impl Trust {
         presented: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
     ) -> bool {
-        let is_unlimited = |certificate: &CertificateDer<'_>| {
-            webpki::anchor_from_trusted_cert(certificate).is_ok_and(|anchor| anchor.name_constraints.is_none())
-        };
-        self.contains(presented)
-            || !self.has_system && self.given.iter().all(is_unlimited) && intermediates.iter().all(is_unlimited)
+        if self.contains(presented) {
+            return true;
+        }
+        if self.has_system {
+            return false;
+        }
+        self.given.iter().all(has_no_name_constraints) && intermediates.iter().all(has_no_name_constraints)
     }
 
     fn contains(&self, certificate: &[u8]) -> bool {
@@ -174,6 +182,7 @@ impl Trust {
         if time > not_after {
             return Err(webpki::Error::CertExpired { time, not_after });
         }
+
         let encoded = readable(encoded);
         let fields = EndEntityCert::try_from(&encoded)?;
         for list in self.revoked.iter().filter(|list| list.issuer() == fields.issuer()) {
@@ -224,13 +233,14 @@ impl Trust {
 
         let mut chain = vec![certificate];
         chain.extend(intermediates.iter().filter_map(|encoded| Certificate::read(encoded)));
-        let has_issued = |issuer: &Certificate| chain.iter().any(|certificate| certificate.issuer() == issuer.owner());
-        let trusted: Vec<_> = self.given.iter().filter_map(|der| Certificate::read(der)).filter(has_issued).collect();
-        // Nobody checks the signature of a root.
-        let weak_signature =
-            chain.iter().filter(|certificate| !certificate.is_self_issued()).find_map(Certificate::weak_signature);
-        let weak_key = || chain.iter().chain(&trusted).find_map(Certificate::weak_key);
-        if let Some(weakness) = weak_signature.or_else(weak_key) {
+        let mut trusted = Vec::new();
+        for issuer in self.given.iter().filter_map(|encoded| Certificate::read(encoded)) {
+            if chain.iter().any(|certificate| certificate.issuer() == issuer.owner()) {
+                trusted.push(issuer);
+            }
+        }
+
+        if let Some(weakness) = weakness_of(&chain, &trusted) {
             return Flaw(format!("is from a CA whose own certificate {weakness}")).into();
         }
         if !trusted.is_empty() && !trusted.iter().any(Certificate::is_authority) {
@@ -240,6 +250,20 @@ impl Trust {
         }
         to_tls_error(error)
     }
+}
+
+fn has_no_name_constraints(certificate: &CertificateDer<'_>) -> bool {
+    webpki::anchor_from_trusted_cert(certificate).is_ok_and(|anchor| anchor.name_constraints.is_none())
+}
+
+/// Says what is weak about the certificates that were presented, or about their trusted issuers.
+fn weakness_of(chain: &[Certificate], trusted: &[Certificate]) -> Option<String> {
+    // Nobody checks the signature of a root.
+    let mut issued = chain.iter().filter(|certificate| !certificate.is_self_issued());
+    if let Some(weakness) = issued.find_map(Certificate::weak_signature) {
+        return Some(weakness);
+    }
+    chain.iter().chain(trusted).find_map(Certificate::weak_key)
 }
 
 /// Returns the error that tells the other side what is wrong.
