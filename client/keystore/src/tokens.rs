@@ -93,10 +93,15 @@ impl<'a> SignedToken<'a> {
         if token.len() > TOKEN_BYTES {
             return Err(format!("the token has {} bytes, more than {TOKEN_BYTES}: give it fewer claims", token.len()));
         }
+
         let (signed, signature) = token.rsplit_once('.').ok_or(MALFORMED)?;
         let (header, claims) = signed.split_once('.').ok_or(MALFORMED)?;
-        let header = BASE64.decode(header).ok().and_then(|header| serde_json::from_slice::<Header>(&header).ok());
-        let header = header.filter(|header| header.crit.is_none() && !claims.contains('.')).ok_or(MALFORMED)?;
+        let header = BASE64.decode(header).map_err(|_| MALFORMED)?;
+        let header: Header = serde_json::from_slice(&header).map_err(|_| MALFORMED)?;
+        if header.crit.is_some() || claims.contains('.') {
+            return Err(MALFORMED.to_owned());
+        }
+
         let signature = BASE64.decode(signature).map_err(|_| MALFORMED)?;
         let algorithm = Algorithm::named(&header.alg).ok_or_else(|| {
             let known = "RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384 or EdDSA";
@@ -112,11 +117,20 @@ impl<'a> SignedToken<'a> {
             Some(id) => format!("the key {} of the token is not among those of the identity provider", shown(id)),
             None => "there are no keys of the identity provider yet".to_owned(),
         };
+
         let mut has_fitted = false;
-        for key in keys.0.iter().filter(|key| id.is_none() || key.id.is_none() || key.id.as_ref() == id) {
+        for key in &keys.0 {
+            let has_other_name = id.is_some() && key.id.is_some() && key.id.as_ref() != id;
+            if has_other_name {
+                continue;
+            }
+
             match self.is_signed_by(key) {
                 Some(Ok(())) => return self.claims(),
-                Some(Err(why)) => (reason, has_fitted) = (why, true),
+                Some(Err(why)) => {
+                    reason = why;
+                    has_fitted = true;
+                }
                 None if has_fitted => {}
                 None => reason = format!("the key of the token is not for its algorithm, {}", self.header.alg),
             }
@@ -177,6 +191,7 @@ impl KeySet {
             #[serde(borrow)]
             keys: Vec<&'a RawValue>,
         }
+
         if text.len() > KEY_SET_BYTES {
             return Err(format!("the set of keys has more than {KEY_SET_BYTES} bytes"));
         }
@@ -186,9 +201,18 @@ impl KeySet {
         if published.keys.len() > KEYS {
             return Err(format!("there are {} keys, more than {KEYS}", published.keys.len()));
         }
-        let keys = published.keys.iter().filter_map(|key| serde_json::from_str::<Jwk>(key.get()).ok()?.into_key());
-        let keys = Self(keys.collect());
-        if keys.is_empty() { Err("there is no RSA or EC key for signatures".to_owned()) } else { Ok(keys) }
+
+        let mut keys = Vec::new();
+        for json in published.keys {
+            let Ok(jwk) = serde_json::from_str::<Jwk>(json.get()) else { continue };
+            if let Some(key) = jwk.into_key() {
+                keys.push(key);
+            }
+        }
+        if keys.is_empty() {
+            return Err("there is no RSA or EC key for signatures".to_owned());
+        }
+        Ok(Self(keys))
     }
 
     /// Returns the number of keys.
@@ -211,12 +235,15 @@ impl Jwk {
         if self.key_ops.is_some_and(|operations| !operations.iter().any(|operation| operation == "verify")) {
             return None;
         }
-        // An uncompressed point.
-        let point = |bytes| Some([&[4][..], &coordinate(&self.x, bytes)?, &coordinate(&self.y, bytes)?].concat());
+
         let public = match (self.kty.as_str(), self.crv.as_deref()) {
             ("RSA", _) => PublicKey::Rsa(RsaPublicKeyComponents { n: number(&self.n)?, e: number(&self.e)? }),
-            ("EC", Some("P-256")) => PublicKey::Point { point: point(32)?, curve: self.crv? },
-            ("EC", Some("P-384")) => PublicKey::Point { point: point(48)?, curve: self.crv? },
+            ("EC", Some("P-256")) => {
+                PublicKey::Point { point: uncompressed_point(&self.x, &self.y, 32)?, curve: self.crv? }
+            }
+            ("EC", Some("P-384")) => {
+                PublicKey::Point { point: uncompressed_point(&self.x, &self.y, 48)?, curve: self.crv? }
+            }
             ("OKP", Some("Ed25519")) => PublicKey::Point { point: decoded(&self.x)?, curve: self.crv? },
             _ => return None,
         };
@@ -234,10 +261,20 @@ fn number(field: &Option<String>) -> Option<Vec<u8>> {
     Some(decoded(field)?.into_iter().skip_while(|byte| *byte == 0).collect())
 }
 
+/// Returns a point whose coordinates have `bytes` bytes each.
+fn uncompressed_point(x: &Option<String>, y: &Option<String>, bytes: usize) -> Option<Vec<u8>> {
+    const UNCOMPRESSED: u8 = 4;
+    let mut point = vec![UNCOMPRESSED];
+    point.extend(coordinate(x, bytes)?);
+    point.extend(coordinate(y, bytes)?);
+    Some(point)
+}
+
 /// Returns a number with as many zeros in front as its curve needs.
 fn coordinate(field: &Option<String>, bytes: usize) -> Option<Vec<u8>> {
     let number = number(field)?;
-    Some([vec![0; bytes.checked_sub(number.len())?], number].concat())
+    let zeros = bytes.checked_sub(number.len())?;
+    Some([vec![0; zeros], number].concat())
 }
 
 /// Returns the beginning of a text, without control characters.
