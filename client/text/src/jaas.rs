@@ -64,7 +64,6 @@ pub fn parse_section(text: &str, names: &[&str]) -> Result<Option<Vec<LoginModul
 /// Errors show the class only if a flag follows it, and number the options: after a stray quotation mark, any other word
 /// may be a part of a password.
 fn module(tokens: &mut impl Iterator<Item = Token>) -> Result<LoginModule, String> {
-    let is_flag = |word: &str| FLAGS.iter().any(|flag| flag.eq_ignore_ascii_case(word));
     let class = match (tokens.next(), tokens.next()) {
         (Some(Token::Word(class)), Some(Token::Word(flag))) if is_flag(&flag) => class,
         _ => return Err("expected a login module and a word such as \"required\"".to_owned()),
@@ -84,6 +83,10 @@ fn module(tokens: &mut impl Iterator<Item = Token>) -> Result<LoginModule, Strin
     }
 }
 
+fn is_flag(word: &str) -> bool {
+    FLAGS.iter().any(|flag| flag.eq_ignore_ascii_case(word))
+}
+
 fn tokens(text: &str) -> Result<Vec<Token>, String> {
     let mut tokens = Vec::new();
     let mut rest = text.trim_start();
@@ -101,17 +104,20 @@ fn tokens(text: &str) -> Result<Vec<Token>, String> {
             }
             '\u{2018}'..='\u{201e}' => return Err("a quotation mark is curly; write \" instead".to_owned()),
             '/' if after.starts_with('/') => after.split_once(['\n', '\r']).map_or("", |(_, after)| after),
-            '/' if after.starts_with('*') => after[1..].split_once("*/").ok_or("a comment has no end")?.1,
+            '/' if after.starts_with('*') => {
+                let (_comment, after) = after[1..].split_once("*/").ok_or("a comment has no end")?;
+                after
+            }
             _ => {
                 // A value without quotation marks may be Base64, which ends with `=`.
                 let ends = if tokens.last() == Some(&Token::Sign('=')) { ";\"'" } else { "{}=;\"'" };
-                let is_end = |sign: char| sign.is_whitespace() || ends.contains(sign);
-                let (word, after) = rest.split_at(rest.find(is_end).unwrap_or(rest.len()));
+                let end = rest.find(|sign: char| sign.is_whitespace() || ends.contains(sign));
+                let (word, after) = rest.split_at(end.unwrap_or(rest.len()));
                 tokens.push(Token::Word(word.to_owned()));
                 after
             }
-        }
-        .trim_start();
+        };
+        rest = rest.trim_start();
     }
     Ok(tokens)
 }
@@ -143,7 +149,8 @@ fn escape(signs: &mut Peekable<CharIndices<'_>>) -> Option<char> {
         first @ '0'..='7' => {
             let mut code = first.to_digit(8)?;
             // The largest octal number is 377.
-            for _ in 0..if first <= '3' { 2 } else { 1 } {
+            let more_digits = if first <= '3' { 2 } else { 1 };
+            for _ in 0..more_digits {
                 let Some((_, digit)) = signs.next_if(|(_, sign)| sign.is_digit(8)) else { break };
                 code = code * 8 + digit.to_digit(8)?;
             }

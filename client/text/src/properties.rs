@@ -27,7 +27,9 @@ pub fn parse(text: &str) -> Result<Vec<Property>, String> {
         if first.is_empty() || first.starts_with(['#', '!']) {
             continue;
         }
-        if let Some((key, value)) = first.split_once('=').filter(|(key, _)| OF_LIBRDKAFKA.contains(&key.trim())) {
+        if let Some((key, value)) = first.split_once('=')
+            && OF_LIBRDKAFKA.contains(&key.trim())
+        {
             properties.push(Property { line, key: key.trim().to_owned(), value: value.trim().to_owned() });
             continue;
         }
@@ -53,18 +55,28 @@ pub fn parse(text: &str) -> Result<Vec<Property>, String> {
 /// password or of a private key, from a line that lacks the backslash before it.
 pub fn is_name(key: &str) -> bool {
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "._-".contains(letter) || !letter.is_ascii();
+    if !key.chars().all(is_plain) {
+        return false;
+    }
+    if key.contains('.') {
+        return true;
+    }
+
     let has_one_case = key == key.to_ascii_lowercase() || key == key.to_ascii_uppercase();
-    key.chars().all(is_plain)
-        && (key.contains('.') || has_one_case && !key.contains(|character: char| character.is_ascii_digit()))
+    let has_digit = key.contains(|letter: char| letter.is_ascii_digit());
+    has_one_case && !has_digit
 }
 
 /// Splits an argument such as that of `-D` at its `=`. The error shows no more than a name at its start.
 pub fn split_argument(text: &str) -> Result<(&str, &str), String> {
-    text.split_once('=').map(|(key, value)| (key.trim(), value.trim())).ok_or_else(|| {
-        let start = text.split([' ', ':']).next().filter(|start| is_name(start)).unwrap_or_default();
-        let rest = if start == text { "" } else { "…" };
-        format!("{start}{rest} is not KEY=VALUE")
-    })
+    if let Some((key, value)) = text.split_once('=') {
+        return Ok((key.trim(), value.trim()));
+    }
+
+    let first_word = text.split([' ', ':']).next().unwrap_or_default();
+    let start = if is_name(first_word) { first_word } else { "" };
+    let rest = if start == text { "" } else { "…" };
+    Err(format!("{start}{rest} is not KEY=VALUE"))
 }
 
 /// Whether the last character is a backslash that no other protects.

@@ -31,8 +31,15 @@ static PLACEHOLDER: LazyLock<Regex> = LazyLock::new(|| {
 /// Whether a setting describes providers: `config.providers`, `config.providers.NAME.class` or one of their parameters.
 pub fn is_setting(key: &str) -> bool {
     let Some(rest) = key.strip_prefix(LIST) else { return false };
-    let ends_with = |end: &&str| rest.strip_suffix(end).is_some_and(|name| name.ends_with('.'));
-    rest.is_empty() || rest.starts_with('.') && ["class", ALLOWED_PATHS, ALLOWED_VARIABLES].iter().any(ends_with)
+    if rest.is_empty() {
+        return true;
+    }
+    if !rest.starts_with('.') {
+        return false;
+    }
+
+    let mut names = ["class", ALLOWED_PATHS, ALLOWED_VARIABLES].into_iter().filter_map(|end| rest.strip_suffix(end));
+    names.any(|name| name.ends_with('.'))
 }
 
 /// Whether a text has a placeholder of any kind.
@@ -66,23 +73,25 @@ impl Providers {
     pub fn resolve(&self, setting: &str, value: &str) -> Result<String, String> {
         let wrong = |reason: String| format!("{setting}: {reason}");
         let is_secret = ["password", "jaas.config"].iter().any(|word| setting.to_lowercase().contains(word));
+
         let mut resolved = String::new();
         let mut done = 0;
-        for (count, found) in PLACEHOLDER.captures_iter(value).enumerate() {
+        for (count, placeholder) in PLACEHOLDER.captures_iter(value).enumerate() {
             if count == MAX_PLACEHOLDERS {
                 return Err(wrong(format!("the value has more than {MAX_PLACEHOLDERS} placeholders")));
             }
-            let text = match found.name("key") {
+            let text = match placeholder.name("key") {
                 Some(key) => {
-                    let path = found.name("path").map_or("", |path| path.as_str());
-                    self.look_up(&found["name"].to_lowercase(), path, key.as_str()).map_err(wrong)?
+                    let path = placeholder.name("path").map_or("", |path| path.as_str());
+                    let name = placeholder["name"].to_lowercase();
+                    self.look_up(&name, path, key.as_str()).map_err(wrong)?
                 }
                 None if is_secret => return Err(wrong(undeclared("${NAME}"))),
                 // A mapping rule names its groups in this way.
                 None => continue,
             };
 
-            let whole = found.get_match();
+            let whole = placeholder.get_match();
             resolved.push_str(&value[done..whole.start()]);
             resolved.push_str(&text);
             done = whole.end();
@@ -104,9 +113,11 @@ impl Providers {
             Some(FILE) => {
                 let path = self.allowed_path(name, Path::new(path))?;
                 let text = file::read(path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
-                let all = properties::parse(&text).map_err(|reason| format!("{}, {reason}", path.display()))?;
-                let found = all.into_iter().rfind(|property| property.key == key);
-                found.map(|property| property.value).ok_or_else(|| format!("{} has no property {key}", path.display()))
+                let properties = properties::parse(&text).map_err(|reason| format!("{}, {reason}", path.display()))?;
+                match properties.into_iter().rfind(|property| property.key == key) {
+                    Some(property) => Ok(property.value),
+                    None => Err(format!("{} has no property {key}", path.display())),
+                }
             }
             Some(DIRECTORY) if key.contains('/') => {
                 Err(format!("{key} is not the name of a file: write ${{{name}:DIRECTORY:FILE}}"))
@@ -133,10 +144,13 @@ impl Providers {
             return Err(format!("the placeholder has no path: write ${{{name}:PATH:KEY}}"));
         }
         let Some(allowed) = self.setting(name, ALLOWED_PATHS) else { return Ok(path) };
-        let mut allowed =
-            allowed.split(',').map(|folder| normal(Path::new(folder.trim()))).filter(|folder| folder.is_absolute());
-        if allowed.any(|allowed| normal(path).starts_with(allowed)) {
-            return Ok(path);
+
+        let normal_path = normal(path);
+        for folder in allowed.split(',') {
+            let folder = normal(Path::new(folder.trim()));
+            if folder.is_absolute() && normal_path.starts_with(&folder) {
+                return Ok(path);
+            }
         }
         Err(format!("{} is outside of {LIST}.{name}.{ALLOWED_PATHS}", path.display()))
     }
