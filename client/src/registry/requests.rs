@@ -102,8 +102,7 @@ impl Registry {
     pub async fn subject_list(&self, context: Option<&str>, with_deleted: bool) -> Result<SubjectList> {
         let own = self.context().unwrap_or_else(|| ".".to_owned());
         let context = context.filter(|context| *context != own);
-        let prefix = in_context(context, "");
-        let query = context.map(|_| format!("&subjectPrefix={}", escaped(&prefix))).unwrap_or_default();
+        let query = context_query("&subjectPrefix", context);
 
         let mut names = BTreeSet::new();
         let mut offset = 0;
@@ -161,7 +160,7 @@ impl Registry {
 
     /// Returns the schema with an id in a context, by default in the URL's.
     pub async fn schema(&self, context: Option<&str>, id: i32) -> Result<Definition> {
-        let query = context.map(|_| format!("?subject={}", escaped(&in_context(context, "")))).unwrap_or_default();
+        let query = context_query("?subject", context);
         self.get(&format!("/schemas/ids/{id}{query}")).await
     }
 
@@ -173,7 +172,7 @@ impl Registry {
             subject: String,
         }
 
-        let query = context.map(|_| format!("&subject={}", escaped(&in_context(context, "")))).unwrap_or_default();
+        let query = context_query("&subject", context);
         let holders: Vec<Holder> = self.get(&format!("/schemas/ids/{id}/versions?deleted=true{query}")).await?;
         Ok(holders.into_iter().map(|holder| holder.subject).collect())
     }
@@ -188,15 +187,17 @@ impl Registry {
 
         let ids: Vec<ContextId> = match self.get(&format!("/schemas/guids/{}/ids", escaped(guid))).await {
             // An older registry has no GUIDs.
-            Err(error) if error.kind() == RegistryErrorKind::Unsupported => self.formats().await.map(|_| Vec::new())?,
+            Err(error) if error.kind() == RegistryErrorKind::Unsupported => {
+                self.formats().await?;
+                Vec::new()
+            }
             ids => ids?,
         };
         let preferred = preferred.map(str::to_owned).or_else(|| self.context()).unwrap_or_else(|| ".".to_owned());
-        let best = ids
-            .into_iter()
-            .min_by_key(|candidate| candidate.context != preferred)
-            .map(|candidate| (candidate.context, candidate.id));
-        best.ok_or_else(|| RegistryError::new(RegistryErrorKind::NotFound, format!("no schema has the GUID {guid}")))
+        match ids.into_iter().min_by_key(|candidate| candidate.context != preferred) {
+            Some(best) => Ok((best.context, best.id)),
+            None => Err(RegistryError::new(RegistryErrorKind::NotFound, format!("no schema has the GUID {guid}"))),
+        }
     }
 
     /// Returns the live version of a subject that has this schema.
@@ -213,9 +214,13 @@ impl Registry {
         if let Ok(version) = SubjectVersion::deserialize(&answer) {
             return Ok(SubjectVersion { subject: subject.to_owned(), ..version });
         }
+
         // Older registries answer only with the id.
-        let why = || format!("{} has registered the schema, and does not find it under {subject}", self.url());
-        self.look_up(subject, schema).await?.ok_or_else(|| RegistryError::new(RegistryErrorKind::Protocol, why()))
+        let Some(version) = self.look_up(subject, schema).await? else {
+            let why = format!("{} has registered the schema, and does not find it under {subject}", self.url());
+            return Err(RegistryError::new(RegistryErrorKind::Protocol, why));
+        };
+        Ok(version)
     }
 
     /// Adds a live version with its number, id and GUID. The subject's mode must be `IMPORT`.
@@ -240,7 +245,7 @@ impl Registry {
         let route = format!("/subjects/{}/versions", escaped(subject));
         let answer: Answer = self.send(Method::POST, &route, Some(&request)).await?;
         let stored = answer.version.unwrap_or(*version);
-        if (answer.id, stored) != (*id, *version) {
+        if answer.id != *id || stored != *version {
             let why = format!("the registry has it as version {stored} with id {}, and not with id {id}", answer.id);
             return Err(RegistryError::new(RegistryErrorKind::Rejected, why));
         }
@@ -305,10 +310,13 @@ impl Registry {
     }
 
     async fn set(&self, route: &str, value: Option<&impl Serialize>) -> Result<()> {
-        match value {
-            Some(_) => self.send::<IgnoredAny>(Method::PUT, route, value).await.map(drop),
-            None => if_found(self.transport.send(&Method::DELETE, route, &Bytes::new(), self.urgency).await).map(drop),
+        if value.is_some() {
+            self.send::<IgnoredAny>(Method::PUT, route, value).await?;
+        } else {
+            let answer = self.transport.send(&Method::DELETE, route, &Bytes::new(), self.urgency).await;
+            if_found(answer)?;
         }
+        Ok(())
     }
 
     async fn get<T: DeserializeOwned>(&self, route: &str) -> Result<T> {
@@ -327,6 +335,15 @@ impl Registry {
             RegistryError::new(RegistryErrorKind::Protocol, why)
         })
     }
+}
+
+/// Returns the part of a query that names a context, or nothing without one. `parameter` begins with `?` or `&`.
+fn context_query(parameter: &str, context: Option<&str>) -> String {
+    if context.is_none() {
+        return String::new();
+    }
+    let prefix = in_context(context, "");
+    format!("{parameter}={}", escaped(&prefix))
 }
 
 fn scoped(route: &str, scope: Option<&str>) -> String {

@@ -125,20 +125,27 @@ impl Transport {
 impl Server {
     async fn send(&self, settings: &Settings, method: &Method, route: &str, body: &Bytes) -> Result<Response<Bytes>> {
         let request = self.request(settings, method, route, body).await?;
-        let exchange = async {
-            // A server may close an idle connection just as a request sets out.
-            if let Some(connection) = self.idle_connection()
-                && let Ok(answer) = self.exchange(connection, request.clone()).await
-            {
-                return Ok(answer);
-            }
-            let connection = timeout(settings.connect_timeout, self.connect(settings)).await;
-            let connection =
-                connection.unwrap_or_else(|_| Err(format!("no connection within {:?}", settings.connect_timeout)));
-            self.exchange(connection.map_err(|why| self.unavailable(why))?, request).await
+        match timeout(settings.request_timeout, self.send_on_any_connection(settings, request)).await {
+            Ok(answer) => answer,
+            Err(_) => Err(self.unavailable(format!("no answer within {:?}", settings.request_timeout))),
+        }
+    }
+
+    /// Tries an idle connection, and then a new one.
+    async fn send_on_any_connection(&self, settings: &Settings, request: Request<Bytes>) -> Result<Response<Bytes>> {
+        // A server may close an idle connection just as a request sets out.
+        if let Some(connection) = self.idle_connection()
+            && let Ok(answer) = self.exchange(connection, request.clone()).await
+        {
+            return Ok(answer);
+        }
+
+        let connection = match timeout(settings.connect_timeout, self.connect(settings)).await {
+            Ok(Ok(connection)) => connection,
+            Ok(Err(why)) => return Err(self.unavailable(why)),
+            Err(_) => return Err(self.unavailable(format!("no connection within {:?}", settings.connect_timeout))),
         };
-        let answer = timeout(settings.request_timeout, exchange).await;
-        answer.map_err(|_| self.unavailable(format!("no answer within {:?}", settings.request_timeout)))?
+        self.exchange(connection, request).await
     }
 
     async fn request(&self, settings: &Settings, method: &Method, route: &str, body: &Bytes) -> Result<Request<Bytes>> {
@@ -156,8 +163,11 @@ impl Server {
             let value = login.authorization().await.map_err(|why| RegistryError::new(RegistryErrorKind::Login, why))?;
             request = request.header(AUTHORIZATION, value);
         }
-        let wrong = |error| format!("cannot make a request of this subject and login: {error}");
-        request.body(body.clone()).map_err(|error| RegistryError::new(RegistryErrorKind::Config, wrong(error)))
+
+        request.body(body.clone()).map_err(|error| {
+            let why = format!("cannot make a request of this subject and login: {error}");
+            RegistryError::new(RegistryErrorKind::Config, why)
+        })
     }
 
     fn idle_connection(&self) -> Option<Connection> {
@@ -168,31 +178,45 @@ impl Server {
 
     async fn connect(&self, Settings { tls, gate, .. }: &Settings) -> std::result::Result<Connection, String> {
         let address = self.url.address();
-        let found = resolve(&address, gate.as_deref()).await?;
-        let socket = TcpStream::connect(found.as_slice()).await.map_err(|error| error.to_string())?;
+        let socket_addresses = resolve(&address, gate.as_deref()).await?;
+        let socket = TcpStream::connect(socket_addresses.as_slice()).await.map_err(|error| error.to_string())?;
         socket.set_nodelay(true).map_err(|error| error.to_string())?;
-        if self.url.is_https { start(tls.connect(&address, socket).await?).await } else { start(socket).await }
+
+        if self.url.is_https {
+            let stream = tls.connect(&address, socket).await?;
+            start(stream).await
+        } else {
+            start(socket).await
+        }
     }
 
     async fn exchange(&self, mut connection: Connection, request: Request<Bytes>) -> Result<Response<Bytes>> {
-        let broken = |error: hyper::Error| match error.is_parse() {
-            true => self.invalid("it does not speak HTTP/1.1: check the port, and http or https"),
-            false => self.unavailable(error),
-        };
-        connection.ready().await.map_err(broken)?;
-        let (head, body) = connection.send_request(request.map(Full::new)).await.map_err(broken)?.into_parts();
-        let body = Limited::new(body, MAX_ANSWER_BYTES).collect().await.map_err(|error| {
-            match error.is::<LengthLimitError>() {
-                true => self.invalid(format!("its answer is larger than the limit of {} MiB", MAX_ANSWER_BYTES >> 20)),
-                false => self.unavailable(error),
+        connection.ready().await.map_err(|error| self.broken(&error))?;
+        let answer = connection.send_request(request.map(Full::new)).await.map_err(|error| self.broken(&error))?;
+
+        let (head, body) = answer.into_parts();
+        let body = match Limited::new(body, MAX_ANSWER_BYTES).collect().await {
+            Ok(body) => body,
+            Err(error) if error.is::<LengthLimitError>() => {
+                let why = format!("its answer is larger than the limit of {} MiB", MAX_ANSWER_BYTES >> 20);
+                return Err(self.invalid(why));
             }
-        })?;
+            Err(error) => return Err(self.unavailable(error)),
+        };
 
         let mut idle = self.idle.lock();
         if idle.len() < MAX_IDLE_CONNECTIONS {
             idle.push((connection, Instant::now()));
         }
         Ok(Response::from_parts(head, body.to_bytes()))
+    }
+
+    fn broken(&self, error: &hyper::Error) -> RegistryError {
+        if error.is_parse() {
+            self.invalid("it does not speak HTTP/1.1: check the port, and http or https")
+        } else {
+            self.unavailable(error)
+        }
     }
 
     fn unavailable(&self, why: impl std::fmt::Display) -> RegistryError {
@@ -214,5 +238,7 @@ async fn start(
 }
 
 fn retry_after(answer: &Response<Bytes>) -> Option<Duration> {
-    answer.headers().get(RETRY_AFTER)?.to_str().ok()?.trim().parse().ok().map(Duration::from_secs)
+    let header = answer.headers().get(RETRY_AFTER)?.to_str().ok()?;
+    let seconds = header.trim().parse().ok()?;
+    Some(Duration::from_secs(seconds))
 }
