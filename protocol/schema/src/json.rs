@@ -28,7 +28,7 @@ pub(crate) enum Value {
 impl Json {
     /// Skips a byte-order mark, and `//` and `/* */` comments. A key that is there twice has its last value at its first place.
     pub(crate) fn parse(text: &str) -> Result<Json, SchemaError> {
-        let mut parser = Parser { text, position: text.len() - text.trim_start_matches('\u{feff}').len() };
+        let mut parser = JsonParser { text, position: text.len() - text.trim_start_matches('\u{feff}').len() };
         let json = parser.value(0)?;
         match parser.peek()? {
             None => Ok(json),
@@ -109,12 +109,12 @@ pub(crate) fn print_string(string: &str, out: &mut String) {
     out.push('"');
 }
 
-struct Parser<'a> {
+struct JsonParser<'a> {
     text: &'a str,
     position: usize,
 }
 
-impl<'a> Parser<'a> {
+impl<'a> JsonParser<'a> {
     fn rest(&self) -> &'a str {
         &self.text[self.position..]
     }

@@ -18,14 +18,14 @@ const PAIRS_PER_STEP: usize = 50_000;
 
 impl AvroSchema {
     pub(crate) fn compare(&self, old: &Self, role: Role, steps: &mut Steps) -> Result<Vec<Problem>, SchemaError> {
-        let mut comparison = Comparison::new(self, old, role, steps);
+        let mut comparison = AvroComparison::new(self, old, role, steps);
         let failed = comparison.failed_pairs()?;
         let all_fail = |pairs: &[Pair]| pairs.iter().all(|pair| failed.contains(pair));
         comparison.report(all_fail, |difference| !difference.is_warning())
     }
 
     pub(crate) fn warnings(&self, old: &Self, steps: &mut Steps) -> Result<Vec<Problem>, SchemaError> {
-        Comparison::new(self, old, Role::Reader, steps).report(|_| true, Difference::is_warning)
+        AvroComparison::new(self, old, Role::Reader, steps).report(|_| true, Difference::is_warning)
     }
 }
 
@@ -46,17 +46,17 @@ enum Step<'a> {
     Values,
 }
 
-struct Comparison<'a> {
+struct AvroComparison<'a> {
     sides: Sides<'a>,
     root: Pair,
     steps: &'a mut Steps,
 }
 
-impl<'a> Comparison<'a> {
-    fn new(new: &'a AvroSchema, old: &'a AvroSchema, role: Role, steps: &'a mut Steps) -> Comparison<'a> {
+impl<'a> AvroComparison<'a> {
+    fn new(new: &'a AvroSchema, old: &'a AvroSchema, role: Role, steps: &'a mut Steps) -> AvroComparison<'a> {
         let (reader, writer) = if role == Role::Reader { (new, old) } else { (old, new) };
         let sides = Sides { reader: &reader.types, writer: &writer.types, role };
-        Comparison { sides, root: Pair { reader: reader.root, writer: writer.root }, steps }
+        AvroComparison { sides, root: Pair { reader: reader.root, writer: writer.root }, steps }
     }
 
     fn failed_pairs(&mut self) -> Result<HashSet<Pair>, SchemaError> {

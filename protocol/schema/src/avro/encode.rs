@@ -73,12 +73,12 @@ pub(super) struct Encoder<'a> {
     steps_left: usize,
     /// The branch for an object or array, or why none fits, if that took several tries. Without it, unions within unions would
     /// cost exponential time.
-    choices: HashMap<(TypeId, *const Json), Result<Choice<'a>, Mismatch>>,
+    choices: HashMap<(TypeId, *const Json), Result<Candidate<'a>, Mismatch>>,
     wanted: Wanted<'a>,
 }
 
 /// The index of a branch, and the value for it.
-type Choice<'a> = (usize, &'a Json);
+type Candidate<'a> = (usize, &'a Json);
 
 impl<'a> Encoder<'a> {
     pub(super) fn for_checks(types: &'a [Arc<Type>], text_bytes: usize) -> Encoder<'a> {
@@ -245,7 +245,7 @@ impl<'a> Encoder<'a> {
     }
 
     /// Returns the one branch that takes an object without a wrapper. It writes nothing.
-    fn only_fit(&mut self, id: TypeId, branches: &[TypeId], json: &'a Json) -> Result<Choice<'a>, Mismatch> {
+    fn only_fit(&mut self, id: TypeId, branches: &[TypeId], json: &'a Json) -> Result<Candidate<'a>, Mismatch> {
         let start = self.out.len();
         let mut fits = Vec::new();
         let mut mismatches = Vec::new();
@@ -259,7 +259,7 @@ impl<'a> Encoder<'a> {
             self.take_steps(MISMATCH_STEPS)?;
         }
 
-        let label = |choice: &Choice<'_>| self.types[branches[choice.0]].label();
+        let label = |choice: &Candidate<'_>| self.types[branches[choice.0]].label();
         match fits.as_slice() {
             [] => Err(self.union_mismatch(id, json, mismatches)),
             [choice] => Ok(*choice),
@@ -271,13 +271,13 @@ impl<'a> Encoder<'a> {
         }
     }
 
-    fn branch(&mut self, branches: &[TypeId], (index, json): Choice<'a>) -> Result<(), Mismatch> {
+    fn branch(&mut self, branches: &[TypeId], (index, json): Candidate<'a>) -> Result<(), Mismatch> {
         put_long(index as i64, &mut self.out);
         self.value(branches[index], json)
     }
 
     /// Returns the branches to try, the best first. The last is the one that a wrapper such as `{"string": "a"}` names.
-    fn candidates(&self, branches: &[TypeId], json: &'a Json) -> Vec<Choice<'a>> {
+    fn candidates(&self, branches: &[TypeId], json: &'a Json) -> Vec<Candidate<'a>> {
         let types = branches.iter().map(|branch| &self.types[*branch]).enumerate();
         let mut fits: Vec<_> = types.filter_map(|(index, branch)| Some((self.fit(branch, json)?, index))).collect();
         fits.sort_unstable();
@@ -289,7 +289,7 @@ impl<'a> Encoder<'a> {
         candidates
     }
 
-    fn named_by_wrapper(&self, branches: &[TypeId], json: &'a Json) -> Option<Choice<'a>> {
+    fn named_by_wrapper(&self, branches: &[TypeId], json: &'a Json) -> Option<Candidate<'a>> {
         if self.dialect != Dialect::Record {
             return None;
         }

@@ -21,7 +21,7 @@ pub(super) struct Parser<'a> {
     text: &'a str,
     checks: Checks,
     types: &'a mut Vec<Arc<Type>>,
-    names: &'a mut HashMap<Name, (TypeId, State)>,
+    names: &'a mut HashMap<Name, (TypeId, NameState)>,
     /// The names that were used before their definition, and where.
     early_uses: Vec<(Name, usize)>,
     /// The first and a later definition of a name, and where the later one is.
@@ -31,7 +31,7 @@ pub(super) struct Parser<'a> {
 
 /// How much of a name's definition has been read.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum State {
+pub(super) enum NameState {
     Undefined,
     Open,
     Complete,
@@ -42,7 +42,7 @@ impl<'a> Parser<'a> {
         text: &'a str,
         checks: Checks,
         types: &'a mut Vec<Arc<Type>>,
-        names: &'a mut HashMap<Name, (TypeId, State)>,
+        names: &'a mut HashMap<Name, (TypeId, NameState)>,
     ) -> Parser<'a> {
         Parser { text, checks, types, names, early_uses: Vec::new(), redefinitions: Vec::new(), depth: 0 }
     }
@@ -69,7 +69,7 @@ impl<'a> Parser<'a> {
     }
 
     fn undefined(&self) -> impl Iterator<Item = &(Name, usize)> {
-        self.early_uses.iter().filter(|(name, _)| self.names[name].1 == State::Undefined)
+        self.early_uses.iter().filter(|(name, _)| self.names[name].1 == NameState::Undefined)
     }
 
     /// Two references may each contain the same type, and a schema may repeat a type that it also references.
@@ -161,7 +161,7 @@ impl<'a> Parser<'a> {
         // As in Java, a type without a namespace is found from within any namespace, once its definition has ended.
         let name = Name::new(text, namespace);
         for candidate in [&name, &Name::new(text, &"".into())] {
-            if let Some((id, State::Complete)) = self.names.get(candidate) {
+            if let Some((id, NameState::Complete)) = self.names.get(candidate) {
                 return Ok(*id);
             }
         }
@@ -169,7 +169,7 @@ impl<'a> Parser<'a> {
             return Ok(*id);
         }
         let id = self.reserve(&name);
-        self.names.insert(name.clone(), (id, State::Undefined));
+        self.names.insert(name.clone(), (id, NameState::Undefined));
         self.early_uses.push((name, json.position));
         Ok(id)
     }
@@ -197,12 +197,12 @@ impl<'a> Parser<'a> {
         let named = self.named(json, keyword, namespace)?;
         let name = named.name.clone();
         let (first, id) = match self.names.get(&name).copied() {
-            Some((id, State::Undefined)) => (id, id),
+            Some((id, NameState::Undefined)) => (id, id),
             Some((first, _)) => (first, self.reserve(&name)),
             None => (self.types.len(), self.reserve(&name)),
         };
         if first == id {
-            self.names.insert(name.clone(), (id, State::Open));
+            self.names.insert(name.clone(), (id, NameState::Open));
         } else {
             self.redefinitions.push((first, id, json.position));
         }
@@ -213,7 +213,7 @@ impl<'a> Parser<'a> {
             _ => self.record(json, keyword == "error", &name.namespace)?,
         };
         self.types[id] = Arc::new(with_attributes(kind, Some(named), json));
-        self.names.insert(name, (first, State::Complete));
+        self.names.insert(name, (first, NameState::Complete));
         Ok(first)
     }
 

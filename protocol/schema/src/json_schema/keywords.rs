@@ -125,7 +125,7 @@ struct Builder<'a> {
     missing: Vec<(Place<'a>, &'a Json, &'a str)>,
 }
 
-enum Mistake<'a> {
+enum KeywordError<'a> {
     /// A value, and what it must be.
     Value(&'a Json, &'static str),
     /// A `$ref` whose fragment points to nothing.
@@ -134,7 +134,7 @@ enum Mistake<'a> {
     Ambiguous(&'a Json, [&'a Document<'a>; 2]),
 }
 
-type Read<'a, T> = Result<T, Mistake<'a>>;
+type Read<'a, T> = Result<T, KeywordError<'a>>;
 
 impl<'a> Builder<'a> {
     fn new(documents: &'a [Document<'a>], checks: Checks) -> Result<Builder<'a>, SchemaError> {
@@ -197,12 +197,12 @@ impl<'a> Builder<'a> {
             let Some(json) = place.json.get(keyword) else { continue };
             match self.keyword(place, keyword, json, &mut node) {
                 Ok(()) => {}
-                Err(Mistake::Fragment(json)) => {
+                Err(KeywordError::Fragment(json)) => {
                     let message =
                         format!("{keyword} {} points to no schema; correct what follows #", short(&printed(json)));
                     return Err(place.document.error(json, message));
                 }
-                Err(Mistake::Ambiguous(json, documents)) => {
+                Err(KeywordError::Ambiguous(json, documents)) => {
                     let [first, other] = documents.map(Document::describe);
                     let message = format!(
                         "{keyword} {} could mean {first} or {other}, which differ; give one of them another name or $id",
@@ -210,7 +210,9 @@ impl<'a> Builder<'a> {
                     );
                     return Err(place.document.error(json, message));
                 }
-                Err(Mistake::Value(json, expected)) if self.checks == Checks::All && !place.document.is_reference() => {
+                Err(KeywordError::Value(json, expected))
+                    if self.checks == Checks::All && !place.document.is_reference() =>
+                {
                     let message = format!("{keyword} has {} where it needs {expected}", short(&printed(json)));
                     return Err(place.document.error(json, message));
                 }
@@ -229,13 +231,13 @@ impl<'a> Builder<'a> {
         let (kind, schemas) = match keyword {
             "$schema" => {
                 let expected = "draft 4, 6, 7, 2019-09 or 2020-12, such as \"http://json-schema.org/draft-07/schema#\"";
-                return Draft::from_uri(string(json)?).map(drop).ok_or(Mistake::Value(json, expected));
+                return Draft::from_uri(string(json)?).map(drop).ok_or(KeywordError::Value(json, expected));
             }
             "title" | "description" => return string(json).map(drop),
             "definitions" | "$defs" => return members(json).map(drop),
             "type" => return types(json).map(|types| node.types = types),
             "const" => (values(std::slice::from_ref(json))?, Vec::new()),
-            "enum" => (values(json.as_array().ok_or(Mistake::Value(json, "a list of values"))?)?, Vec::new()),
+            "enum" => (values(json.as_array().ok_or(KeywordError::Value(json, "a list of values"))?)?, Vec::new()),
             "required" => (Kind::Required(names(json)?), Vec::new()),
 
             "minimum" if is_set("exclusiveMinimum") => limit("exclusiveMinimum", Types::NUMBER, number(json)?),
@@ -248,13 +250,13 @@ impl<'a> Builder<'a> {
             "minLength" | "maxLength" => limit(keyword, Types::STRING, count(json)?.into()),
             "minItems" | "maxItems" => limit(keyword, Types::ARRAY, count(json)?.into()),
             "minProperties" | "maxProperties" => limit(keyword, Types::OBJECT, count(json)?.into()),
-            "multipleOf" if float(&number(json)?) <= 0.0 => return Err(Mistake::Value(json, "a number above 0")),
+            "multipleOf" if float(&number(json)?) <= 0.0 => return Err(KeywordError::Value(json, "a number above 0")),
             "multipleOf" => (Kind::MultipleOf(number(json)?), Vec::new()),
             "pattern" => (Kind::Pattern(self.pattern(string(json)?, json)?), Vec::new()),
             "format" | "contentEncoding" | "contentMediaType" => {
                 (Kind::Format(keyword, string(json)?.to_owned()), Vec::new())
             }
-            "uniqueItems" if json.as_bool().ok_or(Mistake::Value(json, "true or false"))? => {
+            "uniqueItems" if json.as_bool().ok_or(KeywordError::Value(json, "true or false"))? => {
                 (Kind::UniqueItems, Vec::new())
             }
             "uniqueItems" => return Ok(()),
@@ -299,7 +301,7 @@ impl<'a> Builder<'a> {
     fn schema(&mut self, outer: Place<'a>, json: &'a Json) -> Read<'a, Id> {
         match json.value {
             Value::Object(_) | Value::Bool(_) => Ok(self.id(self.index.place(json, outer))),
-            _ => Err(Mistake::Value(json, "a schema, such as {\"type\":\"string\"}")),
+            _ => Err(KeywordError::Value(json, "a schema, such as {\"type\":\"string\"}")),
         }
     }
 
@@ -309,19 +311,19 @@ impl<'a> Builder<'a> {
 
     fn branches(&mut self, place: Place<'a>, json: &'a Json) -> Read<'a, Vec<Id>> {
         let items = json.as_array().filter(|items| !items.is_empty());
-        let items = items.ok_or(Mistake::Value(json, "a list of one or more schemas"))?;
+        let items = items.ok_or(KeywordError::Value(json, "a list of one or more schemas"))?;
         items.iter().map(|item| self.schema(place, item)).collect()
     }
 
     fn tuple(&mut self, place: Place<'a>, json: &'a Json, rest: &str) -> Read<'a, Vec<Id>> {
-        let items = json.as_array().ok_or(Mistake::Value(json, "a list of schemas"))?;
+        let items = json.as_array().ok_or(KeywordError::Value(json, "a list of schemas"))?;
         let mut schemas = items.iter().map(|item| self.schema(place, item)).collect::<Read<'a, Vec<_>>>()?;
         schemas.push(self.optional(place, rest)?);
         Ok(schemas)
     }
 
     fn pattern(&mut self, text: &str, json: &'a Json) -> Read<'a, Arc<Pattern>> {
-        self.patterns.parse(text).ok_or(Mistake::Value(json, "a regular expression whose brackets pair up"))
+        self.patterns.parse(text).ok_or(KeywordError::Value(json, "a regular expression whose brackets pair up"))
     }
 
     fn properties(&mut self, place: Place<'a>) -> Read<'a, (Kind, Vec<Id>)> {
@@ -359,8 +361,8 @@ impl<'a> Builder<'a> {
         let target = match self.index.resolve(place, reference) {
             Ok(target) if keyword == "$ref" => Some(target),
             Ok(target) => self.index.dynamic_target(target, reference),
-            Err(Unresolved::Fragment) => return Err(Mistake::Fragment(json)),
-            Err(Unresolved::Ambiguous(documents)) => return Err(Mistake::Ambiguous(json, documents)),
+            Err(Unresolved::Fragment) => return Err(KeywordError::Fragment(json)),
+            Err(Unresolved::Ambiguous(documents)) => return Err(KeywordError::Ambiguous(json, documents)),
             Err(Unresolved::Document(name)) => {
                 self.missing.push((place, json, name));
                 return Ok(());
@@ -368,7 +370,7 @@ impl<'a> Builder<'a> {
         };
         node.rules.push(match target {
             Some(target) => {
-                Rule::new(Kind::AllOf, vec![self.schema(target, target.json).or(Err(Mistake::Fragment(json)))?])
+                Rule::new(Kind::AllOf, vec![self.schema(target, target.json).or(Err(KeywordError::Fragment(json)))?])
             }
             None => unknown(keyword, json),
         });
@@ -381,27 +383,29 @@ fn unknown(keyword: &str, json: &Json) -> Rule {
 }
 
 fn string(json: &Json) -> Read<'_, &str> {
-    json.as_str().ok_or(Mistake::Value(json, "a string"))
+    json.as_str().ok_or(KeywordError::Value(json, "a string"))
 }
 
 fn number(json: &Json) -> Read<'_, Number> {
-    json.as_number().and_then(|text| text.parse().ok()).ok_or(Mistake::Value(json, "a number between -1e308 and 1e308"))
+    json.as_number()
+        .and_then(|text| text.parse().ok())
+        .ok_or(KeywordError::Value(json, "a number between -1e308 and 1e308"))
 }
 
 fn count(json: &Json) -> Read<'_, u64> {
     let count = number(json).ok().map(|number| float(&number)).filter(|count| *count >= 0.0 && count.fract() == 0.0);
-    count.map(|count| count as u64).ok_or(Mistake::Value(json, "a whole number from 0"))
+    count.map(|count| count as u64).ok_or(KeywordError::Value(json, "a whole number from 0"))
 }
 
 /// Sorted by name.
 fn members(json: &Json) -> Read<'_, Vec<&(String, Json)>> {
-    let mut members = Vec::from_iter(json.as_object().ok_or(Mistake::Value(json, "an object"))?);
+    let mut members = Vec::from_iter(json.as_object().ok_or(KeywordError::Value(json, "an object"))?);
     members.sort_by_key(|(name, _)| name);
     Ok(members)
 }
 
 fn names(json: &Json) -> Read<'_, BTreeSet<String>> {
-    let items = json.as_array().ok_or(Mistake::Value(json, "a list of property names"))?;
+    let items = json.as_array().ok_or(KeywordError::Value(json, "a list of property names"))?;
     items.iter().map(|item| string(item).map(str::to_owned)).collect()
 }
 
@@ -409,7 +413,7 @@ fn types(json: &Json) -> Read<'_, Types> {
     let expected = "\"object\", \"array\", \"string\", \"number\", \"integer\", \"boolean\" or \"null\"";
     let mut types = Types::NONE;
     for name in json.as_array().filter(|names| !names.is_empty()).unwrap_or(std::slice::from_ref(json)) {
-        types = types | name.as_str().and_then(Types::from_name).ok_or(Mistake::Value(name, expected))?;
+        types = types | name.as_str().and_then(Types::from_name).ok_or(KeywordError::Value(name, expected))?;
     }
     Ok(types)
 }
@@ -417,7 +421,7 @@ fn types(json: &Json) -> Read<'_, Types> {
 fn values(items: &[Json]) -> Read<'_, Kind> {
     let value = |json| match serde_json::from_str(&printed(json)) {
         Ok(value) => Ok((canonical(&value), value)),
-        Err(_) => Err(Mistake::Value(json, "a value with fewer levels, or smaller numbers")),
+        Err(_) => Err(KeywordError::Value(json, "a value with fewer levels, or smaller numbers")),
     };
     items.iter().map(value).collect::<Read<'_, _>>().map(Kind::Values)
 }

@@ -5,10 +5,10 @@ use std::collections::{HashMap, HashSet};
 use super::graph::{ABSENT, Subschema};
 use crate::{SchemaError, Steps};
 
-type Pair<'a> = (Subschema<'a>, Subschema<'a>);
+type SubschemaPair<'a> = (Subschema<'a>, Subschema<'a>);
 
 #[derive(Default)]
-pub(super) struct Same<'a>(HashMap<Pair<'a>, bool>);
+pub(super) struct Same<'a>(HashMap<SubschemaPair<'a>, bool>);
 
 impl<'a> Same<'a> {
     pub(super) fn holds(
@@ -45,7 +45,7 @@ impl<'a> Same<'a> {
     }
 }
 
-fn have_equal_rules((first, other): Pair<'_>, steps: &mut Steps) -> Result<bool, SchemaError> {
+fn have_equal_rules((first, other): SubschemaPair<'_>, steps: &mut Steps) -> Result<bool, SchemaError> {
     if first.node.types != other.node.types || first.node.rules.len() != other.node.rules.len() {
         return Ok(false);
     }

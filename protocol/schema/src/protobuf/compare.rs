@@ -8,7 +8,7 @@ use crate::{Problem, Role, SchemaError, Steps, limits};
 
 pub(super) fn compare(new: &Types, old: &Types, role: Role, steps: &mut Steps) -> Result<Vec<Problem>, SchemaError> {
     let mut comparison =
-        Comparison { new, old, role, problems: Vec::new(), seen: HashSet::new(), pairs: VecDeque::new() };
+        ProtobufComparison { new, old, role, problems: Vec::new(), seen: HashSet::new(), pairs: VecDeque::new() };
     steps.take(new.messages.len() + old.messages.len())?;
     comparison.package();
     comparison.own_messages();
@@ -23,7 +23,7 @@ pub(super) fn compare(new: &Types, old: &Types, role: Role, steps: &mut Steps) -
     Ok(comparison.problems)
 }
 
-struct Comparison<'a> {
+struct ProtobufComparison<'a> {
     new: &'a Types,
     old: &'a Types,
     role: Role,
@@ -33,7 +33,7 @@ struct Comparison<'a> {
     pairs: VecDeque<(usize, usize)>,
 }
 
-impl Comparison<'_> {
+impl ProtobufComparison<'_> {
     fn package(&mut self) {
         let new = &self.new.package;
         let old = &self.old.package;

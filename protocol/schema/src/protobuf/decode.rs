@@ -32,7 +32,7 @@ pub(super) fn decode(types: &Types, payload: &[u8], purpose: Purpose, out: &mut 
     let (message, bytes) = record::read_position(types, payload)?;
     let end = out.len() + limits::JSON_BYTES;
     let knows_all = &Cell::new(true);
-    let mut decoder = Decoder { types, out, end, depth: 0, purpose, knows_all };
+    let mut decoder = ProtobufDecoder { types, out, end, depth: 0, purpose, knows_all };
     let decoded = decoder.message(message, &[Entry { field: 0, value: Some(Wire::Bytes(bytes)) }]);
     decoded.and_then(|()| decoder.check_length()).map_err(|fault| fault.in_record(types, message))?;
     Ok(knows_all.get())
@@ -45,7 +45,7 @@ struct Entry<'a> {
     value: Option<Wire<'a>>,
 }
 
-struct Decoder<'a> {
+struct ProtobufDecoder<'a> {
     types: &'a Types,
     out: &'a mut Vec<u8>,
     /// The length that `out` may reach.
@@ -55,7 +55,7 @@ struct Decoder<'a> {
     knows_all: &'a Cell<bool>,
 }
 
-impl Decoder<'_> {
+impl ProtobufDecoder<'_> {
     /// A message that occurs several times is the merger of these `parts`.
     fn message(&mut self, message: &MessageType, parts: &[Entry<'_>]) -> Result<(), Fault> {
         // In JSON, a `Value` is no level of its own.
@@ -218,7 +218,7 @@ impl Decoder<'_> {
         match self.types.by_url(url) {
             None => _ = write!(self.out, "\"{ANY_BYTES}\":\"{}\"", BASE64.encode(bytes(value))),
             Some((types, message)) => {
-                let mut inner = Decoder { types, out: self.out, ..*self };
+                let mut inner = ProtobufDecoder { types, out: self.out, ..*self };
                 if matches!(message.shape, Shape::Object | Shape::MapEntry) {
                     inner.fields(message, &read_entries(message, &parts, self.knows_all)?)?;
                 } else {

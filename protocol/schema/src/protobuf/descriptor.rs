@@ -191,7 +191,7 @@ impl File {
         &mut self,
         mut visit: impl FnMut(&str, Element<'_>) -> Result<(), String>,
     ) -> Result<(), Mistake> {
-        let mut walk = Walk { visit: &mut visit, path: Vec::new() };
+        let mut walk = ElementWalk { visit: &mut visit, path: Vec::new() };
         walk.file(self).map_err(|message| Mistake { path: walk.path, message })
     }
 }
@@ -290,13 +290,13 @@ pub(super) fn check_name(name: &str) -> Result<(), String> {
     Err(format!("the name {start}… has more than {bytes} bytes or {parts} parts with its package; make it shorter"))
 }
 
-struct Walk<'a> {
+struct ElementWalk<'a> {
     visit: &'a mut dyn FnMut(&str, Element<'_>) -> Result<(), String>,
     /// Stays as it is after an error.
     path: Vec<i32>,
 }
 
-impl Walk<'_> {
+impl ElementWalk<'_> {
     fn file(&mut self, file: &mut File) -> Result<(), String> {
         let scope = &file.package.clone();
         self.element("", scope, Element::File(file))?;

@@ -18,16 +18,18 @@ pub(super) fn encode(types: &Types, json: &str, message: Option<&str>, out: &mut
     let message = record::named(types, message)?;
     let json = Json::parse(json).map_err(|error| RecordError(format!("it is not JSON: {error}")))?;
     record::write_position(message, out);
-    Encoder { types, out, depth: 0 }.message(message, &json.value).map_err(|fault| fault.in_record(types, message))
+    ProtobufEncoder { types, out, depth: 0 }
+        .message(message, &json.value)
+        .map_err(|fault| fault.in_record(types, message))
 }
 
-struct Encoder<'a> {
+struct ProtobufEncoder<'a> {
     types: &'a Types,
     out: &'a mut Vec<u8>,
     depth: usize,
 }
 
-impl Encoder<'_> {
+impl ProtobufEncoder<'_> {
     fn message(&mut self, message: &MessageType, json: &Value) -> Result<(), Fault> {
         // Counted as the decoder does, so that it reads all that this writes.
         let levels = usize::from(message.shape != Shape::Value);
@@ -202,7 +204,7 @@ impl Encoder<'_> {
                 .into());
             }
             (rest, Some((types, message))) => {
-                let mut inner = Encoder { types, out: &mut value, depth: self.depth };
+                let mut inner = ProtobufEncoder { types, out: &mut value, depth: self.depth };
                 match rest {
                     _ if matches!(message.shape, Shape::Object | Shape::MapEntry) => {
                         inner.fields(message, rest.iter().copied())?

@@ -22,7 +22,7 @@ const KEYWORDS: &str = "bool bytes double enum export extend extensions fixed32 
     message oneof option optional repeated required reserved sfixed32 sfixed64 sint32 sint64 stream string uint32 uint64";
 
 pub(super) fn print(file: &File, linker: &Linker<'_>, entries: Entries) -> Result<String, String> {
-    let mut printer = Printer { file, linker, entries, out: String::new(), depth: 0, wants_gap: false };
+    let mut printer = ProtobufPrinter { file, linker, entries, out: String::new(), depth: 0, wants_gap: false };
     printer.file()?;
     Ok(printer.out)
 }
@@ -63,7 +63,7 @@ pub(super) fn check_length(text: &str) -> Result<(), String> {
     Err(format!("the schema has more than {} bytes as the registry prints it; make it smaller", limits::SCHEMA_BYTES))
 }
 
-struct Printer<'a> {
+struct ProtobufPrinter<'a> {
     file: &'a File,
     linker: &'a Linker<'a>,
     entries: Entries,
@@ -73,7 +73,7 @@ struct Printer<'a> {
     wants_gap: bool,
 }
 
-impl Printer<'_> {
+impl ProtobufPrinter<'_> {
     fn file(&mut self) -> Result<(), String> {
         let file = self.file;
         self.line(if file.is_proto3() { "syntax = \"proto3\";" } else { "syntax = \"proto2\";" })?;
