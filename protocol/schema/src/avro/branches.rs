@@ -14,7 +14,7 @@ use super::types::{self, Kind, Type, TypeId, has_choice};
 use crate::json::{Json, Value};
 
 /// The name of a branch, by the address of its value.
-pub(super) type Wanted<'a> = HashMap<*const Json, &'a str>;
+pub(super) type NamedBranches<'a> = HashMap<*const Json, &'a str>;
 
 impl AvroSchema {
     pub(crate) fn branches(&self, payload: &[u8]) -> Option<String> {
@@ -39,7 +39,10 @@ impl AvroSchema {
                 let (label, value) = wrapper.first()?;
                 let branch = *branches.iter().find(|branch| self.types[**branch].label() == *label)?;
                 if is_scalar(&self.types[branch]) {
-                    return (encoder.first_fit(branches, value) != Some(branch)).then(|| label.as_str().into());
+                    if encoder.first_fit(branches, value) == Some(branch) {
+                        return None;
+                    }
+                    return Some(label.as_str().into());
                 }
                 if !(self.types[id].has_wrappers && self.types[branch].is_object()) {
                     return self.names(branch, value, encoder);
@@ -61,29 +64,35 @@ impl AvroSchema {
             _ => return None,
         };
 
-        let named = parts.into_iter().filter_map(|(key, id, value)| Some((key, self.names(id, value, encoder)?)));
-        let object: Map<_, _> = named.collect();
-        (!object.is_empty()).then(|| object.into())
+        let mut object = Map::new();
+        for (key, id, value) in parts {
+            if let Some(names) = self.names(id, value, encoder) {
+                object.insert(key, names);
+            }
+        }
+        if object.is_empty() { None } else { Some(object.into()) }
     }
 }
 
 /// Whether a union has two branches whose values may look alike.
 pub(super) fn has_unclear_unions(types: &[Arc<Type>]) -> bool {
-    (0..types.len())
-        .any(|id| types::branches(types, &id).iter().filter(|branch| is_scalar(&types[**branch])).count() > 1)
+    (0..types.len()).any(|id| {
+        let scalars = types::branches(types, &id).iter().filter(|branch| is_scalar(&types[**branch])).count();
+        scalars > 1
+    })
 }
 
 /// Finds the values that `names` is about. A name without a value does not count, since the record may have been edited.
-pub(super) fn find<'a>(json: &Json, names: &'a Json, wanted: &mut Wanted<'a>) {
+pub(super) fn find<'a>(json: &Json, names: &'a Json, named_branches: &mut NamedBranches<'a>) {
     match (&names.value, &json.value) {
         (Value::String(label), _) => {
-            wanted.insert(std::ptr::from_ref(json), label);
+            named_branches.insert(std::ptr::from_ref(json), label);
         }
         (Value::Object(names), Value::Object(members)) => {
             let by_key: HashMap<_, _> = names.iter().map(|(key, inner)| (key, inner)).collect();
             for (key, value) in members {
                 if let Some(inner) = by_key.get(key) {
-                    find(value, inner, wanted);
+                    find(value, inner, named_branches);
                 }
             }
         }
@@ -92,7 +101,7 @@ pub(super) fn find<'a>(json: &Json, names: &'a Json, wanted: &mut Wanted<'a>) {
                 names.iter().filter_map(|(key, inner)| Some((key.parse().ok()?, inner))).collect();
             for (index, inner) in by_index {
                 if let Some(item) = items.get(index) {
-                    find(item, inner, wanted);
+                    find(item, inner, named_branches);
                 }
             }
         }

@@ -9,7 +9,7 @@ use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
 use uuid::Uuid;
 
 use super::AvroSchema;
-use super::branches::{self, Wanted};
+use super::branches::{self, NamedBranches};
 use super::decimal::Decimal;
 use super::logical::Logical;
 use super::mismatch::{Mismatch, quote};
@@ -32,7 +32,7 @@ impl AvroSchema {
         let names = names.map(Json::parse).transpose().map_err(|error| RecordError(format!("branches: {error}")))?;
         let mut encoder = Encoder::for_records(&self.types, text.len());
         if let Some(names) = &names {
-            branches::find(&json, names, &mut encoder.wanted);
+            branches::find(&json, names, &mut encoder.named_branches);
         }
         encoder.value(self.root, &json)?;
 
@@ -74,11 +74,15 @@ pub(super) struct Encoder<'a> {
     /// The branch for an object or array, or why none fits, if that took several tries. Without it, unions within unions would
     /// cost exponential time.
     choices: HashMap<(TypeId, *const Json), Result<Candidate<'a>, Mismatch>>,
-    wanted: Wanted<'a>,
+    named_branches: NamedBranches<'a>,
 }
 
-/// The index of a branch, and the value for it.
-type Candidate<'a> = (usize, &'a Json);
+/// A branch of a union, and the value for it.
+#[derive(Clone, Copy)]
+struct Candidate<'a> {
+    index: usize,
+    json: &'a Json,
+}
 
 impl<'a> Encoder<'a> {
     pub(super) fn for_checks(types: &'a [Arc<Type>], text_bytes: usize) -> Encoder<'a> {
@@ -92,10 +96,10 @@ impl<'a> Encoder<'a> {
     /// Returns the branch that a value without parts gets if none is named.
     pub(super) fn first_fit(&mut self, branches: &[TypeId], json: &'a Json) -> Option<TypeId> {
         self.take_steps(branches.len() * cost(json)).ok()?;
-        let (index, _) =
-            self.candidates(branches, json).into_iter().find(|choice| self.branch(branches, *choice).is_ok())?;
+        let candidates = self.candidates(branches, json);
+        let choice = candidates.into_iter().find(|choice| self.branch(branches, *choice).is_ok())?;
         self.out.clear();
-        Some(branches[index])
+        Some(branches[choice.index])
     }
 
     fn new(types: &'a [Arc<Type>], dialect: Dialect, text_bytes: usize) -> Encoder<'a> {
@@ -107,7 +111,7 @@ impl<'a> Encoder<'a> {
             depth: 0,
             steps_left,
             choices: HashMap::new(),
-            wanted: Wanted::new(),
+            named_branches: NamedBranches::new(),
         }
     }
 
@@ -140,7 +144,9 @@ impl<'a> Encoder<'a> {
     }
 
     fn record(&mut self, record: &'a Record, members: &'a [(String, Json)]) -> Result<(), Mismatch> {
-        self.take_steps(record.fields.len() + members.iter().map(|(key, _)| 1 + key.len() / 64).sum::<usize>())?;
+        let key_steps: usize = members.iter().map(|(key, _)| 1 + key.len() / 64).sum();
+        self.take_steps(record.fields.len() + key_steps)?;
+
         let mut values = vec![None; record.fields.len()];
         let mut unknown = Vec::new();
         for (key, value) in members {
@@ -213,7 +219,7 @@ impl<'a> Encoder<'a> {
         self.take_steps(branches.len() * cost(json))?;
         if self.types[id].has_wrappers && self.dialect == Dialect::Record && json.as_object().is_some() {
             if let Some(choice) = self.named_by_wrapper(branches, json) {
-                let label = self.types[branches[choice.0]].label();
+                let label = self.types[branches[choice.index]].label();
                 return self.branch(branches, choice).map_err(|mismatch| mismatch.in_entry(&label));
             }
             let outcome = self.only_fit(id, branches, json);
@@ -226,11 +232,11 @@ impl<'a> Encoder<'a> {
         let mut chosen = None;
         for choice in self.candidates(branches, json) {
             match self.branch(branches, choice) {
-                Ok(()) => chosen = Some(choice),
-                Err(mismatch) => mismatches.push((branches[choice.0], mismatch)),
-            }
-            if chosen.is_some() {
-                break;
+                Ok(()) => {
+                    chosen = Some(choice);
+                    break;
+                }
+                Err(mismatch) => mismatches.push((branches[choice.index], mismatch)),
             }
             self.out.truncate(start);
             self.take_steps(MISMATCH_STEPS)?;
@@ -252,14 +258,14 @@ impl<'a> Encoder<'a> {
         for choice in self.candidates(branches, json) {
             match self.branch(branches, choice) {
                 // A branch that only lacks a wrapper further in may be the one that is meant.
-                Err(mismatch) if !mismatch.is_ambiguity() => mismatches.push((branches[choice.0], mismatch)),
+                Err(mismatch) if !mismatch.is_ambiguity() => mismatches.push((branches[choice.index], mismatch)),
                 _ => fits.push(choice),
             }
             self.out.truncate(start);
             self.take_steps(MISMATCH_STEPS)?;
         }
 
-        let label = |choice: &Candidate<'_>| self.types[branches[choice.0]].label();
+        let label = |choice: &Candidate<'_>| self.types[branches[choice.index]].label();
         match fits.as_slice() {
             [] => Err(self.union_mismatch(id, json, mismatches)),
             [choice] => Ok(*choice),
@@ -271,7 +277,7 @@ impl<'a> Encoder<'a> {
         }
     }
 
-    fn branch(&mut self, branches: &[TypeId], (index, json): Candidate<'a>) -> Result<(), Mismatch> {
+    fn branch(&mut self, branches: &[TypeId], Candidate { index, json }: Candidate<'a>) -> Result<(), Mismatch> {
         put_long(index as i64, &mut self.out);
         self.value(branches[index], json)
     }
@@ -281,10 +287,10 @@ impl<'a> Encoder<'a> {
         let types = branches.iter().map(|branch| &self.types[*branch]).enumerate();
         let mut fits: Vec<_> = types.filter_map(|(index, branch)| Some((self.fit(branch, json)?, index))).collect();
         fits.sort_unstable();
-        if let Some(label) = self.wanted.get(&std::ptr::from_ref(json)) {
+        if let Some(label) = self.named_branches.get(&std::ptr::from_ref(json)) {
             fits.sort_by_cached_key(|(_, index)| self.types[branches[*index]].label() != *label);
         }
-        let mut candidates: Vec<_> = fits.into_iter().map(|(_, index)| (index, json)).collect();
+        let mut candidates: Vec<_> = fits.into_iter().map(|(_, index)| Candidate { index, json }).collect();
         candidates.extend(self.named_by_wrapper(branches, json));
         candidates
     }
@@ -294,7 +300,8 @@ impl<'a> Encoder<'a> {
             return None;
         }
         let [(label, inner)] = json.as_object()? else { return None };
-        Some((branches.iter().position(|branch| self.types[*branch].label() == *label)?, inner))
+        let index = branches.iter().position(|branch| self.types[*branch].label() == *label)?;
+        Some(Candidate { index, json: inner })
     }
 
     /// Returns `None` if the type never takes such a value.
@@ -331,7 +338,10 @@ impl<'a> Encoder<'a> {
         match (&current.kind, &json.value) {
             (Kind::Null, Value::Null) => {}
             (Kind::Boolean, Value::Bool(value)) => self.out.push(u8::from(*value)),
-            (Kind::Int, _) => put_long(i32::try_from(self.integer(current, json)?).ok()?.into(), &mut self.out),
+            (Kind::Int, _) => {
+                let int = i32::try_from(self.integer(current, json)?).ok()?;
+                put_long(int.into(), &mut self.out);
+            }
             (Kind::Long, _) => put_long(self.integer(current, json)?, &mut self.out),
             (Kind::Float | Kind::Double, _) if self.dialect == Dialect::Check => json.as_number().map(drop)?,
             (Kind::Float, _) => self.out.extend(float::<f32>(json)?.to_le_bytes()),
@@ -344,7 +354,10 @@ impl<'a> Encoder<'a> {
             (Kind::Bytes, _) => put_bytes(&self.bytes(current, json, 0)?, &mut self.out),
             (Kind::Fixed(size @ ..=limits::JSON_BYTES), _) => {
                 self.steps_left = self.steps_left.saturating_sub(size / 64);
-                let bytes = self.bytes(current, json, *size).filter(|bytes| bytes.len() == *size)?;
+                let bytes = self.bytes(current, json, *size)?;
+                if bytes.len() != *size {
+                    return None;
+                }
                 self.out.extend(bytes);
             }
             _ => return None,
@@ -415,7 +428,7 @@ impl<'a> Encoder<'a> {
 
     fn mismatch(&self, id: TypeId, json: &Json) -> Mismatch {
         let current = &self.types[id];
-        let found = match &json.value {
+        let shown = match &json.value {
             Value::Null => "null".to_owned(),
             Value::Bool(value) => value.to_string(),
             Value::Number(text) => format!("{text:.80}"),
@@ -424,7 +437,7 @@ impl<'a> Encoder<'a> {
             Value::Object(_) => "an object".to_owned(),
         };
         let name = self.logical(current).map_or_else(|| describe(self.types, id), |logical| logical.to_string());
-        Mismatch::new(format!("{found} does not fit the type {name}; write {}", self.expectation(current)))
+        Mismatch::new(format!("{shown} does not fit the type {name}; write {}", self.expectation(current)))
     }
 
     fn expectation(&self, current: &Type) -> String {
@@ -481,11 +494,11 @@ pub(super) fn not_finite(text: &str) -> Option<f32> {
 
 /// Whether the decoder would print the same number for this float or double.
 fn is_exact<F: std::str::FromStr + serde::Serialize>(text: &str) -> bool {
-    let same = || {
-        let printed = Decimal::parse(&serde_json::to_string(&text.parse::<F>().ok()?).ok()?)?;
-        Some(Decimal::parse(text)?.rescale(limits::DECIMAL_DIGITS, printed.scale)? == printed)
-    };
-    same() == Some(true)
+    let Ok(number) = text.parse::<F>() else { return false };
+    let Ok(printed) = serde_json::to_string(&number) else { return false };
+    let Some(printed) = Decimal::parse(&printed) else { return false };
+    let Some(written) = Decimal::parse(text) else { return false };
+    written.rescale(limits::DECIMAL_DIGITS, printed.scale) == Some(printed)
 }
 
 fn put_bytes(bytes: &[u8], out: &mut Vec<u8>) {
