@@ -96,7 +96,13 @@ pub(super) fn needed_names<'a>(documents: &'a [Document<'a>]) -> Result<Vec<Stri
     builder.missing.sort_by_key(|(_, json, _)| json.position);
 
     let mut seen = HashSet::new();
-    Ok(builder.missing.iter().filter(|(.., name)| seen.insert(*name)).map(|(.., name)| (*name).to_owned()).collect())
+    let mut names = Vec::new();
+    for &(_, _, name) in &builder.missing {
+        if seen.insert(name) {
+            names.push(name.to_owned());
+        }
+    }
+    Ok(names)
 }
 
 /// The longest chain of schemas from `id` that apply to one value. `None` if it is longer than `limit`.
@@ -104,7 +110,8 @@ fn height(nodes: &[Node], id: Id, limit: usize, heights: &mut [Option<usize>]) -
     if heights[id].is_none() {
         let mut highest = 0;
         for child in nodes[id].rules.iter().filter(|rule| rule.kind.is_in_place()).flat_map(|rule| &rule.schemas) {
-            highest = highest.max(1 + height(nodes, *child, limit.checked_sub(1)?, heights)?);
+            let child_height = height(nodes, *child, limit.checked_sub(1)?, heights)?;
+            highest = highest.max(1 + child_height);
         }
         heights[id] = Some(highest);
     }
@@ -165,11 +172,11 @@ impl<'a> Builder<'a> {
         while let Some(&(id, place)) = self.places.get(next) {
             self.nodes[id] = self.node(place)?;
             let bytes = self.nodes[id].rules.iter().map(|rule| rule.bytes).sum();
-            self.bytes_left = self.bytes_left.checked_sub(bytes).ok_or_else(|| {
-                place
-                    .document
-                    .error(place.json, "$ref points into the value of const or enum too often; move this to $defs")
-            })?;
+            let Some(bytes_left) = self.bytes_left.checked_sub(bytes) else {
+                let message = "$ref points into the value of const or enum too often; move this to $defs";
+                return Err(place.document.error(place.json, message));
+            };
+            self.bytes_left = bytes_left;
             next += 1;
         }
         Ok(root)
@@ -184,8 +191,8 @@ impl<'a> Builder<'a> {
     }
 
     fn node(&mut self, place: Place<'a>) -> Result<Node, SchemaError> {
-        let mut node =
-            Node::new(if place.json.as_bool() == Some(false) { Types::NONE } else { Types::ALL }, Vec::new());
+        let types = if place.json.as_bool() == Some(false) { Types::NONE } else { Types::ALL };
+        let mut node = Node::new(types, Vec::new());
         node.has_default = place.json.get("default").is_some();
         let is_only_reference = place.draft.ignores_siblings_of_ref() && place.json.get("$ref").is_some();
 
@@ -235,9 +242,15 @@ impl<'a> Builder<'a> {
             }
             "title" | "description" => return string(json).map(drop),
             "definitions" | "$defs" => return members(json).map(drop),
-            "type" => return types(json).map(|types| node.types = types),
+            "type" => {
+                node.types = types(json)?;
+                return Ok(());
+            }
             "const" => (values(std::slice::from_ref(json))?, Vec::new()),
-            "enum" => (values(json.as_array().ok_or(KeywordError::Value(json, "a list of values"))?)?, Vec::new()),
+            "enum" => {
+                let items = json.as_array().ok_or(KeywordError::Value(json, "a list of values"))?;
+                (values(items)?, Vec::new())
+            }
             "required" => (Kind::Required(names(json)?), Vec::new()),
 
             "minimum" if is_set("exclusiveMinimum") => limit("exclusiveMinimum", Types::NUMBER, number(json)?),
@@ -256,10 +269,11 @@ impl<'a> Builder<'a> {
             "format" | "contentEncoding" | "contentMediaType" => {
                 (Kind::Format(keyword, string(json)?.to_owned()), Vec::new())
             }
-            "uniqueItems" if json.as_bool().ok_or(KeywordError::Value(json, "true or false"))? => {
-                (Kind::UniqueItems, Vec::new())
-            }
-            "uniqueItems" => return Ok(()),
+            "uniqueItems" => match json.as_bool() {
+                Some(true) => (Kind::UniqueItems, Vec::new()),
+                Some(false) => return Ok(()),
+                None => return Err(KeywordError::Value(json, "true or false")),
+            },
 
             "patternProperties" | "additionalProperties" if has("properties") => return Ok(()),
             "additionalProperties" if has("patternProperties") => return Ok(()),
@@ -272,11 +286,8 @@ impl<'a> Builder<'a> {
             }
             "items" => (Kind::Items, vec![self.schema(place, json)?]),
             "contains" => {
-                let bound = |keyword| {
-                    if place.draft >= Draft::V2019 { place.json.get(keyword).map(count).transpose() } else { Ok(None) }
-                };
-                let min = bound("minContains")?.unwrap_or(1);
-                let max = bound("maxContains")?;
+                let min = contains_limit(place, "minContains")?.unwrap_or(1);
+                let max = contains_limit(place, "maxContains")?;
                 (Kind::Contains { min, max }, vec![self.schema(place, json)?])
             }
 
@@ -284,10 +295,12 @@ impl<'a> Builder<'a> {
             "allOf" => (Kind::AllOf, self.branches(place, json)?),
             "anyOf" => (Kind::AnyOf, self.branches(place, json)?),
             "oneOf" => (Kind::OneOf, self.branches(place, json)?),
-            "if" => (
-                Kind::If,
-                vec![self.schema(place, json)?, self.optional(place, "then")?, self.optional(place, "else")?],
-            ),
+            "if" => {
+                let condition = self.schema(place, json)?;
+                let then = self.optional(place, "then")?;
+                let otherwise = self.optional(place, "else")?;
+                (Kind::If, vec![condition, then, otherwise])
+            }
             "not" => (Kind::Not, vec![self.schema(place, json)?]),
             "propertyNames" => (Kind::PropertyNames, vec![self.schema(place, json)?]),
             "unevaluatedProperties" => (Kind::UnevaluatedProperties, vec![self.schema(place, json)?]),
@@ -346,7 +359,8 @@ impl<'a> Builder<'a> {
     fn dependencies(&mut self, place: Place<'a>, json: &'a Json, node: &mut Node) -> Read<'a, ()> {
         for (name, json) in members(json)? {
             let schema = if json.as_array().is_some() {
-                self.nodes.push(Node::new(Types::ALL, vec![Rule::new(Kind::Required(names(json)?), Vec::new())]));
+                let required = Rule::new(Kind::Required(names(json)?), Vec::new());
+                self.nodes.push(Node::new(Types::ALL, vec![required]));
                 self.nodes.len() - 1
             } else {
                 self.schema(place, json)?
@@ -368,12 +382,15 @@ impl<'a> Builder<'a> {
                 return Ok(());
             }
         };
-        node.rules.push(match target {
+
+        let rule = match target {
             Some(target) => {
-                Rule::new(Kind::AllOf, vec![self.schema(target, target.json).or(Err(KeywordError::Fragment(json)))?])
+                let schema = self.schema(target, target.json).map_err(|_| KeywordError::Fragment(json))?;
+                Rule::new(Kind::AllOf, vec![schema])
             }
             None => unknown(keyword, json),
-        });
+        };
+        node.rules.push(rule);
         Ok(())
     }
 }
@@ -393,8 +410,18 @@ fn number(json: &Json) -> Read<'_, Number> {
 }
 
 fn count(json: &Json) -> Read<'_, u64> {
-    let count = number(json).ok().map(|number| float(&number)).filter(|count| *count >= 0.0 && count.fract() == 0.0);
-    count.map(|count| count as u64).ok_or(KeywordError::Value(json, "a whole number from 0"))
+    match number(json).map(|number| float(&number)) {
+        Ok(count) if count >= 0.0 && count.fract() == 0.0 => Ok(count as u64),
+        _ => Err(KeywordError::Value(json, "a whole number from 0")),
+    }
+}
+
+/// Reads `minContains` or `maxContains`, in the drafts that have them.
+fn contains_limit<'a>(place: Place<'a>, keyword: &str) -> Read<'a, Option<u64>> {
+    if place.draft < Draft::V2019 {
+        return Ok(None);
+    }
+    place.json.get(keyword).map(count).transpose()
 }
 
 /// Sorted by name.
@@ -411,9 +438,15 @@ fn names(json: &Json) -> Read<'_, BTreeSet<String>> {
 
 fn types(json: &Json) -> Read<'_, Types> {
     let expected = "\"object\", \"array\", \"string\", \"number\", \"integer\", \"boolean\" or \"null\"";
+    let names = match json.as_array() {
+        Some(names) if !names.is_empty() => names,
+        _ => std::slice::from_ref(json),
+    };
+
     let mut types = Types::NONE;
-    for name in json.as_array().filter(|names| !names.is_empty()).unwrap_or(std::slice::from_ref(json)) {
-        types = types | name.as_str().and_then(Types::from_name).ok_or(KeywordError::Value(name, expected))?;
+    for name in names {
+        let named = name.as_str().and_then(Types::from_name).ok_or(KeywordError::Value(name, expected))?;
+        types = types | named;
     }
     Ok(types)
 }

@@ -44,15 +44,16 @@ impl<'a> Comparison<'a, '_> {
             }
             for id in self.schemas_for_property(writer, reader, rule, part)? {
                 let written = writer.part(part, self.steps)?;
-                let mut found = self.part(&written, reader.at(id), part, mode)?;
-                if !found.is_empty() && !is_in_both {
+                let mut part_problems = self.part(&written, reader.at(id), part, mode)?;
+                if !part_problems.is_empty() && !is_in_both {
                     let is_named = matches!(part, Part::Property(name) if rule.property(name).is_some());
-                    found = match is_named && written.schemas.is_empty() {
-                        true => vec![self.words.property_of_open_object()],
-                        false => found.into_iter().map(Words::or_lenient).collect(),
+                    part_problems = if is_named && written.schemas.is_empty() {
+                        vec![self.words.property_of_open_object()]
+                    } else {
+                        part_problems.into_iter().map(Words::or_lenient).collect()
                     };
                 }
-                problems.extend(within(&path(part), found));
+                problems.extend(within(&path(part), part_problems));
             }
         }
         Ok(problems)
@@ -102,15 +103,21 @@ impl<'a> Comparison<'a, '_> {
         let mut schemas = Vec::new();
         let mut is_matched = false;
         for (pattern, id) in rule.patterns() {
-            self.steps.take(writer.rules().map(|(_, rule)| rule.steps()).sum::<usize>() + pattern.text.len() / 64)?;
+            let writer_steps: usize = writer.rules().map(|(_, rule)| rule.steps()).sum();
+            self.steps.take(writer_steps + pattern.text.len() / 64)?;
+
             // What matches a pattern that the writer has too is a part of its own.
             let is_shared = writer.rules().any(|(_, rule)| rule.patterns().any(|(own, _)| own == pattern));
-            is_matched |= own == Some(pattern);
-            if own == Some(pattern) || !(is_shared || own.is_some_and(|own| own.excludes(pattern))) {
+            if own == Some(pattern) {
+                is_matched = true;
+                schemas.push(id);
+            } else if !is_shared && !own.is_some_and(|own| own.excludes(pattern)) {
                 schemas.push(id);
             }
         }
-        schemas.extend((!is_matched).then(|| rule.rest()));
+        if !is_matched {
+            schemas.push(rule.rest());
+        }
         Ok(schemas)
     }
 
@@ -140,8 +147,9 @@ impl<'a> Comparison<'a, '_> {
                 break;
             }
             if rule.kind == Kind::Items || !self.is_evaluated(reader, part)? {
-                let found = self.part(&written, reader.at(id), part, mode)?;
-                problems.extend(within(&if index == rest { "[]".to_owned() } else { path(part) }, found));
+                let part_problems = self.part(&written, reader.at(id), part, mode)?;
+                let step = if index == rest { "[]".to_owned() } else { path(part) };
+                problems.extend(within(&step, part_problems));
             }
         }
         Ok(problems)
@@ -149,11 +157,10 @@ impl<'a> Comparison<'a, '_> {
 
     fn part(&mut self, written: &Writer<'a>, read: Subschema<'a>, part: Part<'_>, mode: Mode) -> Problems {
         let problems = self.check(written, read, mode)?;
-        Ok(if read.node.types == Types::NONE && !problems.is_empty() {
-            vec![self.words.closed(part)]
-        } else {
-            problems
-        })
+        if read.node.types == Types::NONE && !problems.is_empty() {
+            return Ok(vec![self.words.closed(part)]);
+        }
+        Ok(problems)
     }
 
     pub(super) fn contains(
