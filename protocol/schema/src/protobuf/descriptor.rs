@@ -249,8 +249,10 @@ impl Element<'_> {
 pub(super) fn option(options: &[u8], number: u32) -> Option<u64> {
     let mut reader = Reader(options);
     let mut last = None;
-    while let Ok(Some(field)) = reader.field() {
-        if let (true, Wire::Varint(value)) = (field.0 == number, field.1) {
+    while let Ok(Some((field_number, wire))) = reader.field() {
+        if field_number == number
+            && let Wire::Varint(value) = wire
+        {
             last = Some(value);
         }
     }

@@ -236,8 +236,9 @@ impl<'a> Linker<'a> {
             .map_err(|error| Mistake { path: error.path().unwrap_or_default().to_vec(), message: error.to_string() })?;
         let linked = self.pool.get_file_by_name(&copy.name).expect("the file was just added").encode_to_vec();
 
+        let mut linked = File::decode(linked.as_slice()).expect("it is as deep as the copy");
         let mut resolved = VecDeque::new();
-        File::decode(linked.as_slice()).expect("it is as deep as the copy").walk(|_, mut element| {
+        linked.walk(|_, mut element| {
             let options = take(element.options().0);
             resolved.push_back(match element {
                 Element::Field(field) => Resolved {
@@ -269,7 +270,10 @@ impl<'a> Linker<'a> {
         let mut symbol = Symbol::Other;
         match element {
             Element::File(_) => {
-                self.symbols.extend(name.match_indices('.').map(|(end, _)| (name[..end].to_owned(), Symbol::Other)));
+                for (end, _) in name.match_indices('.') {
+                    let outer_package = name[..end].to_owned();
+                    self.symbols.insert(outer_package, Symbol::Other);
+                }
             }
             Element::Message(_) if is_map_entry => symbol = Symbol::MapEntry,
             Element::Message(_) | Element::Enum(_) => symbol = Symbol::Type(self.files.len()),
@@ -286,8 +290,10 @@ impl<'a> Linker<'a> {
             Element::ExtensionRange(_) => return Ok(()),
             _ => {}
         }
+
         // The library does not see the name of every field.
-        if self.symbols.insert(name.to_owned(), symbol).is_some() && !matches!(element, Element::File(_)) {
+        let is_repeated = self.symbols.insert(name.to_owned(), symbol).is_some();
+        if is_repeated && !matches!(element, Element::File(_)) {
             return Err(format!("{name} is defined twice; rename one"));
         }
         Ok(())
@@ -297,7 +303,8 @@ impl<'a> Linker<'a> {
         let Some(text) = field.default_value.take() else { return Ok(()) };
         field.default_value = match self.pool.get_enum_by_name(field.full_type_name()) {
             Some(enumeration) if field.kind() == Type::Enum => {
-                enumeration.get_value_by_name(&text).map(|_| text.clone())
+                let is_known = enumeration.get_value_by_name(&text).is_some();
+                if is_known { Some(text.clone()) } else { None }
             }
             _ => literal::default_value(field.kind(), &text),
         };

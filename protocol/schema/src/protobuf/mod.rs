@@ -90,7 +90,9 @@ impl ProtobufSchema {
         };
         let descriptor = file.encode_to_vec();
         let stored = print(&file, Entries::InPlace);
-        if let (Err(error), Checks::All) = (&stored, checks) {
+        if checks == Checks::All
+            && let Err(error) = &stored
+        {
             return Err(error.clone());
         }
         let with_entries = print(&file, Entries::AsBlocks);

@@ -42,16 +42,11 @@ pub(super) fn read_position<'a, 'b>(
     payload: &'b [u8],
 ) -> Result<(&'a MessageType, &'b [u8]), RecordError> {
     let mut reader = Reader(payload);
-    let mut number = |limit: usize| {
-        let number = reader.varint().ok().and_then(|number| usize::try_from(wire::from_zigzag(number)).ok());
-        number.filter(|&number| number <= limit).ok_or_else(|| {
-            RecordError(
-                "the position of the message does not follow the schema's id; write it as Confluent's serializers do"
-                    .to_owned(),
-            )
-        })
-    };
-    let mut position = (0..number(limits::NESTING)?).map(|_| number(usize::MAX)).collect::<Result<Vec<usize>, _>>()?;
+    let length = read_number(&mut reader, limits::NESTING)?;
+    let mut position = Vec::new();
+    for _ in 0..length {
+        position.push(read_number(&mut reader, usize::MAX)?);
+    }
     if position.is_empty() {
         position.push(0);
     }
@@ -61,6 +56,18 @@ pub(super) fn read_position<'a, 'b>(
     let message =
         message.ok_or_else(|| RecordError(format!("the schema has no message at the position {position:?}")))?;
     Ok((message, reader.0))
+}
+
+/// Reads the length of a position, or one of its indexes.
+fn read_number(reader: &mut Reader<'_>, limit: usize) -> Result<usize, RecordError> {
+    if let Ok(zigzag) = reader.varint()
+        && let Ok(number) = usize::try_from(wire::from_zigzag(zigzag))
+        && number <= limit
+    {
+        return Ok(number);
+    }
+    let why = "the position of the message does not follow the schema's id; write it as Confluent's serializers do";
+    Err(RecordError(why.to_owned()))
 }
 
 pub(super) fn write_position(message: &MessageType, out: &mut Vec<u8>) {

@@ -32,12 +32,17 @@ pub(super) fn read(text: &str) -> Result<(File, Places<'_>), SchemaError> {
         return Err(SchemaError::new("the schema is empty; send the text of a .proto file"));
     }
 
-    let is_base64 = |byte: u8| byte.is_ascii_alphanumeric() || byte.is_ascii_whitespace() || b"+/=".contains(&byte);
-    if text.bytes().all(is_base64) && !text.trim_start().starts_with("//") && !text.trim().contains(' ') {
-        Ok((read_descriptor(text).map_err(SchemaError::new)?, Places(None)))
-    } else {
-        read_text(text)
+    if !is_descriptor(text) {
+        return read_text(text);
     }
+    let file = read_descriptor(text).map_err(SchemaError::new)?;
+    Ok((file, Places(None)))
+}
+
+/// Whether a text looks like base64, and not like `.proto` text.
+fn is_descriptor(text: &str) -> bool {
+    let is_base64 = |byte: u8| byte.is_ascii_alphanumeric() || byte.is_ascii_whitespace() || b"+/=".contains(&byte);
+    text.bytes().all(is_base64) && !text.trim_start().starts_with("//") && !text.trim().contains(' ')
 }
 
 impl Places<'_> {
@@ -48,13 +53,13 @@ impl Places<'_> {
     pub(super) fn locate(&self, Mistake { path, message }: Mistake) -> SchemaError {
         let Some((prepared, locations)) = &self.0 else { return SchemaError::new(message) };
         let around = locations.iter().filter(|location| path.starts_with(&location.path));
-        match around.max_by_key(|location| location.path.len()).map(|location| location.span.as_slice()) {
-            Some(&[line, column, ..]) => {
-                let line_start: usize = prepared.text.split_inclusive('\n').take(line as usize).map(str::len).sum();
-                prepared.mistake(line_start + column as usize, message)
-            }
-            _ => SchemaError::new(message),
-        }
+        let Some(innermost) = around.max_by_key(|location| location.path.len()) else {
+            return SchemaError::new(message);
+        };
+        let &[line, column, ..] = innermost.span.as_slice() else { return SchemaError::new(message) };
+
+        let line_start: usize = prepared.text.split_inclusive('\n').take(line as usize).map(str::len).sum();
+        prepared.mistake(line_start + column as usize, message)
     }
 }
 
