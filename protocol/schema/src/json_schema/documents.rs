@@ -123,7 +123,7 @@ impl Document<'_> {
 
 impl Place<'_> {
     fn differs_from(self, other: Place<'_>) -> bool {
-        (self.document.text_id, self.json.position) != (other.document.text_id, other.json.position)
+        self.document.text_id != other.document.text_id || self.json.position != other.json.position
     }
 }
 
@@ -180,8 +180,8 @@ impl<'a> Index<'a> {
         }
         let mut place = self.resources[resource].1;
         for key in fragment.split('/').skip(1) {
-            let json =
-                self.child(place.json, &key.replace("~1", "/").replace("~0", "~")).ok_or(Unresolved::Fragment)?;
+            let key = key.replace("~1", "/").replace("~0", "~");
+            let json = self.child(place.json, &key).ok_or(Unresolved::Fragment)?;
             place = self.place(json, place);
         }
         Ok(place)
@@ -190,13 +190,17 @@ impl<'a> Index<'a> {
     /// Where a dynamic reference leads that resolves to `target`. `None` if that depends on the way to the reference.
     pub(super) fn dynamic_target(&self, target: Place<'a>, reference: &str) -> Option<Place<'a>> {
         let name = reference.split_once('#').map_or("", |(_, fragment)| fragment);
-        let Some(anchored) = self.dynamic_anchors.get(name).filter(|all| all.contains(&ptr::from_ref(target.json)))
-        else {
+        let Some(anchored) = self.dynamic_anchors.get(name) else { return Some(target) };
+        if !anchored.contains(&ptr::from_ref(target.json)) {
             return Some(target);
-        };
-        let outermost = self.anchors.get(&(self.places[0].resource, name));
-        let outermost = outermost.filter(|place| anchored.contains(&ptr::from_ref(place.json)));
-        outermost.copied().or((anchored.len() == 1).then_some(target))
+        }
+
+        if let Some(outermost) = self.anchors.get(&(self.places[0].resource, name))
+            && anchored.contains(&ptr::from_ref(outermost.json))
+        {
+            return Some(*outermost);
+        }
+        (anchored.len() == 1).then_some(target)
     }
 
     /// The resource that `uri` means, if all that it could mean are the same.
@@ -276,7 +280,8 @@ impl<'a> Index<'a> {
     /// Notes the `$id` and the anchors of one schema.
     fn add(&mut self, mut place: Place<'a>) -> Result<Place<'a>, SchemaError> {
         let text = |keyword| place.json.get(keyword).and_then(Json::as_str);
-        let id = text(if declared_draft(place) == Draft::V4 { "id" } else { "$id" }).unwrap_or_default();
+        let id_keyword = if declared_draft(place) == Draft::V4 { "id" } else { "$id" };
+        let id = text(id_keyword).unwrap_or_default();
         let (uri, fragment) = id.split_once('#').unwrap_or((id, ""));
         let anchors = [Some(fragment).filter(|name| !name.is_empty()), text("$anchor"), dynamic_anchor(place.json)];
 

@@ -44,7 +44,11 @@ impl Pattern {
     }
 
     fn prefix(&self) -> &str {
-        let Some(text) = self.text.strip_prefix('^').filter(|text| !text.contains('|')) else { return "" };
+        let Some(text) = self.text.strip_prefix('^') else { return "" };
+        if text.contains('|') {
+            return "";
+        }
+
         let end =
             text.find(|letter: char| !letter.is_ascii_alphanumeric() && !"_-".contains(letter)).unwrap_or(text.len());
         let is_last_optional = text[end..].starts_with(['?', '*', '{']);
@@ -71,8 +75,8 @@ impl Patterns {
     fn tree(&mut self, text: &str, named: &str) -> Result<Hir, &'static str> {
         const UNKNOWN: &str = "it has a back-reference, unknown syntax, or too many groups within each other";
         // To expand a class takes far longer if it has to ignore letter case.
-        let has_flag_i = |group: &str| group.chars().take_while(char::is_ascii_alphabetic).any(|flag| flag == 'i');
-        let charge = text.len() * if text.split("(?").skip(1).any(has_flag_i) { 16 << 10 } else { 128 };
+        let charge_per_byte = if ignores_case(text) { 16 << 10 } else { 128 };
+        let charge = text.len() * charge_per_byte;
         if text.len() > limits::PATTERN_BYTES || self.spent_bytes + charge > limits::PARSED_PATTERNS_BYTES {
             return Err("it is too large, alone or with the other patterns");
         }
@@ -118,11 +122,17 @@ impl Matcher<'_> {
             HirKind::Literal(literal) => {
                 self.take(positions.len() * literal.0.len() / 256)?;
                 positions.retain(|position| text.as_bytes()[*position..].starts_with(&literal.0));
-                positions.iter_mut().for_each(|position| *position += literal.0.len());
+                for position in &mut positions {
+                    *position += literal.0.len();
+                }
             }
             HirKind::Class(class) => positions.retain_mut(|position| {
-                let letter = text[*position..].chars().next().filter(|letter| contains(class, *letter));
-                letter.map(|letter| *position += letter.len_utf8()).is_some()
+                let Some(letter) = text[*position..].chars().next() else { return false };
+                if !contains(class, letter) {
+                    return false;
+                }
+                *position += letter.len_utf8();
+                true
             }),
             HirKind::Look(look) => positions.retain(|position| holds(*look, text.as_bytes(), *position) == Some(true)),
             HirKind::Repetition(repetition) => return self.repeat(repetition, positions),
@@ -173,21 +183,33 @@ impl Matcher<'_> {
     fn group(&mut self, name: &str, tree: &Hir, mut positions: Positions) -> Option<Positions> {
         match name.trim_end_matches(|letter: char| letter.is_ascii_digit()) {
             kind @ ("__ahead" | "__not_ahead") => {
+                let must_match = kind == "__ahead";
                 let mut kept = Vec::new();
                 for position in positions {
                     let is_match = !self.ends(tree, vec![position])?.is_empty();
-                    kept.extend((is_match == (kind == "__ahead")).then_some(position));
+                    if is_match == must_match {
+                        kept.push(position);
+                    }
                 }
                 Some(kept)
             }
             kind @ ("__behind" | "__not_behind") => {
                 let ends = self.ends(tree, self.everywhere())?;
-                positions.retain(|position| ends.binary_search(position).is_ok() == (kind == "__behind"));
+                let must_match = kind == "__behind";
+                positions.retain(|position| ends.binary_search(position).is_ok() == must_match);
                 Some(positions)
             }
             _ => self.ends(tree, positions),
         }
     }
+}
+
+/// Whether a group has the flag `i`.
+fn ignores_case(text: &str) -> bool {
+    text.split("(?").skip(1).any(|group| {
+        let mut flags = group.chars().take_while(char::is_ascii_alphabetic);
+        flags.any(|flag| flag == 'i')
+    })
 }
 
 fn contains(class: &Class, letter: char) -> bool {
@@ -229,7 +251,9 @@ fn name_look_around(text: &str) -> Option<String> {
     let mut depth = 0_usize;
     let mut is_in_class = false;
     let mut letters = text.chars();
-    while let (rest, Some(letter)) = (letters.as_str(), letters.next()) {
+    loop {
+        let rest = letters.as_str();
+        let Some(letter) = letters.next() else { break };
         named.push(letter);
         match letter {
             '\\' => named.push(letters.next()?),

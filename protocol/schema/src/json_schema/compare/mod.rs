@@ -26,7 +26,13 @@ enum Mode {
     Lenient,
 }
 
-type Claim<'a> = (Writer<'a>, Subschema<'a>, Mode);
+/// That the reader accepts all values of the writer.
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct Claim<'a> {
+    writer: Writer<'a>,
+    reader: Subschema<'a>,
+    mode: Mode,
+}
 
 struct Comparison<'a, 's> {
     words: Words,
@@ -48,14 +54,23 @@ pub(super) fn compare(
 ) -> Problems {
     let writer = Writer::any(Types::ALL).and(&[writer], steps)?;
     let mode = if policy == Policy::Strict { Mode::Strict } else { Mode::Lenient };
-    let (same, verdicts, assumed) = Default::default();
-    let mut comparison = Comparison { words: Words(role), steps, same, verdicts, assumed, depth: 0 };
+    let mut comparison = Comparison {
+        words: Words(role),
+        steps,
+        same: Same::default(),
+        verdicts: HashMap::new(),
+        assumed: Vec::new(),
+        depth: 0,
+    };
+
     let problems = comparison.check(&writer, reader, mode)?;
     Ok(within("$", problems))
 }
 
 fn within(path: &str, mut problems: Vec<Problem>) -> Vec<Problem> {
-    problems.iter_mut().for_each(|problem| problem.path.insert_str(0, path));
+    for problem in &mut problems {
+        problem.path.insert_str(0, path);
+    }
     problems
 }
 
@@ -65,7 +80,7 @@ impl<'a> Comparison<'a, '_> {
         if writer.types == Types::NONE || reader.accepts_all() || self.has_same(writer, reader)? {
             return Ok(Vec::new());
         }
-        let claim = (writer.clone(), reader, mode);
+        let claim = Claim { writer: writer.clone(), reader, mode };
         let problems = match self.verdicts.get(&claim) {
             Some(problems) => problems.clone(),
             None => self.assume_and_prove(claim)?,
@@ -108,7 +123,7 @@ impl<'a> Comparison<'a, '_> {
         self.verdicts.insert(claim.clone(), Vec::new());
 
         self.depth += 1;
-        let mut problems = self.prove(&claim.0, claim.1, claim.2)?;
+        let mut problems = self.prove(&claim.writer, claim.reader, claim.mode)?;
         self.depth -= 1;
 
         if !problems.is_empty() {
@@ -210,7 +225,10 @@ impl<'a> Comparison<'a, '_> {
         rule: &Rule,
         mode: Mode,
     ) -> Result<bool, SchemaError> {
-        let [condition, then, otherwise] = [0, 1, 2].map(|index| reader.at(rule.schemas[index]));
+        let condition = reader.at(rule.schemas[0]);
+        let then = reader.at(rule.schemas[1]);
+        let otherwise = reader.at(rule.schemas[2]);
+
         let mut if_met = Vec::new();
         let mut if_not_met = Vec::new();
         for (schema, own) in writer.rules().filter(|(_, own)| own.kind == Kind::If) {
@@ -222,8 +240,12 @@ impl<'a> Comparison<'a, '_> {
         if_met.push(condition);
         let if_met = writer.and(&if_met, self.steps)?;
         let if_not_met = writer.and(&if_not_met, self.steps)?;
-        Ok((writer.excludes(condition, self.steps)? || self.holds(&if_met, then, mode)?)
-            && (self.holds(&if_not_met, otherwise, mode)? || self.holds(writer, condition, Mode::Exact)?))
+
+        let then_holds = writer.excludes(condition, self.steps)? || self.holds(&if_met, then, mode)?;
+        if !then_holds {
+            return Ok(false);
+        }
+        Ok(self.holds(&if_not_met, otherwise, mode)? || self.holds(writer, condition, Mode::Exact)?)
     }
 }
 
@@ -244,9 +266,13 @@ fn follows_without_schemas(writer: &Writer<'_>, kind: &Kind) -> bool {
 
 /// Both limits are on the same side.
 fn implies(own: &Limit, limit: &Limit, has_fractions: bool) -> bool {
-    if limit.allows(&own.number) || !own.is_exclusive() {
-        return limit.allows(&own.number);
+    if limit.allows(&own.number) {
+        return true;
     }
+    if !own.is_exclusive() {
+        return false;
+    }
+
     // An integer above 0 is at least 1.
     let next = if !has_fractions && float(&own.number).abs() < 1e15 { own.number.as_i64() } else { None };
     let next = next.map(|number| if own.is_upper() { number - 1 } else { number + 1 });
@@ -256,7 +282,7 @@ fn implies(own: &Limit, limit: &Limit, has_fractions: bool) -> bool {
 /// The writer's counterpart of a rule of the reader.
 fn similar<'a>(writer: &Writer<'a>, kind: &Kind) -> Option<&'a Kind> {
     writer.rules().map(|(_, rule)| &rule.kind).find(|own| match (own, kind) {
-        (Kind::Limit(own), Kind::Limit(limit)) => (own.types, own.is_upper()) == (limit.types, limit.is_upper()),
+        (Kind::Limit(own), Kind::Limit(limit)) => own.types == limit.types && own.is_upper() == limit.is_upper(),
         (Kind::Format(own, _), Kind::Format(keyword, _)) => own == keyword,
         (Kind::Dependency(own), Kind::Dependency(name)) => own == name,
         _ => discriminant(*own) == discriminant(kind),

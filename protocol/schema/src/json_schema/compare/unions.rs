@@ -113,7 +113,10 @@ impl<'a> Comparison<'a, '_> {
                 closest.push(problems);
             }
         }
-        Ok(Err(if closest.len() == 1 { closest.remove(0) } else { vec![self.words.no_branch(kind, writer.types)] }))
+
+        let problems =
+            if closest.len() == 1 { closest.remove(0) } else { vec![self.words.no_branch(kind, writer.types)] };
+        Ok(Err(problems))
     }
 
     /// Whether no value of the writer fits the reader's branch at `index`.
