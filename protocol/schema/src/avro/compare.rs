@@ -46,6 +46,14 @@ enum Step<'a> {
     Values,
 }
 
+/// A pair that a report has reached, and the way to it.
+struct Visit<'a> {
+    pair: Pair,
+    /// The index of the visit before it.
+    parent: usize,
+    step: Step<'a>,
+}
+
 struct AvroComparison<'a> {
     sides: Sides<'a>,
     root: Pair,
@@ -108,11 +116,14 @@ impl<'a> AvroComparison<'a> {
         reports: impl Fn(&Difference<'a>) -> bool,
     ) -> Result<Vec<Problem>, SchemaError> {
         let mut problems = Vec::new();
-        // Each pair with the index of the pair before it.
-        let mut visits = Vec::from_iter(follows(&[self.root]).then_some((self.root, 0, Step::Stay)));
+        let mut visits = Vec::new();
+        if follows(&[self.root]) {
+            visits.push(Visit { pair: self.root, parent: 0, step: Step::Stay });
+        }
+
         let mut seen = HashSet::from([self.root]);
         let mut index = 0;
-        while let Some(&(pair, ..)) = visits.get(index) {
+        while let Some(&Visit { pair, .. }) = visits.get(index) {
             self.steps.take(1 + visits.len() / PAIRS_PER_STEP)?;
             for need in self.needs(pair)? {
                 match need {
@@ -120,7 +131,7 @@ impl<'a> AvroComparison<'a> {
                         problems.push(difference.explain(self.path(&visits, index, step), &self.sides));
                     }
                     Need::AnyOf(step, pairs) if follows(&pairs) && seen.insert(pairs[0]) => {
-                        visits.push((pairs[0], index, step));
+                        visits.push(Visit { pair: pairs[0], parent: index, step });
                     }
                     _ => {}
                 }
@@ -130,16 +141,18 @@ impl<'a> AvroComparison<'a> {
         Ok(problems)
     }
 
-    fn path(&self, visits: &[(Pair, usize, Step<'a>)], mut index: usize, last: Step<'a>) -> String {
+    fn path(&self, visits: &[Visit<'a>], mut index: usize, last: Step<'a>) -> String {
         let mut steps = vec![last];
         while index > 0 && steps.len() < 2 * limits::NESTING {
-            steps.push(visits[index].2);
-            index = visits[index].1;
+            steps.push(visits[index].step);
+            index = visits[index].parent;
         }
 
         let (types, root) = self.sides.new_of(self.root);
         let mut path = types[root].named.as_ref().map_or("schema", |named| &named.name.simple).to_owned();
-        path.push_str(if index > 0 { "…" } else { "" });
+        if index > 0 {
+            path.push('…');
+        }
         for step in steps.iter().rev() {
             match step {
                 Step::Stay => {}
@@ -224,8 +237,13 @@ impl<'a> AvroComparison<'a> {
         for pair in pairs.clone() {
             let (reader, writer) = self.sides.types(pair);
             if discriminant(&reader.kind) == discriminant(&writer.kind) && names_match(reader, writer) {
-                let [reader, writer] = [reader, writer].map(|side| side.named.as_ref().map(|named| &named.name));
-                candidates.insert(if reader == writer { 0 } else { candidates.len() }, pair);
+                let reader_name = reader.named.as_ref().map(|named| &named.name);
+                let writer_name = writer.named.as_ref().map(|named| &named.name);
+                if reader_name == writer_name {
+                    candidates.insert(0, pair);
+                } else {
+                    candidates.push(pair);
+                }
             } else if is_promotion(&reader.kind, &writer.kind) {
                 candidates.push(pair);
             }
@@ -234,7 +252,9 @@ impl<'a> AvroComparison<'a> {
         // In a plain or nullable type, another name is most likely a renaming. That pair fails too, but with better advice.
         if candidates.is_empty() && readers.len() <= 2 && writer_count == readers.len() {
             let is_nullable = readers.iter().any(|reader| matches!(self.sides.reader[*reader].kind, Kind::Null));
-            candidates.extend(pairs.filter(|pair| (readers.len() == 1 || is_nullable) && self.is_same_kind(*pair)));
+            if readers.len() == 1 || is_nullable {
+                candidates.extend(pairs.filter(|pair| self.is_same_kind(*pair)));
+            }
         }
         candidates
     }
