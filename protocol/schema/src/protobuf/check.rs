@@ -19,7 +19,9 @@ pub(super) struct Totals {
 /// Checks an element before the library sees it. That keeps each full name, and searches some lists once for each of their uses.
 pub(super) fn before_linking(name: &str, element: &Element<'_>, totals: &mut Totals) -> Result<(), String> {
     totals.name_bytes += name.len();
-    totals.extensions += usize::from(matches!(element, Element::Field(field) if !field.extendee.is_empty()));
+    if matches!(element, Element::Field(field) if !field.extendee.is_empty()) {
+        totals.extensions += 1;
+    }
     for (total, limit, what) in [
         (totals.name_bytes, limits::PROTOBUF_ALL_NAMES_BYTES, "bytes of full names"),
         (totals.extensions, limits::PROTOBUF_LIST, "extensions"),
@@ -58,16 +60,24 @@ pub(super) fn before_linking(name: &str, element: &Element<'_>, totals: &mut Tot
 
 /// Checks what the printer and the codec rely on: that an entry has a key and a value.
 pub(super) fn map_entry(name: &str, entry: &Message) -> Result<(), String> {
-    let is = |field: &Field, name: &str, number: i32| {
-        (field.name.as_str(), field.number, field.label(), field.oneof()) == (name, number, Label::Optional, None)
-    };
-    let can_be_key =
-        |kind| !matches!(kind, Type::Double | Type::Float | Type::Bytes | Type::Enum | Type::Message | Type::Group);
     let only_fields = entry.messages.is_empty() && entry.enums.is_empty() && entry.extension_ranges.is_empty();
-    match &entry.fields[..] {
-        [key, value] if is(key, "key", 1) && is(value, "value", 2) && can_be_key(key.kind()) && only_fields => Ok(()),
-        _ => Err(format!("{name} has the option map_entry, but is not the entry of a map; write `map<KEY, VALUE>`")),
+    if let [key, value] = &entry.fields[..]
+        && is_plain_field(key, "key", 1)
+        && is_plain_field(value, "value", 2)
+        && can_be_key(key.kind())
+        && only_fields
+    {
+        return Ok(());
     }
+    Err(format!("{name} has the option map_entry, but is not the entry of a map; write `map<KEY, VALUE>`"))
+}
+
+fn is_plain_field(field: &Field, name: &str, number: i32) -> bool {
+    field.name == name && field.number == number && field.label() == Label::Optional && field.oneof().is_none()
+}
+
+fn can_be_key(kind: Type) -> bool {
+    !matches!(kind, Type::Double | Type::Float | Type::Bytes | Type::Enum | Type::Message | Type::Group)
 }
 
 /// The name of the message that `map<…> field` stands for.
@@ -122,14 +132,16 @@ pub(super) fn is_packed(field: &Field, proto3: bool) -> bool {
 
 /// Checks that the fields differ in JSON, with and without the option `json_name`.
 fn json_names(name: &str, message: &Message) -> Result<(), String> {
-    let mut seen = HashMap::new();
+    let mut chosen_names = HashMap::new();
+    let mut default_names = HashMap::new();
     for field in &message.fields {
         let default = camel_case(&field.name);
-        for key in [(true, field.json_name.clone().unwrap_or_else(|| default.clone())), (false, default)] {
-            if let Some(first) = seen.insert(key.clone(), &field.name) {
+        let chosen = field.json_name.clone().unwrap_or_else(|| default.clone());
+        for (seen, json_name) in [(&mut chosen_names, chosen), (&mut default_names, default)] {
+            if let Some(first) = seen.insert(json_name.clone(), &field.name) {
                 return Err(format!(
-                    "{name}.{first} and {name}.{} are both {:?} in JSON; rename one",
-                    field.name, key.1
+                    "{name}.{first} and {name}.{} are both {json_name:?} in JSON; rename one",
+                    field.name
                 ));
             }
         }
@@ -189,9 +201,9 @@ fn standard_options(name: &str, message: &Message) -> Result<(), String> {
         let number = option.number() as i32;
         let is_same =
             |field: &Field| has_type(field, option.kind()) && (field.label() == Label::Repeated) == option.is_list();
-        if message.fields.iter().any(|field| field.number == number && !is_same(field))
-            || message.extension_ranges.iter().any(|range| (range.start..range.end).contains(&number))
-        {
+        let is_changed = message.fields.iter().any(|field| field.number == number && !is_same(field));
+        let is_in_extensions = message.extension_ranges.iter().any(|range| (range.start..range.end).contains(&number));
+        if is_changed || is_in_extensions {
             return Err(format!("{name} changes the standard option {}; use another package", option.name()));
         }
     }

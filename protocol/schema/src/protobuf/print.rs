@@ -33,7 +33,11 @@ pub(super) fn normalize(file: &mut File) {
     order.sort_by_key(|&index| &file.imports[index]);
     for indexes in [&mut file.public_imports, &mut file.weak_imports] {
         let old: HashSet<i32> = indexes.drain(..).collect();
-        indexes.extend((0..).zip(&order).filter(|(_, index)| old.contains(&(**index as i32))).map(|(new, _)| new));
+        for (new_index, &old_index) in (0..).zip(&order) {
+            if old.contains(&(old_index as i32)) {
+                indexes.push(new_index);
+            }
+        }
     }
     file.imports.sort();
 
@@ -92,8 +96,13 @@ impl ProtobufPrinter<'_> {
 
         let mut scope = Scope::new(&file.package, &file.messages, &[], self.entries)?;
         self.members(&mut scope, &Message::default(), &file.extensions)?;
-        file.enums.iter().try_for_each(|enumeration| self.enumeration(&file.package, enumeration))?;
-        file.services.iter().try_for_each(|service| self.service(service))
+        for enumeration in &file.enums {
+            self.enumeration(&file.package, enumeration)?;
+        }
+        for service in &file.services {
+            self.service(service)?;
+        }
+        Ok(())
     }
 
     /// Prints a message or a group.
@@ -111,12 +120,11 @@ impl ProtobufPrinter<'_> {
         }
 
         self.wants_gap = true;
-        self.members(
-            &mut Scope::new(name, &message.messages, &message.fields, self.entries)?,
-            message,
-            &message.extensions,
-        )?;
-        message.enums.iter().try_for_each(|enumeration| self.enumeration(name, enumeration))?;
+        let mut inner = Scope::new(name, &message.messages, &message.fields, self.entries)?;
+        self.members(&mut inner, message, &message.extensions)?;
+        for enumeration in &message.enums {
+            self.enumeration(name, enumeration)?;
+        }
         self.close()
     }
 
@@ -161,8 +169,10 @@ impl ProtobufPrinter<'_> {
                 } else {
                     self.message(&format!("message {}", nested.name), scope.name, nested)?;
                 }
+            } else if let Some(fields) = statements.next() {
+                return Err(unwritable(&join(scope.name, &fields[0].name)));
             } else {
-                return statements.next().map_or(Ok(()), |fields| Err(unwritable(&join(scope.name, &fields[0].name))));
+                return Ok(());
             }
         }
     }
@@ -174,7 +184,9 @@ impl ProtobufPrinter<'_> {
         };
         self.open(&format!("oneof {}", oneof.name))?;
         self.option_lines(scope.name, &oneof.options, "OneofOptions")?;
-        fields.iter().try_for_each(|field| self.field(scope, field))?;
+        for field in fields {
+            self.field(scope, field)?;
+        }
         self.close()
     }
 
@@ -253,10 +265,8 @@ impl ProtobufPrinter<'_> {
         self.open(&format!("service {}", service.name))?;
         self.option_lines(name, &service.options, "ServiceOptions")?;
         for method in &service.methods {
-            let [input, output] = [(method.client_streaming, &method.input), (method.server_streaming, &method.output)]
-                .map(|(streams, kind)| {
-                    format!("({}{})", if streams { "stream " } else { "" }, self.type_name(name, kind))
-                });
+            let input = self.method_type(name, &method.input, method.client_streaming);
+            let output = self.method_type(name, &method.output, method.server_streaming);
             let head = format!("rpc {}{input} returns {output}", method.name);
             if method.options.is_empty() {
                 self.line(&format!("{head};"))?;
@@ -267,6 +277,12 @@ impl ProtobufPrinter<'_> {
             }
         }
         self.close()
+    }
+
+    /// Returns the input or the output of a method, in its brackets.
+    fn method_type(&self, scope: &str, name: &str, is_stream: bool) -> String {
+        let stream = if is_stream { "stream " } else { "" };
+        format!("({stream}{})", self.type_name(scope, name))
     }
 
     fn reserved(&mut self, ranges: &[Range], past_end: i64, max: i32, names: &[String]) -> Result<(), String> {
@@ -372,7 +388,11 @@ fn statements(fields: &[Field]) -> Vec<Vec<&Field>> {
     let mut oneofs = HashMap::new();
     for field in fields {
         let next = statements.len();
-        match statements.get_mut(field.oneof().map_or(next, |oneof| *oneofs.entry(oneof).or_insert(next))) {
+        let index = match field.oneof() {
+            Some(oneof) => *oneofs.entry(oneof).or_insert(next),
+            None => next,
+        };
+        match statements.get_mut(index) {
             Some(statement) => statement.push(field),
             None => statements.push(vec![field]),
         }
