@@ -21,7 +21,10 @@ export function testFiles(node) {
   test("keys lead to pages and their filter, and a reload keeps filter and colours", () =>
     withPage(node, "", async (page) => {
       await button(page, "Switch to dark colours").click();
+      // The overview has rows with "orders", too, and stays for a moment after the keys.
+      await row(page, "billing").waitFor();
       await page.keyboard.type("gt");
+      await page.getByRole("heading", { name: "Topics", level: 1 }).waitFor();
       await row(page, "orders").waitFor();
       await page.keyboard.type("/ PAYM");
       await row(page, "orders").waitFor({ state: "detached" });

@@ -63,7 +63,18 @@ export async function withPage(node, place, use, options = {}) {
   }
 }
 
-export const visit = (page, place) => page.goto(page.url().replace(/#.*/, `#/${place}`));
+/** Goes to a place, and waits until the console has drawn it. Until then, locators would find the rows of the last page. */
+export const visit = (page, place) => page.evaluate(changeHash, `#/${place}`);
+
+/** Runs in the browser. */
+function changeHash(hash) {
+  const before = location.href;
+  location.hash = hash;
+  if (location.href === before) return;
+  // The console's listeners come first, and it draws before the next timer.
+  return new Promise((resolve) => addEventListener("hashchange", () => setTimeout(resolve), { once: true }));
+}
+
 export const button = (within, name) => within.getByRole("button", { name, exact: true });
 export const row = (within, text) => within.getByRole("row").filter({ hasText: text });
 export const see = (within, text) => within.getByText(text).first().waitFor();
