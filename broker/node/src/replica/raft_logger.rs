@@ -26,7 +26,10 @@ impl Drain for Bridge {
         let replica = &self.replica;
         match record.level() {
             Level::Critical | Level::Error => self.problems.error(replica, record.msg().to_string(), None),
-            Level::Warning => self.problems.warn(replica, reworded(record.msg().to_string())),
+            Level::Warning => match for_operators(record.msg().to_string()) {
+                Some(warning) => self.problems.warn(replica, warning),
+                None => tracing::debug!(target: "raft", replica, "{}", record.msg()),
+            },
             Level::Info | Level::Debug => tracing::debug!(target: "raft", replica, "{}", record.msg()),
             Level::Trace => tracing::trace!(target: "raft", replica, "{}", record.msg()),
         }
@@ -34,10 +37,30 @@ impl Drain for Bridge {
     }
 }
 
-/// Rewords the one warning of Raft that operators see regularly.
-fn reworded(warning: String) -> String {
+/// Returns what operators should read for a warning of Raft, or `None` if they have nothing to do.
+fn for_operators(warning: String) -> Option<String> {
     if warning.ends_with("since quorum is not active") {
-        return "stepped down as leader: a majority of the replicas does not answer; start the silent nodes".to_owned();
+        let reworded = "stepped down as leader: a majority of the replicas does not answer; start the silent nodes";
+        return Some(reworded.to_owned());
     }
-    warning
+    // The replica applies these changes next. If there is still no leader then, it campaigns at its next timeout.
+    if warning.ends_with("pending configuration changes to apply") {
+        return None;
+    }
+    Some(warning)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::for_operators;
+
+    /// A busy node warned about this while its replicas moved away as planned.
+    #[test]
+    fn an_election_that_waits_for_a_change_of_replicas_is_no_warning() {
+        let waits = "cannot campaign at term 2 since there are still 2 pending configuration changes to apply";
+        assert_eq!(for_operators(waits.to_owned()), None);
+
+        let other = "non-follower attempted to restore snapshot";
+        assert_eq!(for_operators(other.to_owned()).as_deref(), Some(other));
+    }
 }
