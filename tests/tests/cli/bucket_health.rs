@@ -47,10 +47,12 @@ fn metric(broker: &TestBroker, sample: &str) -> Option<i64> {
 
 /// Waits until `cluster health` has a problem with this text, and returns all that it prints.
 fn problem(broker: &TestBroker, text: &str) -> String {
-    wait::until_some(text, DEADLINE, || {
-        let health = broker.run(&["cluster", "health"], "");
-        (health.code == UNHEALTHY && health.text().contains(text)).then(|| health.text().to_owned())
-    })
+    wait::until_some(text, DEADLINE, || problem_now(broker, text))
+}
+
+fn problem_now(broker: &TestBroker, text: &str) -> Option<String> {
+    let health = broker.run(&["cluster", "health"], "");
+    (health.code == UNHEALTHY && health.text().contains(text)).then(|| health.text().to_owned())
 }
 
 #[test]
@@ -95,7 +97,11 @@ fn a_folder_that_is_not_mounted_is_a_problem_until_it_is_back() {
     let (broker, bucket, folder) = start(&[("remote.backup.ms", "1000")]);
     let away = bucket.path().join("away");
     fs::rename(&folder, &away).expect("moves");
-    let said = problem(&broker, "node 1 cannot find");
+    let said = wait::until_some("the node misses its folder", DEADLINE, || {
+        // A real mount takes unfinished writes with it. Here, one that was under way creates `owner` again.
+        let _ = fs::rename(folder.join("owner"), away.join("owner"));
+        problem_now(&broker, "node 1 cannot find")
+    });
     assert!(said.contains("mounted and shared") && said.lines().count() == 1, "{said}");
     assert_eq!(metric(&broker, "highwater_bucket_owned"), Some(0));
 
