@@ -15,7 +15,7 @@ INTEROP = __file__.rsplit("/", 2)[0]
 sys.path[:0] = [INTEROP, f"{INTEROP}/python"]
 
 from clients import CLIENTS, MIGRATIONS, ONCE  # noqa: E402
-from group import Failed, Group  # noqa: E402
+from group import FIRST_JOIN_DEADLINE, Failed, Group  # noqa: E402
 
 from broker import Cluster  # noqa: E402
 
@@ -36,7 +36,7 @@ def lifecycle(group, client):
     took = {}
     instance = "fixed" if client.static else None
     first, second, fixed = group.join(client), group.join(client), group.join(client, instance)
-    took["join"] = group.divided("three members joined")
+    took["join"] = group.divided("three members joined", FIRST_JOIN_DEADLINE)
     group.leave(first)
     took["leave"] = group.divided("one has left")
     third = group.join(client)
@@ -73,7 +73,7 @@ def migration(group, old, new):
     took = {}
     for _ in range(3):
         group.join(old)
-    took["join"] = group.divided("three members joined")
+    took["join"] = group.divided("three members joined", FIRST_JOIN_DEADLINE)
     for client, way in [(new, "to the consumer protocol"), (old, "back")]:
         begun = time.monotonic()
         for number, one in enumerate(list(group.members), 1):

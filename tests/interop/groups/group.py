@@ -11,6 +11,8 @@ from confluent_kafka.admin import AdminClient, NewPartitions, NewTopic
 from security import librdkafka
 
 DEADLINE = 60
+# On a busy host, three JVMs that start at once can take a minute until their first request.
+FIRST_JOIN_DEADLINE = 180
 
 
 class Failed(Exception):
@@ -155,9 +157,10 @@ class Group:
         owned = [number for member in self.members for number in member.partitions]
         return sorted(owned) == list(range(self.count)) and all(member.partitions for member in self.members)
 
-    def divided(self, what):
+    def divided(self, what, deadline=DEADLINE):
         """Waits until the members share all partitions, each with some and none with two, and says how long that took."""
-        return self.until(f"{what}: partitions 0 to {self.count - 1}, each with one member, each member with one", self.is_divided)
+        expected = f"{what}: partitions 0 to {self.count - 1}, each with one member, each member with one"
+        return self.until(expected, self.is_divided, deadline)
 
     def reads_on(self, what):
         """Waits until the members have records that were written from now on."""
@@ -193,12 +196,12 @@ class Group:
         members = (f"{one.client_id} {one.group_instance_id} {[at.partition for at in one.assignment.topic_partitions]}" for one in found.members)
         return f"the group: {found.state.name}, " + ", ".join(members)
 
-    def until(self, what, is_so):
+    def until(self, what, is_so, deadline=DEADLINE):
         begun = time.monotonic()
         while not is_so():
             ended = [one for one in self.members if one.process.poll() is not None]
-            if ended or time.monotonic() - begun > DEADLINE:
-                why = "a member ended" if ended else f"not within {DEADLINE} s"
+            if ended or time.monotonic() - begun > deadline:
+                why = "a member ended" if ended else f"not within {deadline} s"
                 told = [what if isinstance(what, str) else what(), *(one.story() for one in self.every), self.described()]
                 raise Failed(f"{why}: " + "\n  ".join(told))
             time.sleep(0.02)
