@@ -438,11 +438,12 @@ impl Node {
         if let Some(reason) = self.registration.lock().exclusion() {
             return Some(NodeError::Identity(reason.to_owned()));
         }
+        // Read this first: the replica records a refusal before it goes offline, and may do both right now.
+        let offline = self.controller().state().offline?;
         // After a disk error, [`Node::maintain`] ends the process.
         let is_of_the_disk = self.context.controller_failure.get().is_some();
         // A refusal is reported once it is saved.
         let is_failure = !is_of_the_disk && self.context.progress.may_vote() && !self.is_ready();
-        let offline = self.controller().state().offline?;
         if !is_failure {
             return None;
         }
