@@ -12,7 +12,8 @@ export function testGroups(node) {
   test("a group's lag is shown in records and time, moves, and is reset after a preview", () =>
     withPage(node, "groups", async (page) => {
       // The oldest order that it has not read is 52 minutes and 30 seconds older than the start of the tests.
-      assert.match(await row(page, "billing").innerText(), /150\s+5\d min\s+0\s+empty/);
+      // On a busy host, the tests before this one take long enough to make it an hour.
+      assert.match(await row(page, "billing").innerText(), /150\s+(5\d min|1 h)\s+0\s+empty/);
       await inspect(page, "groups");
       await page.getByRole("link", { name: "billing" }).click();
       await seeLag(page, "150");
