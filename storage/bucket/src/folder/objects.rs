@@ -189,7 +189,7 @@ impl StagedFile {
         let folders = folders_between(&self.root, &self.target);
         self.rename_into(&folders)?;
 
-        // Whoever created a folder may not have synced it yet.
+        // Another write may have created a folder, and not synced it yet.
         for folder in folders {
             sync_folder(folder)?;
         }
