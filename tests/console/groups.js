@@ -3,17 +3,26 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { button, change, eventually, fill, inspect, row, see, submit, visit, withPage } from "./support/browser.js";
+import { FIRST_ORDER } from "./support/shop.js";
 
 const figure = (page, name) => page.locator(".figures div").filter({ hasText: name }).locator("dd");
 const seeLag = (page, lag) =>
   eventually(async () => assert.equal(await figure(page, "Lag in records").innerText(), lag));
 
+/** The page rounds to a minute or a tenth of an hour, and may have asked up to a minute ago. */
+function assertAgeOfOrder(order, amount, unit) {
+  const minutes = (Date.now() - FIRST_ORDER - order * 1000) / 60_000;
+  const shownMinutes = unit === "h" ? amount * 60 : amount;
+  const rounding = unit === "h" ? 3 : 0.5;
+  assert.ok(Math.abs(shownMinutes - minutes) <= rounding + 1, `${amount} ${unit} is shown for ${minutes} minutes`);
+}
+
 export function testGroups(node) {
   test("a group's lag is shown in records and time, moves, and is reset after a preview", () =>
     withPage(node, "groups", async (page) => {
-      // The oldest order that it has not read is 52 minutes and 30 seconds older than the start of the tests.
-      // On a busy host, the tests before this one take long enough to make it an hour.
-      assert.match(await row(page, "billing").innerText(), /150\s+(5\d min|1 h)\s+0\s+empty/);
+      const shown = /150\s+([\d.]+) (min|h)\s+0\s+empty/.exec(await row(page, "billing").innerText());
+      assert.ok(shown, "the row has the lag in records and in time");
+      assertAgeOfOrder(450, Number(shown[1]), shown[2]);
       await inspect(page, "groups");
       await page.getByRole("link", { name: "billing" }).click();
       await seeLag(page, "150");
