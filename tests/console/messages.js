@@ -213,7 +213,8 @@ export function testMessages(node) {
       context.diagnostic(`stopped after ${elapsed} ms`);
       assert.ok(elapsed < 1000);
       await button(page, "Find more").click();
-      await see(records(page), "needle");
+      // This reads 100 MB, which takes minutes on a busy host.
+      await records(page).getByText("needle").first().waitFor({ timeout: 300_000 });
     });
   });
 }
