@@ -42,6 +42,16 @@ pub struct BrokerSettings<'a> {
     pub fixed: &'a Settings,
 }
 
+impl ConfigValue {
+    fn set(name: &str, value: String, source: Source) -> Self {
+        Self { name: Some(name.to_owned()), value: Some(value), source }
+    }
+
+    fn default_of(def: &ConfigDef, name: Option<String>) -> Self {
+        Self { name, value: def.default.map(str::to_owned), source: Source::Default }
+    }
+}
+
 impl Source {
     /// Returns its number in DescribeConfigs.
     pub fn number(self) -> i8 {
@@ -58,54 +68,56 @@ impl Source {
 
 /// Returns all values of a topic setting. The first one is in force.
 pub fn topic_values(def: &ConfigDef, topic: &Settings, broker: &BrokerSettings<'_>) -> Vec<ConfigValue> {
-    let mut found = Vec::new();
+    let mut values = Vec::new();
     if let Some(value) = topic.get(def.name) {
-        found.push(ConfigValue { name: Some(def.name.to_owned()), value: Some(value.clone()), source: Source::Topic });
+        values.push(ConfigValue::set(def.name, value.clone(), Source::Topic));
     }
     for (source, settings) in broker.sources() {
         if let Some((name, value)) = find_synonym(def.name, settings) {
-            found.push(ConfigValue { name: Some(name.to_owned()), value: Some(value), source });
+            values.push(ConfigValue::set(name, value, source));
         }
     }
+
     // Kafka lists only the first synonym, and only if that has a default.
     let name = synonyms(def.name).first().map(|(name, _)| *name);
     let name = name.filter(|name| find(table::BROKER, name).is_some_and(|behind| behind.default.is_some()));
-    let name = name.map(str::to_owned);
-    let value = def.default.map(str::to_owned);
-    found.push(ConfigValue { name, value, source: Source::Default });
-    found
+    values.push(ConfigValue::default_of(def, name.map(str::to_owned)));
+    values
 }
 
 /// Returns all values of a broker setting. The first one is in force.
 pub fn broker_values(def: &ConfigDef, broker: &BrokerSettings<'_>) -> Vec<ConfigValue> {
-    let mut found: Vec<ConfigValue> = broker
-        .sources()
-        .into_iter()
-        .filter_map(|(source, settings)| {
-            let value = settings.get(def.name)?.clone();
-            Some(ConfigValue { name: Some(def.name.to_owned()), value: Some(value), source })
-        })
-        .collect();
-    let name = def.default.map(|_| def.name.to_owned());
-    found.push(ConfigValue { name, value: def.default.map(str::to_owned), source: Source::Default });
-    found
+    let mut values = Vec::new();
+    for (source, settings) in broker.sources() {
+        if let Some(value) = settings.get(def.name) {
+            values.push(ConfigValue::set(def.name, value.clone(), source));
+        }
+    }
+
+    let name = if def.default.is_some() { Some(def.name.to_owned()) } else { None };
+    values.push(ConfigValue::default_of(def, name));
+    values
 }
 
 /// Returns all values of a group setting, which defaults to a broker setting, or of a client metrics setting. The first one
 /// is in force.
 pub fn group_values(def: &ConfigDef, own: &Settings, broker: &BrokerSettings<'_>) -> Vec<ConfigValue> {
-    let set = own.get(def.name).map(|value| ConfigValue {
-        name: Some(def.name.to_owned()),
-        value: Some(value.clone()),
-        source: Source::Group,
-    });
+    let mut values = Vec::new();
+    if let Some(value) = own.get(def.name) {
+        values.push(ConfigValue::set(def.name, value.clone(), Source::Group));
+    }
+
     let synonym = group_synonym(def.name);
-    let default = ConfigValue { name: synonym.clone(), value: def.default.map(str::to_owned), source: Source::Default };
-    let of_broker = |(source, settings): (Source, &Settings)| {
-        let value = settings.get(synonym.as_deref()?)?.clone();
-        Some(ConfigValue { name: synonym.clone(), value: Some(value), source })
-    };
-    set.into_iter().chain(broker.sources().into_iter().filter_map(of_broker)).chain([default]).collect()
+    if let Some(synonym) = &synonym {
+        for (source, settings) in broker.sources() {
+            if let Some(value) = settings.get(synonym) {
+                values.push(ConfigValue::set(synonym, value.clone(), source));
+            }
+        }
+    }
+
+    values.push(ConfigValue::default_of(def, synonym));
+    values
 }
 
 /// Returns the broker setting that a group setting defaults to.
@@ -116,6 +128,12 @@ fn group_synonym(name: &str) -> Option<String> {
         name => format!("group.{name}"),
     };
     Some(if find(table::BROKER, &behind).is_some() { behind } else { name.to_owned() })
+}
+
+/// Returns the value of a topic setting that is in force.
+pub(crate) fn topic_value(name: &str, topic: &Settings, broker: &BrokerSettings<'_>) -> String {
+    let first = find(table::TOPIC, name).and_then(|def| topic_values(def, topic, broker).into_iter().next());
+    first.and_then(|described| described.value).unwrap_or_default()
 }
 
 /// Returns the value of a broker setting that is in force.

@@ -200,6 +200,8 @@ impl MigrationPolicy {
 
 /// Parses a checked setting, or else its default.
 pub(super) fn number<T: FromStr + Default>(value: &dyn Fn(&str) -> String, name: &str) -> T {
-    let default = || find(table::BROKER, name).and_then(|def| def.default?.parse().ok()).unwrap_or_default();
-    value(name).trim().parse().unwrap_or_else(|_| default())
+    if let Ok(number) = value(name).trim().parse() {
+        return number;
+    }
+    find(table::BROKER, name).and_then(|def| def.default?.parse().ok()).unwrap_or_default()
 }

@@ -83,59 +83,78 @@ pub fn find(table: &'static [ConfigDef], name: &str) -> Option<&'static ConfigDe
 /// Checks the type of a value and, for settings that have an effect, its range. The error names the setting, the value and
 /// what is allowed.
 pub fn check(def: &ConfigDef, value: &str) -> Result<(), String> {
-    let wrong = |wanted: &str| Err(format!("Invalid value {value} for configuration {}: {wanted}", def.name));
-    let number = |low: i64, high: i64| match value.trim().parse::<i64>() {
-        Ok(number) if number < low => wrong(&format!("Value must be at least {low}")),
-        Ok(number) if number > high => wrong(&format!("Value must be at most {high}")),
-        Ok(_) => Ok(()),
-        Err(_) => wrong("Not a number"),
-    };
-    match def.kind {
-        ConfigType::Boolean if !matches!(value.trim().to_ascii_lowercase().as_str(), "true" | "false") => {
-            return wrong("Expected value to be either true or false");
-        }
-        ConfigType::Int => number(i64::from(i32::MIN), i64::from(i32::MAX))?,
-        ConfigType::Short => number(i64::from(i16::MIN), i64::from(i16::MAX))?,
-        ConfigType::Long => number(i64::MIN, i64::MAX)?,
-        ConfigType::Double if value.trim().parse::<f64>().is_err() => return wrong("Not a number"),
-        _ => {}
-    }
+    check_value(def, value).map_err(|reason| format!("Invalid value {value} for configuration {}: {reason}", def.name))
+}
+
+fn check_value(def: &ConfigDef, value: &str) -> Result<(), String> {
+    check_type(def.kind, value)?;
     if let Some(low) = minimum(def.name) {
-        number(low, i64::MAX)?;
+        check_number(value, low, i64::MAX)?;
     }
     if let Some((low, high)) = range(def.name) {
-        number(low, high)?;
+        check_number(value, low, high)?;
     }
-    match allowed(def.name) {
-        Some(words) if def.kind == ConfigType::List => {
-            let all_known =
-                value.trim().is_empty() || value.split(',').map(str::trim).all(|word| words.contains(&word));
-            if all_known { Ok(()) } else { wrong(&format!("String must be one of: {}", words.join(", "))) }
+    if let Some(words) = allowed(def.name) {
+        check_words(def.kind, value, words)?;
+    }
+    check_own_rule(def.name, value)
+}
+
+fn check_type(kind: ConfigType, value: &str) -> Result<(), String> {
+    match kind {
+        ConfigType::Boolean if !matches!(value.trim().to_ascii_lowercase().as_str(), "true" | "false") => {
+            Err("Expected value to be either true or false".to_owned())
         }
-        Some(words) if !words.contains(&value) => wrong(&format!("String must be one of: {}", words.join(", "))),
-        _ if def.name == "compression.gzip.level" && value.trim() == "0" => {
-            wrong("Value must be -1, or between 1 and 9")
-        }
-        _ if def.name.ends_with(".replication.throttled.replicas") && !is_replica_list(value) => {
-            wrong("Value must be *, or a comma-separated list of partition:broker")
-        }
-        _ if def.name == ADDRESS_LIMITS && address_limits(value).any(|item| item.is_none()) => wrong(
-            "Value must be a comma-separated list of IP_ADDRESS:COUNT; host names work only in the configuration of a node",
-        ),
-        _ if def.name == schema::CONTEXT => schema::parse_context(value).map(drop).or_else(|message| wrong(&message)),
-        _ if def.name == "remote.backup.ms" && value.trim().parse().is_ok_and(|ms: i64| ms != -1 && ms < 1000) => {
-            wrong("Value must be at least 1000, or -1 for no backups")
-        }
-        _ if matches!(def.name, "min.cleanable.dirty.ratio" | "log.cleaner.min.cleanable.ratio")
-            && !is_ratio(value) =>
-        {
-            wrong("Value must be between 0 and 1")
-        }
-        _ if def.name == "group.consumer.migration.policy" && MigrationPolicy::from_name(value).is_none() => {
-            wrong("String must be one of: bidirectional, upgrade, downgrade, disabled")
-        }
+        ConfigType::Int => check_number(value, i64::from(i32::MIN), i64::from(i32::MAX)),
+        ConfigType::Short => check_number(value, i64::from(i16::MIN), i64::from(i16::MAX)),
+        ConfigType::Long => check_number(value, i64::MIN, i64::MAX),
+        ConfigType::Double if value.trim().parse::<f64>().is_err() => Err("Not a number".to_owned()),
         _ => Ok(()),
     }
+}
+
+fn check_number(value: &str, low: i64, high: i64) -> Result<(), String> {
+    match value.trim().parse::<i64>() {
+        Ok(number) if number < low => Err(format!("Value must be at least {low}")),
+        Ok(number) if number > high => Err(format!("Value must be at most {high}")),
+        Ok(_) => Ok(()),
+        Err(_) => Err("Not a number".to_owned()),
+    }
+}
+
+/// Checks that a value, or each item of a list, is one of these words.
+fn check_words(kind: ConfigType, value: &str, words: &[&str]) -> Result<(), String> {
+    let is_known = if kind == ConfigType::List {
+        value.trim().is_empty() || value.split(',').map(str::trim).all(|word| words.contains(&word))
+    } else {
+        words.contains(&value)
+    };
+    if is_known { Ok(()) } else { Err(format!("String must be one of: {}", words.join(", "))) }
+}
+
+/// Checks the settings whose rule is neither a range nor a list of words.
+fn check_own_rule(name: &str, value: &str) -> Result<(), String> {
+    let reason = match name {
+        "compression.gzip.level" if value.trim() == "0" => "Value must be -1, or between 1 and 9",
+        _ if name.ends_with(".replication.throttled.replicas") && !is_replica_list(value) => {
+            "Value must be *, or a comma-separated list of partition:broker"
+        }
+        ADDRESS_LIMITS if address_limits(value).any(|item| item.is_none()) => {
+            "Value must be a comma-separated list of IP_ADDRESS:COUNT; host names work only in the configuration of a node"
+        }
+        schema::CONTEXT => return schema::parse_context(value).map(drop),
+        "remote.backup.ms" if value.trim().parse().is_ok_and(|ms: i64| ms != -1 && ms < 1000) => {
+            "Value must be at least 1000, or -1 for no backups"
+        }
+        "min.cleanable.dirty.ratio" | "log.cleaner.min.cleanable.ratio" if !is_ratio(value) => {
+            "Value must be between 0 and 1"
+        }
+        "group.consumer.migration.policy" if MigrationPolicy::from_name(value).is_none() => {
+            "String must be one of: bidirectional, upgrade, downgrade, disabled"
+        }
+        _ => return Ok(()),
+    };
+    Err(reason.to_owned())
 }
 
 fn is_ratio(value: &str) -> bool {
@@ -144,21 +163,24 @@ fn is_ratio(value: &str) -> bool {
 
 /// Whether a value is `*`, or a list of partition:broker.
 fn is_replica_list(value: &str) -> bool {
-    let is_pair = |pair: &str| {
-        let numbers = pair.trim().split_once(':');
-        numbers.is_some_and(|(partition, broker)| partition.parse::<u32>().is_ok() && broker.parse::<u32>().is_ok())
-    };
-    matches!(value.trim(), "" | "*") || value.split(',').all(is_pair)
+    matches!(value.trim(), "" | "*") || value.split(',').all(is_replica)
+}
+
+fn is_replica(item: &str) -> bool {
+    let Some((partition, broker)) = item.trim().split_once(':') else { return false };
+    partition.parse::<u32>().is_ok() && broker.parse::<u32>().is_ok()
+}
+
+/// Returns the number that a topic has set, or else the default.
+fn topic_number(settings: &Settings, name: &str) -> i64 {
+    let default = find(table::TOPIC, name).and_then(|def| def.default).unwrap_or_default();
+    settings.get(name).map_or(default, String::as_str).trim().parse().unwrap_or(0)
 }
 
 /// Checks the settings of a topic that depend on each other.
 pub fn check_topic(settings: &Settings) -> Result<(), String> {
-    let value = |name: &str| {
-        let default = find(table::TOPIC, name).and_then(|def| def.default).unwrap_or_default();
-        settings.get(name).map_or(default, String::as_str).trim().parse::<i64>().unwrap_or(0)
-    };
-    let least = value("min.compaction.lag.ms");
-    let most = value("max.compaction.lag.ms");
+    let least = topic_number(settings, "min.compaction.lag.ms");
+    let most = topic_number(settings, "max.compaction.lag.ms");
     if least > most {
         return Err(format!(
             "conflict topic config setting min.compaction.lag.ms ({least}) > max.compaction.lag.ms ({most})"

@@ -114,21 +114,28 @@ pub(super) fn check_other_names(topic: &Settings) -> Result<(), String> {
 
 /// Returns the strategy under our name, and that under Confluent's.
 fn strategies(part: &str, value: &dyn Fn(&str) -> String) -> [Strategy; 2] {
-    [("", STRATEGIES), ("confluent.", STRATEGY_CLASSES)].map(|(prefix, [_, record, topic_record])| {
-        match value(&format!("{prefix}{part}.subject.name.strategy")) {
-            given if given == record => Strategy::Record,
-            given if given == topic_record => Strategy::TopicRecord,
-            _ => Strategy::Topic,
-        }
-    })
+    let own = value(&format!("{part}.subject.name.strategy"));
+    let confluent = value(&format!("confluent.{part}.subject.name.strategy"));
+    [parse_strategy(&own, STRATEGIES), parse_strategy(&confluent, STRATEGY_CLASSES)]
+}
+
+fn parse_strategy(given: &str, names: [&str; 3]) -> Strategy {
+    let [_topic, record, topic_record] = names;
+    if given == record {
+        Strategy::Record
+    } else if given == topic_record {
+        Strategy::TopicRecord
+    } else {
+        Strategy::Topic
+    }
 }
 
 /// Reads the name of a context, with or without its dot and colons.
 pub(crate) fn parse_context(text: &str) -> Result<String, String> {
     let name = text.trim().trim_matches(':');
     let name = name.strip_prefix('.').unwrap_or(name);
-    let is_plain = |letter: char| letter.is_alphanumeric() || "._-".contains(letter);
-    if name.len() > CONTEXT_BYTES || !name.chars().all(is_plain) {
+    let is_plain = name.chars().all(|letter| letter.is_alphanumeric() || "._-".contains(letter));
+    if name.len() > CONTEXT_BYTES || !is_plain {
         return Err(format!(
             "{text:.CONTEXT_BYTES$} is no name for a context: use up to {CONTEXT_BYTES} letters, digits, '.', '_' and '-'"
         ));

@@ -73,11 +73,10 @@ pub fn parse_duration_ms(text: &str) -> Option<u64> {
         return None;
     }
 
-    let mut total =
-        if days.is_empty() { 0 } else { days.strip_suffix('D')?.parse::<u64>().ok()?.checked_mul(86_400_000)? };
+    let mut total = if days.is_empty() { 0 } else { in_ms(days.strip_suffix('D')?, 86_400_000)? };
     for (unit, ms) in [('H', 3_600_000), ('M', 60_000)] {
         if let Some((count, after)) = time.split_once(unit) {
-            total = total.checked_add(count.parse::<u64>().ok()?.checked_mul(ms)?)?;
+            total = total.checked_add(in_ms(count, ms)?)?;
             time = after;
         }
     }
@@ -92,7 +91,11 @@ pub fn parse_duration_ms(text: &str) -> Option<u64> {
         return None;
     }
     let fraction_ms: u64 = format!("{fraction:0<3.3}").parse().ok()?;
-    total.checked_add(whole.parse::<u64>().ok()?.checked_mul(1000)?)?.checked_add(fraction_ms)
+    total.checked_add(in_ms(whole, 1000)?)?.checked_add(fraction_ms)
+}
+
+fn in_ms(count: &str, unit_ms: u64) -> Option<u64> {
+    count.parse::<u64>().ok()?.checked_mul(unit_ms)
 }
 
 #[cfg(test)]

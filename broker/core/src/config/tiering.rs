@@ -47,19 +47,31 @@ impl TieringConfig {
     /// Parses checked values.
     pub(super) fn from_values(value: &dyn Fn(&str) -> String) -> Self {
         let number = |name: &str| value(name).trim().parse::<i64>().unwrap_or(-1);
-        let unless = |name: &str, special: i64, instead: i64| {
-            Some(number(name)).filter(|own| *own != special).unwrap_or(instead)
+        let local_retention_ms = match number("local.retention.ms") {
+            -2 => number("retention.ms"),
+            own => own,
         };
-        let local_retention_ms = unless("local.retention.ms", -2, number("retention.ms"));
-        let local_retention_bytes = unless("local.retention.bytes", -2, number("retention.bytes"));
+        let local_retention_bytes = match number("local.retention.bytes") {
+            -2 => number("retention.bytes"),
+            own => own,
+        };
+        let copy_lag_ms = match number("remote.copy.lag.ms") {
+            -1 => local_retention_ms,
+            own => own,
+        };
+        let copy_lag_bytes = match number("remote.copy.lag.bytes") {
+            -1 => local_retention_bytes,
+            own => own,
+        };
+
         Self {
             is_enabled: is_true(&value(ENABLE)),
             is_copy_disabled: is_true(&value("remote.log.copy.disable")),
             deletes_on_disable: is_true(&value("remote.log.delete.on.disable")),
             local_retention_ms,
             local_retention_bytes,
-            copy_lag_ms: unless("remote.copy.lag.ms", -1, local_retention_ms),
-            copy_lag_bytes: unless("remote.copy.lag.bytes", -1, local_retention_bytes),
+            copy_lag_ms,
+            copy_lag_bytes,
         }
     }
 

@@ -98,8 +98,10 @@ impl TopicConfig {
     /// Returns an error message if a batch of this size is too large.
     pub fn too_large(&self, bytes: usize) -> Option<String> {
         let limit = self.max_message_bytes;
-        let message = || format!("the record batch has {bytes} bytes, but the topic's max.message.bytes is {limit}");
-        (bytes > limit).then(message)
+        if bytes <= limit {
+            return None;
+        }
+        Some(format!("the record batch has {bytes} bytes, but the topic's max.message.bytes is {limit}"))
     }
 
     /// Parses checked values.
