@@ -23,11 +23,12 @@ pub(super) struct Command {
 
 /// Whether the payload of a command stores a subscription or a mirror, and so its secrets.
 pub fn has_secrets(payload: &[u8]) -> bool {
-    let is_secret = |change: &Change| match &change.kind {
+    let Ok(command) = Command::decode(payload) else { return false };
+    command.changes.iter().any(|change| match &change.kind {
         Some(Kind::Mirror(stored)) => matches!(stored.change, Some(MirrorChange::Mirror(_))),
-        kind => matches!(kind, Some(Kind::Subscription(_))),
-    };
-    Command::decode(payload).is_ok_and(|command| command.changes.iter().any(is_secret))
+        Some(Kind::Subscription(_)) => true,
+        _ => false,
+    })
 }
 
 /// A snapshot: the changes that lead to an image, and its position.

@@ -67,17 +67,23 @@ impl Default for Supported {
 
 impl Supported {
     pub(super) fn from_change(levels: Vec<LevelsChange>) -> Self {
-        let level = |level| i16::try_from(level).unwrap_or(0);
-        Self(levels.into_iter().map(|range| (range.feature, level(range.lowest)..=level(range.highest))).collect())
+        let mut supported = BTreeMap::new();
+        for range in levels {
+            let lowest = i16::try_from(range.lowest).unwrap_or(0);
+            let highest = i16::try_from(range.highest).unwrap_or(0);
+            supported.insert(range.feature, lowest..=highest);
+        }
+        Self(supported)
     }
 
     pub(super) fn as_change(&self) -> Vec<LevelsChange> {
-        let as_change = |(feature, levels): (&String, &RangeInclusive<i16>)| LevelsChange {
-            feature: feature.clone(),
-            lowest: i32::from(*levels.start()),
-            highest: i32::from(*levels.end()),
-        };
-        self.0.iter().map(as_change).collect()
+        let mut changes = Vec::new();
+        for (feature, levels) in &self.0 {
+            let lowest = i32::from(*levels.start());
+            let highest = i32::from(*levels.end());
+            changes.push(LevelsChange { feature: feature.clone(), lowest, highest });
+        }
+        changes
     }
 
     /// Returns the levels of a new cluster whose first broker supports these.

@@ -45,7 +45,9 @@ impl KeptFinding {
             Holding::Users => image.security.credentials.of_user(&self.name).is_some(),
             Holding::GroupSettings => !image.settings(ResourceType::Group, &self.name).is_empty(),
             Holding::Topics => image.topic(&self.name).is_some(),
-            Holding::Subscriptions => image.subscription(&self.name).is_some_and(|found| found.missing.is_empty()),
+            Holding::Subscriptions => {
+                image.subscription(&self.name).is_some_and(|subscription| subscription.missing.is_empty())
+            }
             Holding::Mirrors => image.mirrors.get(&self.name).is_some(),
             Holding::Acls | Holding::Quotas | Holding::ClusterSettings | Holding::Schemas | Holding::Offsets => false,
         }

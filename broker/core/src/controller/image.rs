@@ -22,9 +22,9 @@ use super::security::Security;
 use super::subscriptions::Subscription;
 use super::topic_summary::TopicSummary;
 use super::tracked_map::TrackedMap;
-use crate::config::describe::{BrokerSettings, broker_value, topic_values};
+use crate::config::Settings;
+use crate::config::describe::{BrokerSettings, broker_value, topic_value};
 use crate::config::topic::TopicConfig;
-use crate::config::{Settings, find, table};
 
 /// Stands for a node id where the settings of the whole cluster are meant, without those set for a single broker.
 pub(super) const NO_NODE: i32 = -1;
@@ -242,13 +242,17 @@ impl Partition {
         all.find(|replica| replica.node_id == node_id && !self.lost.contains(&replica.raft_id)).copied()
     }
 
+    /// Whether a replica runs on a node, or would return there if the reassignment were reverted.
+    pub(super) fn needs_node(&self, node_id: i32) -> bool {
+        self.replica_on(node_id).is_some() || self.reassigned_from.contains(&node_id)
+    }
+
     pub(super) fn from_change(index: i32, change: PartitionChange) -> Self {
-        let all = |ids: Vec<u64>| ids.into_iter().map(ReplicaId::from_raft_id).collect();
         Self {
             index,
-            replicas: all(change.replicas),
+            replicas: change.replicas.into_iter().map(ReplicaId::from_raft_id).collect(),
             joining: change.joining,
-            leaving: all(change.leaving),
+            leaving: change.leaving.into_iter().map(ReplicaId::from_raft_id).collect(),
             lost: change.lost,
             founders: change.founders,
             reassigned_from: change.reassigned_from,
@@ -260,11 +264,10 @@ impl Partition {
     }
 
     pub(super) fn as_change(&self) -> PartitionChange {
-        let ids = |replicas: &[ReplicaId]| replicas.iter().map(|replica| replica.raft_id).collect();
         PartitionChange {
-            replicas: ids(&self.replicas),
+            replicas: self.replicas.iter().map(|replica| replica.raft_id).collect(),
             joining: self.joining.clone(),
-            leaving: ids(&self.leaving),
+            leaving: self.leaving.iter().map(|replica| replica.raft_id).collect(),
             lost: self.lost.clone(),
             founders: self.founders.clone(),
             reassigned_from: self.reassigned_from.clone(),
@@ -316,6 +319,11 @@ impl Image {
         self.topics.iter().map(|(_, topic)| topic)
     }
 
+    /// Returns the partitions of all topics.
+    pub(super) fn partitions(&self) -> impl Iterator<Item = &Partition> {
+        self.topics().flat_map(|topic| &topic.partitions)
+    }
+
     /// Returns the topics with replicas to add or remove, sorted by name.
     pub fn changing_topics(&self) -> impl Iterator<Item = &Arc<Topic>> {
         self.summary.changing().filter_map(|name| self.topic(name))
@@ -323,8 +331,8 @@ impl Image {
 
     /// Returns the topics that differ from an earlier image, sorted by name: each as it was and as it is.
     pub fn topics_changed_since<'a>(&'a self, before: &'a Self) -> Vec<(Option<&'a Topic>, Option<&'a Topic>)> {
-        let versions = |name: &String| (before.topic(name).map(Arc::as_ref), self.topic(name).map(Arc::as_ref));
-        self.topics.changed_since(&before.topics).into_iter().map(versions).collect()
+        let names = self.topics.changed_since(&before.topics).into_iter();
+        names.map(|name| (before.topic(name).map(Arc::as_ref), self.topic(name).map(Arc::as_ref))).collect()
     }
 
     /// Returns the names of the resources of a type whose settings differ from an earlier image, sorted.
@@ -385,6 +393,11 @@ impl Image {
         self.has_formats(OPERATIONS_LEVEL)
     }
 
+    /// Whether a broker is registered and not fenced.
+    pub(super) fn is_alive(&self, node_id: i32) -> bool {
+        self.brokers.get(&node_id).is_some_and(|broker| !broker.is_fenced)
+    }
+
     /// Returns the brokers that are not being removed.
     pub(super) fn staying_brokers(&self) -> impl Iterator<Item = &Broker> {
         self.brokers.values().filter(|broker| self.operations.mode(broker.node_id) != Mode::Leaving)
@@ -430,13 +443,8 @@ impl Image {
     /// Same, for a topic with these settings of its own.
     pub fn config_with(&self, own: &Settings, node_id: i32, fixed: &Settings) -> TopicConfig {
         let broker = self.broker_settings(node_id, fixed);
-        let value = |name: &str| {
-            let Some(def) = find(table::TOPIC, name) else { return Default::default() };
-            let in_force = topic_values(def, own, &broker).into_iter().next();
-            in_force.and_then(|described| described.value).unwrap_or_default()
-        };
         let expiration = broker_value("producer.id.expiration.ms", &broker).parse().unwrap_or(86_400_000);
-        TopicConfig::from_values(&value, expiration)
+        TopicConfig::from_values(&|name| topic_value(name, own, &broker), expiration)
     }
 
     pub(super) fn fold(&mut self, change: Change) {
@@ -596,36 +604,36 @@ impl Image {
     }
 }
 
+impl Listener {
+    fn from_change(change: ListenerChange) -> Self {
+        Self { name: change.name, host: change.host, port: u16::try_from(change.port).unwrap_or(0) }
+    }
+
+    fn as_change(&self) -> ListenerChange {
+        ListenerChange { name: self.name.clone(), host: self.host.clone(), port: u32::from(self.port) }
+    }
+}
+
 impl Broker {
     pub(super) fn from_change(change: BrokerChange) -> Self {
-        let listener = |listener: ListenerChange| Listener {
-            name: listener.name,
-            host: listener.host,
-            port: u16::try_from(listener.port).unwrap_or(0),
-        };
         Self {
             node_id: change.node_id,
             directory_id: uuid_of(&change.directory_id),
             incarnation: change.incarnation,
             rack: change.rack,
-            listeners: change.listeners.into_iter().map(listener).collect(),
+            listeners: change.listeners.into_iter().map(Listener::from_change).collect(),
             is_fenced: change.is_fenced,
             supported: Supported::from_change(change.supported),
         }
     }
 
     pub(super) fn as_change(&self) -> BrokerChange {
-        let listener = |listener: &Listener| ListenerChange {
-            name: listener.name.clone(),
-            host: listener.host.clone(),
-            port: u32::from(listener.port),
-        };
         BrokerChange {
             node_id: self.node_id,
             directory_id: self.directory_id.as_bytes().to_vec(),
             incarnation: self.incarnation,
             rack: self.rack.clone(),
-            listeners: self.listeners.iter().map(listener).collect(),
+            listeners: self.listeners.iter().map(Listener::as_change).collect(),
             is_fenced: self.is_fenced,
             supported: self.supported.as_change(),
         }

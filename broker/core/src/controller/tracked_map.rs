@@ -55,8 +55,10 @@ impl<K: Ord + Clone, V: Clone + PartialEq> TrackedMap<K, V> {
 
     /// Returns the keys whose values differ in another map, sorted. Reads all entries unless that is a recent copy of this one.
     pub(super) fn changed_since<'a>(&'a self, before: &'a Self) -> Vec<&'a K> {
-        let all = || self.entries.keys().chain(before.entries.keys()).collect();
-        let touched = self.touched_since(before).unwrap_or_else(all);
+        let touched = match self.touched_since(before) {
+            Some(keys) => keys,
+            None => self.entries.keys().chain(before.entries.keys()).collect(),
+        };
         touched.into_iter().filter(|key| self.entries.get(*key) != before.entries.get(*key)).collect()
     }
 

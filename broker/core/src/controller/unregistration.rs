@@ -5,7 +5,7 @@ use highwater_protocol::message::{UnregisterBrokerRequest, UnregisterBrokerRespo
 use uuid::Uuid;
 
 use super::change::{Change, Kind};
-use super::image::{Image, Partition};
+use super::image::Image;
 use super::{Reply, error_fields};
 use crate::rejection::Rejection;
 
@@ -45,10 +45,7 @@ fn check(image: &Image, node_id: i32) -> Result<(), Rejection> {
         return invalid(format!("broker {node_id} is the only broker of the cluster"));
     }
 
-    let uses_node = |partition: &&Partition| {
-        partition.replica_on(node_id).is_some() || partition.reassigned_from.contains(&node_id)
-    };
-    match image.topics().flat_map(|topic| &topic.partitions).filter(uses_node).count() {
+    match image.partitions().filter(|partition| partition.needs_node(node_id)).count() {
         0 => Ok(()),
         count => {
             let partitions = if count == 1 { "1 partition".to_owned() } else { format!("{count} partitions") };
