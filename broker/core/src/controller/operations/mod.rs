@@ -136,8 +136,11 @@ impl Operation {
                 Ok([nodes::remove(image, *node_id)?, moves::replace_waiting(image, moves)].concat())
             }
             Self::Balance(Plan { moves }) => {
-                let balanced = image.operations.wants_balance.then(|| Kind::WantsBalance(false).into());
-                Ok(moves::replace_waiting(image, moves).into_iter().chain(balanced).collect())
+                let mut changes = moves::replace_waiting(image, moves);
+                if image.operations.wants_balance {
+                    changes.push(Kind::WantsBalance(false).into());
+                }
+                Ok(changes)
             }
             Self::Cancel(()) => Ok([nodes::cancel_removals(image), moves::cancel(image)].concat()),
             Self::Continue(seen) => {
@@ -173,10 +176,16 @@ impl Operations {
 
     /// Returns the changes that turn an empty state into this one.
     pub(super) fn as_changes(&self) -> impl Iterator<Item = Change> {
-        let nodes = self.nodes.values().cloned().map(Kind::Node);
-        let moves = self.moves.values().cloned().map(Kind::Move);
-        let voters = (!self.voters.is_empty()).then(|| Kind::voters(self.voters.iter().copied()));
-        nodes.chain(moves).chain(voters).chain(self.wants_balance.then_some(Kind::WantsBalance(true))).map(Change::from)
+        let mut changes = Vec::new();
+        changes.extend(self.nodes.values().cloned().map(Kind::Node));
+        changes.extend(self.moves.values().cloned().map(Kind::Move));
+        if !self.voters.is_empty() {
+            changes.push(Kind::voters(self.voters.iter().copied()));
+        }
+        if self.wants_balance {
+            changes.push(Kind::WantsBalance(true));
+        }
+        changes.into_iter().map(Change::from)
     }
 }
 

@@ -60,10 +60,11 @@ impl Move {
 
     /// Returns a node without which the move cannot finish, and which cannot take part now.
     pub fn missing_node(&self, image: &Image, is_alive: impl Fn(i32) -> bool) -> Option<i32> {
-        let is_silent =
-            |node_id: &i32| !is_alive(*node_id) || image.brokers.get(node_id).is_none_or(|broker| broker.is_fenced);
-        let is_drained = |node_id: &i32| image.operations.mode(*node_id) == Mode::Drained;
-        self.to.iter().copied().find(is_silent).or_else(|| self.receivers().find(is_drained))
+        let silent = self.to.iter().copied().find(|node_id| !is_alive(*node_id) || !image.is_alive(*node_id));
+        if silent.is_some() {
+            return silent;
+        }
+        self.receivers().find(|node_id| image.operations.mode(*node_id) == Mode::Drained)
     }
 
     fn progress<'a>(&self, image: &'a Image) -> MoveProgress<'a> {
@@ -73,11 +74,13 @@ impl Move {
         }
         let Some(partition) = image.partition(topic_id, index) else { return MoveProgress::Ended };
 
-        let stays =
-            |node_id: &i32| image.brokers.contains_key(node_id) && image.operations.mode(*node_id) != Mode::Leaving;
-        if !self.to.iter().all(stays) {
-            MoveProgress::Ended
-        } else if partition.nodes().eq(self.to.iter().copied()) {
+        for node_id in &self.to {
+            if !image.brokers.contains_key(node_id) || image.operations.mode(*node_id) == Mode::Leaving {
+                return MoveProgress::Ended;
+            }
+        }
+
+        if partition.nodes().eq(self.to.iter().copied()) {
             if partition.reassigned_from.is_empty() { MoveProgress::Ended } else { MoveProgress::Running(partition) }
         } else if partition.nodes().eq(self.from.iter().copied()) {
             MoveProgress::Waiting(partition)

@@ -9,7 +9,7 @@ use uuid::Uuid;
 use super::planner::{Usage, plan_evacuation};
 use super::{NodeAddress, Observation, PartitionId, invalid, moves, named};
 use crate::controller::change::{Change, Kind};
-use crate::controller::image::{Broker, Image, Partition};
+use crate::controller::image::{Broker, Image};
 use crate::controller::registration::Registration;
 use crate::rejection::Rejection;
 
@@ -129,22 +129,21 @@ pub(in crate::controller) fn registered(image: &Image, registration: &Registrati
 
 pub(super) fn add(image: &Image, NodeAddress { node_id, address }: &NodeAddress) -> Result<Vec<Change>, Rejection> {
     let entry = NodeEntry::of(image, *node_id);
-    let listed = || image.operations.nodes.values().filter(|node| node.mode() != Mode::Removed);
-    if let Some(alone) = image.brokers.values().find(|broker| !broker.is_fenced && !has_address(image, broker.node_id))
-    {
+    let listed: Vec<&NodeEntry> = image.operations.nodes.values().filter(|node| node.mode() != Mode::Removed).collect();
+
+    let alone = image.brokers.values().find(|broker| !broker.is_fenced && !has_address(image, broker.node_id));
+    if let Some(alone) = alone {
         let alone = alone.node_id;
         return invalid(format!(
             "node {alone} has no address for other nodes: restart it once with `--nodes {alone}=HOST:9093,{node_id}={address}`, with a name or address of its host that they can reach"
         ));
     }
-    if let Some(other) = listed().find(|other| other.node_id != *node_id && other.address.eq_ignore_ascii_case(address))
-    {
-        return invalid(format!("{address} is the address of node {}: give node {node_id} its own", other.node_id));
+    for other in &listed {
+        if other.node_id != *node_id && other.address.eq_ignore_ascii_case(address) {
+            return invalid(format!("{address} is the address of node {}: give node {node_id} its own", other.node_id));
+        }
     }
-    let serves_clients = |broker: &&Broker| {
-        broker.listeners.iter().any(|listener| format!("{}:{}", listener.host, listener.port) == *address)
-    };
-    if let Some(other) = image.brokers.values().find(serves_clients) {
+    if let Some(other) = image.brokers.values().find(|broker| serves_clients_at(broker, address)) {
         let other = other.node_id;
         return invalid(format!(
             "{address} is where node {other} serves clients: name the new node's port for other nodes"
@@ -155,17 +154,22 @@ pub(super) fn add(image: &Image, NodeAddress { node_id, address }: &NodeAddress)
             "node {node_id} is being removed: wait with `highwater cluster remove {node_id} --wait`, or give the new node another id"
         ));
     }
-    if entry.address != *address && image.brokers.get(node_id).is_some_and(|broker| !broker.is_fenced) {
+    if entry.address != *address && image.is_alive(*node_id) {
         return invalid(format!(
             "node {node_id} runs at {}: give the new node another id. To change this node's address, stop it and try again after 10 seconds",
             entry.address
         ));
     }
-    if listed().count() >= MAX_NODES {
+    if listed.len() >= MAX_NODES {
         return invalid(format!("a cluster can have at most {MAX_NODES} nodes"));
     }
+
     let mode = if entry.is_removed() { Mode::Active } else { entry.mode() };
     Ok(NodeEntry { removed_directory: Vec::new(), ..entry.at(address).with_mode(mode) }.changes(image))
+}
+
+fn serves_clients_at(broker: &Broker, address: &str) -> bool {
+    broker.listeners.iter().any(|listener| format!("{}:{}", listener.host, listener.port) == address)
 }
 
 fn has_address(image: &Image, node_id: i32) -> bool {
@@ -199,10 +203,7 @@ pub fn check_drain(
             "node {node_id} is being removed: cancel that with `highwater cluster undrain {node_id}`"
         ));
     }
-    let stays = |other: i32| {
-        let is_alive = image.brokers.get(&other).is_some_and(|broker| !broker.is_fenced);
-        other != node_id && is_alive && image.operations.mode(other) != Mode::Drained
-    };
+
     let mut remedies = Vec::new();
     for (&other, broker) in &image.brokers {
         if other == node_id {
@@ -214,22 +215,29 @@ pub fn check_drain(
             remedies.push(format!("start node {other}"));
         }
     }
-    let advice = |otherwise: &str| {
-        if remedies.is_empty() { otherwise.to_owned() } else { format!("first {}", named(&remedies)) }
-    };
+
     let voters = image.controller_voters();
-    let left = voters.iter().filter(|other| stays(**other) && has_caught_up((Uuid::nil(), 0), **other)).count();
+    let mut left = 0;
+    for &voter in &voters {
+        if voter != node_id && is_in_service(image, voter) && has_caught_up((Uuid::nil(), 0), voter) {
+            left += 1;
+        }
+    }
     if voters.contains(&node_id) && left * 2 <= voters.len() {
         return invalid(format!(
             "without node {node_id}, the controller would have {left} of its {} voters, which is no majority: {}",
             voters.len(),
-            advice("a cluster needs three nodes for maintenance")
+            advice(&remedies, "a cluster needs three nodes for maintenance")
         ));
     }
+
     let mut lost = Vec::new();
     for topic in image.topics() {
         for partition in topic.partitions.iter().filter(|partition| partition.replica_on(node_id).is_some()) {
-            if !partition.has_majority(|other| stays(other) && has_caught_up((topic.id, partition.index), other)) {
+            let keeps_majority = partition.has_majority(|other| {
+                other != node_id && is_in_service(image, other) && has_caught_up((topic.id, partition.index), other)
+            });
+            if !keeps_majority {
                 lost.push(format!("{}-{}", topic.name, partition.index));
             }
         }
@@ -237,13 +245,21 @@ pub fn check_drain(
     if lost.is_empty() {
         return Ok(());
     }
+    let otherwise = "wait until the other replicas have caught up, or give these partitions three replicas with `highwater partition move`";
     invalid(format!(
         "without node {node_id}, {} would have no majority: {}",
         named(&lost),
-        advice(
-            "wait until the other replicas have caught up, or give these partitions three replicas with `highwater partition move`"
-        )
+        advice(&remedies, otherwise)
     ))
+}
+
+fn is_in_service(image: &Image, node_id: i32) -> bool {
+    image.is_alive(node_id) && image.operations.mode(node_id) != Mode::Drained
+}
+
+/// Says what to do about a missing majority: the remedies, if there are any.
+fn advice(remedies: &[String], otherwise: &str) -> String {
+    if remedies.is_empty() { otherwise.to_owned() } else { format!("first {}", named(remedies)) }
 }
 
 pub(super) fn drain(image: &Image, node_id: i32) -> Result<Vec<Change>, Rejection> {
@@ -260,9 +276,9 @@ pub(super) fn remove(image: &Image, node_id: i32) -> Result<Vec<Change>, Rejecti
         return Ok(Vec::new());
     }
     let entry = find(image, node_id)?;
-    let stays = |other: &i32| *other != node_id && image.operations.mode(*other) != Mode::Leaving;
-    let others: Vec<i32> = image.brokers.keys().copied().filter(stays).collect();
-    let alive = others.iter().filter(|other| !image.brokers[*other].is_fenced).count();
+
+    let others: Vec<&Broker> = image.staying_brokers().filter(|other| other.node_id != node_id).collect();
+    let alive = others.iter().filter(|other| !other.is_fenced).count();
     if others.is_empty() {
         return invalid(format!("node {node_id} is the last node of the cluster"));
     }
@@ -293,26 +309,31 @@ pub(super) fn continue_removals(image: &Image, seen: &Observation) -> Vec<Change
         let others: Vec<i32> =
             group.nodes().filter(|other| stopped.iter().all(|node| node.node_id != *other)).collect();
         // No replica joins, so no number is used.
-        changes.push(group.moved_to(&others, &mut image.next_replica.clone()).changed(Uuid::nil()));
-        changes.extend(stopped.into_iter().map(|node| Change::from(Kind::Node(node.clone().with_mode(Mode::Removed)))));
+        let mut next_replica = image.next_replica;
+        changes.push(group.moved_to(&others, &mut next_replica).changed(Uuid::nil()));
+        for node in stopped {
+            changes.push(Kind::Node(node.clone().with_mode(Mode::Removed)).into());
+        }
     }
     if in_mode(image, Mode::Leaving).next().is_none() {
         return changes;
     }
-    let partitions = || image.topics().flat_map(|topic| &topic.partitions);
+
     let voters = image.controller_voters();
     let has_voters = seen.voters.len() == voters.len() && seen.voters.iter().all(|voter| voters.contains(voter));
-    for node in in_mode(image, Mode::Leaving).filter(|node| has_voters && !voters.contains(&node.node_id)) {
-        let needs = |partition: &Partition| {
-            partition.replica_on(node.node_id).is_some() || partition.reassigned_from.contains(&node.node_id)
-        };
-        if !partitions().any(needs) {
-            let directory = image.brokers.get(&node.node_id).map(|broker| broker.directory_id.as_bytes().to_vec());
-            let node = NodeEntry { removed_directory: directory.unwrap_or_default(), ..node.clone() };
-            changes.push(Kind::BrokerRemoved(node.node_id).into());
-            changes.push(Kind::Node(node.with_mode(Mode::Stopping)).into());
+    for node in in_mode(image, Mode::Leaving) {
+        if !has_voters || voters.contains(&node.node_id) {
+            continue;
         }
+        if image.partitions().any(|partition| partition.needs_node(node.node_id)) {
+            continue;
+        }
+        let directory = image.brokers.get(&node.node_id).map(|broker| broker.directory_id.as_bytes().to_vec());
+        let node = NodeEntry { removed_directory: directory.unwrap_or_default(), ..node.clone() };
+        changes.push(Kind::BrokerRemoved(node.node_id).into());
+        changes.push(Kind::Node(node.with_mode(Mode::Stopping)).into());
     }
+
     // Replicas that the plan did not know: a topic was created meanwhile, or a move was cancelled.
     if image.operations.moves.is_empty() {
         let moves = plan_evacuation(image, &Usage::unknown(image));

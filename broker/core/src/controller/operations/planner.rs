@@ -11,6 +11,7 @@
 //!
 //! Silent and drained nodes neither give nor get replicas, unless they are being removed. Full nodes only give.
 
+use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeMap;
 
 use super::{Mode, Move, PartitionId, invalid, named, nodes};
@@ -55,18 +56,27 @@ pub fn plan_removal(image: &Image, usage: &Usage, node_id: i32) -> Result<Vec<Mo
         return Ok(Vec::new());
     }
     let mut planner = Planner::new(image, usage, Some(node_id), true);
-    let is_alive = |node_id: i32| planner.nodes.iter().any(|node| node.node_id == node_id && node.is_alive);
-    let stuck = |slot: &&Slot<'_>| slot.partition.has_replica_on(node_id) && !slot.partition.has_majority(is_alive);
-    let without_majority: Vec<String> = planner.slots.iter().filter(stuck).map(Slot::name).collect();
+    let mut without_majority = Vec::new();
+    for slot in &planner.slots {
+        if slot.partition.has_replica_on(node_id) && !slot.partition.has_majority(|other| planner.is_alive(other)) {
+            without_majority.push(slot.name());
+        }
+    }
     if !without_majority.is_empty() {
         return invalid(format!(
             "{} cannot move without a majority: start the nodes of the replicas. If they are lost permanently, see `highwater partition recover --dry-run`",
             named(&without_majority)
         ));
     }
+
     planner.evacuate();
-    let is_left = |slot: &&Slot<'_>| slot.nodes.iter().any(|node| planner.nodes[*node].node_id == node_id);
-    let left: Vec<String> = planner.slots.iter().filter(is_left).map(Slot::name).collect();
+
+    let mut left = Vec::new();
+    for slot in &planner.slots {
+        if slot.nodes.iter().any(|node| planner.nodes[*node].node_id == node_id) {
+            left.push(slot.name());
+        }
+    }
     if !left.is_empty() {
         return invalid(format!(
             "no node can take the replicas of {} from node {node_id}: the others have a replica already, are silent or drained, or lack free space. Add a node first, with `highwater cluster add`",
@@ -126,6 +136,14 @@ impl<'a> NodeLoad<'a> {
             capacity: free_bytes.unwrap_or(0).into(),
             share: 0,
         }
+    }
+
+    fn can_take(&self, bytes: i128) -> bool {
+        self.is_open && !self.is_full && self.bytes + bytes < self.capacity
+    }
+
+    fn may_lead(&self) -> bool {
+        self.is_open && !self.is_full
     }
 
     /// Returns how bad it would be to have this many bytes more: 0 within the tolerance.
@@ -205,7 +223,6 @@ impl<'a> Planner<'a> {
             nodes.push(NodeLoad::empty(node_id, broker, mode, usage));
         }
 
-        let position = |node_id: i32| image.brokers.keys().position(|other| *other == node_id);
         let topics = image.topics().count();
         let mut replicas = Counts::new(topics, nodes.len());
         let mut leaders = Counts::new(topics, nodes.len());
@@ -218,11 +235,12 @@ impl<'a> Planner<'a> {
                     Some(queued) if keeps_waiting && queued.is_waiting(image) => queued.to.clone(),
                     _ => partition.nodes().collect(),
                 };
-                let Some(planned) = planned.into_iter().map(position).collect::<Option<Vec<usize>>>() else { continue };
+                let planned: Option<Vec<usize>> = planned.into_iter().map(|node_id| position(image, node_id)).collect();
+                let Some(planned) = planned else { continue };
 
                 for replica in &partition.replicas {
                     if !partition.joining.contains(&replica.raft_id)
-                        && let Some(node) = position(replica.node_id)
+                        && let Some(node) = position(image, replica.node_id)
                     {
                         nodes[node].capacity += bytes;
                     }
@@ -241,11 +259,23 @@ impl<'a> Planner<'a> {
         Self { nodes, slots, replicas, leaders }
     }
 
+    fn is_alive(&self, node_id: i32) -> bool {
+        self.nodes.iter().any(|node| node.node_id == node_id && node.is_alive)
+    }
+
+    fn is_leaving(&self, node_id: i32) -> bool {
+        self.nodes.iter().any(|node| node.node_id == node_id && node.is_leaving)
+    }
+
     /// Works out each node's share of the bytes.
     fn share_bytes(&mut self) {
-        let open = || self.nodes.iter().filter(|node| node.is_open);
-        let bytes: i128 = open().map(|node| node.bytes).sum();
-        let capacity: i128 = open().map(|node| node.capacity).sum();
+        let mut bytes: i128 = 0;
+        let mut capacity: i128 = 0;
+        for node in self.nodes.iter().filter(|node| node.is_open) {
+            bytes += node.bytes;
+            capacity += node.capacity;
+        }
+
         for node in &mut self.nodes {
             node.share = bytes.saturating_mul(node.capacity) / capacity.max(1);
         }
@@ -253,8 +283,7 @@ impl<'a> Planner<'a> {
 
     /// Returns the nodes that could take a replica of a partition.
     fn receivers(&self, slot: &Slot<'_>) -> impl Iterator<Item = usize> {
-        let fits = |node: &NodeLoad<'_>| node.is_open && !node.is_full && node.bytes + slot.bytes < node.capacity;
-        (0..self.nodes.len()).filter(move |node| fits(&self.nodes[*node]) && !slot.nodes.contains(node))
+        (0..self.nodes.len()).filter(move |node| self.nodes[*node].can_take(slot.bytes) && !slot.nodes.contains(node))
     }
 
     /// Returns how many replicas of a partition, apart from the one on `from`, are in the rack of a node.
@@ -282,19 +311,22 @@ impl<'a> Planner<'a> {
         self.share_bytes();
         for number in (0..self.slots.len()).rev() {
             for from in self.slots[number].nodes.clone() {
-                let slot = &self.slots[number];
-                let cost = |to: &usize| {
-                    let node = &self.nodes[*to];
-                    let excess = if node.bytes + slot.bytes > node.share { node.imbalance(slot.bytes) } else { 0 };
-                    (self.in_rack(slot, from, *to), excess, self.replicas.on(slot.topic_number, *to))
-                };
                 if self.nodes[from].is_leaving
-                    && let Some(to) = self.receivers(slot).min_by_key(cost)
+                    && let Some(to) = self.best_receiver(&self.slots[number], from)
                 {
                     self.shift(number, from, to);
                 }
             }
         }
+    }
+
+    /// Returns the best node for a replica that has to leave `from`: by rack, then by bytes, then by numbers of replicas.
+    fn best_receiver(&self, slot: &Slot<'_>, from: usize) -> Option<usize> {
+        self.receivers(slot).min_by_key(|to| {
+            let node = &self.nodes[*to];
+            let excess = if node.bytes + slot.bytes > node.share { node.imbalance(slot.bytes) } else { 0 };
+            (self.in_rack(slot, from, *to), excess, self.replicas.on(slot.topic_number, *to))
+        })
     }
 
     /// Looks at each replica once, and moves it if that serves a goal. Returns whether any has moved.
@@ -309,37 +341,47 @@ impl<'a> Planner<'a> {
             if !slot.nodes.iter().all(|node| self.nodes[*node].is_alive) {
                 continue;
             }
-            let gives = |from: &usize| {
-                let node = &self.nodes[*from];
-                let (of_topic, of_all) = self.replicas.on(slot.topic_number, *from);
-                node.is_open
-                    && match goal {
-                        Goal::Racks => self.in_rack(slot, *from, *from) > 0,
-                        Goal::Bytes => node.bytes > node.share,
-                        Goal::FullestOfTopic => of_topic > topic_averages[slot.topic_number],
-                        Goal::Fullest => of_all > average,
-                        Goal::Topic | Goal::Replicas => true,
+
+            let mut candidates = Vec::new();
+            for &from in &slot.nodes {
+                let node = &self.nodes[from];
+                if !node.is_open {
+                    continue;
+                }
+                let (of_topic, of_all) = self.replicas.on(slot.topic_number, from);
+                let may_give = match goal {
+                    Goal::Racks => self.in_rack(slot, from, from) > 0,
+                    Goal::Bytes => node.bytes > node.share,
+                    Goal::FullestOfTopic => of_topic > topic_averages[slot.topic_number],
+                    Goal::Fullest => of_all > average,
+                    Goal::Topic | Goal::Replicas => true,
+                };
+                if !may_give {
+                    continue;
+                }
+                for to in self.receivers(slot) {
+                    if self.serves(goal, slot, from, to) {
+                        candidates.push((from, to));
                     }
-            };
-            let pairs = slot
-                .nodes
-                .iter()
-                .copied()
-                .filter(gives)
-                .flat_map(|from| self.receivers(slot).map(move |to| (from, to)));
-            let load = |node: usize| {
-                let excess = if goal == Goal::Bytes { self.nodes[node].bytes - self.nodes[node].share } else { 0 };
-                (excess, self.replicas.on(slot.topic_number, node))
-            };
-            let best = pairs
-                .filter(|(from, to)| self.serves(goal, slot, *from, *to))
-                .min_by_key(|(from, to)| (load(*to), std::cmp::Reverse(load(*from))));
+                }
+            }
+
+            // The emptiest receiver, and for that one the fullest giver.
+            let best = candidates
+                .into_iter()
+                .min_by_key(|&(from, to)| (self.load(goal, slot, to), Reverse(self.load(goal, slot, from))));
             if let Some((from, to)) = best {
                 self.shift(number, from, to);
                 has_moved = true;
             }
         }
         has_moved
+    }
+
+    /// Returns a key that sorts nodes by how full they are for a goal, the emptiest first.
+    fn load(&self, goal: Goal, slot: &Slot<'_>, node: usize) -> (i128, (usize, usize)) {
+        let excess = if goal == Goal::Bytes { self.nodes[node].bytes - self.nodes[node].share } else { 0 };
+        (excess, self.replicas.on(slot.topic_number, node))
     }
 
     /// Returns the average of a count over the nodes that may get replicas, rounded up.
@@ -357,40 +399,60 @@ impl<'a> Planner<'a> {
 
     /// Whether a move serves a goal, and harms none before it.
     fn serves(&self, goal: Goal, slot: &Slot<'_>, from: usize, to: usize) -> bool {
-        let giver = &self.nodes[from];
-        let receiver = &self.nodes[to];
-        let racks = || self.in_rack(slot, from, to).cmp(&self.in_rack(slot, from, from));
-        let bytes = || {
-            let after = giver.imbalance(-slot.bytes).saturating_add(receiver.imbalance(slot.bytes));
-            after.cmp(&giver.imbalance(0).saturating_add(receiver.imbalance(0)))
-        };
-        let is_harmless = || racks().is_le() && bytes().is_le();
         match goal {
-            Goal::Racks => racks().is_lt(),
+            Goal::Racks => self.effect_on_racks(slot, from, to).is_lt(),
             Goal::Bytes => {
-                // A larger replica would only make the two nodes change places.
+                let giver = &self.nodes[from];
+                let receiver = &self.nodes[to];
                 let gap = (giver.bytes - giver.share) - (receiver.bytes - receiver.share);
-                slot.bytes * 5 <= gap * 3 && bytes().is_lt() && racks().is_le()
+                // A larger replica would only make the two nodes change places.
+                slot.bytes * 5 <= gap * 3
+                    && self.effect_on_bytes(slot, from, to).is_lt()
+                    && self.effect_on_racks(slot, from, to).is_le()
             }
             Goal::FullestOfTopic | Goal::Topic => {
-                self.replicas.helps_topic(slot.topic_number, from, to) && is_harmless()
+                self.replicas.helps_topic(slot.topic_number, from, to) && self.is_harmless(slot, from, to)
             }
-            Goal::Fullest | Goal::Replicas => self.replicas.helps_all(slot.topic_number, from, to) && is_harmless(),
+            Goal::Fullest | Goal::Replicas => {
+                self.replicas.helps_all(slot.topic_number, from, to) && self.is_harmless(slot, from, to)
+            }
         }
+    }
+
+    /// Whether a move spreads neither racks nor bytes worse.
+    fn is_harmless(&self, slot: &Slot<'_>, from: usize, to: usize) -> bool {
+        self.effect_on_racks(slot, from, to).is_le() && self.effect_on_bytes(slot, from, to).is_le()
+    }
+
+    /// Compares how many replicas share a rack with the moved one after a move and before it. Less is better.
+    fn effect_on_racks(&self, slot: &Slot<'_>, from: usize, to: usize) -> Ordering {
+        self.in_rack(slot, from, to).cmp(&self.in_rack(slot, from, from))
+    }
+
+    /// Compares the imbalance of the two nodes after a move and before it. Less is better.
+    fn effect_on_bytes(&self, slot: &Slot<'_>, from: usize, to: usize) -> Ordering {
+        let giver = &self.nodes[from];
+        let receiver = &self.nodes[to];
+        let after = giver.imbalance(-slot.bytes).saturating_add(receiver.imbalance(slot.bytes));
+        let before = giver.imbalance(0).saturating_add(receiver.imbalance(0));
+        after.cmp(&before)
     }
 
     /// Makes other replicas the preferred leaders. Returns whether any has changed.
     fn spread_leaders(&mut self) -> bool {
         let mut has_changed = false;
         for Slot { topic_number: topic, nodes, .. } in &mut self.slots {
-            let Some(&from) = nodes.first().filter(|first| self.nodes[**first].is_open) else { continue };
-            let helps =
-                |to: usize| self.leaders.helps_topic(*topic, from, to) || self.leaders.helps_all(*topic, from, to);
-            let may_lead = |node: &NodeLoad<'_>| node.is_open && !node.is_full;
-            let others = (1..nodes.len()).filter(|at| may_lead(&self.nodes[nodes[*at]]) && helps(nodes[*at]));
-            if nodes.iter().all(|node| self.nodes[*node].is_alive)
-                && let Some(at) = others.min_by_key(|at| self.leaders.on(*topic, nodes[*at]))
-            {
+            let Some(&from) = nodes.first() else { continue };
+            if !self.nodes[from].is_open || !nodes.iter().all(|node| self.nodes[*node].is_alive) {
+                continue;
+            }
+
+            let candidates = (1..nodes.len()).filter(|at| {
+                let to = nodes[*at];
+                self.nodes[to].may_lead()
+                    && (self.leaders.helps_topic(*topic, from, to) || self.leaders.helps_all(*topic, from, to))
+            });
+            if let Some(at) = candidates.min_by_key(|at| self.leaders.on(*topic, nodes[*at])) {
                 self.leaders.shift(*topic, from, nodes[at]);
                 nodes.swap(0, at);
                 has_changed = true;
@@ -402,15 +464,26 @@ impl<'a> Planner<'a> {
     /// Returns the moves, by topic and partition.
     fn moves(mut self) -> Vec<Move> {
         self.slots.sort_by_key(|slot| (slot.topic_number, slot.partition.index));
-        let planned = self.slots.iter().map(|slot| Move {
-            topic_id: slot.topic.id.as_bytes().to_vec(),
-            partition: slot.partition.index,
-            from: slot.partition.nodes().collect(),
-            to: slot.nodes.iter().map(|node| self.nodes[*node].node_id).collect(),
-            replica_bytes: u64::try_from(slot.bytes).unwrap_or(u64::MAX),
-        });
-        // A move to a node that is being removed would be dropped at once.
-        let is_leaving = |node_id: &i32| self.nodes.iter().any(|node| node.node_id == *node_id && node.is_leaving);
-        planned.filter(|planned| planned.from != planned.to && !planned.to.iter().any(is_leaving)).collect()
+
+        let mut moves = Vec::new();
+        for slot in &self.slots {
+            let planned = Move {
+                topic_id: slot.topic.id.as_bytes().to_vec(),
+                partition: slot.partition.index,
+                from: slot.partition.nodes().collect(),
+                to: slot.nodes.iter().map(|node| self.nodes[*node].node_id).collect(),
+                replica_bytes: u64::try_from(slot.bytes).unwrap_or(u64::MAX),
+            };
+            // A move to a node that is being removed would be dropped at once.
+            if planned.from != planned.to && !planned.to.iter().any(|node_id| self.is_leaving(*node_id)) {
+                moves.push(planned);
+            }
+        }
+        moves
     }
+}
+
+/// Returns the position of a node in the planner's nodes.
+fn position(image: &Image, node_id: i32) -> Option<usize> {
+    image.brokers.keys().position(|other| *other == node_id)
 }

@@ -12,39 +12,60 @@ pub const MAX_VOTERS: usize = 5;
 impl Image {
     /// Returns the nodes that should vote in the controller's Raft group.
     pub fn controller_voters(&self) -> BTreeSet<i32> {
-        let members = || self.controllers.iter().flat_map(|group| group.nodes());
-        let chosen: BTreeSet<i32> = members().filter(|node_id| self.operations.voters.contains(node_id)).collect();
-        if chosen.is_empty() { members().collect() } else { chosen }
+        let chosen: BTreeSet<i32> = members(self).filter(|node_id| self.operations.voters.contains(node_id)).collect();
+        if chosen.is_empty() { members(self).collect() } else { chosen }
     }
 }
 
-/// Chooses the voters: nodes that are alive and not drained, in as many racks as possible, and else those that vote already.
+/// Returns the change that names other voters, if the present ones are not the best.
 pub(super) fn changes(image: &Image) -> Vec<Change> {
-    let members: Vec<i32> = image.controllers.iter().flat_map(|group| group.nodes()).collect();
-    let mode = |node_id: i32| image.operations.mode(node_id);
-    let stays = |node_id: &i32| matches!(mode(*node_id), Mode::Active | Mode::Drained);
+    // An empty set stands for all members.
     let mut chosen = BTreeSet::new();
-    if members.len() > MAX_VOTERS || !members.iter().all(stays) {
-        let voters = image.controller_voters();
-        let is_alive = |node_id: i32| image.brokers.get(&node_id).is_some_and(|broker| !broker.is_fenced);
-        let rack = |node_id: i32| image.brokers.get(&node_id).and_then(|broker| broker.rack.as_deref());
-        // A silent learner could not become a voter.
-        let mut candidates: BTreeSet<i32> = members
-            .into_iter()
-            .filter(|candidate| stays(candidate) && (is_alive(*candidate) || voters.contains(candidate)))
-            .collect();
-        while chosen.len() < MAX_VOTERS
-            && let Some(next) = candidates.iter().copied().min_by_key(|candidate| {
-                let in_rack = chosen.iter().filter(|other| rack(**other) == rack(*candidate)).count();
-                (!is_alive(*candidate), mode(*candidate) == Mode::Drained, in_rack, !voters.contains(candidate))
-            })
-        {
-            candidates.remove(&next);
-            chosen.insert(next);
-        }
+    if members(image).count() > MAX_VOTERS || !members(image).all(|node_id| stays(image, node_id)) {
+        chosen = choose(image);
         if chosen.is_empty() {
             return Vec::new();
         }
     }
     if chosen == image.operations.voters { Vec::new() } else { vec![Kind::voters(chosen).into()] }
+}
+
+/// Chooses the voters: nodes that are alive and not drained, in as many racks as possible, and else those that vote already.
+fn choose(image: &Image) -> BTreeSet<i32> {
+    let voters = image.controller_voters();
+    let mut candidates = BTreeSet::new();
+    for node_id in members(image) {
+        // A silent learner could not become a voter.
+        if stays(image, node_id) && (image.is_alive(node_id) || voters.contains(&node_id)) {
+            candidates.insert(node_id);
+        }
+    }
+
+    let mut chosen = BTreeSet::new();
+    while chosen.len() < MAX_VOTERS {
+        let best = candidates.iter().copied().min_by_key(|&candidate| {
+            let is_silent = !image.is_alive(candidate);
+            let is_drained = image.operations.mode(candidate) == Mode::Drained;
+            let in_rack = chosen.iter().filter(|other| rack(image, **other) == rack(image, candidate)).count();
+            let is_learner = !voters.contains(&candidate);
+            (is_silent, is_drained, in_rack, is_learner)
+        });
+        let Some(best) = best else { break };
+        candidates.remove(&best);
+        chosen.insert(best);
+    }
+    chosen
+}
+
+/// Returns the nodes of the controller's Raft group.
+fn members(image: &Image) -> impl Iterator<Item = i32> {
+    image.controllers.iter().flat_map(|group| group.nodes())
+}
+
+fn stays(image: &Image, node_id: i32) -> bool {
+    matches!(image.operations.mode(node_id), Mode::Active | Mode::Drained)
+}
+
+fn rack(image: &Image, node_id: i32) -> Option<&str> {
+    image.brokers.get(&node_id)?.rack.as_deref()
 }
