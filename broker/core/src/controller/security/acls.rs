@@ -143,6 +143,21 @@ impl<'a> Pattern<'a> {
         entries.filter(move |(_, entry)| entry.is_about(address, operation))
     }
 
+    /// Whether a rule with this permission speaks about a client and an operation.
+    fn has(self, permission: Permission, principal: &str, address: Option<IpAddr>, operation: Operation) -> bool {
+        self.about(principal, address, operation).any(|(_, entry)| entry.permission == permission)
+    }
+
+    /// Whether it stands for all names of another pattern, whose own name falls under it.
+    fn covers(self, other: Pattern<'_>) -> bool {
+        match (self.pattern_type, other.pattern_type) {
+            (PatternType::Literal, PatternType::Prefixed) => self.name == WILDCARD,
+            // A literal `*` stands for all names, but the prefix `*` only for those that start with it.
+            (PatternType::Prefixed, PatternType::Literal) => other.name != WILDCARD,
+            _ => true,
+        }
+    }
+
     /// Returns the rules of one principal, or of all.
     fn rules(self, principal: Option<&str>) -> impl Iterator<Item = Acl> {
         let of_one = principal.and_then(|principal| self.entries.get_key_value(principal));
@@ -220,23 +235,19 @@ impl Acls {
     /// Whether somebody may do something with at least one resource of a type, existing or not.
     pub fn allows_any(&self, who: &Subject<'_>, operation: Operation, kind: ResourceType) -> bool {
         let address = who.host.parse().ok();
-        let has = |pattern: Pattern<'_>, permission| {
-            pattern.about(who.principal, address, operation).any(|(_, entry)| entry.permission == permission)
-        };
-        // A permission counts unless a rule forbids all that it permits.
-        let is_forbidden = |allowed: Pattern<'_>| {
-            self.of_name(kind, allowed.name).any(|other| {
-                let covers_all = match (allowed.pattern_type, other.pattern_type) {
-                    (PatternType::Prefixed, PatternType::Literal) => other.name == WILDCARD,
-                    // A literal `*` stands for all names, but the prefix `*` only for those that start with it.
-                    (PatternType::Literal, PatternType::Prefixed) => allowed.name != WILDCARD,
-                    _ => true,
-                };
-                covers_all && has(other, Permission::Deny)
-            })
-        };
-        let mut patterns = self.of_principal(who.principal).chain(self.of_principal(EVERYONE));
-        patterns.any(|pattern| pattern.kind == kind && has(pattern, Permission::Allow) && !is_forbidden(pattern))
+        for allowed in self.of_principal(who.principal).chain(self.of_principal(EVERYONE)) {
+            if allowed.kind != kind || !allowed.has(Permission::Allow, who.principal, address, operation) {
+                continue;
+            }
+            // A permission counts unless a rule forbids all that it permits.
+            let is_forbidden = self
+                .of_name(kind, allowed.name)
+                .any(|other| other.covers(allowed) && other.has(Permission::Deny, who.principal, address, operation));
+            if !is_forbidden {
+                return true;
+            }
+        }
+        false
     }
 
     fn patterns(&self) -> impl Iterator<Item = Pattern<'_>> {
@@ -281,30 +292,36 @@ impl Acls {
     }
 
     pub(super) fn fold(&mut self, change: &AclChange, is_added: bool) {
-        let Some(acl) = read(change).filter(|acl| self.contains(acl) != is_added) else { return };
+        let Some(acl) = read(change) else { return };
+        if self.contains(&acl) == is_added {
+            return;
+        }
         self.count = if is_added { self.count + 1 } else { self.count - 1 };
 
-        let mut has_principal = false;
-        let mut in_names = |names: &mut RedBlackTreeMapSync<String, Entries>| {
-            update(names, &acl.resource_name, |principals| {
-                update(principals, &acl.principal, |entries| {
-                    has_principal = set_member(entries, AclEntry::of(&acl), is_added);
-                    has_principal
-                })
-            })
-        };
         let rules = self.by_type.entry(acl.resource_type).or_default();
         match acl.pattern_type {
-            PatternType::Literal => in_names(&mut rules.literal),
-            PatternType::Prefixed => update(&mut rules.prefixed, &acl.resource_name.len(), in_names),
+            PatternType::Literal => set_rule(&mut rules.literal, &acl, is_added),
+            PatternType::Prefixed => {
+                update(&mut rules.prefixed, &acl.resource_name.len(), |names| set_rule(names, &acl, is_added))
+            }
         };
         if rules.literal.is_empty() && rules.prefixed.is_empty() {
             self.by_type.remove(&acl.resource_type);
         }
 
+        let has_principal = self
+            .pattern(acl.resource_type, acl.pattern_type, &acl.resource_name)
+            .is_some_and(|pattern| pattern.entries.contains_key(&acl.principal));
         let pattern = (acl.resource_type, acl.pattern_type, acl.resource_name);
         update(&mut self.by_principal, &acl.principal, |patterns| set_member(patterns, pattern, has_principal));
     }
+}
+
+/// Inserts or removes a rule under its name and its principal. Returns whether any name has rules.
+fn set_rule(names: &mut RedBlackTreeMapSync<String, Entries>, acl: &Acl, is_added: bool) -> bool {
+    update(names, &acl.resource_name, |principals| {
+        update(principals, &acl.principal, |entries| set_member(entries, AclEntry::of(acl), is_added))
+    })
 }
 
 /// Changes the collection under a key, and removes it unless `change` says that it has elements. Returns whether the map has any.
@@ -334,28 +351,42 @@ fn set_member<T: Ord>(set: &mut RedBlackTreeSetSync<T>, element: T, is_member: b
 
 /// CreateAcls. Each rule is checked on its own, and one that exists already is no error.
 pub(in super::super) fn create(image: &Image, request: &CreateAclsRequest) -> (Vec<Change>, Reply) {
-    let acls = &image.security.acls;
     let mut changes = Vec::new();
-    let mut added: BTreeSet<Acl> = BTreeSet::new();
-    let mut room = Room::new(acls.count, MAX_ACLS, "ACLs");
-    let mut add = |creation: &AclCreation| -> Result<(), Rejection> {
-        check_level(image)?;
-        let acl = parse(creation)?;
-        check_effect(image, &acl)?;
-        if !acls.contains(&acl) && !added.contains(&acl) {
-            check_host_level(image, &acl.host)?;
-            room.take()?;
-            changes.push(Kind::Acl(change(&acl)).into());
-            added.insert(acl);
-        }
-        Ok(())
-    };
-    let result = |creation| {
-        let (error_code, error_message) = add(creation).map_or_else(error_fields, |()| (0, None));
-        AclCreationResult { error_code, error_message }
-    };
-    let results = request.creations.iter().map(result).collect();
+    let mut results = Vec::new();
+    let mut added = BTreeSet::new();
+    let mut room = Room::new(image.security.acls.count, MAX_ACLS, "ACLs");
+    for creation in &request.creations {
+        let (error_code, error_message) = match add_rule(image, creation, &mut added, &mut room) {
+            Ok(of_rule) => {
+                changes.extend(of_rule);
+                (0, None)
+            }
+            Err(rejection) => error_fields(rejection),
+        };
+        results.push(AclCreationResult { error_code, error_message });
+    }
     (changes, Reply::CreateAcls(CreateAclsResponse { results, ..CreateAclsResponse::default() }))
+}
+
+/// Returns the change that adds a rule, unless the image has it, or the request has `added` it before.
+fn add_rule(
+    image: &Image,
+    creation: &AclCreation,
+    added: &mut BTreeSet<Acl>,
+    room: &mut Room,
+) -> Result<Option<Change>, Rejection> {
+    check_level(image)?;
+    let acl = parse(creation)?;
+    check_effect(image, &acl)?;
+    if image.security.acls.contains(&acl) || added.contains(&acl) {
+        return Ok(None);
+    }
+
+    check_host_level(image, &acl.host)?;
+    room.take()?;
+    let stored = change(&acl);
+    added.insert(acl);
+    Ok(Some(Kind::Acl(stored).into()))
 }
 
 /// Returns the change that adds a rule of a backup or a mirror. Its user may not exist yet.
@@ -373,23 +404,22 @@ pub(in super::super) fn delete(image: &Image, request: &DeleteAclsRequest) -> (V
     let acls = &image.security.acls;
     let mut removed: BTreeSet<Acl> = BTreeSet::new();
     let mut rules_read = 0;
-    let result = |filter: &DeleteAclsFilter| {
-        let found =
-            check_level(image).and_then(|()| check_rules_read(rules_read)).and_then(|()| deletion_filter(filter));
+    let mut filter_results = Vec::new();
+    for filter in &request.filters {
         let mut result = DeleteAclsFilterResult { error_message: None, ..DeleteAclsFilterResult::default() };
-        match found {
+        match deletion_filter(image, filter, rules_read) {
             Ok(filter) => {
-                let found: Vec<Acl> = acls.find(&filter).collect();
+                let matches: Vec<Acl> = acls.find(&filter).collect();
                 let reads_all = filter.resource_name.is_none() && filter.principal.is_none();
-                rules_read += if reads_all { acls.count } else { found.len() };
-                result.matching_acls = found.iter().map(matching).collect();
-                removed.extend(found);
+                rules_read += if reads_all { acls.count } else { matches.len() };
+                result.matching_acls = matches.iter().map(matching).collect();
+                removed.extend(matches);
             }
             Err(rejection) => (result.error_code, result.error_message) = error_fields(rejection),
         }
-        result
-    };
-    let filter_results = request.filters.iter().map(result).collect();
+        filter_results.push(result);
+    }
+
     let changes = removed.iter().map(|acl| Kind::AclRemoved(change(acl)).into()).collect();
     (changes, Reply::DeleteAcls(DeleteAclsResponse { filter_results, ..DeleteAclsResponse::default() }))
 }
@@ -466,23 +496,24 @@ fn parse(creation: &AclCreation) -> Result<Acl, Rejection> {
     })
 }
 
-fn deletion_filter(filter: &DeleteAclsFilter) -> Result<AclFilter, Rejection> {
+fn deletion_filter(image: &Image, filter: &DeleteAclsFilter, rules_read: usize) -> Result<AclFilter, Rejection> {
+    check_level(image)?;
+    check_rules_read(rules_read)?;
+
     let numbers = [filter.resource_type_filter, filter.pattern_type_filter, filter.operation, filter.permission_type];
-    parse_filter(
-        numbers,
-        [filter.resource_name_filter.as_ref(), filter.principal_filter.as_ref(), filter.host_filter.as_ref()],
-    )
+    let names = [filter.resource_name_filter.as_ref(), filter.principal_filter.as_ref(), filter.host_filter.as_ref()];
+    parse_filter(numbers, names)
 }
 
 /// Reads the filter of a request: the numbers of resource type, pattern type, operation and permission, and the names of
 /// resource, principal and host.
 pub fn parse_filter(numbers: [i8; 4], names: [Option<&String>; 3]) -> Result<AclFilter, Rejection> {
     const ANY: i8 = 1;
-    fn part<T>(number: i8, found: Option<T>, what: &str) -> Result<Option<T>, Rejection> {
-        if number != ANY && found.is_none() {
+    fn part<T>(number: i8, parsed: Option<T>, what: &str) -> Result<Option<T>, Rejection> {
+        if number != ANY && parsed.is_none() {
             return invalid(&format!("Unknown {what} {number} in the filter"));
         }
-        Ok(found)
+        Ok(parsed)
     }
     let [resource, pattern, operation, permission] = numbers;
     let [name, principal, host] = names;

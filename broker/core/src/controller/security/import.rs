@@ -127,8 +127,8 @@ fn credentials(user: &ImportedUser) -> Result<BTreeMap<ScramMechanism, Credentia
 }
 
 fn are_equal(existing: &BTreeMap<ScramMechanism, Credential>, imported: &BTreeMap<ScramMechanism, Credential>) -> bool {
-    let is_imported = |(mechanism, credential): (&ScramMechanism, &Credential)| {
-        imported.get(mechanism) == Some(&Credential { since: 0, ..credential.clone() })
-    };
-    existing.len() == imported.len() && existing.iter().all(is_imported)
+    existing.len() == imported.len()
+        && existing.iter().all(|(mechanism, credential)| {
+            imported.get(mechanism) == Some(&Credential { since: 0, ..credential.clone() })
+        })
 }

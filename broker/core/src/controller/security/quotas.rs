@@ -126,6 +126,10 @@ impl Name {
 }
 
 impl Entity {
+    fn of_address(name: Name) -> Self {
+        Self { ip: Some(name), ..Self::default() }
+    }
+
     /// Returns its parts by the types in Kafka's requests.
     pub fn parts(&self) -> impl Iterator<Item = (&'static str, &Name)> {
         let all = [("user", &self.user), ("client-id", &self.client_id), ("ip", &self.ip)];
@@ -181,13 +185,12 @@ impl Quotas {
     /// Returns the quota for new connections of an address, and whom it is shared by. `host` stands for all addresses that the
     /// host of this one may use.
     pub fn of_address(&self, address: IpAddr, host: IpAddr) -> Option<(Entity, f64)> {
-        let of = |name| Entity { ip: Some(name), ..Entity::default() };
-        let own = of(Name::Only(address_name(address)));
+        let own = Entity::of_address(Name::Only(address_name(address)));
         if let Some(rate) = self.get(&own, QuotaKey::ConnectionCreationRate) {
             return Some((own, rate));
         }
-        let rate = self.get(&of(Name::Default), QuotaKey::ConnectionCreationRate)?;
-        Some((of(Name::Only(address_name(host))), rate))
+        let rate = self.get(&Entity::of_address(Name::Default), QuotaKey::ConnectionCreationRate)?;
+        Some((Entity::of_address(Name::Only(address_name(host))), rate))
     }
 
     pub(super) fn fold(&mut self, change: QuotaChange) {
@@ -225,17 +228,22 @@ fn change(entity: &Entity, key: QuotaKey, value: Option<f64>) -> Change {
 }
 
 pub(in super::super) fn stored(entity: &Entity, key: QuotaKey, value: Option<f64>) -> QuotaChange {
-    let subject = |name: &Option<Name>| name.as_ref().map(Name::as_subject);
-    let user = subject(&entity.user);
-    let client_id = subject(&entity.client_id);
-    let ip = subject(&entity.ip);
-    QuotaChange { user, client_id, ip, key: key.name().to_owned(), value }
+    QuotaChange {
+        user: entity.user.as_ref().map(Name::as_subject),
+        client_id: entity.client_id.as_ref().map(Name::as_subject),
+        ip: entity.ip.as_ref().map(Name::as_subject),
+        key: key.name().to_owned(),
+        value,
+    }
 }
 
 /// Returns `None` for a key of a newer release.
 pub(in super::super) fn read(change: QuotaChange) -> Option<(Entity, QuotaKey, Option<f64>)> {
-    let name = |subject: Option<QuotaSubject>| subject.map(Name::from_subject);
-    let entity = Entity { user: name(change.user), client_id: name(change.client_id), ip: name(change.ip) };
+    let entity = Entity {
+        user: change.user.map(Name::from_subject),
+        client_id: change.client_id.map(Name::from_subject),
+        ip: change.ip.map(Name::from_subject),
+    };
     Some((entity, QuotaKey::from_name(&change.key)?, change.value))
 }
 
