@@ -75,23 +75,25 @@ struct Rooms {
 
 impl Rooms {
     fn of(image: &Image) -> Self {
-        let room = |kind, limit, what| Room::new(image.configured_count(kind), limit, what);
+        let groups = image.configured_count(ResourceType::Group);
+        let subscriptions = image.configured_count(ResourceType::ClientMetrics);
         Self {
-            groups: room(ResourceType::Group, MAX_CONFIGURED_GROUPS, "groups with settings"),
-            subscriptions: room(ResourceType::ClientMetrics, MAX_SUBSCRIPTIONS, "subscriptions to client metrics"),
+            groups: Room::new(groups, MAX_CONFIGURED_GROUPS, "groups with settings"),
+            subscriptions: Room::new(subscriptions, MAX_SUBSCRIPTIONS, "subscriptions to client metrics"),
         }
     }
 
     /// Checks the settings that a resource gets in addition to those that it has `now`.
     fn take(&mut self, kind: ResourceType, resource: &str, now: &Settings, after: &Settings) -> Result<(), Rejection> {
-        let invalid = |message| (ErrorCode::InvalidRequest, message);
         let added: Vec<&String> = after.keys().filter(|name| !now.contains_key(*name)).collect();
         if added.is_empty() {
             return Ok(());
         }
 
-        check_length("the name of the resource", resource).map_err(invalid)?;
-        added.iter().try_for_each(|name| check_length("the name of a setting", name)).map_err(invalid)?;
+        check_length("the name of the resource", resource).map_err(invalid_request)?;
+        for name in added {
+            check_length("the name of a setting", name).map_err(invalid_request)?;
+        }
         if after.len() > MAX_SETTINGS {
             let message = format!("this makes {} settings, and the limit is {MAX_SETTINGS}: remove some", after.len());
             return Err((ErrorCode::PolicyViolation, message));
@@ -100,7 +102,7 @@ impl Rooms {
         match (kind, resource.parse::<i32>()) {
             // No broker would read them.
             (ResourceType::Broker, Ok(id)) if id.to_string() != resource => {
-                Err(invalid(format!("write the broker's id as {id}, not as {resource}")))
+                Err(invalid_request(format!("write the broker's id as {id}, not as {resource}")))
             }
             (ResourceType::Group, _) if now.is_empty() => self.groups.take(),
             (ResourceType::ClientMetrics, _) if now.is_empty() => self.subscriptions.take(),
@@ -272,29 +274,32 @@ fn config_changes(
     Ok(changes)
 }
 
+fn invalid_request(message: String) -> Rejection {
+    (ErrorCode::InvalidRequest, message)
+}
+
 /// Checks what needs no image, and returns the type of the resource.
 fn check_update(update: &ResourceUpdate<'_>, is_repeated: bool) -> Result<ResourceType, Rejection> {
-    let invalid = |message: String| (ErrorCode::InvalidRequest, message);
     if is_repeated {
-        return Err(invalid("Each resource must appear at most once.".to_owned()));
+        return Err(invalid_request("Each resource must appear at most once.".to_owned()));
     }
     if !duplicates(update.operations.iter().map(|edit| edit.name)).is_empty() {
-        return Err(invalid("Error due to duplicate config keys".to_owned()));
+        return Err(invalid_request("Error due to duplicate config keys".to_owned()));
     }
     for edit in &update.operations {
         if edit.value.is_none() && edit.operation != DELETE {
-            return Err(invalid(format!("Null value not supported for : {}", edit.name)));
+            return Err(invalid_request(format!("Null value not supported for : {}", edit.name)));
         }
     }
 
     let Some(kind) = ResourceType::from_number(update.kind) else {
-        return Err(invalid(format!("Unknown resource type {}", update.kind)));
+        return Err(invalid_request(format!("Unknown resource type {}", update.kind)));
     };
-    check_resource_name(kind, update.resource)?;
+    check_resource_name(kind, update.resource).map_err(invalid_request)?;
 
     let is_for_all_brokers = kind == ResourceType::Broker && update.resource.is_empty();
     if is_for_all_brokers && let Some(edit) = update.operations.iter().find(|edit| edit.name.contains("listener")) {
-        return Err(invalid(format!("{} can only be set for a single broker", edit.name)));
+        return Err(invalid_request(format!("{} can only be set for a single broker", edit.name)));
     }
     Ok(kind)
 }
@@ -398,11 +403,7 @@ fn check_value(kind: ResourceType, def: &ConfigDef, value: &str) -> Result<(), R
             let why = "no client could connect to change it again";
             Err((code, format!("{name} must be at least {LEAST_CONNECTIONS} while brokers run: with {value}, {why}")))
         }
-        (ResourceType::Broker, ADDRESS_LIMITS)
-            if address_limits(value)
-                .flatten()
-                .any(|(address, limit)| address.is_loopback() && limit < LEAST_CONNECTIONS as usize) =>
-        {
+        (ResourceType::Broker, ADDRESS_LIMITS) if locks_out_own_host(value) => {
             let why = "so that a client on the broker's host can change it again";
             Err((
                 code,
@@ -424,21 +425,32 @@ fn check_value(kind: ResourceType, def: &ConfigDef, value: &str) -> Result<(), R
     }
 }
 
+/// Whether a list of limits for addresses leaves a loopback address too few connections.
+fn locks_out_own_host(limits: &str) -> bool {
+    address_limits(limits).flatten().any(|(address, limit)| address.is_loopback() && limit < LEAST_CONNECTIONS as usize)
+}
+
 /// Rejects delayed delivery in a topic that some broker would compact: a newer record of the same key would silently
 /// remove a delayed one.
 ///
 /// This only tells the user of the conflict. The records are protected by `TopicConfig::compacts`, which is false for a topic
 /// with delayed delivery, whatever its policy.
 pub(super) fn check_delay(image: &Image, topic: &Settings, fixed: &Settings) -> Result<(), Rejection> {
-    let compacts_on = |node_id: &i32| {
-        let own = topic.get("cleanup.policy").map(String::as_str);
-        own.or_else(|| image.broker_settings(*node_id, fixed).get(LOG_CLEANUP_POLICY)).is_some_and(compacts)
-    };
-    if !delays(topic) || !image.brokers.keys().any(compacts_on) {
+    if !delays(topic) {
         return Ok(());
     }
-    let why = "compaction could remove a record before it is due";
-    Err((ErrorCode::InvalidConfig, format!("{DELAY}=true needs cleanup.policy=delete, because {why}")))
+
+    for node_id in image.brokers.keys() {
+        let policy = match topic.get("cleanup.policy") {
+            Some(own) => Some(own.as_str()),
+            None => image.broker_settings(*node_id, fixed).get(LOG_CLEANUP_POLICY),
+        };
+        if policy.is_some_and(compacts) {
+            let why = "compaction could remove a record before it is due";
+            return Err((ErrorCode::InvalidConfig, format!("{DELAY}=true needs cleanup.policy=delete, because {why}")));
+        }
+    }
+    Ok(())
 }
 
 /// Rejects the validation of schemas as long as some broker would ignore it.
@@ -500,11 +512,8 @@ fn check_group_value(name: &str, value: &str, broker: &BrokerSettings<'_>) -> Re
 
     // The name of a limit has no `num.`: `group.streams.max.standby.replicas` limits `streams.num.standby.replicas`.
     let rest = rest.strip_prefix("num.").unwrap_or(rest);
-    let bound = |which: &str| -> Option<i64> {
-        broker_value(&format!("group.{family}.{which}.{rest}"), broker).trim().parse().ok()
-    };
-    let low = bound("min").unwrap_or(i64::MIN);
-    let high = bound("max").unwrap_or(i64::MAX);
+    let low = broker_value(&format!("group.{family}.min.{rest}"), broker).trim().parse().unwrap_or(i64::MIN);
+    let high = broker_value(&format!("group.{family}.max.{rest}"), broker).trim().parse().unwrap_or(i64::MAX);
 
     match value.trim().parse::<i64>() {
         Ok(number) if number < low || number > high => {
@@ -564,28 +573,29 @@ fn is_pattern(word: &str) -> bool {
 
 /// Whether a pattern is not empty and its brackets are balanced. Patterns have no effect here.
 fn has_balanced_brackets(pattern: &str) -> bool {
-    let count = |letter| pattern.chars().filter(|other| *other == letter).count();
-    !pattern.is_empty() && count('[') == count(']') && count('(') == count(')') && !pattern.ends_with('\\')
+    !pattern.is_empty()
+        && pattern.matches('[').count() == pattern.matches(']').count()
+        && pattern.matches('(').count() == pattern.matches(')').count()
+        && !pattern.ends_with('\\')
 }
 
 /// Whether a setting opens ports, reads files or names addresses. Only a node's own configuration may do that.
 fn belongs_to_node(name: &str) -> bool {
-    ["ssl.", "sasl.", "listener.name.", "audit.", "tls.", "http.", "security.admin", "config.providers"]
-        .iter()
-        .any(|start| name.starts_with(start))
-        || ["listeners", "listener.security.protocol.map", "principal.builder.class"].contains(&name)
+    const PREFIXES: [&str; 8] =
+        ["ssl.", "sasl.", "listener.name.", "audit.", "tls.", "http.", "security.admin", "config.providers"];
+    const NAMES: [&str; 3] = ["listeners", "listener.security.protocol.map", "principal.builder.class"];
+    PREFIXES.iter().any(|prefix| name.starts_with(prefix)) || NAMES.contains(&name)
 }
 
-fn check_resource_name(kind: ResourceType, name: &str) -> Result<(), Rejection> {
-    let invalid = |message: String| Err((ErrorCode::InvalidRequest, message));
+fn check_resource_name(kind: ResourceType, name: &str) -> Result<(), String> {
     match kind {
-        ResourceType::Topic if name.is_empty() => invalid("Default topic resources are not allowed.".to_owned()),
-        ResourceType::Group if name.is_empty() => invalid("Default group resources are not allowed.".to_owned()),
+        ResourceType::Topic if name.is_empty() => Err("Default topic resources are not allowed.".to_owned()),
+        ResourceType::Group if name.is_empty() => Err("Default group resources are not allowed.".to_owned()),
         ResourceType::ClientMetrics if name.is_empty() => {
-            invalid("Default client metrics resources are not allowed.".to_owned())
+            Err("Default client metrics resources are not allowed.".to_owned())
         }
         ResourceType::Broker if !name.is_empty() && name.parse::<i32>().is_err() => {
-            invalid(format!("Unable to parse broker name '{name}' as a base 10 number."))
+            Err(format!("Unable to parse broker name '{name}' as a base 10 number."))
         }
         _ => Ok(()),
     }

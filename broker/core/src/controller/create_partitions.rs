@@ -28,6 +28,7 @@ pub(super) fn create(
         if is_repeated && !seen.insert(topic.name.as_str()) {
             continue;
         }
+
         let grown = if is_repeated {
             Err((ErrorCode::InvalidRequest, format!("topic {} appears more than once in the request", topic.name)))
         } else {
@@ -57,26 +58,26 @@ fn check_not_mirrored(image: &Image, topic: &str) -> Result<(), Rejection> {
 
 pub(super) fn with_new_partitions(
     image: &Image,
-    wanted: &CreatePartitionsTopic,
+    requested: &CreatePartitionsTopic,
     placement: &mut Placement<'_>,
 ) -> Result<TopicChange, Rejection> {
-    let Some(topic) = image.topic(&wanted.name) else {
+    let Some(topic) = image.topic(&requested.name) else {
         return Err((ErrorCode::UnknownTopicOrPartition, "the topic does not exist".to_owned()));
     };
-    if wanted.name == crate::internal_topics::TRANSACTIONS_TOPIC {
+    if requested.name == crate::internal_topics::TRANSACTIONS_TOPIC {
         let message =
-            format!("{} cannot get more partitions: transactional ids would lose their coordinators", wanted.name);
+            format!("{} cannot get more partitions: transactional ids would lose their coordinators", requested.name);
         return Err((ErrorCode::InvalidRequest, message));
     }
 
     let now = topic.partitions.len();
-    let more = usize::try_from(wanted.count).unwrap_or(0).saturating_sub(now);
+    let more = usize::try_from(requested.count).unwrap_or(0).saturating_sub(now);
     if more == 0 {
-        let message = if usize::try_from(wanted.count) == Ok(now) {
+        let message = if usize::try_from(requested.count) == Ok(now) {
             format!("Topic already has {now} partition(s).")
         } else {
-            let name = &wanted.name;
-            let count = wanted.count;
+            let name = &requested.name;
+            let count = requested.count;
             format!("The topic {name} currently has {now} partition(s); {count} would not be an increase.")
         };
         return Err((ErrorCode::InvalidPartitions, message));
@@ -85,7 +86,7 @@ pub(super) fn with_new_partitions(
     let replication_factor = topic.partitions.first().map_or(1, |partition| partition.replicas.len());
     placement.reserve(more, replication_factor)?;
     placement.start_topic(&topic.partitions);
-    let added = match &wanted.assignments {
+    let added = match &requested.assignments {
         None => {
             placement.check_replication_factor(replication_factor)?;
             (0..more).map(|_| placement.new_partition(replication_factor)).collect()

@@ -31,7 +31,10 @@ pub(super) fn create(
     fixed: &Settings,
     placement: Placement<'_>,
 ) -> (Vec<Change>, Reply) {
-    create_all(image, request, ids, fixed, placement, |name| check_name(image, name).and(image.check_not_restoring()))
+    create_all(image, request, ids, fixed, placement, |name| {
+        check_name(image, name)?;
+        image.check_not_restoring()
+    })
 }
 
 /// Returns the changes that create a topic of a backup, with its id and its target of replicas. Its name may collide with others
@@ -60,7 +63,9 @@ pub(super) fn create_one(
     placement: &mut Placement<'_>,
 ) -> Result<Vec<Change>, Rejection> {
     let new = TopicChange { id: id.as_bytes().to_vec(), ..new_topic(image, topic, fixed, placement)? };
-    Ok([Kind::Topic(new).into()].into_iter().chain(settings_of(topic)).collect())
+    let mut changes = vec![Kind::Topic(new).into()];
+    changes.extend(settings_of(topic));
+    Ok(changes)
 }
 
 fn settings_of(topic: &CreatableTopic) -> impl Iterator<Item = Change> {
@@ -145,18 +150,18 @@ pub(super) fn create_coordinator_topic(
     placement: Placement<'_>,
 ) -> (Vec<Change>, Reply) {
     let broker = BrokerSettings { broker: &Settings::new(), default_broker: &Settings::new(), fixed };
-    let value = |name: &str| broker_value(name, &broker);
-    let config = |name: &str, value: String| CreatableTopicConfig { name: name.to_owned(), value: Some(value) };
-    let wanted = value(topic.replication_factor).parse().unwrap_or(DEFAULT_REPLICAS);
+    let target_replicas = broker_value(topic.replication_factor, &broker).parse().unwrap_or(DEFAULT_REPLICAS);
+    let settings = [
+        ("cleanup.policy", "compact".to_owned()),
+        ("compression.type", "producer".to_owned()),
+        ("segment.bytes", broker_value(topic.segment_bytes, &broker)),
+    ];
+    let configs = settings.map(|(name, value)| CreatableTopicConfig { name: name.to_owned(), value: Some(value) });
     let topic = CreatableTopic {
         name: topic.name.to_owned(),
-        num_partitions: value(topic.partitions).parse().unwrap_or(-1),
-        replication_factor: i16::try_from(wanted.min(image.alive_brokers())).unwrap_or(i16::MAX),
-        configs: vec![
-            config("cleanup.policy", "compact".to_owned()),
-            config("compression.type", "producer".to_owned()),
-            config("segment.bytes", value(topic.segment_bytes)),
-        ],
+        num_partitions: broker_value(topic.partitions, &broker).parse().unwrap_or(-1),
+        replication_factor: i16::try_from(target_replicas.min(image.alive_brokers())).unwrap_or(i16::MAX),
+        configs: configs.into(),
         ..CreatableTopic::default()
     };
 
@@ -164,7 +169,7 @@ pub(super) fn create_coordinator_topic(
     let (mut changes, reply) = create_all(image, &request, &[id], fixed, placement, |name| check_absent(image, name));
     for change in &mut changes {
         if let Some(Kind::Topic(topic)) = &mut change.kind {
-            topic.target_replicas = u32::try_from(wanted).unwrap_or(u32::MAX);
+            topic.target_replicas = u32::try_from(target_replicas).unwrap_or(u32::MAX);
         }
     }
     (changes, reply)
@@ -178,7 +183,8 @@ fn new_topic(
 ) -> Result<TopicChange, Rejection> {
     let mut settings = Settings::new();
     for config in &topic.configs {
-        let value = checked_setting(&config.name, config.value.as_deref())?;
+        let value = checked_setting(&config.name, config.value.as_deref())
+            .map_err(|reason| (ErrorCode::InvalidConfig, reason))?;
         settings.insert(config.name.clone(), value.to_owned());
     }
     check_topic(&settings).map_err(|reason| (ErrorCode::InvalidConfig, reason))?;
@@ -204,11 +210,10 @@ fn new_topic(
     Ok(TopicChange { name: topic.name.clone(), partitions, target_replicas, ..TopicChange::default() })
 }
 
-fn checked_setting<'a>(name: &str, value: Option<&'a str>) -> Result<&'a str, Rejection> {
-    let invalid = |reason: String| (ErrorCode::InvalidConfig, reason);
-    let value = value.ok_or_else(|| invalid(format!("Null value not supported for topic configs: {name}")))?;
-    let def = find(table::TOPIC, name).ok_or_else(|| invalid(format!("Unknown topic config name: {name}")))?;
-    check(def, value).map_err(invalid)?;
+fn checked_setting<'a>(name: &str, value: Option<&'a str>) -> Result<&'a str, String> {
+    let value = value.ok_or_else(|| format!("Null value not supported for topic configs: {name}"))?;
+    let def = find(table::TOPIC, name).ok_or_else(|| format!("Unknown topic config name: {name}"))?;
+    check(def, value)?;
     Ok(value)
 }
 
@@ -238,11 +243,11 @@ fn partition_and_replica_counts(
         return Err((ErrorCode::InvalidReplicationFactor, message));
     }
 
-    let wanted = match topic.num_partitions {
+    let requested = match topic.num_partitions {
         -1 => broker_value("num.partitions", &broker).parse().unwrap_or(1),
         count => count,
     };
-    let count = usize::try_from(wanted).unwrap_or(0);
+    let count = usize::try_from(requested).unwrap_or(0);
     if count == 0 {
         let message = "Number of partitions was set to an invalid non-positive value.".to_owned();
         return Err((ErrorCode::InvalidPartitions, message));
@@ -263,15 +268,13 @@ fn assigned_partitions(
         return Err((ErrorCode::InvalidRequest, message));
     }
 
-    let invalid = |reason: String| (ErrorCode::InvalidReplicaAssignment, reason);
     let mut by_index = BTreeMap::new();
     let mut replication_factor = None;
     for assignment in &topic.assignments {
         if by_index.insert(assignment.partition_index, &assignment.broker_ids).is_some() {
-            return Err(invalid(format!(
-                "Found multiple manual partition assignments for partition {}",
-                assignment.partition_index
-            )));
+            let message =
+                format!("Found multiple manual partition assignments for partition {}", assignment.partition_index);
+            return Err((ErrorCode::InvalidReplicaAssignment, message));
         }
         check_new_partition(image, &assignment.broker_ids, replication_factor)?;
         replication_factor = Some(assignment.broker_ids.len());
@@ -280,7 +283,8 @@ fn assigned_partitions(
     let mut partitions = Vec::new();
     for (expected, (index, brokers)) in (0..).zip(by_index) {
         if index != expected {
-            return Err(invalid("partitions should be a consecutive 0-based integer sequence".to_owned()));
+            let message = "partitions should be a consecutive 0-based integer sequence".to_owned();
+            return Err((ErrorCode::InvalidReplicaAssignment, message));
         }
         partitions.push(placement.new_partition_on(brokers));
     }

@@ -84,7 +84,7 @@ pub(super) fn delete(image: &Image, request: &DeleteTopicsRequest, now: Timestam
 
 /// Finds the topic that a request names by name or id.
 fn find_topic<'a>(image: &'a Image, name: Option<&str>, id: Uuid) -> Result<&'a Topic, Rejection> {
-    let none = || "the topic does not exist".to_owned();
+    let missing = "the topic does not exist";
     let topic = match name {
         None if id.is_nil() => {
             return Err((ErrorCode::InvalidRequest, "the topic's name or id is missing".to_owned()));
@@ -92,8 +92,8 @@ fn find_topic<'a>(image: &'a Image, name: Option<&str>, id: Uuid) -> Result<&'a 
         Some(_) if !id.is_nil() => {
             return Err((ErrorCode::InvalidRequest, "the topic's name and id must not both be set".to_owned()));
         }
-        None => image.topic_by_id(id).ok_or_else(|| (ErrorCode::UnknownTopicId, none()))?,
-        Some(name) => image.topic(name).ok_or_else(|| (ErrorCode::UnknownTopicOrPartition, none()))?,
+        None => image.topic_by_id(id).ok_or_else(|| (ErrorCode::UnknownTopicId, missing.to_owned()))?,
+        Some(name) => image.topic(name).ok_or_else(|| (ErrorCode::UnknownTopicOrPartition, missing.to_owned()))?,
     };
     if is_internal(&topic.name) {
         return Err((ErrorCode::InvalidRequest, format!("topic {} is internal and cannot be deleted", topic.name)));

@@ -134,7 +134,8 @@ impl<'a> Placement<'a> {
     /// Creates a partition on the given brokers, which are its initial voters.
     pub(super) fn new_partition_on(&mut self, nodes: &[i32]) -> PartitionChange {
         self.count_new(nodes, 0);
-        initial_partition(nodes.iter().map(|node_id| new_replica(*node_id, &mut self.next_replica).raft_id).collect())
+        let founders = nodes.iter().map(|node_id| new_replica(*node_id, &mut self.next_replica).raft_id).collect();
+        initial_partition(founders)
     }
 
     /// Chooses more brokers for an existing partition until it has `replication_factor` replicas.
@@ -155,11 +156,16 @@ impl<'a> Placement<'a> {
     }
 
     fn next(&self, chosen: &[i32]) -> Option<i32> {
-        let is_chosen = |broker: &&BrokerLoad<'_>| chosen.contains(&broker.node_id);
-        let racks: Vec<Option<&str>> = self.brokers.iter().filter(is_chosen).map(|broker| broker.rack).collect();
+        let mut racks = Vec::new();
+        for broker in &self.brokers {
+            if chosen.contains(&broker.node_id) {
+                racks.push(broker.rack);
+            }
+        }
 
         // Each part of the key counts only if all parts before it are equal.
-        let least = self.brokers.iter().filter(|broker| !is_chosen(broker)).min_by_key(|broker| {
+        let candidates = self.brokers.iter().filter(|broker| !chosen.contains(&broker.node_id));
+        let least = candidates.min_by_key(|broker| {
             let in_rack = racks.iter().filter(|rack| **rack == broker.rack).count();
             let leaders = if chosen.is_empty() { (broker.of_topic.leaders, broker.of_all.leaders) } else { (0, 0) };
             (
@@ -176,9 +182,9 @@ impl<'a> Placement<'a> {
 
     /// Counts a partition on these brokers. The first `existing` of them had it before.
     fn count_new(&mut self, nodes: &[i32], existing: usize) {
-        let new = || nodes.iter().copied().enumerate().skip(existing);
-        self.count(new(), |broker| &mut broker.of_topic);
-        self.count(new(), |broker| &mut broker.of_all);
+        let added = nodes.iter().copied().enumerate().skip(existing);
+        self.count(added.clone(), |broker| &mut broker.of_topic);
+        self.count(added, |broker| &mut broker.of_all);
     }
 
     fn count(
@@ -209,7 +215,6 @@ pub(super) fn new_replica(node_id: i32, next_replica: &mut u32) -> ReplicaId {
 
 /// Checks an assignment by a client.
 pub(super) fn check_nodes(image: &Image, nodes: &[i32]) -> Result<(), Rejection> {
-    let invalid = |reason: String| Err((ErrorCode::InvalidReplicaAssignment, reason));
     if nodes.is_empty() {
         return invalid("The manual partition assignment includes an empty replica list.".to_owned());
     }
@@ -235,7 +240,6 @@ pub(super) fn check_new_partition(
     replication_factor: Option<usize>,
 ) -> Result<(), Rejection> {
     check_nodes(image, nodes)?;
-    let invalid = |reason: String| Err((ErrorCode::InvalidReplicaAssignment, reason));
     if let Some(replication_factor) = replication_factor
         && replication_factor != nodes.len()
     {
@@ -251,6 +255,10 @@ pub(super) fn check_new_partition(
     invalid(format!(
         "The manual partition assignment includes {fenced} fenced broker(s): a majority of a new partition's replicas must be alive."
     ))
+}
+
+fn invalid(reason: String) -> Result<(), Rejection> {
+    Err((ErrorCode::InvalidReplicaAssignment, reason))
 }
 
 /// Whether this many live replicas can elect a leader.

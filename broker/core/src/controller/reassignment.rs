@@ -104,7 +104,10 @@ pub(super) fn alter(image: &Image, request: &AlterPartitionReassignmentsRequest)
                 moved.insert((topic.id, index), partition);
                 Ok(())
             });
-            let (error_code, error_message) = altered.err().map_or((0, None), error_fields);
+            let (error_code, error_message) = match altered {
+                Ok(()) => (0, None),
+                Err(rejection) => error_fields(rejection),
+            };
             partitions.push(ReassignablePartitionResponse { partition_index: index, error_code, error_message });
         }
         responses.push(ReassignableTopicResponse { name: topic.name.clone(), partitions });
@@ -127,9 +130,12 @@ pub(super) fn alter(image: &Image, request: &AlterPartitionReassignmentsRequest)
 }
 
 fn find_partition<'a>(image: &'a Image, name: &str, index: i32) -> Result<(&'a Topic, &'a Partition), Rejection> {
-    let unknown = |what: String| (ErrorCode::UnknownTopicOrPartition, format!("Unable to find {what}."));
-    let topic = image.topic(name).ok_or_else(|| unknown(format!("a topic named {name}")))?;
-    let partition = image.partition(topic.id, index).ok_or_else(|| unknown(format!("partition {name}:{index}")))?;
+    let Some(topic) = image.topic(name) else {
+        return Err((ErrorCode::UnknownTopicOrPartition, format!("Unable to find a topic named {name}.")));
+    };
+    let Some(partition) = image.partition(topic.id, index) else {
+        return Err((ErrorCode::UnknownTopicOrPartition, format!("Unable to find partition {name}:{index}.")));
+    };
     Ok((topic, partition))
 }
 

@@ -40,8 +40,13 @@ pub(super) fn recover_empty(image: &Image, topic_id: Uuid, index: i32, raft_id: 
         let message = "this needs highwater.version 5: upgrade all nodes, and run `highwater cluster upgrade finish`";
         return (Vec::new(), Reply::Rejected { code: ErrorCode::UnsupportedVersion, message: message.to_owned() });
     }
-    let allowed = image.topic_by_id(topic_id).map_or(Ok(()), |topic| check_may_start_empty(image, &topic.name));
-    match allowed.and_then(|()| begin_again(image, topic_id, index, raft_id, Beginning::default())) {
+    if let Some(topic) = image.topic_by_id(topic_id)
+        && let Err((code, message)) = check_may_start_empty(image, &topic.name)
+    {
+        return (Vec::new(), Reply::Rejected { code, message });
+    }
+
+    match begin_again(image, topic_id, index, raft_id, Beginning::default()) {
         Ok(changes) => (changes, Reply::Accepted),
         Err((code, message)) => (Vec::new(), Reply::Rejected { code, message }),
     }

@@ -71,9 +71,8 @@ pub(super) fn check_topic(image: &Image, now: &Settings, after: &Settings, fixed
         }
     }
     let TieringConfig { copy_lag_ms, copy_lag_bytes, local_retention_ms, local_retention_bytes, .. } = config.tiering;
-    for (unit, lag, local) in
-        [("ms", copy_lag_ms, local_retention_ms), ("bytes", copy_lag_bytes, local_retention_bytes)]
-    {
+    let lags = [("ms", copy_lag_ms, local_retention_ms), ("bytes", copy_lag_bytes, local_retention_bytes)];
+    for (unit, lag, local) in lags {
         if after.contains_key(&format!("remote.copy.lag.{unit}")) && (0..lag).contains(&local) {
             return invalid(format!(
                 "remote.copy.lag.{unit} ({lag}) must not be more than local.retention.{unit} ({local}), because the disks keep \
@@ -105,20 +104,26 @@ pub(super) fn check_nodes(
         return Ok(());
     }
 
-    let is_s3 = |url: &String| url.trim().to_ascii_lowercase().starts_with("s3");
-    if after.get(BUCKET).is_some_and(|url| !is_s3(url)) {
+    if let Some(url) = after.get(BUCKET)
+        && !url.trim().to_ascii_lowercase().starts_with("s3")
+    {
         return invalid(format!(
             "{BUCKET} must be s3://NAME/PREFIX here; a folder can only be set in the configuration of each node"
         ));
     }
+
+    let old_url = now.get(BUCKET).or(fixed.get(BUCKET));
+    let new_url = after.get(BUCKET).or(fixed.get(BUCKET));
     // A cluster that has lost its setting may get it back.
-    let in_force = |settings: &Settings| settings.get(BUCKET).or(fixed.get(BUCKET)).cloned();
-    let is_back = image.bucket.owner.as_ref().is_some_and(|owner| in_force(after).as_ref() == Some(&owner.url));
+    let is_back = image.bucket.owner.as_ref().is_some_and(|owner| new_url == Some(&owner.url));
+    if is_back || old_url.is_none() || old_url == new_url {
+        return Ok(());
+    }
     match image.tiered_topics().next() {
-        Some(topic) if !is_back && in_force(now).is_some() && in_force(now) != in_force(after) => {
+        Some(topic) => {
             invalid(format!("{BUCKET} cannot change, because topic {topic} has records there ({ENABLE}=true)"))
         }
-        _ => Ok(()),
+        None => Ok(()),
     }
 }
 

@@ -30,8 +30,7 @@ pub fn check_topic_name(name: &str) -> Result<(), Rejection> {
     if name.len() > NAME_BYTES {
         return invalid(format!("Topic name is invalid: its length {} exceeds {NAME_BYTES}", name.len()));
     }
-    let is_legal = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '.' | '_' | '-');
-    if !name.chars().all(is_legal) {
+    if !name.chars().all(|letter| letter.is_ascii_alphanumeric() || matches!(letter, '.' | '_' | '-')) {
         return invalid(format!(
             "Topic name is invalid: '{name}' contains characters other than ASCII letters, digits, '.', '_' and '-'"
         ));
