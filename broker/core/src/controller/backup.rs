@@ -152,9 +152,14 @@ impl SavedState {
     }
 
     fn items(&self) -> BTreeSet<Vec<u8>> {
-        let is_counter = |change: &Change| matches!(&change.kind, Some(Kind::Registry(change)) if change.is_counter());
-        let changes = self.changes.iter().filter(|change| !is_counter(change)).map(Message::encode_to_vec);
-        changes.chain(self.topics.iter().map(Message::encode_to_vec)).collect()
+        let mut items: BTreeSet<Vec<u8>> = self.topics.iter().map(Message::encode_to_vec).collect();
+        for change in &self.changes {
+            let is_counter = matches!(&change.kind, Some(Kind::Registry(change)) if change.is_counter());
+            if !is_counter {
+                items.insert(change.encode_to_vec());
+            }
+        }
+        items
     }
 
     fn acls(&self) -> BTreeSet<Acl> {

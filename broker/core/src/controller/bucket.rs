@@ -256,18 +256,25 @@ impl BucketState {
     }
 
     pub(super) fn as_changes(&self) -> impl Iterator<Item = Change> {
-        let cluster_ids = self.origins.iter().map(|id| id.as_bytes().to_vec()).collect();
-        let origins = (!self.origins.is_empty()).then_some(BucketChange::Origins(Origins { cluster_ids }));
-        let deleted = self.deleted.values().map(|topic| BucketChange::Deleted(DeletedTopic::clone(topic)));
-        let beginnings = self.beginnings.iter().map(|(topic_id, partitions)| {
-            BucketChange::Beginnings(Beginnings {
-                topic_id: topic_id.as_bytes().to_vec(),
-                partitions: partitions.to_vec(),
-            })
-        });
-        let owner = self.owner.clone().map(BucketChange::Owner);
-        let history = (self.history != History::default()).then_some(BucketChange::History(self.history));
-        owner.into_iter().chain(origins).chain(history).chain(deleted).chain(beginnings).map(Change::from)
+        let mut changes = Vec::new();
+        if let Some(owner) = &self.owner {
+            changes.push(BucketChange::Owner(owner.clone()));
+        }
+        if !self.origins.is_empty() {
+            let cluster_ids = self.origins.iter().map(|id| id.as_bytes().to_vec()).collect();
+            changes.push(BucketChange::Origins(Origins { cluster_ids }));
+        }
+        if self.history != History::default() {
+            changes.push(BucketChange::History(self.history));
+        }
+        for topic in self.deleted.values() {
+            changes.push(BucketChange::Deleted(DeletedTopic::clone(topic)));
+        }
+        for (topic_id, partitions) in self.beginnings.iter() {
+            let topic_id = topic_id.as_bytes().to_vec();
+            changes.push(BucketChange::Beginnings(Beginnings { topic_id, partitions: partitions.to_vec() }));
+        }
+        changes.into_iter().map(Change::from)
     }
 }
 
@@ -309,9 +316,12 @@ pub(super) fn decide(image: &Image, edit: BucketEdit) -> (Vec<Change>, Reply) {
     }
 }
 
+fn outdated() -> Rejection {
+    (ErrorCode::InvalidUpdateVersion, "the owner of the bucket has changed meanwhile".to_owned())
+}
+
 fn change_of(image: &Image, edit: BucketEdit) -> Result<BucketChange, Rejection> {
     let owner = image.bucket.owner.as_ref();
-    let outdated = || (ErrorCode::InvalidUpdateVersion, "the owner of the bucket has changed meanwhile".to_owned());
     Ok(match edit {
         BucketEdit::Claim(claim) if image.may_claim(&claim.url) => {
             BucketChange::Owner(Owner { is_new: true, takes_over: false, ..claim })

@@ -376,6 +376,13 @@ impl ControllerMachine {
     }
 }
 
+/// Returns the reply to a rejected request, with the message cut to its length limit.
+fn rejected(rejection: Rejection) -> Reply {
+    let code = rejection.0;
+    let (_, message) = error_fields(rejection);
+    Reply::Rejected { code, message: message.unwrap_or_default() }
+}
+
 /// Returns the error code and message of a response, with the message cut to its length limit.
 fn error_fields((code, mut message): Rejection) -> (i16, Option<String>) {
     message.truncate(message.floor_char_boundary(MESSAGE_BYTES));

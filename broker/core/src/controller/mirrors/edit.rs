@@ -11,7 +11,7 @@ use crate::config::Settings;
 use crate::controller::change::Change;
 use crate::controller::image::Image;
 use crate::controller::topics::check_topic_name;
-use crate::controller::{Reply, error_fields};
+use crate::controller::{Reply, rejected};
 use crate::rejection::Rejection;
 
 /// Most mirrors of a cluster.
@@ -94,26 +94,26 @@ pub(in crate::controller) fn decide(
     fixed: &Settings,
     full_nodes: &[i32],
 ) -> (Vec<Change>, Reply) {
-    changes(image, edit, fixed, full_nodes).unwrap_or_else(|rejection| {
-        let code = rejection.0;
-        (Vec::new(), Reply::Rejected { code, message: error_fields(rejection).1.unwrap_or_default() })
-    })
+    changes(image, edit, fixed, full_nodes).unwrap_or_else(|rejection| (Vec::new(), rejected(rejection)))
 }
 
 fn changes(image: &Image, edit: Edit, fixed: &Settings, full_nodes: &[i32]) -> Result<(Vec<Change>, Reply), Rejection> {
     check_level(image)?;
-    let newer = || (ErrorCode::UnsupportedVersion, "the controller has an older release: upgrade it".to_owned());
+    let Some(action) = edit.action else {
+        return Err((ErrorCode::UnsupportedVersion, "the controller has an older release: upgrade it".to_owned()));
+    };
+
     let mirror = image.mirrors.get(&edit.name).filter(|mirror| mirror.id == edit.id);
-    let changes = match (edit.action.ok_or_else(newer)?, mirror) {
+    let changes = match (action, mirror) {
         (Action::Put(new), _) => put(image, new)?,
         (Action::Ended(report), _) => promotion::note_ends(image, report),
         (Action::Delete(()), None) => Vec::new(),
         (_, None) => return Err(not_found(&edit.name)),
         (Action::Delete(()), Some(mirror)) => delete(image, mirror)?,
-        (Action::Pause(wanted), Some(mirror)) => pause(image, mirror, &wanted)?,
-        (Action::Promote(wanted), Some(mirror)) => promotion::begin(image, mirror, &wanted)?,
-        (Action::Access(wanted), Some(mirror)) => access::changes(image, mirror, wanted)?,
-        (Action::Topics(wanted), Some(mirror)) => return topics::copy(image, mirror, &wanted, fixed, full_nodes),
+        (Action::Pause(request), Some(mirror)) => pause(image, mirror, &request)?,
+        (Action::Promote(request), Some(mirror)) => promotion::begin(image, mirror, &request)?,
+        (Action::Access(request), Some(mirror)) => access::changes(image, mirror, request)?,
+        (Action::Topics(request), Some(mirror)) => return topics::copy(image, mirror, &request, fixed, full_nodes),
     };
     Ok((changes, Reply::Accepted))
 }
@@ -138,7 +138,7 @@ fn put(image: &Image, new: Mirror) -> Result<Vec<Change>, Rejection> {
             ErrorCode::DuplicateResource,
             format!("mirror {name} exists already: alter it, or choose another name"),
         )),
-        Some(old) if (&old.id, old.revision + 1, old.is_promoted) != (&new.id, new.revision, new.is_promoted) => {
+        Some(old) if old.id != new.id || old.revision + 1 != new.revision || old.is_promoted != new.is_promoted => {
             Err((CONFLICT, format!("mirror {name} was changed at the same time: try again")))
         }
         Some(old) if old.source_cluster_id != new.source_cluster_id => {
@@ -186,10 +186,11 @@ fn delete(image: &Image, mirror: &Mirror) -> Result<Vec<Change>, Rejection> {
     }
 }
 
-fn pause(image: &Image, mirror: &Mirror, wanted: &Pause) -> Result<Vec<Change>, Rejection> {
+fn pause(image: &Image, mirror: &Mirror, request: &Pause) -> Result<Vec<Change>, Rejection> {
+    let is_paused = request.is_paused;
     let mut changes = Vec::new();
     let mut topics = Vec::new();
-    for name in &wanted.topics {
+    for name in &request.topics {
         let topic = own_topic(image, mirror, name)?;
         if !topic.is_copied() {
             let message = format!("topic {name} is {}, and no longer copied", topic.phase().name());
@@ -197,19 +198,21 @@ fn pause(image: &Image, mirror: &Mirror, wanted: &Pause) -> Result<Vec<Change>, 
         }
         topics.push(topic);
     }
-    if wanted.topics.is_empty() {
-        if mirror.is_paused != wanted.is_paused {
-            changes
-                .push(Mirror { is_paused: wanted.is_paused, revision: mirror.revision + 1, ..mirror.clone() }.into());
+    if request.topics.is_empty() {
+        if mirror.is_paused != is_paused {
+            changes.push(Mirror { is_paused, revision: mirror.revision + 1, ..mirror.clone() }.into());
         }
-        if !wanted.is_paused {
+        if !is_paused {
             topics.extend(image.mirrors.topics_of(&mirror.name).map(AsRef::as_ref));
         }
     }
 
-    let (from, to) = if wanted.is_paused { (Phase::Copying, Phase::Paused) } else { (Phase::Paused, Phase::Copying) };
-    let changed = topics.into_iter().filter(|topic| topic.phase() == from);
-    changes.extend(changed.map(|topic| MirroredTopic { phase: to.into(), ..topic.clone() }.into()));
+    let (from, to) = if is_paused { (Phase::Copying, Phase::Paused) } else { (Phase::Paused, Phase::Copying) };
+    for topic in topics {
+        if topic.phase() == from {
+            changes.push(MirroredTopic { phase: to.into(), ..topic.clone() }.into());
+        }
+    }
     Ok(changes)
 }
 

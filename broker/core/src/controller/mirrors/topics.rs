@@ -128,7 +128,10 @@ pub(super) fn copy(
             Some(known) if known.is_copied() => draft.update(topic, known),
             Some(_) => Ok(()),
         };
-        let (error_code, error_message) = copied.map_or_else(error_fields, |()| (0, None));
+        let (error_code, error_message) = match copied {
+            Ok(()) => (0, None),
+            Err(rejection) => error_fields(rejection),
+        };
         let name = topic.name.clone();
         results.push(CreatableTopicResult { name, error_code, error_message, ..CreatableTopicResult::default() });
     }
@@ -149,12 +152,13 @@ impl TopicsDraft<'_> {
             return Err((ErrorCode::InvalidRequest, format!("topic {name} cannot get the id {id}")));
         }
 
-        let config = |(name, value)| CreatableTopicConfig { name, value: Some(value) };
+        let configs =
+            settings.clone().into_iter().map(|(name, value)| CreatableTopicConfig { name, value: Some(value) });
         let request = CreatableTopic {
             name: name.clone(),
             num_partitions: i32::try_from(topic.partitions).unwrap_or(i32::MAX),
             replication_factor: -1,
-            configs: settings.clone().into_iter().map(config).collect(),
+            configs: configs.collect(),
             ..CreatableTopic::default()
         };
         let created = creation::create_one(self.image, &request, id, self.fixed, &mut self.placement)?;

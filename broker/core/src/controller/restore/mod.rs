@@ -19,7 +19,7 @@ use self::draft::RestoreDraft;
 pub use self::steps::Step;
 use super::change::Change;
 use super::image::{Image, uuid_of};
-use super::{Reply, error_fields};
+use super::{Reply, rejected};
 use crate::config::Settings;
 use crate::rejection::Rejection;
 
@@ -107,9 +107,6 @@ pub(super) fn decide(
     let mut draft = RestoreDraft::new(image, fixed, full_nodes, now);
     match draft.make(step) {
         Ok(()) => (draft.changes, Reply::Accepted),
-        Err(rejection) => {
-            let code = rejection.0;
-            (Vec::new(), Reply::Rejected { code, message: error_fields(rejection).1.unwrap_or_default() })
-        }
+        Err(rejection) => (Vec::new(), rejected(rejection)),
     }
 }

@@ -105,12 +105,13 @@ pub(super) struct Schemas {
 impl Step {
     /// Returns the first step. `kept` and `replaced` are all topics of the new cluster, which were found empty.
     pub fn begin(run: u64, source: Uuid, state: &SavedState, kept: &[Uuid], replaced: &[Uuid]) -> Self {
-        let bytes = |ids: &[Uuid]| ids.iter().map(|id| id.as_bytes().to_vec()).collect();
+        let mut origins = vec![source];
+        origins.extend(state.origins());
         let begin = Begin {
-            origins: bytes(&[&[source], &state.origins()[..]].concat()),
+            origins: as_bytes(&origins),
             next_producer_id: state.next_producer_id,
-            kept: bytes(kept),
-            replaced: bytes(replaced),
+            kept: as_bytes(kept),
+            replaced: as_bytes(replaced),
         };
         Self { run, number: 0, action: Some(StepAction::Begin(begin)) }
     }
@@ -189,6 +190,10 @@ impl Step {
     fn single(action: StepAction) -> Self {
         Self { run: 0, number: 0, action: Some(action) }
     }
+}
+
+fn as_bytes(ids: &[Uuid]) -> Vec<Vec<u8>> {
+    ids.iter().map(|id| id.as_bytes().to_vec()).collect()
 }
 
 fn chunks<T>(items: impl IntoIterator<Item = T>, length: impl Fn(&T) -> usize) -> Vec<Vec<T>> {

@@ -33,15 +33,20 @@ impl Subscription {
     ) -> Self {
         let mut subscription = Self::from_change(Self::from_change(change).without_secrets());
         for (topic_id, starts) in &mut subscription.starts {
-            (0..).zip(starts).for_each(|(partition, start)| *start = clamp(*topic_id, partition, *start));
+            for (partition, start) in (0..).zip(starts) {
+                *start = clamp(*topic_id, partition, *start);
+            }
         }
         subscription
     }
 
     /// Returns the settings that it lacks since a restore, after a client has set or removed those in `named`.
     pub(super) fn still_missing(&self, old: &Self, named: &BTreeSet<String>) -> BTreeSet<String> {
+        if old.missing.is_empty() {
+            return BTreeSet::new();
+        }
         // A new URL drops the headers, also those that were just given back.
-        let dropped = old.given.keys().filter(|name| !old.missing.is_empty() && !self.given.contains_key(*name));
+        let dropped = old.given.keys().filter(|name| !self.given.contains_key(*name));
         old.missing.iter().chain(dropped).filter(|name| !named.contains(*name)).cloned().collect()
     }
 

@@ -56,32 +56,35 @@ pub(super) fn secret_of(key: &[u8; SECRET_BYTES]) -> String {
 }
 
 pub(super) fn parse_url(text: &str) -> Result<Uri, String> {
-    let wrong = |why: &str| format!("url: {why}");
-    let form = || wrong("write http:// or https://, a host and a path, as in https://billing.example/orders");
+    checked_url(text).map_err(|why| format!("url: {why}"))
+}
+
+fn checked_url(text: &str) -> Result<Uri, &'static str> {
+    const FORM: &str = "write http:// or https://, a host and a path, as in https://billing.example/orders";
     if text.contains('#') {
-        return Err(wrong("a fragment is never sent: remove it, or write %23 for the #"));
+        return Err("a fragment is never sent: remove it, or write %23 for the #");
     }
     if text.contains(' ') {
-        return Err(wrong("it has a space: remove it, or write %20"));
+        return Err("it has a space: remove it, or write %20");
     }
     if !text.is_ascii() {
-        return Err(wrong("write the host in Punycode, and percent-encode the rest"));
+        return Err("write the host in Punycode, and percent-encode the rest");
     }
 
-    let url: Uri = text.parse().map_err(|_| form())?;
+    let url: Uri = text.parse().map_err(|_| FORM)?;
     if !matches!(url.scheme_str(), Some("http" | "https")) {
-        return Err(form());
+        return Err(FORM);
     }
-    let authority = url.authority().ok_or_else(form)?;
+    let authority = url.authority().ok_or(FORM)?;
     if authority.as_str().contains('@') {
-        return Err(wrong("it must not have a user or a password: set headers.authorization instead"));
+        return Err("it must not have a user or a password: set headers.authorization instead");
     }
     if authority.host().is_empty() {
-        return Err(form());
+        return Err(FORM);
     }
     // `Uri` takes a port that is no number for a missing one.
     if authority.as_str() != authority.host() && authority.port_u16().is_none_or(|port| port == 0) {
-        return Err(wrong("write a port from 1 to 65535"));
+        return Err("write a port from 1 to 65535");
     }
     Ok(url)
 }

@@ -27,7 +27,7 @@ pub(super) use self::stored::{DeletedSubscription, SubscriptionChange};
 use super::change::{Change, Kind};
 use super::image::Image;
 use super::topics::check_topic_name;
-use super::{Reply, error_fields};
+use super::{Reply, rejected};
 use crate::config::Settings;
 use crate::rejection::Rejection;
 
@@ -98,6 +98,10 @@ impl Subscription {
         Some((SigningKey::parse(secret).ok()?, *until_ms))
     }
 
+    fn partition_count(&self, image: &Image) -> usize {
+        self.topics.iter().filter_map(|name| image.topic(name)).map(|topic| topic.partitions.len()).sum()
+    }
+
     /// Returns the value in force of a setting that is not secret.
     pub fn setting(&self, name: &str) -> Option<&str> {
         if is_public_setting(name) { settings::value_of(&self.given, name) } else { None }
@@ -150,14 +154,14 @@ pub fn check(image: &Image, new: &Subscription) -> Result<(), Rejection> {
 
 /// Checks the partitions of all subscriptions, if this one gets more. Topics may have grown beyond the limit.
 fn check_partitions(image: &Image, new: &Subscription) -> Result<(), Rejection> {
-    let partitions = |subscription: &Subscription| -> usize {
-        subscription.topics.iter().filter_map(|name| image.topic(name)).map(|topic| topic.partitions.len()).sum()
-    };
-    let added = partitions(new).saturating_sub(image.subscription(&new.name).map_or(0, partitions));
+    let before = image.subscription(&new.name).map_or(0, |old| old.partition_count(image));
+    let added = new.partition_count(image).saturating_sub(before);
     if added == 0 {
         return Ok(());
     }
-    let total = added + image.subscriptions().map(|subscription| partitions(subscription)).sum::<usize>();
+
+    let stored: usize = image.subscriptions().map(|subscription| subscription.partition_count(image)).sum();
+    let total = stored + added;
     if total <= SUBSCRIBED_PARTITIONS {
         return Ok(());
     }
@@ -217,15 +221,15 @@ pub(super) fn put(image: &Image, new: &Subscription) -> (Vec<Change>, Reply) {
     match check(image, new) {
         Ok(()) if image.subscription(&new.name) == Some(new) => (Vec::new(), Reply::Accepted),
         Ok(()) => (vec![Kind::Subscription(Box::new(new.as_change())).into()], Reply::Accepted),
-        Err(rejection) => {
-            let code = rejection.0;
-            (Vec::new(), Reply::Rejected { code, message: error_fields(rejection).1.unwrap_or_default() })
-        }
+        Err(rejection) => (Vec::new(), rejected(rejection)),
     }
 }
 
 /// Deletes a subscription, unless it is gone. A later one of the same name stays.
 pub(super) fn delete(image: &Image, name: &str, id: Uuid) -> (Vec<Change>, Reply) {
-    let deleted = image.subscription(name).filter(|subscription| subscription.id == id);
-    (deleted.map(|_| Kind::SubscriptionDeleted(name.to_owned()).into()).into_iter().collect(), Reply::Accepted)
+    let mut changes = Vec::new();
+    if image.subscription(name).is_some_and(|subscription| subscription.id == id) {
+        changes.push(Kind::SubscriptionDeleted(name.to_owned()).into());
+    }
+    (changes, Reply::Accepted)
 }

@@ -60,6 +60,7 @@ const DEFAULTS: [(&str, Option<&str>); 20] = [
 ];
 /// The settings whose values are words in any letter case.
 const WORDS: [&str; 6] = ["isolation", "order", EXHAUSTED, "partial", FORMAT, AS];
+const CURLY_QUOTES: [char; 5] = ['“', '”', '„', '‘', '’'];
 
 /// How a subscription delivers its records.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -179,10 +180,7 @@ impl DeliverySettings {
             lanes: if order == Order::Partition { 1 } else { lanes },
             timeout_ms: number(given, "timeout_ms", 1000..=900_000)?,
             retry: Retry::parse(given)?,
-            max_age_ms: given
-                .get("max_age_ms")
-                .map(|_| number(given, "max_age_ms", 1000..=3650 * DAY_MS))
-                .transpose()?,
+            max_age_ms: optional_number(given, "max_age_ms", 1000..=3650 * DAY_MS)?,
             exhausted: word(given, EXHAUSTED, &outcomes)?,
             dead_letter: given.get(DEAD_LETTER).cloned(),
             is_partial: word(given, "partial", &[("true", true), ("false", false)])?,
@@ -229,27 +227,27 @@ impl DeliverySettings {
 
     fn check_giving_up(&self) -> Result<(), String> {
         if self.retry.max.is_none() && self.max_age_ms.is_none() && self.exhausted != Exhausted::Block {
-            return Err(
-                "retry.max=-1 gives up no record, so dead_letter and exhausted have no effect: set a limit, or \
-                        max_age_ms"
-                    .to_owned(),
-            );
+            let message = "retry.max=-1 gives up no record, so dead_letter and exhausted have no effect: set a limit, or max_age_ms";
+            return Err(message.to_owned());
         }
         Ok(())
     }
 
     fn check_format(&self, given: &Settings) -> Result<(), String> {
-        if self.format == PayloadFormat::CloudEvents && (self.is_partial || self.max_records > 1) {
+        if self.format != PayloadFormat::CloudEvents {
+            return Ok(());
+        }
+
+        if self.is_partial || self.max_records > 1 {
             return Err(format!(
                 "format=cloudevents sends one record in each request: remove partial and {MAX_RECORDS}"
             ));
         }
-        let is_set = |name: &&str| value_of(given, name) != value_of(&Settings::new(), name);
-        let useless = ["batch.window_ms", "batch.max_bytes"].into_iter().find(is_set);
-        if self.format == PayloadFormat::CloudEvents
-            && let Some(name) = useless
-        {
-            return Err(format!("format=cloudevents sends one record in each request: remove {name}"));
+        for name in ["batch.window_ms", "batch.max_bytes"] {
+            let is_default = value_of(given, name) == value_of(&Settings::new(), name);
+            if !is_default {
+                return Err(format!("format=cloudevents sends one record in each request: remove {name}"));
+            }
         }
         Ok(())
     }
@@ -325,14 +323,20 @@ pub(super) fn value_of<'a>(given: &'a Settings, name: &str) -> Option<&'a str> {
 }
 
 pub(super) fn describe(given: &Settings) -> Vec<SettingValue> {
+    let fixed = DEFAULTS.iter().map(|(name, _)| *name);
     let further = given.keys().map(String::as_str).filter(|name| !has_fixed_name(name));
-    let described = |name: &str| SettingValue {
-        name: name.to_owned(),
-        value: if is_public_setting(name) { value_of(given, name).map(str::to_owned) } else { None },
-        is_default: !given.contains_key(name),
-        is_secret: !is_public_setting(name),
-    };
-    DEFAULTS.iter().map(|(name, _)| *name).chain(further).map(described).collect()
+
+    let mut values = Vec::new();
+    for name in fixed.chain(further) {
+        let is_secret = !is_public_setting(name);
+        values.push(SettingValue {
+            name: name.to_owned(),
+            value: if is_secret { None } else { value_of(given, name).map(str::to_owned) },
+            is_default: !given.contains_key(name),
+            is_secret,
+        });
+    }
+    values
 }
 
 fn has_fixed_name(name: &str) -> bool {
@@ -381,10 +385,12 @@ fn conditions(given: &Settings) -> Result<Vec<(&'static str, String)>, String> {
     Ok(conditions)
 }
 
+fn is_quote(letter: char) -> bool {
+    letter == '"' || letter == '\'' || CURLY_QUOTES.contains(&letter)
+}
+
 /// Says why a condition would hardly match what its author means. The records that it misses would count as done.
 fn likely_mistake(kind: &str, text: &str) -> Option<&'static str> {
-    const CURLY_QUOTES: [char; 5] = ['“', '”', '„', '‘', '’'];
-    let is_quote = |letter: char| letter == '"' || letter == '\'' || CURLY_QUOTES.contains(&letter);
     match kind {
         "where" => {
             let value = text.rsplit(['=', '<', '>']).next()?.trim();
@@ -448,16 +454,24 @@ fn number(given: &Settings, name: &str, range: RangeInclusive<i64>) -> Result<i6
     number.ok_or_else(|| format!("{name}={text:.100}: write a whole number from {} to {}", range.start(), range.end()))
 }
 
+fn optional_number(given: &Settings, name: &str, range: RangeInclusive<i64>) -> Result<Option<i64>, String> {
+    if !given.contains_key(name) {
+        return Ok(None);
+    }
+    number(given, name, range).map(Some)
+}
+
 fn size(given: &Settings, name: &str, range: RangeInclusive<i64>) -> Result<usize, String> {
     number(given, name, range).map(|number| usize::try_from(number).expect("the range has only sizes"))
 }
 
 fn word<T: Copy>(given: &Settings, name: &str, words: &[(&str, T)]) -> Result<T, String> {
     let text = value_of(given, name).unwrap_or_default();
-    words.iter().find(|(word, _)| *word == text).map(|(_, meaning)| *meaning).ok_or_else(|| {
-        let words: Vec<&str> = words.iter().map(|(word, _)| *word).collect();
-        format!("{name}={text:.100}: write {}", words.join(" or "))
-    })
+    if let Some((_, meaning)) = words.iter().find(|(word, _)| *word == text) {
+        return Ok(*meaning);
+    }
+    let words: Vec<&str> = words.iter().map(|(word, _)| *word).collect();
+    Err(format!("{name}={text:.100}: write {}", words.join(" or ")))
 }
 
 #[cfg(test)]
