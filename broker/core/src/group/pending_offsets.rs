@@ -85,6 +85,10 @@ impl PendingOffsets {
                 self.groups.remove(&group);
             }
         }
+        debug_assert!(
+            self.groups.values().flat_map(BTreeMap::values).all(|offsets| !offsets.contains_key(&producer)),
+            "an offset stays pending after its marker (transaction rule 14)"
+        );
 
         let mut is_aborted = result == Marker::Abort;
         if planted!(AbortedOffsetsCount) {

@@ -191,6 +191,11 @@ impl TxnMachine {
             return rejected(ErrorCode::PolicyViolation);
         }
 
+        debug_assert!(
+            partitions.iter().all(|listed| state.partitions.contains_key(&(listed.topic_id, listed.partition))),
+            "a partition is verified that will get no marker (transaction rule 7)"
+        );
+
         // By this entry, a partition tells whether the transaction began after its last marker (transaction rule 8).
         let entry = EntryId { index: at.folded.index.next(), term: at.epoch };
         let began = if is_open { known.began } else { entry };
@@ -323,6 +328,7 @@ fn end_with_new_epoch(
         new = known.prepare(result, false, next, now);
     }
 
+    // No client gets the last epoch (transaction rule 5).
     let announced = new.announced();
     assert!(announced.epoch < i16::MAX, "transactional id {id} would get the epoch that is kept for a fence");
     TxnVerdict::Change(Arc::clone(id), new, Reply::Ended(announced))

@@ -213,7 +213,12 @@ impl TxnMachine {
         let id = change.decoded_key::<TransactionLogKey>().transactional_id;
         match change.decoded_value() {
             Some(value) => {
-                let known = Transaction::from_record(value, self.transactions.get(&id), at);
+                let before = self.transactions.get(&id);
+                let known = Transaction::from_record(value, before, at);
+                debug_assert!(
+                    before.is_none_or(|before| !before.is_prepared() || before.decided == known.decided),
+                    "a decision gets a second number (transaction rule 3)"
+                );
                 self.transactions.insert(id, known);
             }
             None => {
@@ -274,6 +279,7 @@ impl TxnMachine {
         assert!(!(was_prepared && begins), "transactional id {id} becomes {:?} while markers are missing", new.phase);
 
         debug_assert!(!was_prepared || old_phase == Some(new.phase), "a decided result changes (transaction rule 2)");
+        debug_assert!(new.partitions.len() <= MAX_PARTITIONS, "too many partitions (transaction rule 21)");
 
         self.append(at, vec![new.to_change(id)], out);
 
@@ -350,6 +356,10 @@ impl TxnMachine {
         let mut changes = Vec::new();
         for id in self.soft.with_all_markers(&self.transactions, MAX_RECORDS) {
             let known = self.transactions.get(&id).expect("an id with all its markers has a prepared transaction");
+            debug_assert!(
+                known.partitions.keys().all(|partition| self.soft.has_marker(&id, partition)),
+                "a partition of transactional id {id} is skipped (transaction rule 16)"
+            );
             changes.push(known.complete(at.wall).to_change(&id));
             // These confirmations must not count for the id's next transaction.
             self.soft.forget_markers(&id);

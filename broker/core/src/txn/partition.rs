@@ -173,6 +173,10 @@ impl Transactions {
         };
         let mut batch = record.to_batch(timestamp.unwrap_or(at.wall.0)).expect("an uncompressed batch can be built");
         stamp(&mut batch, next_offset, at.epoch);
+        debug_assert!(
+            TransactionMarker::read(&batch).is_some_and(|written| written.ended.is_some()),
+            "a marker does not say which transaction it ends (transaction rule 12)"
+        );
         batch
     }
 

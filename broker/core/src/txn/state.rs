@@ -86,6 +86,11 @@ impl Transaction {
         self.next.map_or(self.producer, |id| ProducerIdAndEpoch { id, epoch: 0 })
     }
 
+    /// Whether the result is decided, and the partitions get their markers.
+    pub(super) fn is_prepared(&self) -> bool {
+        matches!(self.phase, TxnPhase::Prepared(_))
+    }
+
     /// Whether the producer needs a new id, because no client may get its next epoch.
     pub(super) fn is_used_up(&self) -> bool {
         self.producer.epoch >= EPOCH_USED_UP

@@ -105,7 +105,9 @@ impl<T> Verifications<T> {
         }
         let oldest = ProducerIdAndEpoch { id: ends.id, epoch: i16::MIN };
         let ended = self.queues.extract_if(oldest..=ends, |_, _| true);
-        ended.flat_map(|(_, queue)| queue.requests).collect()
+        let rejected = ended.flat_map(|(_, queue)| queue.requests).collect();
+        debug_assert!(!self.has(ends), "a request still waits after its marker (transaction rule 8)");
+        rejected
     }
 
     /// Takes the next request that may be carried out.

@@ -45,6 +45,8 @@ impl QueueState {
 
     /// Locks available records among those that were read, and no others (queue rule 8).
     pub(super) fn lock(&mut self, holder: Holder, limits: Limits, read: &Read, at: &LeaderContext<'_>) -> Locked {
+        debug_assert!(self.end.is_some(), "records are handed out before the queue has a start (queue rule 7)");
+
         let lock = LockId { generation: self.generation, term: at.epoch, holder };
         let until = self.lock_end(limits.lock, at);
         let mut taking = Taking {

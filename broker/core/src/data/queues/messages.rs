@@ -69,6 +69,7 @@ impl Messages {
     pub(super) fn note_sent(&mut self, sequence: u64, change: u64, now: Monotonic) {
         debug_assert!(self.sent.back().is_none_or(|last| last.sequence < sequence), "an old fence (queue rule 1)");
         debug_assert!(self.may_send(now), "a second message is in flight (queue rule 3)");
+        debug_assert!(change >= self.saved, "a confirmed change is rolled back (queue rule 4)");
 
         if self.sent.len() == KEPT {
             self.sent.pop_front();

@@ -49,7 +49,8 @@ impl Queues {
         let subscription = cluster.image.subscription(group).map(|subscription| subscription.id);
 
         let loads = matches!(action, Action::Peek(..) | Action::Wait { .. } | Action::SettleEach(_));
-        if loads || matches!(action, Action::Lock(..) | Action::Settle(..)) {
+        let uses_records = loads || matches!(action, Action::Lock(..) | Action::Settle(..));
+        if uses_records {
             if let Err(error) = check_caller(&cluster.image, group, origin) {
                 return step.reply(token, QueueReply::Failed(error));
             }
@@ -70,6 +71,12 @@ impl Queues {
         let Some(queue) = self.by_group.get_mut(group) else {
             return step.reply(token, without_queue(group, &action, loads));
         };
+        debug_assert!(!queue.is_over, "a queue is used after it was dropped (queue rule 4)");
+        debug_assert!(
+            !uses_records || queue.subscription.is_some() == (origin == Origin::Subscription),
+            "a caller of kind {origin:?} uses the queue of {group} (queue rule 9)"
+        );
+
         if origin == Origin::Http && loads {
             queue.loader = origin;
         }

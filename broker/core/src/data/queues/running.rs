@@ -189,6 +189,7 @@ impl RunningQueue {
                 QueueReply::FindStart(Timestamp(at.wall.0.saturating_sub_unsigned(age_ms).max(0)))
             }
             Action::Lock(holder, limits, read) if is_ready && read.term == at.epoch => {
+                debug_assert!(self.messages.is_fresh(at.now), "the generation may be an old one (queue rule 6)");
                 state.trim(read.log_start);
                 QueueReply::Locked(state.lock(holder, limits, &read, at))
             }

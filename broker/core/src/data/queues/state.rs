@@ -94,6 +94,11 @@ impl QueueState {
         for offset in self.delayed.within(lost.0.., usize::MAX) {
             self.delayed.remove(offset, self.changes);
         }
+
+        debug_assert!(
+            self.window.all().all(|span| span.last < lost.0) && self.delayed.within(lost.0.., 1).is_empty(),
+            "the queue keeps a record that the log has lost (queue rule 5)"
+        );
     }
 
     /// Counts a change, and returns its number.

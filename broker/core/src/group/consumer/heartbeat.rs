@@ -341,6 +341,8 @@ impl ConsumerGroup {
             soft.is_hash_current = true;
         }
 
+        debug_assert!(!has_new_topics || epoch > self.epoch, "new topics in the old epoch (heartbeat step 1)");
+
         let has_resubscribed = has_new_topics || regex_change != regex::RegexChange::No;
         Ok(RecordedUpdate { group_epoch: epoch, has_resubscribed })
     }
@@ -370,6 +372,12 @@ impl ConsumerGroup {
             deleted: &soft.deleted,
         };
         let next = reconcile(member, &goal)?;
+        debug_assert!(
+            next.held().all(|(topic, partition)| member.assigned_in_epoch(topic, partition).is_some()
+                || !self.is_held(topic, partition)),
+            "member {id} gets a partition that another may still have (heartbeat step 3)"
+        );
+
         if next != *member {
             out.push(ConsumerRecords(&self.id).assignment(id, Some(&next)));
             if !next.is_classic() {

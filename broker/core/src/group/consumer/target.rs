@@ -49,6 +49,8 @@ pub(super) fn compute(
     at: Context<'_>,
     out: &mut Vec<Change>,
 ) -> BTreeMap<String, Partitions> {
+    debug_assert!(epoch > group.assignment_epoch, "epoch {epoch} gets a second target (heartbeat step 2)");
+
     // Most members of a group have the same subscription.
     let mut subscriptions: BTreeMap<(&BTreeSet<String>, &str), BTreeSet<Uuid>> = BTreeMap::new();
     let mut members: BTreeMap<String, Subscriber> = BTreeMap::new();
