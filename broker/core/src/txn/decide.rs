@@ -62,11 +62,13 @@ impl TxnMachine {
                 TxnVerdict::Reply(Reply::Listed(all.collect()))
             }
             Request::ListUnfinished => {
-                let unfinished = self
-                    .transactions
-                    .iter()
-                    .filter(|(_, known)| matches!(known.phase, TxnPhase::Ongoing | TxnPhase::Prepared(_)));
-                TxnVerdict::Reply(Reply::Listed(unfinished.map(|(id, known)| self.description(id, known)).collect()))
+                let mut unfinished = Vec::new();
+                for (id, known) in &self.transactions {
+                    if matches!(known.phase, TxnPhase::Ongoing | TxnPhase::Prepared(_)) {
+                        unfinished.push(self.description(id, known));
+                    }
+                }
+                TxnVerdict::Reply(Reply::Listed(unfinished))
             }
             Request::MarkersWritten { .. } | Request::OnConnection(..) => unreachable!("`decide` handles these"),
         }
@@ -145,7 +147,7 @@ impl TxnMachine {
 
         // The next transaction waits for the markers of the last one (transaction rule 6). This comes before the check
         // of the producer, which may not be in force yet.
-        if matches!(known.phase, TxnPhase::Prepared(_)) {
+        if known.is_prepared() {
             return TxnVerdict::Wait(Arc::clone(id));
         }
         if let Err(code) = check(known, producer) {
@@ -208,7 +210,7 @@ impl TxnMachine {
         let Some(known) = self.transactions.get(id) else {
             return Reply::Rejected(ErrorCode::InvalidProducerIdMapping);
         };
-        if matches!(known.phase, TxnPhase::Prepared(_)) {
+        if known.is_prepared() {
             return Reply::Rejected(ErrorCode::ConcurrentTransactions);
         }
         if let Err(code) = check(known, producer) {
@@ -303,14 +305,14 @@ fn end_with_new_epoch(
     }
 
     // This ends the next transaction, which waits for the markers of the last one (transaction rule 6).
-    if matches!(known.phase, TxnPhase::Prepared(_)) && producer == known.announced() {
+    if known.is_prepared() && producer == known.announced() {
         return TxnVerdict::Wait(Arc::clone(id));
     }
     if let Err(code) = check(known, producer) {
         return rejected(code);
     }
     // A result never changes. The producer in force is that of the markers here, whose epoch no client was given.
-    if matches!(known.phase, TxnPhase::Prepared(_)) {
+    if known.is_prepared() {
         return rejected(ErrorCode::ProducerFenced);
     }
 
@@ -343,7 +345,7 @@ fn announce(id: &Arc<str>, known: &Transaction, unused_id: Option<i64>, now: Tim
     }
     let Some(next) = unused_id else { return TxnVerdict::Reply(Reply::NeedsProducerId) };
     let renewed = Transaction { next: Some(next), ..known.clone() };
-    let new = if matches!(known.phase, TxnPhase::Prepared(_)) { renewed } else { renewed.complete(now) };
+    let new = if known.is_prepared() { renewed } else { renewed.complete(now) };
     TxnVerdict::Change(Arc::clone(id), new, Reply::Ended(ProducerIdAndEpoch { id: next, epoch: 0 }))
 }
 

@@ -73,9 +73,8 @@ impl Machine for TxnMachine {
                 out.replies.push((token, Until::Appended(Wait::LastFolded), Reply::Noted));
 
                 // A late answer about an earlier decision says nothing about the current one (transaction rule 3).
-                let is_current =
-                    |known: &Transaction| known.decision() == decision && matches!(known.phase, TxnPhase::Prepared(_));
-                if self.transactions.get(&*id).is_some_and(is_current) {
+                let known = self.transactions.get(&*id);
+                if known.is_some_and(|known| known.is_prepared() && known.decision() == decision) {
                     self.soft.note_markers(&id, &partitions);
                 }
                 self.complete_transactions(at, out);
@@ -173,16 +172,17 @@ impl Machine for TxnMachine {
     }
 
     fn save(&self, out: &mut Vec<u8>) {
-        let saved = |(id, known): (&String, &Transaction)| {
+        let mut transactions = Vec::with_capacity(self.transactions.len());
+        for (id, known) in &self.transactions {
             let Change { key, value } = known.to_change(id);
-            SavedTransaction {
+            transactions.push(SavedTransactionalId {
                 key: key.into(),
                 value: value.unwrap_or_default().into(),
                 began: Some(SavedEntryId::of(known.began)),
                 decided: Some(SavedEntryId::of(known.decided)),
-            }
-        };
-        let transactions = self.transactions.iter().map(saved).collect();
+            });
+        }
+
         let snapshot = Snapshot { next_offset: self.next_offset.0, transactions };
         snapshot.encode(out).expect("writing to a vector cannot fail");
     }
@@ -191,7 +191,7 @@ impl Machine for TxnMachine {
         let snapshot =
             Snapshot::decode(bytes).map_err(|error| CorruptSnapshot { machine: "txn", reason: error.to_string() })?;
         let mut machine = Self { next_offset: Offset(snapshot.next_offset), ..Self::default() };
-        for SavedTransaction { key, value, began, decided } in snapshot.transactions {
+        for SavedTransactionalId { key, value, began, decided } in snapshot.transactions {
             let key = Bytes::from(key);
             let value = Some(Bytes::from(value));
             let id = Change { key: key.clone(), value: None }.decoded_key::<TransactionLogKey>().transactional_id;
@@ -312,7 +312,7 @@ impl TxnMachine {
     /// Sends the markers of a transaction to the partitions that have not confirmed theirs.
     fn send_markers(&mut self, at: &LeaderContext<'_>, id: &str, wait: Wait, out: &mut Outcome<Reply>) {
         if let Some(known) = self.transactions.get(id).cloned()
-            && matches!(known.phase, TxnPhase::Prepared(_))
+            && known.is_prepared()
         {
             self.send(at, id, &known, wait, out);
         }
@@ -426,12 +426,12 @@ struct Snapshot {
     #[prost(int64, tag = "1")]
     next_offset: i64,
     #[prost(message, repeated, tag = "2")]
-    transactions: Vec<SavedTransaction>,
+    transactions: Vec<SavedTransactionalId>,
 }
 
 /// A transactional id: its last record, and what its entries say beside that.
 #[derive(Clone, PartialEq, Message)]
-struct SavedTransaction {
+struct SavedTransactionalId {
     #[prost(bytes = "vec", tag = "1")]
     key: Vec<u8>,
     #[prost(bytes = "vec", tag = "2")]

@@ -106,15 +106,13 @@ impl Transactions {
 
     /// Returns the open transactions, oldest first.
     pub(crate) fn all_open(&self, term: LeaderEpoch, log_end: Offset) -> Vec<OpenTransaction> {
-        let open = |&(first_offset, id): &(Offset, i64)| {
-            Some(OpenTransaction {
-                producer: ProducerIdAndEpoch { id, epoch: self.get(id)?.epoch },
-                first_offset,
-                term,
-                log_end,
-            })
-        };
-        self.open.iter().filter_map(open).collect()
+        let mut transactions = Vec::new();
+        for &(first_offset, id) in &self.open {
+            let Some(known) = self.get(id) else { continue };
+            let producer = ProducerIdAndEpoch { id, epoch: known.epoch };
+            transactions.push(OpenTransaction { producer, first_offset, term, log_end });
+        }
+        transactions
     }
 
     /// Builds the marker that aborts a transaction which no coordinator knows. Returns `None` if the producer may have written
@@ -283,34 +281,40 @@ impl Transactions {
         if planted!(SnapshotWithoutTransactions) {
             return Vec::new();
         }
-        let save = |(id, known): (i64, &ProducerInLog)| SavedTransaction {
-            id,
-            epoch: i32::from(known.epoch),
-            first_offset: known.first_offset.map(|first| first.0),
-            decision_term: known.decision.term.0,
-            decision_index: known.decision.index.0,
-            coordinator_epoch: known.coordinator_epoch,
-            marker_offset: known.marker_offset.0,
-            timestamp: known.timestamp,
-        };
-        self.iter().map(save).collect()
+        self.iter().map(|(id, known)| known.save(id)).collect()
     }
 
     pub(crate) fn load(saved: Vec<SavedTransaction>) -> Self {
-        let load = |saved: SavedTransaction| {
-            let known = ProducerInLog {
-                epoch: i16::try_from(saved.epoch).unwrap_or(i16::MAX),
-                first_offset: saved.first_offset.map(Offset),
-                last_offset: None,
-                decision: DecisionNumber { term: LeaderEpoch(saved.decision_term), index: Index(saved.decision_index) },
-                coordinator_epoch: saved.coordinator_epoch,
-                marker_offset: Offset(saved.marker_offset),
-                timestamp: saved.timestamp,
-            };
-            (saved.id, known)
-        };
-        let producers: BTreeMap<i64, ProducerInLog> = saved.into_iter().map(load).collect();
+        let producers: BTreeMap<i64, ProducerInLog> =
+            saved.iter().map(|saved| (saved.id, ProducerInLog::load(saved))).collect();
         let open = producers.iter().filter_map(|(id, known)| Some((known.first_offset?, *id))).collect();
         Self { producers, open }
+    }
+}
+
+impl ProducerInLog {
+    fn save(&self, id: i64) -> SavedTransaction {
+        SavedTransaction {
+            id,
+            epoch: i32::from(self.epoch),
+            first_offset: self.first_offset.map(|first| first.0),
+            decision_term: self.decision.term.0,
+            decision_index: self.decision.index.0,
+            coordinator_epoch: self.coordinator_epoch,
+            marker_offset: self.marker_offset.0,
+            timestamp: self.timestamp,
+        }
+    }
+
+    fn load(saved: &SavedTransaction) -> Self {
+        Self {
+            epoch: i16::try_from(saved.epoch).unwrap_or(i16::MAX),
+            first_offset: saved.first_offset.map(Offset),
+            last_offset: None,
+            decision: DecisionNumber { term: LeaderEpoch(saved.decision_term), index: Index(saved.decision_index) },
+            coordinator_epoch: saved.coordinator_epoch,
+            marker_offset: Offset(saved.marker_offset),
+            timestamp: saved.timestamp,
+        }
     }
 }

@@ -8,7 +8,7 @@ use uuid::Uuid;
 
 use super::connections::{Connection, Connections};
 use super::request::Request;
-use super::state::{Transaction, TxnPhase};
+use super::state::Transaction;
 use crate::machine::Token;
 use crate::time::Deadlines;
 
@@ -53,12 +53,15 @@ impl TxnSoftState {
 
     /// Removes the requests that have waited too long.
     pub(super) fn expired_requests(&mut self, now: Monotonic) -> Vec<WaitingRequest> {
-        let is_due = |waiting: &WaitingRequest| waiting.until.is_some_and(|until| until <= now);
         let mut expired = Vec::new();
         for queue in self.waiting.values_mut() {
             let mut index = 0;
             while let Some(waiting) = queue.get(index) {
-                if is_due(waiting) { expired.extend(queue.remove(index)) } else { index += 1 }
+                if waiting.until.is_some_and(|until| until <= now) {
+                    expired.extend(queue.remove(index));
+                } else {
+                    index += 1;
+                }
             }
         }
         self.waiting.retain(|_, queue| !queue.is_empty());
@@ -90,14 +93,13 @@ impl TxnSoftState {
 
     /// Returns ids whose partitions all have their markers.
     pub(super) fn with_all_markers(&self, transactions: &BTreeMap<String, Transaction>, limit: usize) -> Vec<String> {
-        let is_full = |id: &&String| self.has_all_markers(id, transactions);
-        self.marked.keys().filter(is_full).take(limit).cloned().collect()
+        let complete = self.marked.keys().filter(|id| self.has_all_markers(id, transactions));
+        complete.take(limit).cloned().collect()
     }
 
     fn has_all_markers(&self, id: &str, transactions: &BTreeMap<String, Transaction>) -> bool {
-        let known = transactions.get(id);
-        is_prepared(known)
-            && known.is_some_and(|known| known.partitions.keys().all(|partition| self.has_marker(id, partition)))
+        let Some(known) = transactions.get(id) else { return false };
+        known.is_prepared() && known.partitions.keys().all(|partition| self.has_marker(id, partition))
     }
 
     pub(super) fn forget_markers(&mut self, id: &str) {
@@ -124,16 +126,19 @@ impl TxnSoftState {
 
     /// When [`super::TxnMachine`] has something to do.
     pub(super) fn deadline(&self, transactions: &BTreeMap<String, Transaction>) -> Option<Monotonic> {
-        let has_ready = self.waiting.keys().any(|id| !is_prepared(transactions.get(id)))
-            || self.marked.keys().any(|id| self.has_all_markers(id, transactions));
+        let has_ready_request = self.waiting.keys().any(|id| !is_prepared(transactions.get(id)));
+        if has_ready_request || self.marked.keys().any(|id| self.has_all_markers(id, transactions)) {
+            return Some(Monotonic(0));
+        }
+
         let waiting = self.waiting.values().flatten().filter_map(|waiting| waiting.until).min();
-        let timers = [&self.timeouts, &self.resend].into_iter().filter_map(|timers| timers.first());
-        let timers = timers.map(|(due, _)| *due);
+        let timeout = self.timeouts.first().map(|(due, _)| *due);
+        let resend = self.resend.first().map(|(due, _)| *due);
         let expiry = if transactions.is_empty() { None } else { self.next_expiry };
-        timers.chain(waiting).chain(expiry).chain(has_ready.then_some(Monotonic(0))).min()
+        [waiting, timeout, resend, expiry].into_iter().flatten().min()
     }
 }
 
 fn is_prepared(known: Option<&Transaction>) -> bool {
-    known.is_some_and(|known| matches!(known.phase, TxnPhase::Prepared(_)))
+    known.is_some_and(Transaction::is_prepared)
 }

@@ -34,6 +34,15 @@ struct ProducerQueue<T> {
     requests: VecDeque<Waiting<T>>,
 }
 
+impl<T> ProducerQueue<T> {
+    fn deadline(&self) -> Option<Monotonic> {
+        if self.is_confirmed {
+            return Some(Monotonic(0));
+        }
+        self.requests.iter().map(|waiting| waiting.until).min()
+    }
+}
+
 /// The queues of all producers.
 pub(crate) struct Verifications<T> {
     queues: BTreeMap<ProducerIdAndEpoch, ProducerQueue<T>>,
@@ -136,13 +145,7 @@ impl<T> Verifications<T> {
 
     /// When a request can be carried out, or expires.
     pub(crate) fn deadline(&self) -> Option<Monotonic> {
-        let due = |queue: &ProducerQueue<T>| {
-            if queue.is_confirmed {
-                return Some(Monotonic(0));
-            }
-            queue.requests.iter().map(|waiting| waiting.until).min()
-        };
-        self.queues.values().filter_map(due).min()
+        self.queues.values().filter_map(ProducerQueue::deadline).min()
     }
 
     pub(crate) fn clear(&mut self) {
