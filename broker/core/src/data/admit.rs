@@ -75,14 +75,11 @@ impl DataMachine {
         if planted!(TransactionAcknowledgedEarly) {
             waits_for_commit = false;
         }
-        let until = |wait| match acks {
-            Acks::Leader if waits_for_commit => Until::Committed(wait),
-            Acks::Leader => Until::Appended(wait),
-            Acks::All => Until::Replicated(wait, required),
-        };
+        let acknowledged = |wait| acknowledgement_time(acks, waits_for_commit, required, wait);
         let mut reject = |until, (code, message), records| {
             out.replies.push((token, until, Reply::Rejected { code, message, records }));
         };
+
         // These rejections read no state, so they need not wait.
         let at_once = Until::Appended(Wait::LastFolded);
         // These rejections are final for a client and depend on the producer's window, so they wait until that state is
@@ -111,12 +108,13 @@ impl DataMachine {
                 log_start: self.log_start,
             };
             // The original may not be committed yet (safety rule 8).
-            out.replies.push((token, until(Wait::Entry(original.entry)), reply));
+            out.replies.push((token, acknowledged(Wait::Entry(original.entry)), reply));
             return;
         }
         if verdict == SequenceCheck::BeforeWindow {
-            return reject(until(Wait::LastFolded), sequence_error(header, verdict), Vec::new());
+            return reject(acknowledged(Wait::LastFolded), sequence_error(header, verdict), Vec::new());
         }
+
         if !header.is_transactional() && header.is_idempotent() && self.transactions.has_open(header.producer_id) {
             let message =
                 format!("producer {} has an open transaction, but this batch is not part of it", header.producer_id);
@@ -138,6 +136,7 @@ impl DataMachine {
             }
             return reject(at_once, (code, message), position.into_iter().collect());
         }
+
         let is_gap = matches!(verdict, SequenceCheck::Resumed | SequenceCheck::OutOfOrder { .. });
         if is_gap && self.expects_earlier_batch(at, header) {
             return reject(at_once, earlier_batch_missing(header), Vec::new());
@@ -146,6 +145,7 @@ impl DataMachine {
             self.expire_soon_if_crowded(at.now);
             return reject(from_state, sequence_error(header, verdict), Vec::new());
         }
+
         if header.is_idempotent() {
             self.producers.note_active(header.producer_id, at.now);
             self.expire_soon_if_crowded(at.now);
@@ -155,7 +155,7 @@ impl DataMachine {
         stamp(&mut batch, self.next_offset, at.epoch);
         let reply = Reply::Appended { base_offset: self.next_offset, log_append_time, log_start: self.log_start };
         out.append = Some(Append::Batch(batch));
-        out.replies.push((token, until(Wait::NewEntry), reply));
+        out.replies.push((token, acknowledged(Wait::NewEntry), reply));
     }
 
     /// Compares a batch with the earlier ones of its producer.
@@ -180,6 +180,15 @@ impl DataMachine {
             at.now < rejected_at.after_ms(RETRY_WINDOW_MS)
                 && !self.producers.was_active_since(header.producer_id, rejected_at)
         })
+    }
+}
+
+/// Returns what must happen to the entry of a batch before its producer gets an acknowledgement.
+fn acknowledgement_time(acks: Acks, waits_for_commit: bool, required_replicas: usize, entry: Wait) -> Until {
+    match acks {
+        Acks::Leader if waits_for_commit => Until::Committed(entry),
+        Acks::Leader => Until::Appended(entry),
+        Acks::All => Until::Replicated(entry, required_replicas),
     }
 }
 

@@ -54,8 +54,7 @@ impl DataMachine {
     pub(super) fn copied(&self, at: &LeaderContext<'_>, mut batch: BytesMut) -> Result<BytesMut, String> {
         let header = BatchHeader::decode(&batch).map_err(|error| error.to_string())?;
         let has_wrong_length = header.total_bytes() != batch.len() || header.last_offset_delta < 0;
-        let ends_nothing = || TransactionMarker::read(&batch).is_some_and(|marker| marker.ended.is_none());
-        if has_wrong_length || (header.is_control() && !ends_nothing()) {
+        if has_wrong_length || (header.is_control() && !ends_nothing(&batch)) {
             return Err(format!(
                 "the batch at offset {} ends a transaction, or has a wrong length",
                 header.base_offset
@@ -71,4 +70,9 @@ impl DataMachine {
         stamp(&mut batch, self.next_offset, at.epoch);
         Ok(batch)
     }
+}
+
+/// Whether a control batch is a marker that ends no transaction.
+fn ends_nothing(batch: &[u8]) -> bool {
+    TransactionMarker::read(batch).is_some_and(|marker| marker.ended.is_none())
 }

@@ -274,21 +274,8 @@ impl Machine for DataMachine {
         self.queues.expire(at, self.view(), out);
         self.append_verified(at, out);
         self.wake_queues(at, out);
-        if out.append.is_some() || self.next_expiry.is_none_or(|due| due > at.now) {
-            return;
-        }
-        let is_crowded = self.producers.is_crowded();
-        let (expiration_ms, check_ms) = if is_crowded {
-            (at.config.producer_expiration_ms.min(CROWDED_EXPIRATION_MS), CROWDED_CHECK_MS)
-        } else {
-            (at.config.producer_expiration_ms, EXPIRY_CHECK_MS)
-        };
-        let idle = self.producers.idle_for(&self.transactions, at.now, expiration_ms, MAX_EXPIRED_PER_COMMAND);
-        // If more producers are idle than one command takes, the machine stays due.
-        let pause_ms = if idle.len() == MAX_EXPIRED_PER_COMMAND { 0 } else { check_ms.min(expiration_ms.max(1)) };
-        self.next_expiry = Some(at.now.after_ms(pause_ms));
-        if !idle.is_empty() {
-            out.append = Some(Append::Command(Command::expire(idle).to_bytes()));
+        if out.append.is_none() && self.next_expiry.is_some_and(|due| due <= at.now) {
+            self.expire_producers(at, out);
         }
     }
 
@@ -423,6 +410,24 @@ impl DataMachine {
             self.queues.wake_for_batch(at, self.view(), out);
             // They come before the producer's answer, so that its next request finds the queue awake.
             out.replies.rotate_left(others);
+        }
+    }
+
+    /// Removes idle producers, and schedules the next check.
+    fn expire_producers(&mut self, at: &LeaderContext<'_>, out: &mut Outcome<Reply>) {
+        let mut expiration_ms = at.config.producer_expiration_ms;
+        let mut check_ms = EXPIRY_CHECK_MS;
+        if self.producers.is_crowded() {
+            expiration_ms = expiration_ms.min(CROWDED_EXPIRATION_MS);
+            check_ms = CROWDED_CHECK_MS;
+        }
+        let idle = self.producers.idle_for(&self.transactions, at.now, expiration_ms, MAX_EXPIRED_PER_COMMAND);
+
+        // If more producers are idle than one command takes, the machine stays due.
+        let pause_ms = if idle.len() == MAX_EXPIRED_PER_COMMAND { 0 } else { check_ms.min(expiration_ms.max(1)) };
+        self.next_expiry = Some(at.now.after_ms(pause_ms));
+        if !idle.is_empty() {
+            out.append = Some(Append::Command(Command::expire(idle).to_bytes()));
         }
     }
 

@@ -60,6 +60,10 @@ struct ProducerState {
 }
 
 impl AcceptedBatch {
+    fn has_sequences_of(&self, header: &BatchHeader) -> bool {
+        self.base_sequence == header.base_sequence && self.last_sequence == header.last_sequence()
+    }
+
     fn save(&self) -> SavedBatch {
         SavedBatch {
             base_sequence: self.base_sequence,
@@ -154,10 +158,8 @@ impl Producers {
                 SequenceCheck::OutOfOrder { expected: 0 }
             };
         }
-        let same = |batch: &&AcceptedBatch| {
-            batch.base_sequence == header.base_sequence && batch.last_sequence == header.last_sequence()
-        };
-        if let Some(batch) = state.batches.iter().find(same) {
+
+        if let Some(batch) = state.batches.iter().find(|batch| batch.has_sequences_of(header)) {
             return SequenceCheck::Duplicate(*batch);
         }
         if state.is_before_window(header) {
@@ -214,19 +216,22 @@ impl Producers {
         expiration_ms: u64,
         limit: usize,
     ) -> Vec<i64> {
-        let is_idle = |id: &&i64| {
-            let known = transactions.get(**id);
-            let mut has_open_transaction = known.is_some_and(|known| known.first_offset.is_some());
-            if planted!(OpenProducerExpires) {
-                has_open_transaction = false;
-            }
-            if has_open_transaction {
-                return false;
-            }
-            let expiration_ms = if known.is_some() { expiration_ms.max(KEPT_AFTER_MARKER_MS) } else { expiration_ms };
-            self.last_active.get(id).is_some_and(|active| active.after_ms(expiration_ms) <= now)
-        };
-        self.known.keys().filter(is_idle).take(limit).copied().collect()
+        let idle = self.known.keys().copied().filter(|id| self.is_idle(*id, transactions, now, expiration_ms));
+        idle.take(limit).collect()
+    }
+
+    fn is_idle(&self, id: i64, transactions: &Transactions, now: Monotonic, expiration_ms: u64) -> bool {
+        let known = transactions.get(id);
+        let mut has_open_transaction = known.is_some_and(|known| known.first_offset.is_some());
+        if planted!(OpenProducerExpires) {
+            has_open_transaction = false;
+        }
+        if has_open_transaction {
+            return false;
+        }
+
+        let expiration_ms = if known.is_some() { expiration_ms.max(KEPT_AFTER_MARKER_MS) } else { expiration_ms };
+        self.last_active.get(&id).is_some_and(|active| active.after_ms(expiration_ms) <= now)
     }
 
     pub(super) fn remove(&mut self, producer: i64) {

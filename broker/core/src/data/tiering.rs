@@ -40,7 +40,6 @@ impl DataMachine {
     ) -> Result<JobDecision, String> {
         job::check_term(at, term)?;
 
-        let log_start = |offset: Offset| Some(offset.min(self.next_offset).0);
         let command = match request {
             TieringRequest::Manifest => return Ok(JobDecision::Read(Reply::Manifest(self.manifest.clone()))),
             TieringRequest::Copy(batch) => return Ok(JobDecision::Append(Append::Batch(self.copied(at, batch)?))),
@@ -48,14 +47,14 @@ impl DataMachine {
                 self.check_tier(&tier)?;
                 Command { tier: Some(tier), ..Command::default() }
             }
-            TieringRequest::Untier { log_start: offset } => {
-                Command { log_start: log_start(offset), untiers: true, ..Command::default() }
+            TieringRequest::Untier { log_start } => {
+                Command { untiers: true, ..Command::move_log_start(log_start.min(self.next_offset)) }
             }
-            TieringRequest::EndRestore { log_start: offset } => {
+            TieringRequest::EndRestore { log_start } => {
                 if !self.is_restoring {
                     return Err("the partition is not being restored".to_owned());
                 }
-                Command { log_start: log_start(offset), ends_restore: true, ..Command::default() }
+                Command { ends_restore: true, ..Command::move_log_start(log_start.min(self.next_offset)) }
             }
         };
         Ok(JobDecision::Append(Append::Command(command.to_bytes())))
