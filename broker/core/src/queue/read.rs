@@ -67,7 +67,6 @@ impl Batches {
 
     /// Whether [`Read::of`] has to decompress.
     pub fn are_costly(&self, wanted: &Wanted, config: &TopicConfig) -> bool {
-        let is_compressed = |header: &BatchHeader| header.compression().is_ok_and(|codec| codec != Compression::None);
         self.all().any(|batch| is_compressed(&batch.header) && needs_records(&batch.header, wanted, config))
     }
 
@@ -88,10 +87,11 @@ impl Batches {
     }
 
     fn is_aborted(&self, header: &BatchHeader) -> bool {
-        let is_it = |(producer, offsets): &(i64, Range<Offset>)| {
-            *producer == header.producer_id && offsets.contains(&Offset(header.base_offset))
-        };
-        header.is_transactional() && self.aborted.iter().any(is_it)
+        if !header.is_transactional() {
+            return false;
+        }
+        let offset = Offset(header.base_offset);
+        self.aborted.iter().any(|(producer, offsets)| *producer == header.producer_id && offsets.contains(&offset))
     }
 }
 
@@ -132,28 +132,51 @@ impl Read {
     /// Adds a run for each record of a batch.
     fn add_records(&mut self, batch: &Batch, whole: Run, config: &TopicConfig) -> Result<(), RecordsError> {
         let mut next = whole.first;
-        let mut add = |offset: i64, timestamp: i64, deliver_at: i64| {
-            // The offsets inside a batch are the producer's word.
-            if (next..=whole.last).contains(&offset) {
-                self.runs.push(Run { first: offset, last: offset, timestamp, deliver_at, ..whole });
-                next = offset + 1;
-            }
-            self.runs.len() < MAX_RUNS
-        };
         if !config.delays_delivery {
-            return outlines(batch, config.max_decompressed_bytes, |record| add(record.offset, record.timestamp, 0));
+            return outlines(batch, config.max_decompressed_bytes, |record| {
+                let run = Run {
+                    first: record.offset,
+                    last: record.offset,
+                    timestamp: record.timestamp,
+                    deliver_at: 0,
+                    ..whole
+                };
+                self.add_record(run, &mut next, whole.last)
+            });
         }
 
         for record in records(batch, config.max_decompressed_bytes)?.with_header_limit(MAX_HEADERS) {
             let record = record?;
             // Produce has checked the header, unless the record is older than the setting.
             let due = deliver_at(&record.headers).ok().flatten().unwrap_or(0);
-            if !add(record.offset, record.timestamp, due) {
+            let run = Run {
+                first: record.offset,
+                last: record.offset,
+                timestamp: record.timestamp,
+                deliver_at: due,
+                ..whole
+            };
+            if !self.add_record(run, &mut next, whole.last) {
                 break;
             }
         }
         Ok(())
     }
+
+    /// Adds the run of one record if it lies between `next` and `last`, and moves `next` behind it. Returns whether there
+    /// is room for more.
+    fn add_record(&mut self, run: Run, next: &mut i64, last: i64) -> bool {
+        // The offsets inside a batch are the producer's word.
+        if (*next..=last).contains(&run.first) {
+            self.runs.push(run);
+            *next = run.first + 1;
+        }
+        self.runs.len() < MAX_RUNS
+    }
+}
+
+fn is_compressed(header: &BatchHeader) -> bool {
+    header.compression().is_ok_and(|codec| codec != Compression::None)
 }
 
 /// Whether the header of a batch does not say enough.

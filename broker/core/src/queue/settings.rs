@@ -112,16 +112,21 @@ impl QueueSettings {
             }
             None => Start::Latest,
         };
+
         let dead_letter_topic = own.get("errors.deadletterqueue.topic.name").map(|name| name.trim());
-        let letters =
-            dead_letter_topic.filter(|name| !name.is_empty() && cluster.image.share_version() >= 2).map(|topic| {
-                LetterSettings {
-                    topic: topic.to_owned(),
-                    copies: flag("errors.deadletterqueue.copy.record.enable").unwrap_or(false),
-                    drops_on_failure: text("errors.deadletterqueue.on.failure").is_some_and(|value| value == "drop"),
-                    owner: None,
-                }
+        let mut letters = None;
+        if let Some(topic) = dead_letter_topic
+            && !topic.is_empty()
+            && cluster.image.share_version() >= 2
+        {
+            letters = Some(LetterSettings {
+                topic: topic.to_owned(),
+                copies: flag("errors.deadletterqueue.copy.record.enable").unwrap_or(false),
+                drops_on_failure: text("errors.deadletterqueue.on.failure").is_some_and(|value| value == "drop"),
+                owner: None,
             });
+        }
+
         Self {
             start,
             reads_committed: text("share.isolation.level").map_or(is_http, |level| level == "read_committed"),

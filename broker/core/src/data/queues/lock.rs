@@ -28,14 +28,14 @@ impl QueueState {
     pub(super) fn peek(&self, view: &View, max_records: usize) -> Option<Wanted> {
         let first = self.first_available(view)?;
         let reach = first.saturating_add(count(max_records.clamp(1, self.settings.window)));
-        let new = self.end.filter(|end| *end < reach && self.room_for_new() > 0);
-        let below = match new {
-            Some(end) => reach.min(end + count(self.room_for_new())),
-            None => {
+        let below = match self.end {
+            Some(end) if end < reach && self.room_for_new() > 0 => reach.min(end + count(self.room_for_new())),
+            _ => {
                 let last = self.window.within(first, reach - 1).filter(|span| span.is_available()).last();
                 reach.min(last.map_or(first, |span| span.last) + 1)
             }
         };
+
         Some(Wanted {
             offsets: Offset(first)..Offset(below).min(self.readable_end(view)),
             reads_committed: self.settings.reads_committed,
@@ -57,6 +57,7 @@ impl QueueState {
             batch: -1,
             isolated: None,
         };
+
         let mut next = read.offsets.start;
         for run in &read.runs {
             self.skip(next, run.first);
@@ -86,7 +87,8 @@ impl QueueState {
         if passes_end {
             self.end = Some(below);
         }
-        if !self.window.remove(first, below - 1, Span::is_available).is_empty() || passes_end {
+        let removed = self.window.remove(first, below - 1, Span::is_available);
+        if passes_end || !removed.is_empty() {
             self.change();
         }
     }
@@ -117,16 +119,11 @@ impl QueueState {
             if taking.records == 0 {
                 taking.isolated = isolated;
             }
-            let allowed = match (taking.ranges.first(), taking.isolated) {
-                (None, Some(_)) if taking.limits.has_others => 0,
-                (Some(_), None) if isolated.is_some() => 0,
-                (Some(first), Some(_)) if first.attempts != span.attempts || run.batch != taking.batch => 0,
-                (_, Some(allowed)) => taking.room(run).min(allowed - taking.records),
-                (_, None) => taking.room(run),
-            };
+            let allowed = taking.allowed(&span, run, isolated.is_some());
             if allowed == 0 {
                 return false;
             }
+
             span.last = span.first + count(span.records().min(allowed)) - 1;
             self.take_out(&span);
             taking.add(&span, run);
@@ -140,7 +137,11 @@ impl QueueState {
         if let Some(span) = self.window.within(run.first, run.last).find(|span| span.is_available()) {
             return Some(Span { first: span.first.max(run.first), last: span.last.min(run.last), ..span.clone() });
         }
-        let end = self.end.filter(|end| (run.first..=run.last).contains(end) && self.room_for_new() > 0)?;
+
+        let end = self.end?;
+        if !(run.first..=run.last).contains(&end) || self.room_for_new() == 0 {
+            return None;
+        }
         Some(Span::new(end, run.last.min(end + count(self.room_for_new()) - 1)))
     }
 
@@ -168,6 +169,23 @@ impl QueueState {
 impl Taking {
     fn finish(self, lock: LockId) -> Locked {
         Locked { is_isolated: self.records > 0 && self.isolated.is_some(), ranges: self.ranges, lock }
+    }
+
+    /// Returns how many records of a span may be added. Those that have failed often are not mixed with others.
+    fn allowed(&self, span: &Span, run: &Run, has_failed_often: bool) -> usize {
+        let Some(isolated_limit) = self.isolated else {
+            let has_records = !self.ranges.is_empty();
+            return if has_failed_often && has_records { 0 } else { self.room(run) };
+        };
+
+        let would_mix = match self.ranges.first() {
+            None => self.limits.has_others,
+            Some(first) => first.attempts != span.attempts || run.batch != self.batch,
+        };
+        if would_mix {
+            return 0;
+        }
+        self.room(run).min(isolated_limit - self.records)
     }
 
     /// Returns how many records of a run may be added.

@@ -141,9 +141,9 @@ impl RunningQueue {
                 QueueReply::Done
             }
             Action::EndWait(id) => {
-                if let Some(waiter) = self.waiters.iter().position(|waiter| waiter.id == id) {
-                    step.reply(self.waiters[waiter].token, QueueReply::Done);
-                    self.waiters.remove(waiter);
+                if let Some(position) = self.waiters.iter().position(|waiter| waiter.id == id) {
+                    step.reply(self.waiters[position].token, QueueReply::Done);
+                    self.waiters.remove(position);
                 }
                 QueueReply::Done
             }
@@ -199,12 +199,14 @@ impl RunningQueue {
                 }
                 QueueReply::Done
             }
-            Action::Settle(holder, settlements) => {
-                state.settle(holder, &settlements, caller, at).map_or_else(QueueReply::Failed, |()| QueueReply::Done)
+            Action::Settle(holder, settlements) => match state.settle(holder, &settlements, caller, at) {
+                Ok(()) => QueueReply::Done,
+                Err(error) => QueueReply::Failed(error),
+            },
+            Action::SettleEach(claims) => {
+                let results = claims.iter().map(|(offset, claim)| state.settle_claim(offset.0, claim, at));
+                QueueReply::Settled(results.collect())
             }
-            Action::SettleEach(claims) => QueueReply::Settled(
-                claims.iter().map(|(offset, claim)| state.settle_claim(offset.0, claim, at)).collect(),
-            ),
             Action::Release(holder) => {
                 state.release(holder, at);
                 QueueReply::Done
@@ -348,11 +350,10 @@ impl RunningQueue {
         }
 
         if self.used_at.after_ms(IDLE_MS) <= now {
-            let is_busy = |state: &QueueState| state.window.has_locks() || state.window.has_dead();
-            let has_work = self.messages.repeat_at().is_some() || self.state.as_ref().is_some_and(is_busy);
-            self.is_over |= self.waiters.is_empty() && !has_work;
+            self.is_over |= !self.is_busy();
             self.used_at = now;
         }
+
         let deadlines = [
             self.state.as_ref().and_then(|state| state.deadline(step.at)),
             self.messages.repeat_at(),
@@ -363,18 +364,22 @@ impl RunningQueue {
         deadlines.into_iter().flatten().fold(self.used_at.after_ms(IDLE_MS), Monotonic::min)
     }
 
+    /// Whether a request, a message, a lock or a dead letter keeps the queue in the memory.
+    fn is_busy(&self) -> bool {
+        if !self.waiters.is_empty() || self.messages.repeat_at().is_some() {
+            return true;
+        }
+        self.state.as_ref().is_some_and(|state| state.window.has_locks() || state.window.has_dead())
+    }
+
     /// Fails the requests that have waited too long for the coordinator. Their changes may still be saved.
     fn time_out(&mut self, step: &mut QueueStep<'_, '_>) {
         let now = step.at.now;
-        let error = |code| {
-            let seconds = COORDINATOR_WAIT_MS / 1000;
-            QueueError::new(code, format!("the coordinator of the group did not answer within {seconds} s: try again"))
-        };
         while let Some(unsaved) = self.unsaved.pop_front_if(|unsaved| unsaved.until <= now) {
-            step.reply(unsaved.token, QueueReply::Failed(error(ErrorCode::RequestTimedOut)));
+            step.reply(unsaved.token, QueueReply::Failed(coordinator_timeout(ErrorCode::RequestTimedOut)));
         }
         if self.asking_since.is_some_and(|since| since.after_ms(COORDINATOR_WAIT_MS) <= now) {
-            let failed = QueueReply::Failed(error(ErrorCode::CoordinatorNotAvailable));
+            let failed = QueueReply::Failed(coordinator_timeout(ErrorCode::CoordinatorNotAvailable));
             self.answer_waiters(|waiter| waiter.for_ready, &failed, step);
             self.asking_since = None;
             self.is_over |= self.state.is_none();
@@ -394,6 +399,7 @@ impl RunningQueue {
             Some(state) if self.asking_since.is_some() => (StoreOperation::Check(state.generation), state.changes),
             Some(_) => return self.messages.forget_sent(),
         };
+
         *step.sequence += 1;
         let fence = Fence { term: step.at.epoch.0, sequence: *step.sequence };
         self.messages.note_sent(fence.sequence, change, step.at.now);
@@ -431,4 +437,9 @@ impl RunningQueue {
         }
         Uuid::from_slice(&loaded.subscription_id).ok() == self.subscription
     }
+}
+
+fn coordinator_timeout(code: ErrorCode) -> QueueError {
+    let seconds = COORDINATOR_WAIT_MS / 1000;
+    QueueError::new(code, format!("the coordinator of the group did not answer within {seconds} s: try again"))
 }

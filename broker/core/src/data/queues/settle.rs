@@ -32,6 +32,7 @@ impl QueueState {
             }
             next = last + 1;
         }
+
         for Settlement { first, last, verdict } in settlements {
             self.apply(holder, *first, *last, verdict, at);
         }
@@ -93,7 +94,9 @@ impl QueueState {
         for span in self.window.remove(first, last, |span| span.is_held_by(holder)) {
             let attempted = Span { attempts: span.attempts.saturating_add(1), ..span.clone() };
             match verdict {
-                Verdict::Done => drop(self.change()),
+                Verdict::Done => {
+                    self.change();
+                }
                 Verdict::Gap => {
                     self.change();
                     self.count_dropped(DropReason::Gap, span.records() as u64);
@@ -122,15 +125,17 @@ impl QueueState {
         if offset < end {
             // The number of the next change, if this is one.
             let was_delayed = self.delayed.remove(offset, self.changes + 1).is_some();
-            if !self.window.remove(offset, offset, |_| true).is_empty() || was_delayed {
+            let was_in_window = !self.window.remove(offset, offset, |_| true).is_empty();
+            if was_in_window || was_delayed {
                 self.change();
             }
             return Ok(());
         }
 
         // An earlier leader handed it out, and locks are not saved. The records before it stay unfinished.
-        if offset - end > count(self.room() + self.settings.window) || self.window.records() > 2 * self.settings.window
-        {
+        let is_too_far = offset - end > count(self.room() + self.settings.window);
+        let is_overfull = self.window.records() > 2 * self.settings.window;
+        if is_too_far || is_overfull {
             return Err(not_held(offset));
         }
         if offset > end {

@@ -54,7 +54,9 @@ impl QueueState {
             next_timeout: None,
             dropped: Vec::new(),
         };
+
         if end < 0 {
+            // The queue has not begun, so its settings say where it does.
             let start = match state.settings.start {
                 Start::Earliest => log.view.log_start,
                 Start::Latest => state.readable_end(&log.view),
@@ -63,6 +65,7 @@ impl QueueState {
             };
             state.begin(start.clamp(log.view.log_start, log.view.high_watermark));
         } else if epoch < 0 {
+            // The offset was set without a leader's term, so only the ends of the log can limit it.
             state.begin(Offset(end).max(log.view.log_start));
             state.forget_from(log.view.high_watermark);
         } else {
@@ -134,10 +137,11 @@ impl QueueState {
     /// Drops what the log no longer has. Locked records stay, since their holders have them.
     pub(super) fn trim(&mut self, log_start: Offset) {
         let Some(end) = self.end else { return };
-        let in_window: usize =
-            self.window.remove(0, log_start.0 - 1, Span::is_available).iter().map(Span::records).sum();
+        let removed = self.window.remove(0, log_start.0 - 1, Span::is_available);
+        let in_window: usize = removed.iter().map(Span::records).sum();
         let delayed = self.delayed.within(..log_start.0, self.room());
-        let lost = (in_window + delayed.len()) as u64 + (log_start.0 - end).max(0).unsigned_abs();
+        let never_handed_out = (log_start.0 - end).max(0).unsigned_abs();
+        let lost = (in_window + delayed.len()) as u64 + never_handed_out;
         if lost == 0 {
             return;
         }
@@ -154,11 +158,11 @@ impl QueueState {
     /// have no topic any more.
     pub(super) fn advance(&mut self, at: &LeaderContext<'_>) {
         if self.next_timeout.is_some_and(|timeout| timeout <= at.now) {
-            let until = |span: &Span| if let SpanState::Locked(_, until) = span.state { until } else { None };
-            for span in self.window.remove_all(|span| until(span).is_some_and(|until| until <= at.now)) {
+            let timed_out = self.window.remove_all(|span| span.lock_timeout().is_some_and(|until| until <= at.now));
+            for span in timed_out {
                 self.fail(span, None, "the lock timed out", at.wall);
             }
-            self.next_timeout = self.window.all().filter_map(until).min();
+            self.next_timeout = self.window.all().filter_map(Span::lock_timeout).min();
         }
 
         while let Some((not_before, offset)) = self.delayed.next()
@@ -249,8 +253,9 @@ impl QueueState {
         let mut records = Vec::new();
         for span in self.window.all() {
             if let SpanState::Dead(reason) = &span.state {
-                let record = |offset| DeadRecord { offset, attempts: span.attempts, reason: reason.clone() };
-                records.extend((span.first..=span.last).map(record));
+                for offset in span.first..=span.last {
+                    records.push(DeadRecord { offset, attempts: span.attempts, reason: reason.clone() });
+                }
             }
         }
         Letters { generation: self.generation, term, records }

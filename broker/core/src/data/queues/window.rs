@@ -64,6 +64,14 @@ impl Span {
         matches!(self.state, SpanState::Locked(own, _) if own == holder)
     }
 
+    /// Returns when its lock ends, if it has one that times out.
+    pub(super) fn lock_timeout(&self) -> Option<Monotonic> {
+        match self.state {
+            SpanState::Locked(_, until) => until,
+            SpanState::Available | SpanState::Dead(_) => None,
+        }
+    }
+
     /// Whether it follows another span at once, and has the same state.
     fn continues(&self, before: &Self) -> bool {
         before.last + 1 == self.first
