@@ -6,7 +6,6 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::consumer_group_describe_response::DescribedGroup as DescribedConsumerGroup;
 use highwater_protocol::message::describe_groups_response::{DescribedGroup, DescribedGroupMember};
 use highwater_protocol::message::list_groups_response::ListedGroup;
-use highwater_protocol::message::offset_delete_request::OffsetDeleteRequestTopic;
 use highwater_protocol::message::offset_delete_response::{OffsetDeleteResponsePartition, OffsetDeleteResponseTopic};
 use highwater_protocol::message::offset_fetch_request::OffsetFetchRequestGroup;
 use highwater_protocol::message::offset_fetch_response::{OffsetFetchResponseGroup, OffsetFetchResponsePartitions};
@@ -192,9 +191,8 @@ impl GroupMachine {
         };
 
         // Until the members have agreed on a protocol, the subscriptions of the group are unknown.
-        let is_read =
-            |topic: &OffsetDeleteRequestTopic| subscribed.as_ref().is_none_or(|topics| topics.contains(&topic.name));
-        let tombstones = request.topics.iter().filter(|topic| !is_read(topic)).flat_map(|topic| {
+        let is_read = |topic: &str| subscribed.as_ref().is_none_or(|topics| topics.contains(topic));
+        let tombstones = request.topics.iter().filter(|topic| !is_read(&topic.name)).flat_map(|topic| {
             let partitions = topic.partitions.iter();
             partitions.filter_map(|partition| self.delete_offset(id, &topic.name, partition.partition_index))
         });
@@ -205,7 +203,7 @@ impl GroupMachine {
 
         let mut topics = Vec::new();
         for topic in &request.topics {
-            let code = if is_read(topic) { ErrorCode::GroupSubscribedToTopic } else { ErrorCode::None };
+            let code = if is_read(&topic.name) { ErrorCode::GroupSubscribedToTopic } else { ErrorCode::None };
             let partitions = topic.partitions.iter().map(|partition| OffsetDeleteResponsePartition {
                 partition_index: partition.partition_index,
                 error_code: code.number(),

@@ -31,6 +31,7 @@ impl GroupMachine {
         if self.is_share(&id, &at.cluster.image) {
             return reject_join(member, ErrorCode::InconsistentGroupProtocol, token, out);
         }
+
         match self.groups.get_mut(&id) {
             Some(Group::Classic(group)) => group.join(join, token, context(at), out),
             Some(Group::Consumer(group, soft)) if !group.is_empty() => {
@@ -51,16 +52,16 @@ impl GroupMachine {
                 }
             }
             _ if !member.is_empty() => reject_join(member, ErrorCode::UnknownMemberId, token, out),
-            former => {
-                let mut group = ClassicGroup::new(&id, at.wall);
-                let Some(Group::Consumer(empty, _)) = former else {
-                    group.join(join, token, context(at), out);
-                    self.groups.insert(id.clone(), Group::Classic(group));
-                    return self.schedule(&id);
-                };
+            Some(Group::Consumer(empty, _)) => {
                 out.changes.extend(empty.tombstones());
+                let mut group = ClassicGroup::new(&id, at.wall);
                 group.join(join, token, context(at), out);
                 self.soft.type_change = Some((id.clone(), TypeChange::ToClassic(group)));
+            }
+            None | Some(Group::Share(_)) => {
+                let mut group = ClassicGroup::new(&id, at.wall);
+                group.join(join, token, context(at), out);
+                self.groups.insert(id.clone(), Group::Classic(group));
             }
         }
         self.schedule(&id);

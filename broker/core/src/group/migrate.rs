@@ -23,6 +23,9 @@ use crate::controller::image::Image;
 use crate::record::Change;
 use crate::time::millis;
 
+/// Why a group is not upgraded if its members do not use the embedded consumer protocol.
+const MALFORMED: &str = "the subscription or assignment of a member cannot be decoded";
+
 /// A static member that comes back with the classic protocol, under a new id.
 #[derive(Clone, Copy)]
 pub(super) struct ReturningMember<'a> {
@@ -51,53 +54,53 @@ pub(super) fn new_consumer_group(
     let Some(classic) = classic.filter(|classic| classic.state() != ClassicState::Empty) else {
         return Ok(ConsumerGroup::new(id));
     };
-    let group = upgrade(id, classic, at)?;
+    let group = upgrade(id, classic, at).map_err(|reason| {
+        let message = format!("Classic group {id} cannot change to the consumer protocol: {reason}.");
+        GroupError::new(ErrorCode::GroupIdNotFound, message)
+    })?;
     out.extend(group.records());
     Ok(group)
 }
 
 /// Returns the consumer group that replaces a classic group, or why the group cannot be upgraded.
-fn upgrade(id: &str, classic: &ClassicGroup, at: Context<'_>) -> Result<ConsumerGroup, GroupError> {
-    let rejection = |reason: &str| {
-        let message = format!("Classic group {id} cannot change to the consumer protocol: {reason}.");
-        GroupError::new(ErrorCode::GroupIdNotFound, message)
-    };
+fn upgrade(id: &str, classic: &ClassicGroup, at: Context<'_>) -> Result<ConsumerGroup, &'static str> {
     if !at.config.consumer.migration.upgrades() {
-        return Err(rejection("group.consumer.migration.policy does not allow an upgrade"));
+        return Err("group.consumer.migration.policy does not allow an upgrade");
     }
     if !classic.has_consumers() {
-        return Err(rejection("its members are not consumers"));
+        return Err("its members are not consumers");
     }
     if classic.members().count() > at.config.consumer.max_size {
-        return Err(rejection("it has more members than group.consumer.max.size allows"));
+        return Err("it has more members than group.consumer.max.size allows");
     }
 
     let protocol = classic.protocol().map(str::to_owned).or_else(|| classic.selected_protocol()).unwrap_or_default();
     let mut members = BTreeMap::new();
     let mut given: BTreeSet<(Uuid, i32)> = BTreeSet::new();
     for (id, member) in classic.members() {
-        let malformed = |_| rejection("the subscription or assignment of a member cannot be decoded");
         let metadata = member.metadata(&protocol).or_else(|| member.protocols.first().map(|first| &first.metadata));
-        let subscription = embedded::read_subscription(metadata.unwrap_or(&Bytes::new())).map_err(malformed)?;
+        let subscription = embedded::read_subscription(metadata.unwrap_or(&Bytes::new())).map_err(|_| MALFORMED)?;
         let assignment = if member.assignment.is_empty() {
             embedded::ConsumerAssignment::default()
         } else {
-            embedded::read_assignment(&member.assignment).map_err(malformed)?
+            embedded::read_assignment(&member.assignment).map_err(|_| MALFORMED)?
         };
         if assignment.has_user_data {
-            return Err(rejection(
+            return Err(
                 "its assignor sends members data of its own, which the broker's assignors cannot do; switch to one of the \
                  client's standard assignors first",
-            ));
+            );
         }
 
         let assigned = by_id(&assignment.partitions, at.image);
         for (topic, partitions) in &assigned {
             if !partitions.iter().all(|partition| given.insert((*topic, *partition))) {
-                return Err(rejection("its assignor gave the same partition to two members"));
+                return Err("its assignor gave the same partition to two members");
             }
         }
-        members.insert(id.clone(), (consumer_member(member, subscription, &assigned, classic.generation()), assigned));
+
+        let upgraded = consumer_member(member, subscription, &assigned, classic.generation());
+        members.insert(id.clone(), (upgraded, assigned));
     }
 
     let mut group = ConsumerGroup::upgraded(id, classic.generation(), members);
@@ -113,7 +116,11 @@ fn consumer_member(
     assigned: &Partitions,
     generation: i32,
 ) -> ConsumerMember {
-    let owned = |partitions: &BTreeSet<i32>| partitions.iter().map(|partition| (*partition, generation)).collect();
+    let mut owned = Owned::new();
+    for (topic, partitions) in assigned {
+        owned.insert(*topic, partitions.iter().map(|partition| (*partition, generation)).collect());
+    }
+
     ConsumerMember {
         epoch: generation,
         previous_epoch: generation,
@@ -123,7 +130,7 @@ fn consumer_member(
         client_host: member.client_host.clone(),
         rebalance_timeout_ms: member.rebalance_timeout_ms,
         topics: subscription.topics.into_iter().collect(),
-        assigned: assigned.iter().map(|(topic, partitions)| (*topic, owned(partitions))).collect(),
+        assigned: owned,
         classic: Some(classic_metadata(member.session_timeout_ms, &member.protocols)),
         ..ConsumerMember::default()
     }
@@ -134,11 +141,10 @@ pub(super) fn classic_metadata(
     session_timeout_ms: i32,
     protocols: &[JoinGroupRequestProtocol],
 ) -> ClassicMemberMetadata {
-    let protocol = |protocol: &JoinGroupRequestProtocol| ClassicProtocol {
-        name: protocol.name.clone(),
-        metadata: protocol.metadata.clone(),
-    };
-    ClassicMemberMetadata { session_timeout_ms, supported_protocols: protocols.iter().map(protocol).collect() }
+    let supported = protocols
+        .iter()
+        .map(|protocol| ClassicProtocol { name: protocol.name.clone(), metadata: protocol.metadata.clone() });
+    ClassicMemberMetadata { session_timeout_ms, supported_protocols: supported.collect() }
 }
 
 /// Whether a consumer group is downgraded when these members leave, because only classic members remain.
@@ -150,8 +156,11 @@ pub(super) fn downgrades(group: &ConsumerGroup, leaving: &BTreeSet<String>, at: 
 
 /// Whether a consumer group is downgraded when this static member comes back as a classic member.
 pub(super) fn downgrades_on_rejoin(group: &ConsumerGroup, replaced: &str, at: Context<'_>) -> bool {
-    let is_last = |(id, member): (&String, &ConsumerMember)| (id == replaced) != member.is_classic();
-    group.members.iter().all(is_last) && may_downgrade(group.members.len(), at)
+    let is_last_consumer = group
+        .members
+        .iter()
+        .all(|(id, member)| if id == replaced { !member.is_classic() } else { member.is_classic() });
+    is_last_consumer && may_downgrade(group.members.len(), at)
 }
 
 fn may_downgrade(members: usize, at: Context<'_>) -> bool {
@@ -194,10 +203,10 @@ pub(super) fn downgrade(
 
 fn classic_member(member: &ConsumerMember, target: Option<&Partitions>, at: Context<'_>) -> Option<ClassicMember> {
     let classic = member.classic.as_ref()?;
-    let protocol = |protocol: &ClassicProtocol| JoinGroupRequestProtocol {
-        name: protocol.name.clone(),
-        metadata: protocol.metadata.clone(),
-    };
+    let protocols = classic
+        .supported_protocols
+        .iter()
+        .map(|protocol| JoinGroupRequestProtocol { name: protocol.name.clone(), metadata: protocol.metadata.clone() });
     let version = classic.supported_protocols.first().map_or(0, |first| embedded::version(&first.metadata));
     let partitions = target.map(|target| by_name(target, at.image)).unwrap_or_default();
     Some(ClassicMember {
@@ -206,7 +215,7 @@ fn classic_member(member: &ConsumerMember, target: Option<&Partitions>, at: Cont
         client_host: member.client_host.clone(),
         rebalance_timeout_ms: member.rebalance_timeout_ms,
         session_timeout_ms: classic.session_timeout_ms,
-        protocols: classic.supported_protocols.iter().map(protocol).collect(),
+        protocols: protocols.collect(),
         assignment: embedded::write_assignment(&partitions, version),
         pending_join: None,
         pending_sync: None,
@@ -230,10 +239,13 @@ pub(super) fn by_id(partitions: &ByName, image: &Image) -> Partitions {
 }
 
 fn by_name(partitions: &Partitions, image: &Image) -> ByName {
-    let topic = |(id, partitions): (&Uuid, &BTreeSet<i32>)| {
-        Some((image.topic_by_id(*id)?.name.clone(), partitions.iter().copied().collect()))
-    };
-    partitions.iter().filter_map(topic).collect()
+    let mut all = ByName::new();
+    for (id, partitions) in partitions {
+        if let Some(topic) = image.topic_by_id(*id) {
+            all.push((topic.name.clone(), partitions.iter().copied().collect()));
+        }
+    }
+    all
 }
 
 /// Returns the assignment of a classic member in the embedded consumer protocol.

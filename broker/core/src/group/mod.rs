@@ -236,8 +236,8 @@ impl Machine for GroupMachine {
                 decision.reply(token, Reply::CommitOffsets(response));
             }
             Request::FetchOffsets { request, requires_stable } => {
-                let found = self.fetch_offsets(&request, requires_stable, &at.cluster.image);
-                decision.reply(token, Reply::FetchOffsets(found));
+                let response = self.fetch_offsets(&request, requires_stable, &at.cluster.image);
+                decision.reply(token, Reply::FetchOffsets(response));
             }
             Request::Describe(group) => decision.reply(token, Reply::Describe(self.describe(group))),
             Request::List(request) => decision.reply(token, Reply::List(self.list(&request))),
@@ -409,8 +409,8 @@ impl Machine for GroupMachine {
         let consumers = self.groups.values().filter_map(Group::as_consumer).flat_map(ConsumerGroup::records);
         let shares = self.groups.iter().filter_map(|(id, group)| Some(group.as_share()?.records(id))).flatten();
         let shares = shares.chain(self.queues.records());
-        let saved = |Change { key, value }| SavedRecord { key: key.into(), value: value.unwrap_or_default().into() };
-        let records = generations.chain(consumers).chain(shares).chain(self.offsets.all()).map(saved).collect();
+        let changes = generations.chain(consumers).chain(shares).chain(self.offsets.all());
+        let records = changes.map(SavedRecord::of).collect();
 
         let snapshot = Snapshot {
             next_offset: self.next_offset.0,
@@ -453,6 +453,12 @@ struct SavedRecord {
     key: Vec<u8>,
     #[prost(bytes = "vec", tag = "2")]
     value: Vec<u8>,
+}
+
+impl SavedRecord {
+    fn of(change: Change) -> Self {
+        Self { key: change.key.into(), value: change.value.unwrap_or_default().into() }
+    }
 }
 
 impl Group {
@@ -553,15 +559,17 @@ impl GroupMachine {
             Some(Group::Consumer(_, soft)) => soft.member_deadline(member),
             _ => None,
         };
-        let is_early_enough = |next| self.soft.deadlines.get(id).is_some_and(|known| known <= next);
-        if !next.is_some_and(is_early_enough) {
+        let scheduled = self.soft.deadlines.get(id);
+        let is_early_enough = scheduled.zip(next).is_some_and(|(scheduled, next)| scheduled <= next);
+        if !is_early_enough {
             self.schedule(id);
         }
     }
 
     fn schedule(&mut self, id: &str) {
         let share = self.soft.shares.get(id).and_then(ShareSoftState::deadline);
-        self.soft.deadlines.set(id, share.into_iter().chain(self.groups.get(id).and_then(Group::deadline)).min());
+        let other = self.groups.get(id).and_then(Group::deadline);
+        self.soft.deadlines.set(id, share.into_iter().chain(other).min());
     }
 }
 

@@ -74,11 +74,14 @@ impl Offsets {
 
     /// Returns the group's offsets in existing topics.
     pub(super) fn report(&self, group: &str, image: &Image) -> Vec<ReportedOffset> {
-        let is_there = |topic: &str, id: Uuid| image.topic(topic).is_some_and(|now| id.is_nil() || now.id == id);
-        self.of(group)
-            .filter(|(key, value)| is_there(&key.topic, value.topic_id))
-            .map(|(key, value)| ReportedOffset { topic: key.topic, partition: key.partition, committed: value.offset })
-            .collect()
+        let mut reported = Vec::new();
+        for (key, value) in self.of(group) {
+            let Some(topic) = image.topic(&key.topic) else { continue };
+            if value.topic_id.is_nil() || value.topic_id == topic.id {
+                reported.push(ReportedOffset { topic: key.topic, partition: key.partition, committed: value.offset });
+            }
+        }
+        reported
     }
 
     /// Returns all offsets of a group. The image may not have their topics yet.

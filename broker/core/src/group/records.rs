@@ -15,6 +15,7 @@ const GROUP_VERSION: i16 = 3;
 const OFFSET_VERSION: i16 = 4;
 /// The version with an expiry time.
 const EXPIRING_OFFSET_VERSION: i16 = 1;
+
 /// A decoded record.
 pub(super) enum DecodedRecord {
     Offset(OffsetCommitKey, Option<OffsetCommitValue>),
@@ -34,11 +35,9 @@ impl Change {
     }
 
     pub(super) fn offset(key: &OffsetCommitKey, value: Option<&OffsetCommitValue>) -> Self {
-        let version = |value: &OffsetCommitValue| match value.expire_timestamp {
-            -1 => OFFSET_VERSION,
-            _ => EXPIRING_OFFSET_VERSION,
-        };
-        Self::new(key, value.map(|value| (value, version(value))))
+        let expires = value.is_some_and(|value| value.expire_timestamp != -1);
+        let version = if expires { EXPIRING_OFFSET_VERSION } else { OFFSET_VERSION };
+        Self::new(key, value.map(|value| (value, version)))
     }
 
     pub(super) fn decode(&self) -> DecodedRecord {
@@ -47,10 +46,15 @@ impl Change {
             Some(GroupMetadataKey::KIND) => {
                 DecodedRecord::Group(self.decoded_key::<GroupMetadataKey>().group, self.decoded_value())
             }
-            Some(kind) => ConsumerRecord::decode(kind, self)
-                .map(|(group, record)| DecodedRecord::Consumer(group, record))
-                .or_else(|| ShareRecord::decode(kind, self).map(|(group, record)| DecodedRecord::Share(group, record)))
-                .unwrap_or(DecodedRecord::Other),
+            Some(kind) => {
+                if let Some((group, record)) = ConsumerRecord::decode(kind, self) {
+                    DecodedRecord::Consumer(group, record)
+                } else if let Some((group, record)) = ShareRecord::decode(kind, self) {
+                    DecodedRecord::Share(group, record)
+                } else {
+                    DecodedRecord::Other
+                }
+            }
             None => DecodedRecord::Other,
         }
     }
@@ -59,9 +63,11 @@ impl Change {
 /// Collects records until their keys and values exceed a limit. Returns `None` in that case.
 pub(super) fn within_limit(changes: impl Iterator<Item = Change>, max_bytes: usize) -> Option<Vec<Change>> {
     let mut left = max_bytes;
-    let taken = changes.map(|change| {
-        left = left.checked_sub(change.key.len() + change.value.as_ref().map_or(0, Bytes::len))?;
-        Some(change)
-    });
-    taken.collect()
+    let mut taken = Vec::new();
+    for change in changes {
+        let bytes = change.key.len() + change.value.as_ref().map_or(0, Bytes::len);
+        left = left.checked_sub(bytes)?;
+        taken.push(change);
+    }
+    Some(taken)
 }

@@ -74,16 +74,26 @@ impl ClassicMember {
         }
     }
 
+    /// Returns its part of the group's record, with the metadata for the group's protocol.
+    pub(super) fn to_record(&self, id: &str, protocol: Option<&str>) -> MemberMetadata {
+        MemberMetadata {
+            member_id: id.to_owned(),
+            group_instance_id: self.group_instance_id.clone(),
+            client_id: self.client_id.clone(),
+            client_host: self.client_host.clone(),
+            rebalance_timeout: self.rebalance_timeout_ms,
+            session_timeout: self.session_timeout_ms,
+            subscription: protocol.and_then(|name| self.metadata(name)).cloned().unwrap_or_default(),
+            assignment: self.assignment.clone(),
+        }
+    }
+
     /// Takes over the timeouts and protocols of a request.
     pub(in crate::group) fn update_from_join(&mut self, request: &JoinGroupRequest) {
         self.session_timeout_ms = request.session_timeout_ms;
         self.rebalance_timeout_ms =
             if request.rebalance_timeout_ms == -1 { request.session_timeout_ms } else { request.rebalance_timeout_ms };
-        // Copied, because the decoded bytes would keep the whole request in memory.
-        let protocol = |JoinGroupRequestProtocol { name, metadata }: &JoinGroupRequestProtocol| {
-            JoinGroupRequestProtocol { name: name.clone(), metadata: Bytes::copy_from_slice(metadata) }
-        };
-        self.protocols = request.protocols.iter().map(protocol).collect();
+        self.protocols = request.protocols.iter().map(copy_protocol).collect();
     }
 
     pub(in crate::group) fn session_ms(&self) -> u64 {
@@ -99,4 +109,9 @@ impl ClassicMember {
         let waits = self.pending_sync.is_some() || (self.pending_join.is_some() && !self.is_new);
         (!waits).then_some(self.session_deadline)
     }
+}
+
+/// Copies the metadata, because the decoded bytes would keep the whole request in memory.
+fn copy_protocol(protocol: &JoinGroupRequestProtocol) -> JoinGroupRequestProtocol {
+    JoinGroupRequestProtocol { name: protocol.name.clone(), metadata: Bytes::copy_from_slice(&protocol.metadata) }
 }

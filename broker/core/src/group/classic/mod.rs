@@ -10,7 +10,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use highwater_protocol::coordinator_record::GroupMetadataValue;
-use highwater_protocol::coordinator_record::group_metadata_value::MemberMetadata;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{Monotonic, Timestamp};
 use highwater_protocol::message::{JoinGroupResponse, SyncGroupRequest, SyncGroupResponse};
@@ -134,8 +133,11 @@ impl ClassicGroup {
         group.generation = generation;
         group.protocol_type = Some(CONSUMER.to_owned());
         group.leader = members.keys().next().cloned();
-        let instances = members.iter().filter_map(|(id, member)| Some((member.group_instance_id.clone()?, id.clone())));
-        group.static_members = instances.collect();
+        for (id, member) in &members {
+            if let Some(instance) = &member.group_instance_id {
+                group.static_members.insert(instance.clone(), id.clone());
+            }
+        }
         group.members = members;
         group.protocol = group.selected_protocol();
         group
@@ -204,7 +206,9 @@ impl ClassicGroup {
         let protocol = self.protocol.as_deref()?;
         let mut topics = BTreeSet::new();
         for member in self.members.values() {
-            topics.extend(embedded::read_subscription(member.metadata(protocol)?).ok()?.topics);
+            let metadata = member.metadata(protocol)?;
+            let subscription = embedded::read_subscription(metadata).ok()?;
+            topics.extend(subscription.topics);
         }
         Some(topics)
     }
@@ -416,23 +420,14 @@ impl ClassicGroup {
     }
 
     fn value(&self) -> GroupMetadataValue {
-        let member = |(id, member): (&String, &ClassicMember)| MemberMetadata {
-            member_id: id.clone(),
-            group_instance_id: member.group_instance_id.clone(),
-            client_id: member.client_id.clone(),
-            client_host: member.client_host.clone(),
-            rebalance_timeout: member.rebalance_timeout_ms,
-            session_timeout: member.session_timeout_ms,
-            subscription: self.protocol.as_deref().and_then(|name| member.metadata(name)).cloned().unwrap_or_default(),
-            assignment: member.assignment.clone(),
-        };
+        let members = self.members.iter().map(|(id, member)| member.to_record(id, self.protocol()));
         GroupMetadataValue {
             protocol_type: self.protocol_type.clone().unwrap_or_default(),
             generation: self.generation,
             protocol: self.protocol.clone(),
             leader: self.leader.clone(),
             current_state_timestamp: self.state_since.0,
-            members: self.members.iter().map(member).collect(),
+            members: members.collect(),
         }
     }
 
@@ -505,10 +500,12 @@ impl ClassicGroup {
         }
 
         let most = votes.values().max()?;
-        let leader =
-            self.leader.as_ref().and_then(|id| self.members.get(id)).or_else(|| self.members.values().next())?;
-        let chosen = leader.protocols.iter().find(|protocol| votes.get(protocol.name.as_str()) == Some(most));
-        chosen.map(|protocol| protocol.name.clone()).or_else(|| votes.keys().next().map(|name| (*name).to_owned()))
+        let leader = self.leader.as_ref().and_then(|id| self.members.get(id));
+        let leader = leader.or_else(|| self.members.values().next())?;
+        match leader.protocols.iter().find(|protocol| votes.get(protocol.name.as_str()) == Some(most)) {
+            Some(chosen) => Some(chosen.name.clone()),
+            None => votes.keys().next().map(|name| (*name).to_owned()),
+        }
     }
 
     /// Returns the longest rebalance timeout of the members.
