@@ -1,8 +1,6 @@
 //! Members of a consumer group that use the classic protocol. Their JoinGroup is handled like a heartbeat with a
 //! subscription, and the member's epoch serves as the generation. Their Heartbeat only tells them when to join again.
 
-use std::collections::BTreeSet;
-
 use highwater_protocol::coordinator_record::consumer_group_member_metadata_value::ClassicMemberMetadata;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Monotonic;
@@ -41,10 +39,12 @@ pub(in crate::group) fn join(
     let is_unknown = request.member_id.is_empty();
     let id = if is_unknown { &join.new_member_id } else { &request.member_id };
     let instance = request.group_instance_id.as_deref();
+
     group.check_room(id, instance, at.config.consumer.max_size).map_err(|rejection| rejection.code)?;
     if !group.supports(&request.protocol_type, &request.protocols) {
         return Err(ErrorCode::InconsistentGroupProtocol);
     }
+
     if is_unknown && instance.is_none() && join.version >= MEMBER_ID_REQUIRED_VERSION {
         return Ok(JoinOutcome::Answered(JoinGroupResponse {
             error_code: ErrorCode::MemberIdRequired.number(),
@@ -54,16 +54,46 @@ pub(in crate::group) fn join(
             ..JoinGroupResponse::default()
         }));
     }
+
     let known = instance.and_then(|instance| group.static_member(instance));
     let (before, replaces) = match (instance, known.and_then(|known| group.members.get(known))) {
         (Some(_), Some(existing)) if is_unknown => (existing.rejoining(), known.cloned()),
         (Some(instance), _) if !is_unknown => {
-            (group.check_instance(id, instance).map_err(|rejection| rejection.code)?.clone(), None)
+            let existing = group.check_instance(id, instance).map_err(|rejection| rejection.code)?;
+            (existing.clone(), None)
         }
         _ => (group.members.get(id).cloned().unwrap_or_default(), None),
     };
+
     let metadata = request.protocols.first().map(|first| &first.metadata[..]).unwrap_or_default();
     let subscription = embedded::read_subscription(metadata).map_err(|_| ErrorCode::InconsistentGroupProtocol)?;
+    let mut owned = Vec::new();
+    for (topic_id, partitions) in migrate::by_id(&subscription.owned, at.image) {
+        owned.push(OwnedPartitions { topic_id, partitions: partitions.into_iter().collect() });
+    }
+    let member = member_after_join(&before, join, subscription);
+
+    if let Some(replaced) = known
+        && migrate::downgrades_on_rejoin(group, replaced, at)
+    {
+        // This was the last member with the consumer protocol.
+        return Ok(JoinOutcome::Downgrades {
+            replaced: replaced.clone(),
+            member: Box::new(member),
+            response: join_response(id, group.epoch, request),
+        });
+    }
+
+    let member_update = MemberUpdate { id, before, member, replaces, owned: Some(&owned) };
+    let member = group.update_member(soft, &member_update, at, out).map_err(|rejection| rejection.code)?;
+    soft.extend_session(id, at.now.after_ms(millis(request.session_timeout_ms)));
+    soft.note_joined(id, at.now.after_ms(millis(member.rebalance_timeout_ms)));
+    Ok(JoinOutcome::Answered(join_response(id, member.epoch, request)))
+}
+
+/// Returns a member with what its JoinGroup says about it.
+fn member_after_join(before: &Member, join: &Join, subscription: embedded::ConsumerSubscription) -> Member {
+    let request = &join.request;
     let mut member = before.clone();
     member.instance_id = request.group_instance_id.clone().or(member.instance_id);
     member.rack_id = subscription.rack_id.or(member.rack_id);
@@ -75,24 +105,7 @@ pub(in crate::group) fn join(
     member.client_id = join.client_id.clone();
     member.client_host = join.client_host.clone();
     member.classic = Some(migrate::classic_metadata(request.session_timeout_ms, &request.protocols));
-    let owned: Vec<OwnedPartitions> = migrate::by_id(&subscription.owned, at.image)
-        .into_iter()
-        .map(|(topic_id, partitions)| OwnedPartitions { topic_id, partitions: partitions.into_iter().collect() })
-        .collect();
-    let replaced = known.filter(|known| migrate::downgrades_on_rejoin(group, known, at)).cloned();
-    if let Some(replaced) = replaced {
-        // This was the last member with the consumer protocol.
-        return Ok(JoinOutcome::Downgrades {
-            replaced,
-            member: Box::new(member),
-            response: join_response(id, group.epoch, request),
-        });
-    }
-    let member_update = MemberUpdate { id, before, member, replaces, owned: Some(&owned) };
-    let member = group.update_member(soft, &member_update, at, out).map_err(|rejection| rejection.code)?;
-    soft.extend_session(id, at.now.after_ms(millis(request.session_timeout_ms)));
-    soft.note_joined(id, at.now.after_ms(millis(member.rebalance_timeout_ms)));
-    Ok(JoinOutcome::Answered(join_response(id, member.epoch, request)))
+    member
 }
 
 fn join_response(id: &str, epoch: i32, request: &JoinGroupRequest) -> JoinGroupResponse {
@@ -115,16 +128,18 @@ pub(in crate::group) fn sync(
     let id = &request.member_id;
     let (member, classic) = group.classic_member(id, request.group_instance_id.as_deref(), request.generation_id)?;
     let first = classic.supported_protocols.first();
-    let is_other = |given: &Option<String>, own: Option<&str>| given.is_some() && given.as_deref() != own;
-    if is_other(&request.protocol_type, Some(CONSUMER))
-        || is_other(&request.protocol_name, first.map(|first| first.name.as_str()))
-    {
+
+    let own_protocol = first.map(|first| &first.name);
+    let has_other_type = request.protocol_type.as_ref().is_some_and(|kind| kind != CONSUMER);
+    let has_other_protocol = request.protocol_name.as_ref().is_some_and(|name| Some(name) != own_protocol);
+    if has_other_type || has_other_protocol {
         return Err(ErrorCode::InconsistentGroupProtocol);
     }
     if group.assignment_epoch > member.epoch && member.state != MemberState::Unrevoked {
         soft.expect_join(id, member.rebalance_end(at.now));
         return Err(ErrorCode::RebalanceInProgress);
     }
+
     soft.note_synced(id);
     soft.extend_session(id, at.now.after_ms(millis(classic.session_timeout_ms)));
     let version = first.map_or(0, |first| embedded::version(&first.metadata));
@@ -145,10 +160,11 @@ pub(in crate::group) fn classic_heartbeat(
 ) -> ErrorCode {
     let HeartbeatRequest { member_id: id, group_instance_id, generation_id, .. } = request;
     let (member, classic) = match group.classic_member(id, group_instance_id.as_deref(), *generation_id) {
-        Ok(found) => found,
+        Ok(known) => known,
         Err(code) => return code,
     };
     soft.extend_session(id, at.now.after_ms(millis(classic.session_timeout_ms)));
+
     let must_rejoin = match member.state {
         _ if member.epoch < group.assignment_epoch || group.wants_target(soft, at) => true,
         MemberState::Unrevoked => true,
@@ -178,14 +194,12 @@ pub(in crate::group) fn find_leaving_member(
 impl ConsumerGroup {
     /// Whether all classic members support one of these protocols.
     fn supports(&self, kind: &str, protocols: &[JoinGroupRequestProtocol]) -> bool {
-        let classic: Vec<&ClassicMemberMetadata> =
-            self.members.values().filter_map(|member| member.classic.as_ref()).collect();
-        let knows = |member: &ClassicMemberMetadata, name: &str| {
-            member.supported_protocols.iter().any(|protocol| protocol.name == name)
-        };
-        let mut names: BTreeSet<&str> = protocols.iter().map(|protocol| protocol.name.as_str()).collect();
-        names.retain(|name| classic.iter().all(|member| knows(member, name)));
-        kind == CONSUMER && !names.is_empty()
+        kind == CONSUMER && protocols.iter().any(|protocol| self.is_supported_by_all(&protocol.name))
+    }
+
+    fn is_supported_by_all(&self, protocol: &str) -> bool {
+        let mut classic = self.members.values().filter_map(|member| member.classic.as_ref());
+        classic.all(|member| member.supported_protocols.iter().any(|supported| supported.name == protocol))
     }
 
     /// Whether the next join would compute a new target, because the epoch has none yet or topics have changed. If there
@@ -214,12 +228,15 @@ impl ConsumerGroup {
 
     /// Whether a partition of the member's target is still held by another member.
     fn waits_for_others(&self, id: &str, member: &Member) -> bool {
-        let target = self.target.get(id).into_iter().flatten();
-        let mut wanted = target.flat_map(|(topic, of)| of.iter().map(move |partition| (*topic, *partition)));
-        wanted.any(|(topic, partition)| {
-            let has_it = member.assigned.get(&topic).is_some_and(|assigned| assigned.contains_key(&partition));
-            !has_it && self.is_held(topic, partition)
-        })
+        for (topic, partitions) in self.target.get(id).into_iter().flatten() {
+            for partition in partitions {
+                let has_it = member.assigned.get(topic).is_some_and(|assigned| assigned.contains_key(partition));
+                if !has_it && self.is_held(*topic, *partition) {
+                    return true;
+                }
+            }
+        }
+        false
     }
 }
 

@@ -85,8 +85,6 @@ pub(in crate::group) fn rejection_response(rejection: GroupError) -> ConsumerGro
 }
 
 fn check(request: &ConsumerGroupHeartbeatRequest, version: i16) -> Result<(), &'static str> {
-    let is_blank = |text: &str| text.chars().all(|letter| letter <= ' ');
-    let is_blank_if_given = |text: &Option<String>| text.as_deref().is_some_and(is_blank);
     let epoch = request.member_epoch;
 
     let needs_member_id = version >= CLIENT_MEMBER_ID_VERSION || epoch > 0 || epoch == member::LEAVE_EPOCH;
@@ -96,10 +94,10 @@ fn check(request: &ConsumerGroupHeartbeatRequest, version: i16) -> Result<(), &'
     if is_blank(&request.group_id) {
         return Err("The group id must not be empty.");
     }
-    if is_blank_if_given(&request.instance_id) {
+    if request.instance_id.as_deref().is_some_and(is_blank) {
         return Err("The instance id is empty: a dynamic member must send null.");
     }
-    if is_blank_if_given(&request.rack_id) {
+    if request.rack_id.as_deref().is_some_and(is_blank) {
         return Err("The rack id is empty: a member without a rack must send null.");
     }
     match epoch {
@@ -118,6 +116,11 @@ fn check(request: &ConsumerGroupHeartbeatRequest, version: i16) -> Result<(), &'
         ),
         _ => Ok(()),
     }
+}
+
+/// Whether a text has nothing but spaces and ASCII control characters below them.
+pub(in crate::group) fn is_blank(text: &str) -> bool {
+    text.chars().all(|letter| letter <= ' ')
 }
 
 /// Rejects an assignor that is not enabled.
@@ -287,14 +290,8 @@ impl ConsumerGroup {
         } else {
             (self.assignment_epoch, self.target.get(replaces.unwrap_or(member_update.id)).cloned())
         };
-        self.reconcile_member(
-            soft,
-            member_update,
-            (target_epoch, &target.unwrap_or_default()),
-            has_resubscribed,
-            at,
-            out,
-        )
+        let target = target.unwrap_or_default();
+        self.reconcile_member(soft, member_update, (target_epoch, &target), has_resubscribed, at, out)
     }
 
     /// Records a member's changes. Starts a new group epoch if they affect the assignment.
@@ -305,19 +302,19 @@ impl ConsumerGroup {
         at: Context<'_>,
         out: &mut Vec<Change>,
     ) -> Result<RecordedUpdate, GroupError> {
-        let change = ConsumerRecords(&self.id);
+        let records = ConsumerRecords(&self.id);
         let MemberUpdate { id, before, member, replaces, .. } = member_update;
         let regex_change = regex::check_change(self, before, member)?;
 
         if let Some(former) = replaces {
-            change.remove_member(former, out);
+            records.remove_member(former, out);
             soft.remove_member(former);
-            out.push(change.member(id, Some(before)));
-            out.push(change.target_member(id, Some(self.target.get(former).unwrap_or(&Partitions::new()))));
-            out.push(change.assignment(id, Some(before)));
+            out.push(records.member(id, Some(before)));
+            out.push(records.target_member(id, Some(self.target.get(former).unwrap_or(&Partitions::new()))));
+            out.push(records.assignment(id, Some(before)));
         }
         if member != before {
-            out.push(change.member(id, Some(member)));
+            out.push(records.member(id, Some(member)));
         }
         regex::note_change(self, soft, before, member, at, out);
 
@@ -336,7 +333,7 @@ impl ConsumerGroup {
             let hash = self.metadata_hash_with(&membership, at);
             if has_changed || hash != self.metadata_hash {
                 epoch += 1;
-                out.push(change.metadata(Some((epoch, hash))));
+                out.push(records.metadata(Some((epoch, hash))));
             }
             soft.is_hash_current = true;
         }
@@ -392,9 +389,9 @@ impl ConsumerGroup {
         if before.assignor == member.assignor {
             return false;
         }
-        let now = Self::preferred_assignor(self.members.values());
-        let then = Self::preferred_assignor(with.members());
-        now.as_deref().unwrap_or(default) != then.as_deref().unwrap_or(default)
+        let current = Self::preferred_assignor(self.members.values());
+        let updated = Self::preferred_assignor(with.members());
+        current.as_deref().unwrap_or(default) != updated.as_deref().unwrap_or(default)
     }
 
     fn metadata_hash_with(&self, membership: &Membership<'_>, at: Context<'_>) -> i64 {

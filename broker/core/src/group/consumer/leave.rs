@@ -49,20 +49,25 @@ pub(in crate::group) fn fence(
     image: &Image,
     out: &mut Vec<Change>,
 ) {
-    let change = ConsumerRecords(&group.id);
+    let records = ConsumerRecords(&group.id);
     let mut regexes: BTreeMap<&str, usize> = BTreeMap::new();
     for (id, member) in ids.iter().filter_map(|id| Some((id, group.members.get(id)?))) {
-        change.remove_member(id, out);
+        records.remove_member(id, out);
         soft.remove_member(id);
         *regexes.entry(&member.regex).or_default() += 1;
     }
 
-    let forgotten: BTreeSet<&str> = regexes
-        .iter()
-        .filter(|(regex, count)| group.regex_subscriber_count(regex) == **count)
-        .map(|(regex, _)| *regex)
-        .collect();
-    out.extend(forgotten.iter().filter(|regex| !regex.is_empty()).map(|regex| change.regex(regex, None)));
+    // A regular expression is forgotten when all its subscribers leave.
+    let mut forgotten: BTreeSet<&str> = BTreeSet::new();
+    for (regex, leaving) in regexes {
+        if group.regex_subscriber_count(regex) != leaving {
+            continue;
+        }
+        forgotten.insert(regex);
+        if !regex.is_empty() {
+            out.push(records.regex(regex, None));
+        }
+    }
 
     let staying = group.members.iter().filter(|(id, _)| !ids.contains(*id));
     let mut topics: BTreeSet<&String> = staying.clone().flat_map(|(_, member)| &member.topics).collect();
@@ -70,9 +75,9 @@ pub(in crate::group) fn fence(
     topics.extend(resolved.flat_map(|(_, resolved)| &resolved.topics));
 
     let epoch = group.epoch + 1;
-    out.push(change.metadata(Some((epoch, metadata_hash(topics.into_iter(), image)))));
+    out.push(records.metadata(Some((epoch, metadata_hash(topics.into_iter(), image)))));
     if staying.count() == 0 {
-        out.push(change.target(Some((epoch, 0))));
+        out.push(records.target(Some((epoch, 0))));
     }
 }
 

@@ -125,8 +125,7 @@ impl Member {
 
     /// Returns the epoch in which the member got a partition, if it has it.
     pub(in crate::group) fn assigned_in_epoch(&self, topic: Uuid, partition: i32) -> Option<i32> {
-        let of = |owned: &Owned| owned.get(&topic).and_then(|partitions| partitions.get(&partition)).copied();
-        of(&self.assigned).or_else(|| of(&self.revoking))
+        [&self.assigned, &self.revoking].into_iter().find_map(|owned| owned.get(&topic)?.get(&partition).copied())
     }
 
     /// Moves on to an epoch, and remembers the last one.
@@ -181,20 +180,23 @@ impl Member {
 
 /// Reads the partitions of a record. Records without epochs use the member's.
 fn owned(record: &[TopicPartitions], member_epoch: i32) -> Owned {
-    let of_topic = |topic: &TopicPartitions| {
-        let epochs = topic.assignment_epochs.as_deref().filter(|epochs| epochs.len() == topic.partitions.len());
-        let epoch = |index: usize| epochs.and_then(|epochs| epochs.get(index)).copied().unwrap_or(member_epoch.max(0));
-        let partitions = topic.partitions.iter().enumerate().map(|(index, partition)| (*partition, epoch(index)));
-        (topic.topic_id, partitions.collect())
-    };
-    record.iter().map(of_topic).collect()
+    let mut owned = Owned::new();
+    for topic in record {
+        let partitions = topic.partitions.iter().copied();
+        let with_epochs = match &topic.assignment_epochs {
+            Some(epochs) if epochs.len() == topic.partitions.len() => partitions.zip(epochs.iter().copied()).collect(),
+            _ => partitions.map(|partition| (partition, member_epoch.max(0))).collect(),
+        };
+        owned.insert(topic.topic_id, with_epochs);
+    }
+    owned
 }
 
 fn topic_partitions(owned: &Owned) -> Vec<TopicPartitions> {
-    let of_topic = |(topic_id, partitions): (&Uuid, &BTreeMap<i32, i32>)| TopicPartitions {
+    let topics = owned.iter().map(|(topic_id, partitions)| TopicPartitions {
         topic_id: *topic_id,
         partitions: partitions.keys().copied().collect(),
         assignment_epochs: Some(partitions.values().copied().collect()),
-    };
-    owned.iter().map(of_topic).collect()
+    });
+    topics.collect()
 }

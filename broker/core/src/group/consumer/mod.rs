@@ -38,7 +38,7 @@ use uuid::Uuid;
 
 pub(super) use self::classic_member::{JoinOutcome, classic_heartbeat, find_leaving_member, join, sync};
 pub use self::heartbeat::ConsumerHeartbeat;
-pub(super) use self::heartbeat::{check_assignor, heartbeat, rejection_response};
+pub(super) use self::heartbeat::{check_assignor, heartbeat, is_blank, rejection_response};
 pub(super) use self::leave::{LeaveOutcome, fence, leave};
 pub(super) use self::member::{Member, Owned, Partitions};
 pub(super) use self::records::ConsumerRecord;
@@ -178,9 +178,8 @@ impl ConsumerGroup {
     }
 
     pub(super) fn is_subscribed(&self, topic: &str) -> bool {
-        let is_in = |topics: &BTreeSet<String>| topics.contains(topic);
-        self.members.values().any(|member| is_in(&member.topics))
-            || self.resolved_regexes.values().any(|resolved| is_in(&resolved.topics))
+        self.members.values().any(|member| member.topics.contains(topic))
+            || self.resolved_regexes.values().any(|resolved| resolved.topics.contains(topic))
     }
 
     /// Returns the ids of the existing topics that a member subscribes to.
@@ -215,43 +214,37 @@ impl ConsumerGroup {
     }
 
     pub(super) fn describe(&self, default_assignor: &str, image: &Image) -> DescribedGroup {
-        let named = |topic: &Uuid| image.topic_by_id(*topic).map(|found| found.name.clone());
-        let of_topic = |topic: &Uuid, partitions: Vec<i32>| {
-            let topic_name = named(topic)?;
-            Some(TopicPartitions { topic_id: *topic, topic_name, partitions })
-        };
-        let described = |(id, member): (&String, &Member)| {
-            let mut held = Partitions::new();
-            member.held().for_each(|(topic, partition)| {
-                held.entry(topic).or_default().insert(partition);
-            });
-            let listed = |all: &Partitions| {
-                let topics = all.iter().filter_map(|(topic, of)| of_topic(topic, of.iter().copied().collect()));
-                Assignment { topic_partitions: topics.collect() }
-            };
-            DescribedMember {
-                member_id: id.clone(),
-                instance_id: member.instance_id.clone(),
-                rack_id: member.rack_id.clone(),
-                member_epoch: member.epoch,
-                client_id: member.client_id.clone(),
-                client_host: member.client_host.clone(),
-                subscribed_topic_names: member.topics.iter().cloned().collect(),
-                subscribed_topic_regex: Some(member.regex.clone()),
-                assignment: listed(&held),
-                target_assignment: self.target.get(id).map(listed).unwrap_or_default(),
-                member_type: i8::from(!member.is_classic()),
-            }
-        };
+        let assignor = Self::preferred_assignor(self.members.values());
         DescribedGroup {
             group_id: self.id.clone(),
             group_state: self.state().name().to_owned(),
             group_epoch: self.epoch,
             assignment_epoch: self.assignment_epoch,
-            assignor_name: Self::preferred_assignor(self.members.values())
-                .unwrap_or_else(|| default_assignor.to_owned()),
-            members: self.members.iter().map(described).collect(),
+            assignor_name: assignor.unwrap_or_else(|| default_assignor.to_owned()),
+            members: self.members.iter().map(|(id, member)| self.describe_member(id, member, image)).collect(),
             ..DescribedGroup::default()
+        }
+    }
+
+    fn describe_member(&self, id: &str, member: &Member, image: &Image) -> DescribedMember {
+        let mut held = Partitions::new();
+        for (topic, partition) in member.held() {
+            held.entry(topic).or_default().insert(partition);
+        }
+        let target = self.target.get(id).map(|target| describe_partitions(target, image));
+
+        DescribedMember {
+            member_id: id.to_owned(),
+            instance_id: member.instance_id.clone(),
+            rack_id: member.rack_id.clone(),
+            member_epoch: member.epoch,
+            client_id: member.client_id.clone(),
+            client_host: member.client_host.clone(),
+            subscribed_topic_names: member.topics.iter().cloned().collect(),
+            subscribed_topic_regex: Some(member.regex.clone()),
+            assignment: describe_partitions(&held, image),
+            target_assignment: target.unwrap_or_default(),
+            member_type: i8::from(!member.is_classic()),
         }
     }
 
@@ -260,7 +253,8 @@ impl ConsumerGroup {
     /// Folds a record of the group. The machine handles the tombstone that deletes the group.
     pub(super) fn fold(&mut self, record: ConsumerRecord) {
         match record {
-            ConsumerRecord::Group(value) => value.iter().for_each(|value| self.fold_metadata(value)),
+            ConsumerRecord::Group(Some(value)) => self.fold_metadata(&value),
+            ConsumerRecord::Group(None) => {}
             ConsumerRecord::Member(id, value) => self.fold_member(id, value),
             ConsumerRecord::Target(value) => self.fold_target(value.as_ref()),
             ConsumerRecord::TargetMember(id, value) => self.fold_target_member(id, value),
@@ -275,18 +269,21 @@ impl ConsumerGroup {
     }
 
     fn fold_target(&mut self, value: Option<&ConsumerGroupTargetAssignmentMetadataValue>) {
-        let value = value.map_or((-1, 0), |value| (value.assignment_epoch, value.assignment_timestamp));
-        (self.assignment_epoch, self.assignment_timestamp) = value;
+        self.assignment_epoch = value.map_or(-1, |value| value.assignment_epoch);
+        self.assignment_timestamp = value.map_or(0, |value| value.assignment_timestamp);
     }
 
     fn fold_target_member(&mut self, id: String, value: Option<ConsumerGroupTargetAssignmentMemberValue>) {
-        match value {
-            None => self.target.remove(&id),
-            Some(value) => {
-                let of_topic = |of: TopicPartition| (of.topic_id, of.partitions.into_iter().collect());
-                self.target.insert(id, value.topic_partitions.into_iter().map(of_topic).collect())
-            }
+        let Some(value) = value else {
+            self.target.remove(&id);
+            return;
         };
+
+        let mut target = Partitions::new();
+        for TopicPartition { topic_id, partitions } in value.topic_partitions {
+            target.insert(topic_id, partitions.into_iter().collect());
+        }
+        self.target.insert(id, target);
     }
 
     fn fold_member(&mut self, id: String, value: Option<ConsumerGroupMemberMetadataValue>) {
@@ -314,12 +311,12 @@ impl ConsumerGroup {
     }
 
     fn fold_regex(&mut self, regex: String, value: Option<ConsumerGroupRegularExpressionValue>) {
-        match value {
-            None => self.resolved_regexes.remove(&regex),
-            Some(ConsumerGroupRegularExpressionValue { topics, version, timestamp }) => self
-                .resolved_regexes
-                .insert(regex, ResolvedRegex { topics: topics.into_iter().collect(), version, timestamp }),
+        let Some(ConsumerGroupRegularExpressionValue { topics, version, timestamp }) = value else {
+            self.resolved_regexes.remove(&regex);
+            return;
         };
+        let resolved = ResolvedRegex { topics: topics.into_iter().collect(), version, timestamp };
+        self.resolved_regexes.insert(regex, resolved);
     }
 
     fn take(&mut self, id: &str) -> Option<Member> {
@@ -393,21 +390,33 @@ impl ConsumerState {
     }
 }
 
+/// Adds the names of the topics, and leaves out those that do not exist.
+fn describe_partitions(partitions: &Partitions, image: &Image) -> Assignment {
+    let mut topic_partitions = Vec::new();
+    for (topic_id, partitions) in partitions {
+        let Some(topic) = image.topic_by_id(*topic_id) else { continue };
+        topic_partitions.push(TopicPartitions {
+            topic_id: *topic_id,
+            topic_name: topic.name.clone(),
+            partitions: partitions.iter().copied().collect(),
+        });
+    }
+    Assignment { topic_partitions }
+}
+
 /// Returns a hash of topics, which changes when one of them is created, deleted or gets more partitions. 64-bit FNV-1a.
 pub(super) fn metadata_hash<'a>(topics: impl Iterator<Item = &'a String>, image: &Image) -> i64 {
     let known: Vec<_> = topics.filter_map(|name| image.topic(name)).collect();
     if known.is_empty() {
         return 0;
     }
+
     let mut hash: u64 = 0xcbf2_9ce4_8422_2325;
-    let mut add = |bytes: &[u8]| {
-        for byte in bytes {
-            hash = (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
-        }
-    };
     for topic in known {
-        add(topic.id.as_bytes());
-        add(&u64::try_from(topic.partitions.len()).unwrap_or(u64::MAX).to_be_bytes());
+        let partitions = u64::try_from(topic.partitions.len()).unwrap_or(u64::MAX);
+        for byte in topic.id.into_bytes().into_iter().chain(partitions.to_be_bytes()) {
+            hash = (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
+        }
     }
     hash.cast_signed()
 }

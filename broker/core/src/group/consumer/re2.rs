@@ -84,8 +84,9 @@ impl<'a> Translator<'a> {
 
     /// Translates a literal character.
     fn literal(&mut self) {
-        let next = self.next();
-        next.into_iter().for_each(|next| self.push(next));
+        if let Some(character) = self.next() {
+            self.push(character);
+        }
     }
 
     fn push(&mut self, character: char) {
@@ -100,10 +101,6 @@ impl<'a> Translator<'a> {
     fn repetition(&self) -> Result<Option<usize>, String> {
         let Some((counts, _)) = self.rest[1..].split_once('}') else { return Ok(None) };
         let (least, most) = counts.split_once(',').unwrap_or((counts, counts));
-        let is_count = |text: &str| {
-            let is_padded = text.len() > 1 && text.starts_with('0');
-            !text.is_empty() && !is_padded && text.bytes().all(|byte| byte.is_ascii_digit())
-        };
         if !is_count(least) || !most.is_empty() && !is_count(most) {
             return Ok(None);
         }
@@ -158,6 +155,7 @@ impl<'a> Translator<'a> {
                 None => return Err("a group has no closing `)`".to_owned()),
             }
         };
+
         self.out.push_str("(?");
         self.out.extend(on.iter());
         if !off.is_empty() {
@@ -211,6 +209,7 @@ impl<'a> Translator<'a> {
             self.rest = rest;
             name
         };
+
         is_negated ^= name.starts_with('^');
         let members = self.property(name.trim_start_matches('^'))?.to_owned();
         let not = if is_negated { "^" } else { "" };
@@ -227,8 +226,13 @@ impl<'a> Translator<'a> {
             if self.properties.len() == MAX_PROPERTIES {
                 return Err(format!("it has more than {MAX_PROPERTIES} different Unicode classes"));
             }
-            let has_it = |character: &char| property.is_match(character.encode_utf8(&mut [0; 4]));
-            let members = ('\0'..='\x7f').filter(has_it).map(escaped).collect();
+
+            let mut members = String::new();
+            for character in '\0'..='\x7f' {
+                if property.is_match(character.encode_utf8(&mut [0; 4])) {
+                    members.push_str(&escaped(character));
+                }
+            }
             self.properties.insert(name, members);
         }
         Ok(self.properties.get(name).map_or("", String::as_str))
@@ -237,20 +241,17 @@ impl<'a> Translator<'a> {
     /// Reads the escape sequence of a single character.
     fn escaped_character(&mut self) -> Result<char, String> {
         self.rest = &self.rest[1..];
-        let digits = |rest: &str, radix: u32, most: usize| {
-            rest.chars().take(most).take_while(|digit| digit.is_digit(radix)).count()
-        };
         let next = self.rest.chars().next().ok_or("the expression ends with a backslash")?;
         let (number, length) = match next {
-            '0'..='7' if next == '0' || digits(self.rest, 8, 2) == 2 => {
-                let length = digits(self.rest, 8, 3);
+            '0'..='7' if next == '0' || leading_digits(self.rest, 8, 2) == 2 => {
+                let length = leading_digits(self.rest, 8, 3);
                 (u32::from_str_radix(&self.rest[..length], 8).ok(), length)
             }
             'x' if self.rest.starts_with("x{") => {
                 let (number, _) = self.rest[2..].split_once('}').ok_or("`\\x{` has no closing `}`")?;
                 (u32::from_str_radix(number, 16).ok(), number.len() + 3)
             }
-            'x' if digits(&self.rest[1..], 16, 2) == 2 => (u32::from_str_radix(&self.rest[1..3], 16).ok(), 3),
+            'x' if leading_digits(&self.rest[1..], 16, 2) == 2 => (u32::from_str_radix(&self.rest[1..3], 16).ok(), 3),
             'a' => (Some(0x07), 1),
             'f' => (Some(0x0c), 1),
             'n' => (Some(0x0a), 1),
@@ -261,6 +262,7 @@ impl<'a> Translator<'a> {
             letter if letter.is_ascii_alphanumeric() => (None, 0),
             itself => (Some(u32::from(itself)), itself.len_utf8()),
         };
+
         let character = number
             .and_then(char::from_u32)
             .ok_or_else(|| format!("RE2 does not support the escape `\\{next}` here"))?;
@@ -276,6 +278,7 @@ impl<'a> Translator<'a> {
             self.out.push('^');
         }
         self.out.push_str(NO_BYTE);
+
         let mut is_first = true;
         while is_first || !self.rest.starts_with(']') {
             is_first = false;
@@ -318,4 +321,15 @@ impl<'a> Translator<'a> {
 
 fn escaped(ascii: char) -> String {
     format!("\\x{:02X}", u32::from(ascii))
+}
+
+/// Whether a text is a decimal number without leading zeros.
+fn is_count(text: &str) -> bool {
+    let is_padded = text.len() > 1 && text.starts_with('0');
+    !text.is_empty() && !is_padded && text.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+/// Counts the digits at the start of a text, up to a limit.
+fn leading_digits(text: &str, radix: u32, limit: usize) -> usize {
+    text.chars().take(limit).take_while(|digit| digit.is_digit(radix)).count()
 }

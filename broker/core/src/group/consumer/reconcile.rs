@@ -31,12 +31,12 @@ pub(super) struct MemberGoal<'a> {
 /// Returns the member after its next step, or unchanged.
 pub(super) fn reconcile(member: &Member, goal: &MemberGoal<'_>) -> Result<Member, GroupError> {
     Ok(match member.state {
-        MemberState::Stable if member.epoch != goal.epoch => next(member, member.epoch, goal),
-        MemberState::Unrevoked if !goal.awaits_revocation(&member.revoking) => next(member, member.epoch, goal),
+        MemberState::Stable if member.epoch != goal.epoch => next_step(member, member.epoch, goal),
+        MemberState::Unrevoked if !goal.awaits_revocation(&member.revoking) => next_step(member, member.epoch, goal),
         MemberState::Stable | MemberState::Unrevoked if goal.has_resubscribed => without_unsubscribed(member, goal),
         MemberState::Stable | MemberState::Unrevoked => member.clone(),
-        MemberState::Unreleased => next(member, member.epoch, goal),
-        MemberState::Unknown if goal.owned.is_some_and(<[_]>::is_empty) => next(member, goal.epoch, goal),
+        MemberState::Unreleased => next_step(member, member.epoch, goal),
+        MemberState::Unknown if goal.owned.is_some_and(<[_]>::is_empty) => next_step(member, goal.epoch, goal),
         MemberState::Unknown => {
             let message =
                 "The group's records have this member in a state that this version does not know: rejoin with epoch 0.";
@@ -46,6 +46,15 @@ pub(super) fn reconcile(member: &Member, goal: &MemberGoal<'_>) -> Result<Member
 }
 
 impl MemberGoal<'_> {
+    /// Returns the member's target in a topic. It is empty if the member no longer subscribes to the topic.
+    fn target_in(&self, topic: Uuid) -> &BTreeSet<i32> {
+        static NONE: BTreeSet<i32> = BTreeSet::new();
+        if !self.subscribed.contains(&topic) {
+            return &NONE;
+        }
+        self.target.get(&topic).unwrap_or(&NONE)
+    }
+
     /// Whether the member may still own some of these partitions, and another member could get them.
     fn awaits_revocation(&self, partitions: &Owned) -> bool {
         for (topic, revoking) in partitions {
@@ -65,16 +74,12 @@ impl MemberGoal<'_> {
     }
 }
 
-fn next(member: &Member, epoch: i32, goal: &MemberGoal<'_>) -> Member {
-    let none = BTreeSet::new();
-    let target_of = |topic: &Uuid| {
-        if goal.subscribed.contains(topic) { goal.target.get(topic).unwrap_or(&none) } else { &none }
-    };
-
+/// Revokes what is not in the target, while the member stays in `epoch`. Or else gives it the free part of its target.
+fn next_step(member: &Member, epoch: i32, goal: &MemberGoal<'_>) -> Member {
     let mut kept = Owned::new();
     let mut revoked = Owned::new();
     for (topic, partitions) in &member.assigned {
-        let target = target_of(topic);
+        let target = goal.target_in(*topic);
         let (keep, revoke): (BTreeMap<i32, i32>, BTreeMap<i32, i32>) =
             partitions.iter().partition(|(partition, _)| target.contains(partition));
         put(&mut kept, *topic, keep);
@@ -91,17 +96,15 @@ fn next(member: &Member, epoch: i32, goal: &MemberGoal<'_>) -> Member {
         return next;
     }
 
-    let is_own = |topic: Uuid, partition: i32| {
-        member.revoking.get(&topic).is_some_and(|partitions| partitions.contains_key(&partition))
-    };
     let mut waits = false;
     for topic in goal.target.keys() {
         let mut added = kept.remove(topic).unwrap_or_default();
-        for partition in target_of(topic) {
+        for partition in goal.target_in(*topic) {
             if added.contains_key(partition) {
                 continue;
             }
-            if (goal.is_held)(*topic, *partition) && !is_own(*topic, *partition) {
+            let is_own = member.revoking.get(topic).is_some_and(|revoking| revoking.contains_key(partition));
+            if (goal.is_held)(*topic, *partition) && !is_own {
                 waits = true;
             } else {
                 added.insert(*partition, goal.epoch);

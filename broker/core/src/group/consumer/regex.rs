@@ -162,9 +162,14 @@ fn has_unsubscribed_targets(group: &ConsumerGroup, matched: &BTreeMap<&str, BTre
 fn matching_topics(regex: &str, viewers: &BTreeSet<&Viewer>, image: &Image) -> BTreeSet<String> {
     // The expression was checked before it was recorded.
     let Ok(compiled) = compile(regex) else { return BTreeSet::new() };
-    let is_seen = |name: &str| viewers.iter().all(|viewer| viewer.sees(&image.security.acls, name));
-    let names = image.topics().map(|topic| &topic.name);
-    names.filter(|name| compiled.is_match(name.as_bytes()) && is_seen(name)).cloned().collect()
+
+    let mut matching = BTreeSet::new();
+    for name in image.topics().map(|topic| &topic.name) {
+        if compiled.is_match(name.as_bytes()) && viewers.iter().all(|viewer| viewer.sees(&image.security.acls, name)) {
+            matching.insert(name.clone());
+        }
+    }
+    matching
 }
 
 /// Rejects an invalid expression.

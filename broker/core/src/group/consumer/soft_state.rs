@@ -51,10 +51,8 @@ impl ConsumerSoftState {
             soft.extend_session(id, at.now.after_ms(session));
             // A classic member confirms a revocation by joining again, which its next heartbeat tells it to do.
             if member.state == MemberState::Unrevoked && !member.is_classic() {
-                soft.set_revoke_deadline(
-                    id,
-                    Some((at.now.after_ms(millis(member.rebalance_timeout_ms)), member.epoch)),
-                );
+                let until = at.now.after_ms(millis(member.rebalance_timeout_ms));
+                soft.set_revoke_deadline(id, Some((until, member.epoch)));
             }
         }
         soft
@@ -80,8 +78,13 @@ impl ConsumerSoftState {
 
     /// Returns the clients that may not see every topic, among the members with a regular expression.
     pub(super) fn viewers_of(&self, group: &ConsumerGroup, regex: &str) -> BTreeSet<&Viewer> {
-        let is_subscriber = |id: &String| group.members.get(id).is_some_and(|member| member.regex == regex);
-        self.viewers.iter().filter(|(id, _)| is_subscriber(id)).map(|(_, viewer)| viewer).collect()
+        let mut viewers = BTreeSet::new();
+        for (id, viewer) in &self.viewers {
+            if group.members.get(id).is_some_and(|member| member.regex == regex) {
+                viewers.insert(viewer);
+            }
+        }
+        viewers
     }
 
     pub(in crate::group) fn extend_session(&mut self, id: &str, until: Monotonic) {
@@ -142,8 +145,11 @@ impl ConsumerSoftState {
         self.viewers.retain(|id, _| group.members.contains_key(id));
         for (id, deadlines) in &mut self.members {
             // The member has reached another epoch, or left temporarily.
-            let is_in = |epoch: i32| group.members.get(id).is_some_and(|member| member.epoch == epoch);
-            deadlines.revoke = deadlines.revoke.filter(|(_, epoch)| is_in(*epoch));
+            if let Some((_, epoch)) = deadlines.revoke
+                && group.members.get(id).is_none_or(|member| member.epoch != epoch)
+            {
+                deadlines.revoke = None;
+            }
             if deadlines.first().is_some_and(|until| until <= now) {
                 overdue.insert(id.clone());
             }

@@ -76,13 +76,13 @@ pub(super) fn compute(
     let assignor = config.assignors.iter().find(|assignor| preferred.as_deref() == Some(assignor.name()));
     let target = assignors::assign(assignor.copied().unwrap_or_else(|| config.default_assignor()), &spec);
 
-    let change = ConsumerRecords(&group.id);
+    let records = ConsumerRecords(&group.id);
     for (id, partitions) in &target {
         if membership.target(group, id).as_ref() != Some(partitions) {
-            out.push(change.target_member(id, Some(partitions)));
+            out.push(records.target_member(id, Some(partitions)));
         }
     }
-    out.push(change.target(Some((epoch, at.wall.0))));
+    out.push(records.target(Some((epoch, at.wall.0))));
     target
 }
 

@@ -14,7 +14,7 @@ use super::assignor::{self, ShareSubscriber};
 use super::queues::{GroupQueues, topic_record};
 use super::{ShareGroup, ShareSoftState, check_id, taken_by_subscription};
 use crate::controller::image::Image;
-use crate::group::consumer::{GroupError, Partitions, metadata_hash};
+use crate::group::consumer::{GroupError, Partitions, is_blank, metadata_hash};
 use crate::group::{Context, Decision, Group, GroupMachine, context};
 use crate::machine::LeaderContext;
 use crate::queue::{Generation, Origin};
@@ -299,7 +299,6 @@ fn rejection_response(rejection: GroupError) -> ShareGroupHeartbeatResponse {
 }
 
 fn check(request: &ShareGroupHeartbeatRequest) -> Result<(), GroupError> {
-    let is_blank = |text: &str| text.chars().all(|letter| letter <= ' ');
     let subscription_bytes: usize = request.subscribed_topic_names.iter().flatten().map(String::len).sum();
     let message = if is_blank(&request.member_id) || request.member_id.chars().count() > MAX_MEMBER_ID_CHARS {
         format!("The member id must have 1 to {MAX_MEMBER_ID_CHARS} characters: generate a UUID and keep it.")
