@@ -274,16 +274,26 @@ fn report_queue(
 ) -> ReportedQueue {
     let id = (topic.id, partition);
     let state = queues.state(id);
-    let due = || queues.delayed(id).into_iter().flatten().filter(|(_, record)| record.not_before <= wall.0);
-    let count = |records: usize| i64::try_from(records).unwrap_or(i64::MAX);
-    let due_records = count(due().count());
+
+    let mut start = state.start();
+    let mut due_records: i64 = 0;
+    let mut later_records: i64 = 0;
+    for (offset, record) in queues.delayed(id).into_iter().flatten() {
+        if record.not_before <= wall.0 {
+            start = start.min(*offset);
+            due_records += 1;
+        } else {
+            later_records += 1;
+        }
+    }
+
     ReportedQueue {
         topic: topic.name.clone(),
         partition,
-        start: due().next().map_or(state.start(), |(offset, _)| state.start().min(*offset)),
+        start,
         end: state.end,
         waiting: state.unfinished_records().saturating_add(due_records),
-        delayed: count(queues.delayed(id).map_or(0, BTreeMap::len)) - due_records,
+        delayed: later_records,
         first_unfinished: first_unfinished(queues, id),
         origin,
         leader_epoch: state.epoch.max(0),

@@ -1,6 +1,6 @@
 //! The `simple` assignor: every partition gets the same number of members, and as few as possible change.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 
 use uuid::Uuid;
 
@@ -73,11 +73,14 @@ fn distribute(topics: &BTreeMap<Uuid, i32>, mut members: Vec<(&ShareSubscriber, 
     let mut turns: VecDeque<usize> = (0..count).filter(|member| room[*member] > 0).collect();
     for ((topic_id, index), free) in free {
         for _ in 0..free {
-            let lacks = |member: &usize| {
-                !members[*member].1.get(&topic_id).is_some_and(|own: &BTreeSet<i32>| own.contains(&index))
-            };
-            let Some(member) = turns.iter().position(lacks).and_then(|turn| turns.remove(turn)) else { break };
-            members[member].1.entry(topic_id).or_default().insert(index);
+            let turn = turns.iter().position(|member| {
+                let (_, target) = &members[*member];
+                target.get(&topic_id).is_none_or(|own| !own.contains(&index))
+            });
+            let Some(member) = turn.and_then(|turn| turns.remove(turn)) else { break };
+
+            let (_, target) = &mut members[member];
+            target.entry(topic_id).or_default().insert(index);
             room[member] -= 1;
             if room[member] > 0 {
                 turns.push_back(member);
@@ -88,6 +91,8 @@ fn distribute(topics: &BTreeMap<Uuid, i32>, mut members: Vec<(&ShareSubscriber, 
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
 
     fn assign_again(before: &[Partitions], members: usize, partitions: i32) -> Vec<Partitions> {

@@ -158,27 +158,28 @@ impl GroupMachine {
             return Err(taken_by_subscription(id));
         }
 
-        let reject = |code, message: String| Err(GroupError::new(code, message));
         let Some(group) = group else {
-            return match epoch {
-                0 => Ok(()),
-                _ => reject(ErrorCode::GroupIdNotFound, format!("Group {id} does not exist: join with epoch 0.")),
-            };
+            if *epoch == 0 {
+                return Ok(());
+            }
+            let message = format!("Group {id} does not exist: join with epoch 0.");
+            return Err(GroupError::new(ErrorCode::GroupIdNotFound, message));
         };
 
         let max_size = at.config.share.max_size;
         match group.members.get(member_id) {
-            None if *epoch != LEAVE_EPOCH && group.members.len() >= max_size => reject(
-                ErrorCode::GroupMaxSizeReached,
-                format!("Group {id} is full: group.share.max.size is {max_size}."),
-            ),
+            None if *epoch != LEAVE_EPOCH && group.members.len() >= max_size => {
+                let message = format!("Group {id} is full: group.share.max.size is {max_size}.");
+                Err(GroupError::new(ErrorCode::GroupMaxSizeReached, message))
+            }
             None if *epoch != 0 => {
-                reject(ErrorCode::UnknownMemberId, format!("Group {id} has no member {member_id}: join with epoch 0."))
+                let message = format!("Group {id} has no member {member_id}: join with epoch 0.");
+                Err(GroupError::new(ErrorCode::UnknownMemberId, message))
             }
             Some(member) if ![0, LEAVE_EPOCH, member.epoch, member.previous_epoch].contains(epoch) => {
                 let known = member.epoch;
                 let message = format!("The member sent epoch {epoch}, but its epoch is {known}: rejoin with epoch 0.");
-                reject(ErrorCode::FencedMemberEpoch, message)
+                Err(GroupError::new(ErrorCode::FencedMemberEpoch, message))
             }
             _ => Ok(()),
         }
@@ -253,7 +254,8 @@ impl<'a> Update<'a> {
     /// Computes a target if this leader has none, or if the group has changed and the assignment interval is over.
     fn assign_if_due(&mut self, soft: &mut ShareSoftState, at: Context<'_>) {
         let last = self.value.assignment_timestamp;
-        let is_waiting = (last..last.saturating_add(at.share(self.id).assignment_interval_ms)).contains(&at.wall.0);
+        let interval_ms = at.share(self.id).assignment_interval_ms;
+        let is_waiting = (last..last.saturating_add(interval_ms)).contains(&at.wall.0);
         let has_changed = self.value.epoch > self.value.assignment_epoch;
         if soft.target.is_some() && (!has_changed || is_waiting) {
             return;
@@ -286,8 +288,9 @@ fn partitions(member: &ShareMemberValue) -> Partitions {
 }
 
 fn assignment(topics: Vec<AssignedTopic>) -> Assignment {
-    let topic = |AssignedTopic { topic_id, partitions }| TopicPartitions { topic_id, partitions };
-    Assignment { topic_partitions: topics.into_iter().map(topic).collect() }
+    let topics =
+        topics.into_iter().map(|AssignedTopic { topic_id, partitions }| TopicPartitions { topic_id, partitions });
+    Assignment { topic_partitions: topics.collect() }
 }
 
 fn rejection_response(rejection: GroupError) -> ShareGroupHeartbeatResponse {

@@ -61,13 +61,13 @@ impl Queue {
     }
 
     pub(super) fn value(&self) -> QueueValue {
-        let range = |range: &StoredRange| UnfinishedRange {
+        let unfinished = self.state.unfinished.iter().map(|range| UnfinishedRange {
             first: range.first,
             last: range.last,
             attempts: range.attempts,
             not_before: range.not_before,
             dead_reason: range.dead.clone(),
-        };
+        });
         QueueValue {
             generation_term: self.generation.term,
             generation_offset: self.generation.offset,
@@ -75,19 +75,16 @@ impl Queue {
             fence_sequence: self.fence.sequence.cast_signed(),
             end: self.state.end,
             leader_epoch: self.state.epoch,
-            unfinished: self.state.unfinished.iter().map(range).collect(),
+            unfinished: unfinished.collect(),
         }
     }
 
     fn from_value(value: QueueValue) -> Self {
-        let range = |UnfinishedRange { first, last, attempts, not_before, dead_reason }| StoredRange {
-            first,
-            last,
-            attempts,
-            not_before,
-            dead: dead_reason,
-        };
-        let unfinished = value.unfinished.into_iter().map(range).collect();
+        let mut unfinished = Vec::with_capacity(value.unfinished.len());
+        for UnfinishedRange { first, last, attempts, not_before, dead_reason } in value.unfinished {
+            unfinished.push(StoredRange { first, last, attempts, not_before, dead: dead_reason });
+        }
+
         Self {
             generation: Generation { term: value.generation_term, offset: value.generation_offset },
             fence: Fence { term: value.fence_term, sequence: value.fence_sequence.cast_unsigned() },
@@ -208,11 +205,11 @@ impl<'a> GroupQueues<'a> {
 
     /// Returns the topics that were deleted. Only an image that is as new as the one that had a topic can tell.
     pub(super) fn deleted_topics(self, image: &'a Image) -> impl Iterator<Item = Uuid> + 'a {
-        let is_deleted = move |(topic_id, topic): &(&Uuid, &ShareTopicValue)| {
+        self.records.topics.iter().filter_map(move |(topic_id, topic)| {
             let seen_at = ImagePosition { term: topic.image_term, index: topic.image_index };
-            image.topic_by_id(**topic_id).is_none() && image.position >= seen_at
-        };
-        self.records.topics.iter().filter(is_deleted).map(|(topic_id, _)| *topic_id)
+            let is_deleted = image.topic_by_id(*topic_id).is_none() && image.position >= seen_at;
+            is_deleted.then_some(*topic_id)
+        })
     }
 
     /// Returns tombstones for the records that do not count.

@@ -17,9 +17,11 @@ impl GroupMachine {
 
     /// Schedules a reminder if a save has unwritten letters.
     pub(in crate::group) fn note_letters(&mut self, requests: &[StoreRequest], at: &LeaderContext<'_>) {
-        let has_letters =
-            |request: &StoreRequest| matches!(&request.operation, StoreOperation::Save(save) if save.queue.has_dead());
-        if requests.iter().any(has_letters) {
+        let has_letters = requests.iter().any(|request| match &request.operation {
+            StoreOperation::Save(save) => save.queue.has_dead(),
+            StoreOperation::Load(_) | StoreOperation::Check(_) => false,
+        });
+        if has_letters {
             self.soft.next_reminder.get_or_insert(at.now.after_ms(REMINDER_MS));
         }
     }

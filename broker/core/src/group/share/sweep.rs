@@ -32,8 +32,8 @@ impl Sweeps {
 impl GroupMachine {
     /// Schedules the sweeps that the previous leader may have left undone.
     pub(in crate::group) fn resume_sweeps(&mut self, image: &Image) {
-        let has_leftovers = |id: &&String| self.queues_of(id).leftovers(id).next().is_some();
-        self.soft.sweeps.ids = self.queues.ids().filter(has_leftovers).cloned().collect();
+        let with_leftovers = self.queues.ids().filter(|id| self.queues_of(id).leftovers(id).next().is_some());
+        self.soft.sweeps.ids = with_leftovers.cloned().collect();
         self.note_deletions(image);
     }
 
@@ -52,10 +52,11 @@ impl GroupMachine {
     pub(in crate::group) fn sweep(&mut self, at: &LeaderContext<'_>, out: &mut Decision) {
         let image = &at.cluster.image;
         let mut ids = std::mem::take(&mut self.soft.sweeps.ids);
-        let is_left_behind = |id: &&String| {
-            self.groups.get(*id).and_then(Group::as_share).is_some_and(|group| group.is_left_behind(id, image))
-        };
-        for id in ids.iter().filter(is_left_behind).take(MAX_CHANGES_PER_BATCH) {
+        let left_behind = ids.iter().filter(|id| {
+            let group = self.groups.get(*id).and_then(Group::as_share);
+            group.is_some_and(|group| group.is_left_behind(id, image))
+        });
+        for id in left_behind.take(MAX_CHANGES_PER_BATCH) {
             self.remove_share_group(id, out);
         }
 
