@@ -231,8 +231,7 @@ impl<'a> JsonParser<'a> {
 
     /// A number, `true`, `false` or `null`.
     fn word(&mut self) -> Result<Value, SchemaError> {
-        let is_outside = |character: char| !character.is_ascii_alphanumeric() && !"+-.".contains(character);
-        let word = self.rest().split(is_outside).next().unwrap_or_default();
+        let word = self.rest().split(ends_word).next().unwrap_or_default();
         let value = match word {
             "" => return Err(self.expected("a value")),
             "null" => Value::Null,
@@ -248,6 +247,11 @@ impl<'a> JsonParser<'a> {
         self.position += word.len();
         Ok(value)
     }
+}
+
+/// Whether a character cannot be part of a number, `true`, `false` or `null`.
+fn ends_word(character: char) -> bool {
+    !character.is_ascii_alphanumeric() && !"+-.".contains(character)
 }
 
 #[cfg(test)]

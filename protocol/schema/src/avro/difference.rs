@@ -115,13 +115,9 @@ fn explain_type(pair: Pair, unread: &[TypeId], sides: &Sides<'_>) -> (String, St
     }
 
     // A union cannot hold two types of one name, such as a record and the enum that it replaces.
-    let is_taken = |branch: &TypeId| {
-        let name = sides.writer[*branch].named.as_ref().map(|named| &named.name);
-        let mut readers = branches(sides.reader, &pair.reader).iter();
-        name.is_some() && readers.any(|reader| sides.reader[*reader].named.as_ref().map(|named| &named.name) == name)
-    };
+    let is_name_taken = unread.iter().any(|branch| has_name_of(sides.reader, pair.reader, &sides.writer[*branch]));
     let advice = match (sides.role, &reader.kind) {
-        (Role::Reader, _) if unread.iter().any(is_taken) => format!("keep the type {old}"),
+        (Role::Reader, _) if is_name_taken => format!("keep the type {old}"),
         (Role::Reader, Kind::Union(_)) => format!("add {labels} to the union"),
         (Role::Reader, _) => format!("keep the type {old}, or make it a union that also has {labels}"),
         (Role::Writer, _) if is_partly_read => format!("remove {labels} from the union"),
@@ -165,4 +161,11 @@ fn default_advice(field: &Field, sides: &Sides<'_>) -> String {
         _ => return "make its type a union with \"null\" first, and add \"default\": null".to_owned(),
     };
     format!("add a default, such as \"default\": {example}")
+}
+
+/// Whether a type, or one of its branches, has the name of another type.
+fn has_name_of(types: &[Arc<Type>], id: TypeId, other: &Type) -> bool {
+    let Some(other) = &other.named else { return false };
+    let mut names = branches(types, &id).iter().filter_map(|branch| types[*branch].named.as_ref());
+    names.any(|named| named.name == other.name)
 }

@@ -37,8 +37,11 @@ impl AvroSchema {
         encoder.value(self.root, &json)?;
 
         // Serialisers write the schema "bytes" without a length.
-        let is_raw = matches!(self.types[self.root].kind, Kind::Bytes);
-        let length_bytes = if is_raw { 1 + encoder.out.iter().take_while(|byte| **byte >= 0x80).count() } else { 0 };
+        let mut length_bytes = 0;
+        if matches!(self.types[self.root].kind, Kind::Bytes) {
+            // The last byte of the length is the first without the high bit.
+            length_bytes = 1 + encoder.out.iter().take_while(|byte| **byte >= 0x80).count();
+        }
         payload.extend_from_slice(&encoder.out[length_bytes..]);
         Ok(())
     }

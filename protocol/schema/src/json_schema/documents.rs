@@ -240,8 +240,9 @@ impl<'a> Index<'a> {
 
     fn child(&mut self, json: &'a Json, key: &str) -> Option<&'a Json> {
         let Some(members) = json.as_object() else { return json.as_array()?.get(key.parse::<usize>().ok()?) };
-        let by_key = || members.iter().map(|(key, value)| (key.as_str(), value)).collect();
-        self.members.entry(json).or_insert_with(by_key).get(key).copied()
+        let entry = self.members.entry(json);
+        let by_key = entry.or_insert_with(|| members.iter().map(|(key, value)| (key.as_str(), value)).collect());
+        by_key.get(key).copied()
     }
 
     fn add_resource(&mut self, uri: String, mut place: Place<'a>) -> Result<Place<'a>, SchemaError> {

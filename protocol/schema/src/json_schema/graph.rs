@@ -111,9 +111,12 @@ impl Graph {
     }
 
     pub(super) fn memory_bytes(&self) -> usize {
-        let rule_bytes = |rule: &Rule| size_of::<Rule>() + 8 * (rule.bytes + rule.schemas.len());
-        let nodes = self.nodes.iter().map(|node| part_of(node, node.rules.iter().map(rule_bytes).sum()));
-        nodes.sum::<usize>() + self.pattern_bytes
+        let mut bytes = self.pattern_bytes;
+        for node in &self.nodes {
+            let rules = node.rules.iter().map(|rule| size_of::<Rule>() + 8 * (rule.bytes + rule.schemas.len()));
+            bytes += part_of(node, rules.sum());
+        }
+        bytes
     }
 }
 

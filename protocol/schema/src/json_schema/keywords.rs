@@ -160,8 +160,9 @@ impl<'a> Builder<'a> {
     /// Reads what the schema reaches, and returns its id. `with_unused` adds its definitions that nothing points to.
     fn read_all(&mut self, with_unused: bool) -> Result<Id, SchemaError> {
         let top = self.index.places[0];
-        let not_a_schema = |_| top.document.error(top.json, "a JSON Schema must be an object, true or false");
-        let root = self.schema(top, top.json).map_err(not_a_schema)?;
+        let Ok(root) = self.schema(top, top.json) else {
+            return Err(top.document.error(top.json, "a JSON Schema must be an object, true or false"));
+        };
         if with_unused {
             for place in self.index.places.clone().into_iter().filter(|place| !place.document.is_reference()) {
                 self.id(place);
@@ -452,9 +453,12 @@ fn types(json: &Json) -> Read<'_, Types> {
 }
 
 fn values(items: &[Json]) -> Read<'_, Kind> {
-    let value = |json| match serde_json::from_str(&printed(json)) {
-        Ok(value) => Ok((canonical(&value), value)),
-        Err(_) => Err(KeywordError::Value(json, "a value with fewer levels, or smaller numbers")),
-    };
-    items.iter().map(value).collect::<Read<'_, _>>().map(Kind::Values)
+    let mut values = Vec::with_capacity(items.len());
+    for json in items {
+        let Ok(value) = serde_json::from_str(&printed(json)) else {
+            return Err(KeywordError::Value(json, "a value with fewer levels, or smaller numbers"));
+        };
+        values.push((canonical(&value), value));
+    }
+    Ok(Kind::Values(values.into_iter().collect()))
 }

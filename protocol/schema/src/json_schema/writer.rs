@@ -109,7 +109,11 @@ impl<'a> Writer<'a> {
             _ => None,
         });
         let is_plain = self.types - Types::NULL - Types::BOOLEAN == Types::NONE;
-        let Some(listed): Option<Vec<_>> = listed.or(is_plain.then(|| PLAIN.iter().collect())) else { return Ok(None) };
+        let listed: Vec<_> = match listed {
+            Some(listed) => listed,
+            None if is_plain => PLAIN.iter().collect(),
+            None => return Ok(None),
+        };
 
         steps.take(listed.len())?;
         let mut values = Vec::new();
@@ -118,7 +122,9 @@ impl<'a> Writer<'a> {
             for schema in &self.schemas {
                 is_possible = is_possible && accepts(*schema, value, steps)? != Some(false);
             }
-            values.extend(is_possible.then_some(value));
+            if is_possible {
+                values.push(value);
+            }
         }
         Ok(Some(values))
     }
@@ -150,13 +156,10 @@ impl<'a> Writer<'a> {
         }
         let mut types = self.types;
         for limited in [Types::NUMBER, Types::STRING, Types::ARRAY, Types::OBJECT] {
-            let by_number = |first: &&Limit, other: &&Limit| order(&first.number, &other.number);
-            let lower = self.limits(limited, false).max_by(by_number);
-            let upper = self.limits(limited, true).min_by(by_number);
-            if lower
-                .zip(upper)
-                .is_some_and(|(lower, upper)| !lower.allows(&upper.number) || !upper.allows(&lower.number))
-            {
+            let lower = self.limits(limited, false).max_by(|first, other| order(&first.number, &other.number));
+            let upper = self.limits(limited, true).min_by(|first, other| order(&first.number, &other.number));
+            let (Some(lower), Some(upper)) = (lower, upper) else { continue };
+            if !lower.allows(&upper.number) || !upper.allows(&lower.number) {
                 types = types - limited;
             }
         }

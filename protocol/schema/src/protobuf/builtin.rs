@@ -32,6 +32,10 @@ pub(super) fn is_well_known(path: &str) -> bool {
 /// Whether a message of `file` is one of Protobuf's own types, or a true copy. A client registers such a copy as its schema if
 /// its records are of that type.
 pub(super) fn has_message(file: &File, message: &descriptor::Message) -> bool {
-    let is_alike = |known: &&File| known.package == file.package && known.is_proto3() == file.is_proto3();
-    file.package == "google.protobuf" && FILES.values().filter(is_alike).any(|known| known.messages.contains(message))
+    if file.package != "google.protobuf" {
+        return false;
+    }
+    let mut alike =
+        FILES.values().filter(|known| known.package == file.package && known.is_proto3() == file.is_proto3());
+    alike.any(|known| known.messages.contains(message))
 }

@@ -31,28 +31,28 @@ pub(super) fn before_linking(name: &str, element: &Element<'_>, totals: &mut Tot
         }
     }
 
-    let at_most = |count: usize, what: &str, limit: usize| {
-        if count <= limit {
-            Ok(())
-        } else {
-            Err(format!("{name} has {count} {what}, and the limit is {limit}; split it"))
-        }
-    };
     match element {
         Element::Message(message) => {
             let mut oneof_sizes = HashMap::new();
             for oneof in message.fields.iter().filter_map(|field| field.oneof_index) {
                 *oneof_sizes.entry(oneof).or_insert(0) += 1;
             }
-            at_most(oneof_sizes.into_values().max().unwrap_or(0), "fields in one oneof", limits::PROTOBUF_LIST)?;
-            at_most(message.extension_ranges.len(), "extension ranges", limits::PROTOBUF_LIST)?;
+            check_count(
+                name,
+                oneof_sizes.into_values().max().unwrap_or(0),
+                "fields in one oneof",
+                limits::PROTOBUF_LIST,
+            )?;
+            check_count(name, message.extension_ranges.len(), "extension ranges", limits::PROTOBUF_LIST)?;
             if message.fields.iter().any(|field| !field.extendee.is_empty()) {
                 return Err(format!("{name} has an extension among its fields; send the descriptor that protoc makes"));
             }
             standard_options(name, message)
         }
         Element::Field(field) => check_name(&field.type_name).and(check_name(&field.extendee)),
-        Element::Enum(enumeration) => at_most(enumeration.values.len(), "values", limits::PROTOBUF_ENUM_VALUES),
+        Element::Enum(enumeration) => {
+            check_count(name, enumeration.values.len(), "values", limits::PROTOBUF_ENUM_VALUES)
+        }
         Element::Method(method) => check_name(&method.input).and(check_name(&method.output)),
         _ => Ok(()),
     }
@@ -181,6 +181,13 @@ fn reserved<'a>(
     Ok(())
 }
 
+fn check_count(name: &str, count: usize, what: &str, limit: usize) -> Result<(), String> {
+    if count > limit {
+        return Err(format!("{name} has {count} {what}, and the limit is {limit}; split it"));
+    }
+    Ok(())
+}
+
 /// A schema may be a copy of `descriptor.proto`. The library then takes the options from it, and panics if they have other types.
 fn standard_options(name: &str, message: &Message) -> Result<(), String> {
     if !name.starts_with("google.protobuf.") || !name.ends_with("Options") {
@@ -188,24 +195,30 @@ fn standard_options(name: &str, message: &Message) -> Result<(), String> {
     }
     let Some(standard) = DescriptorPool::global().get_message_by_name(name) else { return Ok(()) };
 
-    let has_type = |field: &Field, kind: Kind| match kind {
-        Kind::Message(_) => true,
-        Kind::Enum(kind) => {
-            [kind.name(), &format!(".{}", kind.full_name())].contains(&field.type_name.as_str())
-                && message.enums.iter().any(|nested| nested.name == kind.name())
-                && field.kind() != Type::Group
-        }
-        scalar => field.type_name.is_empty() && keyword(field.kind()) == format!("{scalar:?}"),
-    };
     for option in standard.fields() {
         let number = option.number() as i32;
-        let is_same =
-            |field: &Field| has_type(field, option.kind()) && (field.label() == Label::Repeated) == option.is_list();
-        let is_changed = message.fields.iter().any(|field| field.number == number && !is_same(field));
+        let mut with_number = message.fields.iter().filter(|field| field.number == number);
+        let is_changed = with_number.any(|field| {
+            let is_repeated = field.label() == Label::Repeated;
+            !has_type(message, field, option.kind()) || is_repeated != option.is_list()
+        });
         let is_in_extensions = message.extension_ranges.iter().any(|range| (range.start..range.end).contains(&number));
         if is_changed || is_in_extensions {
             return Err(format!("{name} changes the standard option {}; use another package", option.name()));
         }
     }
     Ok(())
+}
+
+/// Whether a field of a message has the type of a standard option.
+fn has_type(message: &Message, field: &Field, kind: Kind) -> bool {
+    match kind {
+        Kind::Message(_) => true,
+        Kind::Enum(kind) => {
+            let has_name = field.type_name == kind.name() || field.type_name == format!(".{}", kind.full_name());
+            let is_nested = message.enums.iter().any(|nested| nested.name == kind.name());
+            has_name && is_nested && field.kind() != Type::Group
+        }
+        scalar => field.type_name.is_empty() && keyword(field.kind()) == format!("{scalar:?}"),
+    }
 }

@@ -120,28 +120,28 @@ impl ProtobufDecoder<'_> {
 
     fn list(&mut self, field: &FieldType, entries: &[Entry<'_>]) -> Result<(), Fault> {
         let mut index = 0;
-        let mut item = |decoder: &mut Self, value: Result<Wire<'_>, String>| {
-            value
-                .map_err(Fault::from)
-                .and_then(|value| decoder.value(field, value))
-                .map_err(|fault| fault.in_item(index))?;
-            decoder.out.push(b',');
-            index += 1;
-            Ok::<(), Fault>(())
-        };
-
         self.out.push(b'[');
         for value in values(entries) {
             if value.wire_type() == field.wire_type() {
-                item(self, Ok(value))?;
+                self.item(field, value, index)?;
+                index += 1;
                 continue;
             }
             let mut packed = Reader(bytes(value));
             while !packed.0.is_empty() {
-                item(self, packed.value(field.wire_type()))?;
+                let value = packed.value(field.wire_type()).map_err(|reason| Fault::from(reason).in_item(index))?;
+                self.item(field, value, index)?;
+                index += 1;
             }
         }
         self.close(b']');
+        Ok(())
+    }
+
+    /// Writes one item of a list, and the comma after it.
+    fn item(&mut self, field: &FieldType, value: Wire<'_>, index: usize) -> Result<(), Fault> {
+        self.value(field, value).map_err(|fault| fault.in_item(index))?;
+        self.out.push(b',');
         Ok(())
     }
 

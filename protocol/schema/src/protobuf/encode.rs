@@ -290,9 +290,16 @@ fn bits(kind: Type, json: &Value) -> Option<u64> {
 
 /// Also reads `1.0` and `1e3`, as far as a double is exact.
 fn integer<T: TryFrom<i128>>(text: &str) -> Option<T> {
-    let is_exact = |value: &f64| value.fract() == 0.0 && value.abs() < (1_u64 << f64::MANTISSA_DIGITS) as f64;
-    let value = text.parse().ok().or_else(|| text.parse().ok().filter(is_exact).map(|value| value as i128))?;
-    T::try_from(value).ok()
+    if let Ok(value) = text.parse::<i128>() {
+        return T::try_from(value).ok();
+    }
+
+    let value: f64 = text.parse().ok()?;
+    let is_exact = value.fract() == 0.0 && value.abs() < (1_u64 << f64::MANTISSA_DIGITS) as f64;
+    if !is_exact {
+        return None;
+    }
+    T::try_from(value as i128).ok()
 }
 
 fn enum_number(enumeration: &EnumType, json: &Value) -> Result<i32, Fault> {

@@ -164,14 +164,14 @@ impl<'a> Linker<'a> {
             Ok(())
         })?;
 
-        let is_known = |name: &str| name.rsplit('.').next().is_some_and(|last| known.contains(last));
         file.walk(|_, mut element| {
             let options = element.options().0;
             let mut written = WrittenOptions::decode(options.as_slice()).unwrap_or_default();
             if !written.options.is_empty() {
-                written
-                    .options
-                    .retain(|option| option.name.iter().all(|part| !part.is_extension || is_known(&part.name_part)));
+                written.options.retain(|option| {
+                    let mut extensions = option.name.iter().filter(|part| part.is_extension);
+                    extensions.all(|part| part.name_part.rsplit('.').next().is_some_and(|last| known.contains(last)))
+                });
                 *options = written.encode_to_vec();
             }
             Ok(())
@@ -348,8 +348,12 @@ fn reduce(element: Element<'_>, proto3: bool) {
     }
 }
 
+/// Whether a name is that of one of Confluent's options for metadata.
+fn is_meta(name: &str) -> bool {
+    name.trim_start_matches('.').starts_with("confluent.") && name.ends_with("_meta")
+}
+
 fn uses_meta(file: &mut File) -> bool {
-    let is_meta = |name: &str| name.trim_start_matches('.').starts_with("confluent.") && name.ends_with("_meta");
     let mut used = false;
     let walked = file.walk(|_, mut element| {
         let written = WrittenOptions::decode(element.options().0.as_slice()).unwrap_or_default();

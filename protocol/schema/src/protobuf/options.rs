@@ -118,26 +118,26 @@ fn unify_message(message: &mut DynamicMessage, linker: &Linker<'_>) -> Result<()
         return Err(format!("{name} has no field {number}; import the file that defines this option"));
     }
 
-    let is_kept = |name: &str| {
-        linker.symbols.get(name) != Some(&Symbol::SourceOption)
-            && !matches!(
-                name.strip_prefix("google.protobuf.ExtensionRangeOptions."),
-                Some("declaration" | "verification")
-            )
-    };
     for (field, mut value) in message.take_fields().collect::<Vec<_>>() {
-        if is_kept(field.full_name()) {
+        if is_kept(field.full_name(), linker) {
             unify_value(&mut value, &field.kind(), linker)?;
             message.try_set_field(&field, value).map_err(|error| error.to_string())?;
         }
     }
     for (extension, mut value) in message.take_extensions().collect::<Vec<_>>() {
-        if is_kept(extension.full_name()) {
+        if is_kept(extension.full_name(), linker) {
             unify_value(&mut value, &extension.kind(), linker)?;
             *message.get_extension_mut(&extension) = value;
         }
     }
     Ok(())
+}
+
+/// Whether an option stays in a descriptor. Some exist only in the source.
+fn is_kept(name: &str, linker: &Linker<'_>) -> bool {
+    let range_option = name.strip_prefix("google.protobuf.ExtensionRangeOptions.");
+    linker.symbols.get(name) != Some(&Symbol::SourceOption)
+        && !matches!(range_option, Some("declaration" | "verification"))
 }
 
 fn unify_value(value: &mut Value, kind: &Kind, linker: &Linker<'_>) -> Result<(), String> {

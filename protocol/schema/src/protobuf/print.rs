@@ -196,10 +196,9 @@ impl ProtobufPrinter<'_> {
         self.open(&format!("extend {}", self.type_name(scope.name, extendee)))?;
         while let Some(field) = extensions.split_off_first() {
             self.field(scope, field)?;
-            let fits = |next: &Field| {
-                next.extendee == *extendee && scope.defined_by(next).is_none_or(|index| index == scope.printed)
-            };
-            if !extensions.first().is_some_and(fits) {
+            let Some(next) = extensions.first() else { break };
+            let fits = next.extendee == *extendee && scope.defined_by(next).is_none_or(|index| index == scope.printed);
+            if !fits {
                 break;
             }
         }

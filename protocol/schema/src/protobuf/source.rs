@@ -41,8 +41,9 @@ pub(super) fn read(text: &str) -> Result<(File, Places<'_>), SchemaError> {
 
 /// Whether a text looks like base64, and not like `.proto` text.
 fn is_descriptor(text: &str) -> bool {
-    let is_base64 = |byte: u8| byte.is_ascii_alphanumeric() || byte.is_ascii_whitespace() || b"+/=".contains(&byte);
-    text.bytes().all(is_base64) && !text.trim_start().starts_with("//") && !text.trim().contains(' ')
+    let has_only_base64 =
+        text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte.is_ascii_whitespace() || b"+/=".contains(&byte));
+    has_only_base64 && !text.trim_start().starts_with("//") && !text.trim().contains(' ')
 }
 
 impl Places<'_> {
@@ -63,12 +64,15 @@ impl Places<'_> {
     }
 }
 
+fn unreadable(reason: &str) -> String {
+    format!("the schema is neither .proto text nor a FileDescriptorProto in base64: {reason}")
+}
+
 fn read_descriptor(text: &str) -> Result<File, String> {
-    let neither = |reason: &dyn std::fmt::Display| {
-        format!("the schema is neither .proto text nor a FileDescriptorProto in base64: {reason}")
-    };
-    let bytes = BASE64.decode(text.split_ascii_whitespace().collect::<String>()).map_err(|error| neither(&error))?;
-    let mut file = File::decode(bytes.as_slice()).map_err(|_| neither(&"its bytes do not decode"))?;
+    let bytes = BASE64
+        .decode(text.split_ascii_whitespace().collect::<String>())
+        .map_err(|error| unreadable(&error.to_string()))?;
+    let mut file = File::decode(bytes.as_slice()).map_err(|_| unreadable("its bytes do not decode"))?;
     match file.syntax.as_str() {
         "proto3" => {}
         "" | "proto2" => file.syntax.clear(),

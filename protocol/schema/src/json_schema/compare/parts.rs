@@ -19,10 +19,17 @@ impl<'a> Comparison<'a, '_> {
     ) -> Problems {
         let read = Writer::any(Types::ALL).and(&[reader], self.steps)?;
         self.steps.take(names.len() * (writer.steps() + read.steps()))?;
-        let has_default =
-            |name| read.rules().any(|(schema, rule)| rule.property(name).is_some_and(|id| schema.has_default_at(id)));
-        let missing = names.iter().filter(|name| !writer.requires(name) && (mode == Mode::Exact || !has_default(name)));
-        Ok(missing.take(limits::PROBLEMS).map(|name| self.words.required(name)).collect())
+
+        let mut problems = Vec::new();
+        for name in names {
+            if problems.len() == limits::PROBLEMS {
+                break;
+            }
+            if !writer.requires(name) && (mode == Mode::Exact || !has_default(&read, name)) {
+                problems.push(self.words.required(name));
+            }
+        }
+        Ok(problems)
     }
 
     /// `rule` is the reader's `properties` with its siblings, or its `unevaluatedProperties`.
@@ -175,11 +182,20 @@ impl<'a> Comparison<'a, '_> {
         for (schema, rule) in writer.rules() {
             let Kind::Contains { min: own_min, max: own_max } = rule.kind else { continue };
             let own = schema.at(rule.schemas[0]);
-            has_enough = has_enough || (own_min >= min && self.is_subset(own, counted)?);
-            has_few_enough = has_few_enough || (own_max.is_some() && own_max <= max && self.is_subset(counted, own)?);
+            if !has_enough && own_min >= min {
+                has_enough = self.is_subset(own, counted)?;
+            }
+            if !has_few_enough && own_max.is_some() && own_max <= max {
+                has_few_enough = self.is_subset(counted, own)?;
+            }
         }
         Ok(has_enough && has_few_enough)
     }
+}
+
+/// Whether any of the schemas has a default for a property.
+fn has_default(schemas: &Writer<'_>, name: &str) -> bool {
+    schemas.rules().any(|(schema, rule)| rule.property(name).is_some_and(|id| schema.has_default_at(id)))
 }
 
 /// All that may apply to a property if a pattern of the rule cannot be matched.
