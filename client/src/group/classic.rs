@@ -22,7 +22,7 @@ use super::offsets::TIMEOUT;
 use super::subscription::{MemberSubscription, decode_assignment, encode_assignment};
 use super::{Group, Identity, PartitionSet, milliseconds};
 use crate::backoff::Backoff;
-use crate::cluster::Needs;
+use crate::cluster::{Needs, Topic};
 use crate::error::{Error, Kind, Result, check_code};
 use crate::fetched::partitions::ConsumerEvent;
 
@@ -58,11 +58,7 @@ enum Next {
 
 impl ClassicMember {
     pub(super) fn new(group: Arc<Group>) -> Result<Self> {
-        let whole = |pattern: &String| {
-            Regex::new(&format!("^(?:{pattern})$"))
-                .map_err(|error| Error::new(Kind::Config, format!("invalid topic pattern {pattern}: {error}")))
-        };
-        let pattern = group.settings.pattern.as_ref().map(whole).transpose()?;
+        let pattern = group.settings.pattern.as_deref().map(whole_name_regex).transpose()?;
         Ok(Self {
             group,
             pattern,
@@ -148,14 +144,15 @@ impl ClassicMember {
         let matching = metadata.topics.into_values().filter(|topic| {
             self.pattern.as_ref().is_none_or(|pattern| !topic.is_internal && pattern.is_match(&topic.name))
         });
-        let count = |partitions: usize| i32::try_from(partitions).unwrap_or(i32::MAX);
-        Ok((matching.map(|topic| (topic.name, count(topic.partitions.len()))).collect(), errors))
+        Ok((count_partitions(matching), errors))
     }
 
     /// Reports errors of topics that retries do not solve, each once.
     fn report_topic_errors(&mut self, errors: Vec<(String, ErrorCode)>) {
-        let of = |name: &String| self.group.settings.topics.contains(name);
-        for (name, code) in errors.into_iter().filter(|(name, code)| of(name) && !code.is_retriable()) {
+        for (name, code) in errors {
+            if !self.group.settings.topics.contains(&name) || code.is_retriable() {
+                continue;
+            }
             if self.reported_topics.insert(name.clone()) {
                 let what = format!("topic {name} for group {}", self.group.settings.group);
                 let error = Error::broker(code, &what, None).needs(&self.group.client, Operation::Read, &name);
@@ -238,6 +235,7 @@ impl ClassicMember {
         if !is_leader {
             self.assigned_counts = None;
         }
+
         let settings = &self.group.settings;
         let request = SyncGroupRequest {
             group_id: settings.group.clone(),
@@ -251,26 +249,21 @@ impl ClassicMember {
         let within = Some(settings.max_poll_interval + RESPONSE_GRACE);
         let synced =
             self.group.membership.call(&request, ANY_VERSION, within, |synced| Some(synced.error_code)).await?;
-        check_code(synced.error_code, || format!("syncing group {}", settings.group), None).needs(
-            &self.group.client,
-            Operation::Read,
-            &settings.group,
-        )?;
-        let wrong = |error| Error::new(Kind::Protocol, format!("the assignment of group {}: {error}", settings.group));
-        decode_assignment(&synced.assignment).map_err(wrong)
+        let checked = check_code(synced.error_code, || format!("syncing group {}", settings.group), None);
+        checked.needs(&self.group.client, Operation::Read, &settings.group)?;
+
+        decode_assignment(&synced.assignment)
+            .map_err(|error| Error::new(Kind::Protocol, format!("the assignment of group {}: {error}", settings.group)))
     }
 
     async fn compute_assignments(&mut self, joined: &JoinGroupResponse) -> Result<Vec<SyncGroupRequestAssignment>> {
         let group = &self.group.settings.group;
         let name = joined.protocol_name.as_deref().unwrap_or_default();
-        let assignor = self.group.settings.assignors.iter().find(|assignor| assignor.name() == name);
-        let unknown = || {
-            Error::new(
-                Kind::Protocol,
-                format!("group {group} chose assignor {name}, which this consumer did not offer"),
-            )
+        let Some(assignor) = self.group.settings.assignors.iter().find(|assignor| assignor.name() == name) else {
+            let message = format!("group {group} chose assignor {name}, which this consumer did not offer");
+            return Err(Error::new(Kind::Protocol, message));
         };
-        let assignor = assignor.ok_or_else(unknown)?;
+
         let mut members = Vec::new();
         for member in &joined.members {
             let subscription = MemberSubscription::decode(&member.metadata).unwrap_or_else(|error| {
@@ -282,20 +275,21 @@ impl ClassicMember {
             let instance = member.group_instance_id.clone();
             members.push(Subscriber { id, instance, subscription });
         }
+
         let counts = self.with_heartbeats(self.partition_counts_for(&members)).await?;
         self.group_topics = members.iter().flat_map(|member| member.subscription.topics.iter().cloned()).collect();
         self.assigned_counts = Some(counts.clone());
         if joined.skip_assignment {
             return Ok(Vec::new());
         }
-        let wrong = |error: highwater_protocol::error::EncodeError| Error::new(Kind::Protocol, error.to_string());
-        let assigned = assignor.assign(members, &counts).into_iter();
-        assigned
-            .map(|(member_id, owned)| {
-                let assignment = encode_assignment(&owned).map_err(wrong)?;
-                Ok(SyncGroupRequestAssignment { member_id, assignment })
-            })
-            .collect()
+
+        let mut assignments = Vec::new();
+        for (member_id, owned) in assignor.assign(members, &counts) {
+            let assignment =
+                encode_assignment(&owned).map_err(|error| Error::new(Kind::Protocol, error.to_string()))?;
+            assignments.push(SyncGroupRequestAssignment { member_id, assignment });
+        }
+        Ok(assignments)
     }
 
     async fn partition_counts_for(&self, members: &[Subscriber]) -> Result<Counts> {
@@ -308,9 +302,7 @@ impl ClassicMember {
 
     async fn partition_counts(&self, names: &[&str]) -> Result<Counts> {
         let (metadata, _) = self.group.client.refresh_metadata(Some(names), false).await?;
-        let count = |partitions: usize| i32::try_from(partitions).unwrap_or(i32::MAX);
-        let topics = metadata.topics.into_values();
-        Ok(topics.map(|topic| (topic.name, count(topic.partitions.len()))).collect())
+        Ok(count_partitions(metadata.topics.into_values()))
     }
 
     /// Sends heartbeats until members or topics change, or the application exceeds `max.poll.interval.ms`.
@@ -350,12 +342,17 @@ impl ClassicMember {
     }
 
     fn topic_check_interval(&self) -> Duration {
-        let is_missing_topic = |topic: &String| !self.counts.contains_key(topic);
-        let lacks_topics = |counts: &Counts| self.group_topics.iter().any(|topic| !counts.contains_key(topic));
-        let is_missing = self.group.settings.topics.iter().any(is_missing_topic)
-            || self.assigned_counts.as_ref().is_some_and(lacks_topics);
         let age = self.group.settings.metadata_max_age;
-        if is_missing { age.min(MISSING_TOPIC_INTERVAL) } else { age }
+        if self.is_topic_missing() { age.min(MISSING_TOPIC_INTERVAL) } else { age }
+    }
+
+    /// Returns whether a topic of this member is missing, or a topic of the group that it has assigned as the leader.
+    fn is_topic_missing(&self) -> bool {
+        if self.group.settings.topics.iter().any(|topic| !self.counts.contains_key(topic)) {
+            return true;
+        }
+        let Some(assigned_counts) = &self.assigned_counts else { return false };
+        self.group_topics.iter().any(|topic| !assigned_counts.contains_key(topic))
     }
 
     /// Returns whether topics or partitions were added or removed since the last assignment.
@@ -425,22 +422,36 @@ impl ClassicMember {
         if settings.instance.is_some() || identity.member.is_empty() {
             return Ok(());
         }
-        let request = |version| {
-            // Old versions have a field for a single member.
-            let takes_several = version >= 3;
-            let member_id = identity.member.clone();
-            let member = MemberIdentity { member_id, group_instance_id: None, reason: Some(reason.to_owned()) };
-            LeaveGroupRequest {
-                group_id: settings.group.clone(),
-                member_id: if takes_several { String::new() } else { identity.member.clone() },
-                members: if takes_several { vec![member] } else { Vec::new() },
-            }
-        };
-        let leave_response = self
-            .group
-            .membership
-            .call_versioned(request, ANY_VERSION, None, |leave_response| Some(leave_response.error_code))
-            .await?;
-        check_code(leave_response.error_code, || format!("leaving group {}", settings.group), None)
+
+        let call = self.group.membership.call_versioned(
+            |version| leave_request(&settings.group, &identity.member, reason, version),
+            ANY_VERSION,
+            None,
+            |response| Some(response.error_code),
+        );
+        let response = call.await?;
+        check_code(response.error_code, || format!("leaving group {}", settings.group), None)
     }
+}
+
+/// Compiles a pattern that must match the whole name of a topic.
+fn whole_name_regex(pattern: &str) -> Result<Regex> {
+    Regex::new(&format!("^(?:{pattern})$"))
+        .map_err(|error| Error::new(Kind::Config, format!("invalid topic pattern {pattern}: {error}")))
+}
+
+fn count_partitions(topics: impl Iterator<Item = Topic>) -> Counts {
+    topics.map(|topic| (topic.name, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX))).collect()
+}
+
+fn leave_request(group: &str, member_id: &str, reason: &str, version: i16) -> LeaveGroupRequest {
+    let group_id = group.to_owned();
+    let member_id = member_id.to_owned();
+    // Old versions have a field for a single member.
+    if version < 3 {
+        return LeaveGroupRequest { group_id, member_id, members: Vec::new() };
+    }
+
+    let member = MemberIdentity { member_id, group_instance_id: None, reason: Some(reason.to_owned()) };
+    LeaveGroupRequest { group_id, member_id: String::new(), members: vec![member] }
 }

@@ -201,11 +201,14 @@ impl ConsumerProtocolMember {
         for partition in owned {
             topics.entry(&partition.topic).or_default().push(partition.partition);
         }
-        let of = |(id, name): (&Uuid, &String)| {
-            let partitions = topics.get(name.as_str())?.clone();
-            Some(TopicPartitions { topic_id: *id, partitions })
-        };
-        self.names.iter().filter_map(of).collect()
+
+        let mut by_id = Vec::new();
+        for (id, name) in &self.names {
+            if let Some(partitions) = topics.get(name.as_str()) {
+                by_id.push(TopicPartitions { topic_id: *id, partitions: partitions.clone() });
+            }
+        }
+        by_id
     }
 
     async fn send(&self, request: &ConsumerGroupHeartbeatRequest) -> Result<ConsumerGroupHeartbeatResponse> {
@@ -224,25 +227,34 @@ impl ConsumerProtocolMember {
 
     /// Looks up the names of assigned topics. Returns whether all are known.
     async fn resolve_topic_names(&mut self, target: &AssignedPartitions) -> Result<bool> {
-        let is_known = |names: &BTreeMap<Uuid, String>| target.iter().all(|(id, _)| names.contains_key(id));
-        if is_known(&self.names) {
+        if self.knows_topic_names(target) {
             return Ok(true);
         }
+
         let client = self.group.client.clone();
         let (metadata, _) = self.with_heartbeats(client.refresh_metadata(None, false)).await?;
-        let wanted: BTreeSet<Uuid> = target.iter().map(|(id, _)| *id).collect();
+        let target_ids: BTreeSet<Uuid> = target.iter().map(|(id, _)| *id).collect();
         // A topic that was deleted and created again has a new id.
         self.names.retain(|id, name| metadata.topics.get(name).is_none_or(|topic| topic.id == *id));
-        let found = metadata.topics.into_values().filter(|topic| wanted.contains(&topic.id));
-        self.names.extend(found.map(|topic| (topic.id, topic.name)));
-        Ok(is_known(&self.names))
+        let target_topics = metadata.topics.into_values().filter(|topic| target_ids.contains(&topic.id));
+        self.names.extend(target_topics.map(|topic| (topic.id, topic.name)));
+        Ok(self.knows_topic_names(target))
+    }
+
+    fn knows_topic_names(&self, target: &AssignedPartitions) -> bool {
+        target.iter().all(|(id, _)| self.names.contains_key(id))
     }
 
     /// Revokes partitions that are not in the target assignment. If there are none, starts reading the new ones.
     async fn reconcile(&mut self, target: &AssignedPartitions) -> Result<()> {
         let group = Arc::clone(&self.group);
-        let named = |(id, at): &(Uuid, i32)| Some(TopicPartition::new(self.names.get(id)?.clone(), *at));
-        let target_named: PartitionSet = target.iter().filter_map(named).collect();
+        let mut target_named = PartitionSet::new();
+        for (id, partition) in target {
+            if let Some(name) = self.names.get(id) {
+                target_named.insert(TopicPartition::new(name.clone(), *partition));
+            }
+        }
+
         let owned = group.owned();
         let revoked: PartitionSet = owned.difference(&target_named).cloned().collect();
         let added: PartitionSet = target_named.difference(&owned).cloned().collect();

@@ -91,11 +91,10 @@ impl Group {
         client: Client,
         settings: GroupSettings,
         shared: Arc<Shared>,
-        found: mpsc::UnboundedSender<ConsumerEvent>,
+        events: mpsc::UnboundedSender<ConsumerEvent>,
     ) -> Self {
-        let coordinator = || Coordinator::new(client.clone(), KeyType::Group, &settings.group);
-        let membership = coordinator();
-        let offsets = coordinator();
+        let membership = Coordinator::new(client.clone(), KeyType::Group, &settings.group);
+        let offsets = Coordinator::new(client.clone(), KeyType::Group, &settings.group);
         let identity = Mutex::new(Identity::none());
         Self {
             client,
@@ -108,7 +107,7 @@ impl Group {
             interrupted: Mutex::default(),
             losses: Mutex::default(),
             commit_lock: Arc::default(),
-            events: found,
+            events,
         }
     }
 

@@ -14,7 +14,7 @@ use highwater_protocol::message::offset_fetch_request::{
 use highwater_protocol::message::offset_fetch_response::{
     OffsetFetchResponseGroup, OffsetFetchResponsePartitions, OffsetFetchResponseTopics,
 };
-use highwater_protocol::message::{OffsetCommitRequest, OffsetFetchRequest, OffsetFetchResponse};
+use highwater_protocol::message::{OffsetCommitRequest, OffsetCommitResponse, OffsetFetchRequest, OffsetFetchResponse};
 use tokio::sync::OwnedMutexGuard;
 use tokio::task::JoinHandle;
 use tokio::task::coop::unconstrained;
@@ -138,10 +138,12 @@ impl Group {
     ) -> Result<()> {
         let deadline = Instant::now() + within;
         let mut backoff = Backoff::new();
-        let locked = tokio::time::timeout_at(deadline, turn).await;
-        let timed_out =
-            || format!("committing offsets of group {}: earlier commits have not finished", self.settings.group);
-        let _lock = locked.map_err(|_| Error::new(Kind::TimedOut, timed_out()))?;
+        let Ok(_lock) = tokio::time::timeout_at(deadline, turn).await else {
+            let group = &self.settings.group;
+            let message = format!("committing offsets of group {group}: earlier commits have not finished");
+            return Err(Error::new(Kind::TimedOut, message));
+        };
+
         loop {
             // Read the identity first: if it changes before the commit arrives, the coordinator rejects the commit.
             let identity = self.identity.lock().clone();
@@ -159,6 +161,7 @@ impl Group {
             if offsets.is_empty() {
                 return Ok(());
             }
+
             let Err(error) = self.commit_once(&identity, &offsets, within).await else { return Ok(()) };
             // The group has a new generation, which this consumer is about to learn or has just learned.
             let is_behind = match error.code() {
@@ -189,6 +192,7 @@ impl Group {
             let what = format!("committing offsets of group {}", self.settings.group);
             return Err(Error::broker(ErrorCode::UnknownMemberId, &what, None));
         }
+
         let mut topics: BTreeMap<&str, Vec<OffsetCommitRequestPartition>> = BTreeMap::new();
         for (partition, offset) in offsets {
             topics.entry(&partition.topic).or_default().push(OffsetCommitRequestPartition {
@@ -199,30 +203,28 @@ impl Group {
                 ..OffsetCommitRequestPartition::default()
             });
         }
-        let topic = |(name, partitions): (&str, _)| OffsetCommitRequestTopic {
+        let topics = topics.into_iter().map(|(name, partitions)| OffsetCommitRequestTopic {
             name: name.to_owned(),
             partitions,
             ..OffsetCommitRequestTopic::default()
-        };
+        });
         let request = OffsetCommitRequest {
             group_id: self.settings.group.clone(),
             generation_id_or_member_epoch: identity.epoch,
             member_id: identity.member.clone(),
             group_instance_id: self.settings.instance.clone(),
-            topics: topics.into_iter().map(topic).collect(),
+            topics: topics.collect(),
             ..OffsetCommitRequest::default()
         };
-        let first = |response: &highwater_protocol::message::OffsetCommitResponse| {
-            response.topics.first().and_then(|topic| topic.partitions.first()).map(|partition| partition.error_code)
-        };
-        let response = self.offsets.call(&request, LAST_VERSION_WITH_NAMES, Some(within), first).await?;
+        let response = self.offsets.call(&request, LAST_VERSION_WITH_NAMES, Some(within), offset_commit_code).await?;
+
+        let group = &self.settings.group;
         for topic in &response.topics {
             for partition in &topic.partitions {
-                let what = || {
-                    format!("committing {}-{} of group {}", topic.name, partition.partition_index, self.settings.group)
-                };
-                let name = denied_name(partition.error_code, &self.settings.group, &topic.name);
-                check_code(partition.error_code, what, None).needs(&self.client, Operation::Read, name)?;
+                let code = partition.error_code;
+                let index = partition.partition_index;
+                let checked = check_code(code, || format!("committing {}-{index} of group {group}", topic.name), None);
+                checked.needs(&self.client, Operation::Read, denied_name(code, group, &topic.name))?;
             }
         }
         self.mark_committed(offsets);
@@ -275,21 +277,27 @@ impl Group {
         for partition in partitions {
             topics.entry(&partition.topic).or_default().push(partition.partition);
         }
-        let topic = |(name, partition_indexes): (&str, _)| OffsetFetchRequestTopics {
+        let topics = topics.into_iter().map(|(name, partition_indexes)| OffsetFetchRequestTopics {
             name: name.to_owned(),
             partition_indexes,
             ..OffsetFetchRequestTopics::default()
-        };
+        });
         let group = OffsetFetchRequestGroup {
             group_id: self.settings.group.clone(),
             member_id: is_reconciled.then_some(identity.member),
             member_epoch: if is_reconciled { identity.epoch } else { -1 },
-            topics: Some(topics.into_iter().map(topic).collect()),
+            topics: Some(topics.collect()),
         };
-        let request = |version| offset_fetch_request(&group, version);
-        let response = self.offsets.call_versioned(request, LAST_VERSION_WITH_NAMES, None, offset_fetch_code).await?;
+        let call = self.offsets.call_versioned(
+            |version| offset_fetch_request(&group, version),
+            LAST_VERSION_WITH_NAMES,
+            None,
+            offset_fetch_code,
+        );
+        let response = call.await?;
+
         let what = || format!("looking up the offsets of group {}", self.settings.group);
-        let mut found = Offsets::new();
+        let mut committed = Offsets::new();
         let group = offset_fetch_group(response);
         check_code(group.error_code, what, None).needs(&self.client, Operation::Read, &self.settings.group)?;
         for topic in group.topics {
@@ -299,11 +307,11 @@ impl Group {
                     let mut offset =
                         OffsetAndMetadata::of((partition.committed_offset, partition.committed_leader_epoch));
                     offset.metadata = partition.metadata.unwrap_or_default();
-                    found.insert(TopicPartition::new(topic.name.clone(), partition.partition_index), offset);
+                    committed.insert(TopicPartition::new(topic.name.clone(), partition.partition_index), offset);
                 }
             }
         }
-        Ok(found)
+        Ok(committed)
     }
 }
 
@@ -331,16 +339,22 @@ pub(crate) fn offset_fetch_request(group: &OffsetFetchRequestGroup, version: i16
     if version >= MULTIPLE_GROUPS_VERSION {
         return OffsetFetchRequest { groups: vec![group.clone()], require_stable, ..OffsetFetchRequest::default() };
     }
-    let topic = |topic: &OffsetFetchRequestTopics| OffsetFetchRequestTopic {
-        name: topic.name.clone(),
-        partition_indexes: topic.partition_indexes.clone(),
-    };
     OffsetFetchRequest {
         group_id: group.group_id.clone(),
-        topics: group.topics.as_ref().map(|topics| topics.iter().map(topic).collect()),
+        topics: group.topics.as_ref().map(|topics| topics.iter().map(single_group_topic).collect()),
         require_stable,
         ..OffsetFetchRequest::default()
     }
+}
+
+/// Converts a topic for the versions of OffsetFetch that name a single group.
+fn single_group_topic(topic: &OffsetFetchRequestTopics) -> OffsetFetchRequestTopic {
+    OffsetFetchRequestTopic { name: topic.name.clone(), partition_indexes: topic.partition_indexes.clone() }
+}
+
+/// Returns the error code of the first partition.
+pub(crate) fn offset_commit_code(response: &OffsetCommitResponse) -> Option<i16> {
+    Some(response.topics.first()?.partitions.first()?.error_code)
 }
 
 /// Returns the error code of the whole group.

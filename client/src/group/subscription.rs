@@ -112,8 +112,12 @@ fn partitions(writer: &mut Writer, owned: &PartitionSet) -> Result<(), EncodeErr
 
 fn read_partitions(reader: &mut Reader) -> Result<PartitionSet, DecodeError> {
     let topics = reader.array(false, 6, |reader| Ok((reader.string(false)?, reader.array(false, 4, Reader::i32)?)))?;
-    let of = |(topic, partitions): (String, Vec<i32>)| {
-        partitions.into_iter().map(move |partition| TopicPartition::new(topic.clone(), partition))
-    };
-    Ok(topics.into_iter().flat_map(of).collect())
+
+    let mut assigned = PartitionSet::new();
+    for (topic, partitions) in topics {
+        for partition in partitions {
+            assigned.insert(TopicPartition::new(topic.clone(), partition));
+        }
+    }
+    Ok(assigned)
 }

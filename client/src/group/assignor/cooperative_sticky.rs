@@ -64,8 +64,8 @@ fn assign_unowned(assigned: &mut Assignments, counts: &Counts, wanting: &BTreeMa
 
 /// Returns the subscriber of a topic that has the fewest partitions.
 fn least_loaded(assigned: &Assignments, wanting: &BTreeMap<&str, Vec<&str>>, topic: &str) -> Option<String> {
-    let count = |member: &&&str| assigned.get(**member).map_or(0, BTreeSet::len);
-    wanting.get(topic)?.iter().min_by_key(count).map(|member| (*member).to_owned())
+    let members = wanting.get(topic)?.iter().copied();
+    members.min_by_key(|member| assigned.get(*member).map_or(0, BTreeSet::len)).map(str::to_owned)
 }
 
 /// Moves a partition from the member with the most to a subscriber with at least two fewer. Returns whether it did.
