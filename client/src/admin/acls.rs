@@ -66,15 +66,6 @@ impl Admin {
 
     /// Creates ACLs with one request, and returns the result of each.
     pub async fn create_each_acl(&self, acls: &[Acl]) -> Result<Vec<Result<()>>> {
-        let creation = |acl: &Acl| AclCreation {
-            resource_type: acl.resource_type.number(),
-            resource_name: acl.resource_name.clone(),
-            resource_pattern_type: acl.pattern_type.number(),
-            principal: acl.principal.clone(),
-            host: acl.host.clone(),
-            operation: acl.operation.number(),
-            permission_type: acl.permission.number(),
-        };
         let request = CreateAclsRequest { creations: acls.iter().map(creation).collect() };
         let response = self.client.call_controller(&request).await?;
         if response.results.len() != acls.len() {
@@ -107,15 +98,6 @@ impl Admin {
 
     /// Deletes the ACLs that several filters find with one request, and returns the result of each filter.
     pub async fn delete_each_acl(&self, filters: &[AclFilter]) -> Result<Vec<Result<Vec<Acl>>>> {
-        let deletion = |filter: &AclFilter| DeleteAclsFilter {
-            resource_type_filter: filter.resource_type.map_or(ANY, ResourceType::number),
-            resource_name_filter: filter.resource_name.clone(),
-            pattern_type_filter: filter.pattern.number(),
-            principal_filter: filter.principal.clone(),
-            host_filter: filter.host.clone(),
-            operation: filter.operation.map_or(ANY, Operation::number),
-            permission_type: filter.permission.map_or(ANY, Permission::number),
-        };
         let request = DeleteAclsRequest { filters: filters.iter().map(deletion).collect() };
         let response = self.client.call_controller(&request).await?;
         if response.filter_results.len() != filters.len() {
@@ -153,4 +135,28 @@ fn acl(numbers: [i8; 4], resource_name: String, principal: String, host: String)
         principal,
         host,
     })
+}
+
+fn creation(acl: &Acl) -> AclCreation {
+    AclCreation {
+        resource_type: acl.resource_type.number(),
+        resource_name: acl.resource_name.clone(),
+        resource_pattern_type: acl.pattern_type.number(),
+        principal: acl.principal.clone(),
+        host: acl.host.clone(),
+        operation: acl.operation.number(),
+        permission_type: acl.permission.number(),
+    }
+}
+
+fn deletion(filter: &AclFilter) -> DeleteAclsFilter {
+    DeleteAclsFilter {
+        resource_type_filter: filter.resource_type.map_or(ANY, ResourceType::number),
+        resource_name_filter: filter.resource_name.clone(),
+        pattern_type_filter: filter.pattern.number(),
+        principal_filter: filter.principal.clone(),
+        host_filter: filter.host.clone(),
+        operation: filter.operation.map_or(ANY, Operation::number),
+        permission_type: filter.permission.map_or(ANY, Permission::number),
+    }
 }

@@ -78,17 +78,13 @@ pub struct Feature {
 impl Admin {
     /// Returns the brokers and the controller of the cluster.
     pub async fn describe_cluster(&self) -> Result<ClusterDescription> {
-        let request = |version| DescribeClusterRequest {
-            endpoint_type: BROKERS,
-            include_fenced_brokers: version >= 2,
-            ..DescribeClusterRequest::default()
-        };
-        let response = match self.client.call_any_versioned(request).await {
+        let response = match self.client.call_any_versioned(describe_cluster_request).await {
             // Kafka before 2.8 does not have DescribeCluster.
             Err(error) if error.kind() == Kind::Protocol => return self.describe_old_cluster().await,
             response => response?,
         };
         check_code(response.error_code, || "describing the cluster".to_owned(), response.error_message.as_deref())?;
+
         let fenced = response.brokers.iter().filter(|broker| broker.is_fenced).map(|broker| broker.broker_id).collect();
         let mut brokers: Vec<Broker> = response
             .brokers
@@ -111,26 +107,28 @@ impl Admin {
         let request =
             DescribeQuorumRequest { topics: vec![TopicData { topic_name: CONTROLLER.to_owned(), partitions }] };
         let response = self.client.call_any(&request).await?;
+
         let what = || "describing the quorum".to_owned();
-        check_code(response.error_code, what, response.error_message.as_deref()).needs(
-            &self.client,
-            Operation::Describe,
-            "",
-        )?;
-        let found = response.topics.into_iter().flat_map(|topic| topic.partitions).next().ok_or_else(missing_result)?;
-        check_code(found.error_code, what, found.error_message.as_deref())?;
-        let member = |is_voter: bool| {
-            move |state: ReplicaState| QuorumMember {
-                broker: state.replica_id,
-                is_voter,
-                log_end: state.log_end_offset,
-                heard_at: state.last_fetch_timestamp,
-            }
-        };
-        let voters = found.current_voters.into_iter().map(member(true));
-        let mut members: Vec<QuorumMember> = voters.chain(found.observers.into_iter().map(member(false))).collect();
+        let checked = check_code(response.error_code, what, response.error_message.as_deref());
+        checked.needs(&self.client, Operation::Describe, "")?;
+        let mut partitions = response.topics.into_iter().flat_map(|topic| topic.partitions);
+        let quorum = partitions.next().ok_or_else(missing_result)?;
+        check_code(quorum.error_code, what, quorum.error_message.as_deref())?;
+
+        let mut members = Vec::new();
+        for voter in &quorum.current_voters {
+            members.push(quorum_member(voter, true));
+        }
+        for observer in &quorum.observers {
+            members.push(quorum_member(observer, false));
+        }
         members.sort_by_key(|member| member.broker);
-        Ok(Quorum { leader: found.leader_id, epoch: found.leader_epoch, high_watermark: found.high_watermark, members })
+        Ok(Quorum {
+            leader: quorum.leader_id,
+            epoch: quorum.leader_epoch,
+            high_watermark: quorum.high_watermark,
+            members,
+        })
     }
 
     /// Returns the features that any of the brokers supports or the cluster uses, by name.
@@ -145,21 +143,11 @@ impl Admin {
 
     /// Sets the level of a feature for the whole cluster. Lowering it needs `lower`.
     pub async fn set_feature(&self, name: &str, level: i16, lower: bool) -> Result<()> {
-        let upgrade = 1;
-        let downgrade = 2;
-        let request = |version| {
-            let has_types = version >= 1;
-            let update = FeatureUpdateKey {
-                feature: name.to_owned(),
-                max_version_level: level,
-                allow_downgrade: lower && !has_types,
-                upgrade_type: if lower && has_types { downgrade } else { upgrade },
-            };
-            UpdateFeaturesRequest { timeout_ms: TIMEOUT_MS, feature_updates: vec![update], validate_only: false }
-        };
-        let response = self.client.call_controller_versioned(request).await?;
-        check_code(response.error_code, || format!("setting {name} to {level}"), response.error_message.as_deref())
-            .needs(&self.client, Operation::Alter, "")
+        let response =
+            self.client.call_controller_versioned(|version| feature_request(name, level, lower, version)).await?;
+        let checked =
+            check_code(response.error_code, || format!("setting {name} to {level}"), response.error_message.as_deref());
+        checked.needs(&self.client, Operation::Alter, "")
     }
 
     /// Removes a broker that will not return from the cluster.
@@ -190,4 +178,35 @@ fn features(response: ApiVersionsResponse) -> Result<BTreeMap<String, Feature>> 
         features.entry(finalized.name).or_insert(unknown).level = finalized.max_version_level;
     }
     Ok(features)
+}
+
+fn describe_cluster_request(version: i16) -> DescribeClusterRequest {
+    DescribeClusterRequest {
+        endpoint_type: BROKERS,
+        include_fenced_brokers: version >= 2,
+        ..DescribeClusterRequest::default()
+    }
+}
+
+fn quorum_member(state: &ReplicaState, is_voter: bool) -> QuorumMember {
+    QuorumMember {
+        broker: state.replica_id,
+        is_voter,
+        log_end: state.log_end_offset,
+        heard_at: state.last_fetch_timestamp,
+    }
+}
+
+fn feature_request(name: &str, level: i16, lower: bool, version: i16) -> UpdateFeaturesRequest {
+    const UPGRADE: i8 = 1;
+    const DOWNGRADE: i8 = 2;
+
+    let has_types = version >= 1;
+    let update = FeatureUpdateKey {
+        feature: name.to_owned(),
+        max_version_level: level,
+        allow_downgrade: lower && !has_types,
+        upgrade_type: if lower && has_types { DOWNGRADE } else { UPGRADE },
+    };
+    UpdateFeaturesRequest { timeout_ms: TIMEOUT_MS, feature_updates: vec![update], validate_only: false }
 }

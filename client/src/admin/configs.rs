@@ -5,7 +5,7 @@ use std::fmt::Display;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::message::create_topics_request::{CreatableTopic, CreateTopicsRequest};
 use highwater_protocol::message::describe_configs_request::{DescribeConfigsRequest, DescribeConfigsResource};
-use highwater_protocol::message::describe_configs_response::DescribeConfigsResult;
+use highwater_protocol::message::describe_configs_response::{DescribeConfigsResourceResult, DescribeConfigsResult};
 use highwater_protocol::message::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
@@ -19,6 +19,8 @@ use crate::error::{Result, check_code};
 
 /// The resource type of the levels of a broker's log.
 const BROKER_LOGGER: i8 = 8;
+/// The source of a setting that has its default value.
+const DEFAULT_SOURCE: i8 = 5;
 
 /// A topic or broker with settings.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -38,6 +40,12 @@ impl ConfigResource {
             Self::Broker(id) => (4, id.to_string()),
             Self::Cluster => (4, String::new()),
         }
+    }
+
+    /// Returns the part of a request that asks for these settings, or for all.
+    fn to_describe(&self, keys: Option<&[String]>) -> DescribeConfigsResource {
+        let (resource_type, resource_name) = self.parts();
+        DescribeConfigsResource { resource_type, resource_name, configuration_keys: keys.map(<[String]>::to_vec) }
     }
 }
 
@@ -124,11 +132,8 @@ impl Admin {
         keys: Option<&[String]>,
         documentation: bool,
     ) -> Result<Vec<ConfigEntry>> {
-        let (resource_type, resource_name) = resource.parts();
-        let wanted =
-            DescribeConfigsResource { resource_type, resource_name, configuration_keys: keys.map(<[String]>::to_vec) };
         let request = |version| DescribeConfigsRequest {
-            resources: vec![wanted.clone()],
+            resources: vec![resource.to_describe(keys)],
             include_synonyms: false,
             include_documentation: documentation && version >= 3,
         };
@@ -142,38 +147,21 @@ impl Admin {
     /// Returns all settings of each of these topics, with one request.
     pub async fn describe_topic_configs(&self, topics: &[String]) -> Result<Vec<Result<Vec<ConfigEntry>>>> {
         let resources: Vec<ConfigResource> = topics.iter().cloned().map(ConfigResource::Topic).collect();
-        let wanted = |(resource_type, resource_name)| DescribeConfigsResource {
-            resource_type,
-            resource_name,
-            configuration_keys: None,
-        };
         let request = DescribeConfigsRequest {
-            resources: resources.iter().map(ConfigResource::parts).map(wanted).collect(),
+            resources: resources.iter().map(|resource| resource.to_describe(None)).collect(),
             ..DescribeConfigsRequest::default()
         };
-        let results =
-            in_order(topics, self.client.call_any(&request).await?.results, |result| result.resource_name.clone());
+        let response = self.client.call_any(&request).await?;
+
+        let results = in_order(topics, response.results, |result| result.resource_name.clone());
         Ok(results.into_iter().zip(&resources).map(|(result, resource)| self.entries(resource, result?)).collect())
     }
 
     pub(super) fn entries(&self, resource: &impl Display, result: DescribeConfigsResult) -> Result<Vec<ConfigEntry>> {
-        check_code(result.error_code, || format!("settings of {resource}"), result.error_message.as_deref()).needs(
-            &self.client,
-            Operation::DescribeConfigs,
-            &result.resource_name,
-        )?;
-        let entry = |entry: highwater_protocol::message::describe_configs_response::DescribeConfigsResourceResult| {
-            ConfigEntry {
-                name: entry.name,
-                value: entry.value,
-                source: source(entry.config_source),
-                is_default: entry.config_source == 5 || entry.is_default,
-                is_read_only: entry.read_only,
-                is_sensitive: entry.is_sensitive,
-                documentation: entry.documentation,
-            }
-        };
-        Ok(result.configs.into_iter().map(entry).collect())
+        let checked =
+            check_code(result.error_code, || format!("settings of {resource}"), result.error_message.as_deref());
+        checked.needs(&self.client, Operation::DescribeConfigs, &result.resource_name)?;
+        Ok(result.configs.into_iter().map(config_entry).collect())
     }
 
     /// Returns the settings that a new topic of this name would have, and creates nothing. The list is empty if this client may
@@ -224,17 +212,19 @@ impl Admin {
         topics: &[(&str, &[ConfigChange])],
         validate_only: bool,
     ) -> Result<Vec<Result<()>>> {
-        let wanted = |(name, changes): &(&str, &[ConfigChange])| {
+        let mut resources = Vec::new();
+        for (name, changes) in topics {
             let (resource_type, resource_name) = ConfigResource::Topic((*name).to_owned()).parts();
             let configs = changes.iter().map(ConfigChange::alterable).collect();
-            AlterConfigsResource { resource_type, resource_name, configs }
-        };
-        let names: Vec<String> = topics.iter().map(|(name, _)| (*name).to_owned()).collect();
-        let request = IncrementalAlterConfigsRequest { resources: topics.iter().map(wanted).collect(), validate_only };
+            resources.push(AlterConfigsResource { resource_type, resource_name, configs });
+        }
+        let request = IncrementalAlterConfigsRequest { resources, validate_only };
         let response = self.client.call_controller(&request).await?;
-        let results =
-            in_order(&names, response.responses, |result| result.resource_name.clone()).into_iter().zip(names);
-        Ok(results.map(|(result, name)| self.altered(&ConfigResource::Topic(name), &result?)).collect())
+
+        let names: Vec<String> = topics.iter().map(|(name, _)| (*name).to_owned()).collect();
+        let results = in_order(&names, response.responses, |result| result.resource_name.clone());
+        let named_results = results.into_iter().zip(names);
+        Ok(named_results.map(|(result, name)| self.altered(&ConfigResource::Topic(name), &result?)).collect())
     }
 
     pub(super) fn altered(&self, resource: &impl Display, result: &AlterConfigsResourceResponse) -> Result<()> {
@@ -263,12 +253,24 @@ impl Admin {
         let resources = vec![AlterConfigsResource { resource_type: BROKER_LOGGER, resource_name, configs }];
         let response = self.client.call(broker, &IncrementalAlterConfigsRequest { resources, validate_only }).await?;
         let result = response.responses.into_iter().next().ok_or_else(missing_result)?;
-        let what = || format!("changing the log level of broker {broker}");
-        check_code(result.error_code, what, result.error_message.as_deref()).needs(
-            &self.client,
-            Operation::AlterConfigs,
-            "",
-        )
+        let checked = check_code(
+            result.error_code,
+            || format!("changing the log level of broker {broker}"),
+            result.error_message.as_deref(),
+        );
+        checked.needs(&self.client, Operation::AlterConfigs, "")
+    }
+}
+
+fn config_entry(entry: DescribeConfigsResourceResult) -> ConfigEntry {
+    ConfigEntry {
+        name: entry.name,
+        value: entry.value,
+        source: source(entry.config_source),
+        is_default: entry.config_source == DEFAULT_SOURCE || entry.is_default,
+        is_read_only: entry.read_only,
+        is_sensitive: entry.is_sensitive,
+        documentation: entry.documentation,
     }
 }
 
@@ -278,7 +280,7 @@ fn source(number: i8) -> &'static str {
         2 => "broker",
         3 => "cluster",
         4 => "startup",
-        5 => "default",
+        DEFAULT_SOURCE => "default",
         6 => "broker logger",
         8 => "group",
         _ => "unknown",

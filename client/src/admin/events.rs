@@ -11,6 +11,7 @@ use highwater_protocol::message::describe_events_response::DescribedEvent;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
+use super::results::answer_within;
 use super::{Admin, ClusterDescription};
 use crate::cluster::{Broker, Needs};
 use crate::connection::Connection;
@@ -208,9 +209,8 @@ impl Admin {
             let request = query.request(node.id);
             let is_fenced = cluster.fenced.contains(&node.id);
             answers.spawn(async move {
-                let answer = timeout(NODE_TIMEOUT, admin.events_of(&node, is_fenced, &request)).await;
-                let silent = |_| Err(Error::new(Kind::TimedOut, format!("no answer within {NODE_TIMEOUT:?}")));
-                (node.id, answer.unwrap_or_else(silent))
+                let answer = answer_within(NODE_TIMEOUT, admin.events_of(&node, is_fenced, &request)).await;
+                (node.id, answer)
             });
         }
         Ok(BTreeMap::from_iter(answers.join_all().await))
@@ -270,8 +270,7 @@ fn merged(mut events: Vec<Event>, mut new: Vec<Event>) -> Vec<Event> {
     for event in new {
         let equal = by_text.entry(text(&event)).or_default();
         let node = event.nodes[0];
-        let is_close = |at: &usize| events[*at].timestamp_ms.abs_diff(event.timestamp_ms) <= SAME_EVENT_MS;
-        equal.retain(is_close);
+        equal.retain(|at| events[*at].timestamp_ms.abs_diff(event.timestamp_ms) <= SAME_EVENT_MS);
         match equal.iter().find(|at| !events[**at].nodes.contains(&node)) {
             Some(at) => {
                 events[*at].nodes.push(node);

@@ -20,7 +20,9 @@ use crate::cluster::Needs;
 use crate::coordinator::KeyType;
 use crate::denial::denied_name;
 use crate::error::{Error, Kind, Result, check_code};
-use crate::group::offsets::{LAST_VERSION_WITH_NAMES, offset_fetch_code, offset_fetch_group, offset_fetch_request};
+use crate::group::offsets::{
+    LAST_VERSION_WITH_NAMES, offset_commit_code, offset_fetch_code, offset_fetch_group, offset_fetch_request,
+};
 use crate::group::subscription::decode_assignment;
 
 /// Pause before a retry while a coordinator loads or moves.
@@ -135,11 +137,6 @@ impl Admin {
 
     /// Returns a consumer group of either protocol, or a share group. Fails if it does not exist.
     pub async fn describe_group(&self, group: &str) -> Result<GroupDescription> {
-        // It is another type of group, or the broker does not support this type.
-        let is_other_type = |error: &Error| {
-            error.kind() == Kind::Protocol
-                || matches!(error.code(), Some(ErrorCode::GroupIdNotFound | ErrorCode::UnsupportedVersion))
-        };
         match self.describe_consumer_group(group).await {
             Err(error) if is_other_type(&error) => {}
             described => return described,
@@ -158,34 +155,31 @@ impl Admin {
         let (coordinator, mut response) = self
             .call_coordinator(group, &request, |response| response.groups.first().map(|described| described.error_code))
             .await?;
-        let found = response
-            .groups
-            .pop()
-            .ok_or_else(|| Error::new(Kind::Protocol, format!("{}: the response lacks the group", what())))?;
-        check_code(found.error_code, what, found.error_message.as_deref()).needs(
-            &self.client,
-            Operation::Describe,
-            group,
-        )?;
-        let topics = |assignment: Assignment| {
-            let topics = assignment.topic_partitions.into_iter();
-            topics.map(|topic| (topic.topic_name, topic.partitions)).collect::<Vec<_>>()
+
+        let Some(described) = response.groups.pop() else {
+            return Err(Error::new(Kind::Protocol, format!("{}: the response lacks the group", what())));
         };
-        let members = found.members.into_iter().map(|member| MemberDescription {
+        let checked = check_code(described.error_code, what, described.error_message.as_deref());
+        checked.needs(&self.client, Operation::Describe, group)?;
+
+        let members = described.members.into_iter().map(|member| MemberDescription {
             member: member.member_id,
             instance: member.instance_id,
             client: member.client_id,
             host: member.client_host.trim_start_matches('/').to_owned(),
-            partitions: topics(member.assignment),
-            target: Some(MemberTarget { epoch: member.member_epoch, partitions: topics(member.target_assignment) }),
+            partitions: partitions_by_topic(member.assignment),
+            target: Some(MemberTarget {
+                epoch: member.member_epoch,
+                partitions: partitions_by_topic(member.target_assignment),
+            }),
         });
         Ok(GroupDescription {
-            group: found.group_id,
-            state: found.group_state,
+            group: described.group_id,
+            state: described.group_state,
             protocol_type: "consumer".to_owned(),
             kind: "consumer".to_owned(),
-            protocol: found.assignor_name,
-            epochs: Some((found.group_epoch, found.assignment_epoch)),
+            protocol: described.assignor_name,
+            epochs: Some((described.group_epoch, described.assignment_epoch)),
             coordinator,
             members: members.collect(),
         })
@@ -197,19 +191,17 @@ impl Admin {
         let (coordinator, mut response) = self
             .call_coordinator(group, &request, |response| response.groups.first().map(|described| described.error_code))
             .await?;
-        let found = response
-            .groups
-            .pop()
-            .ok_or_else(|| Error::new(Kind::Protocol, format!("{}: the response lacks the group", what())))?;
-        check_code(found.error_code, what, found.error_message.as_deref()).needs(
-            &self.client,
-            Operation::Describe,
-            group,
-        )?;
-        if GroupState::from_name(&found.group_state) == GroupState::Dead {
+
+        let Some(described) = response.groups.pop() else {
+            return Err(Error::new(Kind::Protocol, format!("{}: the response lacks the group", what())));
+        };
+        let checked = check_code(described.error_code, what, described.error_message.as_deref());
+        checked.needs(&self.client, Operation::Describe, group)?;
+        if GroupState::from_name(&described.group_state) == GroupState::Dead {
             return Err(Error::broker(ErrorCode::GroupIdNotFound, &what(), None));
         }
-        let members = found.members.into_iter().map(|member| MemberDescription {
+
+        let members = described.members.into_iter().map(|member| MemberDescription {
             member: member.member_id,
             instance: member.group_instance_id,
             client: member.client_id,
@@ -218,11 +210,11 @@ impl Admin {
             target: None,
         });
         Ok(GroupDescription {
-            group: found.group_id,
-            state: found.group_state,
-            protocol_type: found.protocol_type,
+            group: described.group_id,
+            state: described.group_state,
+            protocol_type: described.protocol_type,
             kind: "classic".to_owned(),
-            protocol: found.protocol_data,
+            protocol: described.protocol_data,
             epochs: None,
             coordinator,
             members: members.collect(),
@@ -231,20 +223,22 @@ impl Admin {
 
     /// Returns the committed offsets of a group, ordered by topic and partition.
     pub async fn group_offsets(&self, group: &str) -> Result<Vec<CommittedOffset>> {
-        let wanted = OffsetFetchRequestGroup { group_id: group.to_owned(), topics: None, ..Default::default() };
-        let request = |version| OffsetFetchRequest { require_stable: false, ..offset_fetch_request(&wanted, version) };
+        let lookup = OffsetFetchRequestGroup { group_id: group.to_owned(), topics: None, ..Default::default() };
         // Use topic names: a broker that does not know a new topic yet cannot resolve its id.
         let (_, response) = self
-            .call_coordinator_versioned(LAST_VERSION_WITH_NAMES, (KeyType::Group, group), request, offset_fetch_code)
+            .call_coordinator_versioned(
+                LAST_VERSION_WITH_NAMES,
+                (KeyType::Group, group),
+                |version| OffsetFetchRequest { require_stable: false, ..offset_fetch_request(&lookup, version) },
+                offset_fetch_code,
+            )
             .await?;
-        let found = offset_fetch_group(response);
-        check_code(found.error_code, || format!("looking up the offsets of group {group}"), None).needs(
-            &self.client,
-            Operation::Describe,
-            group,
-        )?;
+        let fetched = offset_fetch_group(response);
+        let checked = check_code(fetched.error_code, || format!("looking up the offsets of group {group}"), None);
+        checked.needs(&self.client, Operation::Describe, group)?;
+
         let mut offsets = Vec::new();
-        for topic in found.topics {
+        for topic in fetched.topics {
             for partition in topic.partitions.iter().filter(|partition| partition.committed_offset >= 0) {
                 offsets.push(CommittedOffset {
                     topic: topic.name.clone(),
@@ -288,10 +282,7 @@ impl Admin {
             topics: topics.collect(),
             ..OffsetCommitRequest::default()
         };
-        let first = |response: &highwater_protocol::message::OffsetCommitResponse| {
-            response.topics.first().and_then(|topic| topic.partitions.first()).map(|partition| partition.error_code)
-        };
-        let (_, response) = self.call_coordinator(group, &request, first).await?;
+        let (_, response) = self.call_coordinator(group, &request, offset_commit_code).await?;
 
         let what = || format!("setting the offsets of group {group}");
         for topic in &response.topics {
@@ -365,6 +356,16 @@ impl Admin {
             tokio::time::sleep(RETRY).await;
         }
     }
+}
+
+/// Returns whether the error means that the group has another type, or that the broker does not support this type.
+fn is_other_type(error: &Error) -> bool {
+    error.kind() == Kind::Protocol
+        || matches!(error.code(), Some(ErrorCode::GroupIdNotFound | ErrorCode::UnsupportedVersion))
+}
+
+fn partitions_by_topic(assignment: Assignment) -> Vec<(String, Vec<i32>)> {
+    assignment.topic_partitions.into_iter().map(|topic| (topic.topic_name, topic.partitions)).collect()
 }
 
 /// Reads a consumer's assignment. Returns nothing if it cannot be read: other protocol types use their own format.

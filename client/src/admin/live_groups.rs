@@ -68,20 +68,25 @@ impl Admin {
 }
 
 async fn groups_until(deadline: Instant, client: Client, broker: i32) -> Result<Vec<GroupListing>> {
-    let late = |_| Error::new(Kind::TimedOut, format!("listing the groups of broker {broker}: no answer in time"));
-    tokio::time::timeout_at(deadline, groups_of(&client, broker)).await.map_err(late)?
+    match tokio::time::timeout_at(deadline, groups_of(&client, broker)).await {
+        Ok(groups) => groups,
+        Err(_) => Err(Error::new(Kind::TimedOut, format!("listing the groups of broker {broker}: no answer in time"))),
+    }
 }
 
 /// Lists the groups that one broker coordinates.
 pub(super) async fn groups_of(client: &Client, broker: i32) -> Result<Vec<GroupListing>> {
     let response = client.call(broker, &ListGroupsRequest::default()).await?;
     check_code(response.error_code, || format!("listing the groups of broker {broker}"), None)?;
-    let listing = |group: ListedGroup| GroupListing {
+    Ok(response.groups.into_iter().map(listing).collect())
+}
+
+fn listing(group: ListedGroup) -> GroupListing {
+    GroupListing {
         group: group.group_id,
         state: group.group_state,
         // Brokers that do not name the type know only classic groups.
         kind: if group.group_type.is_empty() { "classic".to_owned() } else { group.group_type },
         protocol_type: group.protocol_type,
-    };
-    Ok(response.groups.into_iter().map(listing).collect())
+    }
 }

@@ -4,6 +4,7 @@ use highwater_protocol::acl::Operation;
 use highwater_protocol::message::DescribeLogDirsRequest;
 
 use super::Admin;
+use super::results::known;
 use crate::cluster::Needs;
 use crate::error::{Result, check_code};
 
@@ -37,24 +38,28 @@ impl Admin {
         let what = || format!("describing the log directories of broker {broker}");
         let response = self.client.call(broker, &DescribeLogDirsRequest { topics: None }).await?;
         check_code(response.error_code, what, None).needs(&self.client, Operation::Describe, "")?;
-        let mut found = Vec::new();
+
+        let mut log_dirs = Vec::new();
         for dir in response.results {
             check_code(dir.error_code, what, Some(&dir.log_dir))?;
-            let sizes = dir.topics.iter().flat_map(|topic| {
-                topic.partitions.iter().map(|replica| ReplicaSize {
-                    topic: topic.name.clone(),
-                    partition: replica.partition_index,
-                    bytes: replica.partition_size,
-                })
-            });
-            let told = |bytes: i64| (bytes >= 0).then_some(bytes);
-            found.push(LogDir {
-                replicas: sizes.collect(),
+
+            let mut replicas = Vec::new();
+            for topic in &dir.topics {
+                for replica in &topic.partitions {
+                    replicas.push(ReplicaSize {
+                        topic: topic.name.clone(),
+                        partition: replica.partition_index,
+                        bytes: replica.partition_size,
+                    });
+                }
+            }
+            log_dirs.push(LogDir {
+                replicas,
                 path: dir.log_dir,
-                total_bytes: told(dir.total_bytes),
-                usable_bytes: told(dir.usable_bytes),
+                total_bytes: known(dir.total_bytes),
+                usable_bytes: known(dir.usable_bytes),
             });
         }
-        Ok(found)
+        Ok(log_dirs)
     }
 }

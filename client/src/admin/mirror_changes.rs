@@ -10,7 +10,8 @@ use highwater_protocol::message::alter_mirrors_response::{self as answered, Alte
 use highwater_protocol::mirror::{MirrorOperation, Severity};
 
 use super::Admin;
-use super::mirrors::{MirrorFinding, known};
+use super::mirrors::MirrorFinding;
+use super::results::known;
 use crate::cluster::Needs;
 use crate::error::{Result, check_code};
 
@@ -219,23 +220,20 @@ fn setting(name: &str, value: Option<&str>) -> AlteredMirrorSetting {
 }
 
 fn plan(response: AlterMirrorsResponse) -> MirrorPlan {
-    let topic = |answered::PlannedTopic { name, partitions, records, bytes }| PlannedTopic {
-        name,
-        partitions,
-        records: known(records),
-        bytes: known(bytes),
-    };
-    let finding = |answered::AlterFinding { severity, kind, name, message }| MirrorFinding {
-        severity: Severity::from_number(severity),
-        kind,
-        name,
-        message,
-    };
-    let mut findings = response.findings.into_iter().map(finding).collect();
+    let mut topics = Vec::new();
+    for answered::PlannedTopic { name, partitions, records, bytes } in response.topics {
+        topics.push(PlannedTopic { name, partitions, records: known(records), bytes: known(bytes) });
+    }
+
+    let mut findings = Vec::new();
+    for answered::AlterFinding { severity, kind, name, message } in response.findings {
+        findings.push(MirrorFinding { severity: Severity::from_number(severity), kind, name, message });
+    }
     MirrorFinding::sort(&mut findings);
+
     MirrorPlan {
         source_cluster_id: response.source_cluster_id,
-        topics: response.topics.into_iter().map(topic).collect(),
+        topics,
         groups: known(response.groups.into()),
         acls: known(response.acls.into()),
         quotas: known(response.quotas.into()),

@@ -8,9 +8,9 @@ use highwater_protocol::message::describe_mirrors_response::{self as described, 
 use highwater_protocol::message::{DescribeMirrorsRequest, DescribeMirrorsResponse};
 use highwater_protocol::mirror::{CopyState, Severity};
 use tokio::task::JoinSet;
-use tokio::time::timeout;
 
 use super::Admin;
+use super::results::{answer_within, known};
 use super::states::MirroredTopicState;
 use crate::cluster::Needs;
 use crate::error::{Error, Kind, Result, check_code};
@@ -175,10 +175,7 @@ impl Admin {
         for node in self.client.metadata(Some(&[])).await?.brokers.iter().map(|broker| broker.id) {
             let client = self.client.clone();
             let request = DescribeMirrorsRequest { include_partitions: true, ..request.clone() };
-            answers.spawn(async move {
-                let silent = |_| Err(Error::new(Kind::TimedOut, format!("no answer within {NODE_TIMEOUT:?}")));
-                (node, timeout(NODE_TIMEOUT, client.call(node, &request)).await.unwrap_or_else(silent))
-            });
+            answers.spawn(async move { (node, answer_within(NODE_TIMEOUT, client.call(node, &request)).await) });
         }
         for (node, answer) in answers.join_all().await {
             add_answer(&mut mirrors, node, answer.and_then(checked));
@@ -193,25 +190,20 @@ fn checked(response: DescribeMirrorsResponse) -> Result<Vec<DescribedMirror>> {
     Ok(response.mirrors)
 }
 
-/// Returns a number, unless it stands for an unknown one.
-pub(super) fn known(number: i64) -> Option<i64> {
-    (number >= 0).then_some(number)
-}
-
 fn mirror(described: DescribedMirror) -> Mirror {
-    let setting = |described::MirrorSetting { name, value, is_default, is_secret }| MirrorSetting {
-        name,
-        value,
-        is_default,
-        is_secret,
-    };
+    let mut settings = Vec::new();
+    for described::MirrorSetting { name, value, is_default, is_secret } in described.settings {
+        settings.push(MirrorSetting { name, value, is_default, is_secret });
+    }
+
     let mut topics: Vec<MirroredTopic> = described.topics.into_iter().map(topic).collect();
     topics.sort_by(|a, b| a.name.cmp(&b.name));
+
     Mirror {
         name: described.name,
         source_cluster_id: described.source_cluster_id,
         is_paused: described.is_paused,
-        settings: described.settings.into_iter().map(setting).collect(),
+        settings,
         topics,
         ..Mirror::default()
     }
@@ -220,13 +212,15 @@ fn mirror(described: DescribedMirror) -> Mirror {
 /// Returns a topic whose partitions no leader has reported yet.
 fn topic(described: described::MirroredTopic) -> MirroredTopic {
     let mut ends = described.copied_ends.into_iter();
-    let partition = |partition| MirroredPartition {
-        partition,
-        state: CopyState::Unknown,
-        copied_end: ends.next().and_then(known),
-        ..MirroredPartition::default()
-    };
-    let partitions = (0..described.partition_count).map(partition).collect();
+    let mut partitions = Vec::new();
+    for partition in 0..described.partition_count {
+        partitions.push(MirroredPartition {
+            partition,
+            state: CopyState::Unknown,
+            copied_end: ends.next().and_then(known),
+            ..MirroredPartition::default()
+        });
+    }
     MirroredTopic { name: described.name, state: described.state, partitions }
 }
 

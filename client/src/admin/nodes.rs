@@ -7,6 +7,7 @@ use highwater_protocol::message::{AlterNodesRequest, DescribeNodesRequest};
 use highwater_protocol::node_operation::NodeOperation;
 
 use super::Admin;
+use super::results::known;
 use super::unusable::{NodeRefusal, UnusableReplica};
 use crate::TopicPartition;
 use crate::cluster::Needs;
@@ -201,8 +202,9 @@ impl Admin {
             | NodeChange::RecoverEmpty(_, all)
             | NodeChange::RecoverFromBucket(_, all)
             | NodeChange::ReplaceConflicting(_, all) => {
-                let named = |TopicPartition { topic, partition }| NamedPartition { topic, partition };
-                request.partitions = all.into_iter().map(named).collect();
+                for TopicPartition { topic, partition } in all {
+                    request.partitions.push(NamedPartition { topic, partition });
+                }
             }
             _ => {}
         }
@@ -226,27 +228,32 @@ impl Admin {
 }
 
 fn node_status(node: DescribedNode) -> NodeStatus {
-    let text = |text: String| Some(text).filter(|text| !text.is_empty());
-    let count = |count: i32| usize::try_from(count).unwrap_or(0);
-    let bytes = |bytes: i64| Some(bytes).filter(|bytes| *bytes >= 0);
     let modes = [NodeMode::Joining, NodeMode::Drained, NodeMode::Leaving];
     NodeStatus {
         id: node.node_id,
-        peer_address: text(node.peer_address),
+        peer_address: non_empty(node.peer_address),
         rack: node.rack,
-        release: text(node.release),
+        release: non_empty(node.release),
         is_alive: node.state == "alive",
         mode: modes.into_iter().find(|mode| mode.name() == node.mode).unwrap_or(NodeMode::Active),
         is_voter: node.is_voter,
         replicas: count(node.replicas),
         leaders: count(node.leaders),
         sole_leaders: count(node.sole_leaders),
-        log_bytes: bytes(node.log_bytes),
-        disk_bytes: bytes(node.disk_bytes),
-        free_bytes: bytes(node.free_bytes),
+        log_bytes: known(node.log_bytes),
+        disk_bytes: known(node.disk_bytes),
+        free_bytes: known(node.free_bytes),
         refusal: NodeRefusal::from_name(&node.refusal),
         has_stuck_disk: node.has_stuck_disk,
     }
+}
+
+fn non_empty(text: String) -> Option<String> {
+    if text.is_empty() { None } else { Some(text) }
+}
+
+fn count(number: i32) -> usize {
+    usize::try_from(number).unwrap_or(0)
 }
 
 fn partition_move(described: DescribedMove) -> PartitionMove {

@@ -67,7 +67,6 @@ impl Admin {
 
     /// Like [`Admin::list_offsets`], but with a separate result for each partition.
     pub async fn list_offsets_each(&self, wanted: &[(String, i32, StartFrom)]) -> Result<Vec<Result<ListedOffset>>> {
-        let may_pass = |error: &Error| error.is_retriable() && error.code() != Some(ErrorCode::UnknownTopicOrPartition);
         if self.client.trusts_cached_leaders
             && let Ok(listed) =
                 self.ask_leaders(wanted, |topic, partition| Some(self.cached_leader(topic, partition))).await
@@ -251,4 +250,9 @@ fn set_result(results: &mut [Result<ListedOffset>], slot: usize, result: Result<
     if let Some(old) = results.get_mut(slot) {
         *old = result;
     }
+}
+
+/// Returns whether another attempt may succeed. A topic or partition that does not exist is not waited for.
+fn may_pass(error: &Error) -> bool {
+    error.is_retriable() && error.code() != Some(ErrorCode::UnknownTopicOrPartition)
 }

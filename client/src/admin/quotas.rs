@@ -68,21 +68,10 @@ impl Admin {
         changes: &[(&QuotaEntity, &LimitChanges)],
         validate_only: bool,
     ) -> Result<Vec<Result<()>>> {
-        let part = |(kind, name): (&String, &Option<String>)| EntityData {
-            entity_type: kind.clone(),
-            entity_name: name.clone(),
-        };
-        let operation = |(key, value): (&String, &Option<f64>)| OpData {
-            key: key.clone(),
-            value: value.unwrap_or_default(),
-            remove: value.is_none(),
-        };
-        let entry = |(entity, limits): &(&QuotaEntity, &LimitChanges)| EntryData {
-            entity: entity.iter().map(part).collect(),
-            ops: limits.iter().map(operation).collect(),
-        };
-        let request = AlterClientQuotasRequest { entries: changes.iter().map(entry).collect(), validate_only };
+        let entries = changes.iter().map(|(entity, limits)| quota_entry(entity, limits)).collect();
+        let request = AlterClientQuotasRequest { entries, validate_only };
         let response = self.client.call_controller(&request).await?;
+
         let entities: Vec<QuotaEntity> = changes.iter().map(|(entity, _)| (*entity).clone()).collect();
         let results = in_order(&entities, response.entries, |result| {
             result.entity.iter().map(|part| (part.entity_type.clone(), part.entity_name.clone())).collect()
@@ -95,4 +84,17 @@ impl Admin {
         });
         Ok(checked.collect())
     }
+}
+
+fn quota_entry(entity: &QuotaEntity, limits: &LimitChanges) -> EntryData {
+    let mut parts = Vec::new();
+    for (kind, name) in entity {
+        parts.push(EntityData { entity_type: kind.clone(), entity_name: name.clone() });
+    }
+
+    let mut ops = Vec::new();
+    for (key, value) in limits {
+        ops.push(OpData { key: key.clone(), value: value.unwrap_or_default(), remove: value.is_none() });
+    }
+    EntryData { entity: parts, ops }
 }

@@ -1,9 +1,10 @@
 //! The results of a request about several things.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use super::topics::missing_result;
-use crate::error::Result;
+use crate::error::{Error, Kind, Result};
 
 /// Returns the result for each key, because brokers answer in any order.
 pub(super) fn in_order<K: Ord, R: Clone>(keys: &[K], results: Vec<R>, key_of: impl Fn(&R) -> K) -> Vec<Result<R>> {
@@ -17,4 +18,17 @@ pub(super) fn in_order<K: Ord, R: Clone>(keys: &[K], results: Vec<R>, key_of: im
 /// Returns the result of a request about one thing.
 pub(super) fn only<T>(results: Vec<Result<T>>) -> Result<T> {
     results.into_iter().next().ok_or_else(missing_result)?
+}
+
+/// Returns a number, unless it stands for an unknown one.
+pub(super) fn known(number: i64) -> Option<i64> {
+    (number >= 0).then_some(number)
+}
+
+/// Waits up to `limit` for the answer of one node.
+pub(super) async fn answer_within<T>(limit: Duration, call: impl Future<Output = Result<T>>) -> Result<T> {
+    match tokio::time::timeout(limit, call).await {
+        Ok(answer) => answer,
+        Err(_) => Err(Error::new(Kind::TimedOut, format!("no answer within {limit:?}"))),
+    }
 }

@@ -14,10 +14,7 @@ use highwater_protocol::message::describe_share_group_offsets_request::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
 };
 use highwater_protocol::message::share_group_describe_response::Member;
-use highwater_protocol::message::{
-    AlterShareGroupOffsetsResponse, DeleteShareGroupOffsetsResponse, DescribeLagsRequest, DescribeLagsResponse,
-    DescribeShareGroupOffsetsResponse, ShareGroupDescribeRequest, ShareGroupDescribeResponse,
-};
+use highwater_protocol::message::{DescribeLagsRequest, ShareGroupDescribeRequest};
 
 use super::states::GroupType;
 use super::topics::missing_result;
@@ -62,9 +59,8 @@ impl Admin {
     pub async fn describe_share_group(&self, group: &str) -> Result<GroupDescription> {
         let request =
             ShareGroupDescribeRequest { group_ids: vec![group.to_owned()], include_authorized_operations: false };
-        let code =
-            |response: &ShareGroupDescribeResponse| response.groups.first().map(|described| described.error_code);
-        let (coordinator, mut response) = self.call_coordinator(group, &request, code).await?;
+        let (coordinator, mut response) =
+            self.call_coordinator(group, &request, |response| Some(response.groups.first()?.error_code)).await?;
         let described = response.groups.pop().ok_or_else(missing_result)?;
         let result = (described.error_code, described.error_message.as_deref());
         self.check_share_code(result, "describing", group, "", Operation::Describe)?;
@@ -84,11 +80,9 @@ impl Admin {
     /// Returns start and lag of a share group in each partition, ordered by topic and partition.
     pub async fn share_group_offsets(&self, group: &str) -> Result<Vec<ShareGroupOffset>> {
         let groups = vec![DescribeShareGroupOffsetsRequestGroup { group_id: group.to_owned(), topics: None }];
-        let code = |response: &DescribeShareGroupOffsetsResponse| {
-            response.groups.first().map(|described| described.error_code)
-        };
+        let request = DescribeShareGroupOffsetsRequest { groups };
         let (_, mut response) =
-            self.call_coordinator(group, &DescribeShareGroupOffsetsRequest { groups }, code).await?;
+            self.call_coordinator(group, &request, |response| Some(response.groups.first()?.error_code)).await?;
         let described = response.groups.pop().ok_or_else(missing_result)?;
         let action = "looking up the offsets of";
         let result = (described.error_code, described.error_message.as_deref());
@@ -122,8 +116,7 @@ impl Admin {
     /// group has come to it, and partitions without any are left out. Only Highwater has delayed records.
     pub async fn delayed_records(&self, group: &str) -> Result<BTreeMap<(String, i32), i64>> {
         let request = DescribeLagsRequest { share_group: group.to_owned(), offsets: Vec::new() };
-        let code = |response: &DescribeLagsResponse| Some(response.error_code);
-        let (_, response) = self.call_coordinator(group, &request, code).await?;
+        let (_, response) = self.call_coordinator(group, &request, |response| Some(response.error_code)).await?;
         let result = (response.error_code, response.error_message.as_deref());
         self.check_share_code(result, "counting the delayed records of", group, "", Operation::Describe)?;
         Ok(response.delayed.into_iter().map(|delayed| ((delayed.topic, delayed.partition), delayed.records)).collect())
@@ -144,8 +137,7 @@ impl Admin {
             .into_iter()
             .map(|(name, partitions)| AlterShareGroupOffsetsRequestTopic { topic_name: name.to_owned(), partitions });
         let request = AlterShareGroupOffsetsRequest { group_id: group.to_owned(), topics: topics.collect() };
-        let code = |response: &AlterShareGroupOffsetsResponse| Some(response.error_code);
-        let (_, response) = self.call_coordinator(group, &request, code).await?;
+        let (_, response) = self.call_coordinator(group, &request, |response| Some(response.error_code)).await?;
 
         let action = "setting the offsets of";
         let result = (response.error_code, response.error_message.as_deref());
@@ -163,8 +155,7 @@ impl Admin {
     pub async fn delete_share_group_offsets(&self, group: &str, topics: &[String]) -> Result<()> {
         let topics = topics.iter().map(|name| DeleteShareGroupOffsetsRequestTopic { topic_name: name.clone() });
         let request = DeleteShareGroupOffsetsRequest { group_id: group.to_owned(), topics: topics.collect() };
-        let code = |response: &DeleteShareGroupOffsetsResponse| Some(response.error_code);
-        let (_, response) = self.call_coordinator(group, &request, code).await?;
+        let (_, response) = self.call_coordinator(group, &request, |response| Some(response.error_code)).await?;
 
         let action = "deleting offsets of";
         let result = (response.error_code, response.error_message.as_deref());
@@ -185,13 +176,9 @@ impl Admin {
         topic: &str,
         needed: Operation,
     ) -> Result<()> {
-        let what = || match topic {
-            "" => format!("{action} share group {group}"),
-            topic => format!("{action} share group {group} in topic {topic}"),
-        };
         let advice = (code == ErrorCode::NonEmptyGroup.number()).then_some("the group has members: stop them first");
         let message = message.filter(|message| !message.is_empty());
-        let checked = check_code(code, what, message.or(advice));
+        let checked = check_code(code, || describe_action(action, group, topic), message.or(advice));
 
         match denied_name(code, group, topic) {
             // The broker does not say which topic of the group's members this client may not see.
@@ -210,5 +197,12 @@ fn member(member: Member) -> MemberDescription {
         host: member.client_host.trim_start_matches('/').to_owned(),
         partitions: topics.map(|topic| (topic.topic_name, topic.partitions)).collect(),
         target: None,
+    }
+}
+
+fn describe_action(action: &str, group: &str, topic: &str) -> String {
+    match topic {
+        "" => format!("{action} share group {group}"),
+        topic => format!("{action} share group {group} in topic {topic}"),
     }
 }

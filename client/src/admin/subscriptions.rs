@@ -13,9 +13,9 @@ use highwater_protocol::message::describe_subscriptions_response::{
 use highwater_protocol::message::{DescribeSubscriptionsRequest, DescribeSubscriptionsResponse};
 use highwater_protocol::subscription::{DeliveryState, SubscriptionOperation};
 use tokio::task::JoinSet;
-use tokio::time::timeout;
 
 use super::Admin;
+use super::results::answer_within;
 use crate::error::{Error, Kind, Result, check_code};
 
 /// How long a node may take to describe its partitions.
@@ -176,10 +176,7 @@ impl Admin {
         for node in self.client.metadata(Some(&[])).await?.brokers.iter().map(|broker| broker.id) {
             let client = self.client.clone();
             let request = DescribeSubscriptionsRequest { include_partitions: true, ..request.clone() };
-            answers.spawn(async move {
-                let silent = |_| Err(Error::new(Kind::TimedOut, format!("no answer within {NODE_TIMEOUT:?}")));
-                (node, timeout(NODE_TIMEOUT, client.call(node, &request)).await.unwrap_or_else(silent))
-            });
+            answers.spawn(async move { (node, answer_within(NODE_TIMEOUT, client.call(node, &request)).await) });
         }
         for (node, answer) in answers.join_all().await {
             add_partitions(&mut subscriptions, node, answer.and_then(checked));
@@ -197,15 +194,15 @@ impl Admin {
         settings: &[(&str, Option<&str>)],
         dry_run: bool,
     ) -> Result<AlteredSubscription> {
-        let altered = |&(name, value): &(&str, Option<&str>)| AlteredSetting {
-            name: name.to_owned(),
-            value: value.map(str::to_owned),
-        };
+        let mut altered = Vec::new();
+        for &(name, value) in settings {
+            altered.push(AlteredSetting { name: name.to_owned(), value: value.map(str::to_owned) });
+        }
         let request = AlterSubscriptionsRequest {
             name: name.to_owned(),
             operation: operation.number(),
             validate_only: dry_run,
-            settings: settings.iter().map(altered).collect(),
+            settings: altered,
         };
         let response = self.client.call_controller(&request).await?;
 

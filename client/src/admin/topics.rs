@@ -80,16 +80,8 @@ impl Admin {
 
     /// Creates several topics with one request, and returns the result of each. Brokers accept 10,000 partitions in a request.
     pub async fn create_topics(&self, topics: &[&NewTopic], validate_only: bool) -> Result<Vec<Result<()>>> {
-        let config = |(name, value)| CreatableTopicConfig { name, value: Some(value) };
-        let creatable = |topic: &&NewTopic| CreatableTopic {
-            name: topic.name.clone(),
-            num_partitions: topic.partitions,
-            replication_factor: topic.replication,
-            assignments: Vec::new(),
-            configs: topic.configs.iter().cloned().map(config).collect(),
-        };
         let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
-        let topics = topics.iter().map(creatable).collect();
+        let topics = topics.iter().map(|topic| creatable_topic(topic)).collect();
         let request = CreateTopicsRequest { topics, timeout_ms: TIMEOUT_MS, validate_only };
 
         let quota = QuotaWait::start();
@@ -128,19 +120,9 @@ impl Admin {
 
     /// Deletes several topics with one request, and returns the result of each.
     pub async fn delete_topics(&self, names: &[String]) -> Result<Vec<Result<()>>> {
-        let state = |name: &String| DeleteTopicState { name: Some(name.clone()), topic_id: Uuid::nil() };
-        let request = |version| {
-            let (topics, topic_names) = if version >= 6 {
-                (names.iter().map(state).collect(), Vec::new())
-            } else {
-                (Vec::new(), names.to_vec())
-            };
-            DeleteTopicsRequest { topics, topic_names, timeout_ms: TIMEOUT_MS }
-        };
-
         let quota = QuotaWait::start();
         let response = loop {
-            let response = self.client.call_controller_versioned(request).await?;
+            let response = self.client.call_controller_versioned(|version| delete_request(names, version)).await?;
             let codes = response.responses.iter().map(|result| result.error_code).collect();
             if !quota.has_waited(codes, response.throttle_time_ms).await {
                 break response;
@@ -163,11 +145,12 @@ impl Admin {
     /// Returns a topic. Fails if it does not exist.
     pub async fn describe_topic(&self, name: &str) -> Result<Topic> {
         let (mut metadata, errors) = self.client.refresh_metadata(Some(&[name]), false).await?;
-        let missing = || {
-            let code = errors.first().map_or(ErrorCode::UnknownTopicOrPartition, |(_, code)| *code);
-            Error::broker(code, &format!("topic {name}"), None).needs(&self.client, Operation::Describe, name)
-        };
-        metadata.topics.remove(name).ok_or_else(missing)
+        if let Some(topic) = metadata.topics.remove(name) {
+            return Ok(topic);
+        }
+
+        let code = errors.first().map_or(ErrorCode::UnknownTopicOrPartition, |(_, code)| *code);
+        Err(Error::broker(code, &format!("topic {name}"), None).needs(&self.client, Operation::Describe, name))
     }
 
     /// Adds partitions to a topic until it has `total`. With `validate_only`, only checks whether that is possible.
@@ -177,10 +160,12 @@ impl Admin {
 
     /// Does what [`Admin::create_partitions`] does for several topics with one request, and returns the result of each.
     pub async fn grow_topics(&self, totals: &[(&str, i32)], validate_only: bool) -> Result<Vec<Result<()>>> {
-        let topic =
-            |&(name, count): &(&str, i32)| CreatePartitionsTopic { name: name.to_owned(), count, assignments: None };
-        let names: Vec<String> = totals.iter().map(|(name, _)| (*name).to_owned()).collect();
-        let topics = totals.iter().map(topic).collect();
+        let mut names = Vec::new();
+        let mut topics = Vec::new();
+        for &(name, count) in totals {
+            names.push(name.to_owned());
+            topics.push(CreatePartitionsTopic { name: name.to_owned(), count, assignments: None });
+        }
         let request = CreatePartitionsRequest { topics, timeout_ms: TIMEOUT_MS, validate_only };
 
         let quota = QuotaWait::start();
@@ -245,8 +230,9 @@ impl Admin {
 impl Topic {
     /// Returns the leader's broker id.
     pub(crate) fn leader_of(&self, partition: i32) -> Result<i32> {
-        let missing = || no_partition(&self.name, self.partitions.len(), partition);
-        let leader = self.partition(partition).ok_or_else(missing)?.leader;
+        let Some(leader) = self.partition(partition).map(|known| known.leader) else {
+            return Err(no_partition(&self.name, self.partitions.len(), partition));
+        };
         if leader < 0 {
             return Err(Error::broker(ErrorCode::LeaderNotAvailable, &format!("{}-{partition}", self.name), None));
         }
@@ -272,12 +258,32 @@ impl QuotaWait {
     /// Returns whether the request is to be sent again: only if the quota has stopped all of it.
     async fn has_waited(&self, error_codes: Vec<i16>, throttle_time_ms: i32) -> bool {
         let pause = Duration::from_millis(throttle_time_ms.try_into().unwrap_or(0)).max(RETRY_BACKOFF);
-        let is_exceeded = |code: &i16| *code == ErrorCode::ThrottlingQuotaExceeded.number();
-        let may_wait =
-            !error_codes.is_empty() && error_codes.iter().all(is_exceeded) && Instant::now() + pause < self.deadline;
+        let exceeded = ErrorCode::ThrottlingQuotaExceeded.number();
+        let are_all_throttled = !error_codes.is_empty() && error_codes.iter().all(|code| *code == exceeded);
+        let may_wait = are_all_throttled && Instant::now() + pause < self.deadline;
         if may_wait {
             sleep(pause).await;
         }
         may_wait
     }
+}
+
+fn creatable_topic(topic: &NewTopic) -> CreatableTopic {
+    let configs = topic.configs.iter().cloned().map(|(name, value)| CreatableTopicConfig { name, value: Some(value) });
+    CreatableTopic {
+        name: topic.name.clone(),
+        num_partitions: topic.partitions,
+        replication_factor: topic.replication,
+        assignments: Vec::new(),
+        configs: configs.collect(),
+    }
+}
+
+fn delete_request(names: &[String], version: i16) -> DeleteTopicsRequest {
+    if version < 6 {
+        return DeleteTopicsRequest { topics: Vec::new(), topic_names: names.to_vec(), timeout_ms: TIMEOUT_MS };
+    }
+
+    let topics = names.iter().map(|name| DeleteTopicState { name: Some(name.clone()), topic_id: Uuid::nil() });
+    DeleteTopicsRequest { topics: topics.collect(), topic_names: Vec::new(), timeout_ms: TIMEOUT_MS }
 }

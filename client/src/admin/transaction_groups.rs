@@ -42,12 +42,17 @@ impl Admin {
             partition_indexes: topic.partitions.iter().map(|partition| partition.index).collect(),
             ..Default::default()
         });
-        let wanted =
+        let lookup =
             OffsetFetchRequestGroup { group_id: group.to_owned(), topics: Some(named.collect()), ..Default::default() };
-        let request = |version| offset_fetch_request(&wanted, version);
         let (_, response) = self
-            .call_coordinator_versioned(LAST_VERSION_WITH_NAMES, (KeyType::Group, group), request, offset_fetch_code)
+            .call_coordinator_versioned(
+                LAST_VERSION_WITH_NAMES,
+                (KeyType::Group, group),
+                |version| offset_fetch_request(&lookup, version),
+                offset_fetch_code,
+            )
             .await?;
+
         let mut partitions = offset_fetch_group(response).topics.into_iter().flat_map(|topic| topic.partitions);
         Ok(partitions.any(|partition| partition.error_code == ErrorCode::UnstableOffsetCommit.number()))
     }

@@ -7,8 +7,7 @@ use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::describe_producers_request::TopicRequest;
 use highwater_protocol::message::{
-    DescribeProducersRequest, DescribeTransactionsRequest, DescribeTransactionsResponse, InitProducerIdRequest,
-    ListTransactionsRequest,
+    DescribeProducersRequest, DescribeTransactionsRequest, InitProducerIdRequest, ListTransactionsRequest, Request,
 };
 use tokio::time::Instant;
 
@@ -124,16 +123,18 @@ impl Admin {
 
     /// Returns the state of a transactional id. Fails if it does not exist.
     pub async fn describe_transaction(&self, id: &str) -> Result<TransactionDescription> {
-        let request = |_| DescribeTransactionsRequest { transactional_ids: vec![id.to_owned()] };
-        let code = |response: &DescribeTransactionsResponse| Some(response.transaction_states.first()?.error_code);
-        let (coordinator, mut response) =
-            self.call_coordinator_versioned(i16::MAX, (KeyType::TransactionalId, id), request, code).await?;
+        let request = DescribeTransactionsRequest { transactional_ids: vec![id.to_owned()] };
+        let (coordinator, mut response) = self
+            .call_transaction_coordinator(id, &request, |response| {
+                Some(response.transaction_states.first()?.error_code)
+            })
+            .await?;
         let transaction = response.transaction_states.pop().ok_or_else(missing_result)?;
 
-        let what = || format!("describing transactional id {id}");
         let is_unknown = transaction.error_code == ErrorCode::TransactionalIdNotFound.number();
         let advice = is_unknown.then_some("`highwater txn list` shows all ids");
-        check_code(transaction.error_code, what, advice).needs(&self.client, Operation::Describe, id)?;
+        let checked = check_code(transaction.error_code, || format!("describing transactional id {id}"), advice);
+        checked.needs(&self.client, Operation::Describe, id)?;
 
         let mut partitions: Vec<_> =
             transaction.topics.into_iter().map(|topic| (topic.topic, topic.partitions)).collect();
@@ -162,18 +163,27 @@ impl Admin {
             return Ok(false);
         }
 
-        let request = |_| InitProducerIdRequest {
+        let request = InitProducerIdRequest {
             transactional_id: Some(id.to_owned()),
             transaction_timeout_ms: milliseconds(transaction.timeout),
             ..InitProducerIdRequest::default()
         };
-        let key = (KeyType::TransactionalId, id);
         let (_, response) =
-            self.call_coordinator_versioned(i16::MAX, key, request, |response| Some(response.error_code)).await?;
+            self.call_transaction_coordinator(id, &request, |response| Some(response.error_code)).await?;
 
-        let what = || format!("aborting the transaction of {id}");
-        check_code(response.error_code, what, None).needs(&self.client, Operation::Write, id)?;
+        let checked = check_code(response.error_code, || format!("aborting the transaction of {id}"), None);
+        checked.needs(&self.client, Operation::Write, id)?;
         Ok(true)
+    }
+
+    /// Like [`Admin::call_coordinator`], for the coordinator of a transactional id.
+    async fn call_transaction_coordinator<R: Request + Clone + Sync>(
+        &self,
+        id: &str,
+        request: &R,
+        code: impl Fn(&R::Response) -> Option<i16>,
+    ) -> Result<(i32, R::Response)> {
+        self.call_coordinator_versioned(i16::MAX, (KeyType::TransactionalId, id), |_| request.clone(), code).await
     }
 
     /// Returns the producers that the partitions of a topic remember, ordered by partition and producer id.

@@ -75,14 +75,17 @@ impl Admin {
 }
 
 fn user(user: &StoredUser) -> ImportedUser {
-    let credential = |(mechanism, password): (&ScramMechanism, &StoredPassword)| ImportedCredential {
-        mechanism: mechanism.number(),
-        iterations: password.iterations,
-        salt: password.salt.clone().into(),
-        stored_key: password.stored_key.clone().into(),
-        server_key: password.server_key.clone().into(),
-    };
-    ImportedUser { name: user.name.clone(), credentials: user.passwords.iter().map(credential).collect() }
+    let mut credentials = Vec::new();
+    for (mechanism, password) in &user.passwords {
+        credentials.push(ImportedCredential {
+            mechanism: mechanism.number(),
+            iterations: password.iterations,
+            salt: password.salt.clone().into(),
+            stored_key: password.stored_key.clone().into(),
+            server_key: password.server_key.clone().into(),
+        });
+    }
+    ImportedUser { name: user.name.clone(), credentials }
 }
 
 fn outcome(result: &ImportUsersResult) -> Result<ImportOutcome> {
