@@ -7,8 +7,9 @@ use rustls::{ClientConnection, StreamOwned};
 use tokio::net::lookup_host;
 
 use crate::cluster::Client;
+use crate::connection::connect_error;
 use crate::connection::opening::{self, Stream};
-use crate::error::{Error, Kind, Result};
+use crate::error::Result;
 
 /// A blocking connection to a broker that has accepted this client.
 #[derive(Debug)]
@@ -24,11 +25,11 @@ impl Client {
     /// Opens a connection of its own to an address, with the TLS and the login of this client.
     #[doc(hidden)]
     pub async fn open_blocking(&self, address: &str) -> Result<BlockingStream> {
-        let cannot = |error: std::io::Error| Error::new(Kind::Connect, format!("cannot connect to {address}: {error}"));
-        let mut failure = Error::new(Kind::Connect, format!("cannot connect to {address}: the name has no address"));
-        for candidate in lookup_host(address).await.map_err(cannot)? {
+        let cannot_connect = |error| connect_error(address, error);
+        let mut failure = connect_error(address, "the name has no address");
+        for candidate in lookup_host(address).await.map_err(cannot_connect)? {
             match opening::open(address, candidate, self.settings()).await {
-                Ok(opened) => return BlockingStream::new(opened.stream).map_err(cannot),
+                Ok(opened) => return BlockingStream::new(opened.stream).map_err(cannot_connect),
                 Err(error) => failure = error,
             }
         }
@@ -38,15 +39,11 @@ impl Client {
 
 impl BlockingStream {
     fn new(stream: Stream) -> IoResult<Self> {
-        let blocking = |socket: tokio::net::TcpStream| {
-            let socket = socket.into_std()?;
-            socket.set_nonblocking(false).map(|()| socket)
-        };
         Ok(Self(match stream {
-            Stream::Plain(socket) => Transport::Plain(blocking(socket)?),
+            Stream::Plain(socket) => Transport::Plain(into_blocking(socket)?),
             Stream::Tls(stream) => {
                 let (socket, session) = stream.into_inner();
-                Transport::Tls(Box::new(StreamOwned::new(session, blocking(socket)?)))
+                Transport::Tls(Box::new(StreamOwned::new(session, into_blocking(socket)?)))
             }
         }))
     }
@@ -97,4 +94,10 @@ impl Write for BlockingStream {
             Transport::Tls(stream) => stream.flush(),
         }
     }
+}
+
+fn into_blocking(socket: tokio::net::TcpStream) -> IoResult<TcpStream> {
+    let socket = socket.into_std()?;
+    socket.set_nonblocking(false)?;
+    Ok(socket)
 }

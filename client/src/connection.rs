@@ -6,6 +6,7 @@ pub(crate) mod route;
 mod throttle;
 
 use std::collections::VecDeque;
+use std::fmt::Display;
 use std::future::Future;
 use std::io::{ErrorKind, IoSlice};
 use std::net::SocketAddr;
@@ -147,19 +148,21 @@ impl Connection {
     }
 
     async fn resolve_and_connect(address: &str, settings: &Settings) -> Result<Self> {
-        let cannot = |why: String| Error::new(Kind::Connect, format!("cannot connect to {address}: {why}"));
         let addresses = match timeout(settings.connect_timeout, resolve(address, settings.gate.as_deref())).await {
-            Ok(addresses) => addresses.map_err(cannot)?,
+            Ok(addresses) => addresses.map_err(|why| connect_error(address, why))?,
             Err(_) => {
-                return Err(cannot(format!("the host name was not resolved within {:?}", settings.connect_timeout)));
+                let why = format!("the host name was not resolved within {:?}", settings.connect_timeout);
+                return Err(connect_error(address, why));
             }
         };
+
         let connection = Self::connect_first(address, &addresses, settings).await?;
         if let Some(expected) = settings.gate.as_ref().and_then(|gate| gate.cluster_id.as_ref()) {
             let request = MetadataRequest { topics: Some(Vec::new()), ..MetadataRequest::default() };
             let cluster = connection.call(&request).await?.cluster_id.unwrap_or_default();
             if cluster != *expected {
-                return Err(cannot(format!("it belongs to cluster {cluster:.100}, not to {expected}")));
+                let why = format!("it belongs to cluster {cluster:.100}, not to {expected}");
+                return Err(connect_error(address, why));
             }
         }
         Ok(connection)
@@ -270,8 +273,8 @@ impl Connection {
 
     /// Returns the highest version of a request that both sides support.
     pub(crate) fn version(&self, key: ApiKey) -> Result<i16> {
-        let wrong = |why| Error::new(Kind::Protocol, format!("{}: {}: {why}", self.address, key.name()));
-        self.versions.highest(key).map_err(wrong)
+        let highest = self.versions.highest(key);
+        highest.map_err(|why| Error::new(Kind::Protocol, format!("{}: {}: {why}", self.address, key.name())))
     }
 
     /// Sends a request and waits for its response.
@@ -303,8 +306,11 @@ impl Connection {
         version: i16,
         within: Option<Duration>,
     ) -> Result<impl Future<Output = Result<R::Response>> + Send + use<R>> {
-        let frame = |correlation_id, client_id: &str| frame::request(correlation_id, client_id, request, version);
-        let response = self.send_frame(R::KEY, &frame, within)?;
+        let response = self.send_frame(
+            R::KEY,
+            &|correlation_id, client_id| frame::request(correlation_id, client_id, request, version),
+            within,
+        )?;
         let address = self.address.clone();
         let throttle = self.throttle();
         Ok(async move {
@@ -405,12 +411,16 @@ pub(crate) fn disconnected(address: &str, why: &str) -> Error {
 }
 
 pub(crate) fn decode<M: Message>(frame: BytesMut, version: i16, address: &str) -> Result<M> {
-    let wrong = |error| Error::new(Kind::Protocol, format!("{address}: invalid {} response: {error}", M::KEY.name()));
+    let invalid = |error| Error::new(Kind::Protocol, format!("{address}: invalid {} response: {error}", M::KEY.name()));
     let mut reader = Reader::new(frame);
-    frame::response_header(&mut reader, M::KEY, version).map_err(wrong)?;
-    let body = M::decode(&mut reader, version).map_err(wrong)?;
-    reader.finish().map_err(wrong)?;
+    frame::response_header(&mut reader, M::KEY, version).map_err(invalid)?;
+    let body = M::decode(&mut reader, version).map_err(invalid)?;
+    reader.finish().map_err(invalid)?;
     Ok(body)
+}
+
+pub(crate) fn connect_error(address: &str, why: impl Display) -> Error {
+    Error::new(Kind::Connect, format!("cannot connect to {address}: {why}"))
 }
 
 /// Writes requests and reads responses until one of them fails or the connection is dropped.
@@ -494,11 +504,8 @@ pub(crate) async fn write_one(
         }
         Completion::Written(written) => Some(written),
     };
-    let bytes = |chunk| match chunk {
-        Chunk::Bytes(bytes) => bytes,
-        Chunk::Hole { length, .. } => Bytes::from(vec![0; length]),
-    };
-    let chunks: Vec<Bytes> = chunks.into_iter().map(bytes).collect();
+
+    let chunks: Vec<Bytes> = chunks.into_iter().map(chunk_bytes).collect();
     let mut slices: Vec<IoSlice<'_>> = chunks.iter().map(|chunk| IoSlice::new(chunk)).collect();
     let mut left = &mut slices[..];
     while !left.is_empty() {
@@ -507,6 +514,7 @@ pub(crate) async fn write_one(
             count => IoSlice::advance_slices(&mut left, count),
         }
     }
+
     // A socket has nothing to flush, but TLS may.
     write.flush().await?;
     if let Some(written) = written {
@@ -514,6 +522,13 @@ pub(crate) async fn write_one(
         let _gone = written.send(());
     }
     Ok(())
+}
+
+fn chunk_bytes(chunk: Chunk) -> Bytes {
+    match chunk {
+        Chunk::Bytes(bytes) => bytes,
+        Chunk::Hole { length, .. } => Bytes::from(vec![0; length]),
+    }
 }
 
 async fn read_all(mut read: impl AsyncRead + Unpin, in_flight: &InFlight) -> std::io::Error {

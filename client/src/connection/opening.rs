@@ -15,7 +15,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::client::TlsStream;
 
-use super::{Settings, decode, disconnected, read_frame};
+use super::{Settings, connect_error, decode, disconnected, read_frame};
 use crate::error::{Error, Kind, Result, check_code};
 use crate::sasl::{Attempts, Exchange, Mechanism, Refusal, log_in};
 use crate::tls;
@@ -97,12 +97,12 @@ pub(crate) async fn open(name: &str, address: SocketAddr, settings: &Settings) -
     }
 
     let user = if sasl.user().is_empty() { String::new() } else { format!(" as {}", sasl.user()) };
-    let cannot = |kind, why: &str| Error::new(kind, format!("cannot log in to {name}{user}: {why}"));
+    let login_error = |kind, why: &str| Error::new(kind, format!("cannot log in to {name}{user}: {why}"));
     let mut attempts = Attempts::new(sasl, settings.tls.is_enabled());
     while let Some(mechanism) = attempts.choose() {
         let mut opening = OpeningConnection::start(name, address, settings).await?;
         let Ok(outcome) = timeout(settings.connect_timeout, log_in(sasl, mechanism, &mut opening)).await else {
-            return Err(cannot(Kind::TimedOut, &format!("no answer within {:?}", settings.connect_timeout)));
+            return Err(login_error(Kind::TimedOut, &format!("no answer within {:?}", settings.connect_timeout)));
         };
         match outcome {
             Ok(lifetime) => {
@@ -111,10 +111,10 @@ pub(crate) async fn open(name: &str, address: SocketAddr, settings: &Settings) -
                 return Ok(Opened { stream: opening.stream, versions: opening.versions, login });
             }
             Err(Refusal::Mechanism(offered, rejected)) => attempts.refused(offered, rejected),
-            Err(Refusal::Final(error)) => return Err(cannot(error.kind(), &error.to_string())),
+            Err(Refusal::Final(error)) => return Err(login_error(error.kind(), &error.to_string())),
         }
     }
-    Err(cannot(Kind::Login, &attempts.failure()))
+    Err(login_error(Kind::Login, &attempts.failure()))
 }
 
 /// A connection that is used for one request at a time.
@@ -130,19 +130,19 @@ impl<'a> OpeningConnection<'a> {
     /// Connects, and asks for the broker's API versions.
     async fn start(name: &'a str, address: SocketAddr, settings: &'a Settings) -> Result<Self> {
         let shown = if address.to_string() == name { name.to_owned() } else { format!("{name} ({address})") };
-        let cannot = |why: String| Error::new(Kind::Connect, format!("cannot connect to {shown}: {why}"));
         let time_limit = settings.connect_timeout;
         let stream = match timeout(time_limit, TcpStream::connect(address)).await {
             Ok(Ok(stream)) => stream,
-            Ok(Err(error)) => return Err(cannot(error.to_string())),
-            Err(_) => return Err(cannot(format!("no response within {time_limit:?}"))),
+            Ok(Err(error)) => return Err(connect_error(&shown, error)),
+            Err(_) => return Err(connect_error(&shown, format!("no response within {time_limit:?}"))),
         };
-        stream.set_nodelay(true).map_err(|error| cannot(error.to_string()))?;
+        stream.set_nodelay(true).map_err(|error| connect_error(&shown, error))?;
 
         let stream = if settings.tls.is_enabled() {
             match timeout(time_limit, settings.tls.connect(name, stream)).await {
-                Ok(made) => Stream::Tls(Box::new(made.map_err(cannot)?)),
-                Err(_) => return Err(cannot(format!("no TLS handshake within {time_limit:?}"))),
+                Ok(Ok(stream)) => Stream::Tls(Box::new(stream)),
+                Ok(Err(why)) => return Err(connect_error(&shown, why)),
+                Err(_) => return Err(connect_error(&shown, format!("no TLS handshake within {time_limit:?}"))),
             }
         } else {
             Stream::Plain(stream)
@@ -150,8 +150,10 @@ impl<'a> OpeningConnection<'a> {
 
         let mut opening = Self { name, settings, stream, versions: Versions::default(), correlation_id: 0 };
         let within = time_limit.min(settings.request_timeout);
-        let silent = |_| Error::new(Kind::TimedOut, format!("{name} did not respond to ApiVersions in time"));
-        opening.versions = timeout(within, opening.fetch_versions(address)).await.map_err(silent)??;
+        let Ok(versions) = timeout(within, opening.fetch_versions(address)).await else {
+            return Err(Error::new(Kind::TimedOut, format!("{name} did not respond to ApiVersions in time")));
+        };
+        opening.versions = versions?;
         Ok(opening)
     }
 

@@ -86,16 +86,17 @@ impl<W: AsyncWrite + Unpin + Send> Exchange for SharedWire<'_, W> {
         R::Response: Send,
     {
         let Renewal { address, client_id, versions, .. } = self.renewal;
-        let wrong = |why: String| Error::new(Kind::Protocol, format!("{address}: {}: {why}", R::KEY.name()));
-        let version = versions.highest(R::KEY).map_err(wrong)?.min(highest);
+        let protocol_error = |why: String| Error::new(Kind::Protocol, format!("{address}: {}: {why}", R::KEY.name()));
+        let version = versions.highest(R::KEY).map_err(protocol_error)?.min(highest);
         let chunks = frame::request(CORRELATION_ID, client_id, request, version);
-        let chunks = chunks.map_err(|error| wrong(error.to_string()))?;
+        let chunks = chunks.map_err(|error| protocol_error(error.to_string()))?;
+
         let (reply, response) = oneshot::channel();
         let completion = Completion::Response(PendingResponse { correlation_id: CORRELATION_ID, reply });
-        let broken = |why: &str| disconnected(address, why);
-        write_one(self.write, Outgoing { chunks, completion }, self.in_flight)
-            .await
-            .map_err(|error| broken(&error.to_string()))?;
-        decode(response.await.map_err(|_| broken("closed"))??, version, address)
+        let written = write_one(self.write, Outgoing { chunks, completion }, self.in_flight).await;
+        written.map_err(|error| disconnected(address, &error.to_string()))?;
+
+        let frame = response.await.map_err(|_| disconnected(address, "closed"))??;
+        decode(frame, version, address)
     }
 }
