@@ -287,8 +287,10 @@ impl Accumulator {
 
     /// Returns whether a partition waits for a producer id.
     pub(crate) fn wants_identity(&self) -> bool {
-        let lacks = |queue: &PartitionQueue| queue.identity.is_none() && !queue.batches.is_empty();
-        self.settings.idempotent && self.identity.is_none() && self.queues.values().any(lacks)
+        if !self.settings.idempotent || self.identity.is_some() {
+            return false;
+        }
+        self.queues.values().any(|queue| queue.identity.is_none() && !queue.batches.is_empty())
     }
 
     /// Sets the producer id that the broker assigned.
@@ -365,11 +367,7 @@ impl Accumulator {
         let is_first = queue.first_unfinished() == Some(number);
         let Some(batch) = queue.batch(number) else { return false };
         let is_late = now.saturating_duration_since(batch.created) >= delivery_timeout;
-        // Half of a split batch has other sequence numbers than the whole, so the broker cannot recognise it as a
-        // duplicate.
-        let is_missed = |batch: &Batch, error: &Error| {
-            batch.sequence.is_some() && is_sequence_gap(error) && !(batch.is_split && batch.possibly_written)
-        };
+
         let (outcome, may_be_written) = match outcome {
             Outcome::Unwritten(error) => (Outcome::Failed(error), false),
             outcome => (outcome, true),
@@ -437,9 +435,17 @@ impl Accumulator {
 
     /// Returns the number of unacknowledged records, and what delays the first of them.
     pub(crate) fn unacknowledged(&self) -> (usize, Option<Error>) {
-        let batches = || self.queues.values().flat_map(|queue| queue.batches.iter().map(move |batch| (queue, batch)));
-        let cause = batches().find_map(|(queue, batch)| cause(batch, queue.obstacle.as_ref()).cloned());
-        (batches().map(|(_, batch)| batch.records as usize).sum(), cause)
+        let mut records = 0;
+        let mut first_cause = None;
+        for queue in self.queues.values() {
+            for batch in &queue.batches {
+                records += batch.records as usize;
+                if first_cause.is_none() {
+                    first_cause = cause(batch, queue.obstacle.as_ref()).cloned();
+                }
+            }
+        }
+        (records, first_cause)
     }
 
     /// Fails all unacknowledged records, including those in flight.
@@ -455,11 +461,13 @@ impl Accumulator {
     /// Fails batches that exceed the delivery timeout, or whose transaction has failed.
     pub(crate) fn expire(&mut self, now: Instant) {
         let timeout = self.settings.delivery_timeout;
-        let is_late = |batch: &Batch| now.saturating_duration_since(batch.created) >= timeout;
-        self.fail_waiting(is_late, |target, cause| {
-            let message = format!("a batch for {}-{} was not acknowledged within {timeout:?}", target.0, target.1);
-            Error::with_cause(Kind::TimedOut, &message, cause)
-        });
+        self.fail_waiting(
+            |batch| now.saturating_duration_since(batch.created) >= timeout,
+            |target, cause| {
+                let message = format!("a batch for {}-{} was not acknowledged within {timeout:?}", target.0, target.1);
+                Error::with_cause(Kind::TimedOut, &message, cause)
+            },
+        );
         if let Some(failure) = self.transaction_failure() {
             self.fail_all(&failure);
         }
@@ -662,9 +670,12 @@ impl PartitionQueue {
         if is_paused || in_flight >= limit {
             return None;
         }
+
         // After a gap, send only batches that may have been written, to learn whether they were.
-        let may_go = |batch: &Batch| batch.state == State::Waiting && (!self.has_gap || batch.may_be_written());
-        let at = self.batches.iter().position(may_go)?;
+        let at = self
+            .batches
+            .iter()
+            .position(|batch| batch.state == State::Waiting && (!self.has_gap || batch.may_be_written()))?;
         let batch = self.batches.get(at)?;
         let is_due = batch.is_closed
             || batch.is_urgent
@@ -689,4 +700,11 @@ impl PartitionQueue {
             Err(error) => tracing::error!(%error, "cannot split a batch that is too large"),
         }
     }
+}
+
+/// Returns whether the error proves that the broker does not have the batch.
+fn is_missed(batch: &Batch, error: &Error) -> bool {
+    // Half of a split batch has other sequence numbers than the whole, so the broker cannot recognise it as a
+    // duplicate.
+    batch.sequence.is_some() && is_sequence_gap(error) && !(batch.is_split && batch.possibly_written)
 }

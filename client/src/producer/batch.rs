@@ -176,7 +176,9 @@ impl Batch {
                 (BatchResult::Written { partition: target.clone(), base_offset, log_append_time }, None)
             }
         };
-        if let (Some(error), Some(failures)) = (&error, &mut ledger.failures) {
+        if let Some(error) = &error
+            && let Some(failures) = &mut ledger.failures
+        {
             failures.records += self.records as usize;
             failures.first.get_or_insert_with(|| error.clone());
             failures.possibly_written |= error.possibly_written();

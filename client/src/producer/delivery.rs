@@ -100,8 +100,7 @@ impl Future for Delivery {
                 }
                 Some(BatchResult::Failed(error)) => return Poll::Ready(Err(error.clone())),
                 Some(BatchResult::Split { at, halves: [first, second] }) => {
-                    let (half, index) =
-                        this.index.checked_sub(*at).map_or((first, this.index), |index| (second, index));
+                    let (half, index) = if this.index < *at { (first, this.index) } else { (second, this.index - *at) };
                     this.receipt = Arc::clone(half);
                     this.index = index;
                     this.waker = None;

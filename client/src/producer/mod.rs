@@ -223,13 +223,12 @@ impl ProducerBuilder {
     /// # Ok(()) }
     /// ```
     pub fn set(self, key: &str, value: &str) -> Result<Self> {
-        let wrong = |wanted: &str| property::invalid_value(key, value, wanted);
         Ok(match key {
             "acks" => match value.to_ascii_lowercase().as_str() {
                 "0" => self.acks(Acks::None),
                 "1" => self.acks(Acks::Leader),
                 "all" | "-1" => self.acks(Acks::All),
-                _ => return Err(wrong("0, 1 or all")),
+                _ => return Err(property::invalid_value(key, value, "0, 1 or all")),
             },
             "transactional.id" | "transaction.timeout.ms" => {
                 let message = format!("{key} is not a property: call `transactional` and `transaction_timeout`");
@@ -239,8 +238,10 @@ impl ProducerBuilder {
             "batch.size" => self.batch_bytes(property::number(key, value)?),
             "buffer.memory" => self.max_buffered_bytes(property::number(key, value)?),
             "compression.type" => {
-                let codec = Compression::from_name(&value.to_ascii_lowercase());
-                self.compression(codec.ok_or_else(|| wrong("none, gzip, snappy, lz4 or zstd"))?)
+                let Some(codec) = Compression::from_name(&value.to_ascii_lowercase()) else {
+                    return Err(property::invalid_value(key, value, "none, gzip, snappy, lz4 or zstd"));
+                };
+                self.compression(codec)
             }
             "delivery.timeout.ms" => self.delivery_timeout(property::milliseconds(key, value)?),
             "enable.idempotence" => self.idempotent(property::boolean(key, value)?),
@@ -451,8 +452,13 @@ impl Producer {
     /// Returns the topic that a record names, or the default topic.
     #[inline]
     fn topic_of<'a>(&'a self, named: &'a str) -> Result<&'a str> {
-        let none = || Error::new(Kind::Config, "the record names no topic, and the producer has no default topic");
-        if named.is_empty() { self.handle.default_topic.as_deref().ok_or_else(none) } else { Ok(named) }
+        if !named.is_empty() {
+            return Ok(named);
+        }
+        match &self.handle.default_topic {
+            Some(topic) => Ok(topic),
+            None => Err(Error::new(Kind::Config, "the record names no topic, and the producer has no default topic")),
+        }
     }
 
     fn checked_size(&self, record: &RecordRef<'_>) -> Result<u32> {
@@ -473,11 +479,11 @@ impl Producer {
         let Handle { client, shared, .. } = &*self.handle;
         let size = self.checked_size(record)?;
         let now_ms = now_ms();
+
         let mut accumulator = shared.accumulator.lock();
-        let look_up = || client.cached_partition_count(record.topic);
-        let Some(partitions) = accumulator.partition_count(record.topic, client.metadata_version(), look_up) else {
-            return Ok(Err(Obstacle::UnknownTopic));
-        };
+        let partitions = accumulator
+            .partition_count(record.topic, client.metadata_version(), || client.cached_partition_count(record.topic));
+        let Some(partitions) = partitions else { return Ok(Err(Obstacle::UnknownTopic)) };
         if let Some(partition) = record.partition.filter(|partition| *partition >= partitions) {
             let error = no_partition(record.topic, usize::try_from(partitions).unwrap_or_default(), partition);
             return Ok(Err(Obstacle::UnknownPartition(error)));
@@ -534,8 +540,12 @@ impl Producer {
         now_ms: i64,
         room: SemaphorePermit<'_>,
     ) -> Result<Delivery> {
-        let has_leader = |partition| self.handle.client.leader(record.topic, partition).is_some();
-        let (delivery, must_wake) = accumulator.push(record, partitions, has_leader, (Instant::now, now_ms))?;
+        let (delivery, must_wake) = accumulator.push(
+            record,
+            partitions,
+            |partition| self.handle.client.leader(record.topic, partition).is_some(),
+            (Instant::now, now_ms),
+        )?;
         drop(accumulator);
         room.forget();
         if must_wake {

@@ -29,23 +29,20 @@ impl LinkedProduceRequest<'_> {
     /// Returns the frame of the request.
     pub(super) fn frame(&self, correlation_id: i32, client_id: &str, version: i16) -> Result<Vec<Chunk>, EncodeError> {
         let flexible = ApiKey::Produce.is_flexible(version);
-        let no_tags = |writer: &mut Writer| {
-            if flexible {
-                writer.uvarint(0);
-            }
-        };
         let mut writer = Writer::new();
         writer.i16(ApiKey::Produce.number());
         writer.i16(version);
         writer.i32(correlation_id);
         writer.string(client_id, false)?;
-        no_tags(&mut writer);
+        write_no_tags(&mut writer, flexible);
+
         match self.transactional_id {
             Some(id) => writer.string(id, flexible)?,
             None => writer.null_string(flexible),
         }
         writer.i16(self.acks);
         writer.i32(self.timeout_ms);
+
         writer.array_length(self.topics.len(), flexible)?;
         for (name, topic) in &self.topics {
             if version >= TOPIC_ID_VERSION {
@@ -57,14 +54,22 @@ impl LinkedProduceRequest<'_> {
             for (partition, batch) in &topic.partitions {
                 writer.i32(*partition);
                 writer.bytes(batch, flexible)?;
-                no_tags(&mut writer);
+                write_no_tags(&mut writer, flexible);
             }
-            no_tags(&mut writer);
+            write_no_tags(&mut writer, flexible);
         }
-        no_tags(&mut writer);
+        write_no_tags(&mut writer, flexible);
+
         let length = writer.total_len();
         let prefix = i32::try_from(length).map_err(|_| EncodeError::TooLong { length })?.to_be_bytes();
         Ok(std::iter::once(Chunk::Bytes(Bytes::copy_from_slice(&prefix))).chain(writer.finish()).collect())
+    }
+}
+
+/// Writes an empty list of tagged fields, which only flexible versions have.
+fn write_no_tags(writer: &mut Writer, flexible: bool) {
+    if flexible {
+        writer.uvarint(0);
     }
 }
 

@@ -104,6 +104,12 @@ struct SealedBatch {
     bytes: Bytes,
 }
 
+impl SealedBatch {
+    fn id(&self) -> (PartitionId, u64) {
+        (self.partition.clone(), self.number)
+    }
+}
+
 pub(crate) struct Sender {
     pub(crate) client: Client,
     pub(crate) shared: Arc<ProducerShared>,
@@ -291,43 +297,48 @@ impl Sender {
 
     /// Sends batches in one request. Returns whether the connection accepts more.
     fn send(&mut self, leader: i32, connection: &Connection, batches: Vec<SealedBatch>) -> bool {
-        let sent = || batches.iter().map(|batch| (batch.partition.clone(), batch.number));
-        let started = connection.version(ApiKey::Produce).and_then(|version| {
-            let session = self.session.as_deref();
-            let version = session.map_or(version, |session| version.min(session.protocol.produce));
-            let request = LinkedProduceRequest {
-                transactional_id: session.map(|session| session.id.as_str()),
-                acks: self.requests.acks,
-                timeout_ms: self.requests.timeout_ms,
-                topics: by_topic(&self.client, &batches, version),
-            };
-            let frame = |correlation_id, client_id: &str| request.frame(correlation_id, client_id, version);
-            if self.requests.acks == 0 {
-                let written = connection.send_without_response(ApiKey::Produce, &frame)?;
-                self.tasks.spawn(wait_until_written(leader, sent().collect(), written));
-            } else {
-                let ids = request.topics.iter().map(|(name, topic)| ((*name).to_owned(), topic.id)).collect();
-                let response = connection.send_frame(ApiKey::Produce, &frame, None)?;
-                let address = connection.address().to_owned();
-                let throttle = connection.throttle();
-                let response = async move {
-                    let response: ProduceResponse = decode(response.await?, version, &address)?;
-                    throttle.note(ApiKey::Produce, version, response.throttle_time_ms);
-                    Ok(response)
-                };
-                self.tasks.spawn(wait_for_response(leader, sent().collect(), ids, response));
-            }
-            Ok(())
-        });
-        if let Err(error) = started {
+        if let Err(error) = self.start_request(leader, connection, &batches) {
             let failed = Outcome::Unwritten(error);
-            self.handle_outcomes(leader, sent().map(|sent| (sent, failed.clone())).collect());
+            self.handle_outcomes(leader, batches.iter().map(|batch| (batch.id(), failed.clone())).collect());
             // Wake up at once: another leader may be known by now.
             self.shared.wake.notify_one();
             return false;
         }
         *self.in_flight.entry(leader).or_default() += 1;
         true
+    }
+
+    /// Queues a request on the connection, and starts a task that waits for its outcome.
+    fn start_request(&mut self, leader: i32, connection: &Connection, batches: &[SealedBatch]) -> Result<()> {
+        let version = connection.version(ApiKey::Produce)?;
+        let session = self.session.as_deref();
+        let version = session.map_or(version, |session| version.min(session.protocol.produce));
+        let request = LinkedProduceRequest {
+            transactional_id: session.map(|session| session.id.as_str()),
+            acks: self.requests.acks,
+            timeout_ms: self.requests.timeout_ms,
+            topics: by_topic(&self.client, batches, version),
+        };
+        let frame = |correlation_id, client_id: &str| request.frame(correlation_id, client_id, version);
+        let sent = batches.iter().map(SealedBatch::id);
+
+        if self.requests.acks == 0 {
+            let written = connection.send_without_response(ApiKey::Produce, &frame)?;
+            self.tasks.spawn(wait_until_written(leader, sent.collect(), written));
+            return Ok(());
+        }
+
+        let ids = request.topics.iter().map(|(name, topic)| ((*name).to_owned(), topic.id)).collect();
+        let response = connection.send_frame(ApiKey::Produce, &frame, None)?;
+        let address = connection.address().to_owned();
+        let throttle = connection.throttle();
+        let response = async move {
+            let response: ProduceResponse = decode(response.await?, version, &address)?;
+            throttle.note(ApiKey::Produce, version, response.throttle_time_ms);
+            Ok(response)
+        };
+        self.tasks.spawn(wait_for_response(leader, sent.collect(), ids, response));
+        Ok(())
     }
 
     fn handle(&mut self, event: SenderEvent) {
@@ -351,13 +362,11 @@ impl Sender {
             }
             SenderEvent::Refreshed { failed } => {
                 self.is_refreshing = false;
-                let leaderless = |(topic, partition): &PartitionId| {
-                    let what = format!("{topic}-{partition} has no leader");
-                    let has_leader = self.client.leader(topic, *partition).is_some();
-                    (!has_leader).then(|| Error::broker(ErrorCode::LeaderNotAvailable, &what, None))
-                };
-                let obstacle = |target: &PartitionId| failed.get(&target.0).cloned().or_else(|| leaderless(target));
-                self.shared.accumulator.lock().set_obstacles(obstacle);
+                let mut accumulator = self.shared.accumulator.lock();
+                accumulator.set_obstacles(|target| match failed.get(&target.0) {
+                    Some(error) => Some(error.clone()),
+                    None => missing_leader(&self.client, target),
+                });
             }
             SenderEvent::Added => self.is_adding_partitions = false,
             SenderEvent::Identity(identity) => {
@@ -494,11 +503,21 @@ impl Sender {
 fn by_topic<'a>(client: &Client, batches: &'a [SealedBatch], version: i16) -> BTreeMap<&'a str, TopicBatches> {
     let mut topics = BTreeMap::new();
     for SealedBatch { partition: (name, partition), bytes, .. } in batches {
-        let id = || if version >= TOPIC_ID_VERSION { client.cached_topic_id(name) } else { Uuid::nil() };
-        let topic = topics.entry(name.as_str()).or_insert_with(|| TopicBatches { id: id(), partitions: Vec::new() });
+        let topic = topics.entry(name.as_str()).or_insert_with(|| {
+            let id = if version >= TOPIC_ID_VERSION { client.cached_topic_id(name) } else { Uuid::nil() };
+            TopicBatches { id, partitions: Vec::new() }
+        });
         topic.partitions.push((*partition, bytes.clone()));
     }
     topics
+}
+
+/// Returns an error if the client knows no leader of the partition.
+fn missing_leader(client: &Client, (topic, partition): &PartitionId) -> Option<Error> {
+    if client.leader(topic, *partition).is_some() {
+        return None;
+    }
+    Some(Error::broker(ErrorCode::LeaderNotAvailable, &format!("{topic}-{partition} has no leader"), None))
 }
 
 fn topic_error(client: &Client, (name, code): (String, ErrorCode)) -> (String, Error) {

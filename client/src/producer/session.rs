@@ -291,14 +291,18 @@ impl Session {
     /// Adds partitions to the transaction of this epoch, if it is still open. An error fails the transaction.
     pub(super) async fn add_partitions(&self, identity: ProducerIdentity, partitions: Vec<PartitionId>) {
         let _adding = self.adding.lock().await;
-        let is_open = |state: &SessionState| matches!(state.phase, Phase::Open) && state.identity == identity;
-        if !is_open(&self.state.lock()) {
+        if !self.is_open_as(identity) {
             return;
         }
         match self.send_partitions(identity, &partitions).await {
             Ok(()) => self.state.lock().contents.partitions.extend(partitions),
             Err(error) => self.fail(&error),
         }
+    }
+
+    fn is_open_as(&self, identity: ProducerIdentity) -> bool {
+        let state = self.state.lock();
+        matches!(state.phase, Phase::Open) && state.identity == identity
     }
 
     async fn send_partitions(&self, identity: ProducerIdentity, partitions: &[PartitionId]) -> Result<()> {
@@ -334,11 +338,8 @@ impl Session {
             state.contents.unfinished_calls += 1;
             state.identity
         };
+
         let name = &group.settings.group;
-        let check = |(code, topic): (i16, &str)| {
-            let added = self.check(code, &format!("adding offsets of group {name}"), None);
-            added.map_err(|error| self.explain_denial(error, Operation::Read, denied_name(code, name, topic)))
-        };
         if !self.protocol.renews_epoch {
             let request = AddOffsetsToTxnRequest {
                 transactional_id: self.id.clone(),
@@ -346,11 +347,10 @@ impl Session {
                 producer_epoch,
                 group_id: name.clone(),
             };
-            check((
-                self.call(&self.coordinator, &request, i16::MAX, |response| response.error_code).await?.error_code,
-                "",
-            ))?;
+            let response = self.call(&self.coordinator, &request, i16::MAX, |response| response.error_code).await?;
+            self.check_offsets_added(response.error_code, name, "")?;
         }
+
         let request = TxnOffsetCommitRequest {
             transactional_id: self.id.clone(),
             group_id: name.clone(),
@@ -364,11 +364,18 @@ impl Session {
         let response = self
             .call(&group.offsets, &request, self.protocol.offset_commit, |response| offset_error(response).0)
             .await?;
-        check(offset_error(&response))?;
+        let (code, topic) = offset_error(&response);
+        self.check_offsets_added(code, name, topic)?;
+
         let contents = &mut self.state.lock().contents;
         contents.unfinished_calls -= 1;
         contents.offsets.push((Arc::clone(group), offsets));
         Ok(())
+    }
+
+    fn check_offsets_added(&self, code: i16, group: &str, topic: &str) -> Result<()> {
+        let checked = self.check(code, &format!("adding offsets of group {group}"), None);
+        checked.map_err(|error| self.explain_denial(error, Operation::Read, denied_name(code, group, topic)))
     }
 
     /// Sends a request until its response has a final error code, or none. A closed connection is opened again.
@@ -493,10 +500,10 @@ fn by_topic(offsets: &Offsets) -> Vec<TxnOffsetCommitRequestTopic> {
             committed_metadata: Some(offset.metadata.clone()),
         });
     }
-    let topic = |(name, partitions): (&str, _)| TxnOffsetCommitRequestTopic {
+    let topics = topics.into_iter().map(|(name, partitions)| TxnOffsetCommitRequestTopic {
         name: name.to_owned(),
         partitions,
         ..Default::default()
-    };
-    topics.into_iter().map(topic).collect()
+    });
+    topics.collect()
 }
