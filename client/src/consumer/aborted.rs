@@ -27,9 +27,13 @@ impl AbortedTransactions {
         while let Some(begun) = self.ahead.pop_if(|next| next.first_offset < header.next_offset().0) {
             self.producers.insert(begun.producer_id);
         }
+
         let is_aborted = header.is_transactional() && self.producers.contains(&header.producer_id);
-        let is_abort = |marker: TransactionMarker| marker.result == Marker::Abort;
-        if is_aborted && header.is_control() && TransactionMarker::read(&batch.bytes).is_some_and(is_abort) {
+        if is_aborted
+            && header.is_control()
+            && let Some(marker) = TransactionMarker::read(&batch.bytes)
+            && marker.result == Marker::Abort
+        {
             self.producers.remove(&header.producer_id);
         }
         is_aborted || header.is_control()

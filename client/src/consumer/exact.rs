@@ -18,13 +18,15 @@ impl Consumer {
     /// it is, if an offset does not exist, the log was truncated below it, or the topic has another id.
     #[doc(hidden)]
     pub fn exactly_from(client: &Client, topic: (&str, Uuid), positions: &[(i32, i64, i32)], fetch: Fetch) -> Self {
-        let state = |&(partition, offset, epoch): &(i32, i64, i32)| PartitionState {
+        let (name, topic_id) = topic;
+        let states = positions.iter().map(|&(partition, offset, epoch)| PartitionState {
             position_epoch: epoch,
             delivered_epoch: epoch,
-            topic_id: topic.1,
-            ..PartitionState::new(topic.0, partition, None, offset)
-        };
-        let shared = Arc::new(Shared::new(positions.iter().map(state).collect()));
+            topic_id,
+            ..PartitionState::new(name, partition, None, offset)
+        });
+        let shared = Arc::new(Shared::new(states.collect()));
+
         let (sender, events) = mpsc::unbounded_channel();
         let fetcher = Fetcher::new(client.clone(), Arc::clone(&shared), fetch, Isolation::ReadCommitted, sender);
         Self::new(shared, events, None, tokio::spawn(fetcher.run()).abort_handle())

@@ -417,13 +417,13 @@ impl Fetcher {
         let Some(start) = self.reset_policy(requested) else { return };
         // A configured start offset belonged to the old topic. Other starts are looked up again.
         let begin = if matches!(start, StartFrom::Offset(_)) { 0 } else { -1 };
-        let start_over = |state: &mut PartitionState| {
+        let has_started_over = self.finish_fetch(requested, |state| {
             state.seek(begin);
             // The offset was committed for the old topic.
             state.committed = -1;
             state.first_uncommitted = None;
-        };
-        if self.finish_fetch(requested, start_over) {
+        });
+        if has_started_over {
             let what = format!("{}-{}", requested.topic, requested.partition);
             let detail = "the topic was deleted and created again; starting over";
             self.report(ConsumerEvent::Failed(Error::broker(ErrorCode::OffsetOutOfRange, &what, Some(detail))));
@@ -617,19 +617,20 @@ fn by_partition(response: FetchResponse) -> HashMap<(String, i32), PartitionData
 /// Returns the offset at which to continue: the configured end of the log, otherwise the existing offset nearest to the
 /// position.
 async fn find_reset_offset(admin: &Admin, requested: &PartitionFetch, start: StartFrom) -> Result<i64> {
-    let offset = async |start| {
-        let wanted = [(requested.topic.to_string(), requested.partition, start)];
-        admin.start_offsets(&wanted).await.map(|offsets| offsets.first().copied().unwrap_or(0))
-    };
     match start {
-        StartFrom::Latest => offset(StartFrom::Latest).await,
-        StartFrom::Earliest => offset(StartFrom::Earliest).await,
+        StartFrom::Latest | StartFrom::Earliest => look_up_offset(admin, requested, start).await,
         StartFrom::Offset(_) | StartFrom::Timestamp(_) => {
-            let first = offset(StartFrom::Earliest).await?;
-            let last = offset(StartFrom::Latest).await?;
+            let first = look_up_offset(admin, requested, StartFrom::Earliest).await?;
+            let last = look_up_offset(admin, requested, StartFrom::Latest).await?;
             Ok(requested.position.clamp(first, last.max(first)))
         }
     }
+}
+
+async fn look_up_offset(admin: &Admin, requested: &PartitionFetch, start: StartFrom) -> Result<i64> {
+    let lookups = [(requested.topic.to_string(), requested.partition, start)];
+    let offsets = admin.start_offsets(&lookups).await?;
+    Ok(offsets.first().copied().unwrap_or(0))
 }
 
 #[cfg(test)]

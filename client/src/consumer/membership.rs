@@ -104,8 +104,12 @@ impl Consumer {
         offsets: BTreeMap<TopicPartition, OffsetAndMetadata>,
     ) -> Result<impl Future<Output = Result<()>> + Send + use<>> {
         let task = self.group()?.start_commit(offsets);
-        let gone = |_| Err(Error::new(Kind::Closed, "the runtime stopped before the commit finished"));
-        Ok(async move { task.await.unwrap_or_else(gone) })
+        Ok(async move {
+            match task.await {
+                Ok(committed) => committed,
+                Err(_) => Err(Error::new(Kind::Closed, "the runtime stopped before the commit finished")),
+            }
+        })
     }
 
     /// Returns the offsets that the group has committed for these partitions. Partitions without one are left out.
@@ -149,8 +153,10 @@ impl Consumer {
         let (leave, _) = oneshot::channel();
         // The task has already ended if the group rejected the consumer.
         if std::mem::replace(&mut group.leave, leave).send(tell).is_ok() {
-            let gone = |_| Err(Error::new(Kind::Closed, "the consumer's group task stopped before it left the group"));
-            left.await.unwrap_or_else(gone)?;
+            let Ok(outcome) = left.await else {
+                return Err(Error::new(Kind::Closed, "the consumer's group task stopped before it left the group"));
+            };
+            outcome?;
         }
         group.group.check_last_commit(is_finished)
     }
@@ -169,7 +175,9 @@ impl Consumer {
     }
 
     pub(crate) fn group(&self) -> Result<&Arc<Group>> {
-        let missing = || Error::new(Kind::Config, "this consumer has no group: set one with group()");
-        self.group.as_ref().map(|grouped| &grouped.group).ok_or_else(missing)
+        match &self.group {
+            Some(grouped) => Ok(&grouped.group),
+            None => Err(Error::new(Kind::Config, "this consumer has no group: set one with group()")),
+        }
     }
 }

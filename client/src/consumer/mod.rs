@@ -145,17 +145,18 @@ impl Consumer {
             self.shared.note_poll(now, false);
             tokio::task::yield_now().await;
         }
+
         while records.len() < limit {
             let next = if records.is_empty() {
-                let first = |context: &mut Context<'_>| self.poll_with(context, false, Shared::next_record);
-                tokio::time::timeout_at(deadline, poll_fn(first)).await
+                let first = poll_fn(|context| self.poll_with(context, false, Shared::next_record));
+                tokio::time::timeout_at(deadline, first).await
             } else {
                 // Return what is available instead of waiting for more.
-                let available = |context: &mut Context<'_>| match self.poll_events(context, Shared::next_record) {
+                let available = poll_fn(|context| match self.poll_events(context, Shared::next_record) {
                     Poll::Pending => Poll::Ready(None),
                     ready => ready,
-                };
-                Ok(poll_fn(available).await)
+                });
+                Ok(available.await)
             };
             match next {
                 Ok(Some(Ok(record))) => records.push(record),

@@ -28,11 +28,8 @@ pub(super) fn decode_records(
     limit: usize,
     buffers: &mut Buffers,
 ) -> Result<(VecDeque<ConsumerBatch>, i64, i32)> {
-    let corrupt = |error: RecordsError| {
-        let place = format!("{}-{} from offset {} on", requested.topic, requested.partition, requested.position);
-        Error::new(Kind::Corrupt, format!("{place}: {error}"))
-    };
-    let mut found = VecDeque::new();
+    let corrupt = |error| corrupt_records(requested, error);
+    let mut batches = VecDeque::new();
     let mut next = requested.position;
     let mut leader_epoch = requested.leader_epoch;
     while !set.is_empty() && room > 0 {
@@ -51,15 +48,21 @@ pub(super) fn decode_records(
         if aborted.skips(&batch) {
             continue;
         }
+
         // The first batch may start before the position.
         let partition = (&requested.topic, requested.partition);
         let batch = ConsumerBatch::open(partition, &batch, requested.position, limit, buffers).map_err(corrupt)?;
         if !batch.is_empty() {
             room = room.saturating_sub(batch.memory_bytes());
-            found.push_back(batch);
+            batches.push_back(batch);
         }
     }
-    Ok((found, next, leader_epoch))
+    Ok((batches, next, leader_epoch))
+}
+
+fn corrupt_records(requested: &PartitionFetch, error: RecordsError) -> Error {
+    let PartitionFetch { topic, partition, position, .. } = requested;
+    Error::new(Kind::Corrupt, format!("{topic}-{partition} from offset {position} on: {error}"))
 }
 
 #[cfg(test)]
