@@ -101,10 +101,13 @@ impl<W: Exchange> Messages<'_, W> {
     async fn scram(&mut self, scram: scram::ScramMechanism, sasl: &Sasl, password: &str) -> Result<()> {
         let login = scram::ScramLogin::new(scram, &sasl.user);
         let challenge = self.send(login.first_message()).await?;
-        let wrong = |why: &str| Error::new(Kind::Protocol, format!("its answer to the login is wrong: {why}"));
-        let proof = login.prove(&challenge, password, &sasl.memory.keys).await.map_err(wrong)?;
+        let proof = login.prove(&challenge, password, &sasl.memory.keys).await.map_err(wrong_answer)?;
+
         let answer = self.send(proof.message.clone()).await?;
-        if proof.is_confirmed_by(&answer) { Ok(()) } else { Err(wrong("it does not know the password itself")) }
+        if !proof.is_confirmed_by(&answer) {
+            return Err(wrong_answer("it does not know the password itself"));
+        }
+        Ok(())
     }
 
     async fn token(&mut self, token: &str) -> Result<()> {
@@ -118,4 +121,8 @@ impl<W: Exchange> Messages<'_, W> {
         let failure = failure.unwrap_or_else(|| Error::new(Kind::Login, self.rejected()));
         Err(Error::new(failure.kind(), format!("{failure}: {reason}")))
     }
+}
+
+fn wrong_answer(why: &str) -> Error {
+    Error::new(Kind::Protocol, format!("its answer to the login is wrong: {why}"))
 }

@@ -132,11 +132,11 @@ impl Sasl {
     pub fn token<E: Display, F: Future<Output = std::result::Result<String, E>> + Send + 'static>(
         ask: impl Fn() -> F + Send + Sync + 'static,
     ) -> Self {
-        let ask = move || -> TokenFuture {
+        let ask_boxed = Arc::new(move || -> TokenFuture {
             let asked = ask();
             Box::pin(async move { asked.await.map_err(|error| error.to_string()) })
-        };
-        Self { mechanism: Some(Mechanism::OauthBearer), ..Self::new("", Secret::Token(Arc::new(ask))) }
+        });
+        Self { mechanism: Some(Mechanism::OauthBearer), ..Self::new("", Secret::Token(ask_boxed)) }
     }
 
     /// Logs in with the token in a file.
@@ -168,10 +168,11 @@ impl Sasl {
 
     fn set_jaas(&mut self, key: &str, value: &str) -> Result<()> {
         // The value has a password, so no error may quote it.
-        let wrong = |why: &str| Error::new(Kind::Config, format!("property {key} {why}"));
+        let invalid = |why: &str| Error::new(Kind::Config, format!("property {key} {why}"));
         let form = "must have the form `CLASS required username=\"…\" password=\"…\";`";
-        let modules = jaas::parse_modules(value).map_err(|why| wrong(&format!("{form}: {why}")))?;
-        let [module] = modules.as_slice() else { return Err(wrong(&format!("{form}, with one login module"))) };
+        let modules = jaas::parse_modules(value).map_err(|why| invalid(&format!("{form}: {why}")))?;
+        let [module] = modules.as_slice() else { return Err(invalid(&format!("{form}, with one login module"))) };
+
         match module.name() {
             "PlainLoginModule" => self.mechanism = Some(Mechanism::Plain),
             "ScramLoginModule" => {}
@@ -180,14 +181,16 @@ impl Sasl {
                 self.mechanism = Some(Mechanism::OauthBearer);
                 return Ok(());
             }
-            other => return Err(wrong(&format!("names {other}: use ScramLoginModule or PlainLoginModule"))),
+            other => return Err(invalid(&format!("names {other}: use ScramLoginModule or PlainLoginModule"))),
         }
         if module.options.get("tokenauth").is_some_and(|value| value.eq_ignore_ascii_case("true")) {
-            return Err(wrong("has tokenauth, and delegation tokens are not supported: log in with a password"));
+            return Err(invalid("has tokenauth, and delegation tokens are not supported: log in with a password"));
         }
-        let option = |name: &str| module.options.get(name).ok_or_else(|| wrong(&format!("has no {name}")));
-        option("username")?.clone_into(&mut self.user);
-        self.secret = Secret::Password(option("password")?.to_owned());
+
+        let user = module.options.get("username").ok_or_else(|| invalid("has no username"))?;
+        user.clone_into(&mut self.user);
+        let password = module.options.get("password").ok_or_else(|| invalid("has no password"))?;
+        self.secret = Secret::Password(password.to_owned());
         Ok(())
     }
 

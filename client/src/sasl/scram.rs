@@ -173,10 +173,10 @@ impl ScramLogin {
 
     fn parse<'a>(&self, answer: &'a str) -> Result<(&'a str, Challenge), &'static str> {
         let mut parts = answer.split(',');
-        let mut part = |name| parts.next().and_then(|part| part.strip_prefix(name)).ok_or("a part is missing");
-        let nonce = part("r=")?;
-        let salt = part("s=")?;
-        let iterations = part("i=")?;
+        let nonce = attribute(parts.next(), "r=")?;
+        let salt = attribute(parts.next(), "s=")?;
+        let iterations = attribute(parts.next(), "i=")?;
+
         if !nonce.starts_with(&self.nonce) || nonce.len() == self.nonce.len() {
             return Err("its nonce does not continue this client's");
         }
@@ -194,6 +194,11 @@ impl Proof {
         let signature = answer.strip_prefix(b"v=").and_then(|text| BASE64_STANDARD.decode(text).ok());
         signature.is_some_and(|found| hmac::verify(&self.keys.server, self.signed.as_bytes(), &found).is_ok())
     }
+}
+
+/// Returns the value in one part of a SCRAM message, which must start with `prefix`.
+fn attribute<'a>(part: Option<&'a str>, prefix: &str) -> Result<&'a str, &'static str> {
+    part.and_then(|part| part.strip_prefix(prefix)).ok_or("a part is missing")
 }
 
 #[cfg(test)]
