@@ -43,8 +43,12 @@ pub(super) fn decode(
     while set.len() >= HEADER_BYTES {
         let opened = Batch::split_off(&mut set).and_then(|batch| {
             verify_crc(&batch.bytes)?;
-            let open = || ConsumerBatch::open((topic, partition.1), &batch, read_to, limit, buffers);
-            Ok((batch.header.next_offset().0, (!batch.header.is_control()).then(open).transpose()?))
+            let next = batch.header.next_offset().0;
+            if batch.header.is_control() {
+                return Ok((next, None));
+            }
+            let records = ConsumerBatch::open((topic, partition.1), &batch, read_to, limit, buffers)?;
+            Ok((next, Some(records)))
         });
         let (next, batch) = match opened {
             Ok(opened) => opened,

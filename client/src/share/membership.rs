@@ -149,12 +149,16 @@ impl Heartbeats {
             rack_id: if topics.is_some() { self.settings.rack.clone() } else { None },
             subscribed_topic_names: topics,
         };
-        let code = |response: &ShareGroupHeartbeatResponse| Some(response.error_code);
-        let response = self.coordinator.call(&request, i16::MAX, Some(DEFAULT_INTERVAL), code).await?;
+        let call =
+            self.coordinator.call(&request, i16::MAX, Some(DEFAULT_INTERVAL), |response| Some(response.error_code));
+        let response = call.await?;
 
         let topics = request.subscribed_topic_names.unwrap_or_default().join(",");
-        let what = || format!("heartbeat to share group {group}");
-        let checked = check_code(response.error_code, what, response.error_message.as_deref());
+        let checked = check_code(
+            response.error_code,
+            || format!("heartbeat to share group {group}"),
+            response.error_message.as_deref(),
+        );
         checked.needs(&self.client, Operation::Read, denied_name(response.error_code, group, &topics))?;
         Ok(response)
     }

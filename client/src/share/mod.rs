@@ -270,8 +270,10 @@ impl ShareConsumer {
 
     /// Returns the partitions that this consumer fetches from. Other members may have them, too.
     pub fn assignment(&self) -> Vec<TopicPartition> {
-        let named = |partition: &SharePartition| TopicPartition::new(&*self.name(*partition), partition.1);
-        let mut assigned: Vec<TopicPartition> = self.routes.values().flatten().map(named).collect();
+        let mut assigned = Vec::new();
+        for partition in self.routes.values().flatten() {
+            assigned.push(TopicPartition::new(&*self.name(*partition), partition.1));
+        }
         assigned.sort();
         assigned
     }
@@ -467,9 +469,14 @@ impl ShareConsumer {
         let Some(session) = self.sessions.get_mut(&node) else { return };
         let answer = answer.and_then(|answer| {
             let ShareFetchResponse { error_code, error_message, .. } = &answer.response;
-            let what = || format!("calling broker {node} for share group {}", self.settings.group);
-            let checked = check_code(*error_code, what, error_message.as_deref());
-            checked.needs(&self.client, Operation::Read, &self.settings.group).map(|()| answer)
+            let group = &self.settings.group;
+            let checked = check_code(
+                *error_code,
+                || format!("calling broker {node} for share group {group}"),
+                error_message.as_deref(),
+            );
+            checked.needs(&self.client, Operation::Read, group)?;
+            Ok(answer)
         });
         let answer = match answer {
             Ok(answer) => answer,
