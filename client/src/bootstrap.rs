@@ -120,12 +120,13 @@ fn decoded(text: &str) -> Option<String> {
     let mut plain = Vec::new();
     let mut bytes = text.bytes();
     while let Some(byte) = bytes.next() {
-        plain.push(if byte == b'%' {
-            let mut digit = || char::from(bytes.next()?).to_digit(16);
-            u8::try_from(digit()? * 16 + digit()?).ok()?
+        if byte == b'%' {
+            let high = char::from(bytes.next()?).to_digit(16)?;
+            let low = char::from(bytes.next()?).to_digit(16)?;
+            plain.push(u8::try_from(high * 16 + low).ok()?);
         } else {
-            byte
-        });
+            plain.push(byte);
+        }
     }
     String::from_utf8(plain).ok()
 }

@@ -243,23 +243,25 @@ impl Client {
 
     /// Connects to every broker at its advertised address.
     pub async fn diagnose(&self) -> Vec<BrokerCheck> {
-        let check =
-            |(broker, connection): (Broker, Result<Connection>)| BrokerCheck { broker, error: connection.err() };
-        let mut checks: Vec<BrokerCheck> = self.connect_to_all().join_all().await.into_iter().map(check).collect();
+        let mut checks = Vec::new();
+        for (broker, connection) in self.connect_to_all().join_all().await {
+            checks.push(BrokerCheck { broker, error: connection.err() });
+        }
         checks.sort_by_key(|check| check.broker.id);
         checks
     }
 
     fn connect_to_all(&self) -> JoinSet<(Broker, Result<Connection>)> {
         let brokers = self.shared.metadata.lock().brokers.clone();
-        let connect = |broker: Broker| {
+        let mut attempts = JoinSet::new();
+        for broker in brokers {
             let settings = self.shared.settings.clone();
-            async move {
+            attempts.spawn(async move {
                 let connection = Connection::connect(&broker.address(), &settings).await;
                 (broker, connection)
-            }
-        };
-        brokers.into_iter().map(connect).collect()
+            });
+        }
+        attempts
     }
 
     /// Checks that brokers are reachable at their advertised addresses. Once one is, a silent one does not hold up the
@@ -352,14 +354,18 @@ impl Client {
     ) -> bool {
         let mut metadata = self.shared.metadata.lock();
         let Metadata { brokers, topics, .. } = &mut *metadata;
-        let topic = topics.get_mut(topic).filter(|topic| id.is_nil() || topic.id == id);
-        let known = topic.and_then(|topic| {
-            let at = topic.partitions.binary_search_by_key(&partition, |known| known.index).ok()?;
-            topic.partitions.get_mut(at)
-        });
-        let is_newer =
-            |known: &Partition| epoch > known.leader_epoch || (known.leader < 0 && epoch == known.leader_epoch);
-        let Some(known) = known.filter(|known| leader >= 0 && is_newer(known)) else { return false };
+        let Some(topic) = topics.get_mut(topic) else { return false };
+        if !id.is_nil() && topic.id != id {
+            return false;
+        }
+        let Ok(at) = topic.partitions.binary_search_by_key(&partition, |known| known.index) else { return false };
+
+        let known = &mut topic.partitions[at];
+        let is_newer = epoch > known.leader_epoch || (known.leader < 0 && epoch == known.leader_epoch);
+        if leader < 0 || !is_newer {
+            return false;
+        }
+
         if let Some(reported) = reported.iter().find(|broker| broker.id == leader) {
             brokers.retain(|broker| broker.id != leader);
             brokers.push(reported.clone());
@@ -410,15 +416,12 @@ impl Client {
         topics: Option<&[&str]>,
         create: bool,
     ) -> Result<(Metadata, Vec<(String, ErrorCode)>)> {
-        let named = |name: &&str| MetadataRequestTopic { topic_id: Uuid::nil(), name: Some((*name).to_owned()) };
         let request = MetadataRequest {
-            topics: topics.map(|topics| topics.iter().map(named).collect()),
+            topics: topics.map(|names| names.iter().map(|name| topic_by_name(name)).collect()),
             allow_auto_topic_creation: create,
             ..MetadataRequest::default()
         };
         let mut response = self.call_any(&request).await?;
-        let must_rebootstrap =
-            |response: &MetadataResponse| response.error_code == ErrorCode::RebootstrapRequired.number();
         if must_rebootstrap(&response) {
             self.forget_brokers();
             response = self.call_any(&request).await?;
@@ -428,6 +431,7 @@ impl Client {
             return Err(Error::new(Kind::Connect, format!("{bootstrap} names no brokers: REBOOTSTRAP_REQUIRED")));
         }
         check_code(response.error_code, || "metadata".to_owned(), None)?;
+
         let (metadata, errors) = parse_metadata(response);
         let mut cached = self.shared.metadata.lock();
         for (name, code) in &errors {
@@ -595,9 +599,11 @@ impl Client {
             let metadata = self.shared.metadata.lock();
             metadata.brokers.iter().find(|known| known.id == broker).map(Broker::address)
         };
-        let unknown =
-            || Error::new(Kind::Connect, format!("unknown broker {broker}: it is down, or not in the cluster"));
-        self.open_connection_to(&address.ok_or_else(unknown)?).await
+        let Some(address) = address else {
+            let message = format!("unknown broker {broker}: it is down, or not in the cluster");
+            return Err(Error::new(Kind::Connect, message));
+        };
+        self.open_connection_to(&address).await
     }
 
     /// Opens a new connection to a broker that the metadata may not list yet.
@@ -679,4 +685,12 @@ fn parse_topic(name: String, topic: MetadataResponseTopic) -> Topic {
         .collect();
     partitions.sort_by_key(|partition| partition.index);
     Topic { name, id: topic.topic_id, is_internal: topic.is_internal, partitions }
+}
+
+fn topic_by_name(name: &str) -> MetadataRequestTopic {
+    MetadataRequestTopic { topic_id: Uuid::nil(), name: Some(name.to_owned()) }
+}
+
+fn must_rebootstrap(response: &MetadataResponse) -> bool {
+    response.error_code == ErrorCode::RebootstrapRequired.number()
 }

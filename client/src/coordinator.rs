@@ -99,34 +99,30 @@ impl Coordinator {
 impl Client {
     /// Finds the coordinator of a group or a transactional id.
     pub(crate) async fn coordinator(&self, key_type: KeyType, key: &str) -> Result<Broker> {
-        let request = |version| {
-            // Old versions have a field for a single key.
-            let takes_several = version >= 4;
-            FindCoordinatorRequest {
-                key: if takes_several { String::new() } else { key.to_owned() },
-                coordinator_keys: if takes_several { vec![key.to_owned()] } else { Vec::new() },
-                key_type: key_type as i8,
-            }
-        };
-        let response = self.call_any_versioned(request).await?;
+        let response = self.call_any_versioned(|version| find_request(key_type, key, version)).await?;
+
         let what = || format!("finding the coordinator of {key_type} {key}");
         match response.coordinators.into_iter().next() {
-            Some(found) => {
-                check_code(found.error_code, what, found.error_message.as_deref()).needs(
-                    self,
-                    Operation::Describe,
-                    key,
-                )?;
-                Ok(Broker { id: found.node_id, host: found.host, port: found.port, rack: None })
+            Some(coordinator) => {
+                let checked = check_code(coordinator.error_code, what, coordinator.error_message.as_deref());
+                checked.needs(self, Operation::Describe, key)?;
+                Ok(Broker { id: coordinator.node_id, host: coordinator.host, port: coordinator.port, rack: None })
             }
             None => {
-                check_code(response.error_code, what, response.error_message.as_deref()).needs(
-                    self,
-                    Operation::Describe,
-                    key,
-                )?;
+                let checked = check_code(response.error_code, what, response.error_message.as_deref());
+                checked.needs(self, Operation::Describe, key)?;
                 Ok(Broker { id: response.node_id, host: response.host, port: response.port, rack: None })
             }
         }
+    }
+}
+
+fn find_request(key_type: KeyType, key: &str, version: i16) -> FindCoordinatorRequest {
+    // Old versions have a field for a single key.
+    let takes_several = version >= 4;
+    FindCoordinatorRequest {
+        key: if takes_several { String::new() } else { key.to_owned() },
+        coordinator_keys: if takes_several { vec![key.to_owned()] } else { Vec::new() },
+        key_type: key_type as i8,
     }
 }

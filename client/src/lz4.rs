@@ -19,12 +19,13 @@ const MAX_RATIO: usize = 255;
 
 /// Returns `room` zeros, followed by the compressed bytes.
 pub(crate) fn compress(bytes: &[u8], room: usize, buffers: &mut Buffers) -> BytesMut {
-    let blocks = || bytes.chunks(BLOCK_BYTES);
-    let most: usize = blocks().map(|block| END.len() + get_maximum_output_size(block.len())).sum();
-    let mut out = buffers.take(room + HEADER.len() + most + END.len());
+    let blocks = bytes.chunks(BLOCK_BYTES);
+    let max_blocks_bytes: usize = blocks.clone().map(|block| END.len() + get_maximum_output_size(block.len())).sum();
+    let mut out = buffers.take(room + HEADER.len() + max_blocks_bytes + END.len());
     out.resize(room, 0);
     out.extend_from_slice(&HEADER);
-    for block in blocks() {
+
+    for block in blocks {
         let start = out.len() + END.len();
         out.resize(start + get_maximum_output_size(block.len()), 0);
         let (length, flag) = match compress_into(block, &mut out[start..]) {
@@ -44,20 +45,27 @@ pub(crate) fn compress(bytes: &[u8], room: usize, buffers: &mut Buffers) -> Byte
 /// Decompresses a frame. Returns `None` if it has another form, is damaged, or might exceed `limit` bytes.
 pub(crate) fn decompress(frame: &[u8], limit: usize, buffers: &mut Buffers) -> Option<Bytes> {
     let blocks = blocks(frame)?;
-    let most = |block: &[u8]| BLOCK_BYTES.min(block.len() * MAX_RATIO);
-    let capacity = Some(blocks.iter().map(|(block, _)| most(block)).sum()).filter(|capacity| *capacity <= limit)?;
+    let capacity: usize = blocks.iter().map(|(block, _)| max_decompressed_bytes(block)).sum();
+    if capacity > limit {
+        return None;
+    }
+
     let mut out = buffers.take(capacity);
     for (block, is_stored) in blocks {
         let start = out.len();
         if is_stored {
             out.extend_from_slice(block);
         } else {
-            out.resize(start + most(block), 0);
+            out.resize(start + max_decompressed_bytes(block), 0);
             let length = decompress_into(block, &mut out[start..]).ok()?;
             out.truncate(start + length);
         }
     }
     Some(fitted(out))
+}
+
+fn max_decompressed_bytes(block: &[u8]) -> usize {
+    BLOCK_BYTES.min(block.len() * MAX_RATIO)
 }
 
 /// Returns the blocks of a frame, and for each whether it is stored without compression.

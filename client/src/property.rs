@@ -27,9 +27,14 @@ pub(crate) fn number<T: std::str::FromStr>(key: &str, value: &str) -> Result<T> 
 }
 
 pub(crate) fn milliseconds(key: &str, value: &str) -> Result<Duration> {
+    let error = match number(key, value) {
+        Ok(whole) => return Ok(Duration::from_millis(whole)),
+        Err(error) => error,
+    };
+
     // librdkafka allows a fraction, as in `linger.ms=0.5`.
-    let fraction = || Duration::try_from_secs_f64(value.parse::<f64>().ok()? / 1000.0).ok();
-    number(key, value).map(Duration::from_millis).or_else(|error| fraction().ok_or(error))
+    let Ok(fractional) = value.parse::<f64>() else { return Err(error) };
+    Duration::try_from_secs_f64(fractional / 1000.0).map_err(|_| error)
 }
 
 /// Limits durations to [`MAX_DURATION`], because adding [`Duration::MAX`] to an instant overflows.

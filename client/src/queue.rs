@@ -89,13 +89,16 @@ impl Queue {
 
     /// Returns a connection that no other request uses.
     async fn connect(&self, broker: i32) -> Result<Connection> {
-        let idle = || self.shared.idle.lock().get_mut(&broker)?.pop();
-        while let Some(connection) = idle() {
+        while let Some(connection) = self.take_idle_connection(broker) {
             if self.client.is_current(&connection) {
                 return Ok(connection);
             }
         }
         self.client.new_connection(broker).await
+    }
+
+    fn take_idle_connection(&self, broker: i32) -> Option<Connection> {
+        self.shared.idle.lock().get_mut(&broker)?.pop()
     }
 
     /// Sends a request, and keeps the connection once it is answered. Dropping the future closes the connection.
@@ -116,17 +119,21 @@ impl Queue {
 
     /// Turns the error code of a request, or of one of its partitions, into a result.
     fn check(&self, code: i16, message: Option<&str>, partition: Option<(&str, i32)>) -> Result<()> {
-        let what = || match partition {
-            Some((topic, index)) => format!("group {}, {topic}-{index}", self.group),
-            None => format!("group {}", self.group),
-        };
-        let checked = check_code(code, what, message);
+        let checked = check_code(code, || self.describe(partition), message);
         // The broker's own words say more: sending a record again may need another right than READ.
         if message.is_some_and(|message| !message.is_empty()) {
             return checked;
         }
         let topic = partition.map_or("", |(topic, _)| topic);
         checked.needs(&self.client, Operation::Read, denied_name(code, &self.group, topic))
+    }
+
+    /// Names the group, and perhaps a partition, for an error message.
+    fn describe(&self, partition: Option<(&str, i32)>) -> String {
+        match partition {
+            Some((topic, index)) => format!("group {}, {topic}-{index}", self.group),
+            None => format!("group {}", self.group),
+        }
     }
 
     fn recent_topic(&self, is_wanted: impl Fn(&Topic) -> bool) -> Option<Arc<Topic>> {
@@ -169,14 +176,15 @@ impl Queue {
 
         let topics = Some(vec![MetadataRequestTopic { topic_id: id, name: None }]);
         let request = MetadataRequest { topics, allow_auto_topic_creation: false, ..MetadataRequest::default() };
-        let found = self.client.call_any(&request).await?.topics.pop();
-        let found = found.ok_or_else(|| Error::new(Kind::Protocol, format!("the metadata lacks {what}")))?;
-        if found.error_code == ErrorCode::UnknownTopicId.number() {
+        let Some(described) = self.client.call_any(&request).await?.topics.pop() else {
+            return Err(Error::new(Kind::Protocol, format!("the metadata lacks {what}")));
+        };
+        if described.error_code == ErrorCode::UnknownTopicId.number() {
             return Err(deleted());
         }
-        check_code(found.error_code, || what.clone(), None)?;
+        check_code(described.error_code, || what.clone(), None)?;
 
-        let topics = self.topics_by_name(&[found.name.unwrap_or_default()]).await?;
+        let topics = self.topics_by_name(&[described.name.unwrap_or_default()]).await?;
         topics.into_iter().find(|topic| topic.id == id).ok_or_else(deleted)
     }
 }

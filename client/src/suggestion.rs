@@ -2,17 +2,22 @@
 
 /// Returns the known name that is most similar to `name`, if any is similar.
 pub fn nearest<'a>(name: &str, known: impl Iterator<Item = &'a str> + Clone) -> Option<String> {
-    let plain = |text: &str| text.to_lowercase().replace(['_', '-'], ".");
-    let name = plain(name);
-    let is_end = |known: &&str| plain(known).ends_with(&format!(".{name}"));
-    let with_distance = |known: &'a str| (distance(&name, &plain(known)), known);
-    let close = known.clone().map(with_distance).min().filter(|(distance, _)| *distance <= name.len() / 3 + 1);
-    let is_same = close.is_some_and(|(distance, _)| distance <= 1);
-    let end = known.clone().filter(is_end).min_by_key(|known| known.len());
-    match close {
-        Some((_, known)) if is_same || end.is_none() => Some(known.to_owned()),
-        _ => end.map(str::to_owned),
+    let name = normalized(name);
+    let distances = known.clone().map(|candidate| (distance(&name, &normalized(candidate)), candidate));
+    let closest = distances.min().filter(|(distance, _)| *distance <= name.len() / 3 + 1);
+
+    let suffix = format!(".{name}");
+    let with_suffix = known.filter(|candidate| normalized(candidate).ends_with(&suffix));
+    let shortest_with_suffix = with_suffix.min_by_key(|candidate| candidate.len());
+
+    match closest {
+        Some((distance, candidate)) if distance <= 1 || shortest_with_suffix.is_none() => Some(candidate.to_owned()),
+        _ => shortest_with_suffix.map(str::to_owned),
     }
+}
+
+fn normalized(name: &str) -> String {
+    name.to_lowercase().replace(['_', '-'], ".")
 }
 
 /// Returns how many letters must be added, removed, replaced or swapped with their neighbour to turn one name into the

@@ -97,19 +97,21 @@ impl Tls {
     #[doc(hidden)]
     pub fn as_properties(&self) -> Result<Vec<(String, String)>> {
         let passwords = Passwords { store: self.store_password.text(), key: self.key_password.text() };
-        let of_ca = Passwords { store: self.ca_password.text(), key: None };
+        let ca_passwords = Passwords { store: self.ca_password.text(), key: None };
+
         let mut properties = Vec::new();
-        let mut add =
-            |name: &str, source: &Option<Source>, pem: &dyn Fn(KeyStore) -> std::result::Result<String, String>| {
-                let Some(source) = source else { return Ok(()) };
-                let text = source.read().and_then(|store| pem(store).map_err(|why| format!("{source}: {why}")));
-                text.map(|text| properties.push((name.to_owned(), text))).map_err(|why| Error::new(Kind::Config, why))
-            };
-        add("ssl.ca.pem", &self.ca, &|store| store.certificates(&of_ca).map(|all| pem::certificates(&all)))?;
-        add("ssl.certificate.pem", &self.certificate, &|store| {
-            store.chain(&passwords).map(|all| pem::certificates(&all))
-        })?;
-        add("ssl.key.pem", &self.key, &|store| store.key(&passwords).map(|key| pem::key(&key)))?;
+        if let Some(source) = &self.ca {
+            let certificates = read_from(source, |store| store.certificates(&ca_passwords))?;
+            properties.push(("ssl.ca.pem".to_owned(), pem::certificates(&certificates)));
+        }
+        if let Some(source) = &self.certificate {
+            let chain = read_from(source, |store| store.chain(&passwords))?;
+            properties.push(("ssl.certificate.pem".to_owned(), pem::certificates(&chain)));
+        }
+        if let Some(source) = &self.key {
+            let key = read_from(source, |store| store.key(&passwords))?;
+            properties.push(("ssl.key.pem".to_owned(), pem::key(&key)));
+        }
         if self.accepts_any_host {
             properties.push(("ssl.endpoint.identification.algorithm".to_owned(), "none".to_owned()));
         }
@@ -262,10 +264,7 @@ fn explain_certificate(reason: &CertificateError) -> String {
                 .to_owned()
         }
         CertificateError::NotValidForNameContext { expected, presented } => {
-            // They look like `DnsName("hw-1")` and `IpAddress(127.0.0.1)`.
-            let bare =
-                |name: &String| name.split(['(', ')', '"']).filter(|part| !part.is_empty()).nth(1).map(str::to_owned);
-            let names: Vec<String> = presented.iter().filter_map(bare).collect();
+            let names: Vec<&str> = presented.iter().filter_map(|name| bare_name(name)).collect();
             let expected = expected.to_str();
             if names.is_empty() {
                 return format!("its certificate names no host: add {expected} to it as a subjectAltName");
@@ -283,6 +282,17 @@ fn explain_certificate(reason: &CertificateError) -> String {
         }
         other => format!("its certificate is not valid: {other}"),
     }
+}
+
+/// Returns the name or address in a text such as `DnsName("hw-1")` or `IpAddress(127.0.0.1)`.
+fn bare_name(presented: &str) -> Option<&str> {
+    presented.split(['(', ')', '"']).filter(|part| !part.is_empty()).nth(1)
+}
+
+/// Reads a key store, and returns what `extract` takes from it.
+fn read_from<T>(source: &Source, extract: impl FnOnce(KeyStore) -> std::result::Result<T, String>) -> Result<T> {
+    let store = source.read().map_err(|why| Error::new(Kind::Config, why))?;
+    extract(store).map_err(|why| Error::new(Kind::Config, format!("{source}: {why}")))
 }
 
 fn explain_alert(alert: AlertDescription) -> String {
