@@ -21,35 +21,30 @@
 //!
 //! Invariant after each Ready: applied ≤ committed ≤ folded = the last entry of the log.
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Weak};
 
-use bytes::Bytes;
 use highwater_core::controller::image::ReplicaId;
-use highwater_core::machine::{Entry, Machine};
+use highwater_core::machine::Machine;
 use highwater_core::view::ReaderView;
-use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Monotonic, Offset};
-use highwater_storage::entry::{Frame, FrameKind, LogEntry, internal_frame, is_batch, parse_trusted};
+use highwater_protocol::ids::{Index, Monotonic, Offset};
 use highwater_storage::error::StorageError;
-use highwater_storage::log::{Snapshot, Truncation};
+use highwater_storage::log::Truncation;
 use raft::eraftpb::{Entry as RaftEntry, EntryType, Message};
 use raft::{Ready, StateRole};
 
 use crate::base::deadlines::DeadlineTarget;
 use crate::base::flush::FlushWaiter;
-use crate::base::ids::{ReplicaKey, node_of};
+use crate::base::ids::node_of;
 use crate::base::outbox::Outbox;
-use crate::context::OfflineReplica;
 use crate::error::{NodeError, Rejection};
 use crate::peer::frame::{PeerMessage, TransferNeeded};
 use crate::replica::flush_request::PendingChanges;
-use crate::replica::held::{HeldBatches, Hold};
+use crate::replica::held::Hold;
 use crate::replica::membership::{self, Membership};
 use crate::replica::propose::durable_on;
-use crate::replica::rebuild::rebuild;
 use crate::replica::replies::LogProgress;
 use crate::replica::unpersisted_readies::UnpersistedReady;
-use crate::replica::{Inner, PendingView, Replica, panic_text};
+use crate::replica::{Inner, Replica};
 
 /// A Ready that replaces entries. It waits for the journal record of the truncation.
 pub(crate) struct StalledReady {
@@ -144,22 +139,6 @@ impl<M: Machine> Replica<M> {
             });
             self.queue_cold_reads(&mut inner, outbox);
             self.update_deadline(&mut inner);
-        }
-    }
-
-    /// Runs `act`. A panic takes this replica offline.
-    fn catch_panic<T>(
-        &self,
-        inner: &mut Inner<M>,
-        outbox: &mut dyn Outbox,
-        act: impl FnOnce(&Self, &mut Inner<M>, &mut dyn Outbox) -> T,
-    ) -> Option<T> {
-        match catch_unwind(AssertUnwindSafe(|| act(self, inner, outbox))) {
-            Ok(done) => Some(done),
-            Err(panic) => {
-                self.go_offline(inner, Rejection::Offline { reason: panic_text(panic.as_ref()) }, outbox);
-                None
-            }
         }
     }
 
@@ -288,7 +267,7 @@ impl<M: Machine> Replica<M> {
         let number = ready.number();
 
         // The entries come first: once Raft has the Ready back, it reads them from the log.
-        self.append_entries(inner, ready.take_entries())?;
+        inner.append_entries(ready.take_entries())?;
         self.release_held(inner, outbox);
 
         // After a restart, the commit index decides which replicas vote. So the commit of a membership change is
@@ -362,24 +341,6 @@ impl<M: Machine> Replica<M> {
             self.send(inner, from_leader, outbox);
         }
         held
-    }
-
-    /// Appends entries to the log and folds them into the machine.
-    fn append_entries(&self, inner: &mut Inner<M>, entries: Vec<RaftEntry>) -> Result<(), StorageError> {
-        // Batches are written together. The frame and the snapshot of an internal entry depend on the end of the log.
-        let mut run = Vec::with_capacity(entries.len());
-        for entry in entries {
-            let is_batch = entry.get_entry_type() == EntryType::EntryNormal && is_batch(&entry.data);
-            if !is_batch {
-                inner.append_and_fold(&mut run)?;
-            }
-            run.push(inner.log_entry(entry));
-            if !is_batch {
-                inner.append_and_fold(&mut run)?;
-            }
-        }
-        inner.append_and_fold(&mut run)?;
-        Ok(())
     }
 
     /// Queues Raft messages for the nodes of their receivers.
@@ -547,57 +508,6 @@ impl<M: Machine> Replica<M> {
             self.context.deadlines.set(self.log.id(), at, target);
         }
     }
-
-    /// Takes the replica offline if a step has failed. A failed write or sync is never retried.
-    pub(crate) fn handle_failure(&self, inner: &mut Inner<M>, done: Result<(), NodeError>, outbox: &mut dyn Outbox) {
-        let Err(error) = done else { return };
-        let reason = error.to_string();
-        // After a read or write error a restart may help. Damaged bytes would be found again.
-        if self.is_controller && !matches!(error, NodeError::Storage(StorageError::Corrupt { .. })) {
-            drop(self.context().controller_failure.set(reason.clone()));
-        }
-        self.go_offline(inner, Rejection::Offline { reason }, outbox);
-    }
-
-    /// Stops this replica permanently, and rejects everything that waits for it.
-    pub(crate) fn go_offline(&self, inner: &mut Inner<M>, rejection: Rejection, outbox: &mut dyn Outbox) {
-        // The view goes first, so that the fetches which are woken below find that the replica no longer serves.
-        if self.is_controller {
-            // The image stays visible. Without it no topic would exist, and clients would give up theirs.
-            self.published.set(None, None);
-        } else {
-            self.published.clear();
-        }
-        inner.replies.fail_all(&rejection, outbox);
-        inner.read_indexes.fail_all(&rejection, outbox);
-
-        // The followers of a hibernating partition would not notice that their leader is gone (safety rule 16).
-        let mut must_resign = inner.raw.raft.state == StateRole::Leader;
-        if planted!(ResignedInSilence) {
-            must_resign = false;
-        }
-        if must_resign {
-            self.context.leaders.announce_resignation(&self.key, inner.epoch(), &self.context.peers, outbox);
-        }
-
-        if let Rejection::Offline { reason } = &rejection {
-            self.context.problems.error(&self.key, "replica went offline", Some(reason.clone()));
-            let ReplicaKey { topic_id, partition, .. } = self.key;
-            // The controller's replica keeps its Raft id, which the directory's identity holds. It is repaired by a
-            // restart or not at all.
-            if !topic_id.is_nil() {
-                let raft_id = self.raft_id;
-                let offline =
-                    OfflineReplica { topic_id, partition, raft_id, end: None, has_conflict: false, report_at: None };
-                self.context.offline.lock().insert(self.log.id(), offline);
-            }
-        }
-
-        inner.offline = Some(rejection);
-        inner.held = HeldBatches::default();
-        self.waiters.wake_all(outbox);
-        self.context.deadlines.set(self.log.id(), None, Weak::<Self>::new());
-    }
 }
 
 /// The views whose entries were committed since the last step.
@@ -660,104 +570,6 @@ impl<M: Machine> Inner<M> {
             return;
         }
         self.replies.fail_all(rejection, outbox);
-    }
-
-    /// Rebuilds the machine and drops all state that came from the removed entries.
-    fn rebuild_after_truncation(&mut self) -> Result<(), NodeError> {
-        let last = self.raw.store().last();
-        self.raw.mut_store().drop_memberships_after(last.index);
-        self.rebuild_machine(last.index)?;
-        self.folded = last;
-        self.has_truncated = true;
-        self.has_new_manifest = true;
-
-        // Other entries will commit at these indexes, and must not bring old snapshots and views into force
-        // (safety rules 9 and 10).
-        let mut last_roll = last.index;
-        let mut last_view = last.index;
-        if planted!(RollsOutliveCut) {
-            last_roll = Index(u64::MAX);
-        }
-        if planted!(ViewsOutliveCut) {
-            last_view = Index(u64::MAX);
-        }
-        self.rolls.retain(|snapshot| snapshot.id.index <= last_roll);
-        self.views.retain(|pending| pending.index <= last_view);
-
-        // A start queues one view for all uncommitted entries. If that one was dropped, this one takes its place.
-        let view = self.machine.view();
-        self.views.push_back(PendingView { index: last.index, view, bytes: 0 });
-        Ok(())
-    }
-
-    /// Folds the log again from its newest snapshot, because a machine cannot undo an entry.
-    fn rebuild_machine(&mut self, last: Index) -> Result<(), NodeError> {
-        if planted!(MachineOutlivesCut) {
-            return Ok(());
-        }
-        self.machine = rebuild::<M>(&self.raw.store().log, last)?.machine;
-        Ok(())
-    }
-
-    /// Returns an entry as it is stored. Proposals already have the stored form; Raft's own two kinds of entries get a
-    /// frame here.
-    fn log_entry(&mut self, entry: RaftEntry) -> LogEntry {
-        let term = LeaderEpoch(i32::try_from(entry.term).expect("a term fits into a leader epoch"));
-        let id = EntryId { index: Index(entry.index), term };
-        let next_offset = self.raw.store().log.next_offset();
-        let frame = match entry.get_entry_type() {
-            EntryType::EntryNormal if entry.data.is_empty() => internal_frame(FrameKind::Noop, id, next_offset, &[]),
-            EntryType::EntryNormal => entry.data,
-            EntryType::EntryConfChange | EntryType::EntryConfChangeV2 => {
-                self.raw.mut_store().keep_membership(id.index, entry.data.clone());
-                internal_frame(FrameKind::Membership, id, next_offset, &entry.data)
-            }
-        };
-        LogEntry { id, frame }
-    }
-
-    /// Appends these entries to the log, and folds those that were not held.
-    fn append_and_fold(&mut self, run: &mut Vec<LogEntry>) -> Result<(), StorageError> {
-        self.raw.mut_store().log.append(run)?;
-        for entry in run.drain(..) {
-            if entry.id.index > self.folded.index {
-                self.fold(&entry);
-            }
-        }
-        Ok(())
-    }
-
-    /// Folds an entry into the machine.
-    pub(crate) fn fold(&mut self, entry: &LogEntry) {
-        let (view, is_roll) = match parse_trusted(&entry.frame).expect("an appended frame decodes") {
-            Frame::Batch(header, bytes) => {
-                self.has_new_manifest |= self.machine.batches_change_manifest();
-                (self.machine.fold(entry.id, Entry::Batch(&header, bytes)), false)
-            }
-            Frame::Internal { kind: FrameKind::Command, payload, .. } => {
-                self.has_new_manifest = true;
-                (self.machine.fold(entry.id, Entry::Command(payload)), false)
-            }
-            Frame::Internal { kind, .. } => (self.machine.fold(entry.id, Entry::Other), kind == FrameKind::Roll),
-        };
-        self.folded = entry.id;
-
-        // View and snapshot are taken now, because the machine moves on. Both wait until this entry is committed
-        // (safety rules 9 and 10).
-        if let Some(view) = view {
-            self.views.push_back(PendingView { index: entry.id.index, view, bytes: entry.frame.len() });
-        }
-        if is_roll {
-            self.rolls.push_back(self.snapshot(entry.id));
-        }
-    }
-
-    /// Returns the machine's snapshot as of the last folded entry. The membership is added when the roll is applied.
-    fn snapshot(&self, id: EntryId) -> Snapshot {
-        let mut machine = Vec::new();
-        self.machine.save(&mut machine);
-        let next_offset = self.raw.store().log.next_offset();
-        Snapshot { id, next_offset, membership: Bytes::new(), machine: Bytes::from(machine) }
     }
 
     /// Sends the replies whose conditions are met (safety rules 8, 19 and 20).
