@@ -1,88 +1,36 @@
-//! Which replicas run on this node. The image says which, and the store has their logs.
+//! Creates and removes replicas. The image says which run on this node, and the store has their logs.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use highwater_core::cluster::Cluster;
-use highwater_core::controller::ControllerMachine;
 use highwater_core::controller::bucket::Beginning;
 use highwater_core::controller::image::{Image, Partition as Assigned, Topic};
-use highwater_core::data::{self, DataMachine};
-use highwater_core::group::{self, GroupMachine};
+use highwater_core::data::DataMachine;
+use highwater_core::group::GroupMachine;
 use highwater_core::internal_topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
-use highwater_core::machine::Machine;
-use highwater_core::txn::{self, TxnMachine};
-use highwater_core::view::View;
+use highwater_core::txn::TxnMachine;
 use highwater_protocol::ids::{Index, Monotonic, Offset};
 use highwater_storage::error::StorageError;
 use highwater_storage::journal::record::{HardState, LogId};
 use highwater_storage::log::Log;
-use highwater_storage::store::{OpenedLog, Store};
-use highwater_storage::transfer::IncomingTransfer;
-use parking_lot::{Mutex, RwLock};
-use raft::eraftpb::Message;
-use uuid::Uuid;
+use highwater_storage::store::OpenedLog;
 
+use super::{HostedMachine, Hosting};
 use crate::base::clock::Clock;
-use crate::base::ids::{CONTROLLER, PartitionId, ReplicaKey, controller_log_name, log_name};
+use crate::base::ids::{PartitionId, ReplicaKey, log_name};
 use crate::base::outbox::Outbox;
 use crate::cluster::events::log_topic_changes;
-use crate::cluster::identity::Identity;
 use crate::cluster::node_events::log_node_changes;
-use crate::context::NodeContext;
-use crate::error::{COPY_CONTROLLER_LOG, NodeError, Rejection};
-use crate::limits::{EARLY_MESSAGES, EARLY_PARTITIONS, REPLICA_RETRY_MS};
+use crate::error::{NodeError, Rejection};
+use crate::limits::REPLICA_RETRY_MS;
 use crate::node::Node;
 use crate::node::changed_topics::ChangedTopics;
 use crate::node::kept_logs::{has_records, may_be_last_copy, was_replaced_with_records};
-use crate::peer::frame::Hibernate;
-use crate::replica::open::{
-    Environment, StartState, build_replica, catch_panic, first_snapshot, first_snapshot_at, new_log,
-};
+use crate::replica::open::{Environment, StartState, build_replica, catch_panic, first_snapshot_at, new_log};
 use crate::replica::page_cache_loss;
-use crate::replica::partition::Partition;
 use crate::replica::raft_step::RaftReplica;
 use crate::replica::{PageCache, Replica};
-
-/// The replicas with one kind of machine, by partition.
-type Replicas<M> = RwLock<BTreeMap<PartitionId, Arc<Replica<M>>>>;
-
-/// A machine whose replicas are created and removed as the image says.
-trait HostedMachine: Machine<View = View> {
-    fn replicas(hosting: &Hosting) -> &Replicas<Self>;
-    /// The request that tells the machine about a new image or configuration, if it needs one.
-    fn update_request(needs_update: bool) -> Option<Self::Request>;
-}
-
-impl HostedMachine for DataMachine {
-    fn replicas(hosting: &Hosting) -> &Replicas<Self> {
-        &hosting.data
-    }
-
-    fn update_request(needs_update: bool) -> Option<data::Request> {
-        needs_update.then_some(data::Request::UpdateConfig)
-    }
-}
-
-impl HostedMachine for GroupMachine {
-    fn replicas(hosting: &Hosting) -> &Replicas<Self> {
-        &hosting.groups
-    }
-
-    fn update_request(_: bool) -> Option<group::Request> {
-        Some(group::Request::UpdateCluster)
-    }
-}
-
-impl HostedMachine for TxnMachine {
-    fn replicas(hosting: &Hosting) -> &Replicas<Self> {
-        &hosting.txns
-    }
-
-    fn update_request(_: bool) -> Option<txn::Request> {
-        None
-    }
-}
 
 /// The logs that a start found in the store.
 pub(crate) struct RecoveredLogs {
@@ -94,24 +42,19 @@ pub(crate) struct RecoveredLogs {
     pub(crate) has_rejoined: bool,
 }
 
-/// The replicas of this node, one map per kind of machine.
-pub(crate) struct Hosting {
-    controller: Arc<Replica<ControllerMachine>>,
-    data: Replicas<DataMachine>,
-    groups: Replicas<GroupMachine>,
-    txns: Replicas<TxnMachine>,
-    /// Only one reconciliation runs at a time.
-    reconciled: Mutex<Reconciliation>,
-    early: Mutex<EarlyMessages>,
-}
-
-struct Reconciliation {
+pub(super) struct Reconciliation {
     /// The image that was last applied.
-    image: Option<Arc<Image>>,
+    pub(super) image: Option<Arc<Image>>,
     /// Recovered logs that no image has named yet.
     found: RecoveredLogs,
     /// Replicas that could not be created, for example because the disk is full.
     missing: MissingReplicas,
+}
+
+impl Reconciliation {
+    pub(super) fn new(found: RecoveredLogs) -> Self {
+        Self { image: None, found, missing: MissingReplicas::default() }
+    }
 }
 
 #[derive(Default)]
@@ -142,132 +85,6 @@ impl MissingReplicas {
 }
 
 impl Hosting {
-    /// Opens the controller's replica, or creates its log in an empty directory.
-    pub(crate) fn open(
-        store: &Store,
-        context: &Arc<NodeContext>,
-        identity: &Identity,
-        mut found: RecoveredLogs,
-    ) -> Result<Self, NodeError> {
-        let name = controller_log_name();
-        let others = found.logs.len() + found.lost.len();
-        let log = match found.logs.remove(&name) {
-            Some(log) => log,
-            None if others == 0 => new_log(store.create_log(&name, &first_snapshot(&identity.first_voters()))?),
-            None => {
-                return Err(NodeError::Controller {
-                    reason: format!(
-                        "the directory has {others} logs, but {name} is missing: put its folder back. {COPY_CONTROLLER_LOG}"
-                    ),
-                });
-            }
-        };
-        if let Some(damage) = &log.damage {
-            return Err(NodeError::Controller { reason: format!("{damage}. {COPY_CONTROLLER_LOG}") });
-        }
-        found.has_rejoined = log.log.last().index == Index(0);
-        let key = ReplicaKey { topic: CONTROLLER.to_owned(), topic_id: Uuid::nil(), partition: 0 };
-        let start = StartState::read(&log, context)?;
-        let environment = Environment { config: Arc::default(), cluster: Arc::default() };
-        let controller = build_replica(key, identity.raft_id, log.log, start, environment, context)?;
-        let reconciled = Mutex::new(Reconciliation { image: None, found, missing: MissingReplicas::default() });
-        Ok(Self {
-            controller,
-            data: RwLock::default(),
-            groups: RwLock::default(),
-            txns: RwLock::default(),
-            reconciled,
-            early: Mutex::default(),
-        })
-    }
-
-    pub(crate) fn controller(&self) -> &Arc<Replica<ControllerMachine>> {
-        &self.controller
-    }
-
-    pub(crate) fn data(&self, topic: Uuid, partition: i32) -> Option<Arc<Replica<DataMachine>>> {
-        self.data.read().get(&(topic, partition)).cloned()
-    }
-
-    pub(crate) fn group(&self, topic: Uuid, partition: i32) -> Option<Arc<Replica<GroupMachine>>> {
-        self.groups.read().get(&(topic, partition)).cloned()
-    }
-
-    pub(crate) fn txn(&self, topic: Uuid, partition: i32) -> Option<Arc<Replica<TxnMachine>>> {
-        self.txns.read().get(&(topic, partition)).cloned()
-    }
-
-    pub(crate) fn partition(&self, topic: Uuid, partition: i32) -> Option<Arc<dyn Partition>> {
-        let data = self.data(topic, partition).map(|replica| replica as Arc<dyn Partition>);
-        let group = || self.group(topic, partition).map(|replica| replica as Arc<dyn Partition>);
-        data.or_else(group).or_else(|| self.txn(topic, partition).map(|replica| replica as Arc<dyn Partition>))
-    }
-
-    pub(crate) fn all_data(&self) -> Vec<Arc<Replica<DataMachine>>> {
-        self.data.read().values().cloned().collect()
-    }
-
-    pub(crate) fn all_groups(&self) -> Vec<Arc<Replica<GroupMachine>>> {
-        self.groups.read().values().cloned().collect()
-    }
-
-    pub(crate) fn all_txns(&self) -> Vec<Arc<Replica<TxnMachine>>> {
-        self.txns.read().values().cloned().collect()
-    }
-
-    pub(crate) fn partitions(&self) -> Vec<Arc<dyn Partition>> {
-        let data = self.all_data().into_iter().map(|replica| replica as Arc<dyn Partition>);
-        let groups = self.all_groups().into_iter().map(|replica| replica as Arc<dyn Partition>);
-        data.chain(groups).chain(self.all_txns().into_iter().map(|replica| replica as Arc<dyn Partition>)).collect()
-    }
-
-    /// All replicas of this node, including the controller's.
-    pub(crate) fn raft_replicas(&self) -> Vec<Arc<dyn RaftReplica>> {
-        let controller = std::iter::once(Arc::clone(&self.controller) as Arc<dyn RaftReplica>);
-        let data = self.all_data().into_iter().map(|replica| replica as Arc<dyn RaftReplica>);
-        let groups = self.all_groups().into_iter().map(|replica| replica as Arc<dyn RaftReplica>);
-        let txns = self.all_txns().into_iter().map(|replica| replica as Arc<dyn RaftReplica>);
-        controller.chain(data).chain(groups).chain(txns).collect()
-    }
-
-    pub(crate) fn raft_replica(&self, (topic, partition): PartitionId) -> Option<Arc<dyn RaftReplica>> {
-        if topic.is_nil() {
-            return Some(Arc::clone(&self.controller) as Arc<dyn RaftReplica>);
-        }
-        let data = self.data(topic, partition).map(|replica| replica as Arc<dyn RaftReplica>);
-        let group = || self.group(topic, partition).map(|replica| replica as Arc<dyn RaftReplica>);
-        data.or_else(group).or_else(|| self.txn(topic, partition).map(|replica| replica as Arc<dyn RaftReplica>))
-    }
-
-    /// Passes a Raft message to its replica, or keeps it for a replica that is about to be created.
-    pub(crate) fn deliver(
-        &self,
-        partition_id: PartitionId,
-        message: Message,
-        held_by_all: Index,
-        outbox: &mut dyn Outbox,
-    ) {
-        match self.raft_replica(partition_id) {
-            Some(replica) => replica.receive(message, held_by_all, outbox),
-            None => self.early.lock().keep(partition_id, message),
-        }
-    }
-
-    /// Starts hibernation of a replica, as its leader says.
-    pub(crate) fn hibernate(&self, message: &Hibernate, outbox: &mut dyn Outbox) {
-        let topic = Uuid::from_slice(&message.topic_id).ok();
-        if let Some(replica) = topic.and_then(|topic| self.raft_replica((topic, message.partition))) {
-            replica.hibernate(message, outbox);
-        }
-    }
-
-    /// Handles the resignation of a leader on another node.
-    pub(crate) fn leader_lost(&self, partition_id: PartitionId, node_id: i32, clock: Clock, outbox: &mut dyn Outbox) {
-        if let Some(replica) = self.raft_replica(partition_id) {
-            replica.node_lost(node_id, clock, outbox);
-        }
-    }
-
     /// Creates and removes replicas as the newest image says. An image from before this start is not applied. It may
     /// lack new partitions, or name a replica that was replaced since: the log would be used for the old replica, and
     /// the new one would start empty, under a Raft id that has already voted.
@@ -513,70 +330,6 @@ impl Hosting {
         Ok(())
     }
 
-    /// Replaces a replica's log by a completely received one, if the replica still lacks its entries.
-    pub(crate) fn install_transfer(
-        &self,
-        node: &Node,
-        partition_id: PartitionId,
-        transfer: IncomingTransfer,
-        clock: Clock,
-        outbox: &mut dyn Outbox,
-    ) -> Result<(), NodeError> {
-        // Keep the lock, so that no image is applied meanwhile.
-        let reconciled = self.reconciled.lock();
-        let topic = reconciled.image.as_ref().and_then(|image| image.topic_by_id(partition_id.0).cloned());
-        match topic.as_ref().map(|topic| &*topic.name) {
-            Some(OFFSETS_TOPIC) => self.install_log::<GroupMachine>(node, partition_id, transfer, clock, outbox),
-            Some(TRANSACTIONS_TOPIC) => self.install_log::<TxnMachine>(node, partition_id, transfer, clock, outbox),
-            _ => self.install_log::<DataMachine>(node, partition_id, transfer, clock, outbox),
-        }
-    }
-
-    fn install_log<M: HostedMachine>(
-        &self,
-        node: &Node,
-        partition_id: PartitionId,
-        transfer: IncomingTransfer,
-        clock: Clock,
-        outbox: &mut dyn Outbox,
-    ) -> Result<(), NodeError> {
-        let before = M::replicas(self).read().get(&partition_id).cloned();
-        let Some(before) = before else { return Ok(transfer.discard()?) };
-        // The replica may have got the missing entries during the transfer (safety rule 11).
-        let Some(hard_state) = before.retire_if_behind(transfer.last(), outbox) else { return Ok(transfer.discard()?) };
-
-        node.context.forget(before.log_id());
-        node.context.flush.purge(before.log_id());
-        let replaced = self.replace_log::<M>(node, partition_id, &before, (transfer, hard_state), clock, outbox);
-        if let Err(error) = &replaced {
-            // The controller then replaces the replica.
-            let reason = format!("the log was replaced by a received one that cannot be used: {error}");
-            before.close(Rejection::Offline { reason }, outbox);
-        }
-        replaced
-    }
-
-    fn replace_log<M: HostedMachine>(
-        &self,
-        node: &Node,
-        partition_id: PartitionId,
-        before: &Arc<Replica<M>>,
-        (transfer, hard_state): (IncomingTransfer, HardState),
-        clock: Clock,
-        outbox: &mut dyn Outbox,
-    ) -> Result<(), NodeError> {
-        let log = node.store.install_received(transfer, hard_state)?;
-        let (config, cluster) = before.environment();
-        let start = catch_panic(|| StartState::<M>::read(&log, &node.context))
-            .map_err(|reason| NodeError::Machine { log: log_name(partition_id), reason })?;
-        let key = before.key().clone();
-        let environment = Environment { config, cluster };
-        let replica = build_replica(key, before.raft_id(), log.log, start, environment, &node.context)?;
-        Replica::tick(&replica, clock, outbox);
-        M::replicas(self).write().insert(partition_id, replica);
-        Ok(())
-    }
-
     fn remove_absent<M: HostedMachine>(
         &self,
         node: &Node,
@@ -652,27 +405,6 @@ struct Assignment<'a> {
     partition: &'a Assigned,
     beginning: Beginning,
     environment: Environment,
-}
-
-/// Raft messages for replicas that the image does not name yet. The first leader of a new partition can be faster than
-/// the image.
-#[derive(Default)]
-struct EarlyMessages(BTreeMap<PartitionId, Vec<Message>>);
-
-impl EarlyMessages {
-    fn keep(&mut self, partition_id: PartitionId, message: Message) {
-        if self.0.len() >= EARLY_PARTITIONS {
-            self.0.clear();
-        }
-        let messages = self.0.entry(partition_id).or_default();
-        if message.get_entries().is_empty() && messages.len() < EARLY_MESSAGES {
-            messages.push(message);
-        }
-    }
-
-    fn take(&mut self, partition_id: PartitionId) -> Vec<Message> {
-        self.0.remove(&partition_id).unwrap_or_default()
-    }
 }
 
 /// Removes a recovered log that must no longer be used, because its partition was recovered without it. The replica
