@@ -356,9 +356,10 @@ impl Hosting {
         for (partition_id, replica) in gone {
             let is_taken_over = assigned_raft_id(partition_id).is_some() && replica.has_withdrawn(&node.context);
             let assigned = image.partition(partition_id.0, partition_id.1);
-            let is_kept = assigned.is_some_and(|assigned| may_be_last_copy(node, &replica, assigned))
-                || was_replaced_with_records(&replica, image);
+            let is_last_copy = assigned.is_some_and(|assigned| may_be_last_copy(node, &replica, assigned));
             Replica::close(&replica, Rejection::Closing, outbox);
+            // Look for records only now. A produce that found the replica before its removal may append until it is closed.
+            let is_kept = is_last_copy || was_replaced_with_records(&replica, image);
             node.context.progress.set_conflict(replica.raft_id(), false);
             node.context.forget(replica.log_id());
             node.context.flush.purge(replica.log_id());
