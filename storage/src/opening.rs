@@ -181,6 +181,10 @@ impl<'a> Opening<'a> {
         for ((name, id), recovered) in kept.into_iter().zip(recovered) {
             match recovered {
                 Ok(recovered) => {
+                    debug_assert!(
+                        recovered.damage.is_some() || recovered.log.handle().unsynced_bytes() == 0,
+                        "{name} was recovered, but is not durable (safety rule 7)"
+                    );
                     self.replay.logs.remove(&id);
                     self.states.insert(id, recovered.state);
                     let LogState { hard_state, unsynced_since, .. } = recovered.state;

@@ -184,6 +184,10 @@ impl SharedLog {
             for (segment, end) in &segments {
                 self.discount_unsynced(segment.mark_synced(*end));
             }
+            debug_assert!(
+                state.is_synced_before(checkpoint.end.segment),
+                "a checkpoint leaves out an older segment (safety rule 4)"
+            );
             drop(state);
             segments.iter().for_each(|(segment, _)| segment.after_sync());
             return Ok(checkpoint);
@@ -250,6 +254,12 @@ impl State {
     pub(crate) fn checkpoint(&self) -> Checkpoint {
         let end = self.segments.last().map(|active| active.position_at(active.content.read().end)).unwrap_or_default();
         Checkpoint { end, last: self.last, next_offset: self.next_offset, truncations: self.truncations }
+    }
+
+    /// Whether all segments that begin before an index are synced.
+    fn is_synced_before(&self, index: Index) -> bool {
+        let mut older = self.segments.iter().take_while(|segment| segment.first_index < index);
+        older.all(|segment| segment.unsynced() == 0)
     }
 
     pub(crate) fn unsynced(&self) -> u64 {

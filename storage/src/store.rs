@@ -306,6 +306,11 @@ impl Store {
         hard_state: HardState,
     ) -> Result<OpenedLog, StorageError> {
         let id = incoming.id;
+        debug_assert!(
+            self.journal_state(id).is_none(),
+            "the journal mentions a received log too early (safety rule 11)"
+        );
+
         let name = incoming.name.as_str();
         let logs = self.root.join("logs");
         let before = self.find_by_name(name);
@@ -442,6 +447,7 @@ impl Store {
 
         // Both only after the sync: the journal reuses files by this number (safety rule 5), and peers remember it as
         // a mark that this directory has reached (safety rule 21).
+        debug_assert!(sequence > self.durable_sequence(), "the mark of this directory goes back (safety rule 21)");
         self.journal.lock().synced(sequence);
         self.durable_sequence.store(sequence, Ordering::Release);
         Ok(())

@@ -182,6 +182,12 @@ impl SegmentRewrite {
     /// meantime.
     pub(super) fn replace(self, shared: &SharedLog) -> Result<Option<(usize, u64)>, StorageError> {
         let Some((first, merged)) = self.old_segments.split_first() else { return Ok(None) };
+        debug_assert_eq!(
+            self.segment.unsynced(),
+            0,
+            "a new file is renamed before its sync (safety rules, compaction)"
+        );
+
         let _alone = shared.rewriting.lock();
         // Trimming starts with the first.
         if !shared.state.read().segments.iter().any(|segment| Arc::ptr_eq(segment, first)) {

@@ -126,6 +126,10 @@ impl Journal {
             random,
         };
         journal.write_first_record(&carried.changes)?;
+        debug_assert!(
+            journal.header().needed_from > after.sequence,
+            "records from before the start still count (safety rule 6)"
+        );
 
         // Only now does nothing in the old files count any more.
         journal.remove_oversized()?;
@@ -288,7 +292,7 @@ impl Journal {
 
     /// Writes an encoded record to the page cache, and returns its sequence number.
     fn write(&mut self, pieces: &[Bytes], logs: &[LogChanges]) -> Result<u64, StorageError> {
-        // Replay takes each record as proof that the one before it was durable.
+        // Replay takes each record as proof that the one before it was durable (safety rule 6).
         assert_eq!(self.durable + 1, self.sequence, "a record is written before the previous one is durable");
 
         let slices: Vec<&[u8]> = pieces.iter().map(|piece| &piece[..]).collect();
@@ -338,6 +342,7 @@ impl Journal {
             Some(file) => file,
             None => self.create_next_file()?,
         };
+        // A durable record must have said that the file no longer counts (safety rule 5).
         let is_unneeded = next.entries.is_empty() && next.usable_after <= self.durable;
         assert!(is_unneeded, "{} is reused while a start would still read it", next.path.display());
 

@@ -30,6 +30,11 @@ impl<M: Machine> Replica<M> {
         must_flush: bool,
         outbox: &mut dyn Outbox,
     ) -> bool {
+        debug_assert!(
+            inner.is_open || !inner.unjournalled,
+            "entries are only in the page cache, and the journal does not say so (safety rule 13)"
+        );
+
         let mut changes = inner.raw.mut_store().log.take_changes();
         let bytes = changes.iter().map(appended_bytes).sum();
 

@@ -222,8 +222,10 @@ impl<M: Machine> Replica<M> {
         if let Some(first) = ready.entries().first().map(|entry| Index(entry.index))
             && first <= inner.raw.store().last().index
         {
+            // Views and snapshots of applied entries are in force, and cannot be taken back (safety rules 9 and 10).
             let applied = inner.raw.raft.raft_log.applied;
             assert!(first.0 > applied, "a Ready replaces entry {}, but {applied} is applied", first.0);
+            debug_assert_ne!(inner.raw.raft.state, StateRole::Leader, "a leader replaces entries (safety rule 15)");
 
             // A background sync can make the entries durable between plan and truncation. Then the plan is made again.
             loop {
@@ -369,6 +371,11 @@ impl<M: Machine> Replica<M> {
             self.queue_snapshots(inner, inner.folded.index, outbox);
         }
         let Some(last) = committed.last().map(|entry| Index(entry.index)) else { return };
+        debug_assert!(
+            last.0 <= inner.raw.raft.raft_log.committed,
+            "an entry is applied before it is committed (safety rules 2 and 10)"
+        );
+
         for entry in committed {
             if entry.get_entry_type() == EntryType::EntryConfChangeV2 {
                 // Earlier rolls come first, because a snapshot contains the membership as of its roll (safety rule 10).
@@ -574,6 +581,11 @@ impl<M: Machine> Inner<M> {
 
     /// Sends the replies whose conditions are met (safety rules 8, 19 and 20).
     fn release_replies(&mut self, outbox: &mut dyn Outbox) {
+        debug_assert!(
+            self.stalled.is_none(),
+            "replies are checked against entries that are being replaced (safety rule 8)"
+        );
+
         let epoch = self.epoch();
         let raft = &self.raw.raft;
         let log = &self.raw.store().log;

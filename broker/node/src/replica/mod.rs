@@ -67,7 +67,7 @@ use crate::replica::held::HeldBatches;
 use crate::replica::in_sync::Followers;
 use crate::replica::learners::ThrottledLearners;
 use crate::replica::locked_step::{Ballot, StalledReady};
-use crate::replica::raft_storage::RaftStorage;
+use crate::replica::raft_storage::{RaftStorage, term_number};
 use crate::replica::read_index::ReadIndexes;
 use crate::replica::replies::Replies;
 use crate::replica::unpersisted_readies::UnpersistedReadies;
@@ -194,6 +194,11 @@ impl<M: Machine> Replica<M> {
         context: &Arc<NodeContext>,
     ) -> Arc<Self> {
         let folded = raw.store().last();
+        debug_assert!(
+            term_number(folded) <= raw.raft.term,
+            "a replica starts below the term of its last entry (safety rule 3)"
+        );
+
         let is_controller = key.topic == crate::base::ids::CONTROLLER;
         let ballot = Ballot { term: raw.raft.term, vote: raw.raft.vote };
         let raft_id = raw.raft.id;

@@ -22,6 +22,7 @@ pub(crate) struct ReadIndexes {
 impl ReadIndexes {
     /// Requests a ReadIndex and returns the number of the one that proves leadership from now on.
     pub(crate) fn request(&mut self) -> u64 {
+        debug_assert!(self.confirmed <= self.begun, "a ReadIndex is confirmed before it has begun (safety rule 19)");
         self.is_wanted = true;
         self.begun + 1
     }

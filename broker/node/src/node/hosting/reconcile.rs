@@ -323,6 +323,10 @@ impl Hosting {
             None => Replica::tick(&replica, clock, outbox),
         }
 
+        debug_assert!(
+            (!is_offline && withdrawal.is_none()) || replica.state().offline.is_some(),
+            "a replica that must not vote is about to get Raft messages (safety rules 12, 13 and 22)"
+        );
         M::replicas(self).write().insert(partition_id, Arc::clone(&replica));
         for message in self.early.lock().take(partition_id) {
             Arc::clone(&replica).receive(message, Index(0), outbox);
