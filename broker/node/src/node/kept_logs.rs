@@ -32,9 +32,10 @@ pub(crate) fn has_records(opened: &OpenedLog) -> bool {
 /// replica has continued alone without it.
 pub(crate) fn may_be_last_copy<M: Machine>(node: &Node, replica: &Arc<Replica<M>>, partition: &Partition) -> bool {
     let status = replica.raft_status();
-    let is_left_out = status.term < partition.sole_voter.map_or(0, |alone| alone.term).max(partition.recovered_in_term);
+    let alone_in_term = partition.sole_voter.map_or(0, |alone| alone.term);
+    let is_left_out = status.term < alone_in_term.max(partition.recovered_in_term);
     let has_records = status.is_offline || replica.reader().next_offset() > Offset(0);
-    node.context.progress.has_conflict(status.raft_id) || is_left_out && has_records
+    node.context.progress.has_conflict(status.raft_id) || (is_left_out && has_records)
 }
 
 /// Whether a restore has replaced a replica's topic, which it had found empty, and a client has written to it just before.

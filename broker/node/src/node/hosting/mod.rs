@@ -111,6 +111,7 @@ impl Hosting {
             return Err(NodeError::Controller { reason: format!("{damage}. {COPY_CONTROLLER_LOG}") });
         }
         found.has_rejoined = log.log.last().index == Index(0);
+
         let key = ReplicaKey { topic: CONTROLLER.to_owned(), topic_id: Uuid::nil(), partition: 0 };
         let start = StartState::read(&log, context)?;
         let environment = Environment { config: Arc::default(), cluster: Arc::default() };
@@ -143,9 +144,13 @@ impl Hosting {
     }
 
     pub(crate) fn partition(&self, topic: Uuid, partition: i32) -> Option<Arc<dyn Partition>> {
-        let data = self.data(topic, partition).map(|replica| replica as Arc<dyn Partition>);
-        let group = || self.group(topic, partition).map(|replica| replica as Arc<dyn Partition>);
-        data.or_else(group).or_else(|| self.txn(topic, partition).map(|replica| replica as Arc<dyn Partition>))
+        if let Some(replica) = self.data(topic, partition) {
+            return Some(replica);
+        }
+        if let Some(replica) = self.group(topic, partition) {
+            return Some(replica);
+        }
+        Some(self.txn(topic, partition)?)
     }
 
     pub(crate) fn all_data(&self) -> Vec<Arc<Replica<DataMachine>>> {
@@ -163,7 +168,8 @@ impl Hosting {
     pub(crate) fn partitions(&self) -> Vec<Arc<dyn Partition>> {
         let data = self.all_data().into_iter().map(|replica| replica as Arc<dyn Partition>);
         let groups = self.all_groups().into_iter().map(|replica| replica as Arc<dyn Partition>);
-        data.chain(groups).chain(self.all_txns().into_iter().map(|replica| replica as Arc<dyn Partition>)).collect()
+        let txns = self.all_txns().into_iter().map(|replica| replica as Arc<dyn Partition>);
+        data.chain(groups).chain(txns).collect()
     }
 
     /// All replicas of this node, including the controller's.
@@ -179,9 +185,13 @@ impl Hosting {
         if topic.is_nil() {
             return Some(Arc::clone(&self.controller) as Arc<dyn RaftReplica>);
         }
-        let data = self.data(topic, partition).map(|replica| replica as Arc<dyn RaftReplica>);
-        let group = || self.group(topic, partition).map(|replica| replica as Arc<dyn RaftReplica>);
-        data.or_else(group).or_else(|| self.txn(topic, partition).map(|replica| replica as Arc<dyn RaftReplica>))
+        if let Some(replica) = self.data(topic, partition) {
+            return Some(replica);
+        }
+        if let Some(replica) = self.group(topic, partition) {
+            return Some(replica);
+        }
+        Some(self.txn(topic, partition)?)
     }
 
     /// Passes a Raft message to its replica, or keeps it for a replica that is about to be created.
@@ -200,8 +210,8 @@ impl Hosting {
 
     /// Starts hibernation of a replica, as its leader says.
     pub(crate) fn hibernate(&self, message: &Hibernate, outbox: &mut dyn Outbox) {
-        let topic = Uuid::from_slice(&message.topic_id).ok();
-        if let Some(replica) = topic.and_then(|topic| self.raft_replica((topic, message.partition))) {
+        let Ok(topic) = Uuid::from_slice(&message.topic_id) else { return };
+        if let Some(replica) = self.raft_replica((topic, message.partition)) {
             replica.hibernate(message, outbox);
         }
     }

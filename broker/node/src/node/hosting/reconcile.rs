@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use highwater_core::cluster::Cluster;
 use highwater_core::controller::bucket::Beginning;
-use highwater_core::controller::image::{Image, Partition as Assigned, Topic};
+use highwater_core::controller::image::{Image, Partition as Assigned, SoleVoter, Topic};
 use highwater_core::data::DataMachine;
 use highwater_core::group::GroupMachine;
 use highwater_core::internal_topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
@@ -18,7 +18,7 @@ use highwater_storage::store::OpenedLog;
 
 use super::{HostedMachine, Hosting};
 use crate::base::clock::Clock;
-use crate::base::ids::{PartitionId, ReplicaKey, log_name};
+use crate::base::ids::{ReplicaKey, log_name};
 use crate::base::outbox::Outbox;
 use crate::cluster::events::log_topic_changes;
 use crate::cluster::node_events::log_node_changes;
@@ -96,9 +96,10 @@ impl Hosting {
             is_of_this_start = true;
         }
         let is_applied = reconciled.image.as_ref().is_some_and(|done| Arc::ptr_eq(done, &image));
-        if !is_of_this_start || is_applied && !reconciled.missing.is_retry_due(clock.now) {
+        if !is_of_this_start || (is_applied && !reconciled.missing.is_retry_due(clock.now)) {
             return Ok(());
         }
+
         let mut may_serve = node.context.progress.begin_serving();
         if planted!(GoneMadeAnew) {
             may_serve = true;
@@ -106,6 +107,7 @@ impl Hosting {
         if !may_serve {
             return Ok(());
         }
+
         node.update_peers(clock.now, outbox);
         node.deleted_topics.update(&image);
         let Reconciliation { image: before, found, missing } = &mut *reconciled;
@@ -125,14 +127,7 @@ impl Hosting {
         missing.update(&failed, clock.now);
 
         if changed.removes {
-            // A leader announces itself once, possibly before the image with its partition arrives here. So only
-            // partitions that the previous image had are removed.
-            let is_gone = |topic, partition| {
-                let was_there = changed.may_remove(topic)
-                    && before.as_ref().is_some_and(|before| before.partition(topic, partition).is_some());
-                was_there && image.partition(topic, partition).is_none()
-            };
-            node.context.leaders.retain(|topic, partition| topic.is_nil() || !is_gone(topic, partition));
+            forget_leaders_of_deleted(node, &changed, before.as_deref(), &image);
         }
         if planted!(LeaderForgotten) {
             node.context
@@ -165,8 +160,10 @@ impl Hosting {
         for (name, orphan) in orphans {
             let id = orphan.log.id();
             let is_kept = found.has_rejoined && has_records(&orphan);
-            orphaned = orphaned.and(if is_kept { node.set_log_aside(id, &name) } else { node.store.delete_log(id) });
+            let removed = if is_kept { node.set_log_aside(id, &name) } else { node.store.delete_log(id) };
+            orphaned = orphaned.and(removed);
         }
+
         if !found.lost.is_empty() && self.partitions().into_iter().all(|partition| partition.state().offline.is_none())
         {
             // Every partition here has its log, so the missing logs belong to deleted topics.
@@ -269,41 +266,40 @@ impl Hosting {
     fn create_replica<M: HostedMachine>(
         &self,
         assignment: Assignment<'_>,
-        mut found: OpenedLog,
+        mut opened: OpenedLog,
         clock: Clock,
         outbox: &mut dyn Outbox,
     ) -> Result<(), NodeError> {
         let Assignment { node, key, raft_id, partition, beginning, environment } = assignment;
-        if found.hard_state.term < beginning.term {
-            found.hard_state = HardState { term: beginning.term, vote: 0, ..found.hard_state };
+        if opened.hard_state.term < beginning.term {
+            opened.hard_state = HardState { term: beginning.term, vote: 0, ..opened.hard_state };
         }
         let alone = partition.sole_voter.filter(|alone| alone.raft_id == raft_id);
-        let mut lacks_entries = alone.is_some() && found.damage.is_some();
-        if let Some(alone) = alone
-            && found.hard_state.term < alone.term
-        {
-            lacks_entries = !page_cache_loss::has_reported_log(&found, &alone);
-            if !lacks_entries {
-                page_cache_loss::continue_alone(&node.store, &key, &mut found, alone)?;
-                report_continuation(node, &key, found.log.next_offset(), alone.term == partition.recovered_in_term);
-            }
-        }
-        let start = match &found.damage {
-            None => catch_panic(|| StartState::<M>::read(&found, &node.context)),
+        let lacks_entries = match alone {
+            Some(alone) => !continue_if_complete(node, &key, partition, alone, &mut opened)?,
+            None => false,
+        };
+
+        let start = match &opened.damage {
+            None => catch_panic(|| StartState::<M>::read(&opened, &node.context)),
             Some(damage) => Err(damage.to_string()),
         };
         let (start, damage) = match start {
             Ok(start) => (start, None),
-            Err(reason) => (StartState::of_unusable_log(&found.log, raft_id), Some(reason)),
+            Err(reason) => (StartState::of_unusable_log(&opened.log, raft_id), Some(reason)),
         };
-        let partition_id = key.partition_id();
-        let withdrawal = page_cache_loss::withdrawal_reason(partition, raft_id, start.page_cache);
-        let withdrawal = withdrawal.or(lacks_entries.then_some(page_cache_loss::LACKS_ENTRIES));
+
+        let mut withdrawal = page_cache_loss::withdrawal_reason(partition, raft_id, start.page_cache);
+        if withdrawal.is_none() && lacks_entries {
+            withdrawal = Some(page_cache_loss::LACKS_ENTRIES);
+        }
         if start.page_cache == PageCache::Lost && withdrawal.is_none() {
             let message = "the host has restarted or the disk was moved: acknowledged records after this offset that were only in the page cache (flush.mode=os) are lost";
-            node.context.problems.error(at_offset(&key, found.log.next_offset()), message, None);
+            node.context.problems.error(at_offset(&key, opened.log.next_offset()), message, None);
         }
-        let replica = build_replica(key, raft_id, found.log, start, environment, &node.context)?;
+
+        let partition_id = key.partition_id();
+        let replica = build_replica(key, raft_id, opened.log, start, environment, &node.context)?;
         let is_preferred = partition.replicas.first().is_some_and(|first| first.raft_id == raft_id);
 
         let mut is_offline = true;
@@ -342,44 +338,101 @@ impl Hosting {
         found: &mut RecoveredLogs,
         outbox: &mut dyn Outbox,
     ) -> Result<(), NodeError> {
-        let assigned_raft_id = |(topic, partition): PartitionId| {
-            image.partition(topic, partition).and_then(|assigned| assigned.raft_id_on(node.identity.node_id))
-        };
-        let gone: Vec<_> = {
-            let mut replicas = M::replicas(self).write();
-            let removable = changed.removable().into_iter().flat_map(|range| replicas.range(range));
-            let unwanted =
-                removable.filter(|(partition_id, replica)| assigned_raft_id(**partition_id) != Some(replica.raft_id()));
-            let partition_ids: Vec<_> = unwanted.map(|(partition_id, _)| *partition_id).collect();
-            partition_ids
-                .into_iter()
-                .filter_map(|partition_id| Some((partition_id, replicas.remove(&partition_id)?)))
-                .collect()
-        };
-        let mut removed = Ok(());
-        for (partition_id, replica) in gone {
-            let is_taken_over = assigned_raft_id(partition_id).is_some() && replica.has_withdrawn(&node.context);
-            let assigned = image.partition(partition_id.0, partition_id.1);
-            let is_last_copy = assigned.is_some_and(|assigned| may_be_last_copy(node, &replica, assigned));
-            Replica::close(&replica, Rejection::Closing, outbox);
-            // Look for records only now. A produce that found the replica before its removal may append until it is closed.
-            let is_kept = is_last_copy || was_replaced_with_records(&replica, image);
-            node.context.progress.set_conflict(replica.raft_id(), false);
-            node.context.forget(replica.log_id());
-            node.context.flush.purge(replica.log_id());
-            if is_taken_over && let Some(log) = node.store.handle(replica.log_id()) {
-                match node.store.reuse_log(&log) {
-                    Ok(log) => drop(found.logs.insert(log_name(partition_id), log)),
-                    Err(error) => removed = removed.and(Err(error)),
+        // An error does not keep the other replicas from being removed. The first one is returned.
+        let mut first_error = Ok(());
+        for replica in self.take_unassigned::<M>(node.identity.node_id, image, changed) {
+            let removed = close_and_remove(node, &replica, image, found, outbox);
+            first_error = first_error.and(removed);
+        }
+        Ok(first_error?)
+    }
+
+    /// Takes the replicas out of their map that the image no longer assigns to this node under their Raft ids.
+    fn take_unassigned<M: HostedMachine>(
+        &self,
+        node_id: i32,
+        image: &Image,
+        changed: &ChangedTopics<'_>,
+    ) -> Vec<Arc<Replica<M>>> {
+        let mut replicas = M::replicas(self).write();
+        let mut unassigned = Vec::new();
+        for range in changed.removable() {
+            for (&(topic, partition), replica) in replicas.range(range) {
+                let raft_id = image.partition(topic, partition).and_then(|assigned| assigned.raft_id_on(node_id));
+                if raft_id != Some(replica.raft_id()) {
+                    unassigned.push((topic, partition));
                 }
-            } else if is_kept {
-                removed = removed.and(node.set_log_aside(replica.log_id(), &replica.key().to_string()));
-            } else {
-                removed = removed.and(node.store.delete_log(replica.log_id()));
             }
         }
-        Ok(removed?)
+        unassigned.iter().filter_map(|partition_id| replicas.remove(partition_id)).collect()
     }
+}
+
+/// Closes a replica that is no longer assigned. Its log goes to the replica that takes over, to the folder `kept`, or is deleted.
+fn close_and_remove<M: HostedMachine>(
+    node: &Node,
+    replica: &Arc<Replica<M>>,
+    image: &Image,
+    found: &mut RecoveredLogs,
+    outbox: &mut dyn Outbox,
+) -> Result<(), StorageError> {
+    let key = replica.key();
+    let log_id = replica.log_id();
+    let assigned = image.partition(key.topic_id, key.partition);
+    let has_successor = assigned.is_some_and(|assigned| assigned.raft_id_on(node.identity.node_id).is_some());
+    let is_taken_over = has_successor && replica.has_withdrawn(&node.context);
+
+    // This asks whether the replica is offline, which every closed one is.
+    let is_last_copy = assigned.is_some_and(|assigned| may_be_last_copy(node, replica, assigned));
+    Replica::close(replica, Rejection::Closing, outbox);
+    // Look for records only now. A produce that found the replica before its removal may append until it is closed.
+    let is_kept = is_last_copy || was_replaced_with_records(replica, image);
+
+    node.context.progress.set_conflict(replica.raft_id(), false);
+    node.context.forget(log_id);
+    node.context.flush.purge(log_id);
+
+    if is_taken_over && let Some(log) = node.store.handle(log_id) {
+        let reused = node.store.reuse_log(&log)?;
+        found.logs.insert(log_name(key.partition_id()), reused);
+        Ok(())
+    } else if is_kept {
+        node.set_log_aside(log_id, &key.to_string())
+    } else {
+        node.store.delete_log(log_id)
+    }
+}
+
+/// Forgets the leaders of partitions that the previous image had, and the new one lacks. Others stay, because a leader
+/// announces itself once, possibly before the image with its partition arrives here.
+fn forget_leaders_of_deleted(node: &Node, changed: &ChangedTopics<'_>, before: Option<&Image>, image: &Image) {
+    let Some(before) = before else { return };
+    node.context.leaders.retain(|topic, partition| {
+        let was_there = !topic.is_nil() && changed.may_remove(topic) && before.partition(topic, partition).is_some();
+        !was_there || image.partition(topic, partition).is_some()
+    });
+}
+
+/// Lets a log continue alone, if the controller has chosen it and that has not happened yet. Returns `false` if the log lacks
+/// entries for which it was chosen.
+fn continue_if_complete(
+    node: &Node,
+    key: &ReplicaKey,
+    partition: &Assigned,
+    alone: SoleVoter,
+    opened: &mut OpenedLog,
+) -> Result<bool, NodeError> {
+    if opened.hard_state.term >= alone.term {
+        return Ok(opened.damage.is_none());
+    }
+    if !page_cache_loss::has_reported_log(opened, &alone) {
+        return Ok(false);
+    }
+
+    page_cache_loss::continue_alone(&node.store, key, opened, alone)?;
+    let was_chosen = alone.term == partition.recovered_in_term;
+    report_continuation(node, key, opened.log.next_offset(), was_chosen);
+    Ok(true)
 }
 
 /// Reports that a replica continues without most of the others, and what is lost with them.
@@ -438,14 +491,15 @@ fn create_missing_logs(node: &Node, new: &[Assignment<'_>], found: &RecoveredLog
         return CreatedLogs::new();
     }
 
-    let missing = new.iter().filter_map(|assignment| {
+    let mut missing = BTreeMap::new();
+    for assignment in new {
         let name = log_name(assignment.key.partition_id());
-        if found.logs.contains_key(&name) {
-            return None;
+        if !found.logs.contains_key(&name) {
+            let first = first_snapshot_at(&assignment.partition.founders, &assignment.beginning);
+            missing.insert(name, first);
         }
-        Some((name, first_snapshot_at(&assignment.partition.founders, &assignment.beginning)))
-    });
-    node.store.create_logs(&missing.collect())
+    }
+    node.store.create_logs(&missing)
 }
 
 /// Returns the recovered or created log of a replica.
