@@ -68,7 +68,8 @@ impl Node {
     ) -> Reply<T> {
         let (sender, reply) = Reply::pair();
         let handler = move |response: Option<PeerResponse>, outbox: &mut dyn Outbox| {
-            sender.send(response.and_then(read).ok_or(Rejection::NotLeader { epoch: leader.epoch }), outbox);
+            let answer = response.and_then(read).ok_or(Rejection::NotLeader { epoch: leader.epoch });
+            sender.send(answer, outbox);
         };
         self.context.requests.send(leader.node_id, request, Box::new(handler), outbox);
         reply
@@ -97,30 +98,39 @@ impl Node {
         clock: Clock,
         outbox: &mut dyn Outbox,
     ) -> Reply<Controlled> {
-        let rejected =
-            |message| Reply::ready(Ok(Controlled::Rejected { code: ErrorCode::InvalidRegistration, message }));
-        match forward::decode(request, &mut || self.random_id(), self.static_config()) {
-            // Only the leader knows the newest list of nodes.
-            Ok(Request::RegisterBroker(_)) if self.controller().serving().is_none() => {
-                Reply::rejected(Rejection::NotLeader { epoch: self.controller().state().epoch })
-            }
-            Ok(Request::RegisterBroker(Registration { node_id, peer_address, .. })) if !self.is_listed(node_id) => {
-                rejected(format!(
-                    "node {node_id} is not in cluster.nodes of node {}, and the cluster does not list it: run `highwater cluster add {node_id}={peer_address}`, and start it again",
-                    self.identity.node_id
-                ))
-            }
-            Ok(Request::RegisterBroker(Registration { node_id, .. }))
-                if sender.is_some_and(|ids| !ids.contains(&node_id)) =>
-            {
-                rejected(format!("the certificate does not name the host of node {node_id} in cluster.nodes"))
-            }
-            Ok(request) => self.controller().submit(request, clock, outbox),
+        let request = match forward::decode(request, &mut || self.random_id(), self.static_config()) {
+            Ok(request) => request,
             Err(error) => {
                 tracing::error!(%error, "could not decode a request to the controller");
-                Reply::rejected(Rejection::Closing)
+                return Reply::rejected(Rejection::Closing);
+            }
+        };
+
+        if let Request::RegisterBroker(registration) = &request {
+            // Only the leader knows the newest list of nodes.
+            if self.controller().serving().is_none() {
+                return Reply::rejected(Rejection::NotLeader { epoch: self.controller().state().epoch });
+            }
+            if let Some(message) = self.why_not_admitted(registration, sender) {
+                return Reply::ready(Ok(Controlled::Rejected { code: ErrorCode::InvalidRegistration, message }));
             }
         }
+        self.controller().submit(request, clock, outbox)
+    }
+
+    /// Returns why another node may not register, if it may not.
+    fn why_not_admitted(&self, registration: &Registration, sender: Option<&[i32]>) -> Option<String> {
+        let Registration { node_id, peer_address, .. } = registration;
+        if !self.is_listed(*node_id) {
+            return Some(format!(
+                "node {node_id} is not in cluster.nodes of node {}, and the cluster does not list it: run `highwater cluster add {node_id}={peer_address}`, and start it again",
+                self.identity.node_id
+            ));
+        }
+        if sender.is_some_and(|ids| !ids.contains(node_id)) {
+            return Some(format!("the certificate does not name the host of node {node_id} in cluster.nodes"));
+        }
+        None
     }
 
     /// Whether the configuration or the image names another node. The controller rejects those that were removed.
@@ -130,7 +140,7 @@ impl Node {
         is_named && node_id != self.identity.node_id
     }
 
-    /// Handles the response to one of them; `None` if there is none.
+    /// Handles the response to a request of [`Self::take_requests`]; `None` if there is none.
     pub fn receive_response(&self, id: u64, response: Option<Bytes>, outbox: &mut dyn Outbox) {
         self.context.requests.receive_response(id, response, outbox);
     }
@@ -151,9 +161,9 @@ impl Node {
             Some(PeerRequest::Controller(request)) => {
                 controlled = Some(self.decide_for_peer(request, sender, clock, outbox))
             }
-            Some(PeerRequest::Piece(wanted)) => response = self.answer_piece_request(wanted, clock),
+            Some(PeerRequest::Piece(request)) => response = self.answer_piece_request(request, clock),
             Some(PeerRequest::Quorum(_)) => response = self.local_quorum(clock).ok().map(PeerResponse::Quorum),
-            Some(PeerRequest::Handovers(wanted)) => self.transfer_leaders(wanted, outbox),
+            Some(PeerRequest::Handovers(transfers)) => self.transfer_leaders(transfers, outbox),
             Some(PeerRequest::Lags(positions)) => response = Some(PeerResponse::Lags(self.local_lags(positions))),
             Some(PeerRequest::Introduction(_)) => response = Some(PeerResponse::Introduction(self.introduction())),
             Some(PeerRequest::Usage(of_all)) => response = Some(PeerResponse::Usage(self.local_usage(*of_all))),
@@ -170,16 +180,15 @@ impl Node {
             }
             None => {}
         }
+
         let controller = Arc::clone(self.controller());
         async move {
-            if let Some(reply) = controlled {
-                response = reply.await.ok().map(|reply| {
-                    let reply = forward::encode_reply(&reply).into();
-                    PeerResponse::Controller(messages::ControllerReply {
-                        reply,
-                        committed: controller.committed_index().0,
-                    })
-                });
+            if let Some(controlled) = controlled
+                && let Ok(reply) = controlled.await
+            {
+                let reply = forward::encode_reply(&reply).into();
+                let committed = controller.committed_index().0;
+                response = Some(PeerResponse::Controller(messages::ControllerReply { reply, committed }));
             }
             if let Some(pending) = pending {
                 response = Some(pending.await);
@@ -194,6 +203,7 @@ impl Node {
             // The controller would fence it again at once.
             return;
         }
+
         let RegistrationState { reply, rejection, is_excluded } = &mut *self.registration.lock();
         if let Some(Ok(Controlled::Rejected { code, message })) = reply.as_mut().and_then(Reply::try_take)
             && *rejection != message
@@ -205,6 +215,7 @@ impl Node {
                 self.context.progress.exclude();
             }
         }
+
         // Its partitions start once it is registered, so the comparison of directories has to come first (rule 21).
         *reply = if self.context.progress.may_vote() && !self.is_registered() {
             let incarnation = self.context.heartbeats.incarnation;
@@ -226,7 +237,7 @@ impl Node {
         let listed = image.operations.nodes.get(&self.identity.node_id).map(|own| &own.address);
         let lacks_address = image.has_operations()
             && self.options.nodes.get(&self.identity.node_id).is_some_and(|address| Some(address) != listed);
-        self.is_removed() || self.is_registered_in(&image) && !lacks_address && !is_fenced
+        self.is_removed() || (self.is_registered_in(&image) && !lacks_address && !is_fenced)
     }
 
     /// Whether the image contains this process's registration, and so is not from before this start.

@@ -15,7 +15,7 @@ use highwater_core::effect::{Effect, ListedPartition, Verify, WriteMarkers};
 use highwater_core::group::{self, partition_of};
 use highwater_core::internal_topics::TRANSACTIONS_TOPIC;
 use highwater_core::queue::StoreRequest;
-use highwater_core::txn::{self, TxnMachine};
+use highwater_core::txn;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::DecisionNumber;
 
@@ -28,7 +28,6 @@ use crate::peer::messages::{
     PeerRequest, PeerResponse, VerifyRequest, VerifyResponse, WriteMarkersRequest, WriteMarkersResponse,
 };
 use crate::peer::requests::OutgoingRequest;
-use crate::replica::Replica;
 
 /// A response that waits for replicas.
 pub(crate) type PendingResponse = Pin<Box<dyn Future<Output = PeerResponse> + Send>>;
@@ -116,22 +115,23 @@ impl Node {
         let coordinator = image
             .topic(TRANSACTIONS_TOPIC)
             .and_then(|topic| self.leader(topic.id, coordinator_partition(topic, &verify.transactional_id)));
-        let context = Arc::clone(&self.context);
+
         let producer = verify.producer;
         let verification = verify.verification;
-        let answered = move |answer, outbox: &mut dyn Outbox| {
-            context.pending_effects.push(PendingEffect::Verified(from, producer, verification, answer), outbox);
-        };
         let Some(coordinator) = coordinator else {
-            return answered(Err(ErrorCode::CoordinatorNotAvailable), outbox);
+            let answer = Err(ErrorCode::CoordinatorNotAvailable);
+            self.context.pending_effects.push(PendingEffect::Verified(from, producer, verification, answer), outbox);
+            return;
         };
+
+        let context = Arc::clone(&self.context);
         let request = PeerRequest::Verify(VerifyRequest::new(replica.key(), verify, listed_at));
         let handler = move |response: Option<PeerResponse>, outbox: &mut dyn Outbox| {
             let answer = match response {
                 Some(PeerResponse::Verified(response)) => response.answer(),
                 _ => Err(ErrorCode::CoordinatorNotAvailable),
             };
-            answered(answer, outbox);
+            context.pending_effects.push(PendingEffect::Verified(from, producer, verification, answer), outbox);
         };
         self.context.requests.send(coordinator.node_id, request, Box::new(handler), outbox);
     }
@@ -142,6 +142,7 @@ impl Node {
         // The index comes first, so that the image is at least as new as it says (transaction rule 16).
         let known_index = self.controller().published_index().map_or(0, |index| index.0);
         let image = self.image();
+
         let mut by_node: BTreeMap<i32, Vec<PartitionId>> = BTreeMap::new();
         let mut deleted = Vec::new();
         for listed in &partitions {
@@ -152,6 +153,7 @@ impl Node {
                 Whereabouts::Unknown => {}
             }
         }
+
         if !deleted.is_empty() {
             let effect = PendingEffect::MarkersWritten(from, Arc::clone(&transactional_id), marker.decision, deleted);
             self.context.pending_effects.push(effect, outbox);
@@ -161,9 +163,8 @@ impl Node {
             let id = Arc::clone(&transactional_id);
             let handler = move |response: Option<PeerResponse>, outbox: &mut dyn Outbox| {
                 if let Some(PeerResponse::MarkersWritten(response)) = response {
-                    context
-                        .pending_effects
-                        .push(PendingEffect::MarkersWritten(from, id, marker.decision, response.done()), outbox);
+                    let effect = PendingEffect::MarkersWritten(from, id, marker.decision, response.done());
+                    context.pending_effects.push(effect, outbox);
                 }
             };
             let request = PeerRequest::WriteMarkers(WriteMarkersRequest::new(&marker, partitions.into_iter()));
@@ -201,26 +202,26 @@ impl Node {
         let coordinator = image
             .topic(TRANSACTIONS_TOPIC)
             .and_then(|topic| self.txn(topic.id, coordinator_partition(topic, &request.transactional_id)));
-        let pending = coordinator.map(|replica: Arc<Replica<TxnMachine>>| {
-            let id = request.transactional_id.as_str().into();
-            let producer = request.producer();
-            let partition = request.listed_partition();
-            let request = if request.adds {
-                txn::Request::Add { id, producer, partitions: vec![partition], renews_epoch: true }
-            } else {
-                txn::Request::Verify { id, producer, partition: (partition.topic_id, partition.partition) }
-            };
-            replica.submit(request, clock, outbox)
-        });
+        let Some(coordinator) = coordinator else {
+            return Box::pin(async { PeerResponse::Verified(VerifyResponse::new(Err(ErrorCode::NotCoordinator))) });
+        };
+
+        let id = request.transactional_id.as_str().into();
+        let producer = request.producer();
+        let partition = request.listed_partition();
+        let request = if request.adds {
+            txn::Request::Add { id, producer, partitions: vec![partition], renews_epoch: true }
+        } else {
+            txn::Request::Verify { id, producer, partition: (partition.topic_id, partition.partition) }
+        };
+        let reply = coordinator.submit(request, clock, outbox);
+
         Box::pin(async move {
-            let answer: Result<DecisionNumber, ErrorCode> = match pending {
-                None => Err(ErrorCode::NotCoordinator),
-                Some(pending) => match pending.await {
-                    Ok(txn::Reply::Verified(began)) => Ok(began),
-                    Ok(txn::Reply::Rejected(code)) => Err(code),
-                    Ok(other) => unreachable!("unexpected reply to a question about a partition: {other:?}"),
-                    Err(_) => Err(ErrorCode::NotCoordinator),
-                },
+            let answer: Result<DecisionNumber, ErrorCode> = match reply.await {
+                Ok(txn::Reply::Verified(began)) => Ok(began),
+                Ok(txn::Reply::Rejected(code)) => Err(code),
+                Ok(other) => unreachable!("unexpected reply to a question about a partition: {other:?}"),
+                Err(_) => Err(ErrorCode::NotCoordinator),
             };
             PeerResponse::Verified(VerifyResponse::new(answer))
         })

@@ -56,12 +56,11 @@ impl Node {
         let mut replies = Vec::new();
         for coordinator in self.txns().into_iter().filter(|coordinator| coordinator.serving().is_some()) {
             let partition = coordinator.key().partition;
-            replies.push(coordinator.submit(txn::Request::ListUnfinished, clock, outbox).map(
-                move |reply| match reply {
-                    Ok(txn::Reply::Listed(unfinished)) => Some((partition, unfinished)),
-                    _ => None,
-                },
-            ));
+            let reply = coordinator.submit(txn::Request::ListUnfinished, clock, outbox);
+            replies.push(reply.map(move |reply| match reply {
+                Ok(txn::Reply::Listed(unfinished)) => Some((partition, unfinished)),
+                _ => None,
+            }));
         }
         join_all(replies).map(|replies| replies.into_iter().flatten().collect())
     }
@@ -72,19 +71,23 @@ impl Node {
         mut candidates: Vec<Candidate>,
         outbox: &mut dyn Outbox,
     ) -> impl Future<Output = Option<Vec<Candidate>>> + Send + use<> {
-        let name = |(partition, open): &Candidate| ProducerInPartition::new(open.producer, *partition);
-        let request = KnownRequest { open: candidates.iter().map(name).collect() };
+        let request = KnownRequest { open: candidates.iter().map(producer_of).collect() };
         let topic = self.image().topic(TRANSACTIONS_TOPIC).cloned();
-        let leaders = topic
-            .iter()
-            .flat_map(|topic| topic.partitions.iter().filter_map(|partition| self.leader(topic.id, partition.index)));
+        let mut leader_nodes = BTreeSet::new();
+        if let Some(topic) = &topic {
+            for partition in &topic.partitions {
+                leader_nodes.extend(self.leader(topic.id, partition.index).map(|leader| leader.node_id));
+            }
+        }
+
         let mut replies = Vec::new();
-        for node_id in leaders.map(|leader| leader.node_id).collect::<BTreeSet<_>>() {
+        for node_id in leader_nodes {
             let (sender, reply) = Reply::pair();
             let handler = move |response, outbox: &mut dyn Outbox| sender.send(Ok(response), outbox);
             self.context.requests.send(node_id, PeerRequest::Known(request.clone()), Box::new(handler), outbox);
             replies.push(reply);
         }
+
         async move {
             let mut coordinators = BTreeSet::new();
             let mut known = BTreeSet::new();
@@ -93,7 +96,7 @@ impl Node {
                 coordinators.extend(response.coordinators);
                 known.extend(response.known);
             }
-            candidates.retain(|candidate| !known.contains(&name(candidate)));
+            candidates.retain(|candidate| !known.contains(&producer_of(candidate)));
 
             // A coordinator that has not answered may know the transaction (transaction rule 17).
             let mut have_all_answered =
@@ -121,14 +124,14 @@ impl Node {
         } else {
             return Reply::rejected(Rejection::Closing).boxed();
         };
+
         let producer_id = hanging.producer.id;
         let first_offset = hanging.first_offset.0;
-        let log = move |result: &Result<bool, Rejection>| {
+        Box::pin(result.inspect(move |result: &Result<bool, Rejection>| {
             if matches!(result, Ok(true)) {
                 tracing::warn!(replica = %key, producer_id, first_offset, "aborted a transaction that no coordinator knows");
             }
-        };
-        result.inspect(log).boxed()
+        }))
     }
 
     /// Answers [`Self::find_hanging`] of any node.
@@ -139,17 +142,8 @@ impl Node {
         outbox: &mut dyn Outbox,
     ) -> PendingResponse {
         let open: BTreeSet<ProducerInPartition> = request.open.iter().cloned().collect();
-        Box::pin(self.unfinished_transactions(clock, outbox).map(move |answers| {
-            let listed = answers.iter().flat_map(|(_, unfinished)| unfinished).flat_map(|transaction| {
-                let partitions = transaction.partitions.iter();
-                partitions
-                    .map(|listed| ProducerInPartition::new(transaction.producer, (listed.topic_id, listed.partition)))
-            });
-            PeerResponse::Known(KnownResponse {
-                coordinators: answers.iter().map(|(partition, _)| *partition).collect(),
-                known: listed.filter(|listed| open.contains(listed)).collect(),
-            })
-        }))
+        let answers = self.unfinished_transactions(clock, outbox);
+        Box::pin(async move { PeerResponse::Known(known_among(&open, &answers.await)) })
     }
 
     /// Continues the periodic check: searches, aborts what was found, and counts it.
@@ -161,6 +155,7 @@ impl Node {
                 aborts.push(self.abort_hanging(transaction, clock, outbox));
             }
         }
+
         aborts.retain_mut(|abort| {
             let result = abort.now_or_never();
             if matches!(result, Some(Ok(true))) {
@@ -168,20 +163,20 @@ impl Node {
             }
             result.is_none()
         });
+
         if *next > clock.now {
             return;
         }
         *next = clock.now.after_ms(HANGING_CHECK_MS);
 
         // Only transactions that were open at the last check, too, are worth a question.
-        let start = |(partition, open): &Candidate| (*partition, open.first_offset);
         let mut open = self.open_transactions();
-        let before = std::mem::replace(open_before, open.iter().map(start).collect());
-        open.retain(|candidate| before.contains(&start(candidate)));
+        let before = std::mem::replace(open_before, open.iter().map(start_of).collect());
+        open.retain(|candidate| before.contains(&start_of(candidate)));
         if planted!(HangingIgnored) {
             open.clear();
         }
-        *search = (!open.is_empty()).then(|| self.find_hanging(open, outbox).boxed());
+        *search = if open.is_empty() { None } else { Some(self.find_hanging(open, outbox).boxed()) };
     }
 
     /// Returns the transactions that block consumers of the partitions that are led here.
@@ -195,4 +190,31 @@ impl Node {
         }
         all
     }
+}
+
+/// Names a transaction as coordinators know it.
+fn producer_of((partition, open): &Candidate) -> ProducerInPartition {
+    ProducerInPartition::new(open.producer, *partition)
+}
+
+/// Names a transaction by its first record, which tells it from later ones of its producer.
+fn start_of((partition, open): &Candidate) -> (PartitionId, Offset) {
+    (*partition, open.first_offset)
+}
+
+/// Returns which coordinators have answered, and which of the open transactions they list.
+fn known_among(open: &BTreeSet<ProducerInPartition>, answers: &[(i32, Vec<Description>)]) -> KnownResponse {
+    let mut response = KnownResponse { coordinators: Vec::new(), known: Vec::new() };
+    for (coordinator, unfinished) in answers {
+        response.coordinators.push(*coordinator);
+        for transaction in unfinished {
+            for listed in &transaction.partitions {
+                let producer = ProducerInPartition::new(transaction.producer, (listed.topic_id, listed.partition));
+                if open.contains(&producer) {
+                    response.known.push(producer);
+                }
+            }
+        }
+    }
+    response
 }

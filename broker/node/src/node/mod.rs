@@ -138,6 +138,7 @@ impl Node {
         if let Some(refusal) = progress.refusal_message(&options.data_dir) {
             return Err(NodeError::Identity(refusal));
         }
+
         check_journal_place(&disk, &options, &mut *random)?;
         let storage = Options { is_log: is_log_name, ..options.storage.clone() };
         let mut opened = Store::open(Arc::clone(&disk), &options.data_dir, storage, &mut *random)?;
@@ -147,16 +148,20 @@ impl Node {
         for folder in &opened.unknown_dirs {
             tracing::warn!(folder, "ignoring a folder that is not a log; move it out of the data directory");
         }
+
         let identity = open_identity(disk.as_ref(), &options, &mut *random)?;
         finish_rejoin(disk.as_ref(), &options.data_dir, &identity, &mut progress, &mut opened)?;
+
         let election_seed = random();
         let incarnation = random();
         let progress =
             Progress::new(progress, identity.directory_id, incarnation, opened.store.durable_sequence(), clock.now);
         let context = NodeContext::new(&options, incarnation, progress, election_seed);
+
         let logs = opened.logs.into_iter().map(|opened| (opened.log.name().to_owned(), opened)).collect();
         let found = RecoveredLogs { logs, lost: opened.missing, has_rejoined: false };
         let hosting = Hosting::open(&opened.store, &context, &identity, found)?;
+
         let node = Arc::new(Self {
             options,
             identity,
@@ -182,6 +187,7 @@ impl Node {
             remote: RemoteStatuses::default(),
             stuck_disks: StuckDisks::default(),
         });
+
         node.start_controller(clock, outbox)?;
         node.update_peers(clock.now, outbox);
         if node.identity.founders.len() > 1 && node.peers_count() == 0 && node.image().brokers.len() != 1 {
@@ -237,12 +243,13 @@ impl Node {
 
     /// The node on which the controller leads, if it is alive.
     pub fn controller_node(&self) -> Option<i32> {
-        let own = self.identity.node_id;
-        let is_there = |node_id: &i32| match *node_id {
-            node_id if node_id == own => self.controller().serving().is_some(),
-            node_id => self.is_alive(node_id),
+        let node_id = self.leader(Uuid::nil(), 0)?.node_id;
+        let is_there = if node_id == self.identity.node_id {
+            self.controller().serving().is_some()
+        } else {
+            self.is_alive(node_id)
         };
-        self.leader(Uuid::nil(), 0).map(|leader| leader.node_id).filter(is_there)
+        is_there.then_some(node_id)
     }
 
     /// The number of other nodes.
@@ -313,6 +320,11 @@ impl Node {
         self.hosting.partitions()
     }
 
+    /// The Raft status of every replica on this node.
+    pub fn raft_statuses(&self) -> Vec<RaftStatus> {
+        self.hosting.raft_replicas().into_iter().map(|replica| replica.raft_status()).collect()
+    }
+
     /// Producer ids that this node may hand out.
     pub fn producer_ids(&self) -> &ProducerIds {
         &self.producer_ids
@@ -320,7 +332,7 @@ impl Node {
 
     /// A random id, for a new topic.
     pub fn random_id(&self) -> Uuid {
-        crate::cluster::identity::random_uuid(&mut **self.random.lock())
+        random_uuid(&mut **self.random.lock())
     }
 
     /// Resolves when the first `partitions` partitions of a topic have leaders.
@@ -402,6 +414,7 @@ impl Node {
                 self.send_heartbeat_to(peer, self.heartbeat(), outbox);
             }
         }
+
         let liveness = &self.context.heartbeats;
         let image = self.image();
         let has_room = |node_id| liveness.can_lead(node_id) && !liveness.is_full(node_id);
@@ -438,6 +451,7 @@ impl Node {
         if let Some(reason) = self.registration.lock().exclusion() {
             return Some(NodeError::Identity(reason.to_owned()));
         }
+
         // Read this first: the replica records a refusal before it goes offline, and may do both right now.
         let offline = self.controller().state().offline?;
         // After a disk error, [`Node::maintain`] ends the process.
@@ -457,13 +471,16 @@ impl Node {
             partition.prepare_stop(outbox);
         }
         while self.flush(outbox)?.is_some() {}
+
         self.controller().close(Rejection::Closing, outbox);
         for partition in self.partitions() {
             partition.close(Rejection::Closing, outbox);
         }
+
         self.save_progress(true);
         self.log_problems();
-        for (_, error) in self.store.checkpoint_all().map_err(|error| self.context.flush.fail(error))? {
+        let failed = self.store.checkpoint_all().map_err(|error| self.context.flush.fail(error))?;
+        for (_, error) in failed {
             tracing::warn!(%error, "failed to sync a log; the next start takes its entries from the journal");
         }
         Ok(())
@@ -524,11 +541,4 @@ fn open_identity(
         identity.found_cluster(disk, &options.data_dir, random_uuid(random), founders)?;
     }
     Ok(identity)
-}
-
-impl Node {
-    /// The Raft status of every replica on this node.
-    pub fn raft_statuses(&self) -> Vec<RaftStatus> {
-        self.hosting.raft_replicas().into_iter().map(|replica| replica.raft_status()).collect()
-    }
 }

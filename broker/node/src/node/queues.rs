@@ -144,6 +144,7 @@ impl Node {
 
         for (coordinator, requests) in by_coordinator {
             let leader = coordinator.and_then(|(topic, partition)| self.leader(topic, partition));
+            let node_id = leader.map(|leader| leader.node_id);
             let mut asked = Vec::new();
             let mut queues = Vec::new();
             let mut bytes = 0;
@@ -155,12 +156,7 @@ impl Node {
                 queues.push(message);
                 if bytes >= QUEUE_SAVE_BYTES || requests.peek().is_none() {
                     let messages = QueueMessages { queues: std::mem::take(&mut queues) };
-                    self.send_to_coordinator(
-                        leader.map(|leader| leader.node_id),
-                        std::mem::take(&mut asked),
-                        messages,
-                        outbox,
-                    );
+                    self.send_to_coordinator(node_id, std::mem::take(&mut asked), messages, outbox);
                     bytes = 0;
                 }
             }
@@ -204,13 +200,22 @@ impl Node {
     ) -> PendingResponse {
         let image = self.image();
         let requests: Option<Vec<StoreRequest>> = messages.queues.into_iter().map(QueueMessage::into_request).collect();
-        let pending = requests.zip(image.topic(OFFSETS_TOPIC)).and_then(|(requests, topic)| {
-            let coordinator = self.group(topic.id, coordinator_partition(topic, &requests.first()?.id.group))?;
-            Some(coordinator.submit(group::Request::StoreQueues(requests), clock, outbox))
-        });
+        let mut pending = None;
+        if let Some(requests) = requests
+            && let Some(first) = requests.first()
+            && let Some(topic) = image.topic(OFFSETS_TOPIC)
+            && let Some(coordinator) = self.group(topic.id, coordinator_partition(topic, &first.id.group))
+        {
+            pending = Some(coordinator.submit(group::Request::StoreQueues(requests), clock, outbox));
+        }
+
         Box::pin(async move {
-            let reply = if let Some(pending) = pending { pending.await.ok() } else { None };
-            let answers = if let Some(group::Reply::QueuesStored(answers)) = reply { answers } else { Vec::new() };
+            let mut answers = Vec::new();
+            if let Some(pending) = pending
+                && let Ok(group::Reply::QueuesStored(stored)) = pending.await
+            {
+                answers = stored;
+            }
             PeerResponse::QueuesStored(StoreAnswers { answers })
         })
     }
