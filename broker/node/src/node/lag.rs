@@ -30,11 +30,13 @@ impl Node {
         let partition = self.partition(topic, partition)?;
         let view = partition.committed()?;
         let from = Offset(offset).max(view.log_start);
+
         // Without transactions, the first batch is enough.
         let batches = if self.image().topic(TRANSACTIONS_TOPIC).is_some() { EXACT_BATCHES } else { 1 };
         // The reader of the records reports read errors.
         let local = from.max(partition.reader().first_offset());
         let unread = partition.reader().unread(local, view.high_watermark, batches).ok();
+
         let mut time = unread.and_then(|unread| unread.since);
         // Nothing waits for the bucket here. Each of its offsets counts as a record, and the row tells the time.
         if from < local
@@ -42,12 +44,15 @@ impl Node {
         {
             time = manifest.rows_from(from).next().map(|row| row.timestamp_near(from)).or(time);
         }
-        let offsets = view.high_watermark.0.saturating_sub(from.0).max(0);
-        Some(Lag {
-            records: unread.map_or(offsets, |unread| offsets.min(local.0 - from.0 + unread.records)),
-            // Clients without a clock send -1 or 0.
-            since: time.map(|time| time.0).filter(|time| *time > 0),
-        })
+
+        let mut records = view.high_watermark.0.saturating_sub(from.0).max(0);
+        if let Some(unread) = unread {
+            let in_bucket = local.0 - from.0;
+            records = records.min(in_bucket + unread.records);
+        }
+        // Clients without a clock send -1 or 0.
+        let since = time.map(|time| time.0).filter(|time| *time > 0);
+        Some(Lag { records, since })
     }
 
     /// Like [`Self::lag`]. Records that have replaced lost ones count, also below the offset (queue rule 5).
@@ -68,24 +73,36 @@ impl Node {
         let mut by_leader: BTreeMap<i32, (Leader, Vec<PartitionOffset>)> = BTreeMap::new();
         for position in positions {
             let topic = Uuid::from_slice(&position.topic_id).unwrap_or_default();
-            let leader = self.leader(topic, position.partition).filter(|leader| self.is_alive(leader.node_id));
-            if let Some(leader) = leader.filter(|leader| leader.node_id != self.identity.node_id) {
-                by_leader.entry(leader.node_id).or_insert((leader, Vec::new())).1.push(position);
+            if let Some(leader) = self.leader(topic, position.partition)
+                && leader.node_id != self.identity.node_id
+                && self.is_alive(leader.node_id)
+            {
+                let (_, offsets) = by_leader.entry(leader.node_id).or_insert((leader, Vec::new()));
+                offsets.push(position);
             }
         }
-        let read = |response| if let PeerResponse::Lags(lags) = response { Some(lags) } else { None };
-        let ask = |(leader, positions)| {
-            self.ask_leader(leader, PeerRequest::Lags(PartitionOffsets { offsets: positions }), read, outbox)
-        };
-        by_leader.into_values().map(ask).collect()
+
+        let mut replies = Vec::new();
+        for (leader, offsets) in by_leader.into_values() {
+            let request = PeerRequest::Lags(PartitionOffsets { offsets });
+            replies.push(self.ask_leader(leader, request, lags_in, outbox));
+        }
+        replies
     }
 
     /// Answers another node's request.
     pub(crate) fn local_lags(&self, positions: &PartitionOffsets) -> Lags {
-        let measure = |position: &PartitionOffset| {
-            let Lag { records, since } = self.lag_at(position)?;
-            Some(PartitionLag { position: Some(position.clone()), records, since })
-        };
-        Lags { lags: positions.offsets.iter().filter_map(measure).collect() }
+        let mut lags = Vec::new();
+        for position in &positions.offsets {
+            if let Some(Lag { records, since }) = self.lag_at(position) {
+                lags.push(PartitionLag { position: Some(position.clone()), records, since });
+            }
+        }
+        Lags { lags }
     }
+}
+
+fn lags_in(response: PeerResponse) -> Option<Lags> {
+    let PeerResponse::Lags(lags) = response else { return None };
+    Some(lags)
 }

@@ -37,14 +37,11 @@ impl Node {
             }
             PeerMessage::Hibernate(message) => self.hosting.hibernate(&message, outbox),
             PeerMessage::TransferNeeded(behind) => {
-                let partition_id = Uuid::from_slice(&behind.topic_id).map(|topic_id| (topic_id, behind.partition));
-                if let Ok(partition_id) = partition_id
-                    && self
-                        .hosting
-                        .raft_replica(partition_id)
-                        .is_some_and(|replica| replica.needs_transfer(&behind, outbox))
+                if let Ok(topic_id) = Uuid::from_slice(&behind.topic_id)
+                    && let Some(replica) = self.hosting.raft_replica((topic_id, behind.partition))
+                    && replica.needs_transfer(&behind, outbox)
                 {
-                    self.start_transfer(partition_id, from, clock, outbox);
+                    self.start_transfer((topic_id, behind.partition), from, clock, outbox);
                 }
             }
             PeerMessage::Heartbeat(heartbeat) => self.receive_heartbeat(from, heartbeat, clock, outbox),
@@ -62,10 +59,10 @@ impl Node {
     /// the node could neither start, nor learn that topics were deleted or moved to make room.
     fn keep_room(&self, (topic_id, partition): PartitionId, message: &Message, outbox: &mut dyn Outbox) {
         let space = self.store.check_space();
-        let is_batch = |entry: &Entry| matches!(parse_trusted(&entry.data), Ok(Frame::Batch(..)));
         if space.usable() < follower_reserve(&space)
-            && message.get_entries().iter().any(is_batch)
-            && let Some(replica) = self.data(topic_id, partition).filter(|replica| replica.raft_id() == message.to)
+            && message.get_entries().iter().any(holds_records)
+            && let Some(replica) = self.data(topic_id, partition)
+            && replica.raft_id() == message.to
             && replica.serving().is_none()
             && replica.state().offline.is_none()
         {
@@ -118,6 +115,7 @@ impl Node {
             }
             self.node_lost(node_id, clock, outbox);
         }
+
         // A silent leader of the controller may still respond, unless another node has followed it.
         let controller = self.leader(Uuid::nil(), 0).map(|leader| leader.node_id);
         let is_gone = |node_id| controller != Some(node_id) && !self.context.heartbeats.is_alive(node_id);
@@ -159,6 +157,7 @@ impl Node {
             leaders.forget_node(from);
             self.node_lost(from, clock, outbox);
         }
+
         if heartbeat.asks_for_leaders {
             leaders.send_all(from, &self.context.peers, outbox);
         }
@@ -166,15 +165,12 @@ impl Node {
         if asks_for_leaders || heartbeat.asks_for_heartbeat {
             self.send_extra_heartbeat(from, Heartbeat { asks_for_leaders, ..self.heartbeat() }, clock, outbox);
         }
+
         if let Some(silent) = heartbeat.silent_node
             && self.context.heartbeats.suspect(silent, clock.now)
         {
-            self.send_extra_heartbeat(
-                silent,
-                Heartbeat { asks_for_heartbeat: true, ..self.heartbeat() },
-                clock,
-                outbox,
-            );
+            let question = Heartbeat { asks_for_heartbeat: true, ..self.heartbeat() };
+            self.send_extra_heartbeat(silent, question, clock, outbox);
         }
     }
 
@@ -185,6 +181,10 @@ impl Node {
             replica.node_lost(node_id, clock, outbox);
         }
     }
+}
+
+fn holds_records(entry: &Entry) -> bool {
+    matches!(parse_trusted(&entry.data), Ok(Frame::Batch(..)))
 }
 
 fn log_loss(node_id: i32, is_expected: bool) {

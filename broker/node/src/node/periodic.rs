@@ -42,6 +42,7 @@ impl Node {
             }
             *next = clock.now.after_ms(PERIODIC_TASKS_MS);
         }
+
         self.context.leaders.log_new(clock.now);
         self.context.problems.log_due(clock.now);
         self.update_peers(clock.now, outbox);
@@ -51,11 +52,10 @@ impl Node {
         self.check_hanging_transactions(clock, outbox);
         let image = self.image();
         self.finish_promotions(&image, clock, outbox);
-        // The only node left of several may still have partitions to recover.
-        let is_alone = |group: &Partition| group.replicas.len() + group.leaving.len() == 1;
-        if self.peers_count() == 0 && image.brokers.len() < 2 && image.controllers.as_ref().is_none_or(is_alone) {
+        if self.is_only_node(&image) {
             return;
         }
+
         self.fence_silent_brokers(&image, clock, outbox);
         let work = &mut *self.pending_work.lock();
         if !Arc::ptr_eq(&work.image, &image) {
@@ -67,6 +67,7 @@ impl Node {
         self.change_memberships(work, clock, outbox);
         self.lead_controller(work, clock, outbox);
         self.replace_offline_replicas(&image, clock, outbox);
+
         let mut next = self.next_leader_balance.lock();
         let is_active = image.operations.mode(self.identity.node_id) == Mode::Active;
         if !is_active || self.is_full(self.identity.node_id) {
@@ -75,6 +76,14 @@ impl Node {
             *next = clock.now.after_ms(LEADER_BALANCE_MS);
             self.balance_leaders(&image, outbox);
         }
+    }
+
+    /// Whether the cluster knows no other node. The only node left of several may still have partitions to recover.
+    fn is_only_node(&self, image: &Image) -> bool {
+        if self.peers_count() > 0 || image.brokers.len() > 1 {
+            return false;
+        }
+        image.controllers.as_ref().is_none_or(|group| group.replicas.len() + group.leaving.len() == 1)
     }
 
     /// Fences brokers that have been silent for too long, if this node leads the controller.
@@ -97,10 +106,11 @@ impl Node {
     fn change_memberships(&self, work: &PendingWork, clock: Clock, outbox: &mut dyn Outbox) {
         for &(topic_id, partition) in &work.changing {
             let Some(led) = self.hosting.raft_replica((topic_id, partition)) else { continue };
-            let replicas =
-                work.image.partition(topic_id, partition).into_iter().flat_map(|assigned| &assigned.replicas);
-            let wanted =
-                WantedMembers { voters: replicas.map(|replica| replica.raft_id).collect(), learners: Vec::new() };
+            let voters = match work.image.partition(topic_id, partition) {
+                Some(assigned) => assigned.replicas.iter().map(|replica| replica.raft_id).collect(),
+                None => Vec::new(),
+            };
+            let wanted = WantedMembers { voters, learners: Vec::new() };
             if led.change_membership(&wanted, outbox) {
                 let request = Request::MembershipReported { topic_id, partition, voters: wanted.voters };
                 drop(self.ask_controller(request, clock, outbox));
@@ -120,10 +130,12 @@ impl Node {
         let all = group.replicas.iter().map(|replica| replica.raft_id);
         let (voters, learners) = all.clone().partition(|raft_id| chosen.contains(&node_of(*raft_id)));
         let is_done = Arc::clone(self.controller()).change_membership(&WantedMembers { voters, learners }, outbox);
-        if is_done && !(group.joining.is_empty() && group.leaving.is_empty()) {
+        let is_changing = !group.joining.is_empty() || !group.leaving.is_empty();
+        if is_done && is_changing {
             let request = Request::MembershipReported { topic_id: Uuid::nil(), partition: 0, voters: all.collect() };
             drop(self.ask_controller(request, clock, outbox));
         }
+
         let operation = Operation::Continue(Observation {
             voters: if is_done { chosen.into_iter().collect() } else { Vec::new() },
             silent: image.operations.nodes.keys().copied().filter(|node_id| !self.is_alive(*node_id)).collect(),
@@ -150,16 +162,16 @@ impl Node {
                 due.push(*offline);
             }
         }
+
         for OfflineReplica { topic_id, partition, raft_id, end, has_conflict, .. } in due {
-            let known = image.partition(topic_id, partition);
             if let Some(end) = end
-                && known.is_some_and(|known| {
-                    !known.log_ends.contains(&end) || known.lacks_majority() || known.recovers_from == raft_id
-                })
+                && let Some(known) = image.partition(topic_id, partition)
+                && (!known.log_ends.contains(&end) || known.lacks_majority() || known.recovers_from == raft_id)
             {
                 drop(self.ask_controller(Request::WithdrawReplica { topic_id, partition, end }, clock, outbox));
                 continue;
             }
+
             let leader = self.leader(topic_id, partition).map(|leader| leader.node_id);
             let is_led = leader.is_some_and(|leader| leader != self.identity.node_id && self.is_alive(leader));
             if is_led && !has_conflict && self.check_space().is_ok() {
@@ -171,14 +183,12 @@ impl Node {
     /// Transfers leadership to preferred replicas that are alive and stable, and have room.
     fn balance_leaders(&self, image: &Image, outbox: &mut dyn Outbox) {
         let heartbeats = &self.context.heartbeats;
-        let is_able = |node_id| {
-            takes_leaderships(image, node_id) && heartbeats.is_stable(node_id) && !heartbeats.was_full_lately(node_id)
-        };
-
         let mut started = 0;
         for (led, partition) in self.led_partitions(image) {
             if let Some(preferred) = partition.replicas.first()
-                && is_able(preferred.node_id)
+                && takes_leaderships(image, preferred.node_id)
+                && heartbeats.is_stable(preferred.node_id)
+                && !heartbeats.was_full_lately(preferred.node_id)
                 && led.transfer_leadership_to(preferred.raft_id, outbox)
             {
                 started += 1;
@@ -212,9 +222,10 @@ impl Node {
         let mut started = 0;
         for (led, partition) in self.led_partitions(image) {
             let mut able: Vec<_> = partition.replicas.iter().filter(|replica| is_able(replica.node_id)).collect();
-            // The second replica of all partitions that a node leads is often on the same node.
-            let turn = usize::try_from(partition.index).unwrap_or(0) % able.len().max(1);
-            if partition.nodes().next() == Some(self.identity.node_id) {
+            let is_preferred = partition.nodes().next() == Some(self.identity.node_id);
+            if is_preferred {
+                // The second replica of all partitions that a node leads is often on the same node.
+                let turn = usize::try_from(partition.index).unwrap_or(0) % able.len().max(1);
                 able.rotate_left(turn);
             }
             able.sort_by_key(|replica| self.is_full(replica.node_id));

@@ -16,8 +16,7 @@ impl Node {
     pub fn quorum(&self, clock: Clock, outbox: &mut dyn Outbox) -> Reply<Quorum> {
         match self.leader(Uuid::nil(), 0) {
             Some(leader) if leader.node_id != self.identity.node_id => {
-                let read = |response| if let PeerResponse::Quorum(quorum) = response { Some(quorum) } else { None };
-                self.ask_leader(leader, PeerRequest::Quorum(true), read, outbox)
+                self.ask_leader(leader, PeerRequest::Quorum(true), quorum_in, outbox)
             }
             _ => Reply::ready(self.local_quorum(clock)),
         }
@@ -26,27 +25,32 @@ impl Node {
     /// Returns the status if the controller leads on this node.
     pub(crate) fn local_quorum(&self, clock: Clock) -> Result<Quorum, Rejection> {
         let controller = self.controller();
-        let own = self.identity.node_id;
-        let heard_at = |node_id: i32| match self.context.heartbeats.last_heard(node_id) {
-            _ if node_id == own => clock.wall.0,
-            Monotonic(0) => -1,
-            Monotonic(since) => {
-                clock.wall.0.saturating_sub(i64::try_from(clock.now.0.saturating_sub(since)).unwrap_or(i64::MAX))
-            }
-        };
-        let member = |replica: ReplicaProgress| QuorumMember {
-            node_id: replica.node_id,
-            votes: replica.votes,
-            last: replica.last.0,
-            heard_at: heard_at(replica.node_id),
-        };
         let epoch = controller.state().epoch;
         let serving = controller.serving().ok_or(Rejection::NotLeader { epoch })?;
-        Ok(Quorum {
-            leader: own,
-            epoch: serving.epoch.0,
-            committed: controller.committed_index().0,
-            members: controller.replica_progress().into_iter().map(member).collect(),
-        })
+        let committed = controller.committed_index().0;
+
+        let mut members = Vec::new();
+        for ReplicaProgress { node_id, votes, last, .. } in controller.replica_progress() {
+            members.push(QuorumMember { node_id, votes, last: last.0, heard_at: self.heard_at(node_id, clock) });
+        }
+        Ok(Quorum { leader: self.identity.node_id, epoch: serving.epoch.0, committed, members })
     }
+
+    /// When a node was last heard, in ms since 1970; -1 for never.
+    fn heard_at(&self, node_id: i32, clock: Clock) -> i64 {
+        if node_id == self.identity.node_id {
+            return clock.wall.0;
+        }
+        let last_heard = self.context.heartbeats.last_heard(node_id);
+        if last_heard == Monotonic(0) {
+            return -1;
+        }
+        let silent_ms = clock.now.0.saturating_sub(last_heard.0);
+        clock.wall.0.saturating_sub(i64::try_from(silent_ms).unwrap_or(i64::MAX))
+    }
+}
+
+fn quorum_in(response: PeerResponse) -> Option<Quorum> {
+    let PeerResponse::Quorum(quorum) = response else { return None };
+    Some(quorum)
 }

@@ -17,12 +17,15 @@ impl Node {
     /// Asks all brokers that are alive. Each lists all its replicas, or only those of partitions that are moving.
     pub fn request_usage(&self, of_all_replicas: bool, outbox: &mut dyn Outbox) -> BTreeMap<i32, Reply<NodeUsage>> {
         let image = self.image();
-        let read = |response| if let PeerResponse::Usage(usage) = response { Some(usage) } else { None };
-        let ask = |node_id: i32| {
-            let node = Leader { node_id, epoch: Default::default() };
-            (node_id, self.ask_leader(node, PeerRequest::Usage(of_all_replicas), read, outbox))
-        };
-        image.brokers.keys().copied().filter(|node_id| self.is_alive(*node_id)).map(ask).collect()
+        let mut replies = BTreeMap::new();
+        for &node_id in image.brokers.keys() {
+            if self.is_alive(node_id) {
+                let node = Leader { node_id, epoch: Default::default() };
+                let reply = self.ask_leader(node, PeerRequest::Usage(of_all_replicas), usage_in, outbox);
+                replies.insert(node_id, reply);
+            }
+        }
+        replies
     }
 
     /// Answers such a request.
@@ -38,12 +41,15 @@ impl Node {
             stopped: self.stopped_replicas(),
             ..NodeUsage::default()
         };
+
         for replica in self.partitions() {
-            let id @ (topic_id, partition) = replica.key().partition_id();
+            let id = replica.key().partition_id();
+            let (topic_id, partition) = id;
             let received =
                 self.context.transfers.0.lock().receiving.get(&id).map_or(0, |incoming| incoming.received_bytes);
             let bytes = replica.reader().bytes().max(received);
             usage.log_bytes += bytes;
+
             let is_joining = image.partition(topic_id, partition).is_some_and(|assigned| !assigned.joining.is_empty());
             if of_all_replicas || is_joining || image.operations.moves.contains_key(&id) {
                 usage.replicas.push(ReplicaUsage { topic_id: topic_id.as_bytes().to_vec(), partition, bytes });
@@ -54,16 +60,14 @@ impl Node {
 
     /// The offline replicas, except those that have withdrawn with a good log.
     fn stopped_replicas(&self) -> Vec<StoppedReplica> {
-        let offline = self.context.offline.lock();
-        let stopped = offline
-            .values()
-            .filter(|replica| replica.has_conflict || replica.end.is_none_or(|end| end.last.index.0 == 0));
-        let described = |&OfflineReplica { topic_id, partition, has_conflict, .. }: &OfflineReplica| StoppedReplica {
-            topic_id: topic_id.as_bytes().to_vec(),
-            partition,
-            has_conflict,
-        };
-        stopped.map(described).collect()
+        let mut stopped = Vec::new();
+        for &OfflineReplica { topic_id, partition, has_conflict, end, .. } in self.context.offline.lock().values() {
+            let has_good_log = end.is_some_and(|end| end.last.index.0 > 0);
+            if has_conflict || !has_good_log {
+                stopped.push(StoppedReplica { topic_id: topic_id.as_bytes().to_vec(), partition, has_conflict });
+            }
+        }
+        stopped
     }
 
     /// Returns the operation that drains a node, unless a partition would have no majority while that node is stopped.
@@ -71,7 +75,8 @@ impl Node {
         let has_caught_up = |(topic, partition), other| {
             self.is_alive(other) && !self.out_of_sync_nodes(topic, partition).contains(&other)
         };
-        check_drain(&self.image(), node_id, has_caught_up).map(|()| Operation::Drain(node_id))
+        check_drain(&self.image(), node_id, has_caught_up)?;
+        Ok(Operation::Drain(node_id))
     }
 }
 
@@ -79,7 +84,8 @@ impl NodeUsage {
     /// Returns the size of each replica that it lists.
     pub fn sizes(&self) -> impl Iterator<Item = ((Uuid, i32), u64)> {
         self.replicas.iter().map(|replica| {
-            ((Uuid::from_slice(&replica.topic_id).unwrap_or_default(), replica.partition), replica.bytes)
+            let topic_id = Uuid::from_slice(&replica.topic_id).unwrap_or_default();
+            ((topic_id, replica.partition), replica.bytes)
         })
     }
 
@@ -95,4 +101,9 @@ impl NodeUsage {
         }
         usage
     }
+}
+
+fn usage_in(response: PeerResponse) -> Option<NodeUsage> {
+    let PeerResponse::Usage(usage) = response else { return None };
+    Some(usage)
 }
