@@ -29,10 +29,18 @@ struct DirtyLog {
 }
 
 impl DirtyLog {
-    /// Logs with a greater priority go first. One that failed comes last, or every round would end with it.
-    fn priority(&self) -> (bool, bool, f64) {
-        (!self.dirtiness.has_failed, self.is_overdue, self.dirtiness.ratio())
+    fn priority(&self) -> Priority {
+        Priority { has_worked: !self.dirtiness.has_failed, is_overdue: self.is_overdue, ratio: self.dirtiness.ratio() }
     }
+}
+
+/// Logs with a greater priority go first. The fields count in their order.
+#[derive(PartialEq, PartialOrd)]
+struct Priority {
+    /// A log whose last pass failed comes last, or every round would end with it.
+    has_worked: bool,
+    is_overdue: bool,
+    ratio: f64,
 }
 
 impl Node {
@@ -48,6 +56,7 @@ impl Node {
         let mut due: Vec<DirtyLog> =
             self.partitions().into_iter().filter_map(|partition| self.candidate(partition, &cleaner, wall)).collect();
         due.sort_by(|left, right| right.priority().partial_cmp(&left.priority()).unwrap_or(Ordering::Equal));
+
         // Other writes use the same free space, so check it as compaction goes on.
         let throttle: Throttle<'_> =
             &mut |bytes| if self.room_bytes() == 0 { Err(StorageError::Interrupted) } else { throttle(bytes) };
@@ -85,6 +94,7 @@ impl Node {
             segment_bytes: if config.deletes() { 0 } else { config.segment_bytes },
             free_bytes: self.room_bytes(),
         };
+
         let log = self.store.handle(partition.log_id())?;
         if config.min_compaction_lag_ms > 0 || config.max_compaction_lag_ms < i64::MAX {
             // These limits go by the age of segments, not by the timestamps that producers set.

@@ -43,6 +43,7 @@ impl Node {
         else {
             return Box::pin(async { PeerResponse::Groups(GroupsResponse::default()) });
         };
+
         let mut replies = Vec::new();
         if restored.is_empty() && copied.is_empty() {
             replies.push((String::new(), coordinator.submit(group::Request::BackUp, clock, outbox)));

@@ -43,6 +43,7 @@ impl Node {
             files.extend(tiered_segments(replica, clock.wall).into_iter().map(|segment| (number, segment)));
         }
         files.sort_by_key(|(_, segment)| (!segment.is_expired, segment.age, segment.next_offset));
+
         let mut below = vec![None; replicas.len()];
         for (number, segment) in files {
             if segment.is_expired || missing > 0 {
@@ -50,6 +51,7 @@ impl Node {
                 below[number] = Some(segment.next_offset);
             }
         }
+
         for (replica, below) in replicas.iter().zip(below) {
             if let Some(below) = below {
                 self.trim_tiered(replica, below, is_short, outbox);
@@ -132,6 +134,7 @@ fn tiered_segments(replica: &Arc<Replica<DataMachine>>, now: Timestamp) -> Vec<T
         let before = tiered.last();
         let age = before.map_or(age, |before| age.max(before.age));
         left -= segment.bytes;
+
         let too_old = config.local_retention_ms >= 0 && now.0.saturating_sub(age.0) > config.local_retention_ms;
         let too_many = u64::try_from(config.local_retention_bytes).is_ok_and(|limit| left >= limit);
         let is_expired = (too_old || too_many) && before.is_none_or(|before| before.is_expired);

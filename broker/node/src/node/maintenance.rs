@@ -20,7 +20,8 @@ impl Node {
         }
         self.maintain_progress()?;
         self.save_snapshots(outbox)?;
-        for (log, error) in self.store.maintain().map_err(|error| self.context.flush.fail(error))? {
+        let failed = self.store.maintain().map_err(|error| self.context.flush.fail(error))?;
+        for (log, error) in failed {
             self.log_failed(log, error, outbox);
         }
         self.report_space();
@@ -92,6 +93,7 @@ impl Node {
         if !record.is_empty() {
             self.store.write_journal(&record).map_err(|error| self.context.flush.fail(error))?;
         }
+
         let synced: BTreeSet<LogId> = record.iter().map(|changes| changes.log).collect();
         for (log, snapshots) in waiting.into_iter().filter(|(log, _)| synced.contains(log)) {
             let Some(handle) = self.store.handle(log) else { continue };

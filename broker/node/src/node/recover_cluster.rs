@@ -76,24 +76,28 @@ impl StoppedNode {
                 "this directory's copy of it does not know this node yet; choose another remaining node".to_owned();
             return Err(NodeError::Controller { reason });
         };
+
         // This undoes a rejoin that no cluster has answered.
         self.identity.cluster_id = image.cluster_id;
         self.identity.directory_id = broker.directory_id;
         if self.progress.rejoins_from.take().is_some() {
             self.progress.write(self.disk.as_ref(), &self.root)?;
         }
+
         let replica = image.recovery_replica(self.identity.node_id);
         let opened = self.controller.as_mut().expect("the log was read above");
         let term = opened.hard_state.term.max(term_number(last)) + TERM_GAP;
         let id = EntryId { index: last.index.next(), term: LeaderEpoch(i32::try_from(term).unwrap_or(i32::MAX)) };
-        let frame =
-            internal_frame(FrameKind::Command, id, opened.log.next_offset(), &image.recovery_command(replica, random));
+        let command = image.recovery_command(replica, random);
+        let frame = internal_frame(FrameKind::Command, id, opened.log.next_offset(), &command);
         opened.log.append(&[LogEntry { id, frame }])?;
+
         let key = ReplicaKey { topic: CONTROLLER.to_owned(), topic_id: Uuid::nil(), partition: 0 };
         continue_alone(&self.store, &key, opened, SoleVoter { raft_id: replica.raft_id, term, last: id })?;
         tracing::info!(
             "this node's copy of the controller's log continues alone; once the node runs, recover partitions without a leader with `highwater partition recover`"
         );
+
         // The directories of the other founders belong to the old Raft group. They join this one under new ids, or not
         // at all.
         let mut founders = self.identity.founders.clone();
@@ -174,7 +178,8 @@ pub(crate) fn finish_rejoin(
             opened.store.keep_files(old.log.id(), &name)?;
             opened.store.delete_log(old.log.id())?;
         }
-        opened.logs.push(new_log(opened.store.create_log(&name, &first_snapshot(&identity.first_voters()))?));
+        let empty = opened.store.create_log(&name, &first_snapshot(&identity.first_voters()))?;
+        opened.logs.push(new_log(empty));
     }
     Ok(progress.write(disk, root)?)
 }

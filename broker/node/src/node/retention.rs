@@ -6,7 +6,7 @@ use highwater_core::data;
 use highwater_core::manifest::{Manifest, Row};
 use highwater_protocol::ids::{Index, Offset, Timestamp};
 use highwater_storage::error::StorageError;
-use highwater_storage::log::SegmentInfo;
+use highwater_storage::log::{LogHandle, SegmentInfo};
 
 use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
@@ -40,17 +40,10 @@ impl Node {
         let Some(log) = self.store.handle(replica.log_id()) else { return Ok(()) };
         let config = replica.config();
 
-        let oldest_kept = |retention_ms: i64| match retention_ms {
-            0.. => Timestamp(clock.wall.0.saturating_sub(retention_ms)),
-            // Records never expire.
-            _ => Timestamp(i64::MIN),
-        };
-        let has_expired = |retention_ms| -> Result<bool, StorageError> {
-            let newest = log.ages(oldest_kept(retention_ms))?.last().and_then(|active| active.max_timestamp);
-            Ok(newest.is_some_and(|newest| newest < oldest_kept(retention_ms)))
-        };
-        let is_for_bucket = config.tiering.uploads() && has_expired(config.tiering.local_retention_ms)?;
-        let is_expired = is_for_bucket || config.deletes() && has_expired(config.retention_ms)?;
+        let is_for_bucket =
+            config.tiering.uploads() && has_active_expired(&log, config.tiering.local_retention_ms, clock.wall)?;
+        let is_expired =
+            is_for_bucket || (config.deletes() && has_active_expired(&log, config.retention_ms, clock.wall)?);
         // On a full disk, failing to create the next segment would take the partition offline.
         if *free >= ROLL_FREE_BYTES && replica.roll_expired(log_start, is_expired, outbox) {
             *free -= NEW_SEGMENT_BYTES;
@@ -67,11 +60,15 @@ impl Node {
         }
         if deletes {
             // The segment that was just sealed may have received more records meanwhile.
-            let segments = with_rows(&manifest, log.ages(oldest_kept(config.retention_ms))?);
+            let local = log.ages(oldest_kept(config.retention_ms, clock.wall))?;
+            let segments = with_rows(&manifest, local);
             start = start.max(retained_from(&segments, config.retention_ms, config.retention_bytes, clock.wall));
         }
-        if let Some(log_start) = start.filter(|start| *start > log_start) {
-            drop(replica.submit(data::Request::AdvanceLogStart { log_start }, clock, outbox));
+
+        if let Some(start) = start
+            && start > log_start
+        {
+            drop(replica.submit(data::Request::AdvanceLogStart { log_start: start }, clock, outbox));
         }
         Ok(())
     }
@@ -86,6 +83,18 @@ impl Node {
         }
         Ok(first?)
     }
+}
+
+/// The timestamp of the oldest record that has not expired. With a negative `retention_ms`, records never expire.
+fn oldest_kept(retention_ms: i64, wall: Timestamp) -> Timestamp {
+    if retention_ms < 0 { Timestamp(i64::MIN) } else { Timestamp(wall.0.saturating_sub(retention_ms)) }
+}
+
+/// Whether all records of the active segment are known to have expired.
+fn has_active_expired(log: &LogHandle, retention_ms: i64, wall: Timestamp) -> Result<bool, StorageError> {
+    let oldest_kept = oldest_kept(retention_ms, wall);
+    let newest = log.ages(oldest_kept)?.last().and_then(|active| active.max_timestamp);
+    Ok(newest.is_some_and(|newest| newest < oldest_kept))
 }
 
 /// Returns the whole log as segments, with each byte once: the rows, and then the files that have none (tiering rule 10).
@@ -128,22 +137,25 @@ fn untiered_part(segment: SegmentInfo, tiered_to: Offset) -> Option<SegmentInfo>
 /// The first offset that retention keeps. It deletes whole sealed segments, oldest first; -1 means no limit, as in
 /// Kafka. A segment of unknown age is deleted only because of its size.
 fn retained_from(segments: &[SegmentInfo], retention_ms: i64, retention_bytes: i64, wall: Timestamp) -> Option<Offset> {
-    // A new segment without records does not count.
-    let bytes = |segment: &SegmentInfo| if segment.next_offset > segment.base_offset { segment.bytes } else { 0 };
-    let mut left: u64 = segments.iter().map(bytes).sum();
+    let limit = u64::try_from(retention_bytes).ok();
+    let mut left: u64 = segments.iter().map(counted_bytes).sum();
     let mut start = None;
     for segment in segments.iter().filter(|segment| segment.sealed) {
-        let is_past = |newest: Timestamp| wall.0.saturating_sub(newest.0) > retention_ms;
-        let too_old = retention_ms >= 0 && segment.max_timestamp.is_some_and(is_past);
-        let limit = u64::try_from(retention_bytes).ok();
-        let too_many = limit.is_some_and(|limit| left.saturating_sub(bytes(segment)) >= limit);
+        let age_ms = segment.max_timestamp.map(|newest| wall.0.saturating_sub(newest.0));
+        let too_old = retention_ms >= 0 && age_ms.is_some_and(|age_ms| age_ms > retention_ms);
+        left -= counted_bytes(segment);
+        let too_many = limit.is_some_and(|limit| left >= limit);
         if !too_old && !too_many {
             break;
         }
-        left -= bytes(segment);
         start = Some(segment.next_offset);
     }
     start
+}
+
+/// The bytes of a segment that count for `retention.bytes`. A new segment without records has none.
+fn counted_bytes(segment: &SegmentInfo) -> u64 {
+    if segment.next_offset > segment.base_offset { segment.bytes } else { 0 }
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use highwater_storage::transfer::OutgoingTransfer;
 use uuid::Uuid;
 
 use crate::base::clock::Clock;
-use crate::base::ids::PartitionId;
+use crate::base::ids::{PartitionId, log_name};
 use crate::base::outbox::Outbox;
 use crate::error::NodeError;
 use crate::limits::{PIECE_BYTES, SMALLEST_PIECE_BYTES, TRANSFER_TIMEOUT_MS, TRANSFERS};
@@ -19,6 +19,14 @@ use crate::node::Node;
 use crate::node::copy_rates::{self, FOLLOWER_RATE};
 use crate::peer::messages::{PeerRequest, PeerResponse, Piece, PieceRequest, TransferOffer};
 use crate::peer::transfers::{Incoming, Outgoing};
+
+/// What follows a received piece.
+enum TransferProgress {
+    /// Another piece was requested.
+    Continues,
+    /// The log is complete, or the leader no longer offers it.
+    Ended,
+}
 
 impl Node {
     /// Starts a transfer, because a replica here lacks entries that its leader no longer has.
@@ -38,18 +46,15 @@ impl Node {
         };
         state.receiving.insert(partition_id, receiving);
         drop(state);
+
         let topic = self.image().topic_by_id(partition_id.0).map(|topic| topic.name.clone());
         tracing::info!(topic, topic_id = %partition_id.0, partition = partition_id.1, from, "replica is too far behind; copying the segment files from its leader");
-        self.request_piece(
-            partition_id,
-            from,
-            PieceRequest {
-                topic_id: partition_id.0.as_bytes().to_vec(),
-                partition: partition_id.1,
-                ..PieceRequest::default()
-            },
-            outbox,
-        );
+        let request = PieceRequest {
+            topic_id: partition_id.0.as_bytes().to_vec(),
+            partition: partition_id.1,
+            ..PieceRequest::default()
+        };
+        self.request_piece(partition_id, from, request, outbox);
     }
 
     fn request_piece(&self, partition_id: PartitionId, from: i32, request: PieceRequest, outbox: &mut dyn Outbox) {
@@ -86,13 +91,14 @@ impl Node {
             }
         }
         for (partition_id, receiving) in arrived {
-            let continues = self.take_piece(partition_id, receiving, clock, outbox).unwrap_or_else(|error| {
-                tracing::warn!(topic_id = %partition_id.0, partition = partition_id.1, %error, "segment transfer failed; it will be started again");
-                false
-            });
-            if !continues {
-                self.context.transfers.0.lock().receiving.remove(&partition_id);
+            match self.take_piece(partition_id, receiving, clock, outbox) {
+                Ok(TransferProgress::Continues) => continue,
+                Ok(TransferProgress::Ended) => {}
+                Err(error) => {
+                    tracing::warn!(topic_id = %partition_id.0, partition = partition_id.1, %error, "segment transfer failed; it will be started again");
+                }
             }
+            self.context.transfers.0.lock().receiving.remove(&partition_id);
         }
     }
 
@@ -125,15 +131,15 @@ impl Node {
         (arrived, timed_out.map(|(_, outgoing)| outgoing).collect())
     }
 
-    /// Returns whether another piece was requested.
+    /// Stores the offer or piece that has arrived. Then requests the next piece, or installs the log.
     fn take_piece(
         &self,
         partition_id: PartitionId,
         mut receiving: Incoming,
         clock: Clock,
         outbox: &mut dyn Outbox,
-    ) -> Result<bool, NodeError> {
-        let name = crate::base::ids::log_name(partition_id);
+    ) -> Result<TransferProgress, NodeError> {
+        let name = log_name(partition_id);
         let delivery = match (receiving.delivery.take(), receiving.response.take()) {
             (None, Some(PeerResponse::Offer(offer))) => {
                 receiving.shipment = offer.shipment;
@@ -148,9 +154,10 @@ impl Node {
             // The leader has dropped the transfer, or no longer leads.
             _ => {
                 log_interruption(partition_id, "the leader no longer offers it");
-                return Ok(false);
+                return Ok(TransferProgress::Ended);
             }
         };
+
         let Some((file, position)) = delivery.next_missing() else {
             self.hosting.install_transfer(self, partition_id, delivery, clock, outbox)?;
             let topic = self.image().topic_by_id(partition_id.0).map(|topic| topic.name.clone());
@@ -158,8 +165,9 @@ impl Node {
             let bytes = receiving.received_bytes;
             let took_ms = clock.now.0.saturating_sub(receiving.started.0);
             tracing::info!(topic, topic_id = %partition_id.0, partition = partition_id.1, from, bytes, took_ms, "segment transfer finished");
-            return Ok(false);
+            return Ok(TransferProgress::Ended);
         };
+
         let request = PieceRequest {
             topic_id: partition_id.0.as_bytes().to_vec(),
             partition: partition_id.1,
@@ -173,7 +181,7 @@ impl Node {
         receiving.delivery = Some(delivery);
         self.context.transfers.0.lock().receiving.insert(partition_id, receiving);
         self.request_piece(partition_id, from, request, outbox);
-        Ok(true)
+        Ok(TransferProgress::Continues)
     }
 
     /// Delays the next piece, so that the configured rate is kept. The delay is limited, because the leader drops a
@@ -221,16 +229,22 @@ impl Node {
             sending.last_activity = clock.now;
             Arc::clone(&sending.shipment)
         };
+
         let file = usize::try_from(request.file).unwrap_or(usize::MAX);
+        let Some(receiver) = request.receiver else {
+            let bytes = shipment.read(file, request.position, PIECE_BYTES)?;
+            return Ok(Some(PeerResponse::Piece(Piece { bytes, pause_ms: 0 })));
+        };
+
+        // Under a throttle, a piece is as much as may be sent in a second.
         let throttle = &self.context.throttle;
-        let allowance = || throttle.allowance(request.receiver?);
-        let rate = allowance().and_then(|allowance| usize::try_from(allowance.rate).ok());
+        let rate = throttle.allowance(receiver).and_then(|allowance| usize::try_from(allowance.rate).ok());
         let length = rate.unwrap_or(PIECE_BYTES).clamp(SMALLEST_PIECE_BYTES, PIECE_BYTES);
         let bytes = shipment.read(file, request.position, length)?;
-        if let Some(receiver) = request.receiver {
-            throttle.charge(receiver, bytes.len());
-        }
-        let pause_ms = allowance().map_or(0, |allowance| allowance.debt_ms).min(TRANSFER_TIMEOUT_MS / 2);
+
+        throttle.charge(receiver, bytes.len());
+        let debt_ms = throttle.allowance(receiver).map_or(0, |allowance| allowance.debt_ms);
+        let pause_ms = debt_ms.min(TRANSFER_TIMEOUT_MS / 2);
         Ok(Some(PeerResponse::Piece(Piece { bytes, pause_ms })))
     }
 }
