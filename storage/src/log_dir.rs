@@ -104,36 +104,58 @@ fn sync_new_logs(disk: &dyn Disk, logs: &Path) -> io::Result<()> {
     disk.sync_dir(logs)
 }
 
-/// A directory to create: its name, the log's id, and the first snapshot.
-pub(crate) type NewLogDir<'a> = (&'a str, LogId, &'a Snapshot);
+/// The directory of a log that is to be created.
+pub(crate) struct NewLogDir<'a> {
+    pub(crate) name: &'a str,
+    pub(crate) id: LogId,
+    pub(crate) first: &'a Snapshot,
+}
 
 /// Creates directories as [`create`] does, many of them with one sync of the file system.
 pub(crate) fn create_all(disk: &dyn Disk, logs: &Path, new: &[NewLogDir<'_>]) -> Vec<Result<(), StorageError>> {
-    let written =
-        if new.len() >= disk.min_files_for_bulk_sync() { write_all_aside(disk, logs, new).ok() } else { None };
-    let Some(written) = written else {
-        return map_in_parallel(disk.parallel_syncs(), new, |(name, id, first)| create(disk, logs, name, *id, first));
-    };
-    let rename = |(temporary, (name, ..)): (&PathBuf, &NewLogDir<'_>)| disk.rename(temporary, &logs.join(name));
-    let renamed: Vec<io::Result<()>> = written.iter().zip(new).map(rename).collect();
-    let synced = sync_new_logs(disk, logs);
-    let failed = |error: &io::Error| io::Error::new(error.kind(), error.to_string());
-    let is_durable = || synced.as_ref().copied().map_err(failed).context("sync the directory", logs);
-    let done = |(renamed, temporary): (io::Result<()>, &PathBuf)| {
-        renamed.context("rename", temporary).and_then(|()| is_durable())
-    };
-    renamed.into_iter().zip(&written).map(done).collect()
+    if new.len() >= disk.min_files_for_bulk_sync()
+        && let Ok(written) = write_all_aside(disk, logs, new)
+    {
+        return rename_all(disk, logs, new, &written);
+    }
+    map_in_parallel(disk.parallel_syncs(), new, |log| create(disk, logs, log.name, log.id, log.first))
+}
+
+/// Gives directories their real names, and makes all of them durable with one sync.
+fn rename_all(
+    disk: &dyn Disk,
+    logs: &Path,
+    new: &[NewLogDir<'_>],
+    written: &[PathBuf],
+) -> Vec<Result<(), StorageError>> {
+    let mut results = Vec::new();
+    for (temporary, log) in written.iter().zip(new) {
+        results.push(disk.rename(temporary, &logs.join(log.name)).context("rename", temporary));
+    }
+
+    if let Err(error) = sync_new_logs(disk, logs) {
+        for result in results.iter_mut().filter(|result| result.is_ok()) {
+            let copy = io::Error::new(error.kind(), error.to_string());
+            *result = Err(copy).context("sync the directory", logs);
+        }
+    }
+    results
 }
 
 /// Creates directories under temporary names and makes them durable.
 fn write_all_aside(disk: &dyn Disk, logs: &Path, new: &[NewLogDir<'_>]) -> Result<Vec<PathBuf>, StorageError> {
-    let write = |(name, id, first): &NewLogDir<'_>| write_aside(disk, logs, name, *id, first);
+    let write = |log: &NewLogDir<'_>| write_aside(disk, logs, log.name, log.id, log.first);
     let Some((first, others)) = new.split_first() else { return Ok(Vec::new()) };
+
     // This file is open before any other is written, so its sync reports every failed write-back.
     let (temporary, [witness, _]) = write(first)?;
     // Close all other files at once.
     let others = map_in_parallel(disk.parallel_syncs(), others, |log| write(log).map(|(temporary, _)| temporary));
-    let all = std::iter::once(Ok(temporary)).chain(others).collect::<Result<Vec<PathBuf>, _>>()?;
+    let mut all = vec![temporary];
+    for other in others {
+        all.push(other?);
+    }
+
     if planted!(RenamedBeforeSync) {
         return Ok(all);
     }
@@ -159,8 +181,10 @@ fn write_aside(
         }
         Err(error) => return Err(error).context("create", &temporary),
     }
+
     let meta = atomic_file::create(disk, &temporary.join(META), &id.0.to_be_bytes())?;
-    let snapshot = atomic_file::create(disk, &temporary.join(snapshots::file_name(first.id.index)), &first.encode())?;
+    let snapshot_path = temporary.join(snapshots::file_name(first.id.index));
+    let snapshot = atomic_file::create(disk, &snapshot_path, &first.encode())?;
     Ok((temporary, [meta, snapshot]))
 }
 
@@ -205,7 +229,11 @@ fn rename_aside(disk: &dyn Disk, logs: &Path, name: &str) -> Result<Option<PathB
 pub(crate) fn remove_tree(disk: &dyn Disk, dir: &Path) -> Result<(), StorageError> {
     for entry in disk.list(dir).context("list", dir)? {
         let path = dir.join(&entry.name);
-        if entry.is_dir { remove_tree(disk, &path)? } else { disk.remove_file(&path).context("remove", &path)? }
+        if entry.is_dir {
+            remove_tree(disk, &path)?;
+        } else {
+            disk.remove_file(&path).context("remove", &path)?;
+        }
     }
     disk.remove_dir(dir).context("remove", dir)
 }

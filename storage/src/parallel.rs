@@ -10,23 +10,33 @@ pub(crate) fn map_in_parallel<T: Sync, R: Send>(
     work: impl Fn(&T) -> R + Sync,
 ) -> Vec<R> {
     let next = AtomicUsize::new(0);
-    let do_some = || {
-        let next_item = || {
-            let number = next.fetch_add(1, Ordering::Relaxed);
-            Some((number, items.get(number)?))
-        };
-        std::iter::from_fn(next_item).map(|(number, item)| (number, work(item))).collect::<Vec<_>>()
-    };
     let mut done = std::thread::scope(|scope| {
-        // If no thread can be started, this one does all the work.
-        let begin = |_| std::thread::Builder::new().spawn_scoped(scope, do_some).ok();
-        let others: Vec<_> = (1..at_a_time.min(items.len())).filter_map(begin).collect();
-        let mut done = do_some();
+        let mut others = Vec::new();
+        for _ in 1..at_a_time.min(items.len()) {
+            // If no thread can be started, this one does all the work.
+            if let Ok(other) = std::thread::Builder::new().spawn_scoped(scope, || work_through(items, &next, &work)) {
+                others.push(other);
+            }
+        }
+
+        let mut done = work_through(items, &next, &work);
         for other in others {
             done.extend(other.join().unwrap_or_else(|panic| resume_unwind(panic)));
         }
         done
     });
+
     done.sort_unstable_by_key(|(number, _)| *number);
     done.into_iter().map(|(_, result)| result).collect()
+}
+
+/// Takes items until none is left, and returns the results with the numbers of their items. All threads that work on the
+/// items share `next`.
+pub(crate) fn work_through<T, R>(items: &[T], next: &AtomicUsize, work: impl Fn(&T) -> R) -> Vec<(usize, R)> {
+    let mut done = Vec::new();
+    loop {
+        let number = next.fetch_add(1, Ordering::Relaxed);
+        let Some(item) = items.get(number) else { return done };
+        done.push((number, work(item)));
+    }
 }

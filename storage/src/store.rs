@@ -37,7 +37,7 @@ use crate::log_dir::{self, NewLogDir};
 use crate::open_files::OpenFiles;
 pub use crate::opening::OpenedLog;
 use crate::opening::Opening;
-use crate::recovery::{self};
+use crate::recovery;
 use crate::scrub::Scrub;
 use crate::shared_log::State;
 use crate::sync_threads::SyncThreads;
@@ -233,15 +233,18 @@ impl Store {
     /// Creates several logs at once, as [`Self::create_log`] does, and returns the result for each name.
     pub fn create_logs(&self, new: &BTreeMap<String, Snapshot>) -> BTreeMap<String, Result<Log, StorageError>> {
         let logs = self.root.join("logs");
-        let wanted: Vec<NewLogDir<'_>> =
-            new.iter().map(|(name, first)| (name.as_str(), self.next_id(), first)).collect();
-        let created = wanted.chunks(LOGS_CREATED_TOGETHER).flat_map(|some| {
-            let created = log_dir::create_all(self.disk.as_ref(), &logs, some);
-            some.iter().zip(created).collect::<Vec<_>>()
-        });
-        created
-            .map(|((name, id, first), created)| ((*name).to_owned(), created.map(|()| self.add_new(*id, name, first))))
-            .collect()
+        let dirs: Vec<NewLogDir<'_>> =
+            new.iter().map(|(name, first)| NewLogDir { name, id: self.next_id(), first }).collect();
+
+        let mut results = BTreeMap::new();
+        for group in dirs.chunks(LOGS_CREATED_TOGETHER) {
+            let created = log_dir::create_all(self.disk.as_ref(), &logs, group);
+            for (dir, created) in group.iter().zip(created) {
+                let log = created.map(|()| self.add_new(dir.id, dir.name, dir.first));
+                results.insert(dir.name.to_owned(), log);
+            }
+        }
+        results
     }
 
     fn next_id(&self) -> LogId {
@@ -286,15 +289,9 @@ impl Store {
     /// Starts receiving a log of that name, beside the current one if there is one. Only one transfer per name at a
     /// time.
     pub fn start_receiving(&self, name: &str, manifest: Manifest) -> Result<IncomingTransfer, StorageError> {
-        let id = LogId(self.next_log.fetch_add(1, Ordering::AcqRel));
-        IncomingTransfer::begin(
-            &self.files,
-            &self.root.join("logs"),
-            name,
-            id,
-            manifest,
-            self.find_by_name(name).as_ref(),
-        )
+        let id = self.next_id();
+        let in_use = self.find_by_name(name);
+        IncomingTransfer::begin(&self.files, &self.root.join("logs"), name, id, manifest, in_use.as_ref())
     }
 
     /// Replaces the current log by one that was received completely; the old one is gone on return. A single journal
@@ -338,9 +335,9 @@ impl Store {
         drop(detached);
 
         let replayed = ReplayedLog { state, ..ReplayedLog::default() };
-        let found = recovery::recover(&self.files, &logs.join(name), id, name, &replayed, false, &self.unsynced)?;
-        self.logs.write().insert(id, found.log.handle());
-        Ok(OpenedLog { log: found.log, hard_state, unsynced_since, damage: found.damage })
+        let recovered = recovery::recover(&self.files, &logs.join(name), id, name, &replayed, false, &self.unsynced)?;
+        self.logs.write().insert(id, recovered.log.handle());
+        Ok(OpenedLog { log: recovered.log, hard_state, unsynced_since, damage: recovered.damage })
     }
 
     /// Gives a received log its real name, once the journal says that it replaces the old one.

@@ -2,8 +2,8 @@
 //! each sync would take as long as a fast disk needs for it.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::mpsc::{Sender, channel};
+use std::sync::atomic::AtomicUsize;
+use std::sync::mpsc::{Receiver, Sender, channel};
 
 use parking_lot::Mutex;
 
@@ -11,6 +11,7 @@ use crate::disk::WriteBack;
 use crate::error::StorageError;
 use crate::journal::record::Checkpoint;
 use crate::log::LogHandle;
+use crate::parallel::work_through;
 
 type Synced = Result<Checkpoint, StorageError>;
 
@@ -71,11 +72,7 @@ impl SyncThreads {
 impl Work {
     /// Syncs logs until none is left.
     fn run(&self) -> Vec<(usize, Synced)> {
-        let sync_next = || {
-            let number = self.next.fetch_add(1, Ordering::Relaxed);
-            Some((number, self.logs.get(number)?.sync()))
-        };
-        std::iter::from_fn(sync_next).collect()
+        work_through(&self.logs, &self.next, LogHandle::sync)
     }
 }
 
@@ -90,12 +87,14 @@ pub(crate) fn write_back_together(logs: &[LogHandle]) {
 }
 
 fn start_thread() -> Option<Sender<Job>> {
-    let (sender, jobs) = channel::<Job>();
-    let serve = move || {
-        for Job { work, results } in jobs {
-            // The flush has ended already if other threads have done all the work.
-            drop(results.send(work.run()));
-        }
-    };
-    std::thread::Builder::new().name("sync".to_owned()).spawn(serve).ok().map(|_| sender)
+    let (sender, jobs) = channel();
+    std::thread::Builder::new().name("sync".to_owned()).spawn(move || run_jobs(jobs)).ok()?;
+    Some(sender)
+}
+
+fn run_jobs(jobs: Receiver<Job>) {
+    for Job { work, results } in jobs {
+        // The flush has ended already if other threads have done all the work.
+        drop(results.send(work.run()));
+    }
 }

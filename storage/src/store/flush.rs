@@ -53,8 +53,12 @@ impl Store {
         if planted!(CheckpointBeforeItsSync) {
             beside.iter().for_each(|log| self.defer(log.id(), log.0.state.read().checkpoint()));
         }
-        let write = || if record.is_empty() && !self.has_deferred() { Ok(()) } else { self.write_journal(&record) };
-        let (synced, written) = self.sync_threads.sync_during(&beside, write);
+        let (synced, written) = self.sync_threads.sync_during(&beside, || {
+            if record.is_empty() && !self.has_deferred() {
+                return Ok(());
+            }
+            self.write_journal(&record)
+        });
         written?;
 
         let mut was_truncated = false;

@@ -126,16 +126,21 @@ impl Store {
         if unsynced <= limit / 2 {
             return if unsynced >= SYNC_BYTES { self.logs_with_unsynced(SYNC_BYTES) } else { Vec::new() };
         }
+
         let mut fullest: Vec<(u64, LogHandle)> =
             self.logs.read().values().map(|log| (log.unsynced_bytes(), log.clone())).collect();
         fullest.sort_unstable_by_key(|(bytes, _)| std::cmp::Reverse(*bytes));
+
+        let mut due = Vec::new();
         let mut left = unsynced;
-        let is_due = |(bytes, _): &(u64, LogHandle)| {
-            let is_due = left > limit / 4;
-            left = left.saturating_sub(*bytes);
-            is_due && *bytes > 0
-        };
-        fullest.into_iter().take_while(is_due).map(|(_, log)| log).collect()
+        for (bytes, log) in fullest {
+            if left <= limit / 4 || bytes == 0 {
+                break;
+            }
+            left = left.saturating_sub(bytes);
+            due.push(log);
+        }
+        due
     }
 
     fn logs_with_unsynced(&self, least: u64) -> Vec<LogHandle> {
@@ -160,11 +165,13 @@ impl Store {
         let bytes: u64 = due.iter().map(LogHandle::unsynced_bytes).sum();
         let average = bytes / (due.len().max(1) as u64) + 1;
         let together = usize::try_from(PARALLEL_SYNC_BYTES / average).unwrap_or(usize::MAX);
-        let sync = |group| {
+
+        let mut synced = Vec::new();
+        for group in due.chunks(together.clamp(1, PARALLEL_SYNC_LOGS)) {
             write_back_together(group);
-            map_in_parallel(self.disk.parallel_syncs(), group, LogHandle::sync)
-        };
-        due.chunks(together.clamp(1, PARALLEL_SYNC_LOGS)).flat_map(sync).collect()
+            synced.extend(map_in_parallel(self.disk.parallel_syncs(), group, LogHandle::sync));
+        }
+        synced
     }
 
     /// Repeats in the current journal file what older files hold of a log that is offline or has no directory. No
@@ -210,22 +217,27 @@ impl Store {
     /// little space, so that records are rejected until a full file can be reused: otherwise the next record could hit
     /// a full disk and end the process.
     fn prepare_spare(&self) -> Result<(), StorageError> {
-        let wanted =
-            Some(self.journal.lock()).filter(|journal| journal.needs_spare()).map(|journal| journal.file_bytes());
-        let Some(length) = wanted else {
+        let journal = self.journal.lock();
+        let needs_spare = journal.needs_spare();
+        let length = journal.file_bytes();
+        drop(journal);
+        if !needs_spare {
             self.missing_journal_bytes.store(0, Ordering::Relaxed);
             return Ok(());
-        };
+        }
+
         let dir = &self.journal_dir;
         let free = self.disk.space(dir).context("get the free space of", dir)?.free;
         // Free space of the data directory does not help a journal on another disk.
-        let (floor, missing) =
-            if self.has_journal_apart() { (0, u64::MAX) } else { (self.options.free_space_floor_bytes, length) };
+        let floor = if self.has_journal_apart { 0 } else { self.options.free_space_floor_bytes };
         let has_room = free >= floor.saturating_add(length) && free > self.no_room_at.load(Ordering::Relaxed);
-        self.missing_journal_bytes.store(if has_room { 0 } else { missing }, Ordering::Relaxed);
         if !has_room {
+            let missing = if self.has_journal_apart { u64::MAX } else { length };
+            self.missing_journal_bytes.store(missing, Ordering::Relaxed);
             return Ok(());
         }
+        self.missing_journal_bytes.store(0, Ordering::Relaxed);
+
         let (number, length) = self.journal.lock().reserve_spare();
         let is_wanted = || !self.is_shutting_down.load(Ordering::Acquire);
         match journal::create_zeroed(self.disk.as_ref(), dir, number, length, is_wanted)? {
