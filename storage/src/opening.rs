@@ -65,8 +65,14 @@ fn make_all_durable(
     });
 
     let mut results = results.into_iter();
-    let mut with_result = |log| results.next().expect("each recovered log has a result").map(|()| log);
-    recovered.into_iter().map(|log| log.and_then(&mut with_result)).collect()
+    let mut durable = Vec::new();
+    for log in recovered {
+        durable.push(match log {
+            Ok(log) => results.next().expect("each recovered log has a result").map(|()| log),
+            Err(error) => Err(error),
+        });
+    }
+    durable
 }
 
 /// Writes the tails of all logs again, then syncs their file system (safety rule 7). Returns whether all of it worked.
@@ -159,13 +165,6 @@ impl<'a> Opening<'a> {
             }
         }
 
-        let replay = &*self.replay;
-        let nothing = ReplayedLog::default();
-        let recover = |(name, id): &(String, LogId)| {
-            let replayed = replay.logs.get(id).unwrap_or(&nothing);
-            let dir = self.logs_dir.join(name);
-            recovery::recover_unsynced(self.files, &dir, *id, name, replayed, replay.all_damaged, self.unsynced)
-        };
         // Opened before anything is written, so that its sync reports every later write-back failure.
         let witness = match kept.first() {
             Some((name, _)) if kept.len() >= disk.min_files_for_bulk_sync() => {
@@ -173,7 +172,14 @@ impl<'a> Opening<'a> {
             }
             _ => None,
         };
-        let recovered = map_in_parallel(disk.parallel_syncs(), &kept, recover);
+
+        let replay = &*self.replay;
+        let nothing = ReplayedLog::default();
+        let recovered = map_in_parallel(disk.parallel_syncs(), &kept, |(name, id)| {
+            let replayed = replay.logs.get(id).unwrap_or(&nothing);
+            let dir = self.logs_dir.join(name);
+            recovery::recover_unsynced(self.files, &dir, *id, name, replayed, replay.all_damaged, self.unsynced)
+        });
         let recovered = make_all_durable(disk, recovered, witness.as_deref());
 
         // A log's journalled entries are dropped only if its segments are durable. Otherwise the new journal repeats
@@ -225,7 +231,7 @@ impl<'a> Opening<'a> {
             if !replayed.changes.is_empty() {
                 carried.changes.insert(*id, replayed.changes.to_repeat()?);
             }
-            if self.logs.iter().all(|found| found.log.id() != *id) {
+            if self.logs.iter().all(|opened| opened.log.id() != *id) {
                 carried.missing.push(*id);
             }
         }

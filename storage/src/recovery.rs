@@ -177,13 +177,10 @@ fn find_damage(
     corruption: Option<&Corruption>,
 ) -> Option<Damage> {
     let last_good = state.last;
-    let has_other_term = || {
-        let is_inside = state.segments.first().is_some_and(|first| first.first_index <= last_durable.index);
-        is_inside && state.terms.at_index(last_durable.index) != Some(last_durable.term)
-    };
+    let is_inside = state.segments.first().is_some_and(|first| first.first_index <= last_durable.index);
     let reason = if last_durable.index > last_good.index {
         "durable entries are missing"
-    } else if has_other_term() {
+    } else if is_inside && state.terms.at_index(last_durable.index) != Some(last_durable.term) {
         "the last durable entry has another term"
     } else if replayed.state.is_damaged {
         "the journal lost a record of this log, or the log was already damaged"
@@ -200,12 +197,26 @@ fn find_damage(
     Some(Damage { path, position, reason, last_durable, last_good })
 }
 
+/// Whether a segment begins with the index at which the log has ended so far, and in no earlier term.
+fn continues_log(segment: &Segment, reached: Option<Cursor>) -> bool {
+    let Some(reached) = reached else { return true };
+    let first_term = segment.content.read().terms.terms().first().copied();
+    segment.first_index == reached.index && first_term.is_some_and(|first| first.epoch >= reached.term)
+}
+
 /// The first invalid position.
 #[derive(Clone)]
 struct Corruption {
     path: PathBuf,
     position: u64,
     reason: String,
+}
+
+/// The segment file that replay has last compared with the journal.
+struct OpenSegment {
+    base_offset: Offset,
+    path: PathBuf,
+    file: Arc<dyn DiskFile>,
 }
 
 struct LogFiles<'a> {
@@ -279,18 +290,14 @@ impl LogFiles<'_> {
     }
 
     /// Reads what the files hold at the position of a run. `open` keeps the segment for the next run.
-    fn read_run(
-        &self,
-        run: &Run,
-        length: usize,
-        open: &mut Option<(Offset, PathBuf, Arc<dyn DiskFile>)>,
-    ) -> Result<Vec<u8>, StorageError> {
-        let (_, path, file) = match open.take().filter(|(base_offset, ..)| *base_offset == run.start.base_offset) {
+    fn read_run(&self, run: &Run, length: usize, open: &mut Option<OpenSegment>) -> Result<Vec<u8>, StorageError> {
+        let base_offset = run.start.base_offset;
+        let OpenSegment { path, file, .. } = match open.take().filter(|segment| segment.base_offset == base_offset) {
             Some(same) => open.insert(same),
             None => {
-                let path = self.path(run.start.base_offset);
+                let path = self.path(base_offset);
                 match self.disk.open(&path, OpenMode::Read) {
-                    Ok(file) => open.insert((run.start.base_offset, path, file)),
+                    Ok(file) => open.insert(OpenSegment { base_offset, path, file }),
                     Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
                     Err(error) => return Err(error).context("open", &path),
                 }
@@ -367,20 +374,23 @@ impl LogFiles<'_> {
     /// Reads all segments up to the first invalid byte.
     fn read(&self, segments: &[Offset], replayed: &ReplayedLog) -> Result<(State, Option<Corruption>), StorageError> {
         let mut state = State { truncations: replayed.state.truncations, ..State::default() };
-        let mut reached = None;
+        let mut reached: Option<Cursor> = None;
         let mut corruption = None;
         let snapshot = snapshots::newest(self.disk.as_ref(), self.dir)?.unwrap_or(Index(u64::MAX - 1));
         let checkpoint = replayed.state.checkpoint.end;
 
         for base_offset in segments.iter().copied() {
-            // A crash during compaction leaves segments behind that the previous one already contains.
-            let is_merged = |reached: Cursor| base_offset < reached.offset && base_offset < checkpoint.base_offset;
-            if reached.is_some_and(is_merged) {
-                continue;
-            }
-            if reached.is_some_and(|reached: Cursor| reached.offset != base_offset) {
-                corruption = Some(self.corruption(base_offset, 0, "the segment does not continue the previous one"));
-                break;
+            if let Some(reached) = reached {
+                // A crash during compaction leaves segments behind that the previous one already contains.
+                let is_merged = base_offset < reached.offset && base_offset < checkpoint.base_offset;
+                if is_merged {
+                    continue;
+                }
+                if reached.offset != base_offset {
+                    corruption =
+                        Some(self.corruption(base_offset, 0, "the segment does not continue the previous one"));
+                    break;
+                }
             }
 
             // The machine is rebuilt from the newest snapshot, and needs every entry after it.
@@ -456,14 +466,8 @@ impl LogFiles<'_> {
             std::cmp::Ordering::Greater => 0,
         };
 
-        let continues_log = |segment: &Segment| {
-            let begins = segment.content.read().terms.terms().first().copied();
-            reached.is_none_or(|reached| {
-                segment.first_index == reached.index && begins.is_some_and(|begins| begins.epoch >= reached.term)
-            })
-        };
         let indexed = Segment::from_index(Arc::clone(self.open_files), &path, base_offset, known_good.min(length));
-        let segment = match indexed.filter(continues_log) {
+        let segment = match indexed.filter(|segment| continues_log(segment, reached)) {
             Some(segment) if segment.content.read().end == length => return Ok((segment, None)),
             Some(segment) => {
                 segment.reopen()?;

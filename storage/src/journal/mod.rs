@@ -241,12 +241,12 @@ impl Journal {
 
     /// Deletes surplus free files, except those that are only unneeded according to a record that is not durable yet.
     fn remove_surplus(&mut self) -> Result<(), StorageError> {
-        let is_fit = |file: &JournalFile| file.usable_after <= self.durable && file.length >= self.file_bytes;
-        self.free.sort_by_key(|file| !is_fit(file));
+        // The files that are best to keep come first.
         let durable = self.durable;
-        let beyond = self.free.split_off(self.free.len().min(FREE_JOURNAL_FILES));
-        let (surplus, early) = beyond.into_iter().partition::<Vec<_>, _>(|file| file.usable_after <= durable);
-        self.free.extend(early);
+        self.free.sort_by_key(|file| file.usable_after > durable || file.length < self.file_bytes);
+
+        let kept = self.free.len().min(FREE_JOURNAL_FILES);
+        let surplus: Vec<JournalFile> = self.free.extract_if(kept.., |file| file.usable_after <= durable).collect();
         surplus.iter().try_for_each(|file| remove_if_there(self.disk.as_ref(), &file.path))
     }
 
@@ -444,9 +444,11 @@ pub fn create_zeroed(
             return Ok(None);
         }
         let piece = usize::try_from(length - position).unwrap_or(ZERO_CHUNK).min(ZERO_CHUNK);
-        let written =
-            file.write_at(&[zeros.get(..piece).unwrap_or_default()], position).map_err(|error| ("write", error));
-        match written.and_then(|()| file.sync_data().map_err(|error| ("sync", error))) {
+        let done = match file.write_at(&[&zeros[..piece]], position) {
+            Ok(()) => file.sync_data().map_err(|error| ("sync", error)),
+            Err(error) => Err(("write", error)),
+        };
+        match done {
             Ok(()) => position += piece as u64,
             // The file holds nothing yet.
             Err((_, error)) if is_out_of_space(&error) => {

@@ -33,6 +33,13 @@ struct Span {
     covered: Index,
 }
 
+impl Span {
+    /// Whether the next append, which ends at `last`, can be read together with this span.
+    fn has_room_for(&self, truncations: u64, last: Index) -> bool {
+        self.truncations == truncations && self.last < last && (self.length as usize) < SPAN_BYTES
+    }
+}
+
 /// A record whose CRC was just checked.
 pub(super) struct RecordBytes<'a> {
     pub(super) file: &'a Arc<OpenFile>,
@@ -60,8 +67,12 @@ impl PendingChanges {
     pub(crate) fn visit(&self, visit: &mut dyn FnMut(Change) -> Result<(), StorageError>) -> Result<(), StorageError> {
         for span in &self.0 {
             let bytes = span.file.read(span.position, span.length as usize)?;
-            let changes = Some(bytes).filter(|bytes| crc32fast::hash(bytes) == span.crc).and_then(decode_changes);
-            for change in changes.ok_or_else(|| span.file.changed(span.position))? {
+            if crc32fast::hash(&bytes) != span.crc {
+                return Err(span.file.changed(span.position));
+            }
+
+            let changes = decode_changes(bytes).ok_or_else(|| span.file.changed(span.position))?;
+            for change in changes {
                 match &change {
                     Change::Append(run) if run.last.index > span.covered => visit(change)?,
                     Change::Truncate(_) => visit(change)?,
@@ -90,14 +101,14 @@ impl PendingChanges {
             Change::Truncate(end) => (end.truncations, Index(0)),
             _ => return,
         };
-        let continues = |span: &Span| {
-            follows_append && span.truncations == truncations && span.last < last && (span.length as usize) < SPAN_BYTES
-        };
-        if !self.0.last().is_some_and(continues) {
+
+        let continues_span = follows_append && self.0.last().is_some_and(|span| span.has_room_for(truncations, last));
+        if !continues_span {
             let file = Arc::clone(record.file);
             let position = record.position + place.start as u64;
             self.0.push(Span { file, position, length: 0, crc: 0, truncations, last, covered: Index(0) });
         }
+
         let span = self.0.last_mut().expect("there is a span by now");
         let start = usize::try_from(span.position - record.position).expect("the span is in this record");
         let mut crc = crc32fast::Hasher::new_with_initial(span.crc);

@@ -53,9 +53,9 @@ impl Place {
         let Some(link) = Note::read(disk, &home, LINK)? else {
             // A move leaves the guard without a link only beside a whole journal.
             let names = disk.list(&home).unwrap_or_default();
-            if names.iter().any(|entry| entry.name == GUARD)
-                && names.iter().all(|entry| number_of(&entry.name).is_none())
-            {
+            let has_guard = names.iter().any(|entry| entry.name == GUARD);
+            let has_journal = names.iter().any(|entry| number_of(&entry.name).is_some());
+            if has_guard && !has_journal {
                 return Err(refusal(&home, "was moved to another disk, but its file `link` is missing: put that back"));
             }
             return Ok(Self::empty(root, None));
@@ -74,17 +74,14 @@ impl Place {
         };
 
         // A copy of the data directory must not take the journal from the original. One that was renamed leaves no link behind.
-        let links_to_it = |root: &Path| {
-            let link = Note::read(disk, &root.join(JOURNAL), LINK).ok().flatten();
-            link.is_some_and(|link| disk.real_path(&link.path) == disk.real_path(&folder))
-        };
         let has_other_owner = disk.real_path(&owner.path) != root;
-        if has_other_owner && links_to_it(&owner.path) {
+        if has_other_owner && links_to(disk, &owner.path, &folder) {
             let owner = owner.path.display();
             let reason =
                 format!("belongs to {owner}: copy the journal too, and name the place of the copy in log.journal.dir");
             return Err(refusal(&folder, &reason));
         }
+
         let mut is_newer = owner.sequence > link.sequence;
         if planted!(OldDirectoryAccepted) {
             is_newer = false;
@@ -108,17 +105,20 @@ impl Place {
         if disk.list(&self.root.join(JOURNAL)).is_ok() {
             return Ok(());
         }
-        let is_ours = |folder: &PathBuf| {
-            let owner = Note::read(disk, folder, OWNER).ok().flatten();
-            owner.is_some_and(|owner| disk.real_path(&owner.path) == self.root)
-        };
-        let mut folders = disk.list(dir).context("list", dir)?.into_iter().map(|entry| dir.join(entry.name));
-        let Some(folder) = folders.find(is_ours) else { return Ok(()) };
-        let reason = format!(
-            "belongs to {}, which does not have its data: mount that volume. If the data is lost or set aside, move this folder aside too",
-            self.root.display()
-        );
-        Err(refusal(&folder, &reason))
+
+        for entry in disk.list(dir).context("list", dir)? {
+            let folder = dir.join(entry.name);
+            if let Ok(Some(owner)) = Note::read(disk, &folder, OWNER)
+                && disk.real_path(&owner.path) == self.root
+            {
+                let reason = format!(
+                    "belongs to {}, which does not have its data: mount that volume. If the data is lost or set aside, move this folder aside too",
+                    self.root.display()
+                );
+                return Err(refusal(&folder, &reason));
+            }
+        }
+        Ok(())
     }
 
     /// The directory with the journal's files.
@@ -138,8 +138,11 @@ impl Place {
 
     /// Returns a configured directory, unless it means the journal's usual place in the data directory.
     pub fn outside(&self, disk: &dyn Disk, configured: &Path) -> Option<PathBuf> {
-        Some(disk.real_path(configured))
-            .filter(|dir| *dir != self.root && *dir != disk.real_path(&self.root.join(JOURNAL)))
+        let dir = disk.real_path(configured);
+        if dir == self.root || dir == disk.real_path(&self.root.join(JOURNAL)) {
+            return None;
+        }
+        Some(dir)
     }
 
     /// Fails if the journal ends before a record that it once had. It would replay old truncations and votes.
@@ -233,8 +236,9 @@ impl Place {
 impl Note {
     fn read(disk: &dyn Disk, dir: &Path, name: &str) -> Result<Option<Self>, StorageError> {
         let Some(bytes) = atomic_file::read(disk, dir, name)? else { return Ok(None) };
-        let too_short = || StorageError::corrupt(&dir.join(name), 0, "it has no sequence number");
-        let (sequence, path) = bytes.split_first_chunk().ok_or_else(too_short)?;
+        let Some((sequence, path)) = bytes.split_first_chunk() else {
+            return Err(StorageError::corrupt(&dir.join(name), 0, "it has no sequence number"));
+        };
         Ok(Some(Self { sequence: u64::from_be_bytes(*sequence), path: OsStr::from_bytes(path).into() }))
     }
 
@@ -246,6 +250,12 @@ impl Note {
         }
         atomic_file::write(disk, dir, name, &content)
     }
+}
+
+/// Whether the link of a data directory names this folder.
+fn links_to(disk: &dyn Disk, root: &Path, folder: &Path) -> bool {
+    let Ok(Some(link)) = Note::read(disk, &root.join(JOURNAL), LINK) else { return false };
+    disk.real_path(&link.path) == disk.real_path(folder)
 }
 
 fn refusal(folder: &Path, reason: &str) -> StorageError {
