@@ -159,11 +159,11 @@ impl Log {
         &self,
         from: Index,
         to: Index,
-        wanted: Batches,
+        batches: Batches,
         visit: &mut dyn FnMut(EntryId, Frame<'_>),
     ) -> Result<(), StorageError> {
         self.reader().walk(from, to, &mut |segment, id, position, total, frame| {
-            if wanted == Batches::Whole && matches!(frame, Frame::Batch(..)) {
+            if batches == Batches::Whole && matches!(frame, Frame::Batch(..)) {
                 let bytes = segment.read(position, total)?;
                 let whole = parse(&bytes).map_err(|error| StorageError::frame(&segment.path, position, &error))?;
                 visit(id, whole);
@@ -178,7 +178,7 @@ impl Log {
     pub fn memberships(&self, from: Index) -> Result<Vec<(EntryId, Bytes)>, StorageError> {
         let segments = self.shared.state.read().segments.clone();
         let first = segments.partition_point(|segment| segment.first_index <= from).saturating_sub(1);
-        let mut found = Vec::new();
+        let mut changes = Vec::new();
         for segment in segments.iter().skip(first) {
             for InternalFrame { position, length } in segment.internal_frames(usize::MAX)? {
                 let frame = segment.read(position, length as usize)?;
@@ -186,11 +186,11 @@ impl Log {
                 if let Frame::Internal { kind: FrameKind::Membership, id, payload, .. } = parsed
                     && id.index >= from
                 {
-                    found.push((id, frame.slice_ref(payload)));
+                    changes.push((id, frame.slice_ref(payload)));
                 }
             }
         }
-        Ok(found)
+        Ok(changes)
     }
 
     /// Deletes sealed segments that are entirely below both limits and below a journalled checkpoint. There must be a
@@ -233,6 +233,7 @@ impl Log {
         let segment = if opens { self.open_segment(run[0].id.index)? } else { self.active() };
         let segment =
             segment.ok_or_else(|| self.shared.misuse("its first entry has to be an internal one".to_owned()))?;
+
         let mut start = segment.write(&run.iter().map(|entry| &entry.frame[..]).collect::<Vec<_>>())?;
         for (number, (entry, frame)) in run.iter().zip(&frames).enumerate() {
             self.note(&segment, start, entry, frame, number + 1 == run.len());
@@ -368,11 +369,14 @@ impl LogHandle {
 
     /// The first sealed and synced segment at or after an offset.
     pub(crate) fn sealed_segment(&self, from: Offset) -> Option<Arc<Segment>> {
-        let is_done = |segment: &&Arc<Segment>| {
+        let state = self.0.state.read();
+        for segment in &state.segments {
             let content = segment.content.read();
-            segment.base_offset >= from && content.is_sealed && content.synced == content.end
-        };
-        self.0.state.read().segments.iter().find(is_done).cloned()
+            if segment.base_offset >= from && content.is_sealed && content.synced == content.end {
+                return Some(Arc::clone(segment));
+            }
+        }
+        None
     }
 
     /// Takes the log offline: no more writes.

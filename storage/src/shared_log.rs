@@ -198,11 +198,14 @@ impl SharedLog {
     /// they are synced.
     fn unsynced_segments(&self) -> (Vec<(Arc<Segment>, u64)>, Checkpoint) {
         let state = self.state.read();
-        let unsynced = state.segments.iter().filter_map(|segment| {
+        let mut unsynced = Vec::new();
+        for segment in &state.segments {
             let content = segment.content.read();
-            (content.synced < content.end || content.needs_index()).then(|| (Arc::clone(segment), content.end))
-        });
-        (unsynced.collect(), state.checkpoint())
+            if content.synced < content.end || content.needs_index() {
+                unsynced.push((Arc::clone(segment), content.end));
+            }
+        }
+        (unsynced, state.checkpoint())
     }
 
     pub(crate) fn trim(&self, log_start: Offset, keep_from: Index) -> Result<Vec<SegmentInfo>, StorageError> {
@@ -210,27 +213,17 @@ impl SharedLog {
         // the disk.
         let Some(_alone) = self.rewriting.try_lock() else { return Ok(Vec::new()) };
         let journalled = self.checkpointed_index.load(Ordering::Acquire);
-        let goes = |segment: &Segment| {
-            let content = segment.content.read();
-            let mut is_checkpointed = content.next_index.0 <= journalled + 1;
-            if planted!(TrimmedTooEarly) {
-                is_checkpointed = true;
-            }
-            content.is_sealed
-                && content.synced == content.end
-                && content.next_offset <= log_start
-                && content.next_index <= keep_from
-                && is_checkpointed
-        };
         let removed: Vec<Arc<Segment>> = {
             let mut state = self.state.write();
-            let count = state.segments.iter().take_while(|segment| goes(segment)).count();
+            let count =
+                state.segments.iter().take_while(|segment| may_trim(segment, log_start, keep_from, journalled)).count();
             let removed: Vec<Arc<Segment>> = state.segments.drain(..count).collect();
             if let Some(first) = state.segments.first().cloned() {
                 state.terms.trim(first.first_index, first.base_offset);
             }
             removed
         };
+
         let mut infos = Vec::new();
         for segment in removed {
             infos.push(info(&segment));
@@ -265,6 +258,20 @@ impl State {
     pub(crate) fn unsynced(&self) -> u64 {
         self.segments.iter().map(|segment| segment.unsynced()).sum()
     }
+}
+
+/// Whether a segment is entirely below the log start, below `keep_from`, and covered by the checkpoint at `journalled`.
+fn may_trim(segment: &Segment, log_start: Offset, keep_from: Index, journalled: u64) -> bool {
+    let content = segment.content.read();
+    let mut is_checkpointed = content.next_index.0 <= journalled + 1;
+    if planted!(TrimmedTooEarly) {
+        is_checkpointed = true;
+    }
+    content.is_sealed
+        && content.synced == content.end
+        && content.next_offset <= log_start
+        && content.next_index <= keep_from
+        && is_checkpointed
 }
 
 pub(crate) fn info(segment: &Segment) -> SegmentInfo {

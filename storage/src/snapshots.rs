@@ -42,11 +42,16 @@ impl Snapshot {
 
     /// Returns `None` if the bytes are too short.
     pub fn decode(mut bytes: Bytes) -> Option<Self> {
-        let id = EntryId { index: Index(bytes.try_get_u64().ok()?), term: LeaderEpoch(bytes.try_get_i32().ok()?) };
+        let index = Index(bytes.try_get_u64().ok()?);
+        let term = LeaderEpoch(bytes.try_get_i32().ok()?);
         let next_offset = Offset(bytes.try_get_i64().ok()?);
         let length = usize::try_from(bytes.try_get_u32().ok()?).ok()?;
-        let membership = (bytes.len() >= length).then(|| bytes.split_to(length))?;
-        Some(Self { id, next_offset, membership, machine: bytes })
+        if bytes.len() < length {
+            return None;
+        }
+
+        let membership = bytes.split_to(length);
+        Some(Self { id: EntryId { index, term }, next_offset, membership, machine: bytes })
     }
 }
 
@@ -74,8 +79,10 @@ pub(crate) fn read(disk: &dyn Disk, dir: &Path, name: &str) -> Result<Option<Sna
     let Some(bytes) = atomic_file::read(disk, dir, name)? else {
         return Ok(None);
     };
-    let incomplete = || StorageError::corrupt(&dir.join(name), 0, "the snapshot is incomplete");
-    Snapshot::decode(bytes).ok_or_else(incomplete).map(Some)
+    match Snapshot::decode(bytes) {
+        Some(snapshot) => Ok(Some(snapshot)),
+        None => Err(StorageError::corrupt(&dir.join(name), 0, "the snapshot is incomplete")),
+    }
 }
 
 /// Returns the index in the newest snapshot's name.

@@ -106,17 +106,17 @@ impl LogHandle {
     pub fn dirtiness(&self, options: &CompactionOptions) -> Dirtiness {
         let compacted_up_to = self.0.compaction_progress().clean;
         let has_failed = self.0.compaction_failed.load(Ordering::Relaxed);
-        let mut found = Dirtiness { clean_bytes: 0, dirty_bytes: 0, oldest: None, has_failed };
+        let mut dirtiness = Dirtiness { clean_bytes: 0, dirty_bytes: 0, oldest: None, has_failed };
         for segment in eligible(&self.0, compacted_up_to, options) {
             let content = segment.content.read();
             if content.next_offset <= compacted_up_to {
-                found.clean_bytes += content.end;
+                dirtiness.clean_bytes += content.end;
             } else {
-                found.dirty_bytes += content.end;
-                found.oldest = found.oldest.or(content.max_timestamp());
+                dirtiness.dirty_bytes += content.end;
+                dirtiness.oldest = dirtiness.oldest.or(content.max_timestamp());
             }
         }
-        found
+        dirtiness
     }
 
     /// Runs one pass. Call this from one thread only. After an error, each segment is still complete, either the old or
@@ -138,11 +138,13 @@ impl LogHandle {
         let segments = eligible(shared, compacted_up_to, options);
         let mut newest = KeyMap::new(options.map_bytes);
         let until = read_keys(shared, &segments, compacted_up_to, &mut newest, options, throttle)?;
+
         let temporary = shared.dir.join(TEMPORARY_SEGMENT);
         let rules = Rules { newest: &newest, until, options };
         let rewritten = rewrite(shared, segments, &rules, &temporary, throttle);
         remove_if_there(shared.files.disk().as_ref(), &temporary)?;
         let done = rewritten?;
+
         if until > compacted_up_to {
             shared.save_compaction_progress(Progress { clean: until, ..shared.compaction_progress() })?;
         }
@@ -172,6 +174,8 @@ fn rewrite(
         if !rewriting.finish(throttle)? {
             continue;
         }
+
+        // The progress is saved first. Otherwise, after a crash, a leader would send what compaction left as original entries.
         let progress = shared.compaction_progress();
         let mut must_save_progress = progress.rewritten < rules.until;
         if planted!(RewrittenInSilence) {
@@ -180,6 +184,7 @@ fn rewrite(
         if must_save_progress {
             shared.save_compaction_progress(Progress { rewritten: rules.until, ..progress })?;
         }
+
         let after = rewriting.length();
         if let Some((count, before)) = rewriting.replace(shared)? {
             done.segments += count;
@@ -198,22 +203,26 @@ fn eligible(shared: &SharedLog, compacted_up_to: Offset, options: &CompactionOpt
     if planted!(CheckpointCleaned) {
         journalled += 1;
     }
-    let may = |segment: &&Arc<Segment>| {
+
+    let state = shared.state.read();
+    let mut segments = Vec::new();
+    for segment in &state.segments {
         let content = segment.content.read();
-        let is_young = options.min_lag_ms > 0
-            && content.next_offset > compacted_up_to
-            && content
-                .max_timestamp()
-                .is_some_and(|newest| options.now.0.saturating_sub(newest.0) < options.min_lag_ms);
-        content.is_sealed
+        let is_final = content.is_sealed
             && content.synced == content.end
             && content.next_index <= options.raft_first_index
             && content.next_offset <= options.last_stable_offset
-            && content.next_index.0 <= journalled
-            && content.end <= options.free_bytes
-            && !is_young
-    };
-    shared.state.read().segments.iter().take_while(may).cloned().collect()
+            && content.next_index.0 <= journalled;
+        let age_ms = content.max_timestamp().map(|newest| options.now.0.saturating_sub(newest.0));
+        let is_young = options.min_lag_ms > 0
+            && content.next_offset > compacted_up_to
+            && age_ms.is_some_and(|age_ms| age_ms < options.min_lag_ms);
+        if !is_final || is_young || content.end > options.free_bytes {
+            break;
+        }
+        segments.push(Arc::clone(segment));
+    }
+    segments
 }
 
 /// Reads the keys of new records as far as the map has room. Returns the offset up to which all keys are in the map.

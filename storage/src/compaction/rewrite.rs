@@ -78,15 +78,18 @@ impl Rules<'_> {
             is_over = true;
         }
         let horizon = options.now.0.saturating_add(options.delete_retention_ms);
-        let mut kept = |record: &Record| {
-            if record.offset >= self.until.0 {
-                return true;
-            }
-            let Some(key) = &record.key else { return false };
-            let is_gone = record.value.is_none() && is_over;
-            !self.newest.supersedes(key, record.offset) && !is_gone
-        };
-        filtered(batch, options.inflated_bytes, horizon, &mut kept).unwrap_or(Filtered::Unchanged)
+        let left = filtered(batch, options.inflated_bytes, horizon, &mut |record: &Record| self.keeps(record, is_over));
+        left.unwrap_or(Filtered::Unchanged)
+    }
+
+    /// Whether a record stays. `drops_tombstones` says that the tombstones of its batch have had their time.
+    fn keeps(&self, record: &Record, drops_tombstones: bool) -> bool {
+        if record.offset >= self.until.0 {
+            return true;
+        }
+        let Some(key) = &record.key else { return false };
+        let is_gone = record.value.is_none() && drops_tombstones;
+        !self.newest.supersedes(key, record.offset) && !is_gone
     }
 }
 
@@ -131,9 +134,9 @@ impl SegmentRewrite {
         let walked = old.walk(old.start(), end, 0, &mut |found, shown| {
             throttle(found.total as u64)?;
             // The first frame of a file carries its format version and index.
-            let explains = is_first && found.position == 0;
+            let opens_file = is_first && found.position == 0;
             let whole = Bytes::copy_from_slice(shown);
-            let left = if explains { Filtered::Unchanged } else { rules.filter_frame(found.frame, &whole, aborted) };
+            let left = if opens_file { Filtered::Unchanged } else { rules.filter_frame(found.frame, &whole, aborted) };
             self.is_changed |= left != Filtered::Unchanged && matches!(found.frame, Frame::Batch(..));
             let kept = match left {
                 Filtered::Unchanged => whole,
@@ -146,7 +149,8 @@ impl SegmentRewrite {
                     return Ok(true);
                 }
             };
-            self.keep(found.id, kept).context("write", &self.temporary).map(|()| true)
+            self.keep(found.id, kept).context("write", &self.temporary)?;
+            Ok(true)
         });
         self.old_segments.push(old);
         walked
@@ -197,6 +201,7 @@ impl SegmentRewrite {
             self.old_segments.iter().for_each(|old| old.reattach_name());
             return Err(error);
         }
+
         let new = Arc::new(self.segment);
         {
             let mut state = shared.state.write();
@@ -204,6 +209,7 @@ impl SegmentRewrite {
                 state.segments.splice(place..place + self.old_segments.len(), [Arc::clone(&new)]);
             }
         }
+
         // A merged segment that stayed behind would look like part of the log once the new one is trimmed.
         shared.note_failure(remove_merged(shared, merged))?;
         new.write_index();

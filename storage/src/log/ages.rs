@@ -6,7 +6,6 @@ use highwater_protocol::ids::Timestamp;
 
 use super::LogHandle;
 use crate::error::StorageError;
-use crate::segment::Segment;
 use crate::shared_log::{SegmentInfo, info};
 
 impl LogHandle {
@@ -41,12 +40,15 @@ impl LogHandle {
 
     /// Reads timestamps of recent records that the append left out, up to about `left` bytes.
     pub(crate) fn compute_recent_timestamps(&self, left: &mut u64) -> Result<(), StorageError> {
-        // Segments sealed by an older version may add up to terabytes. The scrub reads their timestamps.
-        let is_due = |segment: &&Arc<Segment>| {
+        let mut due = Vec::new();
+        for segment in &self.0.state.read().segments {
             let content = segment.content.read();
-            !(content.is_max_timestamp_certain(i64::MAX) || content.is_sealed && content.has_only_claimed_timestamps())
-        };
-        let due: Vec<Arc<Segment>> = self.0.state.read().segments.iter().filter(is_due).cloned().collect();
+            // Segments sealed by an older version may add up to terabytes. The scrub reads their timestamps.
+            let is_of_older_version = content.is_sealed && content.has_only_claimed_timestamps();
+            if !content.is_max_timestamp_certain(i64::MAX) && !is_of_older_version {
+                due.push(Arc::clone(segment));
+            }
+        }
         due.iter().try_for_each(|segment| segment.compute_timestamps(i64::MAX, left))
     }
 }

@@ -46,6 +46,7 @@ impl Log {
         })?;
         let (index, position, next_offset) =
             first.ok_or_else(|| self.shared.misuse(format!("there is no entry {from:?} to remove")))?;
+
         let state = self.shared.state.read();
         let before = state.segments.iter().rfind(|segment| segment.first_index < index);
         let end = match before {
@@ -54,6 +55,7 @@ impl Log {
         };
         let last = Index(index.0.saturating_sub(1));
         let last = EntryId { index: last, term: state.terms.at_index(last).unwrap_or_default() };
+
         // After a whole segment is removed, the next entries go into the segment before it. If the journal still held
         // the removed segment, a replay would bring it back, behind entries of another history.
         let is_whole_segment = position.position == Position(0);
@@ -83,6 +85,7 @@ impl Log {
         if plan.end.truncations != state.truncations + 1 || is_overtaken {
             return Ok(false);
         }
+
         let unsynced = state.unsynced();
         // A power cut may bring the removed names back until the directory is synced.
         self.shared.has_new_names.store(true, Ordering::Release);
@@ -126,21 +129,22 @@ impl State {
     /// Deletes whole segments, newest first, then truncates the last remaining one.
     fn truncate_after(&mut self, plan: &Truncation) -> Result<(), StorageError> {
         let end = &plan.end;
-        let is_whole = |segment: &Segment| {
-            segment.first_index > end.end.segment || (segment.first_index == end.end.segment && end.end.position.0 == 0)
-        };
-        while self.segments.last().is_some_and(|last| is_whole(last)) {
-            if let Some(gone) = self.segments.pop() {
-                gone.remove()?;
-            }
+        while let Some(gone) = self.segments.pop_if(|segment| lies_behind(segment, &end.end)) {
+            gone.remove()?;
         }
         if let Some(active) = self.segments.last() {
             active.truncate(end)?;
         }
+
         self.truncations = end.truncations;
         self.terms.truncate(plan.from);
         self.last = end.last;
         self.next_offset = end.next_offset;
         Ok(())
     }
+}
+
+/// Whether a segment has no bytes before a position of its log.
+fn lies_behind(segment: &Segment, end: &SegmentPosition) -> bool {
+    segment.first_index > end.segment || (segment.first_index == end.segment && end.position.0 == 0)
 }
