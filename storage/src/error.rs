@@ -83,8 +83,8 @@ pub enum StorageError {
 impl StorageError {
     /// Whether the process only lacks file descriptors or memory. The log itself may be intact.
     pub fn is_lack_of_resources(&self) -> bool {
-        let lacks_memory = |source: &io::Error| source.raw_os_error() == Some(Errno::NOMEM.raw_os_error());
-        matches!(self, Self::Io { source, .. } if lacks_descriptors(source) || lacks_memory(source))
+        let Self::Io { source, .. } = self else { return false };
+        lacks_descriptors(source) || source.raw_os_error() == Some(Errno::NOMEM.raw_os_error())
     }
 
     pub(crate) fn corrupt(path: &Path, position: u64, reason: impl Into<String>) -> Self {

@@ -246,6 +246,7 @@ fn read_with(
     if first.end > limit && !at_least_one {
         return Ok(None);
     }
+
     let (bound, mut skipped) = skip_internal(&first, limit)?;
     let (mut end, next) = last_end(&first, bound, below)?;
     skipped.truncate(skipped.partition_point(|frame| frame.position < end));
@@ -254,6 +255,7 @@ fn read_with(
     while let Some(frame) = skipped.pop_if(|frame| next >= below && frame.end() == end) {
         end = frame.position;
     }
+
     let FirstBatch { segment, start, .. } = first;
     let skipped_bytes: u64 = skipped.iter().map(|frame| u64::from(frame.length)).sum();
     let length = usize::try_from((end - start.position).saturating_sub(skipped_bytes)).unwrap_or(usize::MAX);
@@ -336,21 +338,30 @@ fn max_timestamp_in(
             return Ok(content.max_timestamp().map(|newest| newest.0));
         }
     }
-    let row_at = |offset| segment.row_before(&segment.content.read(), |row| row.offset <= offset);
-    let mut newest_below = |offset| -> Result<Option<i64>, StorageError> {
-        let row = row_at(offset)?;
-        let before = row.map(|row| row.max_timestamp_before).filter(|newest| *newest != i64::MIN);
-        Ok(before.max(max_timestamp_between(segment, row, Offset(i64::MIN), offset, left)?))
-    };
-    let newest = newest_below(below)?;
+
+    let newest = max_timestamp_below(segment, below, left)?;
     // If records from `from` on raise the maximum, the maximum is one of them.
-    if segment.base_offset >= from || newest > newest_below(from)? {
+    if segment.base_offset >= from || newest > max_timestamp_below(segment, from, left)? {
         return Ok(newest);
     }
-    max_timestamp_between(segment, row_at(from)?, from, below, left)
+    max_timestamp_between(segment, row_at(segment, from)?, from, below, left)
 }
 
-/// Same, by reading the records from a row on.
+/// Returns the highest timestamp below an offset: from the index as far as it tells, and then from the records.
+fn max_timestamp_below(segment: &Segment, below: Offset, left: &mut u64) -> Result<Option<i64>, StorageError> {
+    let row = row_at(segment, below)?;
+    let before_row = row.map(|row| row.max_timestamp_before).filter(|newest| *newest != i64::MIN);
+    let after_row = max_timestamp_between(segment, row, Offset(i64::MIN), below, left)?;
+    Ok(before_row.max(after_row))
+}
+
+/// Returns the last row of the index at or before an offset.
+fn row_at(segment: &Segment, offset: Offset) -> Result<Option<Row>, StorageError> {
+    let content = segment.content.read();
+    segment.row_before(&content, |row| row.offset <= offset)
+}
+
+/// Returns the highest timestamp between two offsets, by reading the records from a row on.
 fn max_timestamp_between(
     segment: &Segment,
     row: Option<Row>,

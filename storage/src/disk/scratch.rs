@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 use std::os::fd::BorrowedFd;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -151,12 +152,8 @@ impl ScratchFile {
             let from = at.max(&position);
             let to = at.saturating_add(piece.len() as u64).min(end);
             if *from < to {
-                let inside = |from: u64, to: u64, start: u64| {
-                    let at = |place: u64| usize::try_from(place - start).unwrap_or(usize::MAX);
-                    at(from)..at(to)
-                };
-                let source = piece.get(inside(*from, to, *at)).unwrap_or_default();
-                if let Some(target) = buffer.get_mut(inside(*from, to, position)) {
+                let source = piece.get(relative_to(*at, *from..to)).unwrap_or_default();
+                if let Some(target) = buffer.get_mut(relative_to(position, *from..to)) {
                     target.copy_from_slice(source);
                 }
             }
@@ -242,6 +239,13 @@ impl DiskFile for ScratchFile {
     fn descriptor(&self) -> Option<BorrowedFd<'_>> {
         None
     }
+}
+
+/// Turns positions in a file into those in a buffer that begins at `start`.
+fn relative_to(start: u64, positions: Range<u64>) -> Range<usize> {
+    let from = usize::try_from(positions.start - start).unwrap_or(usize::MAX);
+    let to = usize::try_from(positions.end - start).unwrap_or(usize::MAX);
+    from..to
 }
 
 #[cfg(test)]

@@ -13,9 +13,19 @@ use crate::reader::{Isolation, TimedRecord, first_record_in, max_timestamp_among
 /// A block whose CRC is correct.
 pub struct Block {
     batches: Bytes,
-    /// For each batch: its first offset, the offset after it, and the position after it.
-    ends: Vec<(Offset, Offset, u32)>,
+    bounds: Vec<BatchBounds>,
     aborted: Vec<AbortedTransaction>,
+}
+
+/// Where a batch of a block is.
+#[derive(Clone, Copy)]
+struct BatchBounds {
+    /// Its first offset.
+    first: Offset,
+    /// The offset after it.
+    next: Offset,
+    /// The position after it.
+    end: u32,
 }
 
 /// Consecutive batches of a block.
@@ -41,26 +51,28 @@ impl Block {
         let batches = bytes.split_to(info.batch_bytes as usize);
         let aborted = bytes.chunks_exact(ABORTED_BYTES).filter_map(AbortedTransaction::decode).collect();
 
-        let mut ends = Vec::new();
+        let mut bounds = Vec::new();
         let mut position = 0;
         while position < batches.len() {
             let header = BatchHeader::decode(&batches[position..]).map_err(|_| damaged())?;
             position += header.total_bytes().max(1);
             let end = u32::try_from(position).ok().filter(|end| *end <= info.batch_bytes).ok_or_else(damaged)?;
-            ends.push((Offset(header.base_offset), header.next_offset(), end));
+            bounds.push(BatchBounds { first: Offset(header.base_offset), next: header.next_offset(), end });
         }
-        Ok(Self { batches, ends, aborted })
+        Ok(Self { batches, bounds, aborted })
     }
 
     /// Returns the batch that has the start of `offsets`, or else the next one. It is followed by those that begin before
     /// their end and fit into `max_bytes`. `None` if the block ends earlier.
     pub fn slice(&self, offsets: Range<Offset>, max_bytes: usize, isolation: Isolation) -> Option<BlockSlice> {
-        let place = self.ends.partition_point(|(_, next, _)| *next <= offsets.start);
-        let start = place.checked_sub(1).map_or(0, |before| self.ends[before].2 as usize);
-        let ends = &self.ends[place..];
-        let fitting = ends.partition_point(|(base, _, end)| *base < offsets.end && *end as usize - start <= max_bytes);
-        let first = ends.first()?.0;
-        let (_, next, end) = ends[fitting.max(1) - 1];
+        let skipped = self.bounds.partition_point(|batch| batch.next <= offsets.start);
+        let (before, rest) = self.bounds.split_at(skipped);
+        let start = before.last().map_or(0, |batch| batch.end as usize);
+        let first = rest.first()?.first;
+
+        let fitting =
+            rest.partition_point(|batch| batch.first < offsets.end && batch.end as usize - start <= max_bytes);
+        let BatchBounds { next, end, .. } = rest[fitting.max(1) - 1];
 
         let overlaps = |aborted: &&AbortedTransaction| aborted.marker >= first && aborted.first_offset < next;
         let aborted = match isolation {
@@ -77,22 +89,16 @@ impl Block {
 
     /// Returns the highest timestamp from an offset on. Decompresses the batches.
     pub fn max_timestamp(&self, from: Offset) -> Option<Timestamp> {
-        let newest = |batch| max_timestamp_among(&batch, from, Offset(i64::MAX));
-        self.batches_from(from).filter_map(newest).max().map(Timestamp)
+        let of_batches =
+            self.batches_from(from).filter_map(|batch| max_timestamp_among(&batch, from, Offset(i64::MAX)));
+        of_batches.max().map(Timestamp)
     }
 
     /// Returns the batches from an offset on that consumers of committed records get: no markers, and no aborted ones.
     pub fn committed_batches(&self, from: Offset) -> impl Iterator<Item = Batch> {
         let mut aborted: Vec<_> = self.aborted.iter().collect();
         aborted.sort_unstable_by_key(|transaction| (transaction.producer_id, transaction.first_offset));
-        self.batches_from(from).filter(move |Batch { header, .. }| {
-            let own = (header.producer_id, Offset(header.base_offset));
-            let begun = &aborted
-                [..aborted.partition_point(|transaction| (transaction.producer_id, transaction.first_offset) <= own)];
-            let is_aborted =
-                header.is_transactional() && begun.last().is_some_and(|transaction| transaction.contains(own.0, own.1));
-            !header.is_control() && !is_aborted
-        })
+        self.batches_from(from).filter(move |batch| !batch.header.is_control() && !is_aborted(&batch.header, &aborted))
     }
 
     fn batches_from(&self, from: Offset) -> impl Iterator<Item = Batch> + use<> {
@@ -100,4 +106,15 @@ impl Block {
         std::iter::from_fn(move || Batch::split_off(&mut rest).ok())
             .filter(move |batch| batch.header.next_offset() > from)
     }
+}
+
+/// Whether a batch belongs to one of these transactions, which are sorted by producer and first offset.
+fn is_aborted(header: &BatchHeader, aborted: &[&AbortedTransaction]) -> bool {
+    if !header.is_transactional() {
+        return false;
+    }
+    let producer_id = header.producer_id;
+    let offset = Offset(header.base_offset);
+    let begun = aborted.partition_point(|other| (other.producer_id, other.first_offset) <= (producer_id, offset));
+    aborted[..begun].last().is_some_and(|transaction| transaction.contains(producer_id, offset))
 }
