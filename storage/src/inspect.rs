@@ -405,22 +405,30 @@ fn compare(index: &WholeIndex, content: &crate::segment::SegmentContent) -> Inde
     // Timestamps after this position are only claimed by headers.
     let timed_upto = index.summary.timestamps.read_to;
     let times = if timed_upto == index.summary.bytes { index.summary.timestamps } else { summary.timestamps };
-    let is_same = |(row, other): (&Row, &Row)| {
-        let newest_before =
-            if row.position <= timed_upto { row.max_timestamp_before } else { other.max_timestamp_before };
-        Row { max_timestamp_before: newest_before, ..*row } == *other
-    };
     let indexed = &index.rows.rows;
-    let other = [
-        (Summary { timestamps: times, ..index.summary } != summary, "its header does not match the segment"),
-        (indexed.len() != rows.len() || !indexed.iter().zip(rows).all(is_same), "its rows do not match the segment"),
-        (index.rows.internal != *internal, "its internal frames do not match the segment"),
-        (index.terms != content.terms.terms(), "its terms do not match the segment"),
-    ];
-    match other.iter().find(|(is_other, _)| *is_other) {
-        Some((_, reason)) => IndexState::Bad { position: 0, reason: (*reason).to_owned() },
-        None => IndexState::Agrees { covers: index.summary.bytes, rows: rows.len() },
+    let has_same_rows = indexed.len() == rows.len()
+        && indexed.iter().zip(rows).all(|(indexed, actual)| is_same_row(indexed, actual, timed_upto));
+
+    let reason = if (Summary { timestamps: times, ..index.summary }) != summary {
+        "its header does not match the segment"
+    } else if !has_same_rows {
+        "its rows do not match the segment"
+    } else if index.rows.internal != *internal {
+        "its internal frames do not match the segment"
+    } else if index.terms != content.terms.terms() {
+        "its terms do not match the segment"
+    } else {
+        return IndexState::Agrees { covers: index.summary.bytes, rows: rows.len() };
+    };
+    IndexState::Bad { position: 0, reason: reason.to_owned() }
+}
+
+/// Compares a row of an index with the segment's. Its timestamp counts only up to the position `timed_upto`.
+fn is_same_row(indexed: &Row, actual: &Row, timed_upto: u64) -> bool {
+    if indexed.position <= timed_upto {
+        return indexed == actual;
     }
+    Row { max_timestamp_before: actual.max_timestamp_before, ..*indexed } == *actual
 }
 
 /// Reads an index file.
