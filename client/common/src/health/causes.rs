@@ -247,9 +247,8 @@ mod tests {
 
     /// Checks three brokers with a topic whose partitions are (leader, replicas, in sync). Members are (broker, is voter).
     fn check(silent: &[i32], partitions: &[(i32, &[i32], &[i32])], members: &[(i32, bool)], expected: &[&str]) {
-        let without_advice = |problem: &Problem| problem.to_string().replace(&format!(". {}", problem.advice), "");
         let problems = symptoms(silent, partitions, members).problems();
-        assert_eq!(problems.iter().map(without_advice).collect::<Vec<_>>(), expected);
+        assert_eq!(problems.iter().map(Problem::description).collect::<Vec<_>>(), expected);
     }
 
     fn symptoms(silent: &[i32], partitions: &[(i32, &[i32], &[i32])], members: &[(i32, bool)]) -> Symptoms {

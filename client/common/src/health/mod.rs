@@ -91,10 +91,19 @@ pub enum Cause {
     DiskStuck,
 }
 
+impl Problem {
+    /// Returns the cause with its effects, and without the advice.
+    fn description(&self) -> String {
+        if self.effects.is_empty() {
+            return self.cause.clone();
+        }
+        format!("{}: {}", self.cause, self.effects.join("; "))
+    }
+}
+
 impl std::fmt::Display for Problem {
     fn fmt(&self, to: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let colon = if self.effects.is_empty() { "" } else { ": " };
-        write!(to, "{}{colon}{}. {}", self.cause, self.effects.join("; "), self.advice)
+        write!(to, "{}. {}", self.description(), self.advice)
     }
 }
 
