@@ -30,9 +30,13 @@ impl Symptoms {
     /// Returns the problems, the most urgent first.
     pub(super) fn problems(mut self) -> Vec<Problem> {
         // Apache Kafka before 4.0 does not list fenced brokers.
-        let unlisted = self.brokers_of(|partition| partition.replicas.clone());
-        for id in unlisted.into_iter().filter(|id| self.cluster.brokers.iter().all(|broker| broker.id != *id)) {
-            self.silent.insert(id, "it has replicas, but is not registered".to_owned());
+        let with_replicas: BTreeSet<i32> =
+            self.partitions().flat_map(|partition| &partition.replicas).copied().collect();
+        for id in with_replicas {
+            let is_listed = self.cluster.brokers.iter().any(|broker| broker.id == id);
+            if !is_listed {
+                self.silent.insert(id, "it has replicas, but is not registered".to_owned());
+            }
         }
         for id in &self.faults.unregistered {
             self.silent.entry(*id).or_insert_with(|| "it has not joined yet".to_owned());
@@ -50,12 +54,12 @@ impl Symptoms {
 
     fn silent(&self) -> Option<Problem> {
         let brokers: Vec<i32> = self.silent.keys().copied().collect();
-        let (cause, it) = match self.silent.first_key_value()? {
-            (id, reason) if brokers.len() == 1 => (format!("node {id} is silent ({reason})"), "it"),
-            _ => {
-                let reasons = self.silent.iter().map(|(id, reason)| format!("{id}: {reason}"));
-                (format!("nodes {} are silent ({})", wording::ranges(&brokers), examples(reasons, "; ")), "them")
-            }
+        let (id, reason) = self.silent.first_key_value()?;
+        let cause = if brokers.len() == 1 {
+            format!("node {id} is silent ({reason})")
+        } else {
+            let reasons = self.silent.iter().map(|(id, reason)| format!("{id}: {reason}"));
+            format!("nodes {} are silent ({})", wording::ranges(&brokers), examples(reasons, "; "))
         };
 
         let no_controller = self.lacks_controller().then(|| "the cluster has no controller".to_owned());
@@ -64,14 +68,7 @@ impl Symptoms {
         let weakened =
             self.count("replicas missing", |_, partition| self.is_affected(partition) && !self.is_unled(partition));
 
-        let mut advice =
-            if brokers.iter().all(|id| self.faults.refusals.contains_key(id) || self.faults.stuck.contains(id)) {
-                "See above".to_owned()
-            } else if brokers.iter().all(|id| self.is_heard(*id)) {
-                format!("Start {it}; if other clients reach {it}, see `highwater doctor`")
-            } else {
-                format!("Start {it}, with an empty directory only if the disk is lost")
-            };
+        let mut advice = self.advice_for_silent(&brokers);
         if no_controller.is_some() {
             advice.push_str("; if the data of most nodes is permanently lost, see `highwater recover-cluster --help`");
         } else if leaderless.is_some() {
@@ -82,8 +79,25 @@ impl Symptoms {
         Some(Problem { kind: Cause::Silent, brokers, cause, effects, advice })
     }
 
+    fn advice_for_silent(&self, brokers: &[i32]) -> String {
+        let faults = &self.faults;
+        if brokers.iter().all(|id| faults.refusals.contains_key(id) || faults.stuck.contains(id)) {
+            return "See above".to_owned();
+        }
+
+        let it = if brokers.len() == 1 { "it" } else { "them" };
+        if brokers.iter().all(|id| self.is_heard(*id)) {
+            format!("Start {it}; if other clients reach {it}, see `highwater doctor`")
+        } else {
+            format!("Start {it}, with an empty directory only if the disk is lost")
+        }
+    }
+
     fn no_controller(&self) -> Option<Problem> {
-        (self.lacks_controller() && self.silent.is_empty()).then(|| Problem {
+        if !self.lacks_controller() || !self.silent.is_empty() {
+            return None;
+        }
+        Some(Problem {
             kind: Cause::NoController,
             brokers: Vec::new(),
             cause: "the cluster has no controller".to_owned(),
@@ -93,12 +107,11 @@ impl Symptoms {
     }
 
     fn no_leader(&self) -> Option<Problem> {
-        let is_unexplained = |topic: &Topic, partition: &Partition| {
+        let cause = self.count("no leader", |topic, partition| {
             partition.leader < 0
                 && !self.is_affected(partition)
                 && self.faults.of_partition(topic, partition).is_empty()
-        };
-        let cause = self.count("no leader", is_unexplained)?;
+        })?;
         Some(Problem {
             kind: Cause::NoLeader,
             brokers: Vec::new(),
@@ -175,9 +188,14 @@ impl Symptoms {
     /// disk is two until it has replaced its former self; until then, the loss of another disk may cost the majority.
     fn joining_the_controller(&self) -> Vec<i32> {
         let Some(Ok(quorum)) = &self.quorum else { return Vec::new() };
-        let is_joining = |id: &i32| quorum.members.iter().filter(|member| member.broker == *id).count() != 1;
-        let brokers = self.cluster.brokers.iter().map(|broker| broker.id);
-        brokers.filter(|id| !self.silent.contains_key(id)).filter(is_joining).collect()
+        let mut joining = Vec::new();
+        for broker in &self.cluster.brokers {
+            let members = quorum.members.iter().filter(|member| member.broker == broker.id).count();
+            if members != 1 && !self.silent.contains_key(&broker.id) {
+                joining.push(broker.id);
+            }
+        }
+        joining
     }
 
     /// Whether the other brokers still count a broker as in sync somewhere. Perhaps only this client cannot reach it.
@@ -196,17 +214,23 @@ impl Symptoms {
 
     /// Returns the brokers that answer, and whose replica is not in sync with a leader.
     fn lagging(&self, topic: &Topic, partition: &Partition) -> Vec<i32> {
-        let differs = |id: &i32| self.faults.of_partition(topic, partition).contains(&(*id, ReplicaFault::Conflict));
-        let lags = |id: &i32| partition.leader >= 0 && !partition.isr.contains(id) && !self.silent.contains_key(id);
-        partition.replicas.iter().copied().filter(|id| lags(id) && !differs(id)).collect()
+        if partition.leader < 0 {
+            return Vec::new();
+        }
+
+        let faults = self.faults.of_partition(topic, partition);
+        let mut lagging = Vec::new();
+        for &id in &partition.replicas {
+            let has_conflict = faults.contains(&(id, ReplicaFault::Conflict));
+            if !partition.isr.contains(&id) && !self.silent.contains_key(&id) && !has_conflict {
+                lagging.push(id);
+            }
+        }
+        lagging
     }
 
     fn partitions(&self) -> impl Iterator<Item = &Partition> {
         self.topics.iter().flat_map(|topic| &topic.partitions)
-    }
-
-    fn brokers_of(&self, brokers: impl Fn(&Partition) -> Vec<i32>) -> BTreeSet<i32> {
-        self.partitions().flat_map(brokers).collect()
     }
 
     /// Says how many partitions have a symptom, as in "7 partitions have no leader (orders 0-5, clicks 2)". The topics of users

@@ -194,10 +194,13 @@ async fn details(client: &Client, broker: i32) -> BrokerDetails {
     let settings: BTreeMap<String, String> =
         entries.unwrap_or_default().into_iter().filter_map(|entry| Some((entry.name, entry.value?))).collect();
 
-    let mut disks = match settings.get(FREE_SPACE_FLOOR).and_then(|floor| floor.parse().ok()) {
-        Some(floor) => full_disks(broker, floor, &admin.describe_log_dirs(broker).await.unwrap_or_default()),
-        None => Vec::new(),
-    };
+    let mut disks = Vec::new();
+    if let Some(floor) = settings.get(FREE_SPACE_FLOOR)
+        && let Ok(floor) = floor.parse()
+    {
+        let dirs = admin.describe_log_dirs(broker).await.unwrap_or_default();
+        disks = full_disks(broker, floor, &dirs);
+    }
 
     let mut warnings = Vec::new();
     if settings.get(ENFORCE).is_some_and(|value| value == "false") {
@@ -227,20 +230,25 @@ fn stuck_flush(broker: i32, waited: Duration) -> Problem {
 }
 
 fn full_disks(broker: i32, floor: i64, dirs: &[LogDir]) -> Vec<Problem> {
-    let problem = |dir: &LogDir| {
-        let free = dir.usable_bytes.filter(|free| *free < floor)?;
+    let mut problems = Vec::new();
+    for dir in dirs {
+        let Some(free) = dir.usable_bytes else { continue };
+        if free >= floor {
+            continue;
+        }
+
         // A node reports no free space if its journal has a disk of its own, and that one is full.
         let journal =
             if free == 0 { ", or the disk of log.journal.dir is full, where only more space helps" } else { "" };
-        Some(Problem {
+        problems.push(Problem {
             kind: Cause::DiskFull,
             brokers: vec![broker],
             cause: format!("node {broker} rejects records"),
             effects: vec![format!("{free} bytes are free for {}, and {FREE_SPACE_FLOOR} is {floor}{journal}", dir.path)],
             advice: "Add space, or trim or delete a topic: `highwater topic list --size` shows the largest. In a cluster, nodes with room lead its partitions, and `highwater cluster balance` moves replicas away".to_owned(),
-        })
-    };
-    dirs.iter().filter_map(problem).collect()
+        });
+    }
+    problems
 }
 
 /// Returns a warning if the certificate of a broker expires soon.

@@ -6,17 +6,21 @@ use crate::wording;
 
 /// Returns a warning for each such topic.
 pub(super) fn warnings(topics: &[Topic], brokers: usize) -> Vec<String> {
-    let warning = |topic: &Topic| {
+    let mut warnings = Vec::new();
+    for topic in topics.iter().filter(|topic| topic.is_internal) {
         let of_two: Vec<_> = topic.partitions.iter().filter(|partition| partition.replicas.len() == 2).collect();
+        let Some(first) = of_two.first() else { continue };
+
         let name = &topic.name;
-        let index = of_two.first()?.index;
+        let index = first.index;
         let advice = if brokers < 3 {
             "add a third node".to_owned()
         } else {
             format!("give each a third, as with `highwater partition move {name} {index} --to A,B,C`")
         };
         let partitions = wording::count(of_two.len(), "partition");
-        Some(format!("{name} has two replicas of {partitions}, and needs both, so no node may stop: {advice}"))
-    };
-    topics.iter().filter(|topic| topic.is_internal).filter_map(warning).collect()
+        warnings
+            .push(format!("{name} has two replicas of {partitions}, and needs both, so no node may stop: {advice}"));
+    }
+    warnings
 }

@@ -22,8 +22,9 @@ pub(super) type FreeBytes = BTreeMap<i32, Option<i64>>;
 
 /// Adds the problems and warnings of the bucket.
 pub(super) fn examine(health: &mut Health, remote: &Remote, cluster_id: &str, free_bytes: &FreeBytes) {
-    let unchecked = |(node, why)| format!("tiered storage and backups of node {node} were not checked: {why}");
-    health.warnings.extend(remote.unanswered.iter().map(unchecked));
+    for (node, why) in &remote.unanswered {
+        health.warnings.push(format!("tiered storage and backups of node {node} were not checked: {why}"));
+    }
     health.bucket = remote.summary();
 
     let is_needed = remote.buckets.values().any(|bucket| bucket.is_needed);
@@ -76,15 +77,17 @@ fn low_level() -> Problem {
 
 /// Adds to the advice for each full disk whose node has a bucket that works.
 fn suggest_tiering(health: &mut Health, remote: &Remote) {
-    let works = |node: &i32| {
-        remote.buckets.get(node).is_some_and(|bucket| bucket.owner == BucketOwner::Ours && bucket.problem.is_none())
-    };
     for full in &mut health.problems {
-        if full.kind == Cause::DiskFull && full.brokers.iter().all(works) {
+        if full.kind == Cause::DiskFull && full.brokers.iter().all(|node| has_working_bucket(remote, *node)) {
             full.advice += ". For a topic that is not tiered, `highwater topic alter TOPIC --set remote.storage.enable=true` moves old records \
                  to the bucket";
         }
     }
+}
+
+fn has_working_bucket(remote: &Remote, node: i32) -> bool {
+    let Some(bucket) = remote.buckets.get(&node) else { return false };
+    bucket.owner == BucketOwner::Ours && bucket.problem.is_none()
 }
 
 /// Returns a problem of the bucket. Its texts quote nodes and buckets, which must not control a terminal.

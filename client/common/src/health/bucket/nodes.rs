@@ -42,9 +42,13 @@ pub(super) fn faults(remote: &Remote, cluster_id: &str) -> Vec<Problem> {
 }
 
 fn fault_of(bucket: &NodeBucket, cluster_id: &str) -> Option<Fault> {
+    if bucket.url.is_none() {
+        return Some(Fault::NoBucket);
+    }
+    if bucket.problem.is_some() {
+        return Some(Fault::Unusable);
+    }
     match bucket.owner {
-        _ if bucket.url.is_none() => Some(Fault::NoBucket),
-        _ if bucket.problem.is_some() => Some(Fault::Unusable),
         BucketOwner::Missing => Some(Fault::NoOwner),
         BucketOwner::Foreign(Some(id)) if id.to_string() == cluster_id => Some(Fault::CopiedDisks),
         BucketOwner::Foreign(Some(id)) => Some(Fault::TakenOver(id.to_string())),
@@ -112,27 +116,44 @@ pub(super) fn different_buckets(remote: &Remote) -> Option<Problem> {
             by_url.entry(url.trim_end_matches('/')).or_default().push(*node);
         }
     }
+    if by_url.len() <= 1 {
+        return None;
+    }
+
     let each = examples(by_url.iter().map(|(url, nodes)| format!("{}: {url}", named(nodes))), "; ");
     let effects = vec!["a node cannot read what the others have uploaded".to_owned()];
     let advice = "Give all nodes the remote.bucket that has the records";
-    (by_url.len() > 1).then(|| problem(Vec::new(), format!("nodes have different buckets ({each})"), effects, advice))
+    Some(problem(Vec::new(), format!("nodes have different buckets ({each})"), effects, advice))
 }
 
 /// Checks the backup of the cluster's state, unless the controller is among the nodes `at_fault`.
 pub(super) fn late_backup(remote: &Remote, at_fault: &[i32]) -> Option<Problem> {
-    remote.buckets.iter().filter(|(node, _)| !at_fault.contains(node)).find_map(|(node, bucket)| {
-        let backup = bucket.backup.filter(|backup| is_late(backup, bucket.backup_failure.is_some()))?;
+    for (node, bucket) in &remote.buckets {
+        let Some(backup) = bucket.backup else { continue };
+        if at_fault.contains(node) || !is_late(&backup, bucket.backup_failure.is_some()) {
+            continue;
+        }
+
         let reason = bucket.backup_failure.as_ref().map(|why| format!(" ({why})")).unwrap_or_default();
         let effect = format!("there has been none for {}", human_duration(backup.age_or_wait()));
         let cause = format!("the backup of settings, schemas and groups is late on node {node}{reason}");
-        Some(problem(vec![*node], cause, vec![effect], BACKUP_ADVICE))
-    })
+        return Some(problem(vec![*node], cause, vec![effect], BACKUP_ADVICE));
+    }
+    None
 }
 
 pub(super) fn failed_reads(remote: &Remote, at_fault: &[i32]) -> Option<Problem> {
-    let others = remote.buckets.iter().filter(|(node, _)| !at_fault.contains(node));
-    let (nodes, reasons): (Vec<i32>, Vec<&str>) =
-        others.filter_map(|(node, bucket)| Some((*node, recent_read_failure(bucket)?))).unzip();
+    let mut nodes = Vec::new();
+    let mut reasons = Vec::new();
+    for (node, bucket) in &remote.buckets {
+        if !at_fault.contains(node)
+            && let Some(reason) = recent_read_failure(bucket)
+        {
+            nodes.push(*node);
+            reasons.push(reason);
+        }
+    }
+
     let cause = format!("reads from the bucket fail on {} ({})", named(&nodes), reasons.first()?);
     let effects = vec!["consumers of these old records wait".to_owned()];
     let advice = "Remove that cause, or put the object back. If it is lost, first save what `highwater consume` can still read; then `highwater topic trim` deletes the records up to its end. This problem ends a minute after the last failure";
@@ -140,19 +161,21 @@ pub(super) fn failed_reads(remote: &Remote, at_fault: &[i32]) -> Option<Problem>
 }
 
 fn recent_read_failure(bucket: &NodeBucket) -> Option<&str> {
-    bucket.read_failure.as_ref().filter(|(age, _)| *age < READ_FAILURE_COUNTS).map(|(_, why)| why.as_str())
+    let (age, why) = bucket.read_failure.as_ref()?;
+    if *age < READ_FAILURE_COUNTS { Some(why) } else { None }
 }
 
 /// Returns a warning if only some nodes make backups.
 pub(super) fn without_backups(remote: &Remote) -> Option<String> {
     let off = remote.buckets.iter().filter(|(_, bucket)| bucket.backup_interval.is_none());
     let nodes: Vec<i32> = off.map(|(node, _)| *node).collect();
-    (1..remote.buckets.len()).contains(&nodes.len()).then(|| {
-        format!(
-            "backups are off on {}, so the backup of the cluster is incomplete: give all nodes the same remote.backup.ms",
-            named(&nodes)
-        )
-    })
+    if nodes.is_empty() || nodes.len() == remote.buckets.len() {
+        return None;
+    }
+    Some(format!(
+        "backups are off on {}, so the backup of the cluster is incomplete: give all nodes the same remote.backup.ms",
+        named(&nodes)
+    ))
 }
 
 /// Returns a warning if the cluster has had backups, and their setting has gone.
@@ -166,10 +189,11 @@ pub(super) fn forgotten_backups(remote: &Remote) -> Option<String> {
 
 pub(super) fn not_taken_over(remote: &Remote) -> Vec<String> {
     let origins: BTreeSet<_> = remote.buckets.values().flat_map(|bucket| &bucket.origins).collect();
-    let warning = |origin| {
-        format!(
+    let mut warnings = Vec::new();
+    for origin in origins {
+        warnings.push(format!(
             "this cluster was restored from cluster {origin}, and has not taken over: it reads objects of that cluster, and deletes none of them. {TAKE_OVER}"
-        )
-    };
-    origins.into_iter().map(warning).collect()
+        ));
+    }
+    warnings
 }

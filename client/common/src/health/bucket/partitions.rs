@@ -36,8 +36,11 @@ pub(super) fn restoring(remote: &Remote) -> Option<Problem> {
         effects.push("groups cannot join or commit yet".to_owned());
     }
 
+    if effects.is_empty() {
+        return None;
+    }
+
     let (cause, advice) = match reason(&restoring) {
-        _ if effects.is_empty() => return None,
         Some(why) => (
             format!("a restore is stuck ({why})"),
             "Remove that cause, and it continues by itself. To give up, delete the restored topic",
@@ -62,13 +65,15 @@ pub(super) fn late_uploads(partitions: &[&RemotePartition], free_bytes: &FreeByt
             *bytes = bytes.saturating_sub(partition.waiting_bytes);
         }
     }
-    let lacks_room = |node: i32| room.get(&node).copied().flatten().is_some_and(|bytes| bytes < 0);
 
-    let late: Vec<_> = partitions
-        .iter()
-        .copied()
-        .filter(|partition| has_late_upload(partition) || lacks_room(partition.leader))
-        .collect();
+    let mut late = Vec::new();
+    for &partition in partitions {
+        let lacks_room = matches!(room.get(&partition.leader), Some(Some(..0)));
+        if has_late_upload(partition) || lacks_room {
+            late.push(partition);
+        }
+    }
+
     let effects = vec![waiting(&late)?];
     let (cause, advice) = match reason(&late) {
         Some(why) => (format!("uploads fail ({why})"), "Remove that cause; the nodes try again by themselves"),
@@ -83,19 +88,27 @@ pub(super) fn late_uploads(partitions: &[&RemotePartition], free_bytes: &FreeByt
 pub(super) fn late_backups(partitions: &[&RemotePartition]) -> Option<Problem> {
     let late: Vec<_> = partitions.iter().copied().filter(|partition| has_late_backup(partition)).collect();
     let longest = late.iter().filter_map(|partition| partition.backup).map(|backup| backup.age_or_wait()).max()?;
-    let cause =
-        reason(&late).map_or_else(|| "backups are far behind".to_owned(), |why| format!("backups fail ({why})"));
+    let cause = match reason(&late) {
+        Some(why) => format!("backups fail ({why})"),
+        None => "backups are far behind".to_owned(),
+    };
     let effect = format!("there has been none of {} for up to {}", counted(&late), human_duration(longest));
     Some(problem(leaders(&late), cause, vec![effect], BACKUP_ADVICE))
 }
 
 /// Returns a warning about the failures that have not made anything late, such as those of deletions.
 pub(super) fn recent_failures(partitions: &[&RemotePartition]) -> Option<String> {
-    let is_reported = |partition: &RemotePartition| {
-        partition.is_restoring || has_late_upload(partition) || has_late_backup(partition)
-    };
-    let failed: Vec<_> =
-        partitions.iter().copied().filter(|partition| partition.failure.is_some() && !is_reported(partition)).collect();
+    let mut failed = Vec::new();
+    for &partition in partitions {
+        if partition.failure.is_none() {
+            continue;
+        }
+        let is_reported = partition.is_restoring || has_late_upload(partition) || has_late_backup(partition);
+        if !is_reported {
+            failed.push(partition);
+        }
+    }
+
     let why = reason(&failed)?;
     Some(escaped(&format!("work in the bucket has failed for {}, and is tried again: {why}", counted(&failed))))
 }
@@ -113,11 +126,15 @@ pub(super) fn many_objects(remote: &Remote) -> Option<(Problem, bool)> {
 /// Returns a warning that names the topics without backups, if backups are on.
 pub(super) fn left_out(remote: &Remote) -> Option<String> {
     let has_backups = remote.buckets.values().any(|bucket| bucket.backup_interval.is_some());
-    let disabled = remote.partitions.values().filter(|partition| has_backups && partition.is_copy_disabled);
+    let disabled = remote.partitions.values().filter(|partition| partition.is_copy_disabled);
     let topics: BTreeSet<&str> = disabled.map(|partition| partition.topic.as_str()).collect();
+    if !has_backups || topics.is_empty() {
+        return None;
+    }
+
     let names = examples(topics.iter().map(|topic| escaped(topic)), ", ");
     let count = wording::count(topics.len(), "topic");
-    (!topics.is_empty()).then(|| format!("backups leave out {count} with remote.log.copy.disable=true ({names})"))
+    Some(format!("backups leave out {count} with remote.log.copy.disable=true ({names})"))
 }
 
 /// Says how much waits for its upload, if anything does.
