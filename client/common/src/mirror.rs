@@ -89,8 +89,8 @@ impl Progress {
     }
 
     fn of(topics: &[MirroredTopic]) -> Self {
-        let partitions = || copied_partitions(topics).map(|(_, partition)| partition);
-        let worst = partitions().map(|partition| partition.state).max().unwrap_or_default();
+        let partitions: Vec<_> = copied_partitions(topics).map(|(_, partition)| partition).collect();
+        let worst = partitions.iter().map(|partition| partition.state).max().unwrap_or_default();
         let state = if !topics.is_empty() && topics.iter().all(MirroredTopic::is_promoted) {
             MirrorState::Promoted
         } else if topics.iter().any(|topic| topic.state() == MirroredTopicState::Promoting) {
@@ -98,13 +98,19 @@ impl Progress {
         } else {
             MirrorState::Mirrored(worst)
         };
-        let lag = partitions().try_fold(0, |sum: i64, partition| Some(sum.saturating_add(partition.lag()?)));
-        Self {
-            state,
-            lag: if state == MirrorState::Promoted { None } else { lag },
-            lag_ms: partitions().filter_map(|partition| partition.lag_ms).max(),
-            missed_offsets: partitions().map(|partition| partition.missed_offsets).fold(0, i64::saturating_add),
+
+        let mut lag = Some(0_i64);
+        let mut lag_ms = None;
+        let mut missed_offsets = 0_i64;
+        for partition in partitions {
+            lag = lag.and_then(|sum| Some(sum.saturating_add(partition.lag()?)));
+            lag_ms = lag_ms.max(partition.lag_ms);
+            missed_offsets = missed_offsets.saturating_add(partition.missed_offsets);
         }
+        if state == MirrorState::Promoted {
+            lag = None;
+        }
+        Self { state, lag, lag_ms, missed_offsets }
     }
 }
 
@@ -158,14 +164,18 @@ pub fn warnings(mirror: &Mirror) -> Vec<String> {
 
     let mut warnings = Vec::new();
     for (state, partitions) in by_state.iter().rev() {
-        let Some(((topic, first), advice)) = partitions.first().zip(advice(*state, name)) else { continue };
+        let Some((topic, first)) = partitions.first() else { continue };
+        let Some(advice) = advice(*state, name) else { continue };
+
         let error = first.error.as_ref().map(|error| format!(": {}", error.trim_end_matches('.'))).unwrap_or_default();
         let state = state.name();
         let count = wording::count(partitions.len(), "partition");
         let example = format!("{}-{}", topic.name, first.partition);
         warnings.push(format!("mirror {name} is {state} in {count}, such as {example}{error}. {advice}"));
     }
-    warnings.extend(by_state.get(&CopyState::Copying).and_then(|copying| far_behind(name, copying)));
+    if let Some(copying) = by_state.get(&CopyState::Copying) {
+        warnings.extend(far_behind(name, copying));
+    }
 
     let missed = Progress::of_mirror(mirror).missed_offsets;
     if missed > 0 {
@@ -190,7 +200,12 @@ pub fn blocked(mirror: &Mirror) -> Option<String> {
 
 fn far_behind(name: &str, copying: &[(&MirroredTopic, &MirroredPartition)]) -> Option<String> {
     let (topic, partition) = copying.iter().max_by_key(|(_, partition)| partition.lag_ms)?;
-    let lag = lag_time(partition.lag_ms.filter(|lag_ms| *lag_ms > FAR_BEHIND_MS)?);
+    let lag_ms = partition.lag_ms?;
+    if lag_ms <= FAR_BEHIND_MS {
+        return None;
+    }
+
+    let lag = lag_time(lag_ms);
     let cause = match partition.source_stable_end {
         Some(end) if partition.copied_end == Some(end) && partition.source_end > Some(end) => {
             format!("It waits for a transaction that is open at the source since offset {end}")

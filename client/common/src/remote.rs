@@ -52,17 +52,21 @@ impl Remote {
         let mut remote = Self::default();
         for (node, answer) in join_all(questions).await {
             match answer {
-                Ok(Ok(found)) => {
-                    remote.buckets.extend(found.bucket.map(|bucket| (node, bucket)));
-                    let keyed = found
-                        .partitions
-                        .into_iter()
-                        .map(|partition| ((partition.topic.clone(), partition.partition), partition));
-                    remote.partitions.extend(keyed);
+                Ok(Ok(storage)) => {
+                    if let Some(bucket) = storage.bucket {
+                        remote.buckets.insert(node, bucket);
+                    }
+                    for partition in storage.partitions {
+                        remote.partitions.insert((partition.topic.clone(), partition.partition), partition);
+                    }
                 }
                 Ok(Err(error)) if error.kind() == Kind::Denied => {}
-                Ok(Err(error)) => drop(remote.unanswered.insert(node, wording::client_error(&error))),
-                Err(_) => drop(remote.unanswered.insert(node, format!("no answer within {ANSWER_TIMEOUT:?}"))),
+                Ok(Err(error)) => {
+                    remote.unanswered.insert(node, wording::client_error(&error));
+                }
+                Err(_) => {
+                    remote.unanswered.insert(node, format!("no answer within {ANSWER_TIMEOUT:?}"));
+                }
             }
         }
         remote
@@ -95,6 +99,9 @@ impl Remote {
     /// Returns the figures, if a node has a bucket.
     pub fn summary(&self) -> Option<BucketSummary> {
         let mut urls: Vec<String> = self.buckets.values().filter_map(|bucket| bucket.url.clone()).collect();
+        if urls.is_empty() {
+            return None;
+        }
         urls.sort();
         urls.dedup();
 
@@ -102,7 +109,7 @@ impl Remote {
         let is_complete = !states.is_empty() && self.unanswered.is_empty();
         let backups = states.into_iter().chain(self.partitions.values().filter_map(|partition| partition.backup));
         let interval = self.buckets.values().filter_map(|bucket| bucket.backup_interval).max();
-        (!urls.is_empty()).then(|| BucketSummary {
+        Some(BucketSummary {
             urls,
             remote_bytes: self.partitions.values().map(|partition| partition.remote_bytes).fold(0, i64::saturating_add),
             backup_interval_ms: interval.map(|interval| interval.as_millis()),

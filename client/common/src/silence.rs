@@ -24,21 +24,26 @@ pub fn state(is_silent: bool) -> &'static str {
 
 /// Returns the brokers that are fenced or do not answer, each with the reason.
 pub async fn silent_brokers(client: &Client, cluster: &ClusterDescription) -> BTreeMap<i32, String> {
-    let ask = |broker: &Broker| {
-        let id = broker.id;
-        let address = broker.address();
-        let is_fenced = cluster.fenced.contains(&broker.id);
-        async move {
-            if is_fenced {
-                return Some((id, "the controller does not receive its heartbeats".to_owned()));
-            }
-            match timeout(ANSWER_TIMEOUT, client.admin().describe_broker_features(id)).await {
-                Ok(answer) => answer.err().map(|error| (id, error.to_string())),
-                Err(_) => Some((id, format!("no answer from {address} within {ANSWER_TIMEOUT:?}"))),
-            }
+    let reasons = join_all(cluster.brokers.iter().map(|broker| why_silent(client, cluster, broker))).await;
+
+    let mut silent = BTreeMap::new();
+    for (broker, reason) in cluster.brokers.iter().zip(reasons) {
+        if let Some(reason) = reason {
+            silent.insert(broker.id, reason);
         }
-    };
-    join_all(cluster.brokers.iter().map(ask)).await.into_iter().flatten().collect()
+    }
+    silent
+}
+
+async fn why_silent(client: &Client, cluster: &ClusterDescription, broker: &Broker) -> Option<String> {
+    if cluster.fenced.contains(&broker.id) {
+        return Some("the controller does not receive its heartbeats".to_owned());
+    }
+    match timeout(ANSWER_TIMEOUT, client.admin().describe_broker_features(broker.id)).await {
+        Ok(Ok(_)) => None,
+        Ok(Err(error)) => Some(error.to_string()),
+        Err(_) => Some(format!("no answer from {} within {ANSWER_TIMEOUT:?}", broker.address())),
+    }
 }
 
 /// Repeats a request that any broker can answer while there is no answer, and returns the first. The client sends each to
@@ -57,6 +62,8 @@ pub(crate) async fn first_answer<T, F: Future<Output = highwater_client::Result<
             }
         }
     };
-    let late = |_| Err(format!("no node answered within {within:?}"));
-    timeout(within, asking).await.unwrap_or_else(late)
+    match timeout(within, asking).await {
+        Ok(answer) => answer,
+        Err(_) => Err(format!("no node answered within {within:?}")),
+    }
 }

@@ -52,11 +52,10 @@ pub fn advice(subscription: &Subscription) -> Option<String> {
     let name = &subscription.name;
     let state = state(subscription);
     let blocks = subscription.setting("exhausted") == Some("block");
+    let has_dead_letter_topic = subscription.setting(SUBSCRIPTION_TOPIC_SETTING).is_some_and(|topic| !topic.is_empty());
     let advice = match state {
         DeliveryState::Stopped => "It continues by itself once that is put right",
-        DeliveryState::Blocked
-            if subscription.setting(SUBSCRIPTION_TOPIC_SETTING).is_some_and(|topic| !topic.is_empty()) && !blocks =>
-        {
+        DeliveryState::Blocked if has_dead_letter_topic && !blocks => {
             "It continues by itself once its dead letters can be written"
         }
         DeliveryState::Blocked => {
@@ -79,7 +78,7 @@ pub fn setting(name: &str, value: &str) -> Result<String, String> {
         return Ok(value.to_owned());
     }
     let value = value.trim();
-    let has_unit = value.starts_with(|first: char| first.is_ascii_digit()) && value.ends_with(char::is_alphabetic);
+    let has_unit = units::has_unit(value);
     let converted = match name.rsplit_once('_') {
         Some((_, "ms")) if has_unit => units::span(value).map(|span| span.as_millis().to_string()),
         Some((_, "bytes")) if has_unit => units::size(value).map(|size| size.to_string()),
@@ -91,11 +90,19 @@ pub fn setting(name: &str, value: &str) -> Result<String, String> {
 /// Parses where a replay begins: a time ago such as `2h`, a position of the command line, or a date.
 pub fn replay_position(text: &str, now_ms: i64) -> Result<Position, String> {
     let text = text.trim();
-    let time = || instant(&format!("-{text}"), now_ms).or_else(|_| instant(text, now_ms)).map(Position::Time);
     let word = if text.starts_with(char::is_alphabetic) { text.to_lowercase() } else { text.to_owned() };
-    Position::parse_argument(&word, now_ms).or_else(|_| time()).map_err(|_| {
-        format!("{text} is no position: write a time ago such as 2h, a time such as 2026-11-24T12:00:00Z, start or end")
-    })
+    if let Ok(position) = Position::parse_argument(&word, now_ms) {
+        return Ok(position);
+    }
+    if let Ok(time_ago) = instant(&format!("-{text}"), now_ms) {
+        return Ok(Position::Time(time_ago));
+    }
+    if let Ok(time) = instant(text, now_ms) {
+        return Ok(Position::Time(time));
+    }
+    Err(format!(
+        "{text} is no position: write a time ago such as 2h, a time such as 2026-11-24T12:00:00Z, start or end"
+    ))
 }
 
 /// Returns where a replay from a position begins, in all partitions of all topics of a subscription.
@@ -112,7 +119,7 @@ pub async fn replay_offsets(
         match reset_offsets(&admin, topic, None, from).await {
             // It was deleted. If it is created again, it begins at its first record.
             Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => {}
-            found => offsets.extend(found?),
+            of_topic => offsets.extend(of_topic?),
         }
     }
     Ok(offsets)
@@ -142,13 +149,12 @@ pub async fn replay(admin: &Admin, name: &str, offsets: &[CommittedOffset]) -> R
 }
 
 async fn pause_and_reset(admin: &Admin, name: &str, offsets: &[CommittedOffset]) -> Result<(), ReplayError> {
-    let reset = || retry(|| admin.alter_share_group_offsets(name, offsets));
     if admin.describe_subscription(name).await?.is_paused {
-        return Ok(reset().await?);
+        return Ok(set_offsets(admin, name, offsets).await?);
     }
 
     let reset = match admin.pause_subscription(name).await {
-        Ok(()) => reset().await,
+        Ok(()) => set_offsets(admin, name, offsets).await,
         // A request without an answer may have paused it.
         Err(error) if error.is_retriable() => Err(error),
         Err(error) => return Err(error.into()),
@@ -159,14 +165,19 @@ async fn pause_and_reset(admin: &Admin, name: &str, offsets: &[CommittedOffset])
     }
 }
 
+async fn set_offsets(admin: &Admin, name: &str, offsets: &[CommittedOffset]) -> Result<(), Error> {
+    retry(|| admin.alter_share_group_offsets(name, offsets)).await
+}
+
 async fn retry<F: Future<Output = Result<(), Error>>>(request: impl Fn() -> F) -> Result<(), Error> {
     let deadline = Instant::now() + RETRY_TIME;
-    let may_pass = |error: &Error| error.is_retriable() || error.code() == Some(ErrorCode::NonEmptyGroup);
     loop {
-        match request().await {
-            Err(error) if may_pass(&error) && Instant::now() < deadline => sleep(RETRY_INTERVAL).await,
-            result => return result,
+        let Err(error) = request().await else { return Ok(()) };
+        let may_pass = error.is_retriable() || error.code() == Some(ErrorCode::NonEmptyGroup);
+        if !may_pass || Instant::now() >= deadline {
+            return Err(error);
         }
+        sleep(RETRY_INTERVAL).await;
     }
 }
 

@@ -14,7 +14,7 @@ pub fn number<T: TryFrom<i128>>(min: i128) -> impl Fn(&str) -> Result<T, String>
 /// Parses a duration: a number with `ms`, `s`, `m`, `h` or `d`. A number alone is in seconds.
 pub fn duration(text: &str) -> Result<Duration, String> {
     let is_number = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-    span(if is_number { format!("{text}s") } else { text.to_owned() }.as_str())
+    if is_number { span(&format!("{text}s")) } else { span(text) }
 }
 
 /// Parses a duration that must have a unit.
@@ -64,15 +64,23 @@ fn parts(text: &str) -> Option<(u64, String)> {
 /// `.throttled.rate`, the value may have a unit, as in `7d` or `10GiB`. The broker checks everything else.
 pub fn setting(name: &str, value: &str) -> Result<String, String> {
     let value = value.trim();
-    let has_unit = value.starts_with(|first: char| first.is_ascii_digit()) && value.ends_with(char::is_alphabetic);
+    if !has_unit(value) {
+        return Ok(value.to_owned());
+    }
+
     let named = |error: String| format!("{name}: {error}");
-    if has_unit && name.ends_with(".ms") {
+    if name.ends_with(".ms") {
         return span(value).map(|span| span.as_millis().to_string()).map_err(named);
     }
-    if has_unit && [".bytes", ".bytes.per.second", ".throttled.rate"].iter().any(|end| name.ends_with(end)) {
+    if [".bytes", ".bytes.per.second", ".throttled.rate"].iter().any(|end| name.ends_with(end)) {
         return size(value).map(|size| size.to_string()).map_err(named);
     }
     Ok(value.to_owned())
+}
+
+/// Whether a value looks like a number with a unit.
+pub(crate) fn has_unit(value: &str) -> bool {
+    value.starts_with(|first: char| first.is_ascii_digit()) && value.ends_with(char::is_alphabetic)
 }
 
 /// Formats a size with one decimal, in the largest unit that is not larger than the size.
