@@ -11,15 +11,16 @@ impl Partitions {
     /// Parses a list.
     pub fn parse(text: &str) -> Result<Self, String> {
         let wrong = || format!("{text} is not a list of partitions: write numbers and ranges, as in 0,2,4-6");
-        let number = |text: &str| text.trim().parse::<i32>().ok().filter(|number| *number >= 0).ok_or_else(wrong);
 
         let mut partitions = Vec::new();
         for part in text.split(',') {
             let (first, last) = part.split_once('-').unwrap_or((part, part));
-            let first = number(first)?;
-            let last = number(last)?;
+            let first = parse_number(first).ok_or_else(wrong)?;
+            let last = parse_number(last).ok_or_else(wrong)?;
+
             let room = MAX_COUNT.saturating_sub(partitions.len());
-            if first > last || usize::try_from(last.saturating_sub(first)).map_or(true, |more| more >= room) {
+            let fits = usize::try_from(last.saturating_sub(first)).is_ok_and(|more| more < room);
+            if first > last || !fits {
                 return Err(wrong());
             }
             partitions.extend(first..=last);
@@ -29,6 +30,10 @@ impl Partitions {
         partitions.dedup();
         Ok(Self(partitions))
     }
+}
+
+fn parse_number(text: &str) -> Option<i32> {
+    text.trim().parse().ok().filter(|number| *number >= 0)
 }
 
 #[cfg(test)]

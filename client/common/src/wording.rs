@@ -14,9 +14,15 @@ pub fn ranges(numbers: &[i32]) -> String {
             _ => ranges.push((*number, *number)),
         }
     }
-    let text = |(first, last): &(i32, i32)| if first == last { first.to_string() } else { format!("{first}-{last}") };
-    let shown = ranges.iter().take(MAX_RANGES).map(text).collect::<Vec<_>>().join(",");
-    if ranges.len() > MAX_RANGES { format!("{shown},…") } else { shown }
+
+    let mut shown = Vec::new();
+    for (first, last) in ranges.iter().take(MAX_RANGES) {
+        shown.push(if first == last { first.to_string() } else { format!("{first}-{last}") });
+    }
+    if ranges.len() > MAX_RANGES {
+        shown.push("…".to_owned());
+    }
+    shown.join(",")
 }
 
 /// Formats a number of things, such as `1 record` or `3 records`.

@@ -73,21 +73,26 @@ impl Position {
 }
 
 fn offset(text: &str) -> Result<Position, String> {
-    let wrong =
-        || format!("{text} is not an offset: write start, end, a number, +N from the start, -N from the end, or @time");
-    let number = |text: &str| {
-        let digits_only = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-        if digits_only { text.parse::<i64>().map_err(|_| wrong()) } else { Err(wrong()) }
-    };
-    match text {
-        "start" | "beginning" | "earliest" | "oldest" => Ok(Position::Earliest),
-        "end" | "latest" | "newest" => Ok(Position::Latest),
-        _ => match (text.strip_prefix('+'), text.strip_prefix('-')) {
-            (Some(count), _) => number(count).map(Position::AfterStart),
-            (_, Some(count)) => number(count).map(Position::BeforeEnd),
+    let position = match text {
+        "start" | "beginning" | "earliest" | "oldest" => Some(Position::Earliest),
+        "end" | "latest" | "newest" => Some(Position::Latest),
+        _ => match text.split_at_checked(1) {
+            Some(("+", count)) => number(count).map(Position::AfterStart),
+            Some(("-", count)) => number(count).map(Position::BeforeEnd),
             _ => number(text).map(Position::Offset),
         },
+    };
+    position.ok_or_else(|| {
+        format!("{text} is not an offset: write start, end, a number, +N from the start, -N from the end, or @time")
+    })
+}
+
+/// Parses digits without a sign.
+fn number(text: &str) -> Option<i64> {
+    if !text.bytes().all(|byte| byte.is_ascii_digit()) {
+        return None;
     }
+    text.parse().ok()
 }
 
 /// Parses `BEGIN:END` after `@`. Times contain colons too, so each colon is tried from the right until the text before it is a time.

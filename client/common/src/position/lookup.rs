@@ -28,18 +28,27 @@ pub async fn resolve<const N: usize>(
     // One call for all partitions: it waits for missing leaders, and so waits only once.
     let listed = admin.list_offsets_each(&queries).await?;
 
-    // Each partition has the log's start, its end, and an offset for each position.
-    let resolved = listed.chunks(starts.len()).map(|listed| {
-        let listed = listed.iter().cloned().collect::<Result<Vec<_>, Error>>()?;
-        let mut offsets = listed.into_iter().map(|answer| answer.offset);
-        let mut next = || offsets.next().unwrap_or(-1);
-        let log = next()..next();
-        Ok(positions.map(|position| match (position, next()) {
-            (Position::Offset(offset), _) => offset.max(log.start),
-            (_, at_time) => position.offset_in(&log, Some(at_time)),
-        }))
-    });
-    Ok(resolved.collect())
+    let mut resolved = Vec::new();
+    for answers in listed.chunks(starts.len()) {
+        let offsets: Result<Vec<i64>, Error> = answers.iter().cloned().map(|answer| Ok(answer?.offset)).collect();
+        resolved.push(offsets.map(|offsets| resolve_in_partition(positions, offsets)));
+    }
+    Ok(resolved)
+}
+
+/// `listed` has the log's start, its end, and an offset for each position.
+fn resolve_in_partition<const N: usize>(positions: [Position; N], listed: Vec<i64>) -> [i64; N] {
+    let mut listed = listed.into_iter();
+    let start = listed.next().unwrap_or(-1);
+    let end = listed.next().unwrap_or(-1);
+
+    positions.map(|position| {
+        let at_time = listed.next();
+        match position {
+            Position::Offset(offset) => offset.max(start),
+            _ => position.offset_in(&(start..end), at_time),
+        }
+    })
 }
 
 /// Returns the offsets that a reset of a group to `to` commits in some partitions of a topic, or in all.
@@ -50,14 +59,17 @@ pub async fn reset_offsets(
     to: Position,
 ) -> Result<Vec<CommittedOffset>, Error> {
     let topic = admin.describe_topic(name).await?;
-    let all = || topic.partitions.iter().map(|partition| partition.index).collect();
-    let partitions: Vec<i32> = partitions.map_or_else(all, |chosen| chosen.0.clone());
+    let partitions: Vec<i32> = match partitions {
+        Some(chosen) => chosen.0.clone(),
+        None => topic.partitions.iter().map(|partition| partition.index).collect(),
+    };
     let resolved = resolve(admin, name, &partitions, [to, Position::Latest]).await?;
-    let mut new = Vec::new();
+
+    let mut commits = Vec::new();
     for (partition, offsets) in partitions.into_iter().zip(resolved) {
         let [offset, end] = offsets?;
         // After the end of the log, the group would be out of range and might read everything again.
-        new.push(CommittedOffset { topic: name.to_owned(), partition, offset: offset.min(end) });
+        commits.push(CommittedOffset { topic: name.to_owned(), partition, offset: offset.min(end) });
     }
-    Ok(new)
+    Ok(commits)
 }
