@@ -89,7 +89,8 @@ impl DeadLetters {
                 "{noun} {group} has no topic for dead letters: name one with `highwater {noun} alter --dead-letter`"
             )));
         };
-        let subscribed = subscription.map(|found| found.topics().into_iter().map(str::to_owned).collect());
+        let subscribed =
+            subscription.map(|subscription| subscription.topics().into_iter().map(str::to_owned).collect());
         Ok(Self { client: client.clone(), group: group.to_owned(), topic, subscribed })
     }
 
@@ -100,12 +101,16 @@ impl DeadLetters {
             Selection::All => logs.into_iter().collect(),
             Selection::Waiting => {
                 let progress = self.progress().await?;
-                let waiting = |(partition, log): (i32, Range<i64>)| {
-                    // Progress beyond the end is from records that the log has lost.
-                    let start = progress.get(&partition).filter(|next| **next <= log.end).map_or(0, |next| *next);
-                    (partition, start.max(log.start)..log.end)
-                };
-                logs.into_iter().map(waiting).collect()
+                let mut waiting = Vec::new();
+                for (partition, log) in logs {
+                    let start = match progress.get(&partition) {
+                        Some(&next) if next <= log.end => next,
+                        // Progress beyond the end is from records that the log has lost.
+                        _ => 0,
+                    };
+                    waiting.push((partition, start.max(log.start)..log.end));
+                }
+                waiting
             }
             Selection::Chosen(chosen) => self.chosen_ranges(chosen, &logs)?,
         };
@@ -161,10 +166,10 @@ impl DeadLetters {
         for choice in chosen {
             let log = logs.get(&choice.partition).cloned().unwrap_or_default();
             let range = choice.first.max(log.start)..choice.last.saturating_add(1).min(log.end);
+            if range.is_empty() {
+                return Err(DeadLetterError::NotFound(format!("topic {} has no letter {choice}", self.topic)));
+            }
             match ranges.last_mut() {
-                _ if range.is_empty() => {
-                    return Err(DeadLetterError::NotFound(format!("topic {} has no letter {choice}", self.topic)));
-                }
                 Some((partition, last)) if *partition == choice.partition && range.start <= last.end => {
                     last.end = last.end.max(range.end);
                 }

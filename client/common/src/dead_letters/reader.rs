@@ -68,14 +68,15 @@ impl DeadLetterReader {
                 Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => Vec::new(),
                 records => records?,
             };
-            match consumer.positions().pop() {
-                Some((_, _, next)) if next > range.start => break (records, next.min(range.end)),
-                _ if Instant::now() < deadline => {}
-                _ => {
-                    return Err(DeadLetterError::TimedOut(format!(
-                        "{topic}-{partition} gave no records within {TIMEOUT:?}: see `highwater cluster health`"
-                    )));
-                }
+            if let Some((_, _, next)) = consumer.positions().pop()
+                && next > range.start
+            {
+                break (records, next.min(range.end));
+            }
+            if Instant::now() >= deadline {
+                return Err(DeadLetterError::TimedOut(format!(
+                    "{topic}-{partition} gave no records within {TIMEOUT:?}: see `highwater cluster health`"
+                )));
             }
         };
 

@@ -96,7 +96,9 @@ impl DeadLetters {
         for name in names {
             match admin.describe_topic(&name).await {
                 Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => {}
-                topic => drop(sources.insert(name, topic?)),
+                topic => {
+                    sources.insert(name, topic?);
+                }
             }
         }
         Ok(sources)
@@ -140,19 +142,14 @@ impl Resender {
         let records = Vec::from_iter(targets.iter().flatten().copied().collect::<BTreeSet<_>>());
         let results: BTreeMap<_, _> = records.iter().zip(self.queue.resend(&records).await).collect();
 
-        let outcome = |(letter, target): (&DeadLetter, Result<_, Outcome>)| match target.map(|record| &results[&record])
-        {
-            Err(outcome) => outcome,
-            Ok(Ok(())) => Outcome::Resent,
-            Ok(Err(error)) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
-                without_record(letter, "the log no longer has the record")
-            }
-            Ok(Err(error)) if error.kind() == Kind::Protocol => {
-                without_record(letter, "this cluster cannot send a record to one group alone")
-            }
-            Ok(Err(error)) => Outcome::failed(error),
-        };
-        letters.iter().zip(targets).map(outcome).collect()
+        let mut outcomes = Vec::new();
+        for (letter, target) in letters.iter().zip(targets) {
+            outcomes.push(match target {
+                Ok(record) => outcome_of_resend(letter, &results[&record]),
+                Err(outcome) => outcome,
+            });
+        }
+        outcomes
     }
 
     /// Returns topic id, partition, offset and leader epoch of a letter's record, or why it cannot be sent.
@@ -176,15 +173,38 @@ impl Resender {
         let producer = self.letters.client.producer().create_topics(false).build();
         let mut deliveries = Vec::new();
         for (letter, outcome) in letters.iter().zip(outcomes) {
-            if let (Outcome::NeedsCopy(_), Some(topic)) = (&outcome, self.sources.get(&letter.topic)) {
-                deliveries.push((producer.enqueue(letter.copy(topic.partitions.len())).await, outcome));
+            if matches!(outcome, Outcome::NeedsCopy(_))
+                && let Some(topic) = self.sources.get(&letter.topic)
+            {
+                let delivery = producer.enqueue(letter.copy(topic.partitions.len())).await;
+                deliveries.push((delivery, outcome));
             }
         }
+
         for (delivery, outcome) in deliveries {
-            let written = async { delivery?.await }.await;
-            *outcome = written.map_or_else(|error| Outcome::failed(&error), |_| Outcome::Copied);
+            let written = match delivery {
+                Ok(delivery) => delivery.await,
+                Err(error) => Err(error),
+            };
+            *outcome = match written {
+                Ok(_) => Outcome::Copied,
+                Err(error) => Outcome::failed(&error),
+            };
         }
         producer.close().await;
+    }
+}
+
+fn outcome_of_resend(letter: &DeadLetter, result: &Result<(), Error>) -> Outcome {
+    match result {
+        Ok(()) => Outcome::Resent,
+        Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
+            without_record(letter, "the log no longer has the record")
+        }
+        Err(error) if error.kind() == Kind::Protocol => {
+            without_record(letter, "this cluster cannot send a record to one group alone")
+        }
+        Err(error) => Outcome::failed(error),
     }
 }
 

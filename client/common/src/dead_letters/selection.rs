@@ -39,6 +39,17 @@ impl DeadLetterRange {
             _ => ranges.push(id.into()),
         }
     }
+
+    fn parse(text: &str) -> Option<Self> {
+        let (partition, offsets) = text.split_once(':')?;
+        let (first, last) = offsets.split_once('-').unwrap_or((offsets, offsets));
+        let partition: i32 = partition.trim().parse().ok()?;
+        let first: i64 = first.trim().parse().ok()?;
+        let last: i64 = last.trim().parse().ok()?;
+
+        let is_valid = partition >= 0 && (0..=last).contains(&first);
+        is_valid.then_some(Self { partition, first, last })
+    }
 }
 
 impl From<DeadLetterId> for DeadLetterRange {
@@ -51,15 +62,7 @@ impl FromStr for DeadLetterRange {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let parse = || {
-            let (partition, offsets) = text.split_once(':')?;
-            let (first, last) = offsets.split_once('-').unwrap_or((offsets, offsets));
-            let first = first.trim().parse().ok()?;
-            let last = last.trim().parse().ok()?;
-            Some(Self { partition: partition.trim().parse().ok()?, first, last })
-        };
-        let range = parse().filter(|range| range.partition >= 0 && (0..=range.last).contains(&range.first));
-        range.ok_or_else(|| {
+        Self::parse(text).ok_or_else(|| {
             format!("{text} names no letter: write partition and offset as in the list, such as 0:17 or 0:17-30")
         })
     }

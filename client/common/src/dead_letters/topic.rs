@@ -1,6 +1,6 @@
 //! Prepares the topic that a user has named for dead letters.
 
-use highwater_client::admin::{Admin, ConfigChange, ConfigResource, NewTopic};
+use highwater_client::admin::{Admin, ConfigChange, ConfigEntry, ConfigResource, NewTopic};
 use highwater_client::{Error, ErrorCode};
 
 use super::CONSENT_SETTING;
@@ -25,18 +25,22 @@ async fn new_topic(admin: &Admin, topic: &str, mut sources: Vec<String>) -> Resu
         return Ok(new);
     }
     let entries: Vec<_> = admin.describe_topic_configs(&sources).await?.into_iter().flatten().flatten().collect();
-    let largest = |name: &str| {
-        let values = entries.iter().filter(|entry| entry.name == name);
-        let numbers = values.filter_map(|entry| entry.value.as_deref()?.parse::<i64>().ok());
-        numbers.max_by_key(|number| if *number < 0 { i64::MAX } else { *number })
-    };
-    if let Some(bytes) = largest(MAX_BYTES) {
+    if let Some(bytes) = largest(&entries, MAX_BYTES) {
         new = new.config(MAX_BYTES, bytes.saturating_add(HEADER_BYTES).min(i32::MAX.into()).to_string());
     }
-    if let Some(retention_ms) = largest(RETENTION).filter(|ms| !(0..=WEEK_MS).contains(ms)) {
+    if let Some(retention_ms) = largest(&entries, RETENTION)
+        && !(0..=WEEK_MS).contains(&retention_ms)
+    {
         new = new.config(RETENTION, retention_ms.to_string());
     }
     Ok(new)
+}
+
+/// Returns the largest value of a setting. A negative one means that there is no limit.
+fn largest(entries: &[ConfigEntry], name: &str) -> Option<i64> {
+    let values = entries.iter().filter(|entry| entry.name == name);
+    let numbers = values.filter_map(|entry| entry.value.as_deref()?.parse::<i64>().ok());
+    numbers.max_by_key(|number| if *number < 0 { i64::MAX } else { *number })
 }
 
 fn is_missing(error: &Error) -> bool {
@@ -79,15 +83,22 @@ pub async fn prepare_subscription_topic<T>(
     check: impl Future<Output = Result<T, Error>>,
     dry_run: bool,
 ) -> Result<bool, Error> {
-    if topic.is_empty() || !admin.describe_topic(topic).await.is_err_and(|error| is_missing(&error)) {
+    if topic.is_empty() {
         return Ok(false);
     }
+    let must_create = admin.describe_topic(topic).await.is_err_and(|error| is_missing(&error));
+    if !must_create {
+        return Ok(false);
+    }
+
     let named = sources.unwrap_or_default().split(',').map(str::trim).filter(|source| !source.is_empty());
     let mut sources: Vec<String> = named.map(str::to_owned).collect();
     for source in &sources {
         admin.describe_topic(source).await?;
     }
-    if let Some(error) = check.await.err().filter(|error| !is_missing(error)) {
+    if let Err(error) = check.await
+        && !is_missing(&error)
+    {
         return Err(error);
     }
     if sources.is_empty() {
