@@ -78,16 +78,13 @@ impl InputObject {
 
     /// The same for a record that is to be encoded.
     pub fn into_record_with(self, json: JsonParts) -> Result<CliRecord, String> {
-        for (name, flag, is_decoded, is_json) in [
-            ("key", "--key-schema", self.key_schema.is_some(), json.key),
-            ("value", "--schema", self.value_schema.is_some(), json.value),
-        ] {
-            if is_decoded && !is_json {
-                return Err(format!(
-                    "the {name} was decoded: encode it again with {flag}, or consume it without --decode"
-                ));
-            }
+        if self.key_schema.is_some() && !json.key {
+            return Err(not_encoded("key", "--key-schema"));
         }
+        if self.value_schema.is_some() && !json.value {
+            return Err(not_encoded("value", "--schema"));
+        }
+
         let is_empty = self.key.is_none() && self.key_base64.is_none() && self.headers.is_none();
         if is_empty && self.value.is_none() && self.value_base64.is_none() {
             return Err("the object has no value: add one, or \"value\": null for a tombstone".to_owned());
@@ -104,6 +101,10 @@ impl InputObject {
             ..CliRecord::default()
         })
     }
+}
+
+fn not_encoded(name: &str, flag: &str) -> String {
+    format!("the {name} was decoded: encode it again with {flag}, or consume it without --decode")
 }
 
 /// Rejects a timestamp that makes sense only in seconds: in milliseconds it would be in the first months of 1970. `consume` and kcat print
@@ -131,11 +132,13 @@ fn headers(raw: &RawValue) -> Result<Vec<Header>, String> {
     if items.iter().all(|item| item.get().starts_with(['{', '['])) {
         return items.iter().map(|item| header(item)).collect();
     }
-    let named = |items: &[Box<RawValue>]| match items {
-        [key, value] => pair(name(key)?, value),
-        _ => Err("headers: the last key has no value".to_owned()),
-    };
-    items.chunks(2).map(named).collect()
+
+    let mut headers = Vec::new();
+    for key_and_value in items.chunks(2) {
+        let [key, value] = key_and_value else { return Err("headers: the last key has no value".to_owned()) };
+        headers.push(pair(name(key)?, value)?);
+    }
+    Ok(headers)
 }
 
 fn header(item: &RawValue) -> Result<Header, String> {
@@ -201,15 +204,17 @@ fn text(raw: &RawValue) -> Result<Option<Bytes>, String> {
 pub fn compact(json: &str) -> String {
     let mut is_in_string = false;
     let mut is_escaped = false;
-    let is_kept = |letter: &char| {
-        let is_kept = is_in_string || !letter.is_ascii_whitespace();
-        if *letter == '"' && !is_escaped {
+    let mut compact = String::new();
+    for character in json.chars() {
+        if is_in_string || !character.is_ascii_whitespace() {
+            compact.push(character);
+        }
+        if character == '"' && !is_escaped {
             is_in_string = !is_in_string;
         }
-        is_escaped = *letter == '\\' && !is_escaped;
-        is_kept
-    };
-    json.chars().filter(is_kept).collect()
+        is_escaped = character == '\\' && !is_escaped;
+    }
+    compact
 }
 
 /// The fields of an object in their order, including duplicates.

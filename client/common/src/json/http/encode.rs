@@ -42,9 +42,8 @@ impl Encoders {
     /// The same for a record that names its own Protobuf message, or branches of Avro.
     pub(super) fn encode_as(&mut self, part: Part, text: &str, own: &Choices) -> Result<Vec<u8>, String> {
         let Some(Encoder { id, schema, message }) = self.of(part) else { return Ok(text.into()) };
-        let too_large = || format!("the records exceed {} bytes after encoding: send fewer", self.max_bytes);
         if self.bytes > self.max_bytes {
-            return Err(too_large());
+            return Err(format!("the records exceed {} bytes after encoding: send fewer", self.max_bytes));
         }
 
         let mut bytes = frame::prefix(*id).to_vec();

@@ -61,8 +61,12 @@ impl Parser {
 
     /// Parses and encodes one record or an array. One mistake rejects all.
     pub fn encode_all(self, topic: &str, text: &str, encoders: &mut Encoders) -> Result<Vec<Record>, ParseError> {
-        let encode = |(json, number)| self.encode(topic, json, encoders).map_err(|why| in_record(number, &why));
-        self.split(text)?.0.into_iter().zip(1..).map(encode).collect()
+        let (texts, _) = self.split(text)?;
+        let mut records = Vec::new();
+        for (json, number) in texts.into_iter().zip(1..) {
+            records.push(self.encode(topic, json, encoders).map_err(|why| in_record(number, &why))?);
+        }
+        Ok(records)
     }
 
     /// Parses one record.
@@ -87,14 +91,14 @@ impl Parser {
         if !text.starts_with('[') {
             return Ok((vec![text], false));
         }
-        let not_json = |why| ParseError::Invalid(format!("the body is not JSON: {why}"));
-        let records = items(text, self.max_records).map_err(not_json)?;
+        let records =
+            items(text, self.max_records).map_err(|why| ParseError::Invalid(format!("the body is not JSON: {why}")))?;
         self.check_count(records.len())?;
         Ok((records, true))
     }
 }
 
-fn in_record(number: usize, why: &str) -> ParseError {
+pub(super) fn in_record(number: usize, why: &str) -> ParseError {
     ParseError::Invalid(format!("record {number}: {why}"))
 }
 
@@ -158,7 +162,7 @@ impl GivenRecord<'_> {
             record = add_headers(record, json.get(), max_headers, encoders)?;
         }
         if let Some(json) = self.partition.map(RawValue::get) {
-            record = record.partition(json.parse().map_err(|_| format!("partition {json:.30} is not a whole number"))?);
+            record = record.partition(partition_number(json)?);
         }
         if let Some(json) = self.timestamp {
             record = record.timestamp(timestamp(json.get())?);
@@ -187,6 +191,10 @@ impl GivenRecord<'_> {
 
 fn key_text(json: &str) -> Result<String, String> {
     serde_json::from_str(json).map_err(|why| format!("the key is not a text: {}", brief(&why)))
+}
+
+pub(super) fn partition_number(json: &str) -> Result<i32, String> {
+    json.parse().map_err(|_| format!("partition {json:.30} is not a whole number"))
 }
 
 fn timestamp(json: &str) -> Result<i64, String> {
@@ -243,7 +251,9 @@ pub(super) fn items(json: &str, most: usize) -> Result<Vec<&str>, String> {
         fn visit_seq<A: SeqAccess<'de>>(self, mut array: A) -> Result<Self::Value, A::Error> {
             let mut items = Vec::new();
             while let Some(item) = array.next_element::<&RawValue>()? {
-                items.extend((items.len() <= self.0).then_some(item.get()));
+                if items.len() <= self.0 {
+                    items.push(item.get());
+                }
             }
             Ok(items)
         }

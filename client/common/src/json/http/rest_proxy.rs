@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 
 use super::encode::Encoders;
-use super::read::{ParseError, Parser, brief, decode, items};
+use super::read::{ParseError, Parser, brief, decode, in_record, items, partition_number};
 
 const FORM: &str = r#"the body looks like {"records":[{"key":…,"value":…}]}"#;
 
@@ -60,12 +60,13 @@ impl Parser {
         }
         self.check_count(records.len())?;
 
-        let parse = |(json, number)| {
-            let record =
-                object::<ProxyRecord<'_>>(json).and_then(|given| given.record(topic, partition, embedded, encoders));
-            record.map_err(|why| ParseError::Invalid(format!("record {number}: {why}")))
-        };
-        records.into_iter().zip(1..).map(parse).collect()
+        let mut parsed = Vec::new();
+        for (json, number) in records.into_iter().zip(1..) {
+            let given: ProxyRecord<'_> = object(json).map_err(|why| in_record(number, &why))?;
+            let record = given.record(topic, partition, embedded, encoders).map_err(|why| in_record(number, &why))?;
+            parsed.push(record);
+        }
+        Ok(parsed)
     }
 }
 
@@ -76,14 +77,17 @@ impl GivenBody<'_> {
                 "schemas are not supported as text: register them, and send key_schema_id and value_schema_id".into()
             );
         }
-        let id = |json: &RawValue| match (embedded, json.get()) {
-            (Embedded::Schema(_), json) => {
-                json.parse().map_err(|_| format!("schema id {json:.30} is not a whole number"))
-            }
-            _ => Err("a schema id needs a content type such as application/vnd.kafka.avro.v2+json".to_owned()),
-        };
-        Ok([self.key_schema_id.map(id).transpose()?, self.value_schema_id.map(id).transpose()?])
+        Ok([schema_id(self.key_schema_id, embedded)?, schema_id(self.value_schema_id, embedded)?])
     }
+}
+
+fn schema_id(field: Option<&RawValue>, embedded: Embedded) -> Result<Option<i32>, String> {
+    let Some(json) = field.map(RawValue::get) else { return Ok(None) };
+    if !matches!(embedded, Embedded::Schema(_)) {
+        return Err("a schema id needs a content type such as application/vnd.kafka.avro.v2+json".to_owned());
+    }
+    let id = json.parse().map_err(|_| format!("schema id {json:.30} is not a whole number"))?;
+    Ok(Some(id))
 }
 
 fn object<'a, T: Deserialize<'a>>(json: &'a str) -> Result<T, String> {
@@ -109,11 +113,17 @@ impl ProxyRecord<'_> {
             record = record.value(embedded.bytes(Part::Value, json.get(), encoders)?);
         }
 
-        let parse = |json: &str| json.parse().map_err(|_| format!("partition {json:.30} is not a whole number"));
-        match (self.partition.map(RawValue::get).map(parse).transpose()?, in_url) {
-            (Some(own), Some(in_url)) if own != in_url => Err(format!("it has partition {own}, and the URL {in_url}")),
-            (own, in_url) => Ok(own.or(in_url).into_iter().fold(record, Record::partition)),
+        let own = self.partition.map(|json| partition_number(json.get())).transpose()?;
+        if let Some(own) = own
+            && let Some(in_url) = in_url
+            && own != in_url
+        {
+            return Err(format!("it has partition {own}, and the URL {in_url}"));
         }
+        if let Some(partition) = own.or(in_url) {
+            record = record.partition(partition);
+        }
+        Ok(record)
     }
 }
 
@@ -157,13 +167,19 @@ fn compact(mut json: &str) -> String {
 /// Writes a JSON string as Jackson does, which escapes what takes two units of UTF-16, and writes hex digits in upper case.
 fn push_string(json: &mut String, text: &str) {
     json.push('"');
-    for letter in text.chars() {
-        if let Some(short) = "\"\\\u{8}\t\n\u{c}\r".find(letter) {
-            json.extend(['\\', char::from(b"\"\\btnfr"[short])]);
-        } else if letter < ' ' || letter.len_utf16() > 1 {
-            json.extend(letter.encode_utf16(&mut [0; 2]).iter().map(|unit| format!("\\u{unit:04X}")));
-        } else {
-            json.push(letter);
+    for character in text.chars() {
+        match character {
+            '"' => json.push_str("\\\""),
+            '\\' => json.push_str("\\\\"),
+            '\u{8}' => json.push_str("\\b"),
+            '\t' => json.push_str("\\t"),
+            '\n' => json.push_str("\\n"),
+            '\u{c}' => json.push_str("\\f"),
+            '\r' => json.push_str("\\r"),
+            _ if character < ' ' || character.len_utf16() > 1 => {
+                json.extend(character.encode_utf16(&mut [0; 2]).iter().map(|unit| format!("\\u{unit:04X}")));
+            }
+            _ => json.push(character),
         }
     }
     json.push('"');

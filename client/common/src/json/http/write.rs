@@ -131,12 +131,15 @@ impl Format {
         };
         let Some(text) = text else { return object.serialize_entry("value_base64", &STANDARD.encode(shown)) };
         let wants_json = matches!(self.encoding, Encoding::Json | Encoding::Schema);
-        let json = (wants_json && !is_cut).then(|| serde_json::from_str::<&RawValue>(text).ok());
-        // The text `null` must not look like a tombstone.
-        match json.flatten().filter(|json| json.get() != "null") {
-            Some(json) => object.serialize_entry("value", json),
-            None => object.serialize_entry("value_text", text),
+        if wants_json
+            && !is_cut
+            && let Ok(json) = serde_json::from_str::<&RawValue>(text)
+            // The text `null` must not look like a tombstone.
+            && json.get() != "null"
+        {
+            return object.serialize_entry("value", json);
         }
+        object.serialize_entry("value_text", text)
     }
 }
 
@@ -181,6 +184,10 @@ impl Serialize for Headers<'_> {
 }
 
 fn header(Header { key, value }: &Header) -> Value {
-    let shown = |bytes| text_or_base64(bytes).map_or_else(|base64| json!({ "base64": base64 }), Value::from);
-    json!([String::from_utf8_lossy(key), value.as_deref().map(shown)])
+    let value = match value.as_deref().map(text_or_base64) {
+        None => Value::Null,
+        Some(Ok(text)) => Value::from(text),
+        Some(Err(base64)) => json!({ "base64": base64 }),
+    };
+    json!([String::from_utf8_lossy(key), value])
 }
