@@ -82,6 +82,13 @@ pub(crate) fn apply(base: &Metadata, updates: &[Update], now_ms: i64) -> Metadat
             Update::RemoveSnapshots(ids) => remove_snapshots(&mut next, &ids.iter().copied().collect()),
         }
     }
+
+    debug_assert!(
+        base.refs.keys().all(|name| next.refs.contains_key(name))
+            && base.other.keys().all(|name| next.other.contains_key(name))
+            && next.schemas.starts_with(&base.schemas),
+        "a commit drops a tag, a branch, an unknown field or a schema (archive rule 6)"
+    );
     next
 }
 

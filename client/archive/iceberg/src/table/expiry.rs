@@ -78,6 +78,11 @@ impl Table {
 
     /// Returns files before the files that name them, so that a deletion that fails can be repeated.
     async fn files_only_in(&self, gone: &[&Snapshot], keepers: &[&Snapshot]) -> Result<Vec<String>> {
+        debug_assert!(
+            ids_of(gone.iter().copied()).is_disjoint(&ids_of(&self.metadata().snapshots)),
+            "the table still has a snapshot whose files would be deleted (archive rule 4)"
+        );
+
         let mut gone_manifests = HashMap::new();
         let mut kept_manifests = HashMap::new();
         for snapshot in gone {

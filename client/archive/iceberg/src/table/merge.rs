@@ -47,6 +47,10 @@ impl Table {
             files.sort_by_key(|small| Reverse(small.file.bytes));
             merges.extend(merges_of(&files));
         }
+        debug_assert!(
+            !merges.iter().any(|merge| self.has_deletes(merge.day)),
+            "a day with delete files would be merged (archive rule 5)"
+        );
         Ok(merges)
     }
 

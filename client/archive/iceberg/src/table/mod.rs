@@ -267,6 +267,17 @@ impl Table {
             Plan::Done(outcome) => return Ok(Some(outcome)),
             Plan::Commit(updates) => updates,
         };
+        for update in &updates {
+            if let Update::Snapshot(snapshot) = update {
+                debug_assert!(progress::is_ours(snapshot), "a snapshot lacks its offsets (archive rule 1)");
+                debug_assert_eq!(
+                    snapshot.parent_snapshot_id,
+                    self.snapshot_id(),
+                    "a snapshot does not follow the one that its commit requires (archive rule 1)"
+                );
+            }
+        }
+
         let Some(version) = self.catalog.commit(&self.state.version, &updates).await? else { return Ok(None) };
         self.adopt(version)?;
         Ok(Some(Outcome::Committed))
