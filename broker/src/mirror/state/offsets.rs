@@ -50,7 +50,7 @@ impl Pass<'_> {
             group.offsets.retain_mut(|saved| {
                 let Some(offset) = local.copied_offset(&image, saved) else { return false };
                 // Mirror rule 9: a consumer would compare an epoch of the source with the terms here.
-                debug_assert_eq!(saved.leader_epoch, -1);
+                debug_assert_eq!(saved.leader_epoch, -1, "a copied offset has a leader epoch (mirror rule 9)");
                 saved.offset = offset;
                 true
             });
