@@ -23,13 +23,22 @@ pub(super) type ByPartition<T> = BTreeMap<(String, i32), T>;
 /// Returns what each node that answers says about a mirror.
 async fn descriptions(shell: &Shell, mirror: &Mirror) -> Result<Vec<DescribedMirror>, String> {
     let client = shell.own_client().await?;
-    let request = |_| DescribeMirrorsRequest { name: Some(mirror.name.clone()), include_partitions: true };
-    let ask = |node: i32| {
-        tokio::time::timeout(PROMOTION_REPORT_WAIT, embedded::call(&client, Target::Broker(node), 0, request))
-    };
     let nodes: Vec<i32> = shell.image().brokers.keys().copied().filter(|node| shell.node.is_alive(*node)).collect();
-    let responses = join_all(nodes.into_iter().map(ask).collect::<Vec<_>>()).await;
-    Ok(responses.into_iter().flatten().flatten().flat_map(|response| response.mirrors).collect())
+
+    let mut calls = Vec::new();
+    for node in nodes {
+        let request = |_| DescribeMirrorsRequest { name: Some(mirror.name.clone()), include_partitions: true };
+        let call = embedded::call(&client, Target::Broker(node), 0, request);
+        calls.push(tokio::time::timeout(PROMOTION_REPORT_WAIT, call));
+    }
+
+    let mut descriptions = Vec::new();
+    for answer in join_all(calls).await {
+        if let Ok(Ok(response)) = answer {
+            descriptions.extend(response.mirrors);
+        }
+    }
+    Ok(descriptions)
 }
 
 /// Fails if the last passes have left out something that these topics need.
@@ -49,7 +58,9 @@ pub(super) async fn check_findings(shell: &Shell, mirror: &Mirror, topics: &[Str
 pub(super) async fn local_reports(shell: &Shell, mirror: &Mirror) -> Result<ByPartition<MirroredPartition>, String> {
     let mut reports = ByPartition::new();
     for topic in descriptions(shell, mirror).await?.into_iter().flat_map(|mirror| mirror.topics) {
-        reports.extend(topic.partitions.into_iter().map(|report| ((topic.name.clone(), report.partition), report)));
+        for report in topic.partitions {
+            reports.insert((topic.name.clone(), report.partition), report);
+        }
     }
     Ok(reports)
 }
@@ -87,8 +98,8 @@ pub(super) async fn source_ends(
 pub(super) async fn uncopied_topics(shell: &Shell, source: &Source, mirror: &Mirror) -> Result<Vec<String>, String> {
     let (metadata, _) = embedded::metadata(&source.client().await?, None).await.map_err(|error| error.to_string())?;
     let image: &Image = &shell.image();
-    let is_missing = |name: &String| source.settings.wants_topic(name) && !image.mirrors.has_had(&mirror.name, name);
-    let mut names: Vec<String> = metadata.topics.into_keys().filter(is_missing).collect();
+    let mut names: Vec<String> = metadata.topics.into_keys().collect();
+    names.retain(|name| source.settings.wants_topic(name) && !image.mirrors.has_had(&mirror.name, name));
     names.sort();
     Ok(names)
 }

@@ -56,21 +56,29 @@ impl Filter {
 
 /// Splits at each comma that is not part of a pattern, as those in `a{1,3}`, `[,;]` and `\,` are.
 fn split(list: &str) -> impl Iterator<Item = &str> {
+    let mut patterns = Vec::new();
+    let mut start = 0;
     let mut depth = 0_usize;
     let mut is_escaped = false;
-    let separates = move |letter: char| {
-        if std::mem::take(&mut is_escaped) {
-            return false;
+    for (index, character) in list.char_indices() {
+        if is_escaped {
+            is_escaped = false;
+            continue;
         }
-        match letter {
+        match character {
             '\\' => is_escaped = true,
             '{' | '[' => depth += 1,
             '}' | ']' => depth = depth.saturating_sub(1),
+            ',' | '\n' if depth == 0 => {
+                patterns.push(&list[start..index]);
+                start = index + 1;
+            }
             _ => {}
         }
-        matches!(letter, ',' | '\n') && depth == 0
-    };
-    list.split(separates).map(str::trim).filter(|pattern| !pattern.is_empty())
+    }
+    patterns.push(&list[start..]);
+
+    patterns.into_iter().map(str::trim).filter(|pattern| !pattern.is_empty())
 }
 
 fn compile(patterns: &[&str]) -> Result<RegexSet, String> {

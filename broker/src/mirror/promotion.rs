@@ -3,7 +3,7 @@
 //! The node that is asked checks that the source stands still and that everything is copied. Once the controller has stored
 //! the promotion, the leaders finish it without this node.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use highwater_core::controller::image::Image;
@@ -134,13 +134,16 @@ impl Attempt<'_> {
         let mut code = NOT_YET;
         for (key, end) in &mut ends {
             let report = reports.get(key);
-            end.copied_end = report.map_or(end.copied_end, |report| report.copied_end);
+            if let Some(report) = report {
+                end.copied_end = report.copied_end;
+                if state_of(report).is_stopped() {
+                    code = ErrorCode::PolicyViolation;
+                }
+            }
+
             let has_grown =
                 before.is_some_and(|before| before.get(key).is_none_or(|old| old.source_end != end.source_end));
             end.obstacle = obstacle(end, report, has_grown);
-            if report.is_some_and(|report| state_of(report).is_stopped()) {
-                code = ErrorCode::PolicyViolation;
-            }
         }
         self.ends.extend(ends.values().filter(|end| end.obstacle.is_some()).cloned());
         if !self.ends.is_empty() {
@@ -211,9 +214,12 @@ impl Attempt<'_> {
     }
 
     fn promotion(&self, image: &Image) -> Result<Promotion, Rejection> {
-        let count = |topic: &MirroredTopic| image.topic(&topic.name).map_or(0, |local| local.partitions.len() as u32);
-        let topics = self.copied_topics(image)?.into_iter().map(|topic| (topic.name.clone(), count(topic)));
-        Ok(Promotion { topics: topics.collect(), is_final: self.is_final(image) })
+        let mut topics = BTreeMap::new();
+        for topic in self.copied_topics(image)? {
+            let partitions = image.topic(&topic.name).map_or(0, |local| local.partitions.len() as u32);
+            topics.insert(topic.name.clone(), partitions);
+        }
+        Ok(Promotion { topics, is_final: self.is_final(image) })
     }
 
     /// Whether the promotion leaves no topic to copy. The mirror then takes no new ones either.

@@ -204,8 +204,9 @@ fn known_name(given: &str) -> Option<&'static str> {
 
 /// A whole line with its value may have been given as a name.
 fn unknown(name: &str) -> String {
-    let is_in_name = |letter: char| letter.is_ascii_alphanumeric() || "._-".contains(letter);
-    let shown = name.trim().split(|letter| !is_in_name(letter)).next().unwrap_or_default();
+    let name = name.trim();
+    let end = name.find(|character: char| !character.is_ascii_alphanumeric() && !"._-".contains(character));
+    let shown = &name[..end.unwrap_or(name.len())];
     let advice = if shown.ends_with(".location") {
         "nodes read no files for a client, so give the text as ssl.ca.pem, ssl.certificate.pem or ssl.key.pem"
     } else {
@@ -226,23 +227,17 @@ pub(crate) fn without_secrets(AlteredMirrorSetting { name, value }: &AlteredMirr
 
 /// Returns all settings in force, without the values of secret ones.
 pub(crate) fn describe(mirror: &Mirror) -> Vec<MirrorSetting> {
-    let setting = |name: &str, value: Option<&str>, is_default| MirrorSetting {
-        name: name.to_owned(),
-        value: value.map(str::to_owned),
-        is_default,
-        is_secret: value.is_none(),
-    };
-
     let mut all = Vec::new();
     for (name, value) in &mirror.settings {
-        all.push(setting(name, Some(value), false));
+        all.push(MirrorSetting { name: name.clone(), value: Some(value.clone()), is_default: false, is_secret: false });
     }
     for name in mirror.secrets.keys() {
-        all.push(setting(name, None, false));
+        all.push(MirrorSetting { name: name.clone(), value: None, is_default: false, is_secret: true });
     }
     for (name, default) in OWN {
         if default.is_some() && !mirror.settings.contains_key(name) {
-            all.push(setting(name, default, true));
+            let value = default.map(str::to_owned);
+            all.push(MirrorSetting { name: name.to_owned(), value, is_default: true, is_secret: false });
         }
     }
     all.sort_by(|left, right| left.name.cmp(&right.name));

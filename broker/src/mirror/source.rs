@@ -39,7 +39,7 @@ impl Source {
     /// Returns the client. The first call that succeeds connects it.
     pub(crate) async fn client(&self) -> Result<Client, String> {
         let client = self.client.get_or_try_init(|| self.builder.clone().connect()).await;
-        // The client's advice is for the commands of this cluster.
+        // The client advises `--tls`, which is the flag for this cluster. Its error has only the finished text.
         client.cloned().map_err(|error| error.to_string().replace("--tls", "--source-tls"))
     }
 
@@ -89,6 +89,6 @@ fn gate(guard: &Arc<Guard>, mirror: &Mirror) -> Arc<Gate> {
             allowed_addresses(&SystemNetwork, Some(&*guard), &host, port).await.map_err(|error| error.to_string())
         })
     };
-    let cluster_id = Some(mirror.source_cluster_id.clone()).filter(|id| !id.is_empty());
+    let cluster_id = if mirror.source_cluster_id.is_empty() { None } else { Some(mirror.source_cluster_id.clone()) };
     Arc::new(Gate { resolve: Box::new(resolve), cluster_id })
 }

@@ -104,7 +104,10 @@ impl Task {
             match outcome {
                 Ok(true) => ready.push(partition),
                 Ok(false) => {}
-                Err(_) => self.waiting.push((next_try(&mut partition), partition, step)),
+                Err(_) => {
+                    let due = next_try(&mut partition);
+                    self.waiting.push((due, partition, step));
+                }
             }
         }
         ready
@@ -219,9 +222,10 @@ async fn local_step(shell: &Shell, mirror: &str, partition: &LedPartition, step:
                 }
                 None => {}
             }
-            match is_paused {
-                true => partition.set_state(CopyState::Paused, None),
-                false => partition.set_state(CopyState::Retrying, Some("connecting to the source")),
+            if *is_paused {
+                partition.set_state(CopyState::Paused, None);
+            } else {
+                partition.set_state(CopyState::Retrying, Some("connecting to the source"));
             }
             Ok(!is_paused)
         }
@@ -237,7 +241,11 @@ fn next_try(partition: &mut LedPartition) -> Instant {
 
 /// Only without ids does the log have to remember that a topic was deleted. With them, each look at the source shows it again.
 fn is_gone_for_good(partition: &mut LedPartition) -> bool {
-    partition.source_id.is_nil() && partition.gone_since.get_or_insert_with(Instant::now).elapsed() >= MIRROR_GONE_TIME
+    if !partition.source_id.is_nil() {
+        return false;
+    }
+    let gone_since = partition.gone_since.get_or_insert_with(Instant::now);
+    gone_since.elapsed() >= MIRROR_GONE_TIME
 }
 
 /// Returns the broker that leads a partition at the source, and its epoch.
@@ -247,7 +255,9 @@ fn leader(
     partition: &LedPartition,
 ) -> Result<(i32, i32), CopyFailure> {
     let Some(topic) = metadata.topics.get(&*partition.topic) else {
-        if let Some(code) = errors.get(&*partition.topic).filter(|code| **code != ErrorCode::UnknownTopicOrPartition) {
+        if let Some(code) = errors.get(&*partition.topic)
+            && *code != ErrorCode::UnknownTopicOrPartition
+        {
             check_code(code.number())?;
         }
         return Err(CopyFailure::Gone("the source no longer has the topic".to_owned()));
@@ -255,9 +265,13 @@ fn leader(
     if !topic.id.is_nil() && !partition.source_id.is_nil() && topic.id != partition.source_id {
         return Err(CopyFailure::Gone("the source has deleted the topic, and created another of that name".to_owned()));
     }
-    match topic.partitions.binary_search_by_key(&partition.index, |known| known.index).map(|at| &topic.partitions[at]) {
-        Ok(known) if known.leader >= 0 => Ok((known.leader, known.leader_epoch)),
-        Ok(_) => Err(CopyFailure::Retry("the partition has no leader at the source".to_owned())),
-        Err(_) => Err(CopyFailure::Gone(format!("the source's topic has only {} partitions", topic.partitions.len()))),
+
+    let Ok(index) = topic.partitions.binary_search_by_key(&partition.index, |known| known.index) else {
+        return Err(CopyFailure::Gone(format!("the source's topic has only {} partitions", topic.partitions.len())));
+    };
+    let at_source = &topic.partitions[index];
+    if at_source.leader < 0 {
+        return Err(CopyFailure::Retry("the partition has no leader at the source".to_owned()));
     }
+    Ok((at_source.leader, at_source.leader_epoch))
 }

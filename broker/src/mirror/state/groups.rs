@@ -290,9 +290,13 @@ fn offset_fetch_request(ids: &[String], version: i16) -> OffsetFetchRequest {
     OffsetFetchRequest { groups: groups.collect(), ..OffsetFetchRequest::default() }
 }
 
+fn queue_starts_request(ids: &[String]) -> DescribeShareGroupOffsetsRequest {
+    let groups = ids.iter().map(|id| DescribeShareGroupOffsetsRequestGroup { group_id: id.clone(), topics: None });
+    DescribeShareGroupOffsetsRequest { groups: groups.collect() }
+}
+
 async fn queue_starts(client: &Client, broker: i32, ids: &[String], highest: i16) -> Result<Vec<QueueGroup>, Error> {
-    let group = |id: &String| DescribeShareGroupOffsetsRequestGroup { group_id: id.clone(), topics: None };
-    let request = |_| DescribeShareGroupOffsetsRequest { groups: ids.iter().map(group).collect() };
+    let request = |_| queue_starts_request(ids);
     Ok(call(client, Target::Broker(broker), highest, request).await?.groups)
 }
 

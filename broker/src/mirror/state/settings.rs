@@ -47,12 +47,11 @@ pub(super) fn choose(
     let mut chosen = Chosen { settings: Settings::new(), is_compacted };
     for ConfigEntry { name, value, source, is_default, .. } in &with_timestamp_limits(entries) {
         let Some(value) = value else { continue };
-        let mut leave_out = |reason| left_out.0.entry((name.clone(), reason)).or_default().push(topic.to_owned());
         match name.as_str() {
-            "remote.storage.enable" if value == "true" => leave_out(Reason::Tiered),
-            "message.format.version" if is_old_format(value) => leave_out(Reason::OldFormat),
+            "remote.storage.enable" if value == "true" => left_out.add(topic, name, Reason::Tiered),
+            "message.format.version" if is_old_format(value) => left_out.add(topic, name, Reason::OldFormat),
             "delete.retention.ms" if is_compacted && value.parse().is_ok_and(|ms: i64| ms < SHORT_TOMBSTONES_MS) => {
-                leave_out(Reason::ShortTombstones);
+                left_out.add(topic, name, Reason::ShortTombstones);
             }
             _ => {}
         }
@@ -62,7 +61,7 @@ pub(super) fn choose(
 
         let Some(def) = find(table::TOPIC, name) else {
             if !is_default {
-                leave_out(Reason::Unknown);
+                left_out.add(topic, name, Reason::Unknown);
             }
             continue;
         };
@@ -75,7 +74,7 @@ pub(super) fn choose(
                 Ok(()) => {
                     chosen.settings.insert(name.clone(), value.clone());
                 }
-                Err(why) => leave_out(Reason::Invalid(why)),
+                Err(why) => left_out.add(topic, name, Reason::Invalid(why)),
             }
         }
     }
@@ -102,6 +101,10 @@ fn is_old_format(version: &str) -> bool {
 }
 
 impl LeftOut {
+    fn add(&mut self, topic: &str, setting: &str, reason: Reason) {
+        self.0.entry((setting.to_owned(), reason)).or_default().push(topic.to_owned());
+    }
+
     /// Returns one finding for each setting, however many topics have it.
     pub(super) fn findings(&self) -> impl Iterator<Item = (Severity, &str, String)> {
         self.0.iter().map(|((name, reason), topics)| {

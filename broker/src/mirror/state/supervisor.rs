@@ -78,8 +78,9 @@ pub(crate) async fn run(shell: Arc<Shell>) {
         let image = shell.image();
         let leads = shell.node.controller().serving().is_some();
 
-        let is_current = |mirror: &Arc<Mirror>| leads && image.mirrors.get(&mirror.name) == Some(mirror);
-        let outdated: Vec<_> = running.extract_if(.., |_, started| !is_current(&started.mirror)).collect();
+        let outdated: Vec<_> = running
+            .extract_if(.., |_, started| !leads || image.mirrors.get(&started.mirror.name) != Some(&started.mirror))
+            .collect();
         for (id, MirrorTasks { mirror: old, mut tasks }) in outdated {
             // The tasks end first, so that none publishes findings after those are kept or removed.
             tasks.shutdown().await;
