@@ -22,9 +22,15 @@ pub(crate) const POLICIES: [(&str, bool); 2] = [("STRICT", false), ("LENIENT", t
 
 /// Returns a field that is set, and has no effect here.
 pub(crate) fn unsupported_field(fields: &Map<String, Value>) -> Option<&'static str> {
-    // A field may say what happens anyway: new schemas are checked, and all else is off.
-    let is_on = |name: &str| name == "validateNewSchemas";
-    UNSUPPORTED.into_iter().find(|name| given(fields, name).is_some_and(|value| *value != is_on(name)))
+    for name in UNSUPPORTED {
+        let Some(value) = given(fields, name) else { continue };
+        // A field may say what happens anyway: new schemas are checked, and all else is off.
+        let is_on_here = name == "validateNewSchemas";
+        if *value != is_on_here {
+            return Some(name);
+        }
+    }
+    None
 }
 
 pub(crate) fn supported_fields(fields: &Map<String, Value>) -> Result<Config, String> {

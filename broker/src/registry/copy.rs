@@ -25,10 +25,6 @@ pub(crate) fn writer(shell: &Arc<Shell>) -> Writer {
 /// Returns the import of a version. It may take an id whose schema was permanently deleted here, which is the way out of a conflict.
 pub(crate) fn submission(name: &VersionName, version: &SubjectVersion) -> Result<Submission, RegistryError> {
     let definition = &version.definition;
-    let stored = |json: &Option<Value>, rewrite: fn(&str) -> Result<String, String>| match json {
-        Some(json) => rewrite(&json.to_string()).map_err(invalid_schema),
-        None => Ok(String::new()),
-    };
     let mut references = Vec::new();
     for reference in &definition.references {
         let target = SubjectName::parse(&reference.subject, &name.subject.context)?.version(reference.version);
@@ -39,14 +35,20 @@ pub(crate) fn submission(name: &VersionName, version: &SubjectVersion) -> Result
         format: definition.format,
         text: definition.text.clone(),
         references,
-        metadata: Some(stored(&definition.metadata, contract::metadata)?),
-        rule_set: Some(stored(&definition.rule_set, contract::rule_set)?),
+        metadata: Some(stored_form(definition.metadata.as_ref(), contract::metadata)?),
+        rule_set: Some(stored_form(definition.rule_set.as_ref(), contract::rule_set)?),
         id: Some(version.id),
         version: Some(name.number),
         guid: version.guid.as_deref().and_then(|guid| Uuid::parse_str(guid).ok()),
         normalize: false,
         is_forced: true,
     })
+}
+
+/// Returns metadata or a rule set as it is stored: empty if there is none.
+fn stored_form(json: Option<&Value>, rewrite: fn(&str) -> Result<String, String>) -> Result<String, RegistryError> {
+    let Some(json) = json else { return Ok(String::new()) };
+    rewrite(&json.to_string()).map_err(invalid_schema)
 }
 
 /// Returns a version here that has the id of an import, if its schema is another.

@@ -32,6 +32,14 @@ pub(crate) struct Reader {
     pub(crate) is_current: bool,
 }
 
+/// The versions that a search has met, and that the user does not see.
+#[derive(Default)]
+struct HiddenVersions<'a> {
+    all: HashSet<&'a VersionName>,
+    /// Those whose referrers have not been searched yet.
+    to_follow: Vec<&'a VersionName>,
+}
+
 impl Reader {
     pub(crate) fn new(shell: &Arc<Shell>, session: &Arc<Session>, client_id: &str) -> Self {
         let shell = Arc::clone(shell);
@@ -77,7 +85,7 @@ impl Reader {
         answer: impl Fn(&Self) -> Result<T, RegistryError>,
     ) -> Result<T, RegistryError> {
         match answer(self) {
-            Ok(found) => Ok(found),
+            Ok(known) => Ok(known),
             Err(_) => self.newest(answer).await,
         }
     }
@@ -89,14 +97,15 @@ impl Reader {
 
     /// Checks a right on a subject.
     pub(crate) fn require(&self, operation: Operation, subject: &SubjectName) -> Result<(), RegistryError> {
-        let checked = self.require_on(operation, Resource::Topic(subject.topic()));
-        checked.map_err(|RegistryError { mut message, .. }| {
-            // After `topic:`, the command line takes such a name for a list or a pattern.
-            if subject.topic().contains([',', '*', ' ']) {
-                message = message.replacen("topic:", "subject:", 1);
-            }
-            denied(format!("subject {subject} has the ACLs of a topic: {message}"))
-        })
+        let Err(denial) = self.require_on(operation, Resource::Topic(subject.topic())) else { return Ok(()) };
+
+        // After `topic:`, the command line takes such a name for a list or a pattern. The client writes that advice, and offers
+        // only the finished text.
+        let mut message = denial.message;
+        if subject.topic().contains([',', '*', ' ']) {
+            message = message.replacen("topic:", "subject:", 1);
+        }
+        Err(denied(format!("subject {subject} has the ACLs of a topic: {message}")))
     }
 
     /// Checks the right to change a context, or to choose an id.
@@ -153,21 +162,30 @@ impl Reader {
 
     /// Finds a subject that the user sees, among these versions and all that reference them.
     fn visible_user<'a>(&'a self, versions: impl IntoIterator<Item = &'a VersionName>) -> Option<&'a SubjectName> {
-        let mut hidden = Vec::new();
-        let mut seen = HashSet::new();
-        let mut look_at = |name: &'a VersionName, hidden: &mut Vec<_>| {
-            let is_visible = self.sees(&name.subject);
-            if !is_visible && seen.insert(name) {
-                hidden.push(name);
-            }
-            is_visible
-        };
-
-        let mut found = versions.into_iter().find(|name| look_at(name, &mut hidden));
-        while found.is_none() {
-            found = self.image.registry.referrers(hidden.pop()?).find(|name| look_at(name, &mut hidden));
+        let mut hidden = HiddenVersions::default();
+        let mut visible = self.first_visible(versions, &mut hidden);
+        while visible.is_none() {
+            let referrers = self.image.registry.referrers(hidden.to_follow.pop()?);
+            visible = self.first_visible(referrers, &mut hidden);
         }
-        found.map(|name| &name.subject)
+        visible
+    }
+
+    /// Returns the first subject that the user sees, and adds the versions before it to `hidden`.
+    fn first_visible<'a>(
+        &self,
+        versions: impl IntoIterator<Item = &'a VersionName>,
+        hidden: &mut HiddenVersions<'a>,
+    ) -> Option<&'a SubjectName> {
+        for name in versions {
+            if self.sees(&name.subject) {
+                return Some(&name.subject);
+            }
+            if hidden.all.insert(name) {
+                hidden.to_follow.push(name);
+            }
+        }
+        None
     }
 
     fn allows(&self, operation: Operation, kind: ResourceType, name: &str) -> bool {

@@ -154,13 +154,14 @@ impl Check<'_> {
         if !is_known {
             self.passed = Some(self.admit(id, &payload)?);
         }
-        match &self.passed {
-            Some(Passed { schema: Some(schema), .. }) if self.rule.validation == Validation::Full => {
-                let misfit = |error| RecordError(format!("it does not fit the schema with {id}: {error}")).into();
-                self.check_header(record, schema).and_then(|()| schema.validate(&payload)).map_err(misfit)
-            }
-            _ => Ok(()),
+
+        if self.rule.validation == Validation::Full
+            && let Some(Passed { schema: Some(schema), .. }) = &self.passed
+        {
+            let checked = self.check_header(record, schema).and_then(|()| schema.validate(&payload));
+            checked.map_err(|error| RecordError(format!("it does not fit the schema with {id}: {error}")))?;
         }
+        Ok(())
     }
 
     /// Returns the id and the payload of the key or value, unless that is null.
@@ -173,15 +174,21 @@ impl Check<'_> {
     fn check_header(&self, record: &BorrowedRecord<'_>, schema: &Schema) -> Result<(), RecordError> {
         let Some(header) = record.last_header(self.part.header()) else { return Ok(()) };
         let (_, rest) = frame::split(&[], Some(header))?;
-        let is_position = |bytes| schema.record_name(bytes).is_ok();
-        match (schema.format() == Format::Protobuf, rest.split_last()) {
-            (false, None) => Ok(()),
-            (true, Some((_, shorter))) if is_position(&rest) && !is_position(shorter) => Ok(()),
-            _ => Err(RecordError(format!(
+
+        let is_exact = if schema.format() == Format::Protobuf {
+            // All of the rest is a position, and without its last byte it is none.
+            rest.split_last()
+                .is_some_and(|(_, shorter)| schema.record_name(&rest).is_ok() && schema.record_name(shorter).is_err())
+        } else {
+            rest.is_empty()
+        };
+        if !is_exact {
+            return Err(RecordError(format!(
                 "{} has to hold the id, for Protobuf the position, and no more",
                 self.part.header()
-            ))),
+            )));
         }
+        Ok(())
     }
 
     /// Checks that an id is that of a live version of the record's subject.
