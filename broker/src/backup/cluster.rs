@@ -139,8 +139,8 @@ impl Restore {
             )));
         }
         if !image.is_restoring() {
-            let exists = |id: &[u8]| Uuid::from_slice(id).is_ok_and(|id| image.topic_by_id(id).is_some());
-            script.report.topics.retain(|topic| exists(&topic.id));
+            let topics = &mut script.report.topics;
+            topics.retain(|topic| Uuid::from_slice(&topic.id).is_ok_and(|id| image.topic_by_id(id).is_some()));
             script.report.warn("done", "This backup was restored before, so nothing is changed now");
             return Ok(script.report);
         }
@@ -342,17 +342,27 @@ fn describe_right(acl: &Acl) -> String {
     format!("{} on {resource} for {} from {}", acl.operation.name(), acl.principal, acl.host)
 }
 
+/// Warns if the groups of a coordinator were never saved, or last before `old_ms`.
+fn report_old_groups(saved: Option<&GroupsObject>, old_ms: i64, report: &mut Report) {
+    let oldest_ms = match saved {
+        Some(saved) => {
+            let unanswered = saved.coordinators.iter().filter(|coordinator| !coordinator.is_current);
+            unanswered.map(|coordinator| coordinator.saved_at).min()
+        }
+        None => Some(0),
+    };
+    let Some(oldest_ms) = oldest_ms else { return };
+
+    if oldest_ms == 0 {
+        report.warn("old_groups", "Some groups were never saved, and start where their auto.offset.reset says");
+    } else if oldest_ms < old_ms {
+        report.warn("old_groups", format!("The offsets of some groups are of {}", time(oldest_ms)));
+    }
+}
+
 /// Returns the groups with offsets that the restored partitions have.
 fn fit_groups(saved: Option<GroupsObject>, survey: &Survey, old_ms: i64, report: &mut Report) -> Vec<SavedGroup> {
-    let unanswered = saved.iter().flat_map(|saved| &saved.coordinators).filter(|coordinator| !coordinator.is_current);
-    let oldest = if saved.is_some() { unanswered.map(|coordinator| coordinator.saved_at).min() } else { Some(0) };
-    match oldest {
-        Some(0) => {
-            report.warn("old_groups", "Some groups were never saved, and start where their auto.offset.reset says")
-        }
-        Some(ms) if ms < old_ms => report.warn("old_groups", format!("The offsets of some groups are of {}", time(ms))),
-        _ => {}
-    }
+    report_old_groups(saved.as_ref(), old_ms, report);
 
     let mut groups: Vec<SavedGroup> =
         saved.into_iter().flat_map(|saved| saved.coordinators).flat_map(|coordinator| coordinator.groups).collect();

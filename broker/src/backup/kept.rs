@@ -125,7 +125,8 @@ impl Restore {
         let topics = topic_ids.map(|id| names.remove(&id).unwrap_or_else(|| id.to_string())).collect();
 
         let times = stream::iter(markers).map(|marker| marker.time_ms(&*self.bucket)).buffered(RESTORE_REQUESTS);
-        let last = times.collect::<Vec<_>>().await.into_iter().flatten().filter(|time| *time > 0).max();
+        let times: Vec<_> = times.collect().await;
+        let last = times.into_iter().flatten().filter(|time| *time > 0).max();
         KeptHistory { number: number.into(), saved_at_ms: last.unwrap_or(-1), topics }
     }
 

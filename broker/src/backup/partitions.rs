@@ -60,10 +60,10 @@ impl Restore {
         topics: &[(TopicSource, &SavedTopic)],
         image: &Image,
     ) -> Result<Survey, Rejection> {
-        let config = |name| image.topic_config(name, self.shell.config.node_id, self.shell.node.static_config());
-        let configs: Vec<TopicConfig> = topics.iter().map(|(_, topic)| config(&topic.name)).collect();
+        let mut configs: Vec<TopicConfig> = Vec::new();
         let mut partitions = Vec::new();
         for (topic_index, (_, topic)) in topics.iter().enumerate() {
+            configs.push(image.topic_config(&topic.name, self.shell.config.node_id, self.shell.node.static_config()));
             partitions.extend((0..topic.partitions.cast_signed()).map(|partition| (topic_index, partition)));
         }
 

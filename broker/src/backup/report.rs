@@ -116,8 +116,11 @@ impl Report {
             saved_at_ms: topic.saved_at.unwrap_or(-1),
             earliest_ms: topic.earliest.unwrap_or(-1),
         });
-        let warning = |Warning { kind, message, subjects }| RestoreWarning { kind, message, subjects };
-        (topics.collect(), self.warnings.into_iter().map(warning).collect())
+        let mut warnings = Vec::new();
+        for Warning { kind, message, subjects } in self.warnings {
+            warnings.push(RestoreWarning { kind, message, subjects });
+        }
+        (topics.collect(), warnings)
     }
 }
 

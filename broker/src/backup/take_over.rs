@@ -185,7 +185,10 @@ impl Restore {
             if successor == Some(image.cluster_id) {
                 continue;
             }
-            origins.push(successor.map_or(origin.to_string(), |other| format!("{origin} (now owned by {other})")));
+            origins.push(match successor {
+                Some(other) => format!("{origin} (now owned by {other})"),
+                None => origin.to_string(),
+            });
 
             let owner = successor.unwrap_or(origin);
             let Some(backup) = newest_state(&*self.bucket, owner).await.map_err(bucket_failed)? else { continue };
@@ -194,7 +197,9 @@ impl Restore {
             }
 
             let saved_at = time(backup.saved_at);
-            if origin == image.restore.source() && self.restored_at(&image).await.is_some_and(|at| at < backup.saved_at)
+            if origin == image.restore.source()
+                && let Some(restored_at) = self.restored_at(&image).await
+                && restored_at < backup.saved_at
             {
                 return Err(invalid(format!(
                     "cluster {owner} is running: it has written a backup at {saved_at}, after the one that was restored. A take-over would \

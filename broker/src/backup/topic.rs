@@ -53,7 +53,9 @@ impl Restore {
 
         topic.id = Uuid::from_u64_pair(random(), mark).as_bytes().to_vec();
         new_name.clone_into(&mut topic.name);
-        topic.settings.extend(["retention.ms", "retention.bytes"].map(|name| (name.to_owned(), "-1".to_owned())));
+        for name in ["retention.ms", "retention.bytes"] {
+            topic.settings.insert(name.to_owned(), "-1".to_owned());
+        }
         topic.beginnings = vec![Beginning::default(); topic.partitions as usize];
         let (after, _) = image.rehearse([&Step::topic(topic.clone())], self.shell.node.static_config())?;
 
@@ -200,11 +202,13 @@ pub(super) fn choose(
     candidates.retain(|candidate| if has_name { candidate.topic.name == name } else { candidate.topic.uuid() == id });
     if candidates.len() > 1 {
         candidates.sort_by_key(|candidate| std::cmp::Reverse(candidate.deleted_at.unwrap_or(i64::MAX)));
-        let describe = |TopicCandidate { topic, deleted_at }: &TopicCandidate| match deleted_at {
-            Some(ms) => format!("{flag} {} for the one that was deleted at {}", topic.uuid(), time(*ms)),
-            None => format!("{flag} {} for the one that exists", topic.uuid()),
-        };
-        let choices: Vec<String> = candidates.iter().take(LISTED_CANDIDATES).map(describe).collect();
+        let mut choices = Vec::new();
+        for TopicCandidate { topic, deleted_at } in candidates.iter().take(LISTED_CANDIDATES) {
+            choices.push(match deleted_at {
+                Some(ms) => format!("{flag} {} for the one that was deleted at {}", topic.uuid(), time(*ms)),
+                None => format!("{flag} {} for the one that exists", topic.uuid()),
+            });
+        }
         return Err(invalid(format!(
             "{} topics had the name {name}: write {}",
             candidates.len(),

@@ -333,10 +333,15 @@ async fn overdue_topics(shell: &Shell, image: &Image, interval: Duration) -> Vec
     let mut partitions: Vec<RemotePartition> = Vec::new();
     if let Ok(Ok(client)) = timeout(USAGE_WAIT, shell.own_client()).await {
         let admin = client.admin();
-        let ask = |node_id: &i32| timeout(USAGE_WAIT, admin.describe_remote_storage(*node_id, None, false));
-        let answers =
-            join_all(image.brokers.values().filter(|broker| !broker.is_fenced).map(|broker| ask(&broker.node_id)));
-        partitions.extend(answers.await.into_iter().flatten().flatten().flat_map(|answer| answer.partitions));
+        let mut calls = Vec::new();
+        for broker in image.brokers.values().filter(|broker| !broker.is_fenced) {
+            calls.push(timeout(USAGE_WAIT, admin.describe_remote_storage(broker.node_id, None, false)));
+        }
+        for answer in join_all(calls).await {
+            if let Ok(Ok(storage)) = answer {
+                partitions.extend(storage.partitions);
+            }
+        }
     }
 
     let mut current: BTreeMap<&str, usize> = BTreeMap::new();
