@@ -150,8 +150,12 @@ impl<'a> Lanes<'a> {
     /// Whether more records could make a batch larger, or give a lane its first.
     pub(super) fn wants_more(&self) -> bool {
         let open = if self.settings.order == Order::Key { self.settings.lanes } else { 1 };
-        let is_served = |lane: &PushLane| self.next_batch(lane).is_some_and(|batch| batch.is_full);
-        self.room() > 0 && (0..open).any(|number| !self.lanes.get(&number).is_some_and(is_served))
+        self.room() > 0 && !(0..open).all(|number| self.has_full_batch(number))
+    }
+
+    fn has_full_batch(&self, number: usize) -> bool {
+        let Some(lane) = self.lanes.get(&number) else { return false };
+        self.next_batch(lane).is_some_and(|batch| batch.is_full)
     }
 
     /// Adds a record that was taken, or that comes back from a request.
@@ -348,10 +352,13 @@ impl<'a> Lanes<'a> {
 
     /// Returns the lanes that may send, each with its first record and its next batch.
     fn candidates(&self) -> impl Iterator<Item = (usize, &Held, NextBatch)> {
-        let has_room = self.in_flight < self.settings.lanes;
-        let may_send = move |lane: &PushLane| has_room && (lane.in_flight == 0 || self.settings.order == Order::None);
-        let free = self.lanes.iter().filter(move |(_, lane)| may_send(lane));
+        let free = self.lanes.iter().filter(|(_, lane)| self.may_send(lane));
         free.filter_map(|(number, lane)| Some((*number, lane.waiting.front()?, self.next_batch(lane)?)))
+    }
+
+    fn may_send(&self, lane: &PushLane) -> bool {
+        let has_room = self.in_flight < self.settings.lanes;
+        has_room && (lane.in_flight == 0 || self.settings.order == Order::None)
     }
 
     fn next_batch(&self, lane: &PushLane) -> Option<NextBatch> {

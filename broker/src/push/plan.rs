@@ -85,13 +85,16 @@ impl Plan {
     pub(super) fn is_in_force(&self, shell: &Shell) -> bool {
         let image = shell.image();
         let own = &self.subscription;
-        let may_read = |resource: Resource<'_>| {
-            shell.authorizer.decide(&image, &self.owner, Operation::Read, resource.kind(), resource.name())
-                == Access::Allowed
-        };
-        image.subscription(&own.name).is_some_and(|newest| (newest.id, newest.revision) == (own.id, own.revision))
-            && may_read(Resource::Topic(&self.topic))
-            && may_read(Resource::Group(&own.name))
+        let Some(newest) = image.subscription(&own.name) else { return false };
+        newest.id == own.id
+            && newest.revision == own.revision
+            && self.may_read(shell, &image, Resource::Topic(&self.topic))
+            && self.may_read(shell, &image, Resource::Group(&own.name))
+    }
+
+    fn may_read(&self, shell: &Shell, image: &Image, resource: Resource<'_>) -> bool {
+        let access = shell.authorizer.decide(image, &self.owner, Operation::Read, resource.kind(), resource.name());
+        access == Access::Allowed
     }
 
     /// Charges the owner for bytes that were read. If it has a quota, returns for how long it has to wait, and its rate.

@@ -24,21 +24,17 @@ pub(super) async fn run(
     delivery: Arc<TopicDelivery>,
     mut instructions: watch::Receiver<Instruction>,
 ) {
-    let stop = |why: &str| {
-        let now_ms = shell.clock().wall.0;
-        delivery.set_error(partition, why, now_ms);
-        delivery.set_state(partition, DeliveryState::Stopped, 0, now_ms);
-    };
     let mut is_changed = false;
     loop {
         let instruction = instructions.borrow_and_update().clone();
         match instruction {
             Instruction::Pause => delivery.set_state(partition, DeliveryState::Paused, 0, shell.clock().wall.0),
-            Instruction::Stop(why) => stop(&why),
+            Instruction::Stop(why) => show_stopped(&shell, &delivery, partition, &why),
             Instruction::Deliver(plan) => {
                 let delivering = deliver(&shell, &plan, partition, is_changed, instructions.clone());
                 if AssertUnwindSafe(delivering).catch_unwind().await.is_err() {
-                    stop("delivery has failed on a bug: see the node's log, and resume the subscription");
+                    let why = "delivery has failed on a bug: see the node's log, and resume the subscription";
+                    show_stopped(&shell, &delivery, partition, why);
                 }
             }
         }
@@ -47,6 +43,12 @@ pub(super) async fn run(
         }
         is_changed = true;
     }
+}
+
+fn show_stopped(shell: &Shell, delivery: &TopicDelivery, partition: i32, why: &str) {
+    let now_ms = shell.clock().wall.0;
+    delivery.set_error(partition, why, now_ms);
+    delivery.set_state(partition, DeliveryState::Stopped, 0, now_ms);
 }
 
 /// Delivers records until there is a new instruction. After a change, which may be the cure, no record waits out its back-off.

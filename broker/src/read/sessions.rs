@@ -210,8 +210,8 @@ impl Sessions {
     fn create(&mut self, request: &FetchRequest, owner: Owner, now: Instant) -> SessionRequest {
         let requested: Vec<PartitionRequest> = requested_partitions(&request.topics).collect();
         let cost: usize = requested.iter().map(cost).sum();
-        let is_in_use = |session: &FetchSession| now.duration_since(session.used) < IN_USE;
-        let is_full = self.sessions.len() >= self.max_sessions && self.sessions.values().all(is_in_use);
+        let is_full = self.sessions.len() >= self.max_sessions
+            && self.sessions.values().all(|session| now.duration_since(session.used) < IN_USE);
         if is_full || cost > SESSION_BYTES {
             return SessionRequest { session_id: 0, partitions: requested, is_incremental: false };
         }
