@@ -38,8 +38,10 @@ impl Directory {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
             canonical => canonical.map_err(|error| unusable(path, error))?,
         };
-        let not_text = || Error::Invalid(format!("the path {} is not UTF-8: choose another one", path.display()));
-        Self::at(path.to_str().ok_or_else(not_text)?, &S3Options::default()).map(Some)
+        let Some(location) = path.to_str() else {
+            return Err(Error::Invalid(format!("the path {} is not UTF-8: choose another one", path.display())));
+        };
+        Self::at(location, &S3Options::default()).map(Some)
     }
 
     pub(crate) fn create_folder(path: &Path) -> Result<()> {

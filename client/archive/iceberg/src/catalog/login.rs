@@ -112,9 +112,10 @@ impl Session {
 
         let token = self.token().await?;
         if let Some(token) = &token {
-            let invalid =
-                |_| Error::Invalid("the catalog's token has a line break or another control character".into());
-            request.headers_mut().insert(AUTHORIZATION, format!("Bearer {token}").try_into().map_err(invalid)?);
+            let Ok(value) = HeaderValue::try_from(format!("Bearer {token}")) else {
+                return Err(Error::Invalid("the catalog's token has a line break or another control character".into()));
+            };
+            request.headers_mut().insert(AUTHORIZATION, value);
         }
         if let Proof::Signature(signer) = &self.proof {
             signer.sign(&mut request).await.map_err(|failure| {

@@ -71,9 +71,7 @@ impl Rest {
             base = other;
         }
 
-        let in_path =
-            |name| config.get(name).map(|text| utf8_percent_encode(text.trim_matches('/'), NOT_IN_PATH).to_string());
-        let namespaces = match in_path("prefix") {
+        let namespaces = match setting_in_path(&config, "prefix") {
             Some(prefix) if !prefix.is_empty() => format!("{base}/{prefix}/namespaces"),
             _ => format!("{base}/namespaces"),
         };
@@ -82,7 +80,7 @@ impl Rest {
             session,
             options: place.options.clone(),
             namespaces,
-            separator: in_path("namespace-separator").unwrap_or("%1F".to_owned()),
+            separator: setting_in_path(&config, "namespace-separator").unwrap_or("%1F".to_owned()),
             namespace,
             name,
             label: place.table.clone(),
@@ -102,8 +100,10 @@ impl Rest {
 
     /// Returns the settings of the table's files, with new keys if the catalog hands out any.
     pub(crate) async fn storage_config(&self) -> Result<Properties> {
-        let gone = || Error::Invalid(format!("the table {} was dropped", self.label));
-        Ok(self.load().await?.ok_or_else(gone)?.config)
+        match self.load().await? {
+            Some(version) => Ok(version.config),
+            None => Err(Error::Invalid(format!("the table {} was dropped", self.label))),
+        }
     }
 
     pub(super) async fn create(&self, schema: &Schema, spec: &DaySpec, properties: &Properties) -> Result<()> {
@@ -253,6 +253,12 @@ fn texts(object: &Value) -> Properties {
     entries.filter_map(|(name, value)| Some((name.clone(), value.as_str()?.to_owned()))).collect()
 }
 
+/// Returns a setting of the catalog as a part of a URL's path.
+fn setting_in_path(config: &Properties, name: &str) -> Option<String> {
+    let text = config.get(name)?.trim_matches('/');
+    Some(utf8_percent_encode(text, NOT_IN_PATH).to_string())
+}
+
 /// Returns the parts of the namespace, and the name of the table.
 fn split_name(text: &str) -> Result<(Vec<String>, String)> {
     let mut namespace = Vec::new();
@@ -266,8 +272,9 @@ fn split_name(text: &str) -> Result<(Vec<String>, String)> {
             _ => name.push(character),
         }
     }
-    let is_nameless = |part: &String| ["", ".", ".."].contains(&part.as_str());
-    if quote.is_some() || namespace.is_empty() || namespace.iter().chain([&name]).any(is_nameless) {
+
+    let has_nameless_part = namespace.iter().chain([&name]).any(|part| ["", ".", ".."].contains(&part.as_str()));
+    if quote.is_some() || namespace.is_empty() || has_nameless_part {
         return Err(Error::Invalid(format!(
             "{text} is not the name of a table: write NAMESPACE.NAME, and double quotes around a part with a dot"
         )));

@@ -172,8 +172,9 @@ impl Files {
             let names = self.list(&format!("{}/data", self.location), "").await?;
             return Ok(names.into_iter().find(|name| !name.is_empty()).map(|name| format!("data/{name}")));
         }
-        let is_other = |name: &String| !name.starts_with('.') && !["metadata", "lost+found"].contains(&name.as_str());
-        Ok(self.list(&self.location, "").await?.into_iter().filter(is_other).min())
+        let mut names = self.list(&self.location, "").await?;
+        names.retain(|name| !name.starts_with('.') && name != "metadata" && name != "lost+found");
+        Ok(names.into_iter().min())
     }
 
     async fn list(&self, folder: &str, after: &str) -> Result<Vec<String>> {

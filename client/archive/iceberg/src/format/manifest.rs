@@ -246,13 +246,13 @@ fn metric(file: &DataFile, value_of: fn(&ColumnMetrics) -> Option<Value>) -> Car
 }
 
 fn range_of_days(entries: &[Entry]) -> Value {
-    let days = || entries.iter().filter_map(Entry::day);
-    let bound = |day: Option<i32>| day.map(|day| STANDARD.encode(day.to_le_bytes()));
+    let days: Vec<i32> = entries.iter().filter_map(Entry::day).collect();
+    let encoded = |day: &i32| STANDARD.encode(day.to_le_bytes());
     json!([{
-        "contains_null": days().count() < entries.len(),
+        "contains_null": days.len() < entries.len(),
         "contains_nan": false,
-        "lower_bound": bound(days().min()),
-        "upper_bound": bound(days().max()),
+        "lower_bound": days.iter().min().map(encoded),
+        "upper_bound": days.iter().max().map(encoded),
     }])
 }
 

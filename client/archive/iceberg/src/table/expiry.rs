@@ -64,13 +64,17 @@ impl Table {
         let newest_gone = gone.iter().map(|snapshot| snapshot.sequence_number).max();
 
         // A snapshot of ours names only its parent's files and new ones. A long run of them needs no reading.
-        let adds_nothing = |snapshot: &Snapshot| {
-            expiry.is_linear
+        let mut keepers = Vec::new();
+        for snapshot in &self.metadata().snapshots {
+            let adds_nothing = expiry.is_linear
                 && is_ours(snapshot)
                 && snapshot.parent_snapshot_id.is_some_and(|parent| kept.contains(&parent))
-                && Some(snapshot.sequence_number) > newest_gone
-        };
-        let keepers: Vec<_> = self.metadata().snapshots.iter().filter(|snapshot| !adds_nothing(snapshot)).collect();
+                && Some(snapshot.sequence_number) > newest_gone;
+            if !adds_nothing {
+                keepers.push(snapshot);
+            }
+        }
+
         let garbage = self.files_only_in(&gone, &keepers).await?;
         let files = self.files.delete(&garbage).await?;
         Ok(Expired { snapshots: gone.len(), files })

@@ -110,12 +110,13 @@ impl Table {
         let manifests = self.manifests().await?;
         let mut current = HashMap::new();
         for manifest in &manifests {
-            let contents = match self.contents.remove(&manifest.manifest_path) {
-                _ if manifest.partition_spec_id != spec_id => {
-                    Contents { deletes_anywhere: manifest.has_deletes(), ..Contents::default() }
-                }
-                Some(contents) => contents,
-                None => self.contents_of(manifest).await?,
+            let known = self.contents.remove(&manifest.manifest_path);
+            let contents = if manifest.partition_spec_id != spec_id {
+                Contents { deletes_anywhere: manifest.has_deletes(), ..Contents::default() }
+            } else if let Some(contents) = known {
+                contents
+            } else {
+                self.contents_of(manifest).await?
             };
             current.insert(manifest.manifest_path.clone(), contents);
         }

@@ -110,9 +110,9 @@ impl Table {
 
     /// Loads the table again.
     pub async fn refresh(&mut self) -> Result<()> {
-        let place = &self.place;
-        let gone = || Error::Missing(format!("the table {place} is gone"));
-        let version = self.catalog.load().await?.ok_or_else(gone)?;
+        let Some(version) = self.catalog.load().await? else {
+            return Err(Error::Missing(format!("the table {} is gone", self.place)));
+        };
         self.adopt(version)
     }
 
