@@ -33,8 +33,12 @@ impl fmt::Display for Gap {
 }
 
 fn listed(topic: &str, ranges: &[LostRange]) -> String {
-    let text = |range: &LostRange| format!("offsets {} to {} of {topic}-{}", range.from, range.to - 1, range.partition);
-    let shown = ranges.iter().take(SHOWN_RANGES).map(text).collect::<Vec<_>>().join(", ");
+    let mut shown = Vec::new();
+    for range in ranges.iter().take(SHOWN_RANGES) {
+        shown.push(format!("offsets {} to {} of {topic}-{}", range.from, range.to - 1, range.partition));
+    }
+
+    let shown = shown.join(", ");
     match ranges.len().saturating_sub(SHOWN_RANGES) {
         0 => shown,
         more => format!("{shown}, and offsets of {}", highwater_common::wording::count(more, "more partition")),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use highwater_iceberg::{Field, Schema, Type};
 use parquet::basic::{LogicalType, Repetition, TimeUnit, Type as Physical};
 use parquet::errors::Result;
-use parquet::schema::types::{SchemaDescPtr, SchemaDescriptor, Type as ParquetType, TypePtr};
+use parquet::schema::types::{PrimitiveTypeBuilder, SchemaDescPtr, SchemaDescriptor, Type as ParquetType, TypePtr};
 
 use crate::rows::decimal_bytes;
 
@@ -20,45 +20,55 @@ fn parquet_types<'a>(fields: impl Iterator<Item = &'a Field>) -> Result<Vec<Type
 }
 
 fn parquet_type(field: &Field) -> Result<ParquetType> {
-    let repetition = if field.is_required { Repetition::REQUIRED } else { Repetition::OPTIONAL };
-    let group = |logical, fields| {
-        let group = ParquetType::group_type_builder(&field.name).with_id(Some(field.id)).with_repetition(repetition);
-        group.with_logical_type(logical).with_fields(fields).build()
-    };
-    let leaf = |physical, logical| {
-        let leaf = ParquetType::primitive_type_builder(&field.name, physical).with_id(Some(field.id));
-        leaf.with_repetition(repetition).with_logical_type(logical)
-    };
-
     let leaf = match &field.kind {
-        Type::Struct(fields) => return group(None, parquet_types(fields.iter())?),
-        Type::List(element) => return group(Some(LogicalType::List), repeated("list", &[element])?),
-        Type::Map { key, value } => return group(Some(LogicalType::Map), repeated("key_value", &[key, value])?),
-        Type::Boolean => leaf(Physical::BOOLEAN, None),
-        Type::Int => leaf(Physical::INT32, None),
-        Type::Long => leaf(Physical::INT64, None),
-        Type::Float => leaf(Physical::FLOAT, None),
-        Type::Double => leaf(Physical::DOUBLE, None),
-        Type::Date => leaf(Physical::INT32, Some(LogicalType::Date)),
-        Type::Time => leaf(Physical::INT64, Some(LogicalType::time(false, TimeUnit::MICROS))),
-        Type::Timestamp => leaf(Physical::INT64, Some(LogicalType::timestamp(false, TimeUnit::MICROS))),
-        Type::Timestamptz => leaf(Physical::INT64, Some(LogicalType::timestamp(true, TimeUnit::MICROS))),
-        Type::String => leaf(Physical::BYTE_ARRAY, Some(LogicalType::String)),
-        Type::Binary => leaf(Physical::BYTE_ARRAY, None),
-        Type::Uuid => leaf(Physical::FIXED_LEN_BYTE_ARRAY, Some(LogicalType::Uuid)).with_length(16),
-        Type::Fixed(length) => leaf(Physical::FIXED_LEN_BYTE_ARRAY, None).with_length(length.cast_signed()),
+        Type::Struct(fields) => return group(field, None, parquet_types(fields.iter())?),
+        Type::List(element) => return group(field, Some(LogicalType::List), repeated("list", &[element])?),
+        Type::Map { key, value } => return group(field, Some(LogicalType::Map), repeated("key_value", &[key, value])?),
+        Type::Boolean => primitive(field, Physical::BOOLEAN, None),
+        Type::Int => primitive(field, Physical::INT32, None),
+        Type::Long => primitive(field, Physical::INT64, None),
+        Type::Float => primitive(field, Physical::FLOAT, None),
+        Type::Double => primitive(field, Physical::DOUBLE, None),
+        Type::Date => primitive(field, Physical::INT32, Some(LogicalType::Date)),
+        Type::Time => primitive(field, Physical::INT64, Some(LogicalType::time(false, TimeUnit::MICROS))),
+        Type::Timestamp => primitive(field, Physical::INT64, Some(LogicalType::timestamp(false, TimeUnit::MICROS))),
+        Type::Timestamptz => primitive(field, Physical::INT64, Some(LogicalType::timestamp(true, TimeUnit::MICROS))),
+        Type::String => primitive(field, Physical::BYTE_ARRAY, Some(LogicalType::String)),
+        Type::Binary => primitive(field, Physical::BYTE_ARRAY, None),
+        Type::Uuid => primitive(field, Physical::FIXED_LEN_BYTE_ARRAY, Some(LogicalType::Uuid)).with_length(16),
+        Type::Fixed(length) => primitive(field, Physical::FIXED_LEN_BYTE_ARRAY, None).with_length(length.cast_signed()),
         Type::Decimal { precision, scale } => {
             let digits = precision.cast_signed();
             let scale = scale.cast_signed();
             let logical = Some(LogicalType::decimal(scale, digits));
             let leaf = match decimal_bytes(*precision) {
-                Some(length) => leaf(Physical::FIXED_LEN_BYTE_ARRAY, logical).with_length(length as i32),
-                None => leaf(if digits <= 9 { Physical::INT32 } else { Physical::INT64 }, logical),
+                Some(length) => primitive(field, Physical::FIXED_LEN_BYTE_ARRAY, logical).with_length(length as i32),
+                None => primitive(field, if digits <= 9 { Physical::INT32 } else { Physical::INT64 }, logical),
             };
             leaf.with_precision(digits).with_scale(scale)
         }
     };
     leaf.build()
+}
+
+fn group(field: &Field, logical: Option<LogicalType>, fields: Vec<TypePtr>) -> Result<ParquetType> {
+    ParquetType::group_type_builder(&field.name)
+        .with_id(Some(field.id))
+        .with_repetition(repetition(field))
+        .with_logical_type(logical)
+        .with_fields(fields)
+        .build()
+}
+
+fn primitive(field: &Field, physical: Physical, logical: Option<LogicalType>) -> PrimitiveTypeBuilder<'_> {
+    ParquetType::primitive_type_builder(&field.name, physical)
+        .with_id(Some(field.id))
+        .with_repetition(repetition(field))
+        .with_logical_type(logical)
+}
+
+fn repetition(field: &Field) -> Repetition {
+    if field.is_required { Repetition::REQUIRED } else { Repetition::OPTIONAL }
 }
 
 /// The middle one of the three levels of a list or map.

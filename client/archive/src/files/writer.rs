@@ -221,21 +221,24 @@ impl Writer {
     }
 
     fn write_staged(&mut self, key: Option<i32>, Day { staged, file }: &mut Day) {
-        let mut write_row_group = |leaves: &mut Leaves| {
-            let open = file.get_or_insert_with(|| OpenFile::new(&self.layout, leaves.rows >= DICTIONARY_ROWS).into());
-            open.write(leaves).expect("the converter writes rows of the file's schema");
-            let full = file.take_if(|file| file.memory_bytes() >= self.budget.file_bytes);
-            self.finished.extend(full.map(|file| file.finish(key)));
-        };
-
         staged.drain(&mut |record, admission| {
             self.converter.append(record, admission, &mut self.leaves);
             if self.leaves.memory_bytes() >= self.budget.row_group_bytes {
-                write_row_group(&mut self.leaves);
+                self.write_row_group(key, file);
             }
         });
         if self.leaves.rows > 0 {
-            write_row_group(&mut self.leaves);
+            self.write_row_group(key, file);
+        }
+    }
+
+    /// Moves the rows of `leaves` into the file of a day, and finishes that file if it is full.
+    fn write_row_group(&mut self, key: Option<i32>, file: &mut Option<Box<OpenFile>>) {
+        let open = file.get_or_insert_with(|| OpenFile::new(&self.layout, self.leaves.rows >= DICTIONARY_ROWS).into());
+        open.write(&mut self.leaves).expect("the converter writes rows of the file's schema");
+
+        if let Some(full) = file.take_if(|file| file.memory_bytes() >= self.budget.file_bytes) {
+            self.finished.push_back(full.finish(key));
         }
     }
 }

@@ -126,8 +126,11 @@ impl Log {
     }
 
     fn log_start(&self) -> Offsets {
-        let position = |(partition, start): (&i32, &i64)| (*partition, Position { offset: *start, epoch: NO_EPOCH });
-        Offsets { topic_id: id_of(&self.topic), next: self.starts.iter().map(position).collect(), ..Offsets::default() }
+        let mut offsets = Offsets { topic_id: id_of(&self.topic), ..Offsets::default() };
+        for (&partition, &start) in &self.starts {
+            offsets.next.insert(partition, Position { offset: start, epoch: NO_EPOCH });
+        }
+        offsets
     }
 
     fn evidence_of_replacement(&self, offsets: &Offsets) -> Option<String> {
@@ -153,13 +156,16 @@ impl Log {
     /// A truncation that the epochs show explains another record, and says exactly where the logs differ.
     fn other_record(&self, offsets: &Offsets) -> Option<String> {
         let is_same_topic = offsets.topic_id == id_of(&self.topic);
-        let is_truncated = |partition| {
-            let position = offsets.next.get(&partition);
-            is_same_topic && position.is_some_and(|position| self.end_of_epoch(partition, *position) < position.offset)
-        };
-        let Witness { partition, offset, .. } =
-            self.differing.iter().find(|witness| !is_truncated(witness.partition))?;
-        Some(format!("it has another record than the table at offset {offset} of partition {partition}"))
+        for &Witness { partition, offset, .. } in &self.differing {
+            if is_same_topic
+                && let Some(&position) = offsets.next.get(&partition)
+                && self.end_of_epoch(partition, position) < position.offset
+            {
+                continue;
+            }
+            return Some(format!("it has another record than the table at offset {offset} of partition {partition}"));
+        }
+        None
     }
 
     /// Returns where the epoch of a position has ended, or else the end of the log.

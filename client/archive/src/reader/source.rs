@@ -34,9 +34,12 @@ pub struct Ends(pub BTreeMap<i32, i64>);
 impl Ends {
     /// Returns how many offsets are between a position and these ends.
     pub fn left_after(&self, offsets: &Offsets) -> u64 {
-        let next = |partition| offsets.next.get(partition).map_or(0, |position| position.offset);
-        let left = self.0.iter().map(|(partition, end)| end.saturating_sub(next(partition)).max(0).unsigned_abs());
-        left.fold(0, u64::saturating_add)
+        let mut left = 0_u64;
+        for (partition, end) in &self.0 {
+            let next = offsets.next.get(partition).map_or(0, |position| position.offset);
+            left = left.saturating_add(end.saturating_sub(next).max(0).unsigned_abs());
+        }
+        left
     }
 }
 

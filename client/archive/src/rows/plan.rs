@@ -186,17 +186,29 @@ impl Keys {
     /// Returns what an object has for each position. In an array, the keys are the indexes.
     fn find<'a>(&self, json: Json<'a>, positions: usize, row: &mut Row<'_>) -> Vec<Member<'a>> {
         let mut members = vec![Member::Missing; positions];
-        let mut place =
-            |key: &str, value: Json<'a>| match self.search(key).ok().map(|index| &mut members[self.0[index].1]) {
-                Some(member @ Member::Missing) => *member = Member::Once(value),
-                Some(member) => *member = Member::Repeated,
-                None => row.is_complete &= value.kind() == Kind::Null,
-            };
-        match json.kind() {
-            Kind::Object => json.members().for_each(|(key, value)| place(&key.content(), value)),
-            _ => json.items().enumerate().for_each(|(index, item)| place(&index.to_string(), item)),
+        if json.kind() == Kind::Object {
+            for (key, value) in json.members() {
+                self.place(&key.content(), value, &mut members, row);
+            }
+        } else {
+            for (index, item) in json.items().enumerate() {
+                self.place(&index.to_string(), item, &mut members, row);
+            }
         }
         members
+    }
+
+    /// Puts a value at the position of its key. A value without a position makes the row incomplete, unless it is null.
+    fn place<'a>(&self, key: &str, value: Json<'a>, members: &mut [Member<'a>], row: &mut Row<'_>) {
+        let Ok(index) = self.search(key) else {
+            row.is_complete &= value.kind() == Kind::Null;
+            return;
+        };
+        let (_, position) = self.0[index];
+        members[position] = match members[position] {
+            Member::Missing => Member::Once(value),
+            _ => Member::Repeated,
+        };
     }
 }
 
@@ -204,10 +216,15 @@ impl Node {
     /// For a column or the field of a struct, whose comment tells whether it holds JSON.
     fn named(field: &Field, outline: Option<&Outline>, first_leaf: usize, levels: Levels) -> Self {
         let holds_json = names::holds_json(field);
-        let is_alike =
-            |outline: &&Outline| holds_json.is_none_or(|is_json| is_json == ends_in_json(outline, &field.kind));
-        let mut node = Self::new(field, outline.filter(is_alike), first_leaf, levels);
-        if let (Conversion::Conflict(kind), Some(true), Type::String) = (&mut node.conversion, holds_json, &field.kind)
+        let outline = match (outline, holds_json) {
+            (Some(outline), Some(is_json)) if is_json != ends_in_json(outline, &field.kind) => None,
+            _ => outline,
+        };
+
+        let mut node = Self::new(field, outline, first_leaf, levels);
+        if holds_json == Some(true)
+            && matches!(field.kind, Type::String)
+            && let Conversion::Conflict(kind) = &mut node.conversion
         {
             "json".clone_into(kind);
         }

@@ -6,15 +6,27 @@ use crate::rows::{Format, Record, propose};
 
 /// Returns the format that most of these values have. The others still become rows, with their errors.
 pub fn guess_format(sample: &[&[u8]]) -> Format {
-    let most = |is_so: &dyn Fn(&[u8]) -> bool| 2 * sample.iter().filter(|value| is_so(value)).count() > sample.len();
-    if most(&|value| Record { value: Some(value), ..Record::default() }.schema_id().is_some()) {
+    if holds_for_most(sample, names_schema) {
         return Format::Schema;
     }
     let columns = propose(sample);
-    if sample.is_empty() || !columns.is_empty() || most(&|value| serde_json::from_slice::<&RawValue>(value).is_ok()) {
+    if sample.is_empty() || !columns.is_empty() || holds_for_most(sample, is_json) {
         return Format::Json(columns);
     }
     Format::Raw
+}
+
+fn holds_for_most(sample: &[&[u8]], condition: fn(&[u8]) -> bool) -> bool {
+    let matching = sample.iter().filter(|value| condition(value)).count();
+    2 * matching > sample.len()
+}
+
+fn names_schema(value: &[u8]) -> bool {
+    Record { value: Some(value), ..Record::default() }.schema_id().is_some()
+}
+
+fn is_json(value: &[u8]) -> bool {
+    serde_json::from_slice::<&RawValue>(value).is_ok()
 }
 
 #[cfg(test)]
