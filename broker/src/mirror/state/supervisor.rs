@@ -102,6 +102,7 @@ pub(crate) async fn run(shell: Arc<Shell>) {
             continue;
         }
         for mirror in image.mirrors.iter() {
+            debug_assert!(image.has_mirrors(), "a mirror exists before highwater.version 9 (mirror rule 11)");
             running
                 .entry(mirror.uuid())
                 .or_insert_with(|| MirrorTasks { mirror: Arc::clone(mirror), tasks: start(&shell, mirror) });
