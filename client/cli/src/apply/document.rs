@@ -4,7 +4,6 @@
 use std::path::Path;
 
 use highwater_client::suggestion;
-use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use crate::output;
@@ -23,8 +22,12 @@ impl Mistake {
 
     /// Returns the message, with the file's name and the line.
     pub(super) fn describe(&self, file: &Path, text: &str) -> String {
-        let line = |at| format!(", line {}", text.bytes().take(at).filter(|byte| *byte == b'\n').count() + 1);
-        format!("{}{}: {}", file.display(), self.at.map(line).unwrap_or_default(), output::escaped(&self.text))
+        let mut place = file.display().to_string();
+        if let Some(at) = self.at {
+            let line = text.bytes().take(at).filter(|byte| *byte == b'\n').count() + 1;
+            place += &format!(", line {line}");
+        }
+        format!("{place}: {}", output::escaped(&self.text))
     }
 }
 
@@ -39,14 +42,7 @@ pub(super) struct Entry<'a> {
 
 /// Parses a file, and returns its outermost table.
 pub(super) fn parse(text: &str) -> Result<DeValue<'_>, Mistake> {
-    let wrong = |error: toml::de::Error| {
-        let at = error.span().map(|span| span.start);
-        let mut line = text.get(at.unwrap_or(0)..).unwrap_or_default().chars().take_while(|letter| *letter != '\n');
-        let is_pasted = line.any(|letter| matches!(letter, '\u{a0}' | '\u{2018}'..='\u{201e}'));
-        let hint = if is_pasted { "; the line has a non-breaking space or a curly quote" } else { "" };
-        Mistake { at, text: format!("this is not TOML: {}{hint}", error.message()) }
-    };
-    let table = DeTable::parse(text).map_err(wrong)?.into_inner();
+    let table = DeTable::parse(text).map_err(|error| syntax_mistake(text, &error))?.into_inner();
     if table.is_empty() {
         return Err(Mistake {
             at: None,
@@ -54,6 +50,16 @@ pub(super) fn parse(text: &str) -> Result<DeValue<'_>, Mistake> {
         });
     }
     Ok(DeValue::Table(table))
+}
+
+fn syntax_mistake(text: &str, error: &toml::de::Error) -> Mistake {
+    let at = error.span().map(|span| span.start);
+    let rest = text.get(at.unwrap_or(0)..).unwrap_or_default();
+    let mut line = rest.chars().take_while(|letter| *letter != '\n');
+    let is_pasted = line.any(|letter| matches!(letter, '\u{a0}' | '\u{2018}'..='\u{201e}'));
+
+    let hint = if is_pasted { "; the line has a non-breaking space or a curly quote" } else { "" };
+    Mistake { at, text: format!("this is not TOML: {}{hint}", error.message()) }
 }
 
 impl<'a> Entry<'a> {
@@ -68,12 +74,10 @@ impl<'a> Entry<'a> {
     /// Returns the entries of a table, in the order of the file.
     pub(super) fn entries(&self) -> Result<Vec<Self>, Mistake> {
         let table = self.value.as_table().ok_or_else(|| self.mistake(format!("write a table, not {}", self.sort())))?;
-        let entry = |(key, value): (&Spanned<toml::de::DeString<'_>>, &'a Spanned<DeValue<'a>>)| Self {
-            key: key.get_ref().to_string(),
-            at: key.span().start,
-            value: value.get_ref(),
-        };
-        let mut entries: Vec<Self> = table.iter().map(entry).collect();
+        let mut entries = Vec::new();
+        for (key, value) in table.iter() {
+            entries.push(Self { key: key.get_ref().to_string(), at: key.span().start, value: value.get_ref() });
+        }
         entries.sort_by_key(|entry| entry.at);
         Ok(entries)
     }
@@ -128,7 +132,11 @@ impl<'a> Entry<'a> {
 
     /// Returns the elements of an array, which must have some. A single value is a list of one.
     pub(super) fn one_or_more(&self) -> Result<Vec<Self>, Mistake> {
-        Some(self.elements()).filter(|all| !all.is_empty()).ok_or_else(|| self.mistake("the list is empty"))
+        let elements = self.elements();
+        if elements.is_empty() {
+            return Err(self.mistake("the list is empty"));
+        }
+        Ok(elements)
     }
 
     /// Returns a value as text, and an array with commas between its elements.

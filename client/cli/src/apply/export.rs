@@ -30,16 +30,22 @@ pub(crate) async fn run(arguments: ExportArguments) -> Result<(), Failure> {
     let mut tables = vec![format!("[settings]\n{}", settings(&admin, ConfigResource::Cluster).await?)];
     let cluster = admin.describe_cluster().await?;
     let silent = silence::silent_brokers(&client, &cluster).await;
-    silent.keys().for_each(|id| eprintln!("node {id} is silent: its own settings are left out"));
+    for id in silent.keys() {
+        eprintln!("node {id} is silent: its own settings are left out");
+    }
     for id in cluster.brokers.iter().map(|broker| broker.id).filter(|id| !silent.contains_key(id)) {
         let own = settings(&admin, ConfigResource::Broker(id)).await?;
-        tables.extend((!own.is_empty()).then(|| format!("[brokers.{id}.settings]\n{own}")));
+        if !own.is_empty() {
+            tables.push(format!("[brokers.{id}.settings]\n{own}"));
+        }
     }
     let moves = admin.reassignments().await?;
     let topics: Vec<_> = admin.list_topics().await?.into_iter().filter(|topic| !topic.is_internal).collect();
     let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
-    let of_topic = |name: &str, entries: Vec<_>| lines(&ConfigResource::Topic(name.to_owned()), &entries, "settings.");
-    let of_topics = requests::topic_settings(&admin, &names, of_topic).await?;
+    let of_topics = requests::topic_settings(&admin, &names, |name, entries| {
+        lines(&ConfigResource::Topic(name.to_owned()), &entries, "settings.")
+    })
+    .await?;
     for topic in topics {
         let name = key(&topic.name);
         let partitions = topic.partitions.len();
@@ -49,7 +55,9 @@ pub(crate) async fn run(arguments: ExportArguments) -> Result<(), Failure> {
     }
     for group in admin.list_configured_groups().await.or_else(without_groups)? {
         let own = own_lines(&plan::settings_from("group", &admin.describe_group_configs(&group).await?), "");
-        tables.extend((!own.is_empty()).then(|| format!("[groups.{}.settings]\n{own}", key(&group))));
+        if !own.is_empty() {
+            tables.push(format!("[groups.{}.settings]\n{own}", key(&group)));
+        }
     }
     for subscription in subscriptions::existing(&admin).await? {
         tables.push(format!("[subscriptions.{}]\n{}", key(&subscription.name), subscriptions::lines(&subscription)));
@@ -96,8 +104,8 @@ fn without_groups(error: highwater_client::Error) -> highwater_client::Result<Ve
 
 fn acl_table(acl: &Acl) -> Option<String> {
     let permission = if acl.permission == Permission::Allow { "allow" } else { "deny" };
-    let user = Some(acl::user(&acl.principal)).filter(|user| acl::check_user(user).is_ok()).unwrap_or(&acl.principal);
-    let user = quoted(user);
+    let name = acl::user(&acl.principal);
+    let user = if acl::check_user(name).is_ok() { quoted(name) } else { quoted(&acl.principal) };
     let on = quoted(&acl::Resource::from(acl).to_string());
     let host = if acl.host == WILDCARD { String::new() } else { format!("host = {}\n", quoted(&acl.host)) };
     let operation = quoted(&acl::operation_name(acl.operation));
@@ -106,8 +114,12 @@ fn acl_table(acl: &Acl) -> Option<String> {
 }
 
 fn quota_table(Quota { entity, limits }: &Quota) -> Option<String> {
-    let limit = |(own, kafkas): (&str, &str)| Some(format!("{own} = {}\n", limits.get(kafkas)?));
-    let lines: String = quota_limits::LIMITS.into_iter().filter_map(limit).collect();
+    let mut lines = String::new();
+    for (own, kafkas) in quota_limits::LIMITS {
+        if let Some(limit) = limits.get(kafkas) {
+            lines += &format!("{own} = {limit}\n");
+        }
+    }
     let table = format!("[quotas.{}]\n{lines}", quoted(&quota::entity_text(entity)));
     if_read_back(table, |read| read.quotas.contains_key(entity))
 }

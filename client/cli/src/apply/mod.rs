@@ -68,14 +68,14 @@ enum Prune {
 /// Runs `apply`.
 pub(crate) async fn run(arguments: ApplyArguments) -> Result<(), Failure> {
     let text = input::read_file(&arguments.file)?;
-    let describe = |mistake: &document::Mistake| mistake.describe(&arguments.file, &text);
-    let wanted = WantedCluster::parse(&text, &arguments.prune).map_err(|mistake| Failure::Usage(describe(&mistake)))?;
+    let wanted = WantedCluster::parse(&text, &arguments.prune)
+        .map_err(|mistake| Failure::Usage(mistake.describe(&arguments.file, &text)))?;
 
     let admin = arguments.connect.client().await?.admin();
     let plan::Plan { changes, mistakes } = plan::compare(&admin, &wanted, &arguments).await?;
     let schemas = schemas::compare(&wanted.schemas, &arguments, &text).await?;
 
-    let mut mistakes: Vec<String> = mistakes.iter().map(describe).collect();
+    let mut mistakes: Vec<String> = mistakes.iter().map(|mistake| mistake.describe(&arguments.file, &text)).collect();
     mistakes.extend(schemas.iter().flat_map(|(_, plan)| plan.mistakes.clone()));
     if !mistakes.is_empty() {
         return Err(Failure::error(format!("nothing was changed:\n{}", mistakes.join("\n"))));
@@ -111,17 +111,19 @@ pub(crate) async fn run(arguments: ApplyArguments) -> Result<(), Failure> {
 
 /// Makes the changes, and stops after the first request in which one fails. `earlier` others are made already.
 async fn make(admin: &Admin, changes: &[ClusterChange], earlier: usize) -> Result<(), Failure> {
-    let stopped = |done: usize, why: String| {
-        let count = wording::count(earlier + changes.len(), "change");
-        Failure::error(format!("made {done} of {count}; run this again for the rest: {why}"))
-    };
+    let total = earlier + changes.len();
     let mut done = earlier;
     for batch in requests::batches(changes) {
-        let results = batch.run(admin).await.map_err(|why| stopped(done, why.to_string()))?;
+        let results = batch.run(admin).await.map_err(|why| stopped(done, total, &why.to_string()))?;
         done += results.iter().filter(|result| result.is_ok()).count();
         if let Some(error) = results.into_iter().find_map(Result::err) {
-            return Err(stopped(done, Failure::from(error).to_string()));
+            return Err(stopped(done, total, &Failure::from(error).to_string()));
         }
     }
     Ok(())
+}
+
+fn stopped(done: usize, total: usize, why: &str) -> Failure {
+    let count = wording::count(total, "change");
+    Failure::error(format!("made {done} of {count}; run this again for the rest: {why}"))
 }

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use highwater_client::admin::{AclFilter, Admin, ConfigChange, ConfigEntry, ConfigResource, NewTopic};
+use highwater_client::admin::{AclFilter, Admin, ConfigChange, ConfigEntry, ConfigResource, NewTopic, Subscription};
 use highwater_client::suggestion;
 use highwater_client::{ErrorCode, Topic};
 use highwater_common::dead_letters::SUBSCRIPTION_TOPIC_SETTING;
@@ -60,6 +60,12 @@ impl PlaceInFile<'_> {
 struct CurrentSettings {
     own: BTreeMap<String, String>,
     is_protected: bool,
+}
+
+/// Whose settings a change alters. Groups have a request of their own.
+enum SettingsOwner {
+    Resource(ConfigResource),
+    Group,
 }
 
 /// Returns the changes that make the cluster as the file says.
@@ -272,8 +278,8 @@ impl<'a> ClusterComparison<'a> {
             };
             if are_known(settings, &known, &mut self.plan.mistakes) {
                 let entries = self.admin.describe_configs(resource, None, false).await?;
-                let step = |changes| Step::AlterSettings(resource.clone(), changes);
-                self.settings(step, (kind, &name), *at, settings, &own_settings(resource, &entries));
+                let own = own_settings(resource, &entries);
+                self.settings(SettingsOwner::Resource(resource.clone()), kind, &name, *at, settings, &own);
             }
         }
         Ok(())
@@ -292,8 +298,9 @@ impl<'a> ClusterComparison<'a> {
 
     fn settings(
         &mut self,
-        step: impl FnOnce(Vec<ConfigChange>) -> Step,
-        (kind, name): (&'static str, &str),
+        owner: SettingsOwner,
+        kind: &'static str,
+        name: &str,
         at: usize,
         wanted: &'a Settings,
         own: &BTreeMap<String, String>,
@@ -312,7 +319,11 @@ impl<'a> ClusterComparison<'a> {
         }
 
         if !changes.is_empty() {
-            self.add(Action::Change, kind, name, details, step(changes));
+            let step = match owner {
+                SettingsOwner::Resource(resource) => Step::AlterSettings(resource, changes),
+                SettingsOwner::Group => Step::AlterGroup(name.to_owned(), changes),
+            };
+            self.add(Action::Change, kind, name, details, step);
             self.place(Some(at), Some(wanted));
         }
     }
@@ -321,8 +332,8 @@ impl<'a> ClusterComparison<'a> {
         for (group, (at, settings)) in &wanted.groups {
             let entries = self.admin.describe_group_configs(group).await?;
             if are_known(settings, &entries, &mut self.plan.mistakes) {
-                let step = |changes| Step::AlterGroup(group.clone(), changes);
-                self.settings(step, ("group", group), *at, settings, &settings_from("group", &entries));
+                let own = settings_from("group", &entries);
+                self.settings(SettingsOwner::Group, "group", group, *at, settings, &own);
             }
         }
         Ok(())
@@ -336,9 +347,9 @@ impl<'a> ClusterComparison<'a> {
 
         let existing = subscriptions::existing(self.admin).await?;
         let topics: BTreeSet<String> = self.admin.list_topics().await?.into_iter().map(|topic| topic.name).collect();
+        let will_exist = |topic: &str| wanted.topics.contains_key(topic) || topics.contains(topic);
         for (name, subscription) in &wanted.subscriptions {
             let now = existing.iter().find(|candidate| candidate.name == *name);
-            let is_there = |topic: &str| wanted.topics.contains_key(topic) || topics.contains(topic);
 
             if self.prunes(Prune::Topics)
                 && let Some(topic) =
@@ -348,13 +359,9 @@ impl<'a> ClusterComparison<'a> {
                 self.reject(Some(subscription.at), text);
             }
 
-            // One that it has already may have been deleted since, or be created later.
-            let is_old = |topic: &str| {
-                now.is_some_and(|now| {
-                    now.topics().contains(&topic) || now.setting(SUBSCRIPTION_TOPIC_SETTING) == Some(topic)
-                })
-            };
-            if let Some(topic) = subscription.topics().find(|topic| !is_there(topic) && !is_old(topic)) {
+            // A topic that the subscription already uses may have been deleted since, or be created later.
+            let mut new_topics = subscription.topics().filter(|topic| !now.is_some_and(|now| uses_topic(now, topic)));
+            if let Some(topic) = new_topics.find(|topic| !will_exist(topic)) {
                 let near = suggestion::nearest(topic, topics.iter().chain(wanted.topics.keys()).map(String::as_str));
                 let advice = near.map_or("add it to the file".to_owned(), |near| format!("did you mean {near}?"));
                 let text = format!("subscription {name}: topic {topic} does not exist: {advice}");
@@ -365,7 +372,7 @@ impl<'a> ClusterComparison<'a> {
             match subscription.compare(now, self.arguments) {
                 Ok(difference) if difference.settings.is_empty() => {}
                 Ok(subscriptions::Difference { details, settings }) => {
-                    if subscription.topics().all(is_there) {
+                    if subscription.topics().all(will_exist) {
                         self.topics_will_exist.insert(self.plan.changes.len());
                     }
                     let action = if now.is_none() { Action::Create } else { Action::Change };
@@ -427,13 +434,13 @@ impl<'a> ClusterComparison<'a> {
     }
 
     async fn current_settings(&mut self, topics: &[String]) -> Result<BTreeMap<String, CurrentSettings>, Failure> {
-        let keep = |name: &str, entries: Vec<ConfigEntry>| {
+        requests::topic_settings(self.admin, topics, |name, entries| {
             let own = own_settings(&ConfigResource::Topic(name.to_owned()), &entries);
             let is_protected = has_value(&entries, "delete.protection", "true");
             self.topic_settings = entries;
             CurrentSettings { own, is_protected }
-        };
-        requests::topic_settings(self.admin, topics, keep).await
+        })
+        .await
     }
 
     /// It is not, as far as a client knows that may not see the settings of brokers.
@@ -482,8 +489,8 @@ impl<'a> ClusterComparison<'a> {
         if let Some(current) = current
             && are_known(&wanted.settings, &self.topic_settings, &mut self.plan.mistakes)
         {
-            let step = |changes| Step::AlterSettings(ConfigResource::Topic(name.clone()), changes);
-            self.settings(step, ("topic", name), wanted.at, &wanted.settings, &current.own);
+            let owner = SettingsOwner::Resource(ConfigResource::Topic(name.clone()));
+            self.settings(owner, "topic", name, wanted.at, &wanted.settings, &current.own);
         }
         if let Some((at, total)) = wanted.partitions {
             let before = partitions;
@@ -527,6 +534,11 @@ impl<'a> ClusterComparison<'a> {
     }
 }
 
+/// Whether a subscription reads a topic, or writes its dead letters to it.
+fn uses_topic(subscription: &Subscription, topic: &str) -> bool {
+    subscription.topics().contains(&topic) || subscription.setting(SUBSCRIPTION_TOPIC_SETTING) == Some(topic)
+}
+
 /// Rejects settings that do not exist, which brokers may accept, and secret ones, which cannot be compared or shown.
 fn are_known(settings: &Settings, known: &[ConfigEntry], mistakes: &mut Vec<Mistake>) -> bool {
     let before = mistakes.len();
@@ -547,6 +559,6 @@ fn are_known(settings: &Settings, known: &[ConfigEntry], mistakes: &mut Vec<Mist
 }
 
 fn has_value(entries: &[ConfigEntry], name: &str, value: &str) -> bool {
-    let found = entries.iter().find(|entry| entry.name == name).and_then(|entry| entry.value.as_ref());
-    found.is_some_and(|found| found.trim().eq_ignore_ascii_case(value))
+    let current = entries.iter().find(|entry| entry.name == name).and_then(|entry| entry.value.as_ref());
+    current.is_some_and(|current| current.trim().eq_ignore_ascii_case(value))
 }

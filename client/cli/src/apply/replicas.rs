@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use highwater_client::admin::{Admin, NodeMode, Reassignment};
-use highwater_client::{Broker, Topic, TopicPartition};
+use highwater_client::{Broker, Partition, Topic, TopicPartition};
 
 use crate::acl;
 use crate::failure::Failure;
@@ -15,16 +15,16 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Returns the brokers that each partition has once its move has ended.
 pub(super) fn targets(topic: &Topic, moves: &[Reassignment]) -> Vec<Vec<i32>> {
-    let target = |partition: &highwater_client::Partition| {
-        let moving = moves
-            .iter()
-            .find(|moving| moving.partition.topic == topic.name && moving.partition.partition == partition.index);
-        match moving {
-            Some(moving) => moving.replicas.iter().copied().filter(|id| !moving.removing.contains(id)).collect(),
-            None => partition.replicas.clone(),
+    topic.partitions.iter().map(|partition| target(&topic.name, partition, moves)).collect()
+}
+
+fn target(topic: &str, partition: &Partition, moves: &[Reassignment]) -> Vec<i32> {
+    for moving in moves {
+        if moving.partition.topic == topic && moving.partition.partition == partition.index {
+            return moving.replicas.iter().copied().filter(|id| !moving.removing.contains(id)).collect();
         }
-    };
-    topic.partitions.iter().map(target).collect()
+    }
+    partition.replicas.clone()
 }
 
 /// Returns the brokers that are not fenced, and not being removed.
@@ -32,12 +32,11 @@ pub(super) async fn live_brokers(admin: &Admin) -> Result<Vec<Broker>, Failure> 
     let cluster = admin.describe_cluster().await?;
     // Apache Kafka and older releases cannot describe nodes.
     let nodes = admin.describe_nodes().await.map(|all| all.nodes).unwrap_or_default();
-    let is_leaving = |id: i32| nodes.iter().any(|node| node.id == id && node.mode == NodeMode::Leaving);
-    Ok(cluster
-        .brokers
-        .into_iter()
-        .filter(|broker| !cluster.fenced.contains(&broker.id) && !is_leaving(broker.id))
-        .collect())
+    let leaving: Vec<i32> = nodes.iter().filter(|node| node.mode == NodeMode::Leaving).map(|node| node.id).collect();
+
+    let mut brokers = cluster.brokers;
+    brokers.retain(|broker| !cluster.fenced.contains(&broker.id) && !leaving.contains(&broker.id));
+    Ok(brokers)
 }
 
 /// Starts the moves after which each of the topic's partitions has this many replicas.
@@ -46,7 +45,9 @@ pub(super) async fn set(admin: &Admin, name: &str, partitions: usize, replicas: 
     let brokers = live_brokers(admin).await?;
     let targets = targets(&topic, &admin.reassignments().await?);
     let mut load: BTreeMap<i32, usize> = BTreeMap::new();
-    targets.iter().flatten().for_each(|id| *load.entry(*id).or_default() += 1);
+    for id in targets.iter().flatten() {
+        *load.entry(*id).or_default() += 1;
+    }
     for (partition, mut target) in topic.partitions.iter().zip(targets).filter(|(_, target)| target.len() != replicas) {
         // The replicas that stay are those in sync, in their order.
         target.sort_by_key(|id| !partition.isr.contains(id));
@@ -65,11 +66,12 @@ pub(super) async fn set(admin: &Admin, name: &str, partitions: usize, replicas: 
 
 /// Chooses a broker in the rack that the partition uses least, and there the one with the fewest replicas of the topic.
 fn next_broker(brokers: &[Broker], target: &[i32], load: &BTreeMap<i32, usize>) -> Option<i32> {
-    let in_rack = |broker: &Broker| {
-        brokers.iter().filter(|other| other.rack == broker.rack && target.contains(&other.id)).count()
-    };
-    let free = brokers.iter().filter(|broker| !target.contains(&broker.id));
-    free.min_by_key(|broker| (in_rack(broker), load.get(&broker.id))).map(|broker| broker.id)
+    let (used, free): (Vec<&Broker>, Vec<&Broker>) = brokers.iter().partition(|broker| target.contains(&broker.id));
+    let best = free.into_iter().min_by_key(|broker| {
+        let used_in_rack = used.iter().filter(|other| other.rack == broker.rack).count();
+        (used_in_rack, load.get(&broker.id))
+    });
+    best.map(|broker| broker.id)
 }
 
 /// Waits until a topic has its new partitions, and leaders that new replicas can copy from.

@@ -123,10 +123,6 @@ impl SchemaTable {
             return Err(table.mistake("with an id, list all references with their versions, and no import_paths"));
         }
 
-        let object = |text: &str| {
-            serde_json::from_str::<Config>(text).map(Value::Object).map_err(|why| format!("write a JSON object: {why}"))
-        };
-        let truth = |text: &str| text.parse().map_err(|_| "write true or false".to_owned());
         Ok(Self {
             at: table.at,
             text,
@@ -137,11 +133,11 @@ impl SchemaTable {
                 .map(|path| path.name())
                 .collect::<Result<_, _>>()?,
             references,
-            metadata: metadata.map(|metadata| metadata.parsed(object)).transpose()?,
-            rule_set: rule_set.map(|rule_set| rule_set.parsed(object)).transpose()?,
+            metadata: metadata.map(|metadata| metadata.parsed(parse_object)).transpose()?,
+            rule_set: rule_set.map(|rule_set| rule_set.parsed(parse_object)).transpose()?,
             numbers,
             guid: guid.map(|guid| guid.name()).transpose()?,
-            is_deleted: deleted.map(|deleted| deleted.parsed(truth)).transpose()?.unwrap_or(false),
+            is_deleted: deleted.map(|deleted| deleted.parsed(parse_bool)).transpose()?.unwrap_or(false),
         })
     }
 
@@ -180,6 +176,14 @@ impl SchemaTable {
         version.is_deleted = self.is_deleted;
         Ok(version)
     }
+}
+
+fn parse_object(text: &str) -> Result<Value, String> {
+    serde_json::from_str::<Config>(text).map(Value::Object).map_err(|why| format!("write a JSON object: {why}"))
+}
+
+fn parse_bool(text: &str) -> Result<bool, String> {
+    text.parse().map_err(|_| "write true or false".to_owned())
 }
 
 fn reference(entry: &Entry<'_>) -> Result<(String, VersionName), Mistake> {
@@ -268,9 +272,6 @@ fn lines(SubjectVersion { version, id, guid, is_deleted, definition, .. }: &Subj
     }
     lines += &format!("type = {}\nschema = {}\n", quoted(format.name()), literal(text));
     if !references.is_empty() {
-        let inline_table = |Reference { name, subject, version }: &Reference| {
-            format!("{{ name = {}, subject = {}, version = {version} }}", quoted(name), quoted(subject))
-        };
         lines += &format!("references = [{}]\n", references.iter().map(inline_table).collect::<Vec<_>>().join(", "));
     }
     for (name, object) in [("metadata", metadata), ("rule_set", rule_set)] {
@@ -279,6 +280,10 @@ fn lines(SubjectVersion { version, id, guid, is_deleted, definition, .. }: &Subj
         }
     }
     lines
+}
+
+fn inline_table(Reference { name, subject, version }: &Reference) -> String {
+    format!("{{ name = {}, subject = {}, version = {version} }}", quoted(name), quoted(subject))
 }
 
 /// Returns a text as TOML, without escapes if that is possible.

@@ -50,8 +50,7 @@ pub(super) async fn existing(admin: &Admin) -> Result<Vec<Subscription>, Failure
 
 impl WantedSubscription {
     pub(super) fn parse(entry: &Entry<'_>) -> Result<Self, Mistake> {
-        let is_plain = |field: &&Entry<'_>| field.key.eq_ignore_ascii_case(SECRET);
-        if let Some(plain) = entry.entries()?.iter().find(is_plain) {
+        if let Some(plain) = entry.entries()?.iter().find(|field| field.key.eq_ignore_ascii_case(SECRET)) {
             return Err(plain.mistake("keep it out of this file: name a variable with secret_env, or a secret_file"));
         }
         let [topics, url, own, variable, file, headers] =
@@ -118,9 +117,9 @@ impl WantedSubscription {
             difference.add(name, exists.then_some(HIDDEN), Some(HIDDEN), Some(value));
         }
 
-        let is_named = |name: &str| self.settings.contains_key(name) || self.secrets.contains_key(name);
         for setting in own {
-            if is_named(&setting.name) || setting.name == SECRET || setting.name == START {
+            let is_named = self.settings.contains_key(&setting.name) || self.secrets.contains_key(&setting.name);
+            if is_named || setting.name == SECRET || setting.name == START {
                 continue;
             }
             if arguments.prune.contains(&Prune::Settings) {

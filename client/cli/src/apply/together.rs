@@ -39,7 +39,6 @@ impl Totals {
 
 /// Returns the number of replicas after the changes, or 0 if there are no more than now.
 pub(super) fn total_replicas(wanted: &WantedCluster, existing: &BTreeMap<&String, &Topic>) -> usize {
-    let replicas = |topic: &Topic| topic.partitions.iter().map(|partition| partition.replicas.len()).sum::<usize>();
     let mut added = 0;
     for (name, topic) in &wanted.topics {
         let now = existing.get(name);
@@ -47,9 +46,13 @@ pub(super) fn total_replicas(wanted: &WantedCluster, existing: &BTreeMap<&String
         let partitions = partitions.or(now.map(|now| now.partitions.len())).unwrap_or(1);
         let of_each = topic.replicas.map(|(_, count)| usize::from(count.unsigned_abs()));
         let of_each = of_each.or_else(|| Some(now?.partitions.first()?.replicas.len())).unwrap_or(1);
-        added += (partitions * of_each).saturating_sub(now.map_or(0, |now| replicas(now)));
+        added += (partitions * of_each).saturating_sub(now.map_or(0, |now| replica_count(now)));
     }
-    if added == 0 { 0 } else { added + existing.values().map(|topic| replicas(topic)).sum::<usize>() }
+    if added == 0 { 0 } else { added + existing.values().map(|topic| replica_count(topic)).sum::<usize>() }
+}
+
+fn replica_count(topic: &Topic) -> usize {
+    topic.partitions.iter().map(|partition| partition.replicas.len()).sum()
 }
 
 /// Returns the new topics whose names differ from that of another new one only in '.' and '_'.
