@@ -128,8 +128,10 @@ impl Contents {
         subject: &str,
         references: &[Reference],
     ) -> Result<Vec<(String, String)>, Failure> {
-        let local = |subject: &str, version| self.find(subject, version).map(|schema| schema.definition.clone());
-        Ok(registry.sources(context_of(subject), references, local).await?)
+        let sources = registry.sources(context_of(subject), references, |subject, version| {
+            self.find(subject, version).map(|schema| schema.definition.clone())
+        });
+        Ok(sources.await?)
     }
 
     /// Parses a schema as an import does. An invalid one is a [`Failure::Usage`].
@@ -168,8 +170,12 @@ impl Contents {
 
     /// Apicurio and Karapace report the mode in force as a subject's own. Karapace does so only for subjects that exist.
     fn remove_inherited_modes(&mut self, has_any_mode: bool) {
-        let is_inherited = |subject: &&String| self.modes.get(*subject) == self.modes.get(&context_scope(subject));
-        let inherited: Vec<&String> = self.schemas.subjects().filter(is_inherited).collect();
+        let mut inherited = Vec::new();
+        for subject in self.schemas.subjects() {
+            if self.modes.get(subject) == self.modes.get(&context_scope(subject)) {
+                inherited.push(subject);
+            }
+        }
         if has_any_mode || inherited.len() == self.schemas.0.len() {
             for subject in inherited {
                 self.modes.remove(subject);
@@ -179,15 +185,8 @@ impl Contents {
 
     /// Registries report these also if they were never set, and an import should not set them.
     fn remove_defaults(&mut self) {
-        let is_default = |config: &Config| {
-            config.iter().all(|(key, value)| match key.as_str() {
-                "compatibility" => value == "BACKWARD",
-                "compatibilityPolicy" => value == "STRICT",
-                _ => value == false,
-            })
-        };
         for name in [GLOBAL, DEFAULT_CONTEXT] {
-            if !self.configs.get(name).is_none_or(is_default) {
+            if !self.configs.get(name).is_none_or(is_default_config) {
                 break;
             }
             self.configs.remove(name);
@@ -199,6 +198,14 @@ impl Contents {
             self.modes.remove(name);
         }
     }
+}
+
+fn is_default_config(config: &Config) -> bool {
+    config.iter().all(|(key, value)| match key.as_str() {
+        "compatibility" => value == "BACKWARD",
+        "compatibilityPolicy" => value == "STRICT",
+        _ => value == false,
+    })
 }
 
 /// Returns a scope as the client takes it.
@@ -213,18 +220,21 @@ pub(super) fn context_scope(subject: &str) -> String {
 
 /// Returns the config and the mode that a scope has of its own. Some registries have no modes, or no global scope.
 pub(super) async fn settings(registry: &Registry, name: &str) -> Result<(Option<Config>, Option<String>), Failure> {
-    let is_missing = |error: &RegistryError| {
-        error.kind() == RegistryErrorKind::Unsupported || name == GLOBAL && error.code() == Some(INVALID_SUBJECT)
-    };
     let config = match registry.config(scope(name), false).await {
-        Err(error) if is_missing(&error) => None,
+        Err(error) if is_missing(&error, name) => None,
         config => config?,
     };
     let mode = match registry.mode(scope(name), false).await {
-        Err(error) if is_missing(&error) => None,
+        Err(error) if is_missing(&error, name) => None,
         mode => mode?,
     };
     Ok((config, mode))
+}
+
+/// Whether an error says that the registry lacks this kind of setting, or this scope.
+fn is_missing(error: &RegistryError, scope: &str) -> bool {
+    let lacks_global_scope = scope == GLOBAL && error.code() == Some(INVALID_SUBJECT);
+    error.kind() == RegistryErrorKind::Unsupported || lacks_global_scope
 }
 
 /// Returns whether the registry has answered with a setting. One that it lacks or denies counts as not set.

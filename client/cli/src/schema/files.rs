@@ -123,7 +123,8 @@ impl Root {
             check_has_keyword(&text).map_err(|why| place.mistake(&SchemaError::new(why)))?;
         }
         let mut definition = Definition::new(format, text);
-        (definition.metadata, definition.rule_set) = (self.metadata.clone(), self.rule_set.clone());
+        definition.metadata = self.metadata.clone();
+        definition.rule_set = self.rule_set.clone();
         Ok((definition, place))
     }
 }
@@ -154,13 +155,13 @@ impl Drafts {
 
     /// Returns the position of the draft. Several schemas may need the same one.
     fn push(&mut self, draft: Draft) -> usize {
-        let is_same = |other: &Draft| {
-            other.subject == draft.subject && other.definition == draft.definition && other.links == draft.links
-        };
-        self.0.iter().position(is_same).unwrap_or_else(|| {
-            self.0.push(draft);
-            self.0.len() - 1
-        })
+        for (position, other) in self.0.iter().enumerate() {
+            if other.subject == draft.subject && other.definition == draft.definition && other.links == draft.links {
+                return position;
+            }
+        }
+        self.0.push(draft);
+        self.0.len() - 1
     }
 }
 
@@ -182,16 +183,16 @@ impl RootReader<'_> {
     fn links(&mut self, path: &Path, place: &SchemaOrigin, text: &str) -> Result<Vec<(String, Link)>, Failure> {
         let mut links = Vec::new();
         for name in needed_names(self.format, text).map_err(|error| place.mistake(&error))? {
-            let at_name = |why: String| SchemaError { place: position_of(&name, text), ..SchemaError::new(why) };
             let link = match self.root.named.get(&name) {
                 Some(stored) => {
                     self.used.insert(name.clone());
                     (name, Link::Stored(VersionName { subject: self.in_context(&stored.subject), ..stored.clone() }))
                 }
                 None => {
-                    let missing = |why| Failure::NotFound(place.describe(&at_name(why)));
-                    let file = self.search.find(&name, path, missing)?;
-                    self.check(&name, &file).map_err(|why| place.mistake(&at_name(why)))?;
+                    let file = self
+                        .search
+                        .find(&name, path, |why| Failure::NotFound(place.describe(&error_at(&name, text, why))))?;
+                    self.check(&name, &file).map_err(|why| place.mistake(&error_at(&name, text, why)))?;
                     self.link(name, &file)?
                 }
             };
@@ -266,6 +267,11 @@ impl RootReader<'_> {
     }
 }
 
+/// Returns an error that points to a name in a schema's text.
+fn error_at(name: &str, text: &str, why: String) -> SchemaError {
+    SchemaError { place: position_of(name, text), ..SchemaError::new(why) }
+}
+
 /// Returns the same for all paths of one file.
 pub(super) fn identity(path: &Path) -> PathBuf {
     path.canonicalize().unwrap_or_else(|_| path.to_owned())
@@ -281,14 +287,17 @@ pub(super) fn absolute_id(text: &str) -> Option<String> {
 /// Any other object is a valid JSON Schema, too, and allows all records.
 fn check_has_keyword(text: &str) -> Result<(), &'static str> {
     let Some(object) = json_object(text) else { return Ok(()) };
-    let is_keyword = |key: &String| key.starts_with('$') || KEYWORDS.split(' ').any(|keyword| keyword == key);
     if object.get("schema").is_some_and(Value::is_string) && !object.contains_key("$schema") {
         Err("this is a request or an answer with a schema in it: take that out with `jq -r .schema`")
-    } else if object.is_empty() || object.keys().any(is_keyword) {
+    } else if object.is_empty() || object.keys().any(|key| is_keyword(key)) {
         Ok(())
     } else {
         Err("it has no keyword of JSON Schema, so it would allow all records: if that is meant, give the type json")
     }
+}
+
+fn is_keyword(key: &str) -> bool {
+    key.starts_with('$') || KEYWORDS.split(' ').any(|keyword| keyword == key)
 }
 
 /// The text may have comments.

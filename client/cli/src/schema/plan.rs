@@ -5,7 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use futures_util::{StreamExt, TryStreamExt, stream};
-use highwater_client::registry::{Config, Definition, Registry, SubjectVersion, context_of, in_context};
+use highwater_client::registry::{
+    Config, Definition, Format, Reference, Registry, SubjectVersion, context_of, in_context,
+};
 use highwater_schema::Form;
 use serde_json::Value;
 
@@ -145,13 +147,16 @@ impl<'a> RegistryComparison<'a> {
     }
 
     async fn check_modes(&mut self, subjects: BTreeSet<&str>, is_import: bool) -> Result<(), Failure> {
-        let is_opened =
-            |subject: &str| self.opened.contains(subject) || self.opened.contains(context_scope(subject).as_str());
-        let subjects: Vec<&str> = subjects.into_iter().filter(|subject| !is_opened(subject)).collect();
+        let subjects: Vec<&str> = subjects.into_iter().filter(|subject| !self.is_opened(subject)).collect();
         let requests = stream::iter(subjects).map(|subject| obstacle(self.registry, subject, is_import));
         let obstacles: Vec<_> = requests.buffered(CONCURRENT_REQUESTS).try_collect().await?;
         self.plan.mistakes.extend(obstacles.into_iter().flatten());
         Ok(())
+    }
+
+    /// Whether the file changes the mode of a subject, or of its context, so that it allows changes.
+    fn is_opened(&self, subject: &str) -> bool {
+        self.opened.contains(subject) || self.opened.contains(context_scope(subject).as_str())
     }
 
     async fn versions(&mut self) -> Result<(), Failure> {
@@ -398,17 +403,8 @@ async fn state_of_new(registry: &Registry, file: &Contents, schema: &SubjectVers
 
 /// A registry may print an imported schema in its own way.
 async fn is_same(registry: &Registry, version: &SubjectVersion, stored: &Definition) -> Result<bool, Failure> {
-    let parts = |definition: &Definition| {
-        let qualified = |subject| in_context(context_of(&version.subject), subject);
-        let references: Vec<_> = definition
-            .references
-            .iter()
-            .map(|schema| (schema.name.clone(), qualified(&schema.subject), schema.version))
-            .collect();
-        let extras = [&definition.metadata, &definition.rule_set].map(|json| json.as_ref().and_then(essence));
-        (definition.format, references, extras)
-    };
-    let has_same_parts = parts(&version.definition) == parts(stored);
+    let context = context_of(&version.subject);
+    let has_same_parts = DefinitionParts::new(&version.definition, context) == DefinitionParts::new(stored, context);
     if !has_same_parts || version.definition.text == stored.text {
         return Ok(has_same_parts);
     }
@@ -421,6 +417,31 @@ async fn is_same(registry: &Registry, version: &SubjectVersion, stored: &Definit
         }
     }
     Ok(printed[0].is_ok() && printed[0] == printed[1])
+}
+
+/// A definition without its text, in a form that is the same in all registries.
+#[derive(PartialEq)]
+struct DefinitionParts {
+    format: Format,
+    /// Each subject has its context.
+    references: Vec<Reference>,
+    metadata: Option<Value>,
+    rule_set: Option<Value>,
+}
+
+impl DefinitionParts {
+    fn new(definition: &Definition, context: Option<&str>) -> Self {
+        let mut references = definition.references.clone();
+        for reference in &mut references {
+            reference.subject = in_context(context, &reference.subject);
+        }
+        Self {
+            format: definition.format,
+            references,
+            metadata: definition.metadata.as_ref().and_then(essence),
+            rule_set: definition.rule_set.as_ref().and_then(essence),
+        }
+    }
 }
 
 /// Returns metadata or rules without what registries spell in different ways: null, false and empty fields, the order of tags,

@@ -204,8 +204,10 @@ async fn review_one(
                     let verdict = verdict?;
                     candidate.warnings = verdict.warnings;
                     if !verdict.is_compatible {
-                        let reasons = Some(verdict.messages).filter(|messages| !messages.is_empty());
-                        candidate.problems = reasons.unwrap_or_else(|| vec!["the registry gives no reason".to_owned()]);
+                        candidate.problems = verdict.messages;
+                        if candidate.problems.is_empty() {
+                            candidate.problems.push("the registry gives no reason".to_owned());
+                        }
                     }
                     return Ok(());
                 }

@@ -70,10 +70,14 @@ impl Search {
         if self.files.is_none() {
             self.files = Some(self.read_files("json")?);
         }
-        let has_id = |text: &str| text.contains(id) && files::absolute_id(text).is_some_and(|own| own == id);
-        let found: Vec<_> =
-            self.files.iter().flatten().filter(|(_, text)| has_id(text)).map(|(path, _)| path.clone()).collect();
-        match found.as_slice() {
+        let mut with_id = Vec::new();
+        for (path, text) in self.files.iter().flatten() {
+            if text.contains(id) && files::absolute_id(text).is_some_and(|own| own == id) {
+                with_id.push(path.clone());
+            }
+        }
+
+        match with_id.as_slice() {
             [file] => Ok(file.clone()),
             [] => Err(missing(format!("{id} is no relative file, is the $id of none, and is not fetched: {ADVICE}"))),
             several => {
@@ -92,22 +96,18 @@ impl Search {
             self.files = Some(self.read_files("avsc")?);
         }
         let short = name.rsplit('.').next().unwrap_or(name);
-        let is_named = |path: &Path| {
-            let stem = path.file_stem().unwrap_or_default().to_string_lossy().replace(['-', '_'], "");
-            [name, short].iter().any(|name| stem.eq_ignore_ascii_case(&name.replace('_', "")))
-        };
 
         let mut defining = Vec::new();
         let mut broken = None;
         for (path, text) in self.files.iter().flatten().filter(|(_, text)| text.contains(short)) {
             match needed_names(Format::Avro, text) {
                 Ok(_) if defines(text, name) => defining.push(path.clone()),
-                Err(error) if broken.is_none() || is_named(path) => broken = Some((path, error)),
+                Err(error) if broken.is_none() || is_named_after(path, name, short) => broken = Some((path, error)),
                 _ => {}
             }
         }
-        if defining.iter().any(|path| is_named(path)) {
-            defining.retain(|path| is_named(path));
+        if defining.iter().any(|path| is_named_after(path, name, short)) {
+            defining.retain(|path| is_named_after(path, name, short));
         }
 
         match (defining.as_slice(), broken) {
@@ -172,6 +172,12 @@ impl Search {
         found.sort();
         Ok(found)
     }
+}
+
+/// Whether a file has the full or the short name of a type, apart from letter case, `-` and `_`.
+fn is_named_after(path: &Path, full: &str, short: &str) -> bool {
+    let stem = path.file_stem().unwrap_or_default().to_string_lossy().replace(['-', '_'], "");
+    [full, short].iter().any(|name| stem.eq_ignore_ascii_case(&name.replace('_', "")))
 }
 
 /// Whether a valid text of Avro defines a type: then a schema that has the text needs no reference to use that type.

@@ -127,8 +127,11 @@ pub(super) async fn config(arguments: ConfigArguments) -> Result<(), Failure> {
     if arguments.json {
         return output::object(&json!({ "subject": scope, "config": in_force, "own": own }));
     }
-    let row = |(key, value): (&String, &Value)| vec![key.clone(), config_text(value), source(own.contains_key(key))];
-    output::table(&["KEY", "VALUE", "SOURCE"], &in_force.iter().map(row).collect::<Vec<_>>())
+    let mut rows = Vec::new();
+    for (key, value) in &in_force {
+        rows.push(vec![key.clone(), config_text(value), source(own.contains_key(key))]);
+    }
+    output::table(&["KEY", "VALUE", "SOURCE"], &rows)
 }
 
 pub(super) async fn mode(arguments: ModeArguments) -> Result<(), Failure> {

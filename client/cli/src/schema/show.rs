@@ -85,8 +85,15 @@ pub(super) async fn list(arguments: ListArguments) -> Result<(), Failure> {
         let state = if is_deleted { "deleted" } else { "live" };
         rows.push(vec![subject, version.to_string(), id.to_string(), format.to_owned(), state.to_owned()]);
     }
-    let names = ["SUBJECT", "VERSION", "ID", "TYPE", "STATE"];
-    if arguments.json { Ok(()) } else { output::table(&names[..names.len() - usize::from(!arguments.deleted)], &rows) }
+    if arguments.json {
+        return Ok(());
+    }
+
+    let mut names = vec!["SUBJECT", "VERSION", "ID", "TYPE"];
+    if arguments.deleted {
+        names.push("STATE");
+    }
+    output::table(&names, &rows)
 }
 
 /// Returns nothing for a subject that was deleted since it was listed.

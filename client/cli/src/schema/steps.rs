@@ -31,13 +31,11 @@ pub(crate) enum SchemaStep {
 impl SchemaPlan {
     /// Makes the changes, which are the first of `total`.
     pub(crate) async fn make(&self, registry: &Registry, total: usize) -> Result<(), Failure> {
-        let importing = |position: Option<usize>| match &self.changes.get(position?)?.step {
-            SchemaStep::Import { version, .. } => Some(&version.subject),
-            _ => None,
-        };
         for (done, change) in self.changes.iter().enumerate() {
-            let is_first = importing(done.checked_sub(1)) != importing(Some(done));
-            let is_last = importing(Some(done + 1)) != importing(Some(done));
+            let subject = self.imported_subject(done);
+            let previous = done.checked_sub(1).and_then(|position| self.imported_subject(position));
+            let is_first = previous != subject;
+            let is_last = self.imported_subject(done + 1) != subject;
             if let Err(why) = change.step.make(registry, is_first, is_last).await {
                 let count = wording::count(total, "change");
                 let name = output::escaped(&change.name);
@@ -47,6 +45,14 @@ impl SchemaPlan {
             }
         }
         Ok(())
+    }
+
+    /// Returns the subject of the change at this position, if that is an import.
+    fn imported_subject(&self, position: usize) -> Option<&str> {
+        match &self.changes.get(position)?.step {
+            SchemaStep::Import { version, .. } => Some(&version.subject),
+            _ => None,
+        }
     }
 }
 
@@ -83,8 +89,14 @@ pub(super) async fn obstacle(registry: &Registry, subject: &str, is_import: bool
         Err(error) if matches!(error.kind(), RegistryErrorKind::Denied | RegistryErrorKind::Unsupported) => None,
         mode => mode?,
     };
-    Ok(mode.filter(|mode| mode.starts_with("READONLY") || mode == IMPORT && !is_import).map(|mode| {
-        let command = format!("highwater schema mode {}", acl::quoted(subject));
-        output::escaped(&format!("{subject} has the mode {mode}: `{command}` shows and changes that. If a mirror copies this registry, use its source"))
-    }))
+    let Some(mode) = mode else { return Ok(None) };
+    let forbids = mode.starts_with("READONLY") || (mode == IMPORT && !is_import);
+    if !forbids {
+        return Ok(None);
+    }
+
+    let command = format!("highwater schema mode {}", acl::quoted(subject));
+    let advice = "If a mirror copies this registry, use its source";
+    let text = format!("{subject} has the mode {mode}: `{command}` shows and changes that. {advice}");
+    Ok(Some(output::escaped(&text)))
 }
