@@ -78,8 +78,8 @@ pub(super) async fn run(arguments: EventsArguments) -> Result<(), Failure> {
 fn since(text: &str) -> Result<i64, String> {
     let text = text.trim().trim_start_matches('@');
     let time = if units::span(text).is_ok() { format!("-{text}") } else { text.to_owned() };
-    let wrong = |_| "write how long ago, as in 30m or 2d, or a time, as in 2026-03-01T12:00:00Z".to_owned();
-    position::instant(&time, now_ms()).map_err(wrong)
+    position::instant(&time, now_ms())
+        .map_err(|_| "write how long ago, as in 30m or 2d, or a time, as in 2026-03-01T12:00:00Z".to_owned())
 }
 
 fn level(text: &str) -> Result<EventLevel, String> {
@@ -92,12 +92,13 @@ fn time(event: &Event) -> String {
 
 /// Formats an event like a line of the log. A value is quoted unless it is one word, so none can pose as another field.
 fn line(event: &Event) -> String {
-    let field = |(name, value): &(String, String)| {
+    let mut fields = String::new();
+    for (name, value) in &event.fields {
         let quoted = format!("{value:?}");
         let is_word = !value.is_empty() && !value.contains([' ', '=']) && quoted.len() == value.len() + 2;
-        format!(" {name}={}", if is_word { value } else { &quoted })
-    };
-    let fields: String = event.fields.iter().map(field).collect();
+        fields += &format!(" {name}={}", if is_word { value } else { &quoted });
+    }
+
     let nodes = format!("node {}", wording::ranges(&event.nodes));
     output::escaped(&format!("{}  {:<5}  {nodes:<8}  {}{fields}", time(event), event.level.name(), event.message))
 }

@@ -105,9 +105,13 @@ pub(super) async fn add(AddArguments { node: (id, address), options }: AddArgume
             return report("added", &sentence);
         }
         eprintln!("{sentence}");
-        let waiting =
-            async |nodes: &Nodes, _| (!has_joined(nodes, id)).then(|| format!("waiting for node {id} to start"));
-        until(&admin, waiting).await?;
+        until(&admin, async |nodes, _| {
+            if has_joined(nodes, id) {
+                return None;
+            }
+            Some(format!("waiting for node {id} to start"))
+        })
+        .await?;
     }
     report("joined", &format!("node {id} has joined; `highwater cluster balance` gives it its share of the partitions"))
 }
@@ -163,12 +167,7 @@ pub(super) async fn drain(NodeArguments { node: id, options }: NodeArguments) ->
 
 /// Waits until a node has lost all leaderships that others can take. Fails if any are left.
 async fn wait_until_drained(admin: &Admin, id: i32) -> Result<(), Failure> {
-    let left = async |nodes: &Nodes, _| {
-        let node = find(nodes, id).filter(|node| node.mode == NodeMode::Drained)?;
-        let left = node.leaders - node.sole_leaders + usize::from(nodes.controller == Some(id));
-        (left > 0).then(|| format!("{} left", wording::count(left, "leadership")))
-    };
-    let nodes = until(admin, left).await?;
+    let nodes = until(admin, async |nodes, _| drain_progress(nodes, id)).await?;
 
     let Some(node) = find(&nodes, id).filter(|node| node.mode == NodeMode::Drained) else {
         return Err(Failure::error(format!("somebody has undrained or removed node {id} meanwhile")));
@@ -181,6 +180,17 @@ async fn wait_until_drained(admin: &Admin, id: i32) -> Result<(), Failure> {
         )));
     }
     Ok(())
+}
+
+/// Says what a drain still waits for, or returns `None` if there is nothing to wait for.
+fn drain_progress(nodes: &Nodes, id: i32) -> Option<String> {
+    let node = find(nodes, id).filter(|node| node.mode == NodeMode::Drained)?;
+    let leads_controller = nodes.controller == Some(id);
+    let left = node.leaders - node.sole_leaders + usize::from(leads_controller);
+    if left == 0 {
+        return None;
+    }
+    Some(format!("{} left", wording::count(left, "leadership")))
 }
 
 /// Runs `cluster undrain`.
@@ -207,7 +217,7 @@ pub(super) async fn undrain(NodeArguments { node: id, options }: NodeArguments) 
 /// Waits until a node leads the partitions that prefer it, or has been alive for [`LEADERSHIPS_RETURN`].
 async fn wait_for_leaderships(admin: &Admin, id: i32) -> Result<(), Failure> {
     let mut deadline = Instant::now() + LEADERSHIPS_RETURN;
-    let left = async |nodes: &Nodes, _| {
+    until(admin, async |nodes, _| {
         let node = find(nodes, id)?;
         if !node.is_alive {
             deadline = Instant::now() + LEADERSHIPS_RETURN;
@@ -222,8 +232,8 @@ async fn wait_for_leaderships(admin: &Admin, id: i32) -> Result<(), Failure> {
             return None;
         }
         Some(format!("{} left to return", wording::count(left, "leadership")))
-    };
-    until(admin, left).await?;
+    })
+    .await?;
     Ok(())
 }
 
@@ -255,29 +265,31 @@ pub(super) async fn remove(arguments: RemoveArguments) -> Result<(), Failure> {
 
 /// Waits while a node is leaving. Fails if it is still in the cluster afterwards.
 async fn wait_until_removed(admin: &Admin, id: i32) -> Result<(), Failure> {
-    let left = async |nodes: &Nodes, progress: Option<String>| {
-        let node = find(nodes, id).filter(|node| node.mode == NodeMode::Leaving)?;
-        if node.replicas == 0 {
-            let silent = nodes.nodes.iter().find(|other| other.is_voter && !other.is_alive);
-            let reason = silent.map(|other| format!("; waiting, because node {} is silent", other.id));
-            return Some(format!("taking node {id} out of the cluster{}", reason.unwrap_or_default()));
-        }
-        if progress.is_some() {
-            return progress;
-        }
-
-        // A dry run tells whether something prevents the removal.
-        match admin.alter_nodes(NodeChange::Remove(id), true).await {
-            Ok(_) => Some(format!("{} left", wording::count(node.replicas, "replica"))),
-            Err(error) => Some(format!("waiting: {error}")),
-        }
-    };
-    let nodes = until(admin, left).await?;
+    let nodes = until(admin, async |nodes, progress| removal_progress(admin, nodes, id, progress).await).await?;
 
     if find(&nodes, id).is_some() {
         return Err(Failure::error(format!("somebody has cancelled the removal of node {id}")));
     }
     Ok(())
+}
+
+/// Says what a removal still waits for, or returns `None` if the node is not leaving.
+async fn removal_progress(admin: &Admin, nodes: &Nodes, id: i32, move_progress: Option<String>) -> Option<String> {
+    let node = find(nodes, id).filter(|node| node.mode == NodeMode::Leaving)?;
+    if node.replicas == 0 {
+        let silent = nodes.nodes.iter().find(|other| other.is_voter && !other.is_alive);
+        let reason = silent.map(|other| format!("; waiting, because node {} is silent", other.id));
+        return Some(format!("taking node {id} out of the cluster{}", reason.unwrap_or_default()));
+    }
+    if move_progress.is_some() {
+        return move_progress;
+    }
+
+    // A dry run tells whether something prevents the removal.
+    match admin.alter_nodes(NodeChange::Remove(id), true).await {
+        Ok(_) => Some(format!("{} left", wording::count(node.replicas, "replica"))),
+        Err(error) => Some(format!("waiting: {error}")),
+    }
 }
 
 /// Runs `cluster balance`.
@@ -319,14 +331,14 @@ pub(super) async fn balance(options: Options) -> Result<(), Failure> {
 /// Returns the nodes once none is joining. Fails if one still is after [`JOINS_WITHIN`].
 async fn wait_until_all_joined(admin: &Admin) -> Result<Nodes, Failure> {
     let deadline = Instant::now() + JOINS_WITHIN;
-    let waiting = async |nodes: &Nodes, _| {
+    let nodes = until(admin, async |nodes, _| {
         let id = first_joining(nodes)?;
         if Instant::now() >= deadline {
             return None;
         }
         Some(format!("waiting for node {id} to start"))
-    };
-    let nodes = until(admin, waiting).await?;
+    })
+    .await?;
 
     if let Some(id) = first_joining(&nodes) {
         return Err(Failure::error(format!(

@@ -18,34 +18,38 @@ pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
     let state = |member: &QuorumMember| silence::state(silent.contains_key(&member.broker) || member.heard_at < 0);
 
     if arguments.json {
-        let member = |member: &QuorumMember| {
-            json!({
-                "broker": member.broker, "role": role(&quorum, member), "log_end": member.log_end,
-                "lag": lag(&quorum, member), "heard_at": member.heard_at, "state": state(member),
-            })
-        };
+        let mut members = Vec::new();
+        for member in &quorum.members {
+            members.push(json!({
+                "broker": member.broker,
+                "role": role(&quorum, member),
+                "log_end": member.log_end,
+                "lag": lag(&quorum, member),
+                "heard_at": member.heard_at,
+                "state": state(member),
+            }));
+        }
         return output::object(&json!({
             "leader": quorum.leader, "epoch": quorum.epoch, "high_watermark": quorum.high_watermark,
-            "members": quorum.members.iter().map(member).collect::<Vec<_>>(),
+            "members": members,
         }));
     }
 
     let now = now_ms();
-    let row = |member: &QuorumMember| {
+    let mut rows = Vec::new();
+    for member in &quorum.members {
         let heard = match member.heard_at {
             -1 => "never".to_owned(),
             at => format!("{} ms ago", now.saturating_sub(at).max(0)),
         };
         let log_end = member.log_end.to_string();
         let lag = lag(&quorum, member).to_string();
-        vec![member.broker.to_string(), role(&quorum, member).to_owned(), log_end, lag, heard, state(member).to_owned()]
-    };
+        let role = role(&quorum, member).to_owned();
+        rows.push(vec![member.broker.to_string(), role, log_end, lag, heard, state(member).to_owned()]);
+    }
 
     output::line(&format!("epoch {}, committed up to {}", quorum.epoch, quorum.high_watermark))?;
-    output::table(
-        &["BROKER", "ROLE", "LOG-END", "LAG", "HEARD", "STATE"],
-        &quorum.members.iter().map(row).collect::<Vec<_>>(),
-    )
+    output::table(&["BROKER", "ROLE", "LOG-END", "LAG", "HEARD", "STATE"], &rows)
 }
 
 fn lag(quorum: &Quorum, member: &QuorumMember) -> i64 {

@@ -52,11 +52,13 @@ impl BrokerChanges {
         let (levels, stored): (Vec<_>, Vec<_>) = all.partition(|(name, _)| name == LOG_LEVEL);
         let notes = check(admin, &brokers, &stored).await?;
 
-        let change = |(name, value): (String, Option<String>)| match value {
-            Some(value) => ConfigChange::Set(name, value),
-            None => ConfigChange::Unset(name),
-        };
-        let changes: Vec<ConfigChange> = stored.into_iter().map(change).collect();
+        let mut changes = Vec::new();
+        for (name, value) in stored {
+            changes.push(match value {
+                Some(value) => ConfigChange::Set(name, value),
+                None => ConfigChange::Unset(name),
+            });
+        }
         let resources = match brokers.are_named {
             true => brokers.ids.iter().copied().map(ConfigResource::Broker).collect(),
             false => vec![ConfigResource::Cluster],
@@ -76,7 +78,9 @@ impl BrokerChanges {
             }
         }
 
-        notes.iter().for_each(|note| eprintln!("{note}"));
+        for note in &notes {
+            eprintln!("{note}");
+        }
         let object = json!({
             "brokers": brokers.are_named.then_some(brokers.ids), "result": "changed", "dry_run": dry_run, "notes": notes,
         });

@@ -1,5 +1,6 @@
 //! `cluster upgrade`: what a new release may use once all brokers have it.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -75,11 +76,7 @@ impl Levels {
         let mut silent = Vec::new();
         let mut all_features = Vec::new();
         let cluster = admin.describe_cluster().await?;
-        let ask = async |id| {
-            let answer = tokio::time::timeout(ANSWER_TIMEOUT, admin.describe_broker_features(id)).await;
-            answer.ok().and_then(Result::ok)
-        };
-        let answers = join_all(cluster.brokers.iter().map(|broker| ask(broker.id))).await;
+        let answers = join_all(cluster.brokers.iter().map(|broker| broker_features(admin, broker.id))).await;
 
         for (broker, answer) in cluster.brokers.iter().zip(answers) {
             let Some(mut features) = answer else {
@@ -125,6 +122,12 @@ impl Levels {
     }
 }
 
+/// Returns the features of a broker, or `None` if it fails to name them in time.
+async fn broker_features(admin: &Admin, id: i32) -> Option<BTreeMap<String, Feature>> {
+    let answer = tokio::time::timeout(ANSWER_TIMEOUT, admin.describe_broker_features(id)).await;
+    answer.ok().and_then(Result::ok)
+}
+
 /// Runs a command.
 pub(super) async fn run(upgrade: Upgrade) -> Result<(), Failure> {
     match upgrade {
@@ -151,10 +154,10 @@ async fn status(arguments: ClusterArguments) -> Result<(), Failure> {
     let release = |id: i32| nodes.iter().find(|node| node.id == id).and_then(|node| node.release.as_deref());
 
     if arguments.json {
-        let broker = |(id, feature): &(i32, Feature)| -> Value {
-            json!({ "id": id, "lowest": feature.lowest, "highest": feature.highest, "release": release(*id) })
-        };
-        let brokers: Vec<Value> = levels.brokers.iter().map(broker).collect();
+        let mut brokers: Vec<Value> = Vec::new();
+        for (id, Feature { lowest, highest, .. }) in &levels.brokers {
+            brokers.push(json!({ "id": id, "lowest": lowest, "highest": highest, "release": release(*id) }));
+        }
         let mut object = json!({
             "level": level, "highest": highest, "brokers": brokers, "silent": levels.silent, "obstacle": obstacle,
         });

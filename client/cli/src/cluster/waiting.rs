@@ -80,12 +80,16 @@ impl Estimate {
         self.0.retain(|(at, ..)| now - *at <= WINDOW);
         self.0.push_back((now, moves, bytes));
         let (since, moves_then, bytes_then) = *self.0.front().filter(|(at, ..)| now - *at >= SHORTEST_WINDOW)?;
-        let seconds = |left: i64, then: i64| {
-            let done = u128::try_from(then - left).ok().filter(|done| *done > 0)?;
-            Some(u128::try_from(left).ok()? * (now - since).as_millis() / done / 1000)
-        };
-        seconds(moves, moves_then).max(seconds(bytes, bytes_then))
+        let by_moves = seconds_left(moves, moves_then, now - since);
+        let by_bytes = seconds_left(bytes, bytes_then, now - since);
+        by_moves.max(by_bytes)
     }
+}
+
+/// Extrapolates from an amount that has fallen from `before` to `left`. Returns `None` if it has not fallen.
+fn seconds_left(left: i64, before: i64, elapsed: Duration) -> Option<u128> {
+    let done = u128::try_from(before - left).ok().filter(|done| *done > 0)?;
+    Some(u128::try_from(left).ok()? * elapsed.as_millis() / done / 1000)
 }
 
 #[cfg(test)]
@@ -94,7 +98,8 @@ mod tests {
 
     #[test]
     fn the_estimate_follows_the_slower_of_bytes_and_moves() {
-        let (mut estimate, start) = (Estimate::default(), Instant::now());
+        let mut estimate = Estimate::default();
+        let start = Instant::now();
         let mut after = |seconds, moves, bytes| estimate.time_left(start + Duration::from_secs(seconds), moves, bytes);
         assert_eq!(after(0, 100, 1000), None);
         assert_eq!(after(5, 100, 1200), None, "producers write faster than the moves copy");
