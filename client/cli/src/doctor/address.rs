@@ -76,37 +76,44 @@ async fn resolve(address: &str, time_limit: Duration, findings: &mut Vec<Finding
         return Ok(vec![numeric]);
     }
     let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
-    let found = timeout(time_limit, lookup_host(address)).await.unwrap_or_else(|late| Err(late.into()));
-    let some = |found: Vec<SocketAddr>| if found.is_empty() { Err(ErrorKind::NotFound.into()) } else { Ok(found) };
-    let found = found.map(Iterator::collect).and_then(some).map_err(|error| {
+    let candidates = look_up(address, time_limit).await.map_err(|error| {
         Finding::problem(Check::Name, format!("this host cannot resolve {host}: {error}"))
             .advice("Check the spelling. The name of a container or a pod resolves only inside its network")
     })?;
-    let ips: Vec<String> = found.iter().map(|candidate| candidate.ip().to_string()).collect();
+    let ips: Vec<String> = candidates.iter().map(|candidate| candidate.ip().to_string()).collect();
     findings.push(Finding::ok(Check::Name, format!("{host} is {}", ips.join(", "))));
-    Ok(found)
+    Ok(candidates)
+}
+
+/// Returns at least one address.
+async fn look_up(address: &str, time_limit: Duration) -> std::io::Result<Vec<SocketAddr>> {
+    let candidates: Vec<SocketAddr> = timeout(time_limit, lookup_host(address)).await??.collect();
+    if candidates.is_empty() {
+        return Err(ErrorKind::NotFound.into());
+    }
+    Ok(candidates)
 }
 
 /// Returns the first of the addresses that accepts a connection.
 async fn connect(candidates: &[SocketAddr], time_limit: Duration) -> Result<SocketAddr, Finding> {
     let all = candidates.iter().map(ToString::to_string).collect::<Vec<_>>().join(" or ");
-    let attempt = |candidate: &SocketAddr| {
-        let candidate = *candidate;
-        Box::pin(async move { TcpStream::connect(candidate).await.map(|_| candidate) })
+    let attempts = candidates
+        .iter()
+        .map(|&candidate| Box::pin(async move { TcpStream::connect(candidate).await.map(|_| candidate) }));
+
+    let problem = match timeout(time_limit, select_ok(attempts)).await {
+        Ok(Ok((open, _))) => return Ok(open),
+        Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => {
+            let advice = "Check the port, and that the node runs. For other hosts it needs --kafka 0.0.0.0:9092, \
+                          in a container a published port";
+            Finding::problem(Check::Port, format!("nothing listens at {all}")).advice(advice)
+        }
+        Ok(Err(error)) => Finding::problem(Check::Port, format!("cannot reach {all}: {error}"))
+            .advice("Check the address, routes and firewalls"),
+        Err(_) => Finding::problem(Check::Port, format!("no answer from {all} within {time_limit:?}"))
+            .advice("Check that the host is up, and that no firewall drops the packets"),
     };
-    let problem = |text: String, advice: &str| Err(Finding::problem(Check::Port, text).advice(advice));
-    match timeout(time_limit, select_ok(candidates.iter().map(attempt))).await {
-        Ok(Ok((open, _))) => Ok(open),
-        Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => problem(
-            format!("nothing listens at {all}"),
-            "Check the port, and that the node runs. For other hosts it needs --kafka 0.0.0.0:9092, in a container a published port",
-        ),
-        Ok(Err(error)) => problem(format!("cannot reach {all}: {error}"), "Check the address, routes and firewalls"),
-        Err(_) => problem(
-            format!("no answer from {all} within {time_limit:?}"),
-            "Check that the host is up, and that no firewall drops the packets",
-        ),
-    }
+    Err(problem)
 }
 
 /// Explains why an open port does not accept this client. The client's errors about TLS say what to do.
@@ -128,17 +135,22 @@ async fn explain(error: &Error, address: SocketAddr, time_limit: Duration) -> Fi
 
 /// Recognises the other ports of a node. A server answers the preface of HTTP/2 with its settings (RFC 9113, 3.4).
 async fn other_protocol(address: SocketAddr) -> Option<&'static str> {
-    let answer = |request: &'static [u8]| async move {
-        let mut stream = TcpStream::connect(address).await.ok()?;
-        let mut start = [0; 9];
-        stream.write_all(request).await.ok()?;
-        stream.read_exact(&mut start).await.ok().map(|_| start)
-    };
-    if answer(b"HEAD /healthz HTTP/1.0\r\n\r\n").await.is_some_and(|start| start.starts_with(b"HTTP/")) {
+    let start = start_of_answer(address, b"HEAD /healthz HTTP/1.0\r\n\r\n").await;
+    if start.is_some_and(|start| start.starts_with(b"HTTP/")) {
         return Some("HTTP, as the port for metrics and the console does");
     }
-    let settings = answer(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await?;
+    let settings = start_of_answer(address, b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await?;
     matches!(settings, [0, _, _, 4, 0, 0, 0, 0, 0]).then_some("HTTP/2, as the port between nodes does")
+}
+
+/// Sends a request on a new connection, and returns as many bytes of the answer as the header of an HTTP/2 frame has.
+async fn start_of_answer(address: SocketAddr, request: &[u8]) -> Option<[u8; 9]> {
+    let mut stream = TcpStream::connect(address).await.ok()?;
+    stream.write_all(request).await.ok()?;
+
+    let mut start = [0; 9];
+    stream.read_exact(&mut start).await.ok()?;
+    Some(start)
 }
 
 fn certificate(address: &str, expiry: SystemTime) -> Finding {

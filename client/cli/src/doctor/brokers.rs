@@ -10,7 +10,6 @@ use highwater_client::{Broker, ErrorCode, Prober};
 use highwater_common::wording;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::message::describe_quorum_request::{PartitionData, TopicData};
-use highwater_protocol::message::metadata_response::MetadataResponseBroker;
 use highwater_protocol::message::{ApiVersionsRequest, DescribeQuorumRequest};
 
 use super::address::{self, Reached};
@@ -53,13 +52,10 @@ pub(super) async fn advertised(
     time_limit: Duration,
     findings: &mut Vec<Finding>,
 ) -> ReachedBrokers {
-    let broker = |listed: &MetadataResponseBroker| Broker {
-        id: listed.node_id,
-        host: listed.host.clone(),
-        port: listed.port,
-        rack: None,
-    };
-    let mut all: Vec<Broker> = first.metadata.brokers.iter().map(broker).collect();
+    let mut all = Vec::new();
+    for listed in &first.metadata.brokers {
+        all.push(Broker { id: listed.node_id, host: listed.host.clone(), port: listed.port, rack: None });
+    }
     all.sort_by_key(|broker| broker.id);
     let id = first.metadata.cluster_id.as_deref().unwrap_or("without an id");
     let text = format!("cluster {id} lists {} for clients", wording::count(all.len(), "node"));
@@ -132,11 +128,12 @@ pub(super) async fn versions(first: &Reached, brokers: &ReachedBrokers) -> Optio
         return Some(Finding::warning(Check::Versions, "the nodes run different releases".to_owned()).advice(advice));
     }
     let (_, keys) = releases.first()?;
-    let range = |key: &ApiKey| {
-        let (_, low, high) = keys.iter().find(|(number, ..)| *number == key.number())?;
-        Some(format!("{} {low}-{high}", key.name()))
-    };
-    let ranges: Vec<String> = [ApiKey::Produce, ApiKey::Fetch, ApiKey::JoinGroup].iter().filter_map(range).collect();
+    let mut ranges = Vec::new();
+    for key in [ApiKey::Produce, ApiKey::Fetch, ApiKey::JoinGroup] {
+        if let Some((_, low, high)) = keys.iter().find(|(number, ..)| *number == key.number()) {
+            ranges.push(format!("{} {low}-{high}", key.name()));
+        }
+    }
     Some(Finding::ok(Check::Versions, format!("the nodes support what this client needs ({})", ranges.join(", "))))
 }
 

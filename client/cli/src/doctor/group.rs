@@ -1,7 +1,5 @@
 //! A consumer group or share group: the right to use it, its coordinator, its members, and its offsets.
 
-use std::ops::Range;
-
 use futures_util::future::join_all;
 use highwater_client::admin::{CommittedOffset, GroupDescription, GroupState};
 use highwater_client::{ClientBuilder, ErrorCode, Prober};
@@ -91,24 +89,28 @@ pub(super) async fn examine(builder: ClientBuilder, group: &str, topic: Option<&
 fn members(described: &GroupDescription, topic: Option<&str>) -> Finding {
     let GroupDescription { group, state, members, .. } = described;
     let text = format!("{group} is {state}, with {}", wording::count(members.len(), "member"));
-    let assigned = || members.iter().flat_map(|member| &member.partitions).filter(|(_, list)| !list.is_empty());
+    let mut assigned = members.iter().flat_map(|member| &member.partitions).filter(|(_, list)| !list.is_empty());
     let idle = members.iter().filter(|member| member.partitions.iter().all(|(_, list)| list.is_empty())).count();
-    let warning =
-        |detail: String, advice: &str| Finding::warning(Check::Members, format!("{text}{detail}")).advice(advice);
-    match topic {
-        _ if members.is_empty() => warning(String::new(), "No consumer runs: start one, and look into its log"),
-        _ if described.state() != GroupState::Stable => {
-            warning(String::new(), "If that lasts, look for members that restart or time out")
-        }
-        Some(topic) if assigned().all(|(name, _)| name != topic) => {
-            warning(format!(", and none of them reads {topic}"), "Check the topics that the consumers subscribe to")
-        }
-        _ if idle > 0 => warning(
-            format!(", {idle} of them without a partition"),
-            "A partition has one member at a time: add partitions, or give consumers that need all records groups of their own",
-        ),
-        _ => Finding::ok(Check::Members, text),
+
+    if members.is_empty() {
+        return Finding::warning(Check::Members, text).advice("No consumer runs: start one, and look into its log");
     }
+    if described.state() != GroupState::Stable {
+        let advice = "If that lasts, look for members that restart or time out";
+        return Finding::warning(Check::Members, text).advice(advice);
+    }
+    if let Some(topic) = topic
+        && assigned.all(|(name, _)| name != topic)
+    {
+        let advice = "Check the topics that the consumers subscribe to";
+        return Finding::warning(Check::Members, format!("{text}, and none of them reads {topic}")).advice(advice);
+    }
+    if idle > 0 {
+        let advice = "A partition has one member at a time: add partitions, or give consumers that need all records \
+                      groups of their own";
+        return Finding::warning(Check::Members, format!("{text}, {idle} of them without a partition")).advice(advice);
+    }
+    Finding::ok(Check::Members, text)
 }
 
 /// `measured` is the lag, if the brokers measure it.
@@ -120,20 +122,27 @@ fn offsets(
     measured: Option<i64>,
 ) -> Finding {
     let group = &described.group;
-    let with_log =
-        |commit: &CommittedOffset| Some((commit.partition, commit.offset, logs.get(&commit.partition)?.clone()));
-    let known: Vec<_> = committed.iter().filter(|commit| commit.topic == topic).filter_map(with_log).collect();
-    let having = |is_it: fn(i64, &Range<i64>) -> bool| -> Vec<i32> {
-        known.iter().filter(|(_, offset, log)| is_it(*offset, log)).map(|(partition, ..)| *partition).collect()
-    };
-    let deleted = having(|offset, log| offset < log.start);
-    // Members may have committed more since the ends were read.
-    let beyond = if described.members.is_empty() { having(|offset, log| offset > log.end) } else { Vec::new() };
-    let distances = known.iter().map(|(_, offset, log)| log.end.saturating_sub(*offset).max(0));
-    let lag = measured.unwrap_or_else(|| distances.fold(0, i64::saturating_add));
+    let mut has_committed = false;
+    let mut deleted = Vec::new();
+    let mut beyond = Vec::new();
+    let mut distance: i64 = 0;
+    for commit in committed.iter().filter(|commit| commit.topic == topic) {
+        let Some(log) = logs.get(&commit.partition) else { continue };
+        has_committed = true;
+        if commit.offset < log.start {
+            deleted.push(commit.partition);
+        }
+        // Members may have committed more since the ends were read.
+        if described.members.is_empty() && commit.offset > log.end {
+            beyond.push(commit.partition);
+        }
+        distance = distance.saturating_add(log.end.saturating_sub(commit.offset).max(0));
+    }
+
+    let lag = measured.unwrap_or(distance);
     let reset = format!("`highwater group reset {} --topic {} --to start`", acl::quoted(group), acl::quoted(topic));
     let warning = |text: String| Finding::warning(Check::Offsets, text);
-    if known.is_empty() {
+    if !has_committed {
         warning(format!("{group} has committed no offset in {topic}")).advice(FIRST_START)
     } else if !deleted.is_empty() && group.starts_with(GROUP_PREFIX) {
         warning(format!("records were deleted before they were archived, in partitions {}", wording::ranges(&deleted)))

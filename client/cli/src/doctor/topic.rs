@@ -12,7 +12,6 @@ use highwater_protocol::api::ApiKey;
 use highwater_protocol::message::fetch_request::{FetchPartition, FetchTopic};
 use highwater_protocol::message::fetch_response::PartitionData;
 use highwater_protocol::message::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use highwater_protocol::message::list_offsets_response::ListOffsetsPartitionResponse;
 use highwater_protocol::message::metadata_request::MetadataRequestTopic;
 use highwater_protocol::message::metadata_response::MetadataResponseTopic;
 use highwater_protocol::message::{FetchRequest, ListOffsetsRequest, MetadataRequest};
@@ -106,9 +105,9 @@ fn rights(name: &str, operations: i32) -> Finding {
 pub(super) async fn metadata(broker: &Reached, name: Option<&str>) -> Result<Vec<MetadataResponseTopic>, Error> {
     /// The first version with the rights of the client.
     const WITH_RIGHTS: i16 = 8;
-    let topic = |name: &str| vec![MetadataRequestTopic { name: Some(name.to_owned()), ..Default::default() }];
+    let topic = name.map(|name| MetadataRequestTopic { name: Some(name.to_owned()), ..Default::default() });
     let request = MetadataRequest {
-        topics: name.map(topic),
+        topics: topic.map(|topic| vec![topic]),
         allow_auto_topic_creation: false,
         include_topic_authorized_operations: broker.probe.version(ApiKey::Metadata)? >= WITH_RIGHTS,
         ..MetadataRequest::default()
@@ -156,18 +155,22 @@ fn leaders(led: &BTreeMap<i32, Vec<i32>>, brokers: &ReachedBrokers) -> Vec<Findi
 
 /// Fetches from the start of partitions, without waiting. The broker sends one batch at most.
 async fn fetch(leader: &Reached, name: &str, partitions: &[i32]) -> Result<Vec<PartitionData>, Error> {
-    let start =
-        |index: &i32| ListOffsetsPartition { partition_index: *index, timestamp: EARLIEST, ..Default::default() };
-    let topics = vec![ListOffsetsTopic { name: name.to_owned(), partitions: partitions.iter().map(start).collect() }];
+    let mut earliest = Vec::new();
+    for &partition_index in partitions {
+        earliest.push(ListOffsetsPartition { partition_index, timestamp: EARLIEST, ..Default::default() });
+    }
+    let topics = vec![ListOffsetsTopic { name: name.to_owned(), partitions: earliest }];
     let starts =
         leader.probe.call(&ListOffsetsRequest { replica_id: -1, topics, ..Default::default() }, i16::MAX).await?;
-    let from = |start: &ListOffsetsPartitionResponse| FetchPartition {
-        partition: start.partition_index,
-        fetch_offset: start.offset.max(0),
-        partition_max_bytes: 1,
-        ..FetchPartition::default()
-    };
-    let partitions = starts.topics.iter().flat_map(|topic| &topic.partitions).map(from).collect();
+    let mut partitions = Vec::new();
+    for start in starts.topics.iter().flat_map(|topic| &topic.partitions) {
+        partitions.push(FetchPartition {
+            partition: start.partition_index,
+            fetch_offset: start.offset.max(0),
+            partition_max_bytes: 1,
+            ..FetchPartition::default()
+        });
+    }
     let topics = vec![FetchTopic { topic: name.to_owned(), partitions, ..FetchTopic::default() }];
     let fetched =
         leader.probe.call(&FetchRequest { max_bytes: 1, topics, ..Default::default() }, FETCH_BY_NAME).await?;
@@ -181,25 +184,32 @@ fn failures(prober: &Prober, name: &str, failed: &[PartitionData]) -> Vec<Findin
         by_code.entry(partition.error_code).or_default().push(partition.partition_index);
     }
 
-    let problem = |(code, partitions): (i16, Vec<i32>)| match ErrorCode::from_number(code) {
-        ErrorCode::TopicAuthorizationFailed => denied(prober, &format!("topic:{name}")),
-        code @ ErrorCode::KafkaStorageError => {
-            let text = format!("cannot read the oldest records of partitions {}: {code}", wording::ranges(&partitions));
-            Finding::problem(Check::Records, text).advice("A disk or the bucket fails: see `highwater cluster health`")
-        }
-        code => {
-            Finding::problem(Check::Records, format!("cannot read partitions {}: {code}", wording::ranges(&partitions)))
-                .advice("Try again, in case a leader has just changed; then see `highwater cluster health`")
-        }
-    };
-    by_code.into_iter().map(problem).collect()
+    let mut findings = Vec::new();
+    for (code, partitions) in by_code {
+        let partitions = wording::ranges(&partitions);
+        findings.push(match ErrorCode::from_number(code) {
+            ErrorCode::TopicAuthorizationFailed => denied(prober, &format!("topic:{name}")),
+            code @ ErrorCode::KafkaStorageError => {
+                let text = format!("cannot read the oldest records of partitions {partitions}: {code}");
+                let advice = "A disk or the bucket fails: see `highwater cluster health`";
+                Finding::problem(Check::Records, text).advice(advice)
+            }
+            code => Finding::problem(Check::Records, format!("cannot read partitions {partitions}: {code}"))
+                .advice("Try again, in case a leader has just changed; then see `highwater cluster health`"),
+        });
+    }
+    findings
 }
 
 fn records(name: &str, read: &[PartitionData]) -> Finding {
-    let is_held = |partition: &&PartitionData| (0..partition.high_watermark).contains(&partition.last_stable_offset);
-    let held: Vec<i32> = read.iter().filter(is_held).map(|partition| partition.partition_index).collect();
-    let span = |partition: &PartitionData| partition.high_watermark.saturating_sub(partition.log_start_offset);
-    let offsets = read.iter().map(span).fold(0, i64::saturating_add);
+    let mut held = Vec::new();
+    let mut offsets: i64 = 0;
+    for partition in read {
+        if (0..partition.high_watermark).contains(&partition.last_stable_offset) {
+            held.push(partition.partition_index);
+        }
+        offsets = offsets.saturating_add(partition.high_watermark.saturating_sub(partition.log_start_offset));
+    }
     if !held.is_empty() {
         let text =
             format!("consumers of committed records wait for a transaction in partitions {}", wording::ranges(&held));
