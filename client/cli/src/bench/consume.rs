@@ -198,7 +198,8 @@ impl<'a> FetchLoad<'a> {
                         "partition {partition} returned no batch at offset {offset}, although it ends at {last}"
                     )));
                 }
-                (offset, progressed) = (next, Instant::now());
+                offset = next;
+                progressed = Instant::now();
                 plan.push((request, fetched));
             }
         }

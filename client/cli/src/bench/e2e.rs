@@ -144,11 +144,16 @@ impl Run {
 
     /// Returns the scheduled time of a record of this run.
     fn due(&self, value: &[u8]) -> Option<Instant> {
-        let field = |at: usize| value.get(at..at.saturating_add(8)).and_then(|bytes| bytes.try_into().ok());
-        let own = field(0).map(u64::from_be_bytes) == Some(self.number);
-        let due = field(16).map(u64::from_be_bytes)?;
-        own.then(|| self.begin + Duration::from_nanos(due))
+        if u64_at(value, 0)? != self.number {
+            return None;
+        }
+        Some(self.begin + Duration::from_nanos(u64_at(value, 16)?))
     }
+}
+
+fn u64_at(value: &[u8], position: usize) -> Option<u64> {
+    let bytes = value.get(position..)?.first_chunk()?;
+    Some(u64::from_be_bytes(*bytes))
 }
 
 /// Sends each record at its scheduled time, or at once if that has passed. Returns the number of records.

@@ -165,7 +165,8 @@ mod tests {
     /// `--rate 100/s --for 1s` reported 196/s: the time ended with the answer to the second of two batches.
     #[test]
     fn the_last_request_of_a_rate_counts_with_its_share_of_the_time() {
-        let (begin, spacing) = (Instant::now(), Duration::from_millis(630));
+        let begin = Instant::now();
+        let spacing = Duration::from_millis(630);
         let mut tally = Tally { records: 126, ..Tally::new().expect("valid limits") };
         for due in [begin, begin + spacing] {
             tally.cover(due, due + Duration::from_millis(10), spacing);

@@ -58,8 +58,9 @@ impl Wire {
     /// Returns the highest version that both sides support, up to `highest`.
     pub(super) fn version(&self, key: ApiKey, highest: i16) -> Result<i16, Failure> {
         let (low, high) = key.versions();
-        let none = || Failure::error(format!("the node does not support {}", key.name()));
-        let (broker_low, broker_high) = *self.versions.get(&key.number()).ok_or_else(none)?;
+        let Some(&(broker_low, broker_high)) = self.versions.get(&key.number()) else {
+            return Err(Failure::error(format!("the node does not support {}", key.name())));
+        };
         let version = high.min(broker_high).min(highest);
         if version < low.max(broker_low) {
             return Err(Failure::error(format!(
@@ -232,12 +233,13 @@ fn leaders(metadata: &MetadataResponse, name: &str) -> Result<BenchTopic, Failur
     let topic = metadata.topics.first().ok_or_else(|| Failure::error("the node did not answer for the topic"))?;
     let mut partitions: Vec<_> = topic.partitions.iter().collect();
     partitions.sort_by_key(|partition| partition.partition_index);
-    let address = |leader: i32| {
-        let broker = metadata.brokers.iter().find(|broker| broker.node_id == leader);
-        broker.map(|broker| format!("{}:{}", broker.host, broker.port))
-    };
-    let leaders: Option<Vec<String>> = partitions.iter().map(|partition| address(partition.leader_id)).collect();
-    let leaders = leaders.ok_or_else(|| Failure::error(format!("a leader of topic {name} is not among the nodes")))?;
+    let mut leaders = Vec::new();
+    for partition in partitions {
+        let Some(broker) = metadata.brokers.iter().find(|broker| broker.node_id == partition.leader_id) else {
+            return Err(Failure::error(format!("a leader of topic {name} is not among the nodes")));
+        };
+        leaders.push(format!("{}:{}", broker.host, broker.port));
+    }
     Ok(BenchTopic { name: name.to_owned(), id: topic.topic_id, leaders })
 }
 
@@ -254,15 +256,19 @@ pub(super) struct ConnectionPlan {
 pub(super) fn connection_plans(topic: &BenchTopic, connections: usize) -> Vec<ConnectionPlan> {
     let connections = connections.max(1);
     let brokers: BTreeSet<&String> = topic.leaders.iter().collect();
-    let of_broker = |leader: &String| {
+    let mut plans = Vec::new();
+    for leader in brokers {
         let led = (0..).zip(&topic.leaders).filter(|(_, other)| *other == leader);
         let led: Vec<i32> = led.map(|(partition, _)| partition).collect();
-        // With more connections than partitions, several connections use the same partition.
-        let part = |number| led.iter().copied().skip(number % led.len()).step_by(connections).collect();
-        let plans = (0..connections).map(|number| ConnectionPlan { leader: leader.clone(), partitions: part(number) });
-        plans.collect::<Vec<_>>()
-    };
-    brokers.into_iter().flat_map(of_broker).collect()
+
+        for connection in 0..connections {
+            // With more connections than partitions, several connections use the same partition.
+            let first = connection % led.len();
+            let partitions = led.iter().copied().skip(first).step_by(connections).collect();
+            plans.push(ConnectionPlan { leader: leader.clone(), partitions });
+        }
+    }
+    plans
 }
 
 #[cfg(test)]
