@@ -24,11 +24,12 @@ pub(super) fn print(target: &Target, plan: &MirrorPlan, dry_run: bool) -> Result
         return Ok(());
     }
 
-    let row = |topic: &PlannedTopic| {
+    let mut rows = Vec::new();
+    for topic in &plan.topics {
         let size = topic.bytes.map_or_else(|| "-".to_owned(), human_size);
-        vec![topic.name.clone(), topic.partitions.to_string(), output::or_dash(topic.records), size]
-    };
-    output::table(&["TOPIC", "PARTITIONS", "RECORDS", "SIZE"], &plan.topics.iter().map(row).collect::<Vec<_>>())?;
+        rows.push(vec![topic.name.clone(), topic.partitions.to_string(), output::or_dash(topic.records), size]);
+    }
+    output::table(&["TOPIC", "PARTITIONS", "RECORDS", "SIZE"], &rows)?;
     findings::print(&plan.findings)?;
     output::line(&format!("\n{mirror} would copy from cluster {source}: {}", sum(plan)))
 }
@@ -49,11 +50,14 @@ fn sum(plan: &MirrorPlan) -> String {
 }
 
 fn object(target: &Target, plan: &MirrorPlan, dry_run: bool) -> Value {
-    let topic = |topic: &PlannedTopic| json!({ "topic": topic.name, "partitions": topic.partitions, "records": topic.records, "bytes": topic.bytes });
     json!({
         "mirror": target.name, "result": "created", "dry_run": dry_run, "source_cluster_id": plan.source_cluster_id,
-        "topics": plan.topics.iter().map(topic).collect::<Vec<_>>(), "bytes": bytes(plan), "free_bytes": plan.free_bytes,
+        "topics": plan.topics.iter().map(topic_object).collect::<Vec<_>>(), "bytes": bytes(plan), "free_bytes": plan.free_bytes,
         "groups": plan.groups, "acls": plan.acls, "quotas": plan.quotas, "schemas": plan.schemas,
         "findings": status::findings(&plan.findings),
     })
+}
+
+fn topic_object(topic: &PlannedTopic) -> Value {
+    json!({ "topic": topic.name, "partitions": topic.partitions, "records": topic.records, "bytes": topic.bytes })
 }

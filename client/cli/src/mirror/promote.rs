@@ -3,12 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use highwater_client::admin::{
-    Admin, Mirror, MirroredTopic, MirroredTopicState, PartitionEnd, Promotion, PromotionOutcome,
-};
+use highwater_client::admin::{Admin, MirroredTopic, MirroredTopicState, PartitionEnd, Promotion, PromotionOutcome};
 use highwater_common::mirror::{Progress, lag_time};
 use highwater_common::{units, wording};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{Target, findings};
 use crate::failure::Failure;
@@ -74,8 +72,11 @@ pub(super) async fn run(arguments: PromoteArguments) -> Result<(), Failure> {
     let printed = print(&arguments, &promotion);
     judge(&arguments, &promotion).and(printed)?;
 
-    let is_over = |mirror: Mirror| mirror.topics.iter().all(MirroredTopic::is_promoted);
-    if !topics.is_empty() && !arguments.dry_run && admin.describe_mirror(&target.name).await.is_ok_and(is_over) {
+    if !topics.is_empty()
+        && !arguments.dry_run
+        && let Ok(mirror) = admin.describe_mirror(&target.name).await
+        && mirror.topics.iter().all(MirroredTopic::is_promoted)
+    {
         eprintln!("the mirror has no other topic, and copies no more topics, ACLs, quotas or schemas");
     }
     Ok(())
@@ -99,9 +100,11 @@ async fn report_interruption(arguments: &PromoteArguments) {
 async fn is_recorded(PromoteArguments { target, topics, .. }: &PromoteArguments) -> Result<bool, Failure> {
     let mut mirror = target.client().await?.admin().describe_mirror(&target.name).await?;
     mirror.topics.retain(|topic| topics.is_empty() || topics.contains(&topic.name));
-    let has_begun =
-        |topic: &MirroredTopic| matches!(topic.state(), MirroredTopicState::Promoting | MirroredTopicState::Promoted);
-    Ok(!mirror.topics.is_empty() && mirror.topics.iter().all(has_begun))
+    Ok(!mirror.topics.is_empty() && mirror.topics.iter().all(has_begun_promotion))
+}
+
+fn has_begun_promotion(topic: &MirroredTopic) -> bool {
+    matches!(topic.state(), MirroredTopicState::Promoting | MirroredTopicState::Promoted)
 }
 
 /// Returns the end of a question that says what a forced promotion loses.
@@ -157,31 +160,43 @@ fn print(arguments: &PromoteArguments, promotion: &Promotion) -> Result<(), Fail
             PromotionOutcome::Waiting => "waiting",
             _ => "stopped",
         };
-        let partition = |end: &PartitionEnd| {
-            json!({
-                "topic": end.topic, "partition": end.partition, "copied_end": end.copied_end, "source_end": end.source_end,
-                "obstacle": end.obstacle,
-            })
-        };
         return output::object(&json!({
             "mirror": target.name, "result": result, "reason": promotion.reason, "force": force, "dry_run": dry_run,
-            "partitions": promotion.ends.iter().map(partition).collect::<Vec<_>>(),
+            "partitions": promotion.ends.iter().map(end_object).collect::<Vec<_>>(),
         }));
     }
 
-    let row = |end: &PartitionEnd| {
-        let missing = match (end.copied_end.unwrap_or(0), end.source_end) {
-            (copied, Some(source)) if source > copied => format!("offsets {copied} to {} are not copied", source - 1),
-            _ => "the end at the source is unknown".to_owned(),
-        };
-        let [copied, source] = [end.copied_end, end.source_end].map(output::or_dash);
-        vec![end.topic.clone(), end.partition.to_string(), copied, source, end.obstacle.clone().unwrap_or(missing)]
-    };
-    let rows: Vec<_> = troubled(promotion).map(row).collect();
+    let rows: Vec<_> = troubled(promotion).map(end_row).collect();
     if rows.is_empty() {
         return Ok(());
     }
     output::table(&["TOPIC", "PARTITION", "COPIED-END", "SOURCE-END", "PROBLEM"], &rows)
+}
+
+fn end_object(end: &PartitionEnd) -> Value {
+    json!({
+        "topic": end.topic,
+        "partition": end.partition,
+        "copied_end": end.copied_end,
+        "source_end": end.source_end,
+        "obstacle": end.obstacle,
+    })
+}
+
+fn end_row(end: &PartitionEnd) -> Vec<String> {
+    let copied = end.copied_end.unwrap_or(0);
+    let problem = match (&end.obstacle, end.source_end) {
+        (Some(obstacle), _) => obstacle.clone(),
+        (None, Some(source)) if source > copied => format!("offsets {copied} to {} are not copied", source - 1),
+        (None, _) => "the end at the source is unknown".to_owned(),
+    };
+    vec![
+        end.topic.clone(),
+        end.partition.to_string(),
+        output::or_dash(end.copied_end),
+        output::or_dash(end.source_end),
+        problem,
+    ]
 }
 
 /// Says what happened, and returns the exit status.

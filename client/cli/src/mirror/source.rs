@@ -158,8 +158,8 @@ impl SourceFlags {
 
 /// Checks that each setting fits into a request.
 pub(super) fn check_lengths(settings: &MirrorSettings) -> Result<(), Failure> {
-    let is_long = |value: &Option<String>| value.as_ref().is_some_and(|value| value.len() > MAX_VALUE_BYTES);
-    let Some((name, _)) = settings.iter().find(|(_, value)| is_long(value)) else { return Ok(()) };
+    let too_long = settings.iter().find(|(_, value)| value.as_ref().is_some_and(|value| value.len() > MAX_VALUE_BYTES));
+    let Some((name, _)) = too_long else { return Ok(()) };
     let advice = match name.ends_with(".pem") {
         true => {
             "name a file with only the certificates that the source needs, or no CA if a public one has signed them"

@@ -117,12 +117,16 @@ fn print(mirror: &Mirror, shows_partitions: bool) -> Result<(), Failure> {
     if shows_partitions {
         print_partitions(&mirror.topics)?;
     } else {
-        let row = |topic: &MirroredTopic| row(&topic.name, topic.partitions.len(), &Progress::of_topic(topic));
-        let rows: Vec<_> = mirror.topics.iter().map(row).collect();
+        let mut rows = Vec::new();
+        for topic in &mirror.topics {
+            rows.push(row(&topic.name, topic.partitions.len(), &Progress::of_topic(topic)));
+        }
         output::table(&["TOPIC", "PARTITIONS", "STATE", "LAG", "LAG-TIME"], &rows)?;
     }
     findings::print(&mirror.findings)?;
-    mirror::warnings(mirror).iter().for_each(|warning| eprintln!("{}", output::escaped(warning)));
+    for warning in &mirror::warnings(mirror) {
+        eprintln!("{}", output::escaped(warning));
+    }
     Ok(())
 }
 

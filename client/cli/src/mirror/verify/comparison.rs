@@ -145,7 +145,9 @@ mod tests {
 
     /// Compares two logs as far as the shorter one goes, and returns the first difference.
     fn check(is_compacted: bool, source: &str, here: &str) -> String {
-        let (mut comparison, source, here) = (Comparison::new(is_compacted), records(source), records(here));
+        let mut comparison = Comparison::new(is_compacted);
+        let source = records(source);
+        let here = records(here);
         for pair in source.iter().zip(&here) {
             match pair {
                 (Some(source), Some(here)) => comparison.add_pair(source, here),

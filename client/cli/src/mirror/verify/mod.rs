@@ -102,9 +102,10 @@ fn count<T>(partitions: &[T]) -> i32 {
 
 fn choose_topics(mirror: &mut Mirror, VerifyArguments { target, topics, .. }: &VerifyArguments) -> Result<(), Failure> {
     let subject = target.subject(&[]);
-    let is_mirrored = |name: &String| mirror.topics.binary_search_by(|topic| topic.name.cmp(name)).is_ok();
-    if let Some(name) = topics.iter().find(|name| !is_mirrored(name)) {
-        return Err(Failure::NotFound(format!("{subject} has no topic {}", output::escaped(name))));
+    for name in topics {
+        if mirror.topics.binary_search_by(|topic| topic.name.cmp(name)).is_err() {
+            return Err(Failure::NotFound(format!("{subject} has no topic {}", output::escaped(name))));
+        }
     }
     if mirror.topics.is_empty() {
         return Err(Failure::NotFound(format!("{subject} has no topics, so there is nothing to compare")));

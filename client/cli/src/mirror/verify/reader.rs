@@ -76,23 +76,28 @@ impl<'a> RangeReader<'a> {
     }
 
     async fn list(&self, places: &[PartitionName<'_>]) -> Result<Vec<Result<Log, String>>, String> {
-        let list = async |isolation, start| {
-            let wanted: Vec<_> =
-                places.iter().map(|&(topic, partition)| (topic.to_owned(), partition, start)).collect();
-            let listed = self.client.admin().isolation(isolation).list_offsets_each(&wanted).await;
-            listed.map_err(|error| self.explain(&error))
-        };
-        let starts = list(Isolation::ReadUncommitted, StartFrom::Earliest).await?;
-        let stable_ends = list(Isolation::ReadCommitted, StartFrom::Latest).await?;
-        let ends = list(Isolation::ReadUncommitted, StartFrom::Latest).await?;
+        let starts = self.offsets(places, Isolation::ReadUncommitted, StartFrom::Earliest).await?;
+        let stable_ends = self.offsets(places, Isolation::ReadCommitted, StartFrom::Latest).await?;
+        let ends = self.offsets(places, Isolation::ReadUncommitted, StartFrom::Latest).await?;
 
         let mut logs = Vec::new();
         for ((start, stable_end), end) in starts.into_iter().zip(stable_ends).zip(ends) {
-            let log = start
-                .and_then(|start| Ok(Log { start: start.offset, stable_end: stable_end?.offset, end: end?.offset }));
+            let log = start.and_then(|start| Ok(Log { start, stable_end: stable_end?, end: end? }));
             logs.push(log.map_err(|error| self.explain(&error)));
         }
         Ok(logs)
+    }
+
+    async fn offsets(
+        &self,
+        places: &[PartitionName<'_>],
+        isolation: Isolation,
+        start: StartFrom,
+    ) -> Result<Vec<Result<i64, Error>>, String> {
+        let queries: Vec<_> = places.iter().map(|&(topic, partition)| (topic.to_owned(), partition, start)).collect();
+        let listed = self.client.admin().isolation(isolation).list_offsets_each(&queries).await;
+        let listed = listed.map_err(|error| self.explain(&error))?;
+        Ok(listed.into_iter().map(|result| result.map(|listed| listed.offset)).collect())
     }
 
     /// Continues with a range of a partition.
@@ -102,7 +107,8 @@ impl<'a> RangeReader<'a> {
 
     async fn seek(&mut self, (topic, partition): PartitionName<'a>, range: Range<i64>) -> Result<(), Error> {
         self.fetched.clear();
-        (self.left, self.log_start) = (range, 0);
+        self.left = range;
+        self.log_start = 0;
         if self.left.is_empty() {
             return Ok(());
         }
