@@ -57,16 +57,17 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
         });
     }
 
-    let row = |(topic, partition): &(String, Partition)| {
-        vec![
+    let mut rows = Vec::new();
+    for (topic, partition) in &partitions {
+        rows.push(vec![
             topic.clone(),
             partition.index.to_string(),
             if partition.leader < 0 { "none".to_owned() } else { partition.leader.to_string() },
             partition.leader_epoch.to_string(),
             output::numbers(&partition.replicas),
             output::numbers(&partition.isr),
-        ]
-    };
+        ]);
+    }
     let names = ["TOPIC", "PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR"];
-    output::table(&names, &partitions.iter().map(row).collect::<Vec<_>>())
+    output::table(&names, &rows)
 }

@@ -98,12 +98,7 @@ impl Remains {
     fn broker_to_start_on(&self, from: Option<i32>, may_start: bool) -> Result<i32, Failure> {
         let name = &self.partition;
         let answering = self.brokers(|replica| replica.end.is_ok() && from.is_none_or(|from| from == replica.broker));
-        let reason = |replica: &Replica| match (&replica.end, replica.fault) {
-            (Err(error), _) => format!("node {}: {error}", replica.broker),
-            (_, Some(ReplicaFault::Offline)) => format!("the log on node {} cannot be used", replica.broker),
-            _ => format!("the log on node {} is empty", replica.broker),
-        };
-        let reasons = self.replicas.iter().map(reason).collect::<Vec<_>>().join("; ");
+        let reasons = self.replicas.iter().map(why_no_records).collect::<Vec<_>>().join("; ");
         match answering.first() {
             Some(broker) if may_start => Ok(*broker),
             Some(_) => Err(Failure::error(format!(
@@ -117,14 +112,26 @@ impl Remains {
 
     /// Broker, end offset and leader epoch of the logs that can be used, the one with the newest records first.
     fn survivors(&self) -> Vec<(i32, i64, i32)> {
-        let end = |replica: &Replica| replica.usable_end().map(|(offset, epoch)| (replica.broker, offset, epoch));
-        let mut survivors: Vec<_> = self.replicas.iter().filter_map(end).collect();
+        let mut survivors = Vec::new();
+        for replica in &self.replicas {
+            if let Some((offset, epoch)) = replica.usable_end() {
+                survivors.push((replica.broker, offset, epoch));
+            }
+        }
         survivors.sort_by_key(|(_, offset, epoch)| std::cmp::Reverse((*epoch, *offset)));
         survivors
     }
 
     fn brokers(&self, is_meant: impl Fn(&Replica) -> bool) -> Vec<i32> {
         self.replicas.iter().filter(|replica| is_meant(replica)).map(|replica| replica.broker).collect()
+    }
+}
+
+fn why_no_records(replica: &Replica) -> String {
+    match (&replica.end, replica.fault) {
+        (Err(error), _) => format!("node {}: {error}", replica.broker),
+        (_, Some(ReplicaFault::Offline)) => format!("the log on node {} cannot be used", replica.broker),
+        _ => format!("the log on node {} is empty", replica.broker),
     }
 }
 
@@ -152,7 +159,10 @@ impl RecoveryPlan {
         let TopicPartition { topic, partition } = &self.remains.partition;
         let mut survivors = self.remains.survivors();
         survivors.sort_by_key(|(broker, ..)| *broker != self.chosen);
-        let copy = |(broker, end, epoch)| json!({ "broker": broker, "end": end, "leader_epoch": epoch });
+        let mut copies = Vec::new();
+        for (broker, end, epoch) in survivors {
+            copies.push(json!({ "broker": broker, "end": end, "leader_epoch": epoch }));
+        }
         let action = match self.action {
             RecoveryAction::Continue => "continue",
             RecoveryAction::StartEmpty => "start_empty",
@@ -161,7 +171,7 @@ impl RecoveryPlan {
         };
         json!({
             "topic": topic, "partition": partition, "from": self.chosen, "action": action,
-            "copies": survivors.into_iter().map(copy).collect::<Vec<_>>(), "result": result,
+            "copies": copies, "result": result,
             "backup_end": self.remains.backup.map(|backup| backup.offset),
         })
     }

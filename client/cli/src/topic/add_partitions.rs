@@ -41,8 +41,10 @@ pub(super) async fn run(arguments: AddPartitionsArguments) -> Result<(), Failure
     let client = arguments.connect.client().await?;
     let name = arguments.topic.get();
     let count = client.admin().describe_topic(name).await?.partitions.len();
-    let more = |more: i32| i32::try_from(count).unwrap_or(i32::MAX).saturating_add(more);
-    let total = arguments.count.to.unwrap_or_else(|| more(arguments.count.num.unwrap_or(0)));
+    let total = match arguments.count.to {
+        Some(total) => total,
+        None => i32::try_from(count).unwrap_or(i32::MAX).saturating_add(arguments.count.num.unwrap_or(0)),
+    };
     client.admin().create_partitions(name, total, arguments.dry_run).await?;
     let object = json!({ "topic": name, "partitions": total, "result": "changed", "dry_run": arguments.dry_run });
     let sentence = format!(

@@ -61,11 +61,12 @@ pub(super) async fn run(arguments: AlterArguments) -> Result<(), Failure> {
 
 /// Rejects unknown names of settings to reset, which brokers ignore.
 async fn check_names(client: &Client, resource: &ConfigResource, changes: &[ConfigChange]) -> Result<(), Failure> {
-    let unset = |change: &ConfigChange| match change {
-        ConfigChange::Unset(key) => Some(key.clone()),
-        _ => None,
-    };
-    let unset: Vec<String> = changes.iter().filter_map(unset).collect();
+    let mut unset = Vec::new();
+    for change in changes {
+        if let ConfigChange::Unset(key) = change {
+            unset.push(key.clone());
+        }
+    }
     if unset.is_empty() {
         return Ok(());
     }

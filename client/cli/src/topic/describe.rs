@@ -86,19 +86,20 @@ async fn describe(client: &Client, name: &str, arguments: &DescribeArguments) ->
 
 /// Returns the offsets of all partitions. One that is being restored has none yet.
 async fn offsets(client: &Client, topic: &Topic, remote: &Remote) -> Result<Vec<PartitionOffsets>, Failure> {
-    let serves = |index: &i32| {
-        remote.partitions.get(&(topic.name.clone(), *index)).is_none_or(|partition| !partition.is_restoring)
-    };
-    let indices = || topic.partitions.iter().map(|partition| partition.index);
-    let serving: Vec<i32> = indices().filter(serves).collect();
+    let indices = topic.partitions.iter().map(|partition| partition.index);
+    let serving: Vec<i32> = indices.clone().filter(|index| !is_restoring(remote, topic, *index)).collect();
     let mut of_serving = ends(client, &topic.name, &serving, Position::Latest).await?.into_iter();
 
     let mut offsets = Vec::new();
-    for index in indices() {
-        let known = if serves(&index) { of_serving.next() } else { None };
+    for index in indices {
+        let known = if is_restoring(remote, topic, index) { None } else { of_serving.next() };
         offsets.push(known.unwrap_or_default());
     }
     Ok(offsets)
+}
+
+fn is_restoring(remote: &Remote, topic: &Topic, index: i32) -> bool {
+    remote.partitions.get(&(topic.name.clone(), index)).is_some_and(|partition| partition.is_restoring)
 }
 
 impl TopicDescription {
@@ -107,26 +108,32 @@ impl TopicDescription {
     }
 
     fn json(&self) -> Value {
-        let partition = |(partition, ends): (&Partition, &PartitionOffsets)| {
-            let mut object = json!({
-                "partition": partition.index, "leader": partition.leader, "leader_epoch": partition.leader_epoch,
-                "replicas": partition.replicas, "isr": partition.isr, "offline": partition.offline,
-                "log_start_offset": ends.log_start, "end_offset": ends.end,
-            });
-            if let Some(found) = self.remote.partitions.get(&(self.topic.name.clone(), partition.index)) {
-                object["remote"] = remote::json(found);
-            }
-            object
-        };
         let mut object = json!({
             "topic": self.topic.name, "id": self.topic.id.to_string(), "is_internal": self.topic.is_internal,
             "replication_factor": replicas(&self.topic),
         });
         if self.partitions.is_some() {
-            object["partitions"] = self.rows().map(partition).collect();
+            object["partitions"] = self.rows().map(|(partition, ends)| self.partition_json(partition, ends)).collect();
         }
         if let Some(configs) = &self.configs {
             object["configs"] = configs.iter().map(settings::json).collect();
+        }
+        object
+    }
+
+    fn partition_json(&self, partition: &Partition, ends: &PartitionOffsets) -> Value {
+        let mut object = json!({
+            "partition": partition.index,
+            "leader": partition.leader,
+            "leader_epoch": partition.leader_epoch,
+            "replicas": partition.replicas,
+            "isr": partition.isr,
+            "offline": partition.offline,
+            "log_start_offset": ends.log_start,
+            "end_offset": ends.end,
+        });
+        if let Some(in_bucket) = self.remote.partitions.get(&(self.topic.name.clone(), partition.index)) {
+            object["remote"] = remote::json(in_bucket);
         }
         object
     }
@@ -136,8 +143,9 @@ impl TopicDescription {
         let replicas = wording::count(replicas(&self.topic), "replica");
         output::line(&format!("{}: {partitions}, {replicas}", self.topic.name))?;
         if self.partitions.is_some() {
-            let row = |(partition, ends): (&Partition, &PartitionOffsets)| {
-                vec![
+            let mut rows = Vec::new();
+            for (partition, ends) in self.rows() {
+                rows.push(vec![
                     partition.index.to_string(),
                     partition.leader.to_string(),
                     partition.leader_epoch.to_string(),
@@ -145,10 +153,10 @@ impl TopicDescription {
                     output::numbers(&partition.isr),
                     output::or_dash(ends.log_start),
                     output::or_dash(ends.end),
-                ]
-            };
+                ]);
+            }
             let names = ["PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR", "LOG-START", "END"];
-            output::table(&names, &self.rows().map(row).collect::<Vec<_>>())?;
+            output::table(&names, &rows)?;
             remote::print(&self.remote.partitions.values().collect::<Vec<_>>())?;
         }
         if let Some(configs) = self.configs.as_ref().filter(|configs| !configs.is_empty()) {

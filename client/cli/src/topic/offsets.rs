@@ -65,8 +65,10 @@ pub(super) async fn run(arguments: OffsetsArguments) -> Result<(), Failure> {
     let mut rows = Vec::new();
     for name in &arguments.topics.all() {
         let topic = client.admin().describe_topic(name).await?;
-        let all = || topic.partitions.iter().map(|partition| partition.index).collect();
-        let partitions: Vec<i32> = arguments.partitions.as_ref().map_or_else(all, |chosen| chosen.0.clone());
+        let partitions: Vec<i32> = match &arguments.partitions {
+            Some(chosen) => chosen.0.clone(),
+            None => topic.partitions.iter().map(|partition| partition.index).collect(),
+        };
         let ends = ends(&client, name, &partitions, arguments.at.unwrap_or(Position::Latest)).await?;
         for (partition, ends) in partitions.iter().zip(&ends) {
             if arguments.json {
@@ -80,14 +82,18 @@ pub(super) async fn run(arguments: OffsetsArguments) -> Result<(), Failure> {
             }
             let mut row = vec![name.clone(), partition.to_string()];
             row.extend([ends.log_start, ends.end].map(output::or_dash));
-            row.extend(arguments.at.map(|_| output::or_dash(ends.at)));
+            if arguments.at.is_some() {
+                row.push(output::or_dash(ends.at));
+            }
             rows.push(row);
         }
     }
     if arguments.json {
         return Ok(());
     }
-    let names = ["TOPIC", "PARTITION", "LOG-START", "END", "AT"];
-    let shown = if arguments.at.is_some() { names.len() } else { 4 };
-    output::table(names.get(..shown).unwrap_or(&names), &rows)
+    let mut names = vec!["TOPIC", "PARTITION", "LOG-START", "END"];
+    if arguments.at.is_some() {
+        names.push("AT");
+    }
+    output::table(&names, &rows)
 }

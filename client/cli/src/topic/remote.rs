@@ -31,15 +31,16 @@ pub(super) fn print(partitions: &[&RemotePartition]) -> Result<(), Failure> {
     }
     names.extend(["LAST-BACKUP", "STATE"]);
 
-    let row = |partition: &&RemotePartition| {
+    let mut rows = Vec::new();
+    for partition in partitions {
         let mut row = vec![partition.partition.to_string(), human_size(partition.local_bytes)];
         if first.is_tiered {
             row.extend([human_size(partition.remote_bytes), partition.local_start.to_string(), upload_lag(partition)]);
         }
         row.extend([last_backup(partition), state(partition).to_owned()]);
-        row
-    };
-    output::table(&names, &partitions.iter().map(row).collect::<Vec<_>>())?;
+        rows.push(row);
+    }
+    output::table(&names, &rows)?;
 
     let (failed, reasons): (Vec<i32>, Vec<&String>) =
         partitions.iter().filter_map(|partition| Some((partition.partition, partition.failure.as_ref()?))).unzip();

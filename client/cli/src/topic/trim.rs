@@ -41,8 +41,10 @@ pub(super) async fn run(arguments: TrimArguments) -> Result<(), Failure> {
     confirm::destruction(&format!("delete the oldest records of topic {name}"), arguments.yes)?;
     let client = arguments.connect.client().await?;
     let topic = client.admin().describe_topic(name).await?;
-    let all = || topic.partitions.iter().map(|partition| partition.index).collect();
-    let partitions = arguments.partitions.map_or_else(all, |chosen| chosen.0);
+    let partitions: Vec<i32> = match arguments.partitions {
+        Some(chosen) => chosen.0,
+        None => topic.partitions.iter().map(|partition| partition.index).collect(),
+    };
     let resolved = resolve(&client.admin(), name, &partitions, [arguments.offset]).await?;
     let mut rows = Vec::new();
     let mut failed = 0;
