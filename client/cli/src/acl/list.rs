@@ -44,13 +44,14 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     if arguments.json {
         return acls.iter().try_for_each(|acl| output::object(&super::object(acl)));
     }
-    let row = |acl: &Acl| {
-        let user = terms::user(&acl.principal).to_owned();
-        let permission = acl.permission.name().to_lowercase();
-        vec![permission, user, terms::operation_name(acl.operation), Resource::from(acl).to_string(), acl.host.clone()]
-    };
     let names = ["PERMISSION", "USER", "OPERATION", "RESOURCE", "HOST"];
     output::table(&names, &acls.iter().map(row).collect::<Vec<_>>())
+}
+
+fn row(acl: &Acl) -> Vec<String> {
+    let user = terms::user(&acl.principal).to_owned();
+    let permission = acl.permission.name().to_lowercase();
+    vec![permission, user, terms::operation_name(acl.operation), Resource::from(acl).to_string(), acl.host.clone()]
 }
 
 /// Returns why no client can match an ACL. Earlier releases stored such ones.

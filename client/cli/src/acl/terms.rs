@@ -135,15 +135,22 @@ pub(super) fn pairs<'a>(
     if words.is_empty() {
         return Err(Failure::Usage("name an operation, such as produce or consume".to_owned()));
     }
-    let tried = |word: &&str, resource: &Resource| operation(word, resource.kind);
     for word in &words {
-        fits_one(resources.iter().map(|resource| tried(word, resource)))?;
+        fits_one(resources.iter().map(|resource| operation(word, resource.kind)))?;
     }
     for resource in resources {
-        fits_one(words.iter().map(|word| tried(word, resource)))?;
+        fits_one(words.iter().map(|word| operation(word, resource.kind)))?;
     }
-    let with_each = |word| resources.iter().filter_map(move |resource| Some((tried(&word, resource).ok()?, resource)));
-    Ok(words.into_iter().flat_map(with_each).collect())
+
+    let mut pairs = Vec::new();
+    for word in words {
+        for resource in resources {
+            if let Ok(operation) = operation(word, resource.kind) {
+                pairs.push((operation, resource));
+            }
+        }
+    }
+    Ok(pairs)
 }
 
 /// Returns one ACL for each of the [`pairs`].
@@ -156,16 +163,18 @@ pub(crate) fn rules(
 ) -> Result<Vec<Acl>, Failure> {
     check_user(user).map_err(Failure::Usage)?;
     resources.iter().try_for_each(check_single).map_err(Failure::Usage)?;
-    let rule = |(operation, resource): (Operation, &Resource)| Acl {
-        resource_type: resource.kind,
-        resource_name: resource.name.clone(),
-        pattern_type: resource.pattern,
-        principal: principal(user),
-        host: host.to_string(),
-        operation,
-        permission,
-    };
-    let acls: Vec<Acl> = pairs(operations, resources)?.into_iter().map(rule).collect();
+    let mut acls = Vec::new();
+    for (operation, resource) in pairs(operations, resources)? {
+        acls.push(Acl {
+            resource_type: resource.kind,
+            resource_name: resource.name.clone(),
+            pattern_type: resource.pattern,
+            principal: principal(user),
+            host: host.to_string(),
+            operation,
+            permission,
+        });
+    }
     acls.iter().try_for_each(Acl::check).map_err(Failure::Usage)?;
     Ok(acls)
 }

@@ -86,26 +86,30 @@ pub(super) async fn decide(
         ..AclFilter::default()
     };
     let principal = terms::principal(user);
-    let applies = |acl: &Acl| {
-        (acl.principal == principal || acl.principal == EVERYONE)
-            // A host that does not parse matches no client.
-            && acl.addresses().is_some()
-            && acl.operation.covers(operation, acl.permission)
-    };
     let of_resource = admin.list_acls(&filter).await?;
     let is_open_to_all = of_resource.is_empty() && allows_without_acls(admin).await.unwrap_or(false);
 
-    let applying = of_resource.into_iter().filter(applies);
-    let (here, elsewhere): (Vec<Acl>, Vec<Acl>) =
-        applying.partition(|acl| acl.addresses().is_some_and(|addresses| addresses.contains(host)));
+    let mut here = Vec::new();
+    let mut elsewhere = Vec::new();
+    for acl in of_resource {
+        let is_for_user = acl.principal == principal || acl.principal == EVERYONE;
+        if !is_for_user || !acl.operation.covers(operation, acl.permission) {
+            continue;
+        }
+        match acl.addresses() {
+            Some(addresses) if addresses.contains(host) => here.push(acl),
+            Some(_) => elsewhere.push(acl),
+            // A host that does not parse matches no client.
+            None => {}
+        }
+    }
 
     // Deny sorts before Allow.
     let acl = here.into_iter().min_by_key(|acl| acl.permission);
-    let overrules = |other: &Acl| match &acl {
+    let for_other_hosts = elsewhere.into_iter().find(|other| match &acl {
         Some(acl) => other.permission < acl.permission,
         None => other.permission == Permission::Allow,
-    };
-    let for_other_hosts = elsewhere.into_iter().find(overrules);
+    });
     Ok(Decision { acl, for_other_hosts, is_open_to_all })
 }
 
