@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
-use highwater_client::admin::{Admin, CommittedOffset, GroupListing, ShareGroupOffset};
+use highwater_client::admin::{Admin, CommittedOffset, ShareGroupOffset};
 use highwater_client::{Client, Error, StartFrom};
 use highwater_common::{subscription, units, wording};
 use serde_json::json;
@@ -117,9 +117,9 @@ async fn show_all(client: &Client, is_json: bool) -> Result<(), Failure> {
     let groups = super::list_live(&admin).await?;
     let requests = stream::iter(&groups).map(|group| Offsets::of(&admin, &group.group, group.is_share_group()));
     let offsets: Vec<Result<Offsets, Error>> = requests.buffered(CONCURRENT_REQUESTS).collect().await;
-    let committed = || offsets.iter().flatten().flat_map(|offsets| &offsets.committed);
-    let partitions: BTreeSet<_> = committed().map(partition_of).collect();
-    let logs = LogOffsets::of(client, partitions.iter(), committed()).await?;
+    let committed: Vec<&CommittedOffset> = offsets.iter().flatten().flat_map(|offsets| &offsets.committed).collect();
+    let partitions: BTreeSet<_> = committed.iter().copied().map(partition_of).collect();
+    let logs = LogOffsets::of(client, partitions.iter(), committed.into_iter()).await?;
     let mut found = Vec::new();
     for (group, offsets) in groups.iter().zip(&offsets) {
         match offsets {
@@ -136,14 +136,16 @@ async fn show_all(client: &Client, is_json: bool) -> Result<(), Failure> {
             }))
         });
     }
-    let row = |(group, partitions, sum): &(&GroupListing, usize, TotalLag)| {
+    let mut rows = Vec::new();
+    for (group, partitions, sum) in &found {
         let unknown = match sum.unknown {
             0 => String::new(),
             count => format!(" (unknown in {})", wording::count(count, "partition")),
         };
-        vec![group.group.clone(), group.state.clone(), partitions.to_string(), format!("{}{unknown}", sum.records)]
-    };
-    output::table(&["GROUP", "STATE", "PARTITIONS", "LAG"], &found.iter().map(row).collect::<Vec<_>>())
+        let lag = format!("{}{unknown}", sum.records);
+        rows.push(vec![group.group.clone(), group.state.clone(), partitions.to_string(), lag]);
+    }
+    output::table(&["GROUP", "STATE", "PARTITIONS", "LAG"], &rows)
 }
 
 /// The offsets of a group. It has only one of the two kinds.
@@ -206,21 +208,23 @@ impl LogOffsets {
         let topics = admin.list_topics().await?;
         let counts: BTreeMap<&str, usize> =
             topics.iter().map(|topic| (topic.name.as_str(), topic.partitions.len())).collect();
-        let exists = |(topic, partition): &&(String, i32)| {
+        let mut existing = Vec::new();
+        let mut queries = Vec::new();
+        for (topic, partition) in partitions {
             let count = counts.get(topic.as_str()).copied().unwrap_or(0);
-            usize::try_from(*partition).is_ok_and(|partition| partition < count)
-        };
-        let partitions: Vec<&(String, i32)> = partitions.filter(exists).collect();
-        let both_ends = |(topic, partition): &&(String, i32)| {
-            [StartFrom::Earliest, StartFrom::Latest].map(|end| (topic.clone(), *partition, end))
-        };
-        let wanted: Vec<_> = partitions.iter().flat_map(both_ends).collect();
-        let listed = admin.list_offsets_each(&wanted).await?;
+            if usize::try_from(*partition).is_ok_and(|partition| partition < count) {
+                existing.push((topic.clone(), *partition));
+                queries.push((topic.clone(), *partition, StartFrom::Earliest));
+                queries.push((topic.clone(), *partition, StartFrom::Latest));
+            }
+        }
+
+        let listed = admin.list_offsets_each(&queries).await?;
         let mut logs = BTreeMap::new();
-        for (partition, ends) in partitions.into_iter().zip(listed.chunks(2)) {
+        for (partition, ends) in existing.into_iter().zip(listed.chunks(2)) {
             match ends {
                 [Ok(start), Ok(end)] => {
-                    logs.insert(partition.clone(), (start.offset, end.offset));
+                    logs.insert(partition, (start.offset, end.offset));
                 }
                 [Err(error), _] | [_, Err(error)] => eprintln!("highwater: {error}"),
                 _ => {}

@@ -100,12 +100,11 @@ async fn share_offsets(admin: &Admin, group: &str) -> Result<Vec<CommittedOffset
         Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => Vec::new(),
         offsets => offsets?,
     };
-    let start = |shared: ShareGroupOffset| CommittedOffset {
-        offset: shared.start.unwrap_or(-1),
-        topic: shared.topic,
-        partition: shared.partition,
-    };
-    Ok(offsets.into_iter().map(start).collect())
+    let mut starts = Vec::new();
+    for ShareGroupOffset { topic, partition, start, .. } in offsets {
+        starts.push(CommittedOffset { topic, partition, offset: start.unwrap_or(-1) });
+    }
+    Ok(starts)
 }
 
 /// Runs `group reset`.
