@@ -240,15 +240,18 @@ fn default_name(topic: &str) -> String {
 /// Returns the arguments of `highwater`. All three systems replace variables in them, and read `$$` as `$`.
 fn command(archive: &[String], system: System) -> String {
     let words = std::iter::once("archive").chain(archive.iter().map(String::as_str));
-    let quoted = |word: &str| Value::from(word.replace('$', "$$")).to_string();
     if system != System::Systemd {
         return words.map(quoted).collect::<Vec<_>>().join(", ");
     }
-    let for_systemd = |text: &str| match !text.is_empty() && text.chars().all(is_plain) {
-        true => text.to_owned(),
-        false => quoted(text).replace('%', "%%"),
-    };
-    words.map(for_systemd).collect::<Vec<_>>().join(" ")
+    words.map(quoted_for_systemd).collect::<Vec<_>>().join(" ")
+}
+
+fn quoted(word: &str) -> String {
+    Value::from(word.replace('$', "$$")).to_string()
+}
+
+fn quoted_for_systemd(word: &str) -> String {
+    if !word.is_empty() && word.chars().all(is_plain) { word.to_owned() } else { quoted(word).replace('%', "%%") }
 }
 
 fn is_plain(letter: char) -> bool {

@@ -186,28 +186,36 @@ fn systemd(SystemdArguments { nodes, tls, bucket }: &SystemdArguments) -> Result
 
 fn compose(ComposeArguments { nodes, image, name, tls, bucket }: &ComposeArguments) -> String {
     warn_about_two(usize::from(*nodes));
-    // 69092 is no port.
-    let port = |id: u16| if id <= 5 { id * 10_000 + 9092 } else { 19_092 + id };
-    let each =
-        |separator: &str, text: &dyn Fn(u16) -> String| (1..=*nodes).map(text).collect::<Vec<_>>().join(separator);
     let folder = bucket.folder().map(|path| format!(", \"{path}:{path}\"")).unwrap_or_default();
-    let service = |id: u16| {
+
+    let mut hosts = Vec::new();
+    let mut inside = Vec::new();
+    let mut outside = Vec::new();
+    let mut volumes = Vec::new();
+    let mut services = Vec::new();
+    for id in 1..=*nodes {
         let host = format!("{name}-{id}");
-        let port = port(id);
+        // 69092 is no port.
+        let port = if id <= 5 { id * 10_000 + 9092 } else { 19_092 + id };
         let http = if id == 1 { ", \"${HTTP_PORT:-8080}:8080\"" } else { "" };
         let certificate = if *tls { format!(", \"${{TLS:-./tls}}/{host}:/run/tls:ro\"") } else { String::new() };
-        format!(
+        services.push(format!(
             "  {host}: {{ <<: *node, hostname: {host}, volumes: [\"{host}:/var/lib/highwater\"{certificate}{folder}], \
              ports: [\"{port}:{port}\"{http}], environment: {{ <<: *environment, HIGHWATER_EXTERNAL: \"localhost:{port}\" }} }}"
-        )
-    };
+        ));
+        inside.push(format!("{host}:9092"));
+        outside.push(format!("localhost:{port}"));
+        volumes.push(format!("{host}: {{}}"));
+        hosts.push(host);
+    }
+
     let values = [
         ("image", image.as_str()),
-        ("hosts", &each(",", &|id| format!("{name}-{id}"))),
-        ("inside", &each(",", &|id| format!("{name}-{id}:9092"))),
-        ("outside", &each(",", &|id| format!("localhost:{}", port(id)))),
-        ("services", &each("\n", &service)),
-        ("volumes", &each(", ", &|id| format!("{name}-{id}: {{}}"))),
+        ("hosts", &hosts.join(",")),
+        ("inside", &inside.join(",")),
+        ("outside", &outside.join(",")),
+        ("services", &services.join("\n")),
+        ("volumes", &volumes.join(", ")),
         ("bucket", &bucket.variables(|name, value| format!("  {name}: \"{value}\""))),
         ("folder", bucket.folder().unwrap_or_default()),
     ];
