@@ -105,8 +105,9 @@ impl PlaceFlags {
         let Some(client_id) = self.catalog_client_id.clone() else {
             return Ok(secret(self.catalog_token_file.as_ref(), TOKEN_VARIABLE)?.map_or(Login::None, Login::Token));
         };
-        let missing = || usage(&format!("--catalog-client-id needs --catalog-secret-file or {SECRET_VARIABLE}"));
-        let secret = secret(self.catalog_secret_file.as_ref(), SECRET_VARIABLE)?.ok_or_else(missing)?;
+        let Some(secret) = secret(self.catalog_secret_file.as_ref(), SECRET_VARIABLE)? else {
+            return Err(usage(&format!("--catalog-client-id needs --catalog-secret-file or {SECRET_VARIABLE}")));
+        };
         Ok(Login::OAuth {
             client_id,
             secret,

@@ -36,36 +36,32 @@ pub(super) fn listing(report: &BackupReport, is_json: bool) -> Result<(), Failur
     }
 
     eprintln!("backups in {}:", output::escaped(&report.bucket));
-    let row = |cluster: &ClusterBackup| {
-        vec![
+    let mut rows = Vec::new();
+    for cluster in &report.clusters {
+        rows.push(vec![
             cluster.cluster_id.clone(),
             time(cluster.saved_at_ms),
             cluster.topics.to_string(),
             cluster.groups.to_string(),
             time(cluster.earliest_ms),
             state(cluster),
-        ]
-    };
-    output::table(
-        &["CLUSTER", "BACKUP", "TOPICS", "GROUPS", "EARLIEST", "STATE"],
-        &report.clusters.iter().map(row).collect::<Vec<_>>(),
-    )?;
+        ]);
+    }
+    output::table(&["CLUSTER", "BACKUP", "TOPICS", "GROUPS", "EARLIEST", "STATE"], &rows)?;
     kept_backups(report)?;
     if !report.topics.is_empty() {
-        let row = |topic: &TopicBackup| {
-            vec![
+        let mut rows = Vec::new();
+        for topic in &report.topics {
+            rows.push(vec![
                 topic.name.clone(),
                 topic.id.clone(),
                 topic.partitions.to_string(),
                 time(topic.saved_at_ms),
                 time(topic.earliest_ms),
-            ]
-        };
+            ]);
+        }
         output::line("")?;
-        output::table(
-            &["DELETED-TOPIC", "ID", "PARTITIONS", "DELETED", "EARLIEST"],
-            &report.topics.iter().map(row).collect::<Vec<_>>(),
-        )?;
+        output::table(&["DELETED-TOPIC", "ID", "PARTITIONS", "DELETED", "EARLIEST"], &rows)?;
     }
     report.warnings.iter().for_each(|warning| eprintln!("{}", sentence(warning)));
     Ok(())
@@ -100,14 +96,18 @@ fn history_object(history: &LeftHistory) -> Value {
 
 /// Prints the topics and the warnings. Before a change, they go where the prompt goes.
 pub(super) fn plan(plan: &BackupReport, precedes_change: bool) -> Result<(), Failure> {
-    let row = |topic: &TopicBackup| {
+    let mut rows = Vec::new();
+    for topic in &plan.topics {
         let size = topic.bytes.map_or_else(|| "-".to_owned(), human_size);
-        vec![topic.name.clone(), topic.partitions.to_string(), size, time(topic.saved_at_ms)]
-    };
-    let rows: Vec<_> = plan.topics.iter().map(row).collect();
-    let table =
-        (!rows.is_empty()).then(|| output::columns(&["TOPIC", "PARTITIONS", "SIZE", "LAST-UPLOAD"], &rows) + "\n");
-    let text = table.into_iter().chain(plan.warnings.iter().map(sentence)).collect::<Vec<_>>().join("\n");
+        rows.push(vec![topic.name.clone(), topic.partitions.to_string(), size, time(topic.saved_at_ms)]);
+    }
+
+    let mut parts = Vec::new();
+    if !rows.is_empty() {
+        parts.push(output::columns(&["TOPIC", "PARTITIONS", "SIZE", "LAST-UPLOAD"], &rows) + "\n");
+    }
+    parts.extend(plan.warnings.iter().map(sentence));
+    let text = parts.join("\n");
     if !precedes_change {
         return output::line(&text);
     }
@@ -117,8 +117,11 @@ pub(super) fn plan(plan: &BackupReport, precedes_change: bool) -> Result<(), Fai
 
 /// Prints the kinds of warnings that the plan did not have.
 pub(super) fn further_warnings(plan: &BackupReport, report: &BackupReport) {
-    let is_new = |warning: &&RestoreWarning| plan.warnings.iter().all(|known| known.kind != warning.kind);
-    report.warnings.iter().filter(is_new).for_each(|warning| eprintln!("{}", sentence(warning)));
+    for warning in &report.warnings {
+        if plan.warnings.iter().all(|known| known.kind != warning.kind) {
+            eprintln!("{}", sentence(warning));
+        }
+    }
 }
 
 /// Whether nothing is left to change.

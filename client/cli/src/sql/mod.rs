@@ -143,8 +143,9 @@ pub(crate) async fn run(arguments: SqlArguments) -> Result<(), Failure> {
 }
 
 async fn work(arguments: &SqlArguments, folder: &Path, is_at_prompt: &AtomicBool) -> Result<(), Failure> {
-    let unusable = || Failure::error(format!("the name of {} is not plain UTF-8: set TMPDIR", folder.display()));
-    let folder = folder.to_str().filter(|path| !path.contains(char::is_control)).ok_or_else(unusable)?;
+    let Some(folder) = folder.to_str().filter(|path| !path.contains(char::is_control)) else {
+        return Err(Failure::error(format!("the name of {} is not plain UTF-8: set TMPDIR", folder.display())));
+    };
     if arguments.print {
         output::write(views::prepare(arguments, folder, None).await?.script.as_bytes())?;
         eprintln!("highwater: the script reads the files in {folder}; delete that folder when you are done");

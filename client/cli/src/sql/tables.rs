@@ -37,8 +37,9 @@ pub(super) async fn inputs(arguments: &SqlArguments) -> Result<Vec<QueriedTopic>
 }
 
 async fn load(place: &Place) -> Result<Table, Failure> {
-    let missing = || Failure::NotFound(format!("there is no table at {place}: `highwater archive` creates one"));
-    let table = Table::load(place).await?.ok_or_else(missing)?;
+    let Some(table) = Table::load(place).await? else {
+        return Err(Failure::NotFound(format!("there is no table at {place}: `highwater archive` creates one")));
+    };
     if table.is_restricted() {
         let why = "the catalog restricts what readers see of it, and this command cannot keep to that";
         return Err(Failure::error(format!("cannot read {place}: {why}; use an engine that can")));
