@@ -71,11 +71,6 @@ impl ClientProperties {
         let of_flags = flags.iter().map(|flag| parse_flag(flag)).collect::<Result<Vec<_>, _>>()?;
 
         let providers = Providers::new(of_file.iter().chain(&of_flags).map(|(key, value)| (key, value)));
-        let resolve = |(key, value): (String, String)| {
-            let value = providers.resolve(&key, &value).map_err(Failure::Usage)?;
-            Ok::<_, Failure>((key, value))
-        };
-        let is_used = |(key, _): &(String, String)| is_known(key);
         let mut of_registry = Vec::new();
         for (position, (key, value)) in of_file.iter().chain(&of_flags).enumerate() {
             if let Some(name) = name_for_registry(key) {
@@ -84,11 +79,9 @@ impl ClientProperties {
                 of_registry.push(RegistryProperty { name: name.to_owned(), value, is_flag });
             }
         }
-        Ok(Self {
-            of_registry,
-            of_file: of_file.into_iter().filter(is_used).map(resolve).collect::<Result<_, _>>()?,
-            of_flags: of_flags.into_iter().filter(is_used).map(resolve).collect::<Result<_, _>>()?,
-        })
+        let of_file = resolve_known(of_file, &providers)?;
+        let of_flags = resolve_known(of_flags, &providers)?;
+        Ok(Self { of_file, of_flags, of_registry })
     }
 
     /// Returns those of the file, then those of flags.
@@ -100,6 +93,18 @@ impl ClientProperties {
     pub(crate) fn get(&self, name: &str) -> Option<&str> {
         self.all().rfind(|(key, _)| key == name).map(|(_, value)| value.as_str())
     }
+}
+
+/// Returns the properties that the client knows, with their placeholders replaced.
+fn resolve_known(properties: Vec<(String, String)>, providers: &Providers) -> Result<Vec<(String, String)>, Failure> {
+    let mut resolved = Vec::new();
+    for (key, value) in properties {
+        if is_known(&key) {
+            let value = providers.resolve(&key, &value).map_err(Failure::Usage)?;
+            resolved.push((key, value));
+        }
+    }
+    Ok(resolved)
 }
 
 /// Names that mean nothing here are allowed, because Kafka's clients have more; but not those that differ from a known one
@@ -161,8 +166,11 @@ fn is_known(key: &str) -> bool {
 fn unknown(key: &str) -> Failure {
     // What follows a space or a colon was meant as the value.
     let key = key.split([' ', ':']).next().unwrap_or_default();
-    let completed = || known().find(|name| name.starts_with(&format!("{key}."))).map(str::to_owned);
-    let meant = suggestion::nearest(key, known()).or_else(completed);
+    let mut meant = suggestion::nearest(key, known());
+    if meant.is_none() {
+        let prefix = format!("{key}.");
+        meant = known().find(|name| name.starts_with(&prefix)).map(str::to_owned);
+    }
     let hint = meant.map(|name| format!(": did you mean {name}?")).unwrap_or_default();
     Failure::Usage(format!("unknown property {key}{hint}"))
 }

@@ -180,8 +180,10 @@ impl Connect {
 
     /// Returns the password, if a flag or a variable has it.
     fn password(&self) -> Result<Option<String>, Failure> {
-        given(self.password_file.as_ref())
-            .map_or_else(|| Ok(variable("HIGHWATER_PASSWORD")), |file| password::read(file).map(Some))
+        match given(self.password_file.as_ref()) {
+            Some(file) => password::read(file).map(Some),
+            None => Ok(variable("HIGHWATER_PASSWORD")),
+        }
     }
 
     /// Applies the properties of producers.
@@ -200,12 +202,10 @@ impl Connect {
         builder: ConsumerBuilder,
         flags: impl FnOnce(ConsumerBuilder) -> ConsumerBuilder,
     ) -> Result<ConsumerBuilder, Failure> {
-        let set = |builder: ConsumerBuilder, properties: &[(String, String)]| {
-            let mut properties = properties.iter().filter(|(key, _)| is_in(ConsumerBuilder::properties(), key));
-            properties.try_fold(builder, |builder, (key, value)| builder.set(key, value)).map_err(usage)
-        };
         let ClientProperties { of_file, of_flags, .. } = self.properties()?;
-        set(flags(set(builder, of_file)?), of_flags)
+        let builder = set_for_consumer(builder, of_file)?;
+        let builder = flags(builder);
+        set_for_consumer(builder, of_flags)
     }
 
     /// Applies the properties of share consumers.
@@ -242,6 +242,15 @@ impl Connect {
     }
 }
 
+fn set_for_consumer(mut builder: ConsumerBuilder, properties: &[(String, String)]) -> Result<ConsumerBuilder, Failure> {
+    for (key, value) in properties {
+        if is_in(ConsumerBuilder::properties(), key) {
+            builder = builder.set(key, value).map_err(usage)?;
+        }
+    }
+    Ok(builder)
+}
+
 /// Returns warnings about a connection. As in Kafka's clients, properties for TLS and for the login turn on neither.
 pub(crate) fn unused_security(properties: &[(String, String)], builder: &ClientBuilder, who: &str) -> Vec<String> {
     let parts = [
@@ -252,12 +261,16 @@ pub(crate) fn unused_security(properties: &[(String, String)], builder: &ClientB
             "sends no password or token: set security.protocol to SASL_SSL or SASL_PLAINTEXT",
         ),
     ];
-    let warning = |(prefix, is_used, advice): (&str, bool, &str)| {
-        let (key, _) =
-            properties.iter().find(|(key, value)| !is_used && key.starts_with(prefix) && !value.is_empty())?;
-        Some(format!("highwater: {key} has no effect, and {who} {advice}"))
-    };
-    parts.into_iter().filter_map(warning).collect()
+    let mut warnings = Vec::new();
+    for (prefix, is_used, advice) in parts {
+        if is_used {
+            continue;
+        }
+        if let Some((key, _)) = properties.iter().find(|(key, value)| key.starts_with(prefix) && !value.is_empty()) {
+            warnings.push(format!("highwater: {key} has no effect, and {who} {advice}"));
+        }
+    }
+    warnings
 }
 
 /// Returns what the value of `--tls` stands for.

@@ -16,12 +16,10 @@ const LETTERS: &[u8; 62] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxy
 
 /// Asks for a password without showing it.
 pub(crate) fn ask(user: &str) -> Result<String, Failure> {
-    let missing = |_| {
-        Failure::Usage(format!(
-            "there is no terminal to ask for the password of {user}: use --password-file or HIGHWATER_PASSWORD"
-        ))
+    let Ok(mut terminal) = File::options().read(true).write(true).open("/dev/tty") else {
+        let advice = "use --password-file or HIGHWATER_PASSWORD";
+        return Err(Failure::Usage(format!("there is no terminal to ask for the password of {user}: {advice}")));
     };
-    let mut terminal = File::options().read(true).write(true).open("/dev/tty").map_err(missing)?;
     let shown = tcgetattr(&terminal).map_err(std::io::Error::from)?;
     let mut hidden = shown.clone();
     hidden.local_modes.remove(LocalModes::ECHO);
@@ -77,7 +75,8 @@ mod tests {
 
     #[test]
     fn generated_passwords_are_long_and_differ() {
-        let (one, other) = (generate().expect("random"), generate().expect("random"));
+        let one = generate().expect("random");
+        let other = generate().expect("random");
         assert!(one.len() == LENGTH && one != other && one.bytes().all(|letter| letter.is_ascii_alphanumeric()));
     }
 }

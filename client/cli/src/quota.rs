@@ -100,12 +100,14 @@ pub(crate) fn entity(text: &str) -> Result<QuotaEntity, String> {
 }
 
 pub(crate) fn entity_text(entity: &QuotaEntity) -> String {
-    let own = |kind: &str| {
-        TYPES.iter().find(|(_, kafkas)| *kafkas == kind).map_or(kind.to_owned(), |(own, _)| (*own).to_owned())
-    };
+    let mut parts = Vec::new();
     // The user comes first.
-    let parts = entity.iter().rev().map(|(kind, name)| format!("{}:{}", own(kind), name.as_deref().unwrap_or("*")));
-    parts.collect::<Vec<_>>().join(",")
+    for (kind, name) in entity.iter().rev() {
+        let known = TYPES.iter().find(|(_, kafkas)| kafkas == kind);
+        let kind = known.map_or(kind.as_str(), |(own, _)| *own);
+        parts.push(format!("{kind}:{}", name.as_deref().unwrap_or("*")));
+    }
+    parts.join(",")
 }
 
 /// Runs a command.

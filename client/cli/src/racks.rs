@@ -42,11 +42,16 @@ impl Racks {
 
     /// Returns the racks that have several of these replicas, and without which the rest is no majority.
     fn needed(&self, brokers: &[i32]) -> BTreeSet<&str> {
-        let racks = || brokers.iter().filter_map(|broker| self.0.get(broker)).map(String::as_str);
-        let is_needed = |rack: &&str| {
-            let replicas = racks().filter(|other| other == rack).count();
-            replicas > 1 && replicas * 2 >= brokers.len() && self.0.values().any(|other| other != rack)
-        };
-        racks().filter(is_needed).collect()
+        let racks: Vec<&str> = brokers.iter().filter_map(|broker| self.0.get(broker)).map(String::as_str).collect();
+
+        let mut needed = BTreeSet::new();
+        for &rack in &racks {
+            let replicas = racks.iter().filter(|other| **other == rack).count();
+            let has_other_racks = self.0.values().any(|other| other != rack);
+            if replicas > 1 && replicas * 2 >= brokers.len() && has_other_racks {
+                needed.insert(rack);
+            }
+        }
+        needed
     }
 }

@@ -82,9 +82,7 @@ impl RegistryFlags {
             None => Registry::builder(&discover(&prober).await?)?,
         };
 
-        let is_bootstrap =
-            |host: &str| prober.bootstrap().iter().any(|address| host_of(address).eq_ignore_ascii_case(host));
-        let is_own_host = is_login_for_url || builder.hosts().all(|(host, _)| is_bootstrap(host));
+        let is_own_host = is_login_for_url || builder.hosts().all(|(host, _)| is_bootstrap_host(&prober, host));
         let is_https = builder.hosts().all(|(_, is_https)| is_https);
         if !properties.iter().any(|(name, _)| name.starts_with("ssl.")) {
             builder = builder.tls(if is_own_host { prober.tls() } else { prober.tls().for_other_hosts() });
@@ -100,18 +98,16 @@ impl RegistryFlags {
     /// `-X` wins over the flag, and that over the file. A property belongs to a URL that was named: those of the file only to
     /// the file's own URL, if it has one.
     pub(crate) fn url_and_properties(&self, all: &[RegistryProperty]) -> Result<(Option<String>, Properties), Failure> {
-        let url_of = |is_flag| {
-            let property = all.iter().rfind(|property| property.name == "url" && property.is_flag == is_flag);
-            property
-                .map(|property| property.value.clone())
-                .filter(|url| url.as_deref() != Ok(""))
-                .transpose()
-                .map_err(Failure::Usage)
+        let (flags, file): (Vec<_>, Vec<_>) = all.iter().partition(|property| property.is_flag);
+        let of_file = last_url(&file)?;
+        let of_flags = last_url(&flags)?;
+        let url = of_flags.or_else(|| self.url().map(str::to_owned)).or_else(|| of_file.clone());
+
+        let uses_file = match (&url, &of_file) {
+            (Some(url), Some(of_file)) => bare_url(url) == bare_url(of_file),
+            (Some(_), None) => true,
+            (None, _) => false,
         };
-        let of_file = url_of(false)?;
-        let url = url_of(true)?.or_else(|| self.url().map(str::to_owned)).or_else(|| of_file.clone());
-        let bare = |url: &Option<String>| url.as_ref().map(|url| url.trim().trim_end_matches('/').to_owned());
-        let uses_file = url.is_some() && (of_file.is_none() || bare(&of_file) == bare(&url));
 
         let mut properties = Vec::new();
         for RegistryProperty { name, value, is_flag } in all.iter().filter(|property| property.name != "url") {
@@ -124,6 +120,21 @@ impl RegistryFlags {
         }
         Ok((url, properties))
     }
+}
+
+/// Returns the last URL among these properties, unless it is empty.
+fn last_url(properties: &[&RegistryProperty]) -> Result<Option<String>, Failure> {
+    let Some(property) = properties.iter().rfind(|property| property.name == "url") else { return Ok(None) };
+    let url = property.value.clone().map_err(Failure::Usage)?;
+    Ok(if url.is_empty() { None } else { Some(url) })
+}
+
+fn bare_url(url: &str) -> &str {
+    url.trim().trim_end_matches('/')
+}
+
+fn is_bootstrap_host(prober: &Prober, host: &str) -> bool {
+    prober.bootstrap().iter().any(|address| host_of(address).eq_ignore_ascii_case(host))
 }
 
 fn with_properties(
@@ -157,12 +168,12 @@ async fn discover(prober: &Prober) -> Result<String, Failure> {
 }
 
 async fn url_of_node(prober: &Prober, address: &str) -> Result<String, Failure> {
-    let none = || Failure::error(format!("{address} is no Highwater node with one"));
+    let no_registry = || Failure::error(format!("{address} is no Highwater node with one"));
     let node = prober.open(address).await?;
-    node.version(ApiKey::DescribeNodes).map_err(|_| none())?;
+    node.version(ApiKey::DescribeNodes).map_err(|_| no_registry())?;
     let answer = node.call(&DescribeNodesRequest { only_http_port: true, ..Default::default() }, i16::MAX).await?;
     if answer.http_port == 0 {
-        return Err(none());
+        return Err(no_registry());
     }
 
     let scheme = if answer.has_https { "https" } else { "http" };

@@ -150,7 +150,8 @@ mod tests {
     }
 
     fn check(format: &str, expected: impl AsRef<[u8]>) {
-        let (out, expected) = (written(format, &record()), expected.as_ref());
+        let out = written(format, &record());
+        let expected = expected.as_ref();
         assert_eq!(out, expected, "{format} gives {}", String::from_utf8_lossy(&out));
     }
 
@@ -227,7 +228,8 @@ mod tests {
     /// Reads all records of a text.
     fn all(format: &str, text: &[u8]) -> Result<Vec<CliRecord>, String> {
         let format = Format::parse(format).and_then(Format::for_reading)?;
-        let (mut source, mut found) = (Cursor::new(text.to_vec()), Vec::new());
+        let mut source = Cursor::new(text.to_vec());
+        let mut found = Vec::new();
         while let Some(record) = format.read(&mut source)? {
             found.push(record);
         }

@@ -462,15 +462,15 @@ fn decoded(coding: Coding, text: Vec<u8>) -> Result<Bytes, String> {
 }
 
 fn unhex(text: &[u8]) -> Result<Vec<u8>, String> {
-    let wrong = || format!("{} is not hexadecimal", quoted(text));
-    let digit = |byte: &u8| char::from(*byte).to_digit(16).and_then(|digit| u8::try_from(digit).ok()).ok_or_else(wrong);
+    let bytes: Option<Vec<u8>> = text.chunks(2).map(hex_byte).collect();
+    bytes.ok_or_else(|| format!("{} is not hexadecimal", quoted(text)))
+}
 
-    let mut bytes = Vec::new();
-    for pair in text.chunks(2) {
-        let [high, low] = pair else { return Err(wrong()) };
-        bytes.push((digit(high)? << 4) | digit(low)?);
-    }
-    Ok(bytes)
+fn hex_byte(digits: &[u8]) -> Option<u8> {
+    let [high, low] = digits else { return None };
+    let high = char::from(*high).to_digit(16)?;
+    let low = char::from(*low).to_digit(16)?;
+    u8::try_from((high << 4) | low).ok()
 }
 
 /// Reads one JSON value and nothing after it.
