@@ -4,6 +4,10 @@ use serde_json::{Value, json};
 
 /// The width of Grafana's grid.
 const COLUMNS: usize = 24;
+/// The height of the first row, which has the numbers.
+const NUMBER_HEIGHT: usize = 4;
+const CHART_HEIGHT: usize = 8;
+const CHARTS_PER_ROW: usize = 3;
 
 /// Numbers in the first row: title, query, and whether any value above 0 is bad.
 const NUMBERS: [(&str, &str, bool); 8] = [
@@ -25,7 +29,7 @@ const NUMBERS: [(&str, &str, bool); 8] = [
     ("Client connections", "sum(highwater_connections{})", false),
 ];
 
-/// Charts, three in a row: title, Grafana's unit, query, and legend.
+/// Charts: title, Grafana's unit, query, and legend.
 const CHARTS: [(&str, &str, &str, &str); 30] = [
     (
         "Records written",
@@ -121,43 +125,64 @@ const CHARTS: [(&str, &str, &str, &str); 30] = [
 
 /// Returns the dashboard.
 pub(super) fn dashboard() -> Value {
-    let source = json!({ "type": "prometheus", "uid": "${source}" });
-    let number = |(position, (title, query, is_alarm)): (usize, (&str, &str, bool))| {
-        let width = COLUMNS / NUMBERS.len();
-        let steps = match is_alarm {
-            true => json!([{ "color": "green", "value": null }, { "color": "red", "value": 1 }]),
-            false => json!([{ "color": "text", "value": null }]),
-        };
-        json!({
-            "id": position + 1, "type": "stat", "title": title, "datasource": source,
-            "gridPos": { "x": position * width, "y": 0, "w": width, "h": 4 },
-            "fieldConfig": { "defaults": { "thresholds": { "mode": "absolute", "steps": steps } }, "overrides": [] },
-            "targets": [{ "refId": "A", "expr": of_job(query), "instant": true }],
-        })
-    };
-    let chart = |(position, (title, unit, query, legend)): (usize, (&str, &str, &str, &str))| {
-        let width = COLUMNS / 3;
-        json!({
-            "id": NUMBERS.len() + position + 1, "type": "timeseries", "title": title, "datasource": source,
-            "gridPos": { "x": position % 3 * width, "y": 4 + position / 3 * 8, "w": width, "h": 8 },
-            "fieldConfig": { "defaults": { "unit": unit, "min": 0 }, "overrides": [] },
-            // Grafana assumes a scrape every 15 s. Prometheus' default is 1 min, and a rate needs two samples.
-            "targets": [{ "refId": "A", "expr": of_job(query), "legendFormat": legend, "interval": "1m" }],
-        })
-    };
-    let panels = NUMBERS.into_iter().enumerate().map(number).chain(CHARTS.into_iter().enumerate().map(chart));
+    let mut panels = Vec::new();
+    for (position, (title, query, is_alarm)) in NUMBERS.into_iter().enumerate() {
+        panels.push(number_panel(position, title, query, is_alarm));
+    }
+    for (position, (title, unit, query, legend)) in CHARTS.into_iter().enumerate() {
+        panels.push(chart_panel(position, title, unit, query, legend));
+    }
+
     json!({
         "uid": "highwater", "title": "Highwater", "tags": ["highwater", "kafka"], "schemaVersion": 39,
         "time": { "from": "now-1h", "to": "now" }, "refresh": "30s", "graphTooltip": 1,
         "templating": { "list": [
             { "name": "source", "label": "Prometheus", "type": "datasource", "query": "prometheus" },
             {
-                "name": "job", "label": "Job", "type": "query", "datasource": source, "refresh": 2,
+                "name": "job", "label": "Job", "type": "query", "datasource": data_source(), "refresh": 2,
                 "query": "label_values(highwater_connections, job)",
             },
         ] },
-        "panels": panels.collect::<Vec<_>>(),
+        "panels": panels,
     })
+}
+
+/// `position` is its index in [`NUMBERS`].
+fn number_panel(position: usize, title: &str, query: &str, is_alarm: bool) -> Value {
+    let width = COLUMNS / NUMBERS.len();
+    let steps = if is_alarm {
+        json!([{ "color": "green", "value": null }, { "color": "red", "value": 1 }])
+    } else {
+        json!([{ "color": "text", "value": null }])
+    };
+
+    json!({
+        "id": position + 1, "type": "stat", "title": title, "datasource": data_source(),
+        "gridPos": { "x": position * width, "y": 0, "w": width, "h": NUMBER_HEIGHT },
+        "fieldConfig": { "defaults": { "thresholds": { "mode": "absolute", "steps": steps } }, "overrides": [] },
+        "targets": [{ "refId": "A", "expr": of_job(query), "instant": true }],
+    })
+}
+
+/// `position` is its index in [`CHARTS`].
+fn chart_panel(position: usize, title: &str, unit: &str, query: &str, legend: &str) -> Value {
+    let id = NUMBERS.len() + position + 1;
+    let width = COLUMNS / CHARTS_PER_ROW;
+    let column = position % CHARTS_PER_ROW;
+    let row = position / CHARTS_PER_ROW;
+
+    json!({
+        "id": id, "type": "timeseries", "title": title, "datasource": data_source(),
+        "gridPos": { "x": column * width, "y": NUMBER_HEIGHT + row * CHART_HEIGHT, "w": width, "h": CHART_HEIGHT },
+        "fieldConfig": { "defaults": { "unit": unit, "min": 0 }, "overrides": [] },
+        // Grafana assumes a scrape every 15 s. Prometheus' default is 1 min, and a rate needs two samples.
+        "targets": [{ "refId": "A", "expr": of_job(query), "legendFormat": legend, "interval": "1m" }],
+    })
+}
+
+/// Refers to the Prometheus that the viewer chooses.
+fn data_source() -> Value {
+    json!({ "type": "prometheus", "uid": "${source}" })
 }
 
 /// Adds the job to the selector of a query.
