@@ -8,7 +8,7 @@ use highwater_common::remote::Remote;
 use highwater_common::silence::ANSWER_TIMEOUT;
 use highwater_common::units;
 
-use super::recovery_plan::{RecoveryAction, RecoveryPlan, Remains, Replica};
+use super::recovery_plan::{LogEnd, RecoveryAction, RecoveryPlan, Remains, Replica};
 use super::rewind::{Ends, rewind_groups};
 use crate::connect::Connect;
 use crate::failure::Failure;
@@ -56,6 +56,7 @@ pub(super) async fn run(arguments: RecoverArguments) -> Result<(), Failure> {
         ));
     }
     let admin = arguments.connect.client().await?.admin();
+
     let mut plans = Vec::new();
     let mut lost = 0;
     for remains in partitions_in_need(&admin, &arguments).await? {
@@ -69,6 +70,7 @@ pub(super) async fn run(arguments: RecoverArguments) -> Result<(), Failure> {
             Err(error) => return Err(error),
         }
     }
+
     let result = match lost {
         0 => Ok(()),
         count => Err(Failure::error(format!("partitions that cannot be recovered: {count}"))),
@@ -108,10 +110,9 @@ async fn carry_out_all(
     json: bool,
     ends: &mut Ends,
 ) -> Result<(), Failure> {
-    let group = |plan: &RecoveryPlan| (plan.action, plan.chosen, plan.remains.conflicting());
-    plans.sort_by_key(group);
+    plans.sort_by_key(batch_key);
 
-    let groups = plans.chunk_by(|plan, next| group(plan) == group(next));
+    let groups = plans.chunk_by(|plan, next| batch_key(plan) == batch_key(next));
     for batch in groups.flat_map(|alike| alike.chunks(AT_A_TIME)) {
         carry_out(admin, batch).await?;
         for plan in batch {
@@ -124,17 +125,25 @@ async fn carry_out_all(
     Ok(())
 }
 
+/// Plans with the same key can share their requests.
+fn batch_key(plan: &RecoveryPlan) -> (RecoveryAction, i32, Vec<i32>) {
+    (plan.action, plan.chosen, plan.remains.conflicting())
+}
+
 /// Carries out plans that differ only in their partitions.
 async fn carry_out(admin: &Admin, plans: &[RecoveryPlan]) -> Result<(), Failure> {
     let [first, ..] = plans else { return Ok(()) };
-    let partitions = || plans.iter().map(|plan| plan.remains.partition.clone()).collect();
+    let partitions = plans.iter().map(|plan| plan.remains.partition.clone()).collect();
     let changes = match first.action {
-        RecoveryAction::Continue => vec![NodeChange::Recover(first.chosen, partitions())],
-        RecoveryAction::StartEmpty => vec![NodeChange::RecoverEmpty(first.chosen, partitions())],
-        RecoveryAction::Restore => vec![NodeChange::RecoverFromBucket(first.chosen, partitions())],
+        RecoveryAction::Continue => vec![NodeChange::Recover(first.chosen, partitions)],
+        RecoveryAction::StartEmpty => vec![NodeChange::RecoverEmpty(first.chosen, partitions)],
+        RecoveryAction::Restore => vec![NodeChange::RecoverFromBucket(first.chosen, partitions)],
         RecoveryAction::KeepLeader => {
-            let replace = |broker| NodeChange::ReplaceConflicting(broker, partitions());
-            first.remains.conflicting().into_iter().map(replace).collect()
+            let mut changes = Vec::new();
+            for broker in first.remains.conflicting() {
+                changes.push(NodeChange::ReplaceConflicting(broker, partitions.clone()));
+            }
+            changes
         }
     };
 
@@ -176,13 +185,7 @@ async fn partitions_in_need(admin: &Admin, arguments: &RecoverArguments) -> Resu
         None => admin.list_topics().await?,
     };
 
-    let unusable = match admin.describe_nodes().await {
-        Ok(nodes) => nodes.unusable_replicas,
-        Err(error) if is_unknown_request(&error) => Vec::new(),
-        Err(error) => return Err(error.into()),
-    };
-    let faults: Faults =
-        unusable.into_iter().map(|replica| ((replica.partition, replica.node), replica.fault)).collect();
+    let faults = replica_faults(admin).await?;
 
     let mut in_need = Vec::new();
     let mut silent = BTreeMap::new();
@@ -200,8 +203,7 @@ async fn partitions_in_need(admin: &Admin, arguments: &RecoverArguments) -> Resu
             }
 
             let id = TopicPartition::new(topic.name.clone(), partition.index);
-            let differs = |broker: &i32| faults.get(&(id.clone(), *broker)) == Some(&ReplicaFault::Conflict);
-            if partition.leader < 0 || partition.replicas.iter().any(differs) {
+            if partition.leader < 0 || has_conflict(&id, partition, &faults) {
                 let replicas = replicas(admin, &id, partition, &faults, &mut silent).await;
                 let backup = backups.get(&partition.index).copied();
                 in_need.push(Remains { partition: id, has_leader: partition.leader >= 0, backup, replicas });
@@ -211,15 +213,37 @@ async fn partitions_in_need(admin: &Admin, arguments: &RecoverArguments) -> Resu
     Ok(in_need)
 }
 
+/// Returns no faults if the cluster does not know the request.
+async fn replica_faults(admin: &Admin) -> Result<Faults, Failure> {
+    let unusable = match admin.describe_nodes().await {
+        Ok(nodes) => nodes.unusable_replicas,
+        Err(error) if is_unknown_request(&error) => Vec::new(),
+        Err(error) => return Err(error.into()),
+    };
+
+    let mut faults = Faults::new();
+    for replica in unusable {
+        faults.insert((replica.partition, replica.node), replica.fault);
+    }
+    Ok(faults)
+}
+
+/// Whether a replica of the partition differs from the leader.
+fn has_conflict(id: &TopicPartition, partition: &Partition, faults: &Faults) -> bool {
+    partition.replicas.iter().any(|broker| faults.get(&(id.clone(), *broker)) == Some(&ReplicaFault::Conflict))
+}
+
 /// Returns how far the bucket has each partition, if any of them lacks a leader. Without an answer, the operator has to choose.
 async fn backup_ends(
     admin: &Admin,
     topic: &Topic,
     arguments: &RecoverArguments,
 ) -> Result<BTreeMap<i32, BackupEnd>, Failure> {
-    if topic.is_internal || topic.partitions.iter().all(|partition| partition.leader >= 0) || !has_bucket(admin).await {
+    let all_have_leaders = topic.partitions.iter().all(|partition| partition.leader >= 0);
+    if topic.is_internal || all_have_leaders || !has_bucket(admin).await {
         return Ok(BTreeMap::new());
     }
+
     let name = &topic.name;
     match admin.backup_ends(name).await {
         Ok(ends) => return Ok(ends.into_iter().map(|end| (end.partition, end)).collect()),
@@ -270,16 +294,17 @@ async fn log_end(
     id: &TopicPartition,
     broker: i32,
     silent: &mut BTreeMap<i32, String>,
-) -> Result<(i64, i32), String> {
+) -> Result<LogEnd, String> {
     if let Some(reason) = silent.get(&broker) {
         return Err(reason.clone());
     }
 
     let limit = 2 * ANSWER_TIMEOUT;
-    let Ok(end) = tokio::time::timeout(limit, admin.replica_log_end(id, broker)).await else {
+    let Ok(answer) = tokio::time::timeout(limit, admin.replica_log_end(id, broker)).await else {
         let reason = format!("no answer within {limit:?}");
         silent.insert(broker, reason.clone());
         return Err(reason);
     };
-    end.map_err(|error| error.to_string())
+    let (offset, leader_epoch) = answer.map_err(|error| error.to_string())?;
+    Ok(LogEnd { offset, leader_epoch })
 }

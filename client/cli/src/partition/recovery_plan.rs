@@ -1,5 +1,7 @@
 //! How `partition recover` brings one partition back, and what that costs.
 
+use std::cmp::Reverse;
+
 use highwater_client::TopicPartition;
 use highwater_client::admin::{BackupEnd, ReplicaFault};
 use serde_json::{Value, json};
@@ -20,8 +22,21 @@ pub(super) struct Remains {
 pub(super) struct Replica {
     pub(super) broker: i32,
     pub(super) fault: Option<ReplicaFault>,
-    /// The offset and the leader epoch at which its log ends, or why its broker does not say.
-    pub(super) end: Result<(i64, i32), String>,
+    /// Where its log ends, or why its broker does not say.
+    pub(super) end: Result<LogEnd, String>,
+}
+
+/// Where the log of a replica ends.
+#[derive(Clone, Copy)]
+pub(super) struct LogEnd {
+    pub(super) offset: i64,
+    pub(super) leader_epoch: i32,
+}
+
+/// A replica with which the partition can continue.
+struct Survivor {
+    broker: i32,
+    end: LogEnd,
 }
 
 /// What is done about a partition.
@@ -47,42 +62,51 @@ pub(super) struct RecoveryPlan {
 
 impl Replica {
     /// The end of its log, if the partition can continue with it. A replica that was created to replace a lost one is still empty.
-    fn usable_end(&self) -> Option<(i64, i32)> {
+    fn usable_end(&self) -> Option<LogEnd> {
         if self.fault == Some(ReplicaFault::Offline) {
             return None;
         }
-        self.end.as_ref().ok().copied().filter(|(offset, epoch)| *offset > 0 || *epoch >= 0)
+        let Ok(end) = self.end else { return None };
+        let is_empty = end.offset <= 0 && end.leader_epoch < 0;
+        if is_empty { None } else { Some(end) }
     }
 }
 
 impl Remains {
     /// Chooses what to do. `from` and `may_empty` are the flags `--from` and `--empty`.
     pub(super) fn plan(self, from: Option<i32>, may_empty: bool) -> Result<RecoveryPlan, Failure> {
-        let name = &self.partition;
         let survivors = self.survivors();
+        let Some(newest) = survivors.first() else {
+            let has_backup = self.backup.is_some();
+            let action = if has_backup { RecoveryAction::Restore } else { RecoveryAction::StartEmpty };
+            let chosen = self.broker_to_start_on(from, has_backup || may_empty)?;
+            return Ok(RecoveryPlan { remains: self, action, chosen });
+        };
+
+        let name = &self.partition;
         let conflicting = self.conflicting();
-        let with_records: Vec<i32> = survivors.iter().map(|(broker, ..)| *broker).collect();
-        let (action, chosen) = match (from, with_records.first()) {
-            (_, None) if self.backup.is_some() => (RecoveryAction::Restore, self.broker_to_start_on(from, true)?),
-            (_, None) => (RecoveryAction::StartEmpty, self.broker_to_start_on(from, may_empty)?),
-            (None, _) if !conflicting.is_empty() => {
+        let Some(chosen) = from else {
+            if !conflicting.is_empty() {
                 let ends: String = survivors.iter().map(describe_end).collect();
                 return Err(Failure::error(format!(
                     "{name}: the committed records on {} differ from the others.{ends} Choose whose records count with --from; the files of the other logs are kept",
                     brokers(&conflicting)
                 )));
             }
-            (None, Some(longest)) if self.is_backup_longer(survivors[0].1) => (RecoveryAction::Restore, *longest),
-            (None, Some(longest)) => (RecoveryAction::Continue, *longest),
-            (Some(from), _) if !with_records.contains(&from) => {
-                return Err(Failure::NotFound(format!(
-                    "the node of --from has no records of {name} or is silent; nodes with records: {}",
-                    output::numbers(&with_records)
-                )));
-            }
-            (Some(from), _) if self.has_leader && !conflicting.contains(&from) => (RecoveryAction::KeepLeader, from),
-            (Some(from), _) => (RecoveryAction::Continue, from),
+            let is_backup_longer = self.is_backup_longer(newest.end.offset);
+            let action = if is_backup_longer { RecoveryAction::Restore } else { RecoveryAction::Continue };
+            return Ok(RecoveryPlan { remains: self, action, chosen: newest.broker });
         };
+
+        let with_records: Vec<i32> = survivors.iter().map(|survivor| survivor.broker).collect();
+        if !with_records.contains(&chosen) {
+            return Err(Failure::NotFound(format!(
+                "the node of --from has no records of {name} or is silent; nodes with records: {}",
+                output::numbers(&with_records)
+            )));
+        }
+        let agrees_with_leader = self.has_leader && !conflicting.contains(&chosen);
+        let action = if agrees_with_leader { RecoveryAction::KeepLeader } else { RecoveryAction::Continue };
         Ok(RecoveryPlan { remains: self, action, chosen })
     }
 
@@ -97,7 +121,11 @@ impl Remains {
 
     fn broker_to_start_on(&self, from: Option<i32>, may_start: bool) -> Result<i32, Failure> {
         let name = &self.partition;
-        let answering = self.brokers(|replica| replica.end.is_ok() && from.is_none_or(|from| from == replica.broker));
+        let mut answering = self.brokers(|replica| replica.end.is_ok());
+        if let Some(from) = from {
+            answering.retain(|broker| *broker == from);
+        }
+
         let reasons = self.replicas.iter().map(why_no_records).collect::<Vec<_>>().join("; ");
         match answering.first() {
             Some(broker) if may_start => Ok(*broker),
@@ -110,15 +138,15 @@ impl Remains {
         }
     }
 
-    /// Broker, end offset and leader epoch of the logs that can be used, the one with the newest records first.
-    fn survivors(&self) -> Vec<(i32, i64, i32)> {
+    /// The replicas whose logs can be used, the one with the newest records first.
+    fn survivors(&self) -> Vec<Survivor> {
         let mut survivors = Vec::new();
         for replica in &self.replicas {
-            if let Some((offset, epoch)) = replica.usable_end() {
-                survivors.push((replica.broker, offset, epoch));
+            if let Some(end) = replica.usable_end() {
+                survivors.push(Survivor { broker: replica.broker, end });
             }
         }
-        survivors.sort_by_key(|(_, offset, epoch)| std::cmp::Reverse((*epoch, *offset)));
+        survivors.sort_by_key(|survivor| Reverse((survivor.end.leader_epoch, survivor.end.offset)));
         survivors
     }
 
@@ -138,15 +166,18 @@ fn why_no_records(replica: &Replica) -> String {
 impl RecoveryPlan {
     /// Returns the brokers of the replicas with the chosen one first.
     pub(super) fn order(&self) -> Vec<i32> {
-        [vec![self.chosen], self.remains.brokers(|replica| replica.broker != self.chosen)].concat()
+        let mut order = vec![self.chosen];
+        order.extend(self.remains.brokers(|replica| replica.broker != self.chosen));
+        order
     }
 
     /// Returns the offset at which the partition continues, unless it keeps its leader.
     pub(super) fn end(&self) -> Option<i64> {
         match self.action {
             RecoveryAction::Continue => {
-                let chosen = self.remains.survivors().into_iter().find(|(broker, ..)| *broker == self.chosen);
-                chosen.map(|(_, end, _)| end)
+                let survivors = self.remains.survivors();
+                let chosen = survivors.iter().find(|survivor| survivor.broker == self.chosen)?;
+                Some(chosen.end.offset)
             }
             RecoveryAction::StartEmpty => Some(0),
             RecoveryAction::Restore => self.remains.backup.map(|backup| backup.offset),
@@ -158,11 +189,12 @@ impl RecoveryPlan {
     pub(super) fn object(&self, result: &str) -> Value {
         let TopicPartition { topic, partition } = &self.remains.partition;
         let mut survivors = self.remains.survivors();
-        survivors.sort_by_key(|(broker, ..)| *broker != self.chosen);
+        survivors.sort_by_key(|survivor| survivor.broker != self.chosen);
         let mut copies = Vec::new();
-        for (broker, end, epoch) in survivors {
-            copies.push(json!({ "broker": broker, "end": end, "leader_epoch": epoch }));
+        for Survivor { broker, end } in survivors {
+            copies.push(json!({ "broker": broker, "end": end.offset, "leader_epoch": end.leader_epoch }));
         }
+
         let action = match self.action {
             RecoveryAction::Continue => "continue",
             RecoveryAction::StartEmpty => "start_empty",
@@ -226,13 +258,16 @@ impl RecoveryPlan {
         let remains = &self.remains;
         let chosen = self.chosen;
         let (own, others): (Vec<_>, Vec<_>) =
-            remains.survivors().into_iter().partition(|(broker, ..)| *broker == chosen);
+            remains.survivors().into_iter().partition(|survivor| survivor.broker == chosen);
+
         let mut text = format!("{}:", remains.partition);
-        for (broker, end, epoch) in own {
-            text += &format!(" node {broker} continues alone from offset {end} (leader epoch {epoch}).");
+        for Survivor { broker, end: LogEnd { offset, leader_epoch } } in own {
+            text += &format!(" node {broker} continues alone from offset {offset} (leader epoch {leader_epoch}).");
         }
-        for (broker, end, epoch) in &others {
-            text += &format!(" The log of node {broker} ends at offset {end} (leader epoch {epoch}) and is replaced.");
+        for Survivor { broker, end: LogEnd { offset, leader_epoch } } in &others {
+            text += &format!(
+                " The log of node {broker} ends at offset {offset} (leader epoch {leader_epoch}) and is replaced."
+            );
         }
         if let Some(backup) = remains.backup {
             let holes = if backup.is_whole { "" } else { ", and lacks some objects" };
@@ -242,9 +277,9 @@ impl RecoveryPlan {
             );
         }
 
-        let is_replaced = remains.brokers(|replica| replica.fault == Some(ReplicaFault::Replaced)).contains(&chosen);
+        let replaced = remains.brokers(|replica| replica.fault == Some(ReplicaFault::Replaced));
         let silent = remains.brokers(|replica| replica.usable_end().is_none());
-        if is_replaced {
+        if replaced.contains(&chosen) {
             text += " Its log is from an earlier data directory, or an unfinished copy: any later records are lost.";
         } else if remains.replicas.len() <= 2 && others.is_empty() && remains.conflicting().is_empty() {
             // With two replicas, both must have a record before it is acknowledged.
@@ -259,8 +294,9 @@ impl RecoveryPlan {
     }
 }
 
-fn describe_end((broker, end, epoch): &(i32, i64, i32)) -> String {
-    format!(" The log of node {broker} ends at offset {end} (leader epoch {epoch}).")
+fn describe_end(survivor: &Survivor) -> String {
+    let Survivor { broker, end: LogEnd { offset, leader_epoch } } = survivor;
+    format!(" The log of node {broker} ends at offset {offset} (leader epoch {leader_epoch}).")
 }
 
 fn brokers(ids: &[i32]) -> String {
@@ -275,18 +311,25 @@ mod tests {
     const EMPTY: i64 = 0;
 
     /// The replicas are on brokers 1, 2 and so on, each with the end of its log.
-    fn remains(has_leader: bool, replicas: &[(i64, Option<ReplicaFault>)]) -> Remains {
-        let replica = |(broker, &(end, fault)): (i32, &(i64, Option<ReplicaFault>))| {
-            let end =
-                if end == SILENT { Err("silent".to_owned()) } else { Ok((end, if end == EMPTY { -1 } else { 4 })) };
-            Replica { broker, fault, end }
-        };
-        Remains {
-            partition: TopicPartition::new("t", 0),
-            has_leader,
-            backup: None,
-            replicas: (1..).zip(replicas).map(replica).collect(),
+    fn remains(has_leader: bool, logs: &[(i64, Option<ReplicaFault>)]) -> Remains {
+        let mut replicas = Vec::new();
+        for (broker, &(offset, fault)) in (1..).zip(logs) {
+            let end = match offset {
+                SILENT => Err("silent".to_owned()),
+                EMPTY => Ok(LogEnd { offset, leader_epoch: -1 }),
+                _ => Ok(LogEnd { offset, leader_epoch: 4 }),
+            };
+            replicas.push(Replica { broker, fault, end });
         }
+        Remains { partition: TopicPartition::new("t", 0), has_leader, backup: None, replicas }
+    }
+
+    /// Only broker 3 answers, and the backup ends at offset 70.
+    fn with_backup(end: i64, is_whole: bool) -> Remains {
+        let mut backup = BackupEnd::default();
+        backup.offset = 70;
+        backup.is_whole = is_whole;
+        Remains { backup: Some(backup), ..remains(false, &[(SILENT, None), (SILENT, None), (end, None)]) }
     }
 
     #[track_caller]
@@ -327,12 +370,6 @@ mod tests {
 
     #[test]
     fn a_backup_is_taken_if_it_reaches_further_than_the_replicas() {
-        let with_backup = |end, is_whole| {
-            let mut backup = BackupEnd::default();
-            backup.offset = 70;
-            backup.is_whole = is_whole;
-            Remains { backup: Some(backup), ..remains(false, &[(SILENT, None), (SILENT, None), (end, None)]) }
-        };
         check(with_backup(50, true), None, false, "up to offset 70. The log of node 3 ends at offset 50");
         check(
             with_backup(50, true),
