@@ -36,6 +36,20 @@ pub struct ListArguments {
     json: bool,
 }
 
+/// A transactional id, with the age of its open transaction.
+struct AgedTransaction {
+    listing: TransactionListing,
+    open_ms: Option<i64>,
+}
+
+/// A transaction that is open in one partition. Rows are sorted in the order of these fields.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct OpenTransaction {
+    partition: i32,
+    first_offset: i64,
+    producer_id: i64,
+}
+
 /// Runs `txn list`.
 pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     let admin = arguments.connect.client().await?.admin();
@@ -46,82 +60,109 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
 }
 
 async fn show_ids(admin: &Admin, states: &[String], is_json: bool) -> Result<(), Failure> {
-    let is_named = |name: &str| states.iter().any(|state| state.eq_ignore_ascii_case(name));
-    let is_wanted = |transaction: &TransactionListing| {
-        states.is_empty() || is_named(&transaction.state) || is_named(OPEN) && is_unfinished(transaction.state())
-    };
+    let transactions = with_ages(admin, |listing| is_selected(listing, states)).await?;
+
     let mut rows = Vec::new();
-    for (transaction, age) in with_ages(admin, is_wanted).await? {
+    for AgedTransaction { listing, open_ms } in transactions {
         if is_json {
             output::object(&json!({
-                "id": transaction.id, "state": transaction.state, "producer_id": transaction.producer_id,
-                "coordinator": transaction.coordinator, "open_ms": age,
+                "id": listing.id, "state": listing.state, "producer_id": listing.producer_id,
+                "coordinator": listing.coordinator, "open_ms": open_ms,
             }))?;
         }
-        let age = age.map_or_else(dash, seconds);
         rows.push(vec![
-            transaction.id,
-            transaction.state,
-            transaction.producer_id.to_string(),
-            transaction.coordinator.to_string(),
-            age,
+            listing.id,
+            listing.state,
+            listing.producer_id.to_string(),
+            listing.coordinator.to_string(),
+            open_ms.map_or_else(dash, seconds),
         ]);
     }
     if is_json { Ok(()) } else { output::table(&["ID", "STATE", "PRODUCER", "COORDINATOR", "OPEN"], &rows) }
 }
 
+/// Whether the values of `--state` select a transaction.
+fn is_selected(listing: &TransactionListing, states: &[String]) -> bool {
+    if states.is_empty() || has_state(states, &listing.state) {
+        return true;
+    }
+    has_state(states, OPEN) && is_unfinished(listing.state())
+}
+
+fn has_state(states: &[String], name: &str) -> bool {
+    states.iter().any(|state| state.eq_ignore_ascii_case(name))
+}
+
 async fn show_topic(admin: &Admin, topic: &str, is_json: bool) -> Result<(), Failure> {
-    let answers = admin.describe_producers_each(topic).await?;
-    let missing: Vec<&Error> = answers.iter().filter_map(|answer| answer.as_ref().err()).collect();
-    let producers = answers.iter().flatten();
-    let open: BTreeSet<_> = producers
-        .filter_map(|producer| Some((producer.partition, producer.transaction_start?, producer.producer_id)))
-        .collect();
-    let producer_ids: BTreeSet<i64> = open.iter().map(|(_, _, producer)| *producer).collect();
-    let known = with_ages(admin, |transaction| producer_ids.contains(&transaction.producer_id)).await?;
-    let known: BTreeMap<i64, _> = known.iter().map(|aged| (aged.0.producer_id, aged)).collect();
+    let mut open = BTreeSet::new();
+    let mut errors = Vec::new();
+    for answer in admin.describe_producers_each(topic).await? {
+        match answer {
+            Ok(producer) => {
+                let Some(first_offset) = producer.transaction_start else { continue };
+                open.insert(OpenTransaction {
+                    partition: producer.partition,
+                    first_offset,
+                    producer_id: producer.producer_id,
+                });
+            }
+            Err(error) => errors.push(error),
+        }
+    }
+
+    let producer_ids: BTreeSet<i64> = open.iter().map(|transaction| transaction.producer_id).collect();
+    let mut by_producer = BTreeMap::new();
+    for transaction in with_ages(admin, |listing| producer_ids.contains(&listing.producer_id)).await? {
+        by_producer.insert(transaction.listing.producer_id, transaction);
+    }
+
     let mut rows = Vec::new();
-    for (partition, first_offset, producer) in open {
-        let (id, state) =
-            known.get(&producer).map(|(transaction, _)| (transaction.id.clone(), transaction.state.clone())).unzip();
-        let age = known.get(&producer).and_then(|(_, age)| *age);
+    for OpenTransaction { partition, first_offset, producer_id } in open {
+        let transaction = by_producer.get(&producer_id);
+        let id = transaction.map(|transaction| transaction.listing.id.clone());
+        let state = transaction.map(|transaction| transaction.listing.state.clone());
+        let open_ms = transaction.and_then(|transaction| transaction.open_ms);
         if is_json {
             output::object(&json!({
-                "topic": topic, "partition": partition, "first_offset": first_offset, "producer_id": producer,
-                "id": id, "state": state, "open_ms": age,
+                "topic": topic, "partition": partition, "first_offset": first_offset, "producer_id": producer_id,
+                "id": id, "state": state, "open_ms": open_ms,
             }))?;
         }
-        let numbers = [partition.into(), first_offset, producer].map(|number| number.to_string());
-        rows.push([numbers, [id, state, age.map(seconds)].map(|text| text.unwrap_or_else(dash))].concat());
+        rows.push(vec![
+            partition.to_string(),
+            first_offset.to_string(),
+            producer_id.to_string(),
+            id.unwrap_or_else(dash),
+            state.unwrap_or_else(dash),
+            open_ms.map_or_else(dash, seconds),
+        ]);
     }
     if !is_json {
         output::table(&["PARTITION", "OFFSET", "PRODUCER", "ID", "STATE", "OPEN"], &rows)?;
     }
 
-    for error in &missing {
+    for error in &errors {
         eprintln!("highwater: {error}");
     }
-    if missing.is_empty() {
+    if errors.is_empty() {
         return Ok(());
     }
     Err(Failure::error(format!("the list lacks partitions of {topic}: `highwater cluster health` says why")))
 }
 
-/// Returns the wanted ids, each with the age of its open transaction in milliseconds.
-async fn with_ages(
-    admin: &Admin,
-    is_wanted: impl Fn(&TransactionListing) -> bool,
-) -> Result<Vec<(TransactionListing, Option<i64>)>, Error> {
-    let wanted = admin.list_transactions().await?.into_iter().filter(is_wanted);
-    let with_age = |transaction: TransactionListing| async move {
-        let age = if is_unfinished(transaction.state()) {
-            open_ms(&admin.describe_transaction(&transaction.id).await?)
-        } else {
-            None
-        };
-        Ok((transaction, age))
-    };
-    stream::iter(wanted).map(with_age).buffered(CONCURRENT_REQUESTS).try_collect().await
+/// Returns the transactional ids that pass a filter.
+async fn with_ages(admin: &Admin, filter: impl Fn(&TransactionListing) -> bool) -> Result<Vec<AgedTransaction>, Error> {
+    let listings = admin.list_transactions().await?.into_iter().filter(filter);
+    let requests = stream::iter(listings).map(|listing| with_age(admin, listing));
+    requests.buffered(CONCURRENT_REQUESTS).try_collect().await
+}
+
+async fn with_age(admin: &Admin, listing: TransactionListing) -> Result<AgedTransaction, Error> {
+    if !is_unfinished(listing.state()) {
+        return Ok(AgedTransaction { listing, open_ms: None });
+    }
+    let description = admin.describe_transaction(&listing.id).await?;
+    Ok(AgedTransaction { listing, open_ms: open_ms(&description) })
 }
 
 fn dash() -> String {
