@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use highwater_client::admin::{Admin, Operation};
-use highwater_client::{Client, Consumer, ErrorCode, GroupProtocol, StartFrom, TopicPartition};
+use highwater_client::{
+    Client, Consumer, ConsumerBuilder, ConsumerRecord, ErrorCode, GroupProtocol, StartFrom, TopicPartition,
+};
 use highwater_common::position::Position;
 use tokio::time::Instant;
 
@@ -42,6 +44,15 @@ enum Protocol {
     Consumer,
 }
 
+impl From<Protocol> for GroupProtocol {
+    fn from(protocol: Protocol) -> Self {
+        match protocol {
+            Protocol::Classic => Self::Classic,
+            Protocol::Consumer => Self::Consumer,
+        }
+    }
+}
+
 /// Prints records as a member of the group.
 pub(super) async fn run(
     group: &str,
@@ -77,8 +88,8 @@ pub(super) async fn run(
             return Err(failure);
         }
     }
-    if arguments.num.is_some() && arguments.idle.is_none() && reader.limits.records > 0 && reader.limits.is_time_over()
-    {
+
+    if arguments.requires_all_records() && reader.limits.records > 0 && reader.limits.is_time_over() {
         return Err(reader.limits.missing_records(&reader.printer));
     }
     Ok(())
@@ -117,11 +128,8 @@ async fn consumer(group: &str, client: &Client, arguments: &ConsumeArguments) ->
             return Err(Failure::Usage(why.to_owned()));
         }
     };
-    let protocol = match membership.protocol {
-        Protocol::Classic => GroupProtocol::Classic,
-        Protocol::Consumer => GroupProtocol::Consumer,
-    };
-    let mut builder = client.consumer().protocol(protocol).start_from(start);
+
+    let mut builder = client.consumer().protocol(membership.protocol.into()).start_from(start);
     if membership.regex {
         builder = builder.pattern(arguments.topics.all().join("|"));
     } else {
@@ -130,21 +138,22 @@ async fn consumer(group: &str, client: &Client, arguments: &ConsumeArguments) ->
         }
     }
 
-    // Flags win over a file, but their defaults do not.
-    let flags = |mut builder: highwater_client::ConsumerBuilder| {
-        if let Some(id) = &membership.instance_id {
-            builder = builder.instance_id(id);
-        }
-        if membership.protocol != Protocol::default() {
-            builder = builder.protocol(protocol);
-        }
-        if matches!(start, StartFrom::Latest) {
-            builder = builder.start_from(start);
-        }
-        builder.group(group)
-    };
-    let builder = arguments.connect.consumer(builder, flags)?;
+    let builder = arguments.connect.consumer(builder, |builder| with_flags(builder, group, membership, start))?;
     Ok(builder.isolation(arguments.isolation()?).build().await?)
+}
+
+/// Applies the flags that win over a file of properties. Their defaults do not.
+fn with_flags(mut builder: ConsumerBuilder, group: &str, membership: &Membership, start: StartFrom) -> ConsumerBuilder {
+    if let Some(id) = &membership.instance_id {
+        builder = builder.instance_id(id);
+    }
+    if membership.protocol != Protocol::default() {
+        builder = builder.protocol(membership.protocol.into());
+    }
+    if matches!(start, StartFrom::Latest) {
+        builder = builder.start_from(start);
+    }
+    builder.group(group)
 }
 
 struct GroupReader {
@@ -180,21 +189,34 @@ impl Backlog {
         }
         self.unassigned_since = Instant::now();
 
-        let new: Vec<_> = assigned.iter().filter(|partition| !self.ends.contains_key(*partition)).cloned().collect();
-        if !new.is_empty() {
-            let queries: Vec<_> =
-                new.iter().map(|partition| (partition.topic.clone(), partition.partition, StartFrom::Latest)).collect();
-            let ends = self.admin.list_offsets(&queries).await?;
-            for (partition, end) in new.into_iter().zip(ends) {
-                self.ends.insert(partition, end.offset);
+        self.add_ends(&assigned).await?;
+        Ok(assigned.iter().all(|partition| self.is_at_end(consumer, partition)))
+    }
+
+    /// Looks up the ends of the partitions that this member has for the first time.
+    async fn add_ends(&mut self, assigned: &[TopicPartition]) -> Result<(), Failure> {
+        let mut new = Vec::new();
+        let mut queries = Vec::new();
+        for partition in assigned {
+            if !self.ends.contains_key(partition) {
+                new.push(partition.clone());
+                queries.push((partition.topic.clone(), partition.partition, StartFrom::Latest));
             }
         }
+        if new.is_empty() {
+            return Ok(());
+        }
 
-        let is_read = |partition: &TopicPartition| {
-            let position = consumer.position(&partition.topic, partition.partition);
-            position.zip(self.ends.get(partition)).is_some_and(|(position, end)| position >= *end)
-        };
-        Ok(assigned.iter().all(is_read))
+        let ends = self.admin.list_offsets(&queries).await?;
+        for (partition, end) in new.into_iter().zip(ends) {
+            self.ends.insert(partition, end.offset);
+        }
+        Ok(())
+    }
+
+    fn is_at_end(&self, consumer: &Consumer, partition: &TopicPartition) -> bool {
+        let Some(position) = consumer.position(&partition.topic, partition.partition) else { return false };
+        self.ends.get(partition).is_some_and(|end| position >= *end)
     }
 }
 
@@ -202,23 +224,14 @@ impl GroupReader {
     /// Prints until a limit is reached, the backlog is read, or a signal arrives.
     async fn read(&mut self, consumer: &mut Consumer) -> Result<(), Failure> {
         while self.limits.records > 0 {
-            let (most, wait) = self.limits.next_poll();
-            match consumer.poll(most, wait).await {
-                Ok(records) => {
-                    if !records.is_empty() {
-                        self.limits.records_arrived();
-                    }
-                    let mut out = Vec::new();
-                    for record in records {
-                        self.printer.print(record, &mut out).await?;
-                        self.limits.records = self.limits.records.saturating_sub(1);
-                    }
-                    output::write(&out)?;
-                }
+            let (max_records, wait) = self.limits.next_poll();
+            match consumer.poll(max_records, wait).await {
+                Ok(records) => self.print(records).await?,
                 Err(error) if consumer.is_ended() => return Err(error.into()),
                 // The member stays in its group.
                 Err(error) => eprintln!("highwater: {error}"),
             }
+
             // Checked between polls, which are short: to cancel a poll would lose the records that it has taken.
             if self.signals.have_arrived() || self.limits.is_time_over() {
                 break;
@@ -233,5 +246,18 @@ impl GroupReader {
             }
         }
         Ok(())
+    }
+
+    async fn print(&mut self, records: Vec<ConsumerRecord>) -> Result<(), Failure> {
+        if !records.is_empty() {
+            self.limits.records_arrived();
+        }
+
+        let mut out = Vec::new();
+        for record in records {
+            self.printer.print(record, &mut out).await?;
+            self.limits.records = self.limits.records.saturating_sub(1);
+        }
+        output::write(&out)
     }
 }

@@ -94,6 +94,11 @@ impl ConsumeArguments {
         self.offset.unwrap_or(OffsetRange { begin: Position::Earliest, end: None })
     }
 
+    /// Whether it is a failure if fewer than `--num` records arrive in time.
+    fn requires_all_records(&self) -> bool {
+        self.num.is_some() && self.idle.is_none()
+    }
+
     fn isolation(&self) -> Result<Isolation, Failure> {
         let setting = self.connect.value_of("isolation.level")?;
         let level = setting.map(|level| level.parse()).transpose()?;
@@ -156,7 +161,8 @@ impl Limits {
     fn next_poll(&self) -> (usize, Duration) {
         let now = Instant::now();
         let wait = self.deadline.map_or(POLL_INTERVAL, |deadline| deadline.saturating_duration_since(now));
-        (MAX_POLL_RECORDS.min(usize::try_from(self.records).unwrap_or(usize::MAX)), wait.min(POLL_INTERVAL))
+        let records = usize::try_from(self.records).unwrap_or(usize::MAX);
+        (MAX_POLL_RECORDS.min(records), wait.min(POLL_INTERVAL))
     }
 
     fn records_arrived(&mut self) {

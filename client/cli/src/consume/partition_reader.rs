@@ -44,7 +44,7 @@ pub(super) async fn run(
         reader.read(begin).await?;
     }
 
-    if arguments.num.is_some() && arguments.idle.is_none() && reader.limits.records > 0 && !reader.is_at_end() {
+    if arguments.requires_all_records() && reader.limits.records > 0 && !reader.is_at_end() {
         return Err(reader.limits.missing_records(&reader.printer));
     }
     if selection.skipped > 0 && reader.limits.records > 0 {

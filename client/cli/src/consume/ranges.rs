@@ -1,6 +1,7 @@
 //! What `consume` reads of each partition: the offsets and times of the arguments, looked up in the log.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use highwater_client::admin::Operation;
 use highwater_client::{Client, ConsumerRecord, Isolation};
@@ -30,24 +31,24 @@ impl PartitionRange {
 pub(super) struct Filter {
     /// The first offset that was asked for. A shorter log is read from its end on until it has grown that far.
     first_offset: i64,
-    /// Timestamps from the first number up to and without the second. A log need not be in the order of its timestamps, so the
-    /// offsets that belong to two times do not enclose exactly the records between them.
-    times: (i64, i64),
+    /// The timestamps that were asked for. A log need not be in the order of its timestamps, so the offsets that belong to
+    /// two times do not enclose exactly the records between them.
+    times: Range<i64>,
 }
 
 impl Filter {
     pub(super) fn new(range: OffsetRange) -> Self {
         let first_offset = if let Position::Offset(offset) = range.begin { offset } else { 0 };
         let times = match (range.begin, range.end) {
-            (Position::Time(begin), Some(Position::Time(end))) => (begin, end),
-            (_, Some(Position::Time(end))) => (i64::MIN, end),
-            _ => (i64::MIN, i64::MAX),
+            (Position::Time(begin), Some(Position::Time(end))) => begin..end,
+            (_, Some(Position::Time(end))) => i64::MIN..end,
+            _ => i64::MIN..i64::MAX,
         };
         Self { first_offset, times }
     }
 
     pub(super) fn matches(&self, record: &ConsumerRecord) -> bool {
-        record.offset >= self.first_offset && (self.times.0..self.times.1).contains(&record.timestamp)
+        record.offset >= self.first_offset && self.times.contains(&record.timestamp)
     }
 }
 
@@ -57,9 +58,13 @@ async fn topics(client: &Client, arguments: &ConsumeArguments) -> Result<Vec<Str
     if arguments.membership.regex {
         let list = topics.join("|");
         let pattern = Regex::new(&format!("^(?:{list})$")).map_err(|error| Failure::Usage(error.to_string()))?;
-        let all = client.admin().list_topics().await?.into_iter();
-        topics =
-            all.filter(|topic| !topic.is_internal && pattern.is_match(&topic.name)).map(|topic| topic.name).collect();
+
+        topics.clear();
+        for topic in client.admin().list_topics().await? {
+            if !topic.is_internal && pattern.is_match(&topic.name) {
+                topics.push(topic.name);
+            }
+        }
         if topics.is_empty() {
             return Err(Failure::NotFound(format!("no topic matches {list}")));
         }
@@ -109,8 +114,13 @@ pub(super) async fn select(client: &Client, arguments: &ConsumeArguments) -> Res
                 }
             };
 
-            let until = end.is_some_and(|end| !is_future(end)).then_some(until);
-            let end = until.into_iter().chain(arguments.exit.then_some(latest)).min();
+            let has_fixed_end = end.is_some_and(|end| !is_future(end));
+            let end = match (has_fixed_end, arguments.exit) {
+                (true, true) => Some(until.min(latest)),
+                (true, false) => Some(until),
+                (false, true) => Some(latest),
+                (false, false) => None,
+            };
             if end == Some(latest) && high_watermark.is_some_and(|[high]| high > latest) {
                 eprintln!("highwater: {topic}-{partition} has an open transaction at offset {latest}; stopping there");
             } else if begin > latest && end.is_some_and(|end| end <= begin) {

@@ -58,7 +58,8 @@ pub(super) async fn run(
     let closed = consumer.close().await;
     worked?;
     closed?;
-    if arguments.num.is_some() && arguments.idle.is_none() && limits.records > 0 && limits.is_time_over() {
+
+    if arguments.requires_all_records() && limits.records > 0 && limits.is_time_over() {
         return Err(limits.missing_records(&printer));
     }
     Ok(())
@@ -146,11 +147,19 @@ async fn new_topics(admin: &Admin, group: &str, topics: &[String]) -> Result<Vec
         Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => Vec::new(),
         offsets => offsets?,
     };
-    let has_begun = |topic: &String| offsets.iter().any(|offset| offset.topic == *topic && offset.start.is_some());
-    Ok(topics.iter().filter(|topic| !has_begun(topic)).cloned().collect())
+
+    let mut new = Vec::new();
+    for topic in topics {
+        let has_begun = offsets.iter().any(|offset| offset.topic == *topic && offset.start.is_some());
+        if !has_begun {
+            new.push(topic.clone());
+        }
+    }
+    Ok(new)
 }
 
-/// It has not, as far as a worker knows that may not see the settings. Beginning at the first record then skips nothing.
+/// Whether the group has a setting for where to begin. A worker that may not see the settings assumes none: beginning at
+/// the first record skips nothing.
 async fn has_own_start(admin: &Admin, group: &str) -> bool {
     let settings = admin.describe_group_configs(group).await.unwrap_or_default();
     settings.iter().any(|entry| entry.name == START_SETTING && SettingSource::of(entry) == SettingSource::Group)
@@ -192,8 +201,8 @@ impl Worker {
     async fn work(&mut self, backlog: Option<ShareBacklog<'_>>) -> Result<(), Failure> {
         let mut idle_since = Instant::now();
         while self.limits.records > 0 {
-            let (most, wait) = self.limits.next_poll();
-            let records = self.consumer.poll(most, wait).await?;
+            let (max_records, wait) = self.limits.next_poll();
+            let records = self.consumer.poll(max_records, wait).await?;
             if !records.is_empty() {
                 self.print(&records).await?;
                 for error in self.consumer.commit().await.into_values().filter_map(Result::err) {
