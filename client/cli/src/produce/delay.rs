@@ -40,11 +40,18 @@ impl Delay {
 
     /// Replaces the header of a record, if there is a delay.
     pub(super) fn apply(&self, record: &mut CliRecord) {
-        let later = |delay: Duration| now_ms().saturating_add(i64::try_from(delay.as_millis()).unwrap_or(i64::MAX));
-        if let Some(time) = self.deliver_at.or(self.delay.map(later)) {
-            record.headers.retain(|header| header.key != DELIVER_AT);
-            record.headers.push(Header { key: DELIVER_AT.into(), value: Some(time.to_string().into()) });
+        let Some(time) = self.delivery_time() else { return };
+        record.headers.retain(|header| header.key != DELIVER_AT);
+        record.headers.push(Header { key: DELIVER_AT.into(), value: Some(time.to_string().into()) });
+    }
+
+    /// Returns when a record that is sent now is due, in ms since 1970.
+    fn delivery_time(&self) -> Option<i64> {
+        if self.deliver_at.is_some() {
+            return self.deliver_at;
         }
+        let delay_ms = i64::try_from(self.delay?.as_millis()).unwrap_or(i64::MAX);
+        Some(now_ms().saturating_add(delay_ms))
     }
 }
 

@@ -86,21 +86,17 @@ impl Encoders {
                 encoder = encoder.branches(branches);
             }
 
-            let wrong = |why: String| {
-                Failure::error(format!(
-                    "the {} does not fit schema {}: {}",
-                    part.name(),
-                    encoder.id(),
-                    output::escaped(&why)
-                ))
-            };
-            let json = str::from_utf8(bytes).map_err(|_| wrong("it is not JSON in UTF-8".to_owned()))?;
-            *bytes = encoder.encode(json).map_err(|error| wrong(error.to_string()))?;
+            let json = str::from_utf8(bytes).map_err(|_| schema_mismatch(part, &encoder, "it is not JSON in UTF-8"))?;
+            *bytes = encoder.encode(json).map_err(|error| schema_mismatch(part, &encoder, &error.to_string()))?;
             // A copied header would tell readers that there is no prefix.
             record.headers.retain(|header| header.key != part.header());
         }
         Ok(())
     }
+}
+
+fn schema_mismatch(part: Part, encoder: &Encoder, why: &str) -> Failure {
+    Failure::error(format!("the {} does not fit schema {}: {}", part.name(), encoder.id(), output::escaped(why)))
 }
 
 async fn encoder(codec: &Codec, name: Option<&VersionName>, message: Option<&str>) -> Result<Option<Encoder>, Failure> {
