@@ -11,8 +11,14 @@ const LINES: u64 = 20;
 #[derive(Default)]
 pub(super) struct Hinter {
     is_done: bool,
-    /// The separator of a first line that looks like a header, and its number of cells.
-    header: Option<(u8, usize)>,
+    header: Option<CsvHeader>,
+}
+
+/// A first line that looks like the header of CSV.
+#[derive(Clone, Copy)]
+struct CsvHeader {
+    separator: u8,
+    cells: usize,
 }
 
 impl Hinter {
@@ -22,6 +28,7 @@ impl Hinter {
         if self.is_done || number > LINES {
             return None;
         }
+
         let is_json = serde_json::from_slice::<IgnoredAny>(line).is_ok();
         let start: Vec<u8> = line.iter().copied().filter(|byte| !byte.is_ascii_whitespace()).take(2).collect();
         let hint = match (number, &start[..]) {
@@ -33,16 +40,10 @@ impl Hinter {
             (1, b"{") => "indented JSON: join it with `jq -c`, or send the file with --input raw",
             (1, _) if has_ending(file, "csv") || has_ending(file, "tsv") => CSV,
             (1, _) if !is_json => {
-                self.header = header(line);
+                self.header = CsvHeader::of(line);
                 return None;
             }
-            (2, _)
-                if self
-                    .header
-                    .is_some_and(|(separator, cells)| line.split(|byte| *byte == separator).count() >= cells) =>
-            {
-                CSV
-            }
+            (2, _) if self.header.is_some_and(|header| header.fits(line)) => CSV,
             _ => return None,
         };
         self.is_done = true;
@@ -50,17 +51,29 @@ impl Hinter {
     }
 }
 
-/// Also before that of a compression.
+/// Whether the name has this ending, also before that of a compression, as in `orders.csv.gz`.
 fn has_ending(file: &str, ending: &str) -> bool {
     file.rsplit('.').take(2).any(|part| part.eq_ignore_ascii_case(ending))
 }
 
-fn header(line: &[u8]) -> Option<(u8, usize)> {
-    SEPARATORS.into_iter().find_map(|separator| {
-        let cells = line.split(|byte| *byte == separator);
-        let are_names = cells
-            .clone()
-            .all(|cell| cell.strip_prefix(b"\"").unwrap_or(cell).first().is_some_and(u8::is_ascii_alphabetic));
-        (are_names && line.contains(&separator)).then(|| (separator, cells.count()))
-    })
+impl CsvHeader {
+    fn of(line: &[u8]) -> Option<Self> {
+        for separator in SEPARATORS {
+            let cells = line.split(|byte| *byte == separator);
+            if line.contains(&separator) && cells.clone().all(is_name) {
+                return Some(Self { separator, cells: cells.count() });
+            }
+        }
+        None
+    }
+
+    /// Whether a line has enough cells to be a row under this header.
+    fn fits(self, line: &[u8]) -> bool {
+        line.split(|byte| *byte == self.separator).count() >= self.cells
+    }
+}
+
+fn is_name(cell: &[u8]) -> bool {
+    let unquoted = cell.strip_prefix(b"\"").unwrap_or(cell);
+    unquoted.first().is_some_and(u8::is_ascii_alphabetic)
 }

@@ -158,6 +158,19 @@ impl Input {
         }
     }
 
+    /// Warns if the last record suggests that the input is not divided as the user means it.
+    fn warn_of_wrong_layout(&mut self, record: &CliRecord) {
+        if self.count == 1 && self.layout.has_lines() {
+            self.warn_of_cr_lines(record);
+        }
+        if matches!(self.layout, Layout::Lines { is_text: true })
+            && let Some(line) = &record.value
+            && let Some(hint) = self.hinter.look_at(&self.name, self.count, line)
+        {
+            eprintln!("highwater: each line of {} becomes a record, but it looks like {hint}", self.name);
+        }
+    }
+
     /// Reads the next record.
     pub(crate) fn next(&mut self) -> Result<Option<CliRecord>, Failure> {
         self.count = self.count.saturating_add(1);
@@ -170,20 +183,16 @@ impl Input {
             Layout::Raw => Ok(None),
             Layout::Format(format) => {
                 let skipped = format.skip_empty_lines(&mut self.source);
-                if skipped.as_ref().is_ok_and(|skipped| *skipped) && !std::mem::replace(&mut self.has_empty_lines, true)
-                {
+                if matches!(skipped, Ok(true)) && !self.has_empty_lines {
+                    self.has_empty_lines = true;
                     eprintln!("highwater: skipping empty lines of {}: they do not have the format", self.name);
                 }
                 skipped.and_then(|_| format.read(&mut self.source))
             }
         };
-        if let (true, 1, Ok(Some(first))) = (self.layout.has_lines(), self.count, &read) {
-            self.warn_of_cr_lines(first);
-        }
-        if let (Layout::Lines { is_text: true }, Ok(Some(CliRecord { value: Some(line), .. }))) = (&self.layout, &read)
-            && let Some(hint) = self.hinter.look_at(&self.name, self.count, line)
-        {
-            eprintln!("highwater: each line of {} becomes a record, but it looks like {hint}", self.name);
+
+        if let Ok(Some(record)) = &read {
+            self.warn_of_wrong_layout(record);
         }
         read.map_err(|why| Failure::Error(format!("{}: {why}", self.record_name())))
     }

@@ -51,7 +51,10 @@ impl Table {
             return Err("it has zero bytes, as UTF-16 without a byte-order mark has: save it as UTF-8".to_owned());
         }
         let named = take_separator_line(&mut head);
-        let separator = flags.separator.or(named).map_or_else(|| find_separator(&head), Ok)?;
+        let separator = match flags.separator.or(named) {
+            Some(separator) => separator,
+            None => find_separator(&head)?,
+        };
 
         let checked = StrictQuotes::new(Box::new(Cursor::new(head).chain(source)), separator);
         let mut table = Self {
@@ -115,13 +118,11 @@ impl Table {
 
     fn choose_kinds(&mut self) {
         for (index, column) in self.columns.iter_mut().enumerate() {
-            let mut kinds = self
-                .first_rows
-                .iter()
-                .map(|row| &row[index])
-                .filter(|cell| !cell.is_empty())
-                .map(|cell| ColumnKind::of(cell));
-            column.kind = kinds.next().filter(|first| kinds.all(|kind| kind == *first)).unwrap_or(ColumnKind::Text);
+            let cells = self.first_rows.iter().map(|row| &row[index]);
+            let mut kinds = cells.filter(|cell| !cell.is_empty()).map(|cell| ColumnKind::of(cell));
+            let first = kinds.next().unwrap_or(ColumnKind::Text);
+            let is_uniform = kinds.all(|kind| kind == first);
+            column.kind = if is_uniform { first } else { ColumnKind::Text };
         }
     }
 }
@@ -150,7 +151,8 @@ fn number(cell: &str) -> Option<String> {
         _ if digits.contains(['e', 'E']) && !digits.contains(['.', '+', '-']) => None,
         _ => {
             let zero = if digits.starts_with('.') { "0" } else { "" };
-            Some(format!("{sign}{zero}{digits}")).filter(|json| json.parse::<serde_json::Number>().is_ok())
+            let json = format!("{sign}{zero}{digits}");
+            json.parse::<serde_json::Number>().is_ok().then_some(json)
         }
     }
 }
@@ -198,20 +200,22 @@ fn find_separator(head: &[u8]) -> Result<u8, String> {
     let mut has_title = false;
     for separator in SEPARATORS {
         let checked = StrictQuotes::new(Box::new(Cursor::new(head.to_vec())), separator);
-        let mut widths =
-            builder(separator).from_reader(checked).into_byte_records().map_while(|row| Some(row.ok()?.len()));
-        if let Some(header @ 2..) = widths.next() {
-            candidates.push((widths.filter(|width| *width == header).count(), separator));
+        let rows = builder(separator).from_reader(checked).into_byte_records();
+        let mut widths = rows.map_while(Result::ok).map(|row| row.len());
+        if let Some(header_width @ 2..) = widths.next() {
+            let fitting_rows = widths.filter(|width| *width == header_width).count();
+            candidates.push((fitting_rows, separator));
         } else {
             let widths: Vec<_> = widths.collect();
-            has_title |= 2 * widths.iter().filter(|width| **width > 1).count() > widths.len();
+            let divided_rows = widths.iter().filter(|width| **width > 1).count();
+            has_title |= 2 * divided_rows > widths.len();
         }
     }
 
     candidates.sort_unstable();
     match candidates[..] {
         [] if has_title => Err("the first row has one cell, and the others have more: remove the lines above the header, or name the --separator".to_owned()),
-[] => Ok(b','),
+        [] => Ok(b','),
         [.., (rows, first), (most, other)] if rows == most => Err(format!(
             "both {:?} and {:?} may separate its cells: choose one with --separator",
             char::from(first),
