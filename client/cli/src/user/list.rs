@@ -19,14 +19,15 @@ pub struct ListArguments {
 /// Runs `user list`.
 pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     let users = arguments.connect.client().await?.admin().list_users().await?;
-    let names = |user: &highwater_client::admin::User| {
-        user.mechanisms.iter().map(|(mechanism, _)| mechanism.name()).collect::<Vec<_>>()
-    };
-    if arguments.json {
-        return users
-            .iter()
-            .try_for_each(|user| output::object(&json!({ "user": user.name, "mechanisms": names(user) })));
+
+    let mut rows = Vec::new();
+    for user in &users {
+        let mechanisms: Vec<&str> = user.mechanisms.iter().map(|(mechanism, _)| mechanism.name()).collect();
+        if arguments.json {
+            output::object(&json!({ "user": user.name, "mechanisms": mechanisms }))?;
+        } else {
+            rows.push(vec![user.name.clone(), mechanisms.join(",")]);
+        }
     }
-    let rows: Vec<_> = users.iter().map(|user| vec![user.name.clone(), names(user).join(",")]).collect();
-    output::table(&["USER", "MECHANISMS"], &rows)
+    if arguments.json { Ok(()) } else { output::table(&["USER", "MECHANISMS"], &rows) }
 }

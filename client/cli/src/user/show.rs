@@ -25,42 +25,53 @@ impl Style {
     ) -> String {
         let protocol = if client.has_tls() { "SASL_SSL" } else { "SASL_PLAINTEXT" };
         let ca = connect.ca_file().map(|file| std::path::absolute(&file).unwrap_or(file).display().to_string());
+
         let mut lines = vec![format!("bootstrap.servers={}", client.bootstrap().join(","))];
         match self {
             Self::Java => {
                 lines.push(format!("security.protocol={protocol}"));
                 if let Some(ca) = ca {
-                    let location = format!("ssl.truststore.location={}", escaped(&ca));
-                    lines.extend(["ssl.truststore.type=PEM".to_owned(), location]);
+                    lines.push("ssl.truststore.type=PEM".to_owned());
+                    lines.push(format!("ssl.truststore.location={}", escaped(&ca)));
                 }
-                let quoted = |text: &str| text.replace('\\', "\\\\").replace('"', "\\\"");
                 let module = format!(
                     "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"{}\" password=\"{}\";",
-                    quoted(user),
-                    quoted(password)
+                    jaas_escaped(user),
+                    jaas_escaped(password)
                 );
                 lines.push(format!("sasl.mechanism={mechanism}"));
                 lines.push(format!("sasl.jaas.config={}", escaped(&module)));
             }
             Self::Librdkafka => {
                 lines.push(format!("security.protocol={}", protocol.to_lowercase()));
-                lines.extend(ca.map(|ca| format!("ssl.ca.location={ca}")));
+                if let Some(ca) = ca {
+                    lines.push(format!("ssl.ca.location={ca}"));
+                }
                 lines.push(format!("sasl.mechanisms={mechanism}"));
-                lines.extend([format!("sasl.username={user}"), format!("sasl.password={password}")]);
+                lines.push(format!("sasl.username={user}"));
+                lines.push(format!("sasl.password={password}"));
             }
         }
         lines.join("\n")
     }
 }
 
+/// Returns a value as it stands between the quotes of a JAAS setting.
+fn jaas_escaped(value: &str) -> String {
+    value.replace('\\', "\\\\").replace('"', "\\\"")
+}
+
 /// Returns a value as Java reads it from a properties file, which is in Latin-1 and has backslashes of its own.
 fn escaped(value: &str) -> String {
-    let unit = |unit: u16| match u8::try_from(unit) {
-        Ok(b'\\') => "\\\\".to_owned(),
-        Ok(byte) if byte.is_ascii() => char::from(byte).to_string(),
-        _ => format!("\\u{unit:04x}"),
-    };
-    value.encode_utf16().map(unit).collect()
+    let mut text = String::new();
+    for unit in value.encode_utf16() {
+        match u8::try_from(unit) {
+            Ok(b'\\') => text.push_str("\\\\"),
+            Ok(byte) if byte.is_ascii() => text.push(char::from(byte)),
+            _ => text.push_str(&format!("\\u{unit:04x}")),
+        }
+    }
+    text
 }
 
 #[cfg(test)]

@@ -20,6 +20,7 @@ use super::{Passwords, password};
 
 const WHICH_FILES: &str =
     "dump the newest .checkpoint file and all .log files in __cluster_metadata-0 of one controller";
+const DAMAGED_RECORD: &str = "the record of a password is damaged, or lacks its keys: make the dump again";
 
 /// What the parts of a dump have said so far.
 #[derive(Default)]
@@ -36,8 +37,15 @@ pub(super) struct MetadataLog {
     pub(super) written_at: Option<i64>,
 }
 
-/// Passwords as in [`Passwords`], each with the first offset of its batch. Records have no offsets with `--skip-record-metadata`.
-type PasswordChanges = BTreeMap<(String, ScramMechanism), (i64, Option<StoredPassword>)>;
+/// The last change of the password of each user and mechanism.
+type PasswordChanges = BTreeMap<(String, ScramMechanism), PasswordChange>;
+
+struct PasswordChange {
+    /// The first offset of its batch. Records have no offsets with `--skip-record-metadata`.
+    offset: i64,
+    /// `None` if the password was deleted.
+    password: Option<StoredPassword>,
+}
 
 /// A snapshot or a segment.
 #[derive(Default)]
@@ -100,7 +108,7 @@ impl MetadataLog {
         let Some(end) = part.snapshot_end else {
             self.segments.push(part.offsets);
             for (key, change) in part.changes {
-                if self.changes.get(&key).is_none_or(|(offset, _)| *offset < change.0) {
+                if self.changes.get(&key).is_none_or(|known| known.offset < change.offset) {
                     self.changes.insert(key, change);
                 }
             }
@@ -133,8 +141,11 @@ impl MetadataLog {
         let snapshot_end = snapshot.snapshot_end.unwrap_or(0);
         check_continuous(self.segments, snapshot_end)?;
 
-        let mut passwords: Passwords = snapshot.changes.into_iter().map(|(key, (_, value))| (key, value)).collect();
-        for (key, (offset, password)) in self.changes {
+        let mut passwords = Passwords::new();
+        for (key, change) in snapshot.changes {
+            passwords.insert(key, change.password);
+        }
+        for (key, PasswordChange { offset, password }) in self.changes {
             if offset >= snapshot_end {
                 passwords.insert(key, password);
             } else {
@@ -209,15 +220,15 @@ impl DumpedFile {
             _ => return Ok(()),
         };
 
-        let damaged = || "the record of a password is damaged, or lacks its keys: make the dump again".to_owned();
-        let Payload { data: record } = serde_json::from_str(payload).map_err(|_| damaged())?;
+        let Payload { data: record } = serde_json::from_str(payload).map_err(|_| DAMAGED_RECORD)?;
         let mechanism = match record.mechanism {
             1 => ScramMechanism::Sha256,
             2 => ScramMechanism::Sha512,
             other => return Err(format!("SCRAM mechanism {other} is unknown")),
         };
-        let password = if is_removal { None } else { Some(record.password().ok_or_else(damaged)?) };
-        self.changes.insert((record.name, mechanism), (self.batch.base_offset, password));
+        let password = if is_removal { None } else { Some(record.password().ok_or(DAMAGED_RECORD)?) };
+        let change = PasswordChange { offset: self.batch.base_offset, password };
+        self.changes.insert((record.name, mechanism), change);
         Ok(())
     }
 }
@@ -243,5 +254,7 @@ impl CredentialRecord {
 
 /// Returns the number after a name.
 fn number(line: &str, name: &str) -> Option<i64> {
-    line.split_once(name)?.1.split([' ', ',']).next()?.parse().ok()
+    let (_, after_name) = line.split_once(name)?;
+    let digits = after_name.split([' ', ',']).next()?;
+    digits.parse().ok()
 }

@@ -44,7 +44,9 @@ pub(super) fn read(files: &[PathBuf]) -> Result<Users, Failure> {
         dump.add(source).map_err(|reason| Failure::error(reason).about(name))?;
     }
     // A dump that ends between two batches looks whole.
-    if let Some(time) = dump.metadata_log.written_at.and_then(|ms| jiff::Timestamp::from_second(ms / 1000).ok()) {
+    if let Some(ms) = dump.metadata_log.written_at
+        && let Ok(time) = jiff::Timestamp::from_second(ms / 1000)
+    {
         eprintln!("the dump ends at {time}: what Kafka has changed since is not in it");
     }
     dump.users().map_err(Failure::error)
@@ -70,7 +72,10 @@ impl Dump {
     /// Returns whether the line is a part of a dump. The tools print warnings, too.
     fn add_line(&mut self, line: &str) -> Result<bool, String> {
         let is_known = match line.strip_prefix(zookeeper::PREFIX) {
-            Some(rest) => zookeeper::add_line(rest, self.zookeeper.get_or_insert_default()).map(|()| true)?,
+            Some(rest) => {
+                zookeeper::add_line(rest, self.zookeeper.get_or_insert_default())?;
+                true
+            }
             None => self.metadata_log.add_line(line)?,
         };
         if self.metadata_log.size() + self.zookeeper.as_ref().map_or(0, Passwords::len) > MAX_PASSWORDS {
@@ -87,7 +92,11 @@ impl Dump {
         };
         let mut by_user: BTreeMap<String, BTreeMap<ScramMechanism, StoredPassword>> = BTreeMap::new();
         for ((name, mechanism), password) in passwords {
-            by_user.entry(name).or_default().extend(password.map(|password| (mechanism, password)));
+            // A user whose passwords are all deleted gets an empty entry.
+            let of_user = by_user.entry(name).or_default();
+            if let Some(password) = password {
+                of_user.insert(mechanism, password);
+            }
         }
 
         let mut users = Users::default();

@@ -29,7 +29,9 @@ pub(super) fn add_line(line: &str, passwords: &mut Passwords) -> Result<(), Stri
 
 fn parse(fields: &str) -> Option<StoredPassword> {
     let mut fields = fields.split(',');
-    let mut next = |name: &str| fields.next()?.strip_prefix(name);
-    let keys = [next("salt=")?, next("stored_key=")?, next("server_key=")?];
-    password(next("iterations=")?.parse().ok()?, keys)
+    let salt = fields.next()?.strip_prefix("salt=")?;
+    let stored_key = fields.next()?.strip_prefix("stored_key=")?;
+    let server_key = fields.next()?.strip_prefix("server_key=")?;
+    let iterations = fields.next()?.strip_prefix("iterations=")?;
+    password(iterations.parse().ok()?, [salt, stored_key, server_key])
 }
