@@ -10,6 +10,8 @@ use crate::failure::Failure;
 /// Latencies are in microseconds, with three digits, and at most ten minutes.
 const LONGEST_MICROSECONDS: u64 = 600_000_000;
 const DIGITS: u8 = 3;
+/// The quantiles of the latency in a report, by name.
+const QUANTILES: [(&str, f64); 5] = [("p50", 0.5), ("p90", 0.9), ("p99", 0.99), ("p99.9", 0.999), ("p99.99", 0.9999)];
 
 /// Creates an empty histogram of latencies.
 pub(super) fn histogram() -> Result<Histogram<u64>, Failure> {
@@ -73,40 +75,52 @@ pub(super) fn print(bench: &str, settings: Map<String, Value>, tally: &Tally, as
     report.insert("bench".to_owned(), json!(bench));
     report.extend(settings);
     report.extend(numbers(tally));
-    let figure = |key: &str| report.get(key).and_then(Value::as_f64);
-    if let (Some(wanted), Some(reached)) = (figure("rate_per_second"), figure("records_per_second"))
-        && reached < wanted * 0.9
+
+    if let Some(rate) = report.get("rate_per_second").and_then(Value::as_f64)
+        && let Some(reached) = report.get("records_per_second").and_then(Value::as_f64)
+        && reached < rate * 0.9
     {
-        eprintln!("only {reached:.0} of {wanted} records per second were reached; the latencies include the backlog");
+        eprintln!("only {reached:.0} of {rate} records per second were reached; the latencies include the backlog");
     }
-    crate::output::line(&if as_json { Value::Object(report).to_string() } else { text(bench, &report) })
+
+    let printed = if as_json { Value::Object(report).to_string() } else { text(bench, &report) };
+    crate::output::line(&printed)
 }
 
 #[expect(clippy::cast_precision_loss, reason = "measured numbers are not exact anyway")]
 fn numbers(tally: &Tally) -> Map<String, Value> {
     let seconds = tally.seconds();
-    let per_second = |count: f64| if seconds > 0.0 { rounded(count / seconds) } else { 0.0 };
     let mut numbers = Map::new();
-    let mut put = |key: &str, value: Value| numbers.insert(key.to_owned(), value);
-    put("seconds", json!(rounded(seconds)));
-    put("requests", json!(tally.requests));
+    numbers.insert("seconds".to_owned(), json!(rounded(seconds)));
+    numbers.insert("requests".to_owned(), json!(tally.requests));
     if tally.records > 0 {
-        put("records", json!(tally.records));
-        put("records_per_second", json!(per_second(tally.records as f64)));
+        numbers.insert("records".to_owned(), json!(tally.records));
+        numbers.insert("records_per_second".to_owned(), per_second(tally.records as f64, seconds));
     }
-    put("bytes", json!(tally.bytes));
-    put("mb_per_second", json!(per_second(tally.bytes as f64 / 1e6)));
-    put("requests_per_second", json!(per_second(tally.requests as f64)));
-    if !tally.latency.is_empty() {
-        let milliseconds = |microseconds: u64| json!(rounded(microseconds as f64 / 1000.0));
-        for (key, quantile) in [("p50", 0.5), ("p90", 0.9), ("p99", 0.99), ("p99.9", 0.999), ("p99.99", 0.9999)] {
-            put(&format!("latency_ms_{key}"), milliseconds(tally.latency.value_at_quantile(quantile)));
+    numbers.insert("bytes".to_owned(), json!(tally.bytes));
+    numbers.insert("mb_per_second".to_owned(), per_second(tally.bytes as f64 / 1e6, seconds));
+    numbers.insert("requests_per_second".to_owned(), per_second(tally.requests as f64, seconds));
+
+    let latency = &tally.latency;
+    if !latency.is_empty() {
+        for (name, quantile) in QUANTILES {
+            numbers.insert(format!("latency_ms_{name}"), milliseconds(latency.value_at_quantile(quantile) as f64));
         }
-        put("latency_ms_max", milliseconds(tally.latency.max()));
-        put("latency_ms_mean", json!(rounded(tally.latency.mean() / 1000.0)));
+        numbers.insert("latency_ms_max".to_owned(), milliseconds(latency.max() as f64));
+        numbers.insert("latency_ms_mean".to_owned(), milliseconds(latency.mean()));
     }
-    put("client_cpu_seconds", json!(rounded(cpu_seconds())));
+
+    numbers.insert("client_cpu_seconds".to_owned(), json!(rounded(cpu_seconds())));
     numbers
+}
+
+fn per_second(count: f64, seconds: f64) -> Value {
+    let rate = if seconds > 0.0 { rounded(count / seconds) } else { 0.0 };
+    json!(rate)
+}
+
+fn milliseconds(microseconds: f64) -> Value {
+    json!(rounded(microseconds / 1000.0))
 }
 
 fn rounded(number: f64) -> f64 {
@@ -120,17 +134,23 @@ fn cpu_seconds() -> f64 {
     let stat = std::fs::read_to_string("/proc/self/stat").unwrap_or_default();
     // The command name is in parentheses and may contain spaces. User and system time are the 12th and 13th field after it.
     let after_name = stat.rsplit(')').next().unwrap_or_default();
-    after_name.split_whitespace().skip(11).take(2).filter_map(|field| field.parse::<f64>().ok()).sum::<f64>()
-        / TICKS_PER_SECOND
+    let times = after_name.split_whitespace().skip(11).take(2);
+    let ticks: f64 = times.filter_map(|field| field.parse::<f64>().ok()).sum();
+    ticks / TICKS_PER_SECOND
 }
 
 fn text(bench: &str, report: &Map<String, Value>) -> String {
     let width = report.keys().map(String::len).max().unwrap_or(0);
-    let rows = report.iter().filter(|(key, _)| *key != "bench").map(|(key, value)| {
+
+    let mut lines = vec![format!("bench {bench}")];
+    for (key, value) in report {
+        if key == "bench" {
+            continue;
+        }
         let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-        format!("  {key:<width$}  {value}")
-    });
-    std::iter::once(format!("bench {bench}")).chain(rows).collect::<Vec<_>>().join("\n")
+        lines.push(format!("  {key:<width$}  {value}"));
+    }
+    lines.join("\n")
 }
 
 #[cfg(test)]
@@ -140,15 +160,18 @@ mod tests {
     #[test]
     fn tallies_of_two_connections_are_added() {
         let now = Instant::now();
-        let mut one = Tally::new().expect("valid limits");
-        (one.requests, one.bytes, one.begun, one.ended) = (1, 1_000_000, Some(now), Some(now + Duration::from_secs(1)));
-        record_latency(&mut one.latency, Duration::from_millis(2));
-        let mut two = Tally::new().expect("valid limits");
-        (two.requests, two.bytes, two.begun) = (3, 3_000_000, Some(now));
-        two.ended = Some(now + Duration::from_secs(2));
-        record_latency(&mut two.latency, Duration::from_millis(8));
-        one.add(&two).expect("same limits");
-        let numbers = numbers(&one);
+        let mut first = Tally { requests: 1, bytes: 1_000_000, ..Tally::new().expect("valid limits") };
+        first.begun = Some(now);
+        first.ended = Some(now + Duration::from_secs(1));
+        record_latency(&mut first.latency, Duration::from_millis(2));
+
+        let mut second = Tally { requests: 3, bytes: 3_000_000, ..Tally::new().expect("valid limits") };
+        second.begun = Some(now);
+        second.ended = Some(now + Duration::from_secs(2));
+        record_latency(&mut second.latency, Duration::from_millis(8));
+
+        first.add(&second).expect("same limits");
+        let numbers = numbers(&first);
         assert_eq!((&numbers["requests"], &numbers["mb_per_second"]), (&json!(4), &json!(2.0)));
         let max = numbers["latency_ms_max"].as_f64().expect("a number");
         assert!((7.9..8.1).contains(&max), "{max}");

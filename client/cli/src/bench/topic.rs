@@ -2,7 +2,7 @@
 
 use highwater_client::ErrorCode;
 use highwater_client::admin::NewTopic;
-use tokio::signal::unix::{SignalKind, signal};
+use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use crate::connect::Connect;
 use crate::failure::Failure;
@@ -28,19 +28,23 @@ pub(super) async fn delete_after(
 ) -> Result<(), Failure> {
     let mut interrupt = signal(SignalKind::interrupt())?;
     let mut terminate = signal(SignalKind::terminate())?;
-    let mut interrupted = async || {
-        tokio::select! {
-            _ = interrupt.recv() => Failure::Interrupted(2),
-            _ = terminate.recv() => Failure::Interrupted(15),
-        }
-    };
+
     let measured = tokio::select! {
         measured = benchmark => measured,
-        failure = interrupted() => Err(failure),
+        failure = interrupted(&mut interrupt, &mut terminate) => Err(failure),
     };
+
     let delete = async { connect.client().await?.admin().delete_topic(name).await.map_err(Failure::from) };
     tokio::select! {
         deleted = delete => deleted.and(measured),
-        failure = interrupted() => Err(failure),
+        failure = interrupted(&mut interrupt, &mut terminate) => Err(failure),
+    }
+}
+
+/// Waits for the next of two signals.
+async fn interrupted(interrupt: &mut Signal, terminate: &mut Signal) -> Failure {
+    tokio::select! {
+        _ = interrupt.recv() => Failure::Interrupted(2),
+        _ = terminate.recv() => Failure::Interrupted(15),
     }
 }
