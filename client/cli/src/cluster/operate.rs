@@ -87,33 +87,37 @@ pub(super) async fn add(AddArguments { node: (id, address), options }: AddArgume
     let admin = options.admin().await?;
     admin.alter_nodes(NodeChange::Add(id, address.clone()), options.dry_run).await?;
     let nodes = admin.describe_nodes().await?;
-
     let list = nodes_flag(&nodes, id, &address);
-    let start = format!("highwater serve --id {id} --nodes {list} --dir DIR --kafka 0.0.0.0:9092");
 
-    let report = |result: &str, sentence: &str| {
-        output::changed(options.json, &json!({ "node": id, "nodes": list, "result": result }), sentence)
+    let (result, sentence) = if options.dry_run {
+        ("planned", format!("node {id} can be added at {address}"))
+    } else if has_joined(&nodes, id) {
+        ("joined", joined_sentence(id))
+    } else if options.wait {
+        eprintln!("{}", added_sentence(id, &list));
+        until(&admin, async |nodes, _| join_progress(nodes, id)).await?;
+        ("joined", joined_sentence(id))
+    } else {
+        ("added", added_sentence(id, &list))
     };
-    if options.dry_run {
-        return report("planned", &format!("node {id} can be added at {address}"));
+    output::changed(options.json, &json!({ "node": id, "nodes": list, "result": result }), &sentence)
+}
+
+fn added_sentence(id: i32, nodes_flag: &str) -> String {
+    let start = format!("highwater serve --id {id} --nodes {nodes_flag} --dir DIR --kafka 0.0.0.0:9092");
+    format!("added node {id}. Start it with an empty directory, and the settings of the others:\n\n    {start}\n")
+}
+
+fn joined_sentence(id: i32) -> String {
+    format!("node {id} has joined; `highwater cluster balance` gives it its share of the partitions")
+}
+
+/// Says what `cluster add` still waits for, or returns `None` if the node has joined.
+fn join_progress(nodes: &Nodes, id: i32) -> Option<String> {
+    if has_joined(nodes, id) {
+        return None;
     }
-    if !has_joined(&nodes, id) {
-        let sentence = format!(
-            "added node {id}. Start it with an empty directory, and the settings of the others:\n\n    {start}\n"
-        );
-        if !options.wait {
-            return report("added", &sentence);
-        }
-        eprintln!("{sentence}");
-        until(&admin, async |nodes, _| {
-            if has_joined(nodes, id) {
-                return None;
-            }
-            Some(format!("waiting for node {id} to start"))
-        })
-        .await?;
-    }
-    report("joined", &format!("node {id} has joined; `highwater cluster balance` gives it its share of the partitions"))
+    Some(format!("waiting for node {id} to start"))
 }
 
 /// Returns the value of `--nodes` for a new node: up to three active nodes, and itself.
@@ -134,42 +138,41 @@ fn nodes_flag(nodes: &Nodes, id: i32, address: &str) -> String {
 }
 
 fn has_joined(nodes: &Nodes, id: i32) -> bool {
-    find(nodes, id).is_some_and(|node| node.is_alive && node.mode != NodeMode::Joining)
+    find_node(nodes, id).is_some_and(|node| node.is_alive && node.mode != NodeMode::Joining)
 }
 
 /// Runs `cluster drain`.
 pub(super) async fn drain(NodeArguments { node: id, options }: NodeArguments) -> Result<(), Failure> {
     let admin = options.admin().await?;
     let before = admin.describe_nodes().await?;
-    let leaders = find(&before, id).map_or(0, |node| node.leaders);
+    let leaders = find_node(&before, id).map_or(0, |node| node.leaders);
     admin.alter_nodes(NodeChange::Drain(id), options.dry_run).await?;
 
     let partitions = wording::count(leaders, "partition");
-    let report = |result: &str, sentence: &str| {
-        output::changed(options.json, &json!({ "node": id, "leaders": leaders, "result": result }), sentence)
-    };
+    let result;
+    let sentence;
     if options.dry_run {
-        let sentence =
+        result = "planned";
+        sentence =
             format!("node {id} can be drained: {partitions} would get other leaders, and keep a majority without it");
-        return report("planned", &sentence);
-    }
-    if !options.wait {
-        let sentence =
+    } else if options.wait {
+        wait_until_drained(&admin, id).await?;
+        result = "drained";
+        sentence =
+            format!("node {id} is drained, and may be stopped; afterwards, run `highwater cluster undrain {id}`");
+    } else {
+        result = "draining";
+        sentence =
             format!("draining node {id}: {partitions} get other leaders; add --wait to see when it may be stopped");
-        return report("draining", &sentence);
     }
-
-    wait_until_drained(&admin, id).await?;
-    let sentence =
-        format!("node {id} is drained, and may be stopped; afterwards, run `highwater cluster undrain {id}`");
-    report("drained", &sentence)
+    output::changed(options.json, &json!({ "node": id, "leaders": leaders, "result": result }), &sentence)
 }
 
 /// Waits until a node has lost all leaderships that others can take. Fails if any are left.
 async fn wait_until_drained(admin: &Admin, id: i32) -> Result<(), Failure> {
     let nodes = until(admin, async |nodes, _| drain_progress(nodes, id)).await?;
 
-    let Some(node) = find(&nodes, id).filter(|node| node.mode == NodeMode::Drained) else {
+    let Some(node) = find_node(&nodes, id).filter(|node| node.mode == NodeMode::Drained) else {
         return Err(Failure::error(format!("somebody has undrained or removed node {id} meanwhile")));
     };
     if node.leaders > 0 {
@@ -184,7 +187,7 @@ async fn wait_until_drained(admin: &Admin, id: i32) -> Result<(), Failure> {
 
 /// Says what a drain still waits for, or returns `None` if there is nothing to wait for.
 fn drain_progress(nodes: &Nodes, id: i32) -> Option<String> {
-    let node = find(nodes, id).filter(|node| node.mode == NodeMode::Drained)?;
+    let node = find_node(nodes, id).filter(|node| node.mode == NodeMode::Drained)?;
     let leads_controller = nodes.controller == Some(id);
     let left = node.leaders - node.sole_leaders + usize::from(leads_controller);
     if left == 0 {
@@ -197,7 +200,7 @@ fn drain_progress(nodes: &Nodes, id: i32) -> Option<String> {
 pub(super) async fn undrain(NodeArguments { node: id, options }: NodeArguments) -> Result<(), Failure> {
     let admin = options.admin().await?;
     let before = admin.describe_nodes().await?;
-    let was_leaving = find(&before, id).is_some_and(|node| node.mode == NodeMode::Leaving);
+    let was_leaving = find_node(&before, id).is_some_and(|node| node.mode == NodeMode::Leaving);
     admin.alter_nodes(NodeChange::Undrain(id), options.dry_run).await?;
 
     if options.wait {
@@ -218,7 +221,7 @@ pub(super) async fn undrain(NodeArguments { node: id, options }: NodeArguments) 
 async fn wait_for_leaderships(admin: &Admin, id: i32) -> Result<(), Failure> {
     let mut deadline = Instant::now() + LEADERSHIPS_RETURN;
     until(admin, async |nodes, _| {
-        let node = find(nodes, id)?;
+        let node = find_node(nodes, id)?;
         if !node.is_alive {
             deadline = Instant::now() + LEADERSHIPS_RETURN;
             return Some(format!("waiting for node {id} to start"));
@@ -247,7 +250,9 @@ pub(super) async fn remove(arguments: RemoveArguments) -> Result<(), Failure> {
     if options.dry_run {
         return options.show_plan(&moves, &format!("node {id} can be removed"), Some(id));
     }
-    let mode = find(&admin.describe_nodes().await?, id).map(|node| node.mode);
+
+    let nodes = admin.describe_nodes().await?;
+    let mode = find_node(&nodes, id).map(|node| node.mode);
     if mode.is_some_and(|mode| mode != NodeMode::Leaving) {
         confirm::destruction(&format!("remove node {id}, with {}", summary(&moves)), yes)?;
         moves = admin.alter_nodes(NodeChange::Remove(id), false).await?;
@@ -267,7 +272,7 @@ pub(super) async fn remove(arguments: RemoveArguments) -> Result<(), Failure> {
 async fn wait_until_removed(admin: &Admin, id: i32) -> Result<(), Failure> {
     let nodes = until(admin, async |nodes, progress| removal_progress(admin, nodes, id, progress).await).await?;
 
-    if find(&nodes, id).is_some() {
+    if find_node(&nodes, id).is_some() {
         return Err(Failure::error(format!("somebody has cancelled the removal of node {id}")));
     }
     Ok(())
@@ -275,7 +280,7 @@ async fn wait_until_removed(admin: &Admin, id: i32) -> Result<(), Failure> {
 
 /// Says what a removal still waits for, or returns `None` if the node is not leaving.
 async fn removal_progress(admin: &Admin, nodes: &Nodes, id: i32, move_progress: Option<String>) -> Option<String> {
-    let node = find(nodes, id).filter(|node| node.mode == NodeMode::Leaving)?;
+    let node = find_node(nodes, id).filter(|node| node.mode == NodeMode::Leaving)?;
     if node.replicas == 0 {
         let silent = nodes.nodes.iter().find(|other| other.is_voter && !other.is_alive);
         let reason = silent.map(|other| format!("; waiting, because node {} is silent", other.id));
@@ -319,13 +324,18 @@ pub(super) async fn balance(options: Options) -> Result<(), Failure> {
     }
 
     eprintln!("balancing, with {running}");
-    until(&admin, async |_, progress| progress).await?;
+    wait_for_moves(&admin).await?;
 
-    let left = count_unmade(&moves, &admin.list_topics().await?);
+    let left = count_unfinished(&moves, &admin.list_topics().await?);
     if left > 0 {
         return Err(Failure::error(format!("somebody has cancelled or replaced {left} of the {} moves", moves.len())));
     }
     options.report(&moves, "balanced", None, "all moves have finished")
+}
+
+/// Returns the nodes once no partition is moving.
+async fn wait_for_moves(admin: &Admin) -> Result<Nodes, Failure> {
+    until(admin, async |_, progress| progress).await
 }
 
 /// Returns the nodes once none is joining. Fails if one still is after [`JOINS_WITHIN`].
@@ -353,7 +363,7 @@ fn first_joining(nodes: &Nodes) -> Option<i32> {
 }
 
 /// Counts the moves whose partitions exist, and have other replicas than planned.
-fn count_unmade(moves: &[PartitionMove], topics: &[Topic]) -> usize {
+fn count_unfinished(moves: &[PartitionMove], topics: &[Topic]) -> usize {
     let topics: BTreeMap<&str, &Topic> = topics.iter().map(|topic| (topic.name.as_str(), topic)).collect();
 
     let mut count = 0;
@@ -374,8 +384,7 @@ pub(super) async fn moves(MovesArguments { cancel, options }: MovesArguments) ->
         return cancel_moves(&admin, &options).await;
     }
 
-    let nodes =
-        if options.wait { until(&admin, async |_, progress| progress).await? } else { admin.describe_nodes().await? };
+    let nodes = if options.wait { wait_for_moves(&admin).await? } else { admin.describe_nodes().await? };
 
     if nodes.moves.is_empty() || options.json {
         let result = if nodes.moves.is_empty() { "idle" } else { "moving" };
@@ -400,7 +409,7 @@ async fn cancel_moves(admin: &Admin, options: &Options) -> Result<(), Failure> {
     let before = admin.describe_nodes().await?;
     let moves = admin.alter_nodes(NodeChange::Cancel, options.dry_run).await?;
     if options.wait {
-        until(admin, async |_, progress| progress).await?;
+        wait_for_moves(admin).await?;
     }
 
     let (result, done) = if options.dry_run { ("planned", "would cancel") } else { ("cancelled", "cancelled") };
@@ -464,13 +473,10 @@ fn move_row(moving: &PartitionMove) -> Vec<String> {
 }
 
 fn summary(moves: &[PartitionMove]) -> String {
-    format!(
-        "{} and {} to copy",
-        wording::count(moves.len(), "move"),
-        units::human_size(moves.iter().map(|moving| moving.bytes).sum())
-    )
+    let bytes = moves.iter().map(|moving| moving.bytes).sum();
+    format!("{} and {} to copy", wording::count(moves.len(), "move"), units::human_size(bytes))
 }
 
-fn find(nodes: &Nodes, id: i32) -> Option<&NodeStatus> {
+fn find_node(nodes: &Nodes, id: i32) -> Option<&NodeStatus> {
     nodes.nodes.iter().find(|node| node.id == id)
 }
