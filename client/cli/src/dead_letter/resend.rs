@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use highwater_common::dead_letters::{DeadLetterRange, Outcome, Resender};
+use highwater_common::dead_letters::{DeadLetter, DeadLetterRange, Outcome, Resender};
 use highwater_common::wording;
 use serde_json::json;
 
@@ -33,14 +33,22 @@ pub struct ResendArguments {
     json: bool,
 }
 
-/// What became of all letters.
+/// What the user can do about a dead letter that was not sent. The summary lists them in this order.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Remedy {
+    Retry,
+    Nothing,
+    Copy,
+}
+
+/// What became of all dead letters.
 #[derive(Default)]
 struct Summary {
     resent: u64,
     copied: u64,
     unsent: u64,
-    /// The letters that were not sent, by outcome and reason.
-    reasons: BTreeMap<(&'static str, String), Vec<DeadLetterRange>>,
+    /// The dead letters that were not sent, by remedy and reason.
+    reasons: BTreeMap<(Remedy, String), Vec<DeadLetterRange>>,
 }
 
 /// Runs `dead-letter resend`.
@@ -70,28 +78,40 @@ pub(super) async fn run(arguments: ResendArguments) -> Result<(), Failure> {
 impl Summary {
     async fn collect(&mut self, resender: &mut Resender, is_json: bool) -> Result<(), Failure> {
         while let Some(outcomes) = resender.next().await? {
-            for (letter, outcome) in &outcomes {
-                let Some(reason) = outcome.reason() else {
-                    *if *outcome == Outcome::Copied { &mut self.copied } else { &mut self.resent } += 1;
-                    continue;
-                };
-                self.unsent += 1;
-                let key = (outcome.name(), reason.to_owned());
-                if self.reasons.len() < SHOWN || self.reasons.contains_key(&key) {
-                    DeadLetterRange::append(self.reasons.entry(key).or_default(), letter.id());
-                }
+            for (dead_letter, outcome) in &outcomes {
+                self.count(dead_letter, outcome);
             }
             if !is_json {
                 continue;
             }
-            for (letter, outcome) in outcomes {
+            for (dead_letter, outcome) in outcomes {
                 output::object(&json!({
-                    "letter": letter.id().to_string(), "topic": letter.topic, "partition": letter.partition,
-                    "offset": letter.offset, "result": outcome.name(), "reason": outcome.reason(),
+                    "letter": dead_letter.id().to_string(), "topic": dead_letter.topic,
+                    "partition": dead_letter.partition, "offset": dead_letter.offset,
+                    "result": outcome.name(), "reason": outcome.reason(),
                 }))?;
             }
         }
         Ok(())
+    }
+
+    fn count(&mut self, dead_letter: &DeadLetter, outcome: &Outcome) {
+        match outcome {
+            Outcome::Resent => self.resent += 1,
+            Outcome::Copied => self.copied += 1,
+            Outcome::NeedsCopy(reason) => self.count_unsent(dead_letter, Remedy::Copy, reason),
+            Outcome::Impossible(reason) => self.count_unsent(dead_letter, Remedy::Nothing, reason),
+            Outcome::Failed(reason) => self.count_unsent(dead_letter, Remedy::Retry, reason),
+        }
+    }
+
+    fn count_unsent(&mut self, dead_letter: &DeadLetter, remedy: Remedy, reason: &str) {
+        self.unsent += 1;
+
+        let key = (remedy, reason.to_owned());
+        if self.reasons.len() < SHOWN || self.reasons.contains_key(&key) {
+            DeadLetterRange::append(self.reasons.entry(key).or_default(), dead_letter.id());
+        }
     }
 
     fn report(&self, letters: &ChosenDeadLetters) {
@@ -102,19 +122,19 @@ impl Summary {
 
         let topic = letters.topic.as_ref().map(|topic| format!(" --topic {}", acl::quoted(topic))).unwrap_or_default();
         let command = format!("highwater dead-letter resend {}{topic}", acl::quoted(&letters.group));
-        for ((outcome, reason), ranges) in &self.reasons {
+        for ((remedy, reason), ranges) in &self.reasons {
             let ids = ranges.iter().take(SHOWN).map(ToString::to_string).collect::<Vec<_>>().join(" ");
             let more =
                 if ranges.len() > SHOWN { " and more, which `highwater dead-letter list --all` shows" } else { "" };
             eprintln!("not sent: {ids}{more}: {reason}");
-            match *outcome {
-                "needs_copy" => eprintln!(
+            match remedy {
+                Remedy::Copy => eprintln!(
                     "  these wait no longer; to produce their copies, which every group gets: {command} {ids} --copy"
                 ),
-                "failed" => {
+                Remedy::Retry => {
                     eprintln!("  some may not be among the waiting letters any more; to try again: {command} {ids}")
                 }
-                _ => {}
+                Remedy::Nothing => {}
             }
         }
     }
