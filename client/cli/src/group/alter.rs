@@ -75,16 +75,15 @@ pub(super) async fn run(arguments: AlterArguments) -> Result<(), Failure> {
 
 /// Rejects unknown names, which brokers ignore among the settings to reset.
 async fn check_names(admin: &Admin, group: &str, changes: &[ConfigChange]) -> Result<(), Failure> {
-    let known = admin.describe_group_configs(group).await?;
-    let known = || known.iter().map(|entry| entry.name.as_str());
-    match changes.iter().map(name_of).find(|name| known().all(|known| known != *name)) {
-        Some(name) => {
-            let hint = suggestion::nearest(name, known()).map(|near| format!("did you mean {near}?"));
-            let hint = hint.unwrap_or_else(|| "`highwater group config --all` lists them".to_owned());
-            Err(Failure::Usage(format!("unknown group setting {name}: {hint}")))
-        }
-        None => Ok(()),
-    }
+    let entries = admin.describe_group_configs(group).await?;
+    let known: Vec<&str> = entries.iter().map(|entry| entry.name.as_str()).collect();
+    let Some(name) = changes.iter().map(name_of).find(|name| !known.contains(name)) else { return Ok(()) };
+
+    let hint = match suggestion::nearest(name, known.into_iter()) {
+        Some(near) => format!("did you mean {near}?"),
+        None => "`highwater group config --all` lists them".to_owned(),
+    };
+    Err(Failure::Usage(format!("unknown group setting {name}: {hint}")))
 }
 
 async fn prepare_dead_letter_topic(admin: &Admin, group: &str, topic: &str, dry_run: bool) -> Result<(), Failure> {

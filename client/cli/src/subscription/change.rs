@@ -76,7 +76,9 @@ pub(super) async fn create(CreateArguments { change, start }: CreateArguments) -
 /// Runs `subscription alter`.
 pub(super) async fn alter(AlterArguments { change, unset, new_secret }: AlterArguments) -> Result<(), Failure> {
     let mut settings = change.flags.read()?;
-    unset.iter().try_for_each(|name| settings.add(name, None))?;
+    for name in &unset {
+        settings.add(name, None)?;
+    }
     if new_secret {
         settings.add("secret", Some(NEW_SECRET.to_owned()))?;
     }
@@ -88,14 +90,17 @@ pub(super) async fn alter(AlterArguments { change, unset, new_secret }: AlterArg
     let pairs: Vec<_> = settings.0.iter().map(|(name, value)| (name.as_str(), value.as_deref())).collect();
     let alter = async |dry_run| admin.alter_subscription(&change.name, &pairs, dry_run).await;
     let altered = with_dead_letter_topic(&admin, &change.name, &settings, change.dry_run, alter).await?;
-    for dropped in altered.iter().flat_map(|altered| &altered.changed).filter(|name| !settings.0.contains_key(*name)) {
-        eprintln!("a new URL removes {dropped}: set it again if the new endpoint needs it");
+
+    if let Some(altered) = &altered {
+        for dropped in altered.changed.iter().filter(|name| !settings.0.contains_key(*name)) {
+            eprintln!("a new URL removes {dropped}: set it again if the new endpoint needs it");
+        }
     }
     change.report("changed", altered)
 }
 
-/// Makes a change, and first creates the topic of its letters if nothing else is wrong. Returns `None` for a dry run that
-/// lacks this topic.
+/// Makes a change, and first creates the topic of its dead letters if nothing else is wrong. Returns `None` for a dry
+/// run that lacks this topic. The argument of `change` says whether it is only to be checked.
 async fn with_dead_letter_topic(
     admin: &Admin,
     name: &str,
@@ -116,9 +121,13 @@ async fn with_dead_letter_topic(
 
 impl SubscriptionOptions {
     fn report(&self, result: &str, altered: Option<AlteredSubscription>) -> Result<(), Failure> {
-        let (secret, changed) = altered.map(|altered| (altered.secret, altered.changed)).unwrap_or_default();
-        let name = output::escaped(&self.name);
+        let (secret, changed) = match altered {
+            Some(altered) => (altered.secret, altered.changed),
+            None => (None, Vec::new()),
+        };
         let secret = if self.dry_run { None } else { secret };
+
+        let name = output::escaped(&self.name);
         let object = json!({
             "subscription": self.name, "result": result, "changed": changed, "secret": secret, "dry_run": self.dry_run,
         });
