@@ -32,8 +32,20 @@ pub(crate) fn denied_name<'a>(code: i16, group: &'a str, topic: &'a str) -> &'a 
 impl Denial {
     /// Explains the denial to somebody who wanted this operation.
     pub(crate) fn explain(&self, operation: Operation) -> String {
-        let Self { user, resource_type, name } = self;
-        let (verb, word) = match (operation, resource_type) {
+        let name = &self.name;
+        let (thing, resource) = match self.resource_type {
+            // An idempotent producer needs the right for one topic, or for the cluster.
+            ResourceType::Cluster if operation != Operation::Write => ("the cluster".to_owned(), "cluster".to_owned()),
+            ResourceType::Group => (format!("group {name}"), format!("group:{name}")),
+            ResourceType::TransactionalId => (format!("transactional id {name}"), format!("transactional-id:{name}")),
+            _ => (format!("topic {name}"), format!("topic:{name}")),
+        };
+        self.explain_as(operation, &thing, &resource)
+    }
+
+    /// `thing` names the resource in a sentence, and `resource` on the command line.
+    fn explain_as(&self, operation: Operation, thing: &str, resource: &str) -> String {
+        let (verb, word) = match (operation, self.resource_type) {
             (Operation::Read, ResourceType::Topic) => ("read", "consume"),
             (Operation::Read, _) => ("use", "consume"),
             (Operation::Write, _) => ("write to", "produce"),
@@ -45,16 +57,9 @@ impl Denial {
             (Operation::AlterConfigs, _) => ("change the settings of", "alter-configs"),
             _ => ("use", "all"),
         };
-        let (thing, resource) = match resource_type {
-            // An idempotent producer needs the right for one topic, or for the cluster.
-            ResourceType::Cluster if operation != Operation::Write => ("the cluster".to_owned(), "cluster".to_owned()),
-            ResourceType::Group => (format!("group {name}"), format!("group:{name}")),
-            ResourceType::TransactionalId => (format!("transactional id {name}"), format!("transactional-id:{name}")),
-            _ => (format!("topic {name}"), format!("topic:{name}")),
-        };
-        let (who, user) = user.as_ref().map_or(("this client", "USER"), |user| (user, user));
+        let (who, user) = self.user.as_ref().map_or(("this client", "USER"), |user| (user, user));
         let user = quoted(user);
-        let resource = quoted(&resource);
+        let resource = quoted(resource);
         // A broker does not tell a client why, and no ACL that allows wins over one that denies.
         let access = format!("{user} {word} {resource}");
         format!(
@@ -67,6 +72,16 @@ impl Denial {
 /// Says that a user may not do something, and how to allow it.
 pub fn explain_denial(user: &str, operation: Operation, resource_type: ResourceType, name: &str) -> String {
     Denial { user: Some(user.to_owned()), resource_type, name: name.to_owned() }.explain(operation)
+}
+
+/// Says that a user may not use a subject of the registry, which has the ACLs of this topic.
+pub fn explain_subject_denial(user: &str, operation: Operation, topic: &str) -> String {
+    let denial = Denial { user: Some(user.to_owned()), resource_type: ResourceType::Topic, name: topic.to_owned() };
+    // After `topic:`, the command line takes such a name for a list or a prefix.
+    if topic.contains([',', '*', ' ']) {
+        return denial.explain_as(operation, &format!("topic {topic}"), &format!("subject:{topic}"));
+    }
+    denial.explain(operation)
 }
 
 /// Returns a word of a command that a reader can copy into a shell.
@@ -98,5 +113,16 @@ mod tests {
             "Ann Lee may not use group it's: `highwater acl why 'Ann Lee' consume \"group:it's\"` shows whether an ACL denies \
              it; if none does, `highwater acl allow 'Ann Lee' consume \"group:it's\"`"
         );
+    }
+
+    /// The advice said `topic:a*`, which allows every topic that begins with `a`.
+    #[test]
+    fn the_advice_for_a_subject_allows_only_that_subject() {
+        assert_eq!(
+            explain_subject_denial("ann", Operation::Write, "a*"),
+            "ann may not write to topic a*: `highwater acl why ann produce 'subject:a*'` shows whether an ACL denies it; \
+             if none does, `highwater acl allow ann produce 'subject:a*'`"
+        );
+        assert!(explain_subject_denial("ann", Operation::Write, "a").ends_with("allow ann produce topic:a`"));
     }
 }

@@ -10,7 +10,7 @@ use crate::cluster::{Client, Metadata};
 use crate::connection::Connection;
 pub use crate::connection::route::{Connector, Duplex, Gate, Opening, Resolving};
 pub use crate::consumer::aborted::AbortedTransactions;
-pub use crate::denial::explain_denial;
+pub use crate::denial::{explain_denial, explain_subject_denial};
 use crate::error::Result;
 pub use crate::group::offsets::offset_fetch_group;
 

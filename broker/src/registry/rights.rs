@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::hash::Hash;
 use std::sync::Arc;
 
-use highwater_client::embedded::explain_denial;
+use highwater_client::embedded::{explain_denial, explain_subject_denial};
 use highwater_core::controller::image::Image;
 use highwater_core::controller::registry::{
     Code, Definition, Reference, RegistryError, StoredSchema, SubjectName, VersionName,
@@ -97,20 +97,21 @@ impl Reader {
 
     /// Checks a right on a subject.
     pub(crate) fn require(&self, operation: Operation, subject: &SubjectName) -> Result<(), RegistryError> {
-        let Err(denial) = self.require_on(operation, Resource::Topic(subject.topic())) else { return Ok(()) };
-
-        // After `topic:`, the command line takes such a name for a list or a pattern. The client writes that advice, and offers
-        // only the finished text.
-        let mut message = denial.message;
-        if subject.topic().contains([',', '*', ' ']) {
-            message = message.replacen("topic:", "subject:", 1);
+        if self.is_granted(operation, Resource::Topic(subject.topic())) {
+            return Ok(());
         }
+        let message = explain_subject_denial(self.session.user(), operation, subject.topic());
         Err(denied(format!("subject {subject} has the ACLs of a topic: {message}")))
     }
 
     /// Checks the right to change a context, or to choose an id.
     pub(crate) fn require_cluster(&self) -> Result<(), RegistryError> {
-        self.require_on(Operation::AlterConfigs, Resource::Cluster)
+        let operation = Operation::AlterConfigs;
+        let cluster = Resource::Cluster;
+        if self.is_granted(operation, cluster) {
+            return Ok(());
+        }
+        Err(denied(explain_denial(self.session.user(), operation, cluster.kind(), cluster.name())))
     }
 
     /// Checks the right to read a version. Everybody who may read a schema may read what it references.
@@ -192,19 +193,14 @@ impl Reader {
         self.shell.authorizer.decide(&self.image, &self.session, operation, kind, name) == Access::Allowed
     }
 
-    fn require_on(&self, operation: Operation, resource: Resource<'_>) -> Result<(), RegistryError> {
-        let shell = &self.shell;
-        let kind = resource.kind();
-        let name = resource.name();
+    /// Checks a right, and audits the decision.
+    fn is_granted(&self, operation: Operation, resource: Resource<'_>) -> bool {
         // A denial by an image that may be old is not audited.
-        let may_be_allowed = self.is_current || self.allows(operation, kind, name);
-        if may_be_allowed {
-            let requester = self.requester(operation);
-            if requester.require(&shell.authorizer, &shell.audit, &self.image, operation, resource).is_ok() {
-                return Ok(());
-            }
+        if !self.is_current && !self.allows(operation, resource.kind(), resource.name()) {
+            return false;
         }
-        Err(denied(explain_denial(self.session.user(), operation, kind, name)))
+        let shell = &self.shell;
+        self.requester(operation).require(&shell.authorizer, &shell.audit, &self.image, operation, resource).is_ok()
     }
 }
 
