@@ -153,6 +153,10 @@ impl TxnMachine {
         if let Err(code) = check(known, producer) {
             return rejected(code);
         }
+        // No client gets the last epoch. A transaction in it could not be fenced by a timeout (transaction rule 1).
+        if producer.epoch == i16::MAX {
+            return rejected(ErrorCode::ProducerFenced);
+        }
 
         // Topics are compared by id: a new topic of the same name needs a marker of its own (transaction rule 16).
         let is_open = known.phase == TxnPhase::Ongoing;

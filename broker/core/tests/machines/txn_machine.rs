@@ -403,6 +403,21 @@ fn the_epoch_of_the_markers_cannot_change_their_result() {
     assert_eq!(coordinator.state(), "PrepareCommit");
 }
 
+/// A later timeout could not raise that epoch, so the producer could have missed the abort.
+#[test]
+fn no_transaction_begins_in_the_epoch_of_the_markers() {
+    let mut coordinator = Coordinator::new();
+    let producer = coordinator.producer_at(LAST_EPOCH);
+    coordinator.ask(&add(producer, &[0], true));
+    coordinator.now += 60_001;
+    coordinator.settle();
+    coordinator.confirm();
+
+    let of_markers = ProducerIdAndEpoch { epoch: i16::MAX, ..producer };
+    assert_eq!(coordinator.ask(&add(of_markers, &[0], true)), rejected(ErrorCode::ProducerFenced));
+    assert_eq!(coordinator.state(), "CompleteAbort");
+}
+
 #[test]
 fn a_timeout_at_the_last_epoch_leaves_the_producer_alive() {
     let mut coordinator = Coordinator::new();
