@@ -28,14 +28,14 @@ pub(crate) fn has_records(opened: &OpenedLog) -> bool {
     opened.damage.is_some() || opened.log.next_offset() > Offset(0)
 }
 
-/// Whether a replica that is being removed may have records that its partition lacks: it differs from its leader, or another
-/// replica has continued alone without it.
-pub(crate) fn may_be_last_copy<M: Machine>(node: &Node, replica: &Arc<Replica<M>>, partition: &Partition) -> bool {
+/// Whether a replica that is being removed may have records that its partition lacks, because another replica has continued
+/// alone without it.
+pub(crate) fn was_left_out_with_records<M: Machine>(replica: &Arc<Replica<M>>, partition: &Partition) -> bool {
     let status = replica.raft_status();
     let alone_in_term = partition.sole_voter.map_or(0, |alone| alone.term);
     let is_left_out = status.term < alone_in_term.max(partition.recovered_in_term);
     let has_records = status.is_offline || replica.reader().next_offset() > Offset(0);
-    node.context.progress.has_conflict(status.raft_id) || (is_left_out && has_records)
+    is_left_out && has_records
 }
 
 /// Whether a restore has replaced a replica's topic, which it had found empty, and a client has written to it just before.

@@ -26,7 +26,7 @@ use crate::error::{NodeError, Rejection};
 use crate::limits::REPLICA_RETRY_MS;
 use crate::node::Node;
 use crate::node::changed_topics::ChangedTopics;
-use crate::node::kept_logs::{has_records, may_be_last_copy, was_replaced_with_records};
+use crate::node::kept_logs::{has_records, was_left_out_with_records, was_replaced_with_records};
 use crate::replica::open::{Environment, StartState, build_replica, catch_panic, first_snapshot_at, new_log};
 use crate::replica::page_cache_loss;
 use crate::replica::raft_step::RaftReplica;
@@ -383,10 +383,13 @@ fn close_and_remove<M: HostedMachine>(
     let is_taken_over = has_successor && replica.has_withdrawn(&node.context);
 
     // This asks whether the replica is offline, which every closed one is.
-    let is_last_copy = assigned.is_some_and(|assigned| may_be_last_copy(node, replica, assigned));
+    let was_left_out = assigned.is_some_and(|assigned| was_left_out_with_records(replica, assigned));
     Replica::close(replica, Rejection::Closing, outbox);
-    // Look for records only now. A produce that found the replica before its removal may append until it is closed.
-    let is_kept = is_last_copy || was_replaced_with_records(replica, image);
+
+    // Look at the rest only now. Until the replica is closed, a produce that found it before its removal may append, and a
+    // message of its leader may show a conflict.
+    let has_conflict = assigned.is_some() && node.context.progress.has_conflict(replica.raft_id());
+    let is_kept = was_left_out || has_conflict || was_replaced_with_records(replica, image);
 
     node.context.progress.set_conflict(replica.raft_id(), false);
     node.context.forget(log_id);
