@@ -136,6 +136,11 @@ impl LogHandle {
         let shared = &self.0;
         let compacted_up_to = shared.compaction_progress().clean;
         let segments = eligible(shared, compacted_up_to, options);
+        debug_assert!(
+            segments.iter().all(|segment| segment.content.read().next_offset <= options.last_stable_offset),
+            "compaction passes the last stable offset (transaction rule 15)"
+        );
+
         let mut newest = KeyMap::new(options.map_bytes);
         let until = read_keys(shared, &segments, compacted_up_to, &mut newest, options, throttle)?;
 

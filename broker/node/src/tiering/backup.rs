@@ -222,6 +222,8 @@ impl Backups {
 
     /// Writes a manifest, if anything has changed.
     pub(super) async fn save_manifest(&mut self, job: &Job, leader: &LeadingReplica) -> Result<(), JobError> {
+        debug_assert!(self.loaded.is_some(), "the manifests of other writers are not settled yet (tiering rule 13)");
+
         if !self.needs_manifest(job, leader, &leader.manifest()) {
             return Ok(());
         }

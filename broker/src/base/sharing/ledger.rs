@@ -81,7 +81,7 @@ impl Ledger {
         if self.next_demand().is_some_and(|next| self.rank(next.party) < self.rank(demand.party)) {
             return false;
         }
-        self.add(demand.party, demand.more);
+        self.grant(demand);
         true
     }
 
@@ -111,7 +111,8 @@ impl Ledger {
     /// Grants waiting demands in their turn.
     pub(super) fn serve(&mut self) {
         while let Some(demand) = self.next_demand().filter(|demand| self.fits(*demand)) {
-            self.add(demand.party, demand.more);
+            debug_assert!(self.is_in_order(demand.party), "the requests of a party are out of order (sharing rule 1)");
+            self.grant(demand);
             // If the caller has left, its `cancel` returns the amount.
             let _ = self.dequeue(demand.party, 0).granted.send(());
         }
@@ -160,6 +161,18 @@ impl Ledger {
     /// The lowest rank goes first. A newcomer stands behind those that hold nothing and wait already.
     fn rank(&self, party: Party) -> [(usize, u64); 3] {
         party.levels().map(|key| self.accounts.get(&key).map_or((0, u64::MAX), |account| (account.held, account.turn)))
+    }
+
+    fn grant(&mut self, demand: Demand) {
+        self.add(demand.party, demand.more);
+        let is_alone = self.used == demand.own + demand.more;
+        debug_assert!(self.used <= self.capacity || is_alone, "a grant exceeds the pool (sharing rule 2)");
+    }
+
+    /// Whether the requests of a party wait in the order in which they came. Permits that grow pass them.
+    fn is_in_order(&self, party: Party) -> bool {
+        let waiters = self.lines.get(&party).into_iter().flatten();
+        waiters.filter(|waiter| waiter.demand.own == 0).is_sorted_by_key(|waiter| waiter.ticket)
     }
 
     fn fits(&self, Demand { party, more, own }: Demand) -> bool {

@@ -106,6 +106,10 @@ impl DataMachine {
             self.next_offset,
             "a transaction is open among copies (mirror rule 2)"
         );
+        debug_assert!(
+            !self.has_copies() || self.producers.is_empty(),
+            "a producer is known among copies (mirror rule 3)"
+        );
 
         if let Some(mirror) = &mut self.mirror {
             mirror.last_batch = LastBatch::of(header).or(mirror.last_batch);

@@ -100,6 +100,11 @@ impl Position {
             self.source_epoch = progress.source_epoch;
             self.missed_offsets = progress.missed_offsets;
         }
+        debug_assert!(
+            converted.batches.is_empty() || self.noted.source_epoch == progress.source_epoch,
+            "batches come before the command with their epoch (mirror rule 5)"
+        );
+
         for mut batch in converted.batches {
             let header = BatchHeader::decode(&batch).expect("it was checked or built here");
             self.last_batch = LastBatch::of(&header).or(self.last_batch);
