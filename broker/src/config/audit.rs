@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use super::ConfigError;
+use super::raw::list_items;
 
 /// Settings of the audit log.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -26,33 +27,42 @@ pub(crate) enum AuditOutput {
 
 impl AuditSettings {
     pub(super) fn parse(to: Option<&str>, events: Option<&str>) -> Result<Self, ConfigError> {
-        let wrong = |key: &str, value: &str, known: &str| {
-            Err(ConfigError::BadValue(format!("{key} {value} is not supported: write {known}")))
-        };
-        let to = match to.unwrap_or("log") {
-            "log" => AuditOutput::Log,
-            other => match other.strip_prefix("file:") {
-                Some(path) if !path.is_empty() => {
-                    let path = PathBuf::from(path);
-                    if let Some(dir) = path.parent().filter(|dir| !dir.as_os_str().is_empty() && !dir.is_dir()) {
-                        let reason = format!("audit.to {other}: there is no directory {}", dir.display());
-                        return Err(ConfigError::BadValue(reason));
-                    }
-                    AuditOutput::File(path)
-                }
-                _ => return wrong("audit.to", other, "log or file:PATH"),
-            },
-        };
+        let to = AuditOutput::parse(to.unwrap_or("log"))?;
         let mut settings = Self { to, ..Self::default() };
-        for event in events.unwrap_or_default().split(',').map(str::trim).filter(|event| !event.is_empty()) {
+        for event in list_items(events.unwrap_or_default()) {
             match event {
                 "+login" => settings.has_logins = true,
                 "+access" => settings.has_access = true,
-                _ => return wrong("audit.events", event, "+login, +access or both"),
+                _ => return Err(unsupported("audit.events", event, "+login, +access or both")),
             }
         }
         Ok(settings)
     }
+}
+
+impl AuditOutput {
+    fn parse(text: &str) -> Result<Self, ConfigError> {
+        if text == "log" {
+            return Ok(Self::Log);
+        }
+        let path = match text.strip_prefix("file:") {
+            Some(path) if !path.is_empty() => PathBuf::from(path),
+            _ => return Err(unsupported("audit.to", text, "log or file:PATH")),
+        };
+
+        if let Some(dir) = path.parent()
+            && !dir.as_os_str().is_empty()
+            && !dir.is_dir()
+        {
+            let reason = format!("audit.to {text}: there is no directory {}", dir.display());
+            return Err(ConfigError::BadValue(reason));
+        }
+        Ok(Self::File(path))
+    }
+}
+
+fn unsupported(key: &str, value: &str, supported: &str) -> ConfigError {
+    ConfigError::BadValue(format!("{key} {value} is not supported: write {supported}"))
 }
 
 #[cfg(test)]

@@ -30,7 +30,7 @@ pub(super) fn check(given: &RawConfig) -> Result<(), ConfigError> {
         };
         checked.map_err(ConfigError::BadValue)?;
     }
-    let has_bucket = given.kafka.get(BUCKET).is_some_and(|url| !url.trim().is_empty());
+    let has_bucket = given.setting(BUCKET).is_some();
     match &given.foreign.encryption {
         Some(name) if has_bucket => Err(ConfigError::BadValue(format!(
             "{name} is true, but Highwater does not encrypt objects: turn on the encryption of the bucket, and remove this setting"

@@ -16,37 +16,39 @@ impl RawConfig {
     pub fn dev_nodes(&self, count: u16) -> Result<Vec<Self>, ConfigError> {
         let peers = free_ports(count).map_err(|error| ConfigError::BadValue(format!("{count} nodes: {error}")))?;
         let nodes = (1..).zip(&peers).map(|(id, port)| format!("{id}={HOST}:{port}")).collect::<Vec<_>>().join(",");
-        let node_at = |position: u16| {
-            let mut given = self.clone();
-            let id = position + 1;
-            let dir = self.own.get("node.dir").map_or("highwater-data", String::as_str);
-            let own = [
-                ("node.id", id.to_string()),
-                ("node.rack", format!("rack-{id}")),
-                ("node.dir", format!("{dir}/{id}")),
-                ("node.kafka", self.shift_port("node.kafka", KAFKA, position)?),
-                ("node.http", self.shift_port("node.http", HTTP, position)?),
-                ("cluster.nodes", nodes.clone()),
-            ];
-            given.own.remove("node.volumes");
-            // The next port would be the next node's HTTP port, which has the registry, too.
-            if position > 0 {
-                given.own.remove("node.registry");
-            }
-            given.own.extend(own.map(|(key, value)| (key.to_owned(), value)));
-            Ok(given)
-        };
-        (0..count).map(node_at).collect()
+        (0..count).map(|position| self.dev_node(position, &nodes)).collect()
+    }
+
+    /// Returns the configuration of the node at this position in the list `nodes`.
+    fn dev_node(&self, position: u16, nodes: &str) -> Result<Self, ConfigError> {
+        let id = position + 1;
+        let dir = self.own.get("node.dir").map_or("highwater-data", String::as_str);
+        let own = [
+            ("node.id", id.to_string()),
+            ("node.rack", format!("rack-{id}")),
+            ("node.dir", format!("{dir}/{id}")),
+            ("node.kafka", self.shift_port("node.kafka", KAFKA, position)?),
+            ("node.http", self.shift_port("node.http", HTTP, position)?),
+            ("cluster.nodes", nodes.to_owned()),
+        ];
+
+        let mut given = self.clone();
+        given.own.remove("node.volumes");
+        // The next port would be the next node's HTTP port, which has the registry, too.
+        if position > 0 {
+            given.own.remove("node.registry");
+        }
+        given.own.extend(own.map(|(key, value)| (key.to_owned(), value)));
+        Ok(given)
     }
 
     /// Returns an address with a higher port. Port 0 stays 0.
     fn shift_port(&self, key: &str, default: &str, by: u16) -> Result<String, ConfigError> {
         let address = self.own.get(key).map_or(default, String::as_str);
-        let wrong = || ConfigError::BadValue(format!("{key} {address} is not HOST:PORT with room for {by} more ports"));
         match split(address) {
             Some((host, Some(0))) => Ok(joined(&host, 0)),
-            Some((host, Some(port))) => port.checked_add(by).map(|port| joined(&host, port)).ok_or_else(wrong),
-            _ => Err(wrong()),
+            Some((host, Some(port))) if let Some(shifted) = port.checked_add(by) => Ok(joined(&host, shifted)),
+            _ => Err(ConfigError::BadValue(format!("{key} {address} is not HOST:PORT with room for {by} more ports"))),
         }
     }
 }

@@ -44,8 +44,11 @@ impl RawConfig {
                 given.take_own(&name, value)?;
             }
         }
-        let is_bitnamis = |name: &str| OF_BITNAMI.contains(&name.strip_suffix("_FILE").unwrap_or(name));
-        for (name, value) in rest.iter().filter(|(name, _)| name != HOME && !is_bitnamis(name)) {
+
+        for (name, value) in &rest {
+            if name == HOME || is_of_bitnami(name) {
+                continue;
+            }
             if let Some(key) = name.strip_prefix("KAFKA_") {
                 let key = image_variables::setting_name(key.strip_prefix("CFG_").unwrap_or(key));
                 given.take_foreign(&key, &image_variables::property(value), name);
@@ -55,10 +58,11 @@ impl RawConfig {
         }
         given.join_advertised();
         given.take_bitnamis(&rest);
+
         // Apache Kafka's and Confluent's images do the same.
         if let Some((_, advertised)) = rest.iter().find(|(name, _)| name == "KAFKA_ADVERTISED_LISTENERS") {
-            let bound = || listeners::bound_where_advertised(advertised);
-            given.kafka.entry("listeners".to_owned()).or_insert_with(bound);
+            let bound = listeners::bound_where_advertised(advertised);
+            given.kafka.entry("listeners".to_owned()).or_insert(bound);
         }
         Ok(given)
     }
@@ -89,31 +93,51 @@ impl RawConfig {
     }
 }
 
+fn is_of_bitnami(name: &str) -> bool {
+    OF_BITNAMI.contains(&name.strip_suffix("_FILE").unwrap_or(name))
+}
+
 /// Returns the variable that a misspelt name may stand for.
 fn similar_variable(name: &str) -> Option<String> {
-    let own = KEYS.iter().filter_map(|key| key.split_once('.'));
-    let own = own.map(|(section, key)| format!("{PREFIX}{section}__{}", key.replace('.', "_")).to_uppercase());
-    let short = SHORT.iter().map(|(short, _)| (*short).to_owned());
-    let kafkas = table::BROKER.iter().map(|def| format!("{KAFKA_PREFIX}{}", def.name.replace('.', "_").to_uppercase()));
-    let all: Vec<String> = short.chain(own).chain(kafkas).collect();
-    let plain = |name: &str| name.trim_start_matches(PREFIX).trim_start_matches("KAFKA_").replace('_', "");
-    let same = all.iter().find(|known| plain(known) == plain(name));
-    let near = || nearest(name.trim_start_matches(PREFIX), all.iter().map(|known| known.trim_start_matches(PREFIX)));
-    same.cloned().or_else(|| near().map(|near| format!("{PREFIX}{near}")))
+    let variables = known_variables();
+    if let Some(same) = variables.iter().find(|known| bare_name(known) == bare_name(name)) {
+        return Some(same.clone());
+    }
+
+    let unprefixed = variables.iter().map(|known| known.trim_start_matches(PREFIX));
+    let similar = nearest(name.trim_start_matches(PREFIX), unprefixed)?;
+    Some(format!("{PREFIX}{similar}"))
+}
+
+/// Returns the variables for our own keys and for Kafka's settings, the short ones first.
+fn known_variables() -> Vec<String> {
+    let mut variables: Vec<String> = SHORT.iter().map(|(short, _)| (*short).to_owned()).collect();
+    for (section, key) in KEYS.iter().filter_map(|key| key.split_once('.')) {
+        variables.push(format!("{PREFIX}{section}__{}", key.replace('.', "_")).to_uppercase());
+    }
+    for def in table::BROKER {
+        variables.push(format!("{KAFKA_PREFIX}{}", def.name.replace('.', "_").to_uppercase()));
+    }
+    variables
+}
+
+/// Returns the name of a variable without prefixes and underscores.
+fn bare_name(name: &str) -> String {
+    name.trim_start_matches(PREFIX).trim_start_matches("KAFKA_").replace('_', "")
 }
 
 /// Returns whether Kubernetes has set a variable for a Service whose name begins with "highwater".
 fn is_set_by_kubernetes(name: &str, value: &str) -> bool {
     let rest = name.trim_start_matches("HIGHWATER");
     let is_address = ["tcp://", "udp://", "sctp://"].iter().any(|start| value.starts_with(start));
-    let is_digit = |first: char| first.is_ascii_digit();
-    let is_of_port = || rest.split("_PORT_").skip(1).any(|behind| behind.starts_with(is_digit));
+    let mut after_port = rest.split("_PORT_").skip(1);
+    let has_port_number = after_port.any(|text| text.starts_with(|first: char| first.is_ascii_digit()));
     rest.starts_with("_PORT")
         || rest.starts_with("_SERVICE_")
         || rest.ends_with("_SERVICE_HOST")
         || rest.contains("_SERVICE_PORT")
         || is_address
-        || is_of_port()
+        || has_port_number
 }
 
 #[cfg(test)]

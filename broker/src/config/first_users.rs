@@ -18,39 +18,50 @@ pub(super) const BROKER_PASSWORD: &str = "KAFKA_INTER_BROKER_PASSWORD";
 impl RawConfig {
     /// Returns the name of the administrator, and all users to create with their passwords.
     pub(super) fn first_users(&self) -> Result<(Option<String>, BTreeMap<String, Password>), ConfigError> {
-        let wrong = |reason: String| Err(ConfigError::BadValue(reason));
-        let set = |key: &str| self.own.get(key).map(|value| value.trim()).filter(|value| !value.is_empty());
-        let secret = |key: &str| match self.secret_files.get(key) {
-            Some(file) => read_secret(file).map(Some),
-            None => Ok(set(key).map(Password::new)),
-        };
         let mut users = BTreeMap::new();
-        let admin = set(ADMIN).map(|name| name.trim_start_matches("User:").to_owned());
-        match (&admin, secret(ADMIN_PASSWORD)?) {
-            (Some(name), Some(password)) => drop(users.insert(name.clone(), password)),
-            (Some(name), None) => {
-                return wrong(format!(
-                    "{ADMIN} {name} has no password: set HIGHWATER_ADMIN_PASSWORD or HIGHWATER_ADMIN_PASSWORD_FILE"
-                ));
+        let admin = self.own_value(ADMIN).map(|name| name.trim_start_matches("User:").to_owned());
+        match (&admin, self.own_secret(ADMIN_PASSWORD)?) {
+            (Some(name), Some(password)) => {
+                users.insert(name.clone(), password);
             }
-            (None, Some(_)) => return wrong(format!("{ADMIN_PASSWORD} is set, but not {ADMIN}, the name of the user")),
+            (Some(name), None) => {
+                return Err(ConfigError::BadValue(format!(
+                    "{ADMIN} {name} has no password: set HIGHWATER_ADMIN_PASSWORD or HIGHWATER_ADMIN_PASSWORD_FILE"
+                )));
+            }
+            (None, Some(_)) => {
+                let reason = format!("{ADMIN_PASSWORD} is set, but not {ADMIN}, the name of the user");
+                return Err(ConfigError::BadValue(reason));
+            }
             (None, None) => {}
         }
-        let names = set(USERS).map(items).unwrap_or_default();
-        let passwords = secret(PASSWORDS)?;
-        let passwords = passwords.as_ref().map(|passwords| items(passwords.text())).unwrap_or_default();
+
+        let names = items(self.own_value(USERS).unwrap_or_default());
+        let password_list = self.own_secret(PASSWORDS)?.unwrap_or_default();
+        let passwords = items(password_list.text());
         if names.len() != passwords.len() {
-            return wrong(format!("{USERS} has {} items, and {PASSWORDS} has {}", names.len(), passwords.len()));
+            let reason = format!("{USERS} has {} items, and {PASSWORDS} has {}", names.len(), passwords.len());
+            return Err(ConfigError::BadValue(reason));
         }
-        let named = names.into_iter().zip(passwords);
-        users.extend(named.map(|(name, password)| (name.to_owned(), Password::new(password))));
-        let password = secret(BROKER_PASSWORD)?;
-        if let Some(name) = set(BROKER_USER)
-            && let Some(password) = password
+        for (name, password) in names.into_iter().zip(passwords) {
+            users.insert(name.to_owned(), Password::new(password));
+        }
+
+        let broker_password = self.own_secret(BROKER_PASSWORD)?;
+        if let Some(name) = self.own_value(BROKER_USER)
+            && let Some(password) = broker_password
         {
             users.entry(name.to_owned()).or_insert(password);
         }
         Ok((admin, users))
+    }
+
+    /// Returns the password that one of our own keys gives. A file wins over a value.
+    fn own_secret(&self, key: &str) -> Result<Option<Password>, ConfigError> {
+        match self.secret_files.get(key) {
+            Some(file) => read_secret(file).map(Some),
+            None => Ok(self.own_value(key).map(Password::new)),
+        }
     }
 }
 

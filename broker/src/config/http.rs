@@ -1,5 +1,6 @@
 //! `http.open`, `http.trust.local`, `http.hosts` and `http.cors.origins`: who may use the routes of the HTTP port that show or change data.
 
+use super::raw::list_items;
 use super::{ClientAuth, Config, ConfigError, KafkaListener, RawConfig, address, host_name};
 
 pub(super) const OPEN: &str = "http.open";
@@ -29,33 +30,35 @@ pub(crate) enum HttpOpen {
 
 impl HttpSettings {
     pub(super) fn read(given: &RawConfig) -> Result<Self, ConfigError> {
-        let value = |key: &str| given.own.get(key).map_or(String::new(), |value| value.trim().to_lowercase());
-        let wrong =
-            |key: &str, value: &str, wanted: &str| ConfigError::BadValue(format!("{key} {value}: write {wanted}"));
-        let list = |key: &str, parse: fn(&str) -> Option<String>, wanted: &str| {
-            let value = value(key);
-            let items = value.split(',').map(str::trim).filter(|item| !item.is_empty());
-            items.map(|item| parse(item).ok_or_else(|| wrong(key, item, wanted))).collect::<Result<Vec<_>, _>>()
-        };
-        let open = match value(OPEN).as_str() {
+        let open = match lowercase_value(given, OPEN).as_str() {
             "" | "none" => HttpOpen::None,
             "read" => HttpOpen::Read,
             "all" => HttpOpen::All,
-            other => return Err(wrong(OPEN, other, "none, read or all")),
+            other => return Err(bad_value(OPEN, other, "none, read or all")),
         };
-        let trusts_local = match value(TRUST_LOCAL).as_str() {
+        let trusts_local = match lowercase_value(given, TRUST_LOCAL).as_str() {
             "" | "true" => true,
             "false" => false,
-            other => return Err(wrong(TRUST_LOCAL, other, "true or false")),
+            other => return Err(bad_value(TRUST_LOCAL, other, "true or false")),
         };
-        let mut hosts = list(HOSTS, |host| Some(address::split(host)?.0), "host names, as in kafka.example")?;
+
+        let mut hosts = Vec::new();
+        for item in list_items(&lowercase_value(given, HOSTS)) {
+            let Some((host, _port)) = address::split(item) else {
+                return Err(bad_value(HOSTS, item, "host names, as in kafka.example"));
+            };
+            hosts.push(host);
+        }
         hosts.push(host_name().to_lowercase());
-        Ok(Self {
-            open,
-            trusts_local,
-            hosts,
-            origins: list(ORIGINS, origin, "* or origins, as in https://shop.example:8443")?,
-        })
+
+        let mut origins = Vec::new();
+        for item in list_items(&lowercase_value(given, ORIGINS)) {
+            let Some(origin) = origin(item) else {
+                return Err(bad_value(ORIGINS, item, "* or origins, as in https://shop.example:8443"));
+            };
+            origins.push(origin);
+        }
+        Ok(Self { open, trusts_local, hosts, origins })
     }
 
     /// Whether pages of this origin may send requests.
@@ -64,13 +67,24 @@ impl HttpSettings {
     }
 }
 
+fn lowercase_value(given: &RawConfig, key: &str) -> String {
+    given.own_value(key).unwrap_or_default().to_lowercase()
+}
+
+fn bad_value(key: &str, value: &str, expected: &str) -> ConfigError {
+    ConfigError::BadValue(format!("{key} {value}: write {expected}"))
+}
+
 /// Returns an origin as browsers send it.
 fn origin(text: &str) -> Option<String> {
     if text == "*" {
         return Some(text.to_owned());
     }
     let (scheme, rest) = text.trim_end_matches('/').split_once("://")?;
-    address::split(rest).filter(|(host, _)| !host.contains('*'))?;
+    let (host, _port) = address::split(rest)?;
+    if host.contains('*') {
+        return None;
+    }
     let usual_port = if scheme == "https" { ":443" } else { ":80" };
     Some(format!("{scheme}://{}", rest.strip_suffix(usual_port).unwrap_or(rest)))
 }

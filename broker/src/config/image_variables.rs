@@ -66,40 +66,60 @@ pub(super) fn secret_file(key: &str, value: &str) -> Option<(String, PathBuf)> {
     find_setting(&setting).filter(|def| def.sensitive).map(|_| (setting, path))
 }
 
+fn value_of(variables: &[(String, String)], name: &str) -> Option<String> {
+    let (_, value) = variables.iter().find(|(variable, _)| variable == name)?;
+    Some(value.clone())
+}
+
+/// Returns the path of a file with certificates in Bitnami's image. The image's own directory wins over the volume.
+fn certificate_file(name: &str) -> PathBuf {
+    let [own, of_volume] = CERTIFICATES.map(|directory| Path::new(directory).join(name));
+    if of_volume.exists() && !own.exists() { of_volume } else { own }
+}
+
 impl RawConfig {
     /// Takes Bitnami's variables. Settings win over them.
     pub(super) fn take_bitnamis(&mut self, variables: &[(String, String)]) {
-        let set = |wanted: &str| variables.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.clone());
         for name in [USERS, PASSWORDS, BROKER_USER, BROKER_PASSWORD] {
-            self.own.extend(set(name).map(|value| (name.to_owned(), value)));
-            self.secret_files.extend(set(&format!("{name}_FILE")).map(|file| (name.to_owned(), file.into())));
+            if let Some(value) = value_of(variables, name) {
+                self.own.insert(name.to_owned(), value);
+            }
+            if let Some(file) = value_of(variables, &format!("{name}_FILE")) {
+                self.secret_files.insert(name.to_owned(), file.into());
+            }
         }
         if self.own.contains_key(USERS) {
             self.kafka.entry("sasl.enabled.mechanisms".to_owned()).or_insert_with(|| MECHANISMS.to_owned());
         }
-        let password = set(STORE_PASSWORD);
-        let kind = set(STORE_TYPE);
+        self.take_bitnamis_tls(variables);
+    }
+
+    fn take_bitnamis_tls(&mut self, variables: &[(String, String)]) {
+        let password = value_of(variables, STORE_PASSWORD);
+        let kind = value_of(variables, STORE_TYPE);
         if password.is_none() && kind.is_none() {
             return;
         }
+
         let is_pem = kind.is_some_and(|kind| kind.eq_ignore_ascii_case("PEM"));
-        let file = |name: &str| {
-            let [own, of_volume] = CERTIFICATES.map(|directory| Path::new(directory).join(name));
-            if of_volume.exists() && !own.exists() { of_volume } else { own }
+        let trust_store = match value_of(variables, TRUST_STORE) {
+            Some(path) => PathBuf::from(path),
+            None if is_pem => certificate_file("kafka.truststore.pem"),
+            None => certificate_file("kafka.truststore.jks"),
         };
-        let trust_store = set(TRUST_STORE)
-            .map_or_else(|| file(if is_pem { "kafka.truststore.pem" } else { "kafka.truststore.jks" }), PathBuf::from);
         let trust_store = trust_store.exists().then(|| trust_store.display().to_string());
-        let key_store = (!is_pem).then(|| file("kafka.keystore.jks").display().to_string());
+        let key_store = if is_pem { None } else { Some(certificate_file("kafka.keystore.jks").display().to_string()) };
         if is_pem && !self.kafka.contains_key("ssl.keystore.location") {
             for (key, name) in [("certificate.chain", "kafka.keystore.pem"), ("key", "kafka.keystore.key")] {
-                self.secret_files.entry(format!("ssl.keystore.{key}")).or_insert_with(|| file(name));
+                self.secret_files.entry(format!("ssl.keystore.{key}")).or_insert_with(|| certificate_file(name));
             }
         }
+
+        let client_auth = value_of(variables, CLIENT_AUTH).unwrap_or_else(|| "required".to_owned());
         for (key, value) in [
             ("ssl.keystore.location", key_store),
             ("ssl.truststore.location", trust_store),
-            ("ssl.client.auth", Some(set(CLIENT_AUTH).unwrap_or_else(|| "required".to_owned()))),
+            ("ssl.client.auth", Some(client_auth)),
             ("ssl.keystore.password", password.clone()),
             ("ssl.key.password", password.clone()),
             ("ssl.truststore.password", password),

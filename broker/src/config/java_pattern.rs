@@ -53,7 +53,9 @@ impl<'a> Translation<'a> {
     }
 
     fn skip(&mut self, start: &str) -> bool {
-        self.rest.strip_prefix(start).map(|rest| self.rest = rest).is_some()
+        let Some(rest) = self.rest.strip_prefix(start) else { return false };
+        self.rest = rest;
+        true
     }
 
     fn until(&mut self, end: char) -> Result<&'a str, String> {

@@ -78,18 +78,28 @@ const PROTECTING: [&str; 6] = [
     "super.users",
 ];
 
+/// Returns the setting in [`PROTECTING`] that a name of a setting or a variable differs from by at most two edits.
+fn similar_protecting_setting(written: &str) -> Option<&'static str> {
+    let dotted = written.to_lowercase().replace('_', ".");
+    let mut name = dotted.trim_start_matches("kafka.").trim_start_matches("cfg.");
+    if let Some(rest) = name.strip_prefix("listener.name.")
+        && let Some((_listener, setting)) = rest.split_once('.')
+        && !PROTECTING.contains(&setting)
+    {
+        name = setting;
+    }
+    PROTECTING.into_iter().find(|known| name.len() <= known.len() + 2 && distance(name, known) <= 2)
+}
+
 impl KafkaOnlySettings {
     /// Returns an unknown setting that is most likely a misspelt one for security, with the name that was meant.
     pub(super) fn misspelt(&self) -> Option<(&str, &'static str)> {
-        self.unknown.iter().find_map(|written| {
-            let name = written.to_lowercase().replace('_', ".");
-            let name = name.trim_start_matches("kafka.").trim_start_matches("cfg.");
-            let of_listener = name.strip_prefix("listener.name.").and_then(|rest| rest.split_once('.'));
-            let name = of_listener.map(|(_, name)| name).filter(|name| !PROTECTING.contains(name)).unwrap_or(name);
-            let is_near = |known: &&str| name.len() <= known.len() + 2 && distance(name, known) <= 2;
-            let meant = PROTECTING.into_iter().find(is_near)?;
-            Some((written.as_str(), meant))
-        })
+        for written in &self.unknown {
+            if let Some(meant) = similar_protecting_setting(written) {
+                return Some((written, meant));
+            }
+        }
+        None
     }
 
     /// Logs names that have no effect.
@@ -164,15 +174,18 @@ impl RawConfig {
 /// Returns the file of the login configuration in the options of a JVM.
 fn login_file(options: &str) -> Option<PathBuf> {
     let (before, path) = options.split_once(LOGIN_FILE)?;
-    let is_end = |sign: char| sign.is_whitespace() && !before.ends_with(['"', '\'']) || "\"'".contains(sign);
+    let is_quoted = before.ends_with(['"', '\'']);
     let path = path.trim_start_matches(['=', '"', '\'']).trim_start_matches("file:");
-    path.split(is_end).next().map(PathBuf::from)
+    let end = path.find(|sign: char| matches!(sign, '"' | '\'') || (sign.is_whitespace() && !is_quoted));
+    Some(PathBuf::from(&path[..end.unwrap_or(path.len())]))
 }
 
 /// Whether a setting shows that the cluster has several brokers. Several ZooKeeper servers do, too.
 fn shows_cluster(key: &str, value: &str) -> bool {
-    let is_above_one = || value.parse::<i64>().is_ok_and(|number| number > 1);
-    CLUSTER_SETTINGS.contains(&key) && is_above_one() || key == "zookeeper.connect" && value.contains(',')
+    if key == "zookeeper.connect" {
+        return value.contains(',');
+    }
+    CLUSTER_SETTINGS.contains(&key) && value.parse::<i64>().is_ok_and(|number| number > 1)
 }
 
 /// The error for a new broker whose settings show a cluster, but not its nodes. Without it, three such brokers would

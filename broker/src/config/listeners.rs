@@ -7,6 +7,7 @@
 use std::net::IpAddr;
 
 use super::address::{joined, split};
+use super::raw::list_items;
 use super::security::{self, LoginSettings};
 use super::tls::{self, TlsSettings};
 use super::{ConfigError, RawConfig};
@@ -63,6 +64,16 @@ impl ListenerAddress {
     fn plain(name: &str, host: String, port: u16) -> Self {
         Self { name: name.to_owned(), host, port, is_tls: false, has_login: false }
     }
+
+    fn is_secured(&self) -> bool {
+        self.is_tls || self.has_login
+    }
+
+    /// Returns HOST:PORT to listen on.
+    fn bind(&self) -> String {
+        let host = if self.host.is_empty() { EVERY_ADDRESS } else { &self.host };
+        joined(host, self.port)
+    }
 }
 
 /// This host, as other hosts know it.
@@ -74,12 +85,83 @@ pub(super) struct ThisHost<'a> {
 
 /// Returns the listeners for clients.
 pub(super) fn for_clients(given: &RawConfig, this: &ThisHost<'_>) -> Result<Vec<KafkaListener>, ConfigError> {
-    let of_kafka: Vec<ListenerAddress> = kafka_listeners(given, "listeners")?
-        .into_iter()
-        .filter(|listener| !is_for_peers(given, &listener.name))
-        .collect();
+    let BoundListeners { addresses: bound, is_of_node } = bound_listeners(given)?;
+    let of_directory = tls::of_directory(given)?;
+    let external = own_address(given, "node.external")?;
+    if external.is_some()
+        && of_directory.is_none()
+        && let Some(secured) = bound.iter().find(|listener| listener.is_secured())
+    {
+        return Err(ConfigError::BadValue(format!(
+            "node.external (--external) opens a port on every address, where clients would need neither the TLS nor the login \
+             of {}: remove it, and add that port to listeners and advertised.listeners",
+            secured.name
+        )));
+    }
+
+    let advertised = advertised(given, &bound)?;
+    let is_only = this.is_alone && bound.len() == 1 && external.is_none();
+    let mut listeners: Vec<KafkaListener> = Vec::new();
+    for listener in &bound {
+        let advertise = advertised.iter().find(|advertise| advertise.name == listener.name);
+        let host = match advertise.unwrap_or(listener).host.as_str() {
+            // Most likely this is a container with a published port, or a test. Nothing better than `localhost` is
+            // known.
+            host if is_only && is_every_address(host) => "localhost",
+            host if host.is_empty() || is_every_address(host) => this.name,
+            host => host,
+        };
+        let tls = match &of_directory {
+            _ if !listener.is_tls => None,
+            Some(settings) if is_of_node => Some(settings.clone()),
+            _ => Some(tls::for_listener(given, &listener.name, listener.has_login)?),
+        };
+        let login = match listener.has_login {
+            true if is_of_node => Some(security::login_of_node(given, &listener.name)?),
+            true => Some(security::login(given, &listener.name, listener.is_tls)?),
+            false => None,
+        };
+        listeners.push(KafkaListener {
+            name: listener.name.clone(),
+            bind: listener.bind(),
+            host: host.to_owned(),
+            port: advertise.map(|advertise| advertise.port),
+            follows_client: this.is_alone && is_this_host(host) && !given.own.contains_key("node.advertise"),
+            tls,
+            login,
+        });
+    }
+
+    if let Some((host, port)) = external {
+        check_external(&host, port, &bound)?;
+        let login = if of_directory.is_some() { Some(security::login_of_node(given, EXTERNAL)?) } else { None };
+        listeners.push(KafkaListener {
+            name: EXTERNAL.to_owned(),
+            bind: joined(EVERY_ADDRESS, port),
+            host,
+            port: if port == 0 { None } else { Some(port) },
+            follows_client: false,
+            login,
+            tls: of_directory,
+        });
+    }
+    check_protocol_map(given, &listeners)?;
+    Ok(listeners)
+}
+
+/// Where the node listens for clients, apart from `node.external`.
+struct BoundListeners {
+    /// At least one.
+    addresses: Vec<ListenerAddress>,
+    /// Whether they come from `node.kafka` or its default, and not from Kafka's `listeners`.
+    is_of_node: bool,
+}
+
+fn bound_listeners(given: &RawConfig) -> Result<BoundListeners, ConfigError> {
+    let mut of_kafka = kafka_listeners(given, "listeners")?;
+    of_kafka.retain(|listener| !is_for_peers(given, &listener.name));
     let own = own_address(given, "node.kafka")?;
-    let secured = of_kafka.iter().find(|listener| listener.is_tls || listener.has_login);
+    let secured = of_kafka.iter().find(|listener| listener.is_secured());
     if let Some(secured) = secured
         && let Some((host, port)) = &own
         && !given.own.contains_key("tls.dir")
@@ -91,6 +173,7 @@ pub(super) fn for_clients(given: &RawConfig, this: &ThisHost<'_>) -> Result<Vec<
             secured.name
         )));
     }
+
     let is_of_node = own.is_some() || of_kafka.is_empty();
     if !is_of_node && given.own.contains_key("tls.dir") && of_kafka.iter().all(|listener| !listener.is_tls) {
         let names: Vec<&str> = of_kafka.iter().map(|listener| listener.name.as_str()).collect();
@@ -99,90 +182,32 @@ pub(super) fn for_clients(given: &RawConfig, this: &ThisHost<'_>) -> Result<Vec<
             names.join(", ")
         )));
     }
-    let mut bound: Vec<ListenerAddress> = match own {
+
+    let addresses = match own {
         Some((host, port)) => vec![ListenerAddress::of_node(given, host, port)],
+        None if of_kafka.is_empty() => vec![ListenerAddress::of_node(given, "127.0.0.1".to_owned(), 9092)],
         None => of_kafka,
     };
-    if bound.is_empty() {
-        bound.push(ListenerAddress::of_node(given, "127.0.0.1".to_owned(), 9092));
-    }
-    let of_directory = tls::of_directory(given)?;
-    let external = own_address(given, "node.external")?;
-    if external.is_some()
-        && of_directory.is_none()
-        && let Some(secured) = bound.iter().find(|listener| listener.is_tls || listener.has_login)
-    {
+    Ok(BoundListeners { addresses, is_of_node })
+}
+
+/// Rejects a `node.external` that clients cannot reach, or that collides with another listener.
+fn check_external(host: &str, port: u16, bound: &[ListenerAddress]) -> Result<(), ConfigError> {
+    check_reachable("node.external", host)?;
+    let address = joined(host, port);
+    if bound.iter().any(|listener| listener.name == EXTERNAL) {
         return Err(ConfigError::BadValue(format!(
-            "node.external (--external) opens a port on every address, where clients would need neither the TLS nor the login \
-             of {}: remove it, and add that port to listeners and advertised.listeners",
-            secured.name
+            "node.external {address} is a listener named {EXTERNAL}, and listeners has one with this name: remove one of them"
         )));
     }
-    let advertised = advertised(given, &bound)?;
-    let is_only = this.is_alone && bound.len() == 1 && external.is_none();
-    let mut listeners: Vec<KafkaListener> = Vec::new();
-    for listener in &bound {
-        let advertise = advertised.iter().find(|advertise| advertise.name == listener.name);
-        let host = match advertise.map_or(listener.host.as_str(), |advertise| &advertise.host) {
-            "" => this.name,
-            // Most likely this is a container with a published port, or a test. Nothing better than `localhost` is
-            // known.
-            host if is_every_address(host) => {
-                if is_only {
-                    "localhost"
-                } else {
-                    this.name
-                }
-            }
-            host => host,
-        };
-        let bind = if listener.host.is_empty() { EVERY_ADDRESS } else { &listener.host };
-        listeners.push(KafkaListener {
-            name: listener.name.clone(),
-            bind: joined(bind, listener.port),
-            host: host.to_owned(),
-            port: advertise.map(|advertise| advertise.port),
-            follows_client: this.is_alone && is_this_host(host) && !given.own.contains_key("node.advertise"),
-            tls: match &of_directory {
-                _ if !listener.is_tls => None,
-                Some(settings) if is_of_node => Some(settings.clone()),
-                _ => Some(tls::for_listener(given, &listener.name, listener.has_login)?),
-            },
-            login: match listener.has_login {
-                true if is_of_node => Some(security::login_of_node(given, &listener.name)?),
-                true => Some(security::login(given, &listener.name, listener.is_tls)?),
-                false => None,
-            },
-        });
+    if let Some(other) = bound.iter().find(|listener| listener.port == port && port != 0) {
+        return Err(ConfigError::BadValue(format!(
+            "node.external {address} and listener {} have the same port: give clients outside the nodes' network their own, \
+             because they get another address",
+            other.name
+        )));
     }
-    if let Some((host, port)) = external {
-        check_reachable("node.external", &host)?;
-        let address = joined(&host, port);
-        if bound.iter().any(|listener| listener.name == EXTERNAL) {
-            return Err(ConfigError::BadValue(format!(
-                "node.external {address} is a listener named {EXTERNAL}, and listeners has one with this name: remove one of them"
-            )));
-        }
-        if let Some(other) = bound.iter().find(|listener| listener.port == port && port != 0) {
-            return Err(ConfigError::BadValue(format!(
-                "node.external {address} and listener {} have the same port: give clients outside the nodes' network their own, \
-                 because they get another address",
-                other.name
-            )));
-        }
-        let bind = joined(EVERY_ADDRESS, port);
-        listeners.push(KafkaListener {
-            name: EXTERNAL.to_owned(),
-            bind,
-            host,
-            port: Some(port).filter(|port| *port != 0),
-            follows_client: false,
-            login: of_directory.as_ref().map(|_| security::login_of_node(given, EXTERNAL)).transpose()?,
-            tls: of_directory,
-        });
-    }
-    check_protocol_map(given, &listeners)?;
-    Ok(listeners)
+    Ok(())
 }
 
 /// Returns the other name of the listener that our own keys define. In a cluster that is changing over to `tls.dir`, nodes have either.
@@ -196,17 +221,17 @@ pub(crate) fn other_name(listener: &str) -> Option<&'static str> {
 
 /// Returns the address to listen on for peers, if Kafka's settings contain one.
 pub(super) fn for_peers(given: &RawConfig) -> Result<Option<String>, ConfigError> {
-    let found = kafka_listeners(given, "listeners")?.into_iter().find(|listener| is_for_peers(given, &listener.name));
-    if let Some(listener) = found.as_ref().filter(|listener| listener.has_login && !listener.is_tls) {
+    let listeners = kafka_listeners(given, "listeners")?;
+    let Some(listener) = listeners.iter().find(|listener| is_for_peers(given, &listener.name)) else {
+        return Ok(None);
+    };
+    if listener.has_login && !listener.is_tls {
         return Err(ConfigError::BadValue(format!(
             "listener {} uses {SASL_PLAINTEXT}: nodes know each other by their certificates, not by passwords: use SSL or PLAINTEXT",
             listener.name
         )));
     }
-    let bind = |listener: ListenerAddress| {
-        joined(if listener.host.is_empty() { EVERY_ADDRESS } else { &listener.host }, listener.port)
-    };
-    Ok(found.map(bind))
+    Ok(Some(listener.bind()))
 }
 
 /// Returns the hosts in `listeners` and `advertised.listeners`.
@@ -218,12 +243,18 @@ pub(super) fn own_hosts(given: &RawConfig) -> Result<Vec<String>, ConfigError> {
 /// Returns the value of `listeners` for a broker that sets only `advertised.listeners`: the same names and ports, on
 /// all addresses.
 pub(super) fn bound_where_advertised(advertised: &str) -> String {
-    let bound = |entry: &str| match (entry.split_once("://"), entry.rsplit_once(':')) {
-        (Some((name, _)), Some((_, port))) => format!("{name}://{EVERY_ADDRESS}:{port}"),
-        // An invalid address is reported when it is parsed.
-        _ => entry.to_owned(),
-    };
-    advertised.split(',').map(str::trim).map(bound).collect::<Vec<_>>().join(",")
+    let mut bound = Vec::new();
+    for entry in advertised.split(',').map(str::trim) {
+        if let Some((name, _)) = entry.split_once("://")
+            && let Some((_, port)) = entry.rsplit_once(':')
+        {
+            bound.push(format!("{name}://{EVERY_ADDRESS}:{port}"));
+        } else {
+            // An invalid address is reported when it is parsed.
+            bound.push(entry.to_owned());
+        }
+    }
+    bound.join(",")
 }
 
 fn advertised(given: &RawConfig, bound: &[ListenerAddress]) -> Result<Vec<ListenerAddress>, ConfigError> {
@@ -312,21 +343,24 @@ fn parse_listener(text: &str) -> Option<ListenerAddress> {
 /// Returns the security protocol of a listener. By default, a listener named after a protocol uses it, and the one for
 /// peers uses PLAINTEXT.
 fn protocol(given: &RawConfig, name: &str) -> Option<String> {
-    let mapped = map_items(given).filter_map(|pair| pair.split_once(':'));
-    let is_protocol = matches!(name, PLAINTEXT | SSL | SASL_PLAINTEXT | SASL_SSL);
     // As in Kafka, the last item for a name counts.
-    mapped
-        .filter(|(listener, _)| listener.trim().eq_ignore_ascii_case(name))
-        .map(|(_, protocol)| protocol.trim().to_ascii_uppercase())
-        .next_back()
-        .or_else(|| is_protocol.then(|| name.to_owned()))
-        .or_else(|| is_for_peers(given, name).then(|| PLAINTEXT.to_owned()))
+    for item in map_items(given).rev() {
+        if let Some((listener, protocol)) = item.split_once(':')
+            && listener.trim().eq_ignore_ascii_case(name)
+        {
+            return Some(protocol.trim().to_ascii_uppercase());
+        }
+    }
+
+    if matches!(name, PLAINTEXT | SSL | SASL_PLAINTEXT | SASL_SSL) {
+        return Some(name.to_owned());
+    }
+    is_for_peers(given, name).then(|| PLAINTEXT.to_owned())
 }
 
 /// Returns the items of `listener.security.protocol.map`.
 fn map_items(given: &RawConfig) -> impl DoubleEndedIterator<Item = &str> {
-    let map = given.kafka.get(PROTOCOL_MAP).map_or("", String::as_str);
-    map.split(',').map(str::trim).filter(|item| !item.is_empty())
+    list_items(given.setting(PROTOCOL_MAP).unwrap_or_default())
 }
 
 /// Rejects a map of protocols that cannot be read, or that secures a listener which has neither TLS nor logins.
@@ -334,10 +368,12 @@ fn check_protocol_map(given: &RawConfig, listeners: &[KafkaListener]) -> Result<
     if let Some(item) = map_items(given).find(|item| !item.contains(':')) {
         return Err(ConfigError::BadValue(format!("{PROTOCOL_MAP}: {item:?} is not NAME:PROTOCOL")));
     }
-    for KafkaListener { name, .. } in
-        listeners.iter().filter(|listener| listener.tls.is_none() && listener.login.is_none())
-    {
-        if let Some(protocol) = protocol(given, name).filter(|protocol| protocol != PLAINTEXT) {
+    for KafkaListener { name, tls, login, .. } in listeners {
+        if tls.is_none()
+            && login.is_none()
+            && let Some(protocol) = protocol(given, name)
+            && protocol != PLAINTEXT
+        {
             return Err(ConfigError::BadValue(format!(
                 "{PROTOCOL_MAP} has {name}:{protocol}, which counts only for what listeners defines: add {name}://HOST:PORT \
                  there, in place of --kafka or --external"
@@ -359,9 +395,8 @@ pub(super) fn has_login_for_peers(given: &RawConfig) -> bool {
 
 /// Returns the first listener for controllers or other brokers that has such a protocol.
 fn of_peers(given: &RawConfig, is_wanted: fn(&str) -> bool) -> Option<String> {
-    let set = |key: &str| given.kafka.get(key).map(|name| name.trim()).filter(|name| !name.is_empty());
-    let of_controllers = set("controller.listener.names").unwrap_or(CONTROLLER).split(',').map(str::trim);
-    let of_brokers = set("inter.broker.listener.name").or_else(|| set("security.inter.broker.protocol"));
+    let of_controllers = given.setting("controller.listener.names").unwrap_or(CONTROLLER).split(',').map(str::trim);
+    let of_brokers = given.setting("inter.broker.listener.name").or(given.setting("security.inter.broker.protocol"));
     let mut names = of_controllers.chain(of_brokers).map(str::to_ascii_uppercase);
     names.find(|name| protocol(given, name).is_some_and(|protocol| is_wanted(&protocol)))
 }

@@ -28,8 +28,9 @@ pub(super) fn checked_level(filter: &str) -> Result<String, ConfigError> {
             return Err(not_one_of("log.level", part, LEVELS));
         }
     }
-    let wrong = |error| ConfigError::BadValue(format!("log.level {filter}: {error}"));
-    EnvFilter::try_new(filter).map_err(wrong)?;
+    if let Err(error) = EnvFilter::try_new(filter) {
+        return Err(ConfigError::BadValue(format!("log.level {filter}: {error}")));
+    }
     Ok(filter.to_owned())
 }
 

@@ -56,8 +56,8 @@ pub use self::nodes::PeerAddress;
 use self::of_listener::{find_setting, listener_of};
 pub use self::push::PushSettings;
 pub(crate) use self::push::{ALLOW as PUSH_ALLOW, Destination, Hosts, MIRROR_ALLOW};
-use self::raw::KEYS;
 pub use self::raw::RawConfig;
+use self::raw::{KEYS, list_items};
 use self::security::ENFORCE;
 pub(crate) use self::security::SaslMechanism;
 pub use self::security::{LoginSettings, Password, SecuritySettings};
@@ -179,7 +179,11 @@ impl Config {
         } else {
             given.limit_usize("queued.max.request.bytes")
         };
-        let own = |key: &str| given.own.get(key).cloned();
+        let linger_ms = given.setting_or_default("group.coordinator.append.linger.ms").parse().ok();
+        let journal_dir = given.setting_or_default("log.journal.dir");
+        let journal_dir = if journal_dir.is_empty() { None } else { Some(PathBuf::from(journal_dir)) };
+
+        let own = |key: &str| given.own.get(key).map(String::as_str);
         Ok(Self {
             node_id,
             tls: tls::of_directory(&given)?,
@@ -191,18 +195,18 @@ impl Config {
             dir,
             unused_volume,
             unresolved_hosts,
-            first_topics: first_topics::parse_first_topics(&own("cluster.topics").unwrap_or_default())?,
+            first_topics: first_topics::parse_first_topics(own("cluster.topics").unwrap_or_default())?,
             listeners,
             security: SecuritySettings::read(&given)?,
-            audit: AuditSettings::parse(own("audit.to").as_deref(), own("audit.events").as_deref())?,
-            http: with_port("node.http", own("node.http").unwrap_or_else(|| "127.0.0.1:8080".to_owned()), 8080)?,
+            audit: AuditSettings::parse(own("audit.to"), own("audit.events"))?,
+            http: with_port("node.http", own("node.http").unwrap_or("127.0.0.1:8080"), 8080)?,
             registry: own("node.registry").map(|address| with_port("node.registry", address, 8081)).transpose()?,
             http_access: HttpSettings::read(&given)?,
             push: PushSettings::read(&given)?,
             mirror_sources: Destination::read(&given, MIRROR_ALLOW)?,
-            rack: own("node.rack").or_else(|| given.kafka.get("broker.rack").cloned()),
-            json_logs: own("log.format").map_or(Ok(false), |format| logging::is_json(&format))?,
-            log_level: logging::checked_level(&own("log.level").unwrap_or_else(|| "info".to_owned()))?,
+            rack: given.own.get("node.rack").or(given.kafka.get("broker.rack")).cloned(),
+            json_logs: logging::is_json(own("log.format").unwrap_or("text"))?,
+            log_level: logging::checked_level(own("log.level").unwrap_or("info"))?,
             max_idle: Duration::from_millis(given.limit_u64("connections.max.idle.ms").min(u64::from(u32::MAX))),
             max_request_bytes: given.limit_usize("socket.request.max.bytes"),
             request_memory_bytes,
@@ -210,16 +214,10 @@ impl Config {
             fetch_sessions: given.limit_usize("max.incremental.fetch.session.cache.slots"),
             selects_by_rack: given.setting_or_default("replica.selector.class").ends_with("RackAwareReplicaSelector"),
             retention_check: Duration::from_millis(given.limit_u64("log.retention.check.interval.ms")),
-            linger: given
-                .setting_or_default("group.coordinator.append.linger.ms")
-                .parse()
-                .ok()
-                .map(Duration::from_millis),
+            linger: linger_ms.map(Duration::from_millis),
             free_space_floor_bytes: given.limit_u64("log.free.space.floor.bytes"),
             unsynced_max_bytes: given.limit_u64("log.unsynced.max.bytes"),
-            journal_dir: Some(given.setting_or_default("log.journal.dir"))
-                .filter(|dir| !dir.is_empty())
-                .map(PathBuf::from),
+            journal_dir,
             journal_file_bytes: given.limit_u64("log.journal.file.bytes"),
             scrub_bytes_per_second: given.limit_u64("log.scrub.bytes.per.second"),
             unresolved_passwords: given.unresolved_passwords.into_keys().collect(),
@@ -383,8 +381,10 @@ fn node_addresses(given: &RawConfig, id: Option<i32>) -> Result<NodeAddresses, C
     }
 
     let peer = peer?;
-    let is_for_peers = |bind: &String| !bind.ends_with(":0") && peer.as_ref() == Some(bind);
-    if let Some(taken) = listeners.iter().find(|listener| is_for_peers(&listener.bind)) {
+    if let Some(bind) = &peer
+        && !bind.ends_with(":0")
+        && let Some(taken) = listeners.iter().find(|listener| listener.bind == *bind)
+    {
         return Err(ConfigError::BadValue(format!(
             "{} is used for clients ({}) and for other nodes: set another port in cluster.nodes, on all nodes",
             taken.bind, taken.name
@@ -393,9 +393,9 @@ fn node_addresses(given: &RawConfig, id: Option<i32>) -> Result<NodeAddresses, C
     Ok(NodeAddresses { node_id, nodes, peer, future_peer: None, listeners })
 }
 
-fn with_port(key: &str, address: String, usual_port: u16) -> Result<String, ConfigError> {
-    match address::split(&address) {
-        Some((_, Some(_))) => Ok(address),
+fn with_port(key: &str, address: &str, usual_port: u16) -> Result<String, ConfigError> {
+    match address::split(address) {
+        Some((_, Some(_))) => Ok(address.to_owned()),
         _ => Err(ConfigError::BadValue(format!("{key} {address} is not HOST:PORT, as in 0.0.0.0:{usual_port}"))),
     }
 }
@@ -412,7 +412,7 @@ fn host_name() -> String {
 
 /// Rejects Kafka's nodes that are only a broker or only a controller.
 fn check_roles(roles: &str) -> Result<(), ConfigError> {
-    let roles: Vec<&str> = roles.split(',').map(str::trim).filter(|role| !role.is_empty()).collect();
+    let roles: Vec<&str> = list_items(roles).collect();
     match roles.as_slice() {
         [role @ ("broker" | "controller")] => Err(ConfigError::BadValue(format!(
             "process.roles {role}: every node is broker and controller. Remove process.roles and all nodes that are only controllers, and list all brokers in cluster.nodes"

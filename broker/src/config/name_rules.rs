@@ -114,13 +114,17 @@ fn parse_replacement(text: &str, pattern: &fancy_regex::Regex) -> Result<Vec<Rep
     let mut signs = text.chars().peekable();
     while let Some(sign) = signs.next() {
         if sign != '$' {
-            parts.extend(if sign == '\\' { signs.next() } else { Some(sign) }.map(ReplacementPart::Letter));
+            let letter = if sign == '\\' { signs.next() } else { Some(sign) };
+            parts.extend(letter.map(ReplacementPart::Letter));
             continue;
         }
         if signs.next_if_eq(&'{').is_some() {
             let name: String = std::iter::from_fn(|| signs.next_if(|sign| *sign != '}')).collect();
-            let group = signs.next().and(pattern.capture_names().position(|known| known == Some(&name)));
-            parts.push(ReplacementPart::Group(group.ok_or_else(|| format!("the pattern has no group ${{{name}}}"))?));
+            let is_closed = signs.next().is_some();
+            match pattern.capture_names().position(|known| known == Some(&name)) {
+                Some(group) if is_closed => parts.push(ReplacementPart::Group(group)),
+                _ => return Err(format!("the pattern has no group ${{{name}}}")),
+            }
             continue;
         }
 

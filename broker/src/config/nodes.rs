@@ -63,7 +63,6 @@ pub(super) fn this_node<'a>(
     id: Option<i32>,
     this_host: &str,
 ) -> Result<&'a PeerAddress, ConfigError> {
-    let list = || nodes.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
     let here: Vec<&PeerAddress> = nodes.iter().filter(|node| is_name_of(&node.host, this_host)).collect();
     let reason = match (id, here.as_slice()) {
         (None, [node]) => return Ok(node),
@@ -78,28 +77,39 @@ pub(super) fn this_node<'a>(
             ),
         },
     };
-    Err(ConfigError::BadValue(format!("cluster.nodes {}: {reason}", list())))
+    let list: Vec<String> = nodes.iter().map(ToString::to_string).collect();
+    Err(ConfigError::BadValue(format!("cluster.nodes {}: {reason}", list.join(","))))
 }
 
 /// Whether a listed name belongs to a host. A host may know only the first part of its name.
 pub(super) fn is_name_of(listed: &str, host: &str) -> bool {
-    let short = |name: &str| name.split('.').next().unwrap_or_default().to_ascii_lowercase();
-    listed.eq_ignore_ascii_case(host)
-        || listed.parse::<IpAddr>().is_err() && !host.contains('.') && short(listed) == short(host)
+    if listed.eq_ignore_ascii_case(host) {
+        return true;
+    }
+    let first_part = listed.split('.').next().unwrap_or_default();
+    listed.parse::<IpAddr>().is_err() && first_part.eq_ignore_ascii_case(host)
+}
+
+/// Whether this is a plain host name, or an address other than the one that stands for all.
+fn is_plain_host(host: &str) -> bool {
+    if let Ok(address) = host.parse::<IpAddr>() {
+        return !address.is_unspecified();
+    }
+    host.len() <= 253 && host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_".contains(&byte))
 }
 
 impl PeerAddress {
     /// Parses HOST or HOST:PORT from a client or another node. Other nodes put it into URLs and log lines, so the host must be a
     /// plain name or address.
     pub(crate) fn parse(node_id: i32, address: &str) -> Result<Self, String> {
-        let is_name = |host: &str| {
-            host.len() <= 253 && host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_".contains(&byte))
-        };
-        let is_host = |host: &str| host.parse::<IpAddr>().map_or_else(|_| is_name(host), |ip| !ip.is_unspecified());
-        match split(address.trim()).filter(|(host, port)| is_host(host) && *port != Some(0)) {
-            _ if node_id < 0 => Err(format!("{node_id} is not a node's id")),
-            Some((host, port)) => Ok(Self { node_id, host, port: port.unwrap_or(PEER_PORT) }),
-            None => Err(format!(
+        if node_id < 0 {
+            return Err(format!("{node_id} is not a node's id"));
+        }
+        match split(address.trim()) {
+            Some((host, port)) if is_plain_host(&host) && port != Some(0) => {
+                Ok(Self { node_id, host, port: port.unwrap_or(PEER_PORT) })
+            }
+            _ => Err(format!(
                 "{:?} is no address that other nodes can connect to: write HOST:PORT, as in host4:9093",
                 &address[..address.floor_char_boundary(300)]
             )),

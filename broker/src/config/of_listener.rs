@@ -5,6 +5,7 @@ use std::path::Path;
 
 use highwater_core::config::{ConfigDef, find, table};
 
+use super::raw::{default_of, list_items, non_blank};
 use super::{ConfigError, Password, RawConfig};
 
 /// How the settings of a single listener begin.
@@ -24,12 +25,15 @@ pub(super) struct OfListener<'a> {
 
 /// Finds a broker setting, also under the name that it has for a single listener.
 pub(super) fn find_setting(key: &str) -> Option<&'static ConfigDef> {
-    find(table::BROKER, key).or_else(|| {
-        let (_, rest) = key.strip_prefix(OF_LISTENER)?.split_once('.')?;
-        let rest = MECHANISMS.iter().find_map(|mechanism| rest.strip_prefix(mechanism)).unwrap_or(rest);
-        let may_differ = |name: &str| ["sasl.", "ssl."].iter().any(|start| name.starts_with(start));
-        find(table::BROKER, rest).filter(|def| may_differ(def.name) || OTHERS.contains(&def.name))
-    })
+    if let Some(def) = find(table::BROKER, key) {
+        return Some(def);
+    }
+
+    let (_listener, rest) = key.strip_prefix(OF_LISTENER)?.split_once('.')?;
+    let name = MECHANISMS.iter().find_map(|mechanism| rest.strip_prefix(mechanism)).unwrap_or(rest);
+    let def = find(table::BROKER, name)?;
+    let may_differ = def.name.starts_with("sasl.") || def.name.starts_with("ssl.") || OTHERS.contains(&def.name);
+    may_differ.then_some(def)
 }
 
 /// Returns the name of the listener that a setting belongs to, as it is written there.
@@ -44,27 +48,24 @@ impl<'a> OfListener<'a> {
 
     /// Returns a value, unless it is empty.
     pub(super) fn get(&self, key: &str) -> Option<&'a str> {
-        let set = |key: &str| self.given.kafka.get(key);
-        let value = set(&format!("{}{key}", self.prefix)).or_else(|| set(key))?.trim();
-        (!value.is_empty()).then_some(value)
+        let own = self.given.kafka.get(&format!("{}{key}", self.prefix));
+        non_blank(own.or(self.given.kafka.get(key))?)
     }
 
     /// Returns a value that is set for this listener alone.
     pub(super) fn own(&self, key: &str) -> Option<&'a str> {
-        let value = self.given.kafka.get(&format!("{}{key}", self.prefix))?.trim();
-        (!value.is_empty()).then_some(value)
+        self.given.setting(&format!("{}{key}", self.prefix))
     }
 
-    /// Returns a value that is set for one SASL mechanism of the listener.
-    pub(super) fn of_mechanism(&self, mechanism: &str, key: &str) -> Option<&'a str> {
-        self.get(&format!("{}.{key}", mechanism.to_lowercase()))
+    /// Returns the value that is set for one SASL mechanism of the listener, or else the one for all mechanisms.
+    pub(super) fn for_mechanism(&self, mechanism: &str, key: &str) -> Option<&'a str> {
+        self.get(&format!("{}.{key}", mechanism.to_lowercase())).or_else(|| self.get(key))
     }
 
     /// Returns the items of a list, by default those of Kafka.
-    pub(super) fn list(&self, key: &str) -> Vec<&'a str> {
-        let default = || find(table::BROKER, key).and_then(|def| def.default).unwrap_or_default();
-        let value = self.get(key).unwrap_or_else(default);
-        value.split(',').map(str::trim).filter(|item| !item.is_empty()).collect()
+    pub(super) fn list(&self, key: &str) -> Vec<String> {
+        let value = self.get(key).unwrap_or(default_of(key));
+        list_items(value).map(str::to_owned).collect()
     }
 
     /// Returns a secret, which may be in a file.
@@ -73,8 +74,8 @@ impl<'a> OfListener<'a> {
             if let Some(reason) = self.given.unresolved_passwords.get(&key) {
                 return Err(ConfigError::BadValue(reason.clone()));
             }
-            if let Some(value) = self.given.kafka.get(&key).filter(|value| !value.trim().is_empty()) {
-                return Ok(Some(Password::new(value.trim())));
+            if let Some(value) = self.given.setting(&key) {
+                return Ok(Some(Password::new(value)));
             }
             if let Some(file) = self.given.secret_files.get(&key) {
                 let secret = read_secret(file)?;

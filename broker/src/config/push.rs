@@ -83,20 +83,21 @@ impl Destination {
                 "{setting} has {count} entries, and the limit is {DESTINATIONS}"
             )));
         }
-        let wrong = |entry: &str| {
-            ConfigError::BadValue(format!(
-                "{setting} {entry}: write HOSTS:PORT, as in billing.example:443, *.svc.cluster.local:80, 10.20.0.0/16:8443, \
-                 [fd00::/8]:* or public:443"
-            ))
-        };
-        let checked = |entry: &str| {
-            let destination = Self::parse(&entry.to_ascii_lowercase()).ok_or_else(|| wrong(entry))?;
-            match destination.hosts.mistake() {
-                Some(why) => Err(ConfigError::BadValue(format!("{setting} {entry}: {why}"))),
-                None => Ok(destination),
+
+        let mut destinations = Vec::new();
+        for entry in entries {
+            let Some(destination) = Self::parse(&entry.to_ascii_lowercase()) else {
+                return Err(ConfigError::BadValue(format!(
+                    "{setting} {entry}: write HOSTS:PORT, as in billing.example:443, *.svc.cluster.local:80, 10.20.0.0/16:8443, \
+                     [fd00::/8]:* or public:443"
+                )));
+            };
+            if let Some(why) = destination.hosts.mistake() {
+                return Err(ConfigError::BadValue(format!("{setting} {entry}: {why}")));
             }
-        };
-        entries.into_iter().map(checked).collect()
+            destinations.push(destination);
+        }
+        Ok(destinations)
     }
 
     fn parse(entry: &str) -> Option<Self> {
@@ -148,9 +149,12 @@ impl Hosts {
 
 /// A name does not end in a number, as a mistyped address does.
 fn is_name(text: &str) -> bool {
-    let is_label =
-        |label: &str| !label.is_empty() && label.bytes().all(|c| c.is_ascii_alphanumeric() || b"-_".contains(&c));
-    text.split('.').all(is_label) && text.rsplit('.').next().is_some_and(|last| last.parse::<u64>().is_err())
+    let last_label = text.rsplit('.').next().unwrap_or(text);
+    text.split('.').all(is_label) && last_label.parse::<u64>().is_err()
+}
+
+fn is_label(label: &str) -> bool {
+    !label.is_empty() && label.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
 }
 
 #[cfg(test)]

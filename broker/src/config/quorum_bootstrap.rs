@@ -15,8 +15,13 @@ pub(super) fn assign_id(
     id: Option<i32>,
     this_host: &str,
 ) -> Result<(), ConfigError> {
-    let list = given.kafka.get(KEY).filter(|list| given.own.get("cluster.nodes") == Some(*list));
-    let Some((list, id)) = list.filter(|list| !list.contains(['=', '@'])).zip(id) else { return Ok(()) };
+    let Some(id) = id else { return Ok(()) };
+    let Some(list) = given.kafka.get(KEY) else { return Ok(()) };
+    let is_in_use = given.own.get("cluster.nodes") == Some(list);
+    let has_ids = list.contains(['=', '@']);
+    if !is_in_use || has_ids {
+        return Ok(());
+    }
     if nodes.is_empty() || nodes.iter().any(|node| node.node_id == id) {
         return Ok(());
     }

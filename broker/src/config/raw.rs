@@ -89,16 +89,16 @@ impl fmt::Debug for RawConfig {
 impl RawConfig {
     /// Copies Kafka's settings to our own keys of the same meaning. If one source sets both, our own key wins.
     pub(super) fn apply_kafka_aliases(&mut self) -> Result<(), ConfigError> {
-        let non_blank = |key: &str| self.kafka.get(key).filter(|value| !value.trim().is_empty());
+        let untrimmed = |key: &str| self.kafka.get(key).filter(|value| !value.trim().is_empty());
 
         let mut aliased = Vec::new();
         for kafkas in ["controller.quorum.voters", "controller.quorum.bootstrap.servers"] {
-            if let Some(value) = non_blank(kafkas) {
+            if let Some(value) = untrimmed(kafkas) {
                 aliased.push(("cluster.nodes", value.clone()));
             }
         }
         for kafkas in ["log.dir", "log.dirs"] {
-            let Some(value) = non_blank(kafkas) else { continue };
+            let Some(value) = untrimmed(kafkas) else { continue };
             if value.contains(',') {
                 return Err(ConfigError::BadValue(format!("{kafkas} {value}: only one data directory is supported")));
             }
@@ -111,10 +111,19 @@ impl RawConfig {
         Ok(())
     }
 
+    /// Returns the trimmed value of one of our own keys, unless it is empty.
+    pub(super) fn own_value(&self, key: &str) -> Option<&str> {
+        non_blank(self.own.get(key)?)
+    }
+
+    /// Returns the trimmed value of one of Kafka's settings, unless it is empty.
+    pub(super) fn setting(&self, key: &str) -> Option<&str> {
+        non_blank(self.kafka.get(key)?)
+    }
+
     /// Returns the value of one of Kafka's settings, or else its default.
     pub(super) fn setting_or_default(&self, key: &str) -> &str {
-        let default = find(table::BROKER, key).and_then(|def| def.default).unwrap_or_default();
-        self.kafka.get(key).map_or(default, String::as_str).trim()
+        self.kafka.get(key).map_or(default_of(key), String::as_str).trim()
     }
 
     /// Returns such a value as a number, or -1 if it is none.
@@ -165,4 +174,20 @@ impl RawConfig {
         self.foreign.extend(other.foreign);
         self
     }
+}
+
+/// Returns the default of one of Kafka's settings, or an empty text if it has none.
+pub(super) fn default_of(key: &str) -> &'static str {
+    find(table::BROKER, key).and_then(|def| def.default).unwrap_or_default()
+}
+
+/// Splits a list at its commas, and returns the trimmed items that are not empty.
+pub(super) fn list_items(list: &str) -> impl DoubleEndedIterator<Item = &str> {
+    list.split(',').filter_map(non_blank)
+}
+
+/// Trims a value. Returns `None` if nothing is left.
+pub(super) fn non_blank(value: &str) -> Option<&str> {
+    let value = value.trim();
+    if value.is_empty() { None } else { Some(value) }
 }

@@ -8,8 +8,9 @@ use highwater_text::jaas::{LoginModule, parse_modules, parse_section};
 use highwater_text::providers::has_placeholder;
 
 use super::of_listener::OfListener;
+use super::raw::list_items;
 use super::tokens::{TokenSettings, tokens};
-use super::{ClientAuth, ConfigError, KafkaListener, RawConfig, TlsSettings};
+use super::{ConfigError, KafkaListener, RawConfig};
 
 /// How the names of Apache Kafka's own classes begin. Highwater does the same without them.
 const KAFKAS_CLASSES: &[&str] = &["org.apache.kafka.", "kafka.security."];
@@ -103,36 +104,40 @@ pub struct LoginSettings {
 
 impl SecuritySettings {
     pub(super) fn read(given: &RawConfig) -> Result<Self, ConfigError> {
-        let set = |key: &str| given.kafka.get(key).map(|value| value.trim()).filter(|value| !value.is_empty());
-        let authorizer = set("authorizer.class.name");
-        if let Some(class) = authorizer.filter(|class| !is_kafkas(class)) {
+        let authorizer = given.setting("authorizer.class.name");
+        if let Some(class) = authorizer
+            && !is_kafkas(class)
+        {
             return Err(ConfigError::BadValue(format!(
                 "authorizer.class.name {class} cannot be loaded, because there is no JVM here; for ACLs use \
                  org.apache.kafka.metadata.authorizer.StandardAuthorizer"
             )));
         }
-        let super_users = set("super.users").unwrap_or_default().split(';').map(str::trim);
-        let super_users = super_users.filter(|user| !user.is_empty()).map(super_user);
-        let mut super_users = super_users.collect::<Result<BTreeSet<_>, _>>()?;
+
+        let mut super_users = BTreeSet::new();
+        for user in given.setting("super.users").unwrap_or_default().split(';').map(str::trim) {
+            if !user.is_empty() {
+                super_users.insert(super_user(user)?);
+            }
+        }
         let (admin, first_users) = given.first_users()?;
         super_users.extend(admin.map(|name| format!("User:{name}")));
+
+        let enforces = given.setting(ENFORCE).unwrap_or_default();
+        let allows_everyone = given.setting("allow.everyone.if.no.acl.found").unwrap_or_default();
         Ok(Self {
             has_acls: authorizer.is_some() || given.own.contains_key("tls.dir"),
-            reports_only: set(ENFORCE).is_some_and(|value| value.eq_ignore_ascii_case("false")),
+            reports_only: enforces.eq_ignore_ascii_case("false"),
             super_users,
             first_users,
-            allows_without_rules: set("allow.everyone.if.no.acl.found")
-                .is_some_and(|value| value.eq_ignore_ascii_case("true")),
+            allows_without_rules: allows_everyone.eq_ignore_ascii_case("true"),
         })
     }
 
     /// Returns the listeners whose clients are administrators if they have no certificate.
     pub(crate) fn open_listeners<'a>(&self, listeners: &'a [KafkaListener]) -> impl Iterator<Item = &'a KafkaListener> {
         let is_open = self.has_acls && self.super_users.contains(ANONYMOUS);
-        let needs_certificate = |tls: &TlsSettings| tls.client_auth == ClientAuth::Required;
-        listeners.iter().filter(move |listener| {
-            is_open && listener.login.is_none() && !listener.tls.as_ref().is_some_and(needs_certificate)
-        })
+        listeners.iter().filter(move |listener| is_open && listener.login.is_none() && !listener.needs_certificate())
     }
 
     /// Logs what makes ACLs pointless.
@@ -163,10 +168,7 @@ pub(super) fn login(given: &RawConfig, listener: &str, is_tls: bool) -> Result<L
     let wrong = |reason: String| ConfigError::BadValue(format!("listener {listener}: {reason}"));
     let settings = OfListener::new(given, listener);
     let mechanisms = match settings.get("sasl.enabled.mechanisms") {
-        Some(names) => {
-            let names = names.split(',').map(str::trim).filter(|name| !name.is_empty());
-            names.map(mechanism).collect::<Result<Vec<_>, _>>().map_err(wrong)?
-        }
+        Some(names) => list_items(names).map(mechanism).collect::<Result<Vec<_>, _>>().map_err(wrong)?,
         // A password that is readable on the network has to be asked for, and tokens need further settings.
         None if is_tls => vec![SaslMechanism::ScramSha512, SaslMechanism::ScramSha256, SaslMechanism::Plain],
         None => vec![SaslMechanism::ScramSha512, SaslMechanism::ScramSha256],
@@ -178,9 +180,14 @@ pub(super) fn login(given: &RawConfig, listener: &str, is_tls: bool) -> Result<L
         BTreeMap::new()
     };
     let has_tokens = mechanisms.contains(&SaslMechanism::OauthBearer);
-    let tokens = has_tokens.then(|| tokens(given, listener)).transpose()?;
-    let session_times = mechanisms.iter().filter_map(|mechanism| session_time(&settings, *mechanism).transpose());
-    let session_times = session_times.collect::<Result<_, _>>().map_err(wrong)?;
+    let tokens = if has_tokens { Some(tokens(given, listener)?) } else { None };
+
+    let mut session_times = BTreeMap::new();
+    for &mechanism in &mechanisms {
+        if let Some(time) = session_time(&settings, mechanism).map_err(wrong)? {
+            session_times.insert(mechanism, time);
+        }
+    }
     Ok(LoginSettings { mechanisms, users, tokens, session_times, accepts_certificates: false })
 }
 
@@ -189,16 +196,14 @@ pub(super) fn login_of_node(given: &RawConfig, listener: &str) -> Result<LoginSe
     Ok(LoginSettings { accepts_certificates: true, ..login(given, listener, true)? })
 }
 
-fn session_time(
-    settings: &OfListener<'_>,
-    mechanism: SaslMechanism,
-) -> Result<Option<(SaslMechanism, Duration)>, String> {
+/// Returns after which time a client has to log in again, if ever.
+fn session_time(settings: &OfListener<'_>, mechanism: SaslMechanism) -> Result<Option<Duration>, String> {
     const KEY: &str = "connections.max.reauth.ms";
-    let value = settings.of_mechanism(mechanism.name(), KEY).or_else(|| settings.get(KEY));
-    match value.unwrap_or("0").parse() {
+    let value = settings.for_mechanism(mechanism.name(), KEY).unwrap_or("0");
+    match value.parse() {
         Ok(0) => Ok(None),
-        Ok(ms) => Ok(Some((mechanism, Duration::from_millis(ms)))),
-        Err(_) => Err(format!("{KEY} {} is not a number of milliseconds", value.unwrap_or_default())),
+        Ok(ms) => Ok(Some(Duration::from_millis(ms))),
+        Err(_) => Err(format!("{KEY} {value} is not a number of milliseconds")),
     }
 }
 
@@ -214,9 +219,7 @@ fn mechanism(name: &str) -> Result<SaslMechanism, String> {
 /// Rejects classes that would have to be loaded. Kafka's own do what Highwater does.
 fn check_classes(settings: &OfListener<'_>, mechanisms: &[SaslMechanism]) -> Result<(), String> {
     for key in LOGIN_CLASSES {
-        let mut classes = mechanisms
-            .iter()
-            .filter_map(|mechanism| settings.of_mechanism(mechanism.name(), key).or_else(|| settings.get(key)));
+        let mut classes = mechanisms.iter().filter_map(|mechanism| settings.for_mechanism(mechanism.name(), key));
         if let Some(class) = classes.find(|class| !is_kafkas(class)) {
             return Err(format!("{key} {class} cannot be loaded, because there is no JVM here; remove it"));
         }
@@ -237,8 +240,11 @@ pub(super) fn login_modules(
     const KEY: &str = "sasl.jaas.config";
     let wrong = |what: &str, reason: String| ConfigError::BadValue(format!("listener {listener}: {what}: {reason}"));
     let settings = OfListener::new(given, listener);
-    let of_mechanism = settings.secret(&format!("{}.{KEY}", mechanism.name().to_lowercase()))?;
-    if let Some(text) = of_mechanism.map_or_else(|| settings.secret(KEY), |text| Ok(Some(text)))? {
+    let mut text = settings.secret(&format!("{}.{KEY}", mechanism.name().to_lowercase()))?;
+    if text.is_none() {
+        text = settings.secret(KEY)?;
+    }
+    if let Some(text) = text {
         return parse_modules(text.text()).map_err(|reason| wrong(KEY, reason));
     }
 
@@ -250,30 +256,35 @@ pub(super) fn login_modules(
     let modules = parse_section(&text, &sections).map_err(|reason| wrong(&file, reason))?.unwrap_or_default();
 
     // In such a file, Java would put its system properties in their place.
-    let mut options = modules.iter().flat_map(|module| &module.options);
-    match options.find(|(key, value)| (key.starts_with(USER) || key.starts_with("ssl.")) && has_placeholder(value)) {
-        Some((key, _)) => Err(wrong(
-            &file,
-            format!("{key} has a placeholder, which is not replaced in this file: use {KEY} with config.providers"),
-        )),
-        None => Ok(modules),
+    for (key, value) in modules.iter().flat_map(|module| &module.options) {
+        let is_used = key.starts_with(USER) || key.starts_with("ssl.");
+        if is_used && has_placeholder(value) {
+            let reason =
+                format!("{key} has a placeholder, which is not replaced in this file: use {KEY} with config.providers");
+            return Err(wrong(&file, reason));
+        }
     }
+    Ok(modules)
 }
 
 fn plain_users(modules: &[LoginModule]) -> Result<BTreeMap<String, Password>, String> {
-    if let Some(module) =
-        modules.iter().find(|module| !is_kafkas(&module.class) && !module.class.starts_with("com.sun."))
-    {
-        return Err(format!(
-            "the login module {} cannot be loaded, because there is no JVM here; remove it",
-            module.class
-        ));
+    let mut users = BTreeMap::new();
+    for module in modules {
+        let class = &module.class;
+        if !is_kafkas(class) && !class.starts_with("com.sun.") {
+            return Err(format!("the login module {class} cannot be loaded, because there is no JVM here; remove it"));
+        }
+        if !class.ends_with(PLAIN_MODULE) {
+            continue;
+        }
+
+        for (key, password) in &module.options {
+            if let Some(name) = key.strip_prefix(USER) {
+                users.insert(name.to_owned(), Password::new(password));
+            }
+        }
     }
-    let options =
-        modules.iter().filter(|module| module.class.ends_with(PLAIN_MODULE)).flat_map(|module| &module.options);
-    let user =
-        |(key, password): (&String, &String)| Some((key.strip_prefix(USER)?.to_owned(), Password::new(password)));
-    Ok(options.filter_map(user).collect())
+    Ok(users)
 }
 
 #[cfg(test)]

@@ -88,10 +88,14 @@ impl fmt::Debug for PemSource {
 /// Returns how `tls.dir` is used, if it is set. Kafka's settings for key stores do not change that.
 pub(super) fn of_directory(given: &RawConfig) -> Result<Option<TlsSettings>, ConfigError> {
     let Some(dir) = given.own.get(DIRECTORY) else { return Ok(None) };
-    let kept = OF_DIRECTORY.into_iter().filter_map(|key| Some((key.to_owned(), given.kafka.get(key)?.clone())));
-    let given =
-        RawConfig { own: [(DIRECTORY.to_owned(), dir.clone())].into(), kafka: kept.collect(), ..RawConfig::default() };
-    for_listener(&given, DIRECTORY, false).map(Some)
+    let mut relevant = RawConfig::default();
+    relevant.own.insert(DIRECTORY.to_owned(), dir.clone());
+    for key in OF_DIRECTORY {
+        if let Some(value) = given.kafka.get(key) {
+            relevant.kafka.insert(key.to_owned(), value.clone());
+        }
+    }
+    for_listener(&relevant, DIRECTORY, false).map(Some)
 }
 
 /// Reads how nodes connect to each other, if that is with TLS: their certificate identifies them to each other.
@@ -128,20 +132,16 @@ pub(super) fn authorities(given: &RawConfig, listener: &str) -> Result<Option<Pe
 pub(super) fn for_listener(given: &RawConfig, listener: &str, has_login: bool) -> Result<TlsSettings, ConfigError> {
     let wrong = |reason: String| ConfigError::BadValue(format!("listener {listener} speaks TLS: {reason}"));
     let settings = OfListener::new(given, listener);
-    let set = |key: &str| settings.get(key).map(str::to_owned);
-    let list = |key: &str| settings.list(key).into_iter().map(str::to_owned).collect();
-    if let Some(class) = set("ssl.engine.factory.class") {
+    if let Some(class) = settings.get("ssl.engine.factory.class") {
         return Err(wrong(format!(
             "ssl.engine.factory.class {class} cannot be loaded, there is no JVM here; remove it"
         )));
     }
+
     let dir = given.own.get(DIRECTORY);
-    let file =
-        |key: &str, name| set(key).or_else(|| dir.cloned()).map(|path| PemSource::File(PathBuf::from(path), name));
-    let secret = |key: &str| settings.secret(key);
-    let inline = |key: &str| Ok(secret(key)?.map(|text| PemSource::Inline(text.text().to_owned())));
-    let certificate = inline("ssl.keystore.certificate.chain")?.or_else(|| file("ssl.keystore.location", "tls.crt"));
-    let key = inline("ssl.keystore.key")?.or_else(|| file("ssl.keystore.location", "tls.key"));
+    let key_store = settings.get("ssl.keystore.location").or(dir.map(String::as_str));
+    let certificate = inline_or_file(settings.secret("ssl.keystore.certificate.chain")?, key_store, "tls.crt");
+    let key = inline_or_file(settings.secret("ssl.keystore.key")?, key_store, "tls.key");
     let Some((certificate, key)) = certificate.zip(key) else {
         return Err(wrong(
             "set ssl.keystore.location to a PEM file or PKCS#12 key store with key and certificates, or to a directory that \
@@ -149,6 +149,7 @@ pub(super) fn for_listener(given: &RawConfig, listener: &str, has_login: bool) -
                 .to_owned(),
         ));
     };
+
     let authorities = authorities(given, listener)?;
     let client_auth = if has_login { settings.own("ssl.client.auth") } else { settings.get("ssl.client.auth") };
     let client_auth = match client_auth.map(|value| value.to_lowercase()).as_deref() {
@@ -162,20 +163,30 @@ pub(super) fn for_listener(given: &RawConfig, listener: &str, has_login: bool) -
         let reason = "ssl.client.auth needs ssl.truststore.location: a PEM file with the CAs of your clients";
         return Err(wrong(reason.to_owned()));
     }
-    let protocols = list("ssl.enabled.protocols");
-    let cipher_suites = list("ssl.cipher.suites");
+
+    let passwords =
+        StorePasswords { store: settings.secret("ssl.keystore.password")?, key: settings.secret("ssl.key.password")? };
+    let trust_passwords = StorePasswords { store: settings.secret("ssl.truststore.password")?, key: None };
+    let name_rules = settings.get("ssl.principal.mapping.rules").unwrap_or("DEFAULT");
     Ok(TlsSettings {
         certificate,
         key,
-        passwords: StorePasswords { store: secret("ssl.keystore.password")?, key: secret("ssl.key.password")? },
+        passwords,
         authorities,
-        trust_passwords: StorePasswords { store: secret("ssl.truststore.password")?, key: None },
+        trust_passwords,
         client_auth,
-        name_rules: NameRules::parse(settings.get("ssl.principal.mapping.rules").unwrap_or("DEFAULT"))
-            .map_err(wrong)?,
-        protocols,
-        cipher_suites,
+        name_rules: NameRules::parse(name_rules).map_err(wrong)?,
+        protocols: settings.list("ssl.enabled.protocols"),
+        cipher_suites: settings.list("ssl.cipher.suites"),
     })
+}
+
+/// Chooses the text of a setting over a key store. `name` is the file to read if the key store is a directory.
+fn inline_or_file(text: Option<Password>, key_store: Option<&str>, name: &'static str) -> Option<PemSource> {
+    match text {
+        Some(text) => Some(PemSource::Inline(text.text().to_owned())),
+        None => key_store.map(|path| PemSource::File(PathBuf::from(path), name)),
+    }
 }
 
 #[cfg(test)]

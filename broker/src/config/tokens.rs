@@ -4,10 +4,10 @@ use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use highwater_core::config::{find, table};
 use hyper::Uri;
 
 use super::of_listener::OfListener;
+use super::raw::{default_of, list_items};
 use super::security::{SaslMechanism, is_kafkas, login_modules};
 use super::tls::{self, PemSource, StorePasswords};
 use super::{ConfigError, RawConfig};
@@ -74,52 +74,77 @@ impl KeySource {
     }
 }
 
+/// The settings that apply to logins with tokens at a listener.
+struct OfTokens<'a>(OfListener<'a>);
+
+impl<'a> OfTokens<'a> {
+    fn get(&self, key: &str) -> Option<&'a str> {
+        self.0.for_mechanism(SaslMechanism::OauthBearer.name(), key)
+    }
+
+    fn or_default(&self, key: &str) -> &'a str {
+        self.get(key).unwrap_or(default_of(key))
+    }
+
+    fn is_true(&self, key: &str) -> bool {
+        self.or_default(key).eq_ignore_ascii_case("true")
+    }
+
+    fn number(&self, key: &str) -> Result<u64, String> {
+        let value = self.or_default(key);
+        value.parse().map_err(|_| format!("{key} {value} is not a number from 0"))
+    }
+
+    /// Reads a number of milliseconds. 0 counts as 1.
+    fn interval(&self, key: &str) -> Result<Duration, String> {
+        Ok(Duration::from_millis(self.number(key)?.max(1)))
+    }
+}
+
 /// Reads how a listener checks tokens.
 pub(super) fn tokens(given: &RawConfig, listener: &str) -> Result<TokenSettings, ConfigError> {
     let wrong = |reason: String| ConfigError::BadValue(format!("listener {listener}: {reason}"));
-    let settings = OfListener::new(given, listener);
-    let mechanism = SaslMechanism::OauthBearer.name();
-    let set = |key: &str| settings.of_mechanism(mechanism, key).or_else(|| settings.get(key));
-    let value =
-        |key: &str| set(key).or_else(|| find(table::BROKER, key).and_then(|def| def.default)).unwrap_or_default();
-    let number = |key: &str| {
-        let number = value(key).parse::<u64>();
-        number.map_err(|_| wrong(format!("{key} {} is not a number from 0", value(key))))
-    };
-    let ms = |key: &str| number(key).map(|ms| Duration::from_millis(ms.max(1)));
-    let is_allowed = |key: &str| value(key).eq_ignore_ascii_case("true");
-    if let Some(class) = set(VALIDATOR).filter(|class| !is_kafkas(class)) {
+    let settings = OfTokens(OfListener::new(given, listener));
+    if let Some(class) = settings.get(VALIDATOR)
+        && !is_kafkas(class)
+    {
         return Err(wrong(format!("{VALIDATOR} {class} cannot be loaded, because there is no JVM here; remove it")));
     }
-    let Some(keys) = set(KEYS) else {
+    let Some(keys) = settings.get(KEYS) else {
+        let mechanism = SaslMechanism::OauthBearer.name();
         return Err(wrong(format!(
             "{mechanism} needs {KEYS}, where your identity provider publishes its keys: without them, clients could write tokens \
              themselves"
         )));
     };
-    let issuer = set(ISSUER).map(str::to_owned);
-    if issuer.is_none() && !is_allowed("sasl.oauthbearer.allow.unverified.issuer") {
+
+    let issuer = settings.get(ISSUER).map(str::to_owned);
+    if issuer.is_none() && !settings.is_true("sasl.oauthbearer.allow.unverified.issuer") {
         return Err(wrong(format!("set {ISSUER} to the iss of your identity provider's tokens")));
     }
-    let audiences = value(AUDIENCE).split(',').map(str::trim).filter(|audience| !audience.is_empty());
-    let audiences: Vec<String> = audiences.map(str::to_owned).collect();
-    if audiences.is_empty() && !is_allowed("sasl.oauthbearer.allow.unverified.audience") {
+    let audiences: Vec<String> = list_items(settings.or_default(AUDIENCE)).map(str::to_owned).collect();
+    if audiences.is_empty() && !settings.is_true("sasl.oauthbearer.allow.unverified.audience") {
         return Err(wrong(format!(
             "set {AUDIENCE} to the aud of tokens for Kafka: else tokens for other services let their holders in"
         )));
     }
-    let retry = "sasl.oauthbearer.jwks.endpoint.retry.backoff";
+
     let (authorities, trust_passwords) = provider_trust(given, listener)?;
+    let keys = KeySource::parse(keys).map_err(wrong)?;
+    let clock_skew_seconds = settings.number("sasl.oauthbearer.clock.skew.seconds").map_err(wrong)?;
+    let refresh = settings.interval("sasl.oauthbearer.jwks.endpoint.refresh.ms").map_err(wrong)?;
+    let first_retry = settings.interval("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms").map_err(wrong)?;
+    let longest_retry = settings.interval("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms").map_err(wrong)?;
     Ok(TokenSettings {
-        keys: KeySource::parse(keys).map_err(wrong)?,
+        keys,
         authorities,
         trust_passwords,
         issuer,
         audiences,
-        clock_skew: Duration::from_secs(number("sasl.oauthbearer.clock.skew.seconds")?),
-        user_claim: value("sasl.oauthbearer.sub.claim.name").to_owned(),
-        refresh: ms("sasl.oauthbearer.jwks.endpoint.refresh.ms")?,
-        retry: (ms(&format!("{retry}.ms"))?, ms(&format!("{retry}.max.ms"))?),
+        clock_skew: Duration::from_secs(clock_skew_seconds),
+        user_claim: settings.or_default("sasl.oauthbearer.sub.claim.name").to_owned(),
+        refresh,
+        retry: (first_retry, longest_retry),
     })
 }
 

@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 
 use highwater_node::IDENTITY_FILE;
 
+use super::raw::list_items;
+
 /// The kernel's table of what is mounted where.
 const MOUNTS: &str = "/proc/self/mountinfo";
 
@@ -16,8 +18,8 @@ pub(super) fn mounted(volumes: &str) -> Option<PathBuf> {
 
 fn find_mounted<'a>(volumes: &'a str, mounts: &str) -> Option<&'a str> {
     // The directory is the fifth field of a line.
-    let is_mounted = |volume: &str| mounts.lines().any(|line| line.split(' ').nth(4) == Some(volume));
-    volumes.split(',').map(str::trim).find(|volume| !volume.is_empty() && is_mounted(volume))
+    let mount_points: Vec<&str> = mounts.lines().filter_map(|line| line.split(' ').nth(4)).collect();
+    list_items(volumes).find(|volume| mount_points.contains(volume))
 }
 
 /// Returns whether a directory contains a node's data.

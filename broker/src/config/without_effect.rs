@@ -21,13 +21,9 @@ pub(super) fn has_no_effect(key: &str) -> bool {
 
 /// Rejects settings without which the node would allow what they forbid.
 pub(super) fn check(given: &RawConfig, listeners: &[KafkaListener]) -> Result<(), ConfigError> {
-    let unloadable = |key: &str, class: &str, instead: &str| {
-        let reason = format!("{key} {class} cannot be loaded, because there is no JVM here; remove it: {instead}");
-        Err(ConfigError::BadValue(reason))
-    };
     for (key, instead) in PLUG_INS {
         if let Some(class) = given.kafka.get(key).filter(|class| !class.is_empty()) {
-            return unloadable(key, class, instead);
+            return Err(unloadable(key, class, instead));
         }
     }
 
@@ -44,13 +40,16 @@ pub(super) fn check(given: &RawConfig, listeners: &[KafkaListener]) -> Result<()
 
     // The listeners of `tls.dir` take a password in place of a certificate.
     let are_all_of_directory = listeners.iter().all(is_of_directory);
-    let has_authorizer = given.kafka.get("authorizer.class.name").is_some_and(|class| !class.trim().is_empty());
+    let has_authorizer = given.setting("authorizer.class.name").is_some();
     let has_users =
         has_authorizer || listeners.iter().any(|listener| listener.tls.is_some() || listener.login.is_some());
     for listener in listeners {
         let settings = OfListener::new(given, &listener.name);
-        if let Some(class) = settings.get("principal.builder.class").filter(|class| has_users && !is_kafkas(class)) {
-            return unloadable("principal.builder.class", class, "ssl.principal.mapping.rules names users");
+        if has_users
+            && let Some(class) = settings.get("principal.builder.class")
+            && !is_kafkas(class)
+        {
+            return Err(unloadable("principal.builder.class", class, "ssl.principal.mapping.rules names users"));
         }
         if is_of_directory(listener)
             && let Some(key) = tls::OF_DIRECTORY.into_iter().find(|key| settings.own(key).is_some())
@@ -69,6 +68,11 @@ pub(super) fn check(given: &RawConfig, listeners: &[KafkaListener]) -> Result<()
         }
     }
     Ok(())
+}
+
+fn unloadable(key: &str, class: &str, instead: &str) -> ConfigError {
+    let reason = format!("{key} {class} cannot be loaded, because there is no JVM here; remove it: {instead}");
+    ConfigError::BadValue(reason)
 }
 
 fn is_of_directory(listener: &KafkaListener) -> bool {
@@ -103,7 +107,7 @@ pub(super) fn ignored_for_certificates(given: &RawConfig, listeners: &[KafkaList
         }
 
         // The trust store also names the CA of an identity provider.
-        let token_keys = settings.of_mechanism("OAUTHBEARER", TOKEN_KEYS).or_else(|| settings.get(TOKEN_KEYS));
+        let token_keys = settings.for_mechanism("OAUTHBEARER", TOKEN_KEYS);
         let has_provider = token_keys.is_some_and(|address| address.starts_with("https:"));
         if !has_provider && let Some(key) = TRUST_STORE.into_iter().find(|key| settings.get(key).is_some()) {
             warnings.push(format!(
@@ -117,10 +121,12 @@ pub(super) fn ignored_for_certificates(given: &RawConfig, listeners: &[KafkaList
 impl Config {
     /// Logs the known settings that have no effect, unless they have their default.
     pub(super) fn log_settings_without_effect(&self) {
-        let is_ignored = |(key, value): &(&String, &String)| {
-            has_no_effect(key) && find_setting(key).is_some_and(|def| def.default != Some(value))
-        };
-        let names: Vec<&str> = self.kafka_settings.iter().filter(is_ignored).map(|(key, _)| key.as_str()).collect();
+        let mut names: Vec<&str> = Vec::new();
+        for (key, value) in &self.kafka_settings {
+            if has_no_effect(key) && find_setting(key).is_some_and(|def| def.default != Some(value)) {
+                names.push(key);
+            }
+        }
         if !names.is_empty() {
             tracing::info!(names = %names.join(" "), "ignoring settings that have no effect in Highwater");
         }
