@@ -160,14 +160,13 @@ impl Arrival {
         }
         // A few bytes may stand for the largest body.
         self.reserve(self.bytes + HTTP_BODY_BYTES).await?;
-        let inflated = self
-            .port
-            .shell()?
-            .heavy
-            .run(self.memory.party(), 0, move || inflate(codec, &packed, HTTP_BODY_BYTES))
-            .await;
-        let failed = || HttpError::new(ErrorCode::UnknownServerError, "failed to decompress: see the node's log");
-        let inflated = inflated.ok_or_else(failed)??;
+        let heavy = &self.port.shell()?.heavy;
+        let inflated = heavy.run(self.memory.party(), 0, move || inflate(codec, &packed, HTTP_BODY_BYTES)).await;
+        let Some(inflated) = inflated else {
+            return Err(HttpError::new(ErrorCode::UnknownServerError, "failed to decompress: see the node's log"));
+        };
+        let inflated = inflated?;
+
         if let Some(share) = self.intake.memory.lock().await.as_mut() {
             share.resize(inflated.len());
         }

@@ -55,8 +55,10 @@ fn has_body(headers: &HeaderMap) -> bool {
 /// Answers the preflight requests of CORS, and adds the headers for browsers to all other responses. No other origin may
 /// read what it requests with the cookie.
 pub(super) async fn add_headers(State(port): State<Port>, request: Request, next: Next) -> Response {
-    let is_allowed = |origin: &str| port.access.allows_origin(origin);
-    let origin = request.headers().get(ORIGIN).filter(|origin| origin.to_str().is_ok_and(is_allowed)).cloned();
+    let origin = match request.headers().get(ORIGIN) {
+        Some(origin) if origin.to_str().is_ok_and(|text| port.access.allows_origin(text)) => Some(origin.clone()),
+        _ => None,
+    };
     let is_browser = header(request.headers(), &USER_AGENT).is_some_and(|agent| agent.starts_with("Mozilla/"));
     let mut response = if request.method() == Method::OPTIONS && origin.is_some() {
         let allowed = [

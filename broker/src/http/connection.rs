@@ -187,9 +187,10 @@ impl HttpBody for AnswerBody {
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
-        let frame = ready!(Pin::new(&mut self.body).poll_frame(context));
-        let piece = |bytes| Bytes::from_owner(AnswerPiece { bytes, _exchange: Arc::clone(&self.exchange) });
-        Poll::Ready(frame.map(|frame| frame.map(|frame| frame.map_data(piece))))
+        let Some(frame) = ready!(Pin::new(&mut self.body).poll_frame(context)) else { return Poll::Ready(None) };
+        let frame =
+            frame?.map_data(|bytes| Bytes::from_owner(AnswerPiece { bytes, _exchange: Arc::clone(&self.exchange) }));
+        Poll::Ready(Some(Ok(frame)))
     }
 
     fn is_end_stream(&self) -> bool {

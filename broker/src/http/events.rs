@@ -39,8 +39,11 @@ pub(super) async fn let_tails_reconnect(request: Request, next: Next) -> Respons
     }
     let last_id = header(request.headers(), &LAST_EVENT_ID).map(str::to_owned);
     let response = next.run(request).await;
-    let may_pass = |error: &&HttpError| error.status.is_server_error() || error.status == StatusCode::TOO_MANY_REQUESTS;
-    let Some(error) = response.extensions().get::<HttpError>().filter(may_pass) else { return response };
+    let Some(error) = response.extensions().get::<HttpError>() else { return response };
+    let may_pass = error.status.is_server_error() || error.status == StatusCode::TOO_MANY_REQUESTS;
+    if !may_pass {
+        return response;
+    }
 
     let mut events = EventBuffer(format!("retry: {RETRY_MS}\n").into_bytes());
     events.named("failure", &serde_json::json!(error));

@@ -43,16 +43,25 @@ impl Query {
     }
 
     pub(super) fn decode(query: &str) -> Result<Self, HttpError> {
-        let decode = |text: &str| match percent_decode_str(&text.replace('+', " ")).decode_utf8() {
-            Ok(decoded) => Ok(decoded.into_owned()),
-            Err(_) => Err(HttpError::invalid(format!("{text} in the query is not UTF-8"))),
-        };
         let pairs = query.split('&').filter(|pair| !pair.is_empty());
         if pairs.clone().count() > HTTP_PARAMETERS {
             return Err(HttpError::invalid(format!("the query has more than {HTTP_PARAMETERS} parameters")));
         }
-        let pairs = pairs.map(|pair| pair.split_once('=').unwrap_or((pair, "")));
-        pairs.map(|(name, value)| Ok((decode(name)?, decode(value)?))).collect::<Result<_, _>>().map(Self)
+
+        let mut parameters = Vec::new();
+        for pair in pairs {
+            let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
+            parameters.push((Self::decode_part(name)?, Self::decode_part(value)?));
+        }
+        Ok(Self(parameters))
+    }
+
+    /// Decodes the name or the value of a parameter.
+    fn decode_part(text: &str) -> Result<String, HttpError> {
+        match percent_decode_str(&text.replace('+', " ")).decode_utf8() {
+            Ok(decoded) => Ok(decoded.into_owned()),
+            Err(_) => Err(HttpError::invalid(format!("{text} in the query is not UTF-8"))),
+        }
     }
 
     /// Returns the last value of a parameter.
@@ -67,9 +76,11 @@ impl Query {
 
     /// Parses the last value of a parameter. An empty one counts as none.
     pub(crate) fn parse<T: FromStr<Err: Display>>(&self, name: &str) -> Result<Option<T>, HttpError> {
-        let value = self.get(name).map(str::trim).filter(|value| !value.is_empty());
-        let parse = |value: &str| value.parse().map_err(|why| HttpError::invalid(format!("{name}={value}: {why}")));
-        value.map(parse).transpose()
+        let value = self.get(name).unwrap_or_default().trim();
+        if value.is_empty() {
+            return Ok(None);
+        }
+        value.parse().map(Some).map_err(|why| HttpError::invalid(format!("{name}={value}: {why}")))
     }
 
     /// Parses a number that has only the limits of its type.

@@ -19,14 +19,15 @@ use super::records::produce::PARSER;
 
 /// Parses the query of a read, and applies its filters to a record.
 pub fn query(text: &str, record: &Record) -> bool {
-    let parse = || {
-        let query = Query::decode(text)?;
-        format::of(&query)?;
-        query.parse::<Position>("from")?;
-        query.parse::<Cursor>("cursor")?;
-        Ok::<_, HttpError>(filter::of(&query)?.matches(record))
-    };
-    parse().is_ok()
+    apply_query(text, record).is_ok()
+}
+
+fn apply_query(text: &str, record: &Record) -> Result<bool, HttpError> {
+    let query = Query::decode(text)?;
+    format::of(&query)?;
+    query.parse::<Position>("from")?;
+    query.parse::<Cursor>("cursor")?;
+    Ok(filter::of(&query)?.matches(record))
 }
 
 /// Parses a `where`, and returns whether a value matches it.
@@ -56,19 +57,27 @@ pub fn body(content_type: &[u8], content_encoding: &[u8], body: &Bytes, limit: u
         let Ok(value) = HeaderValue::from_bytes(value) else { return false };
         headers.insert(name, value);
     }
-    let parse = || {
-        let body = inflate(encoding(&headers)?, body, limit)?;
-        let charset = Charset::of(&headers);
-        match BodyType::of(&headers)? {
-            BodyType::Json => PARSER
-                .parse_all("t", charset.json_text(&body)?)?
-                .try_for_each(|record| record.map(drop).map_err(HttpError::invalid)),
-            BodyType::Lines => body.split(|byte| *byte == b'\n').try_for_each(|line| {
-                let text = charset.json_text(line)?.trim();
-                if text.is_empty() { Ok(()) } else { PARSER.parse("t", text).map(drop).map_err(HttpError::invalid) }
-            }),
-            BodyType::Value => Ok(()),
+    parse_body(&headers, body, limit).is_ok()
+}
+
+fn parse_body(headers: &HeaderMap, body: &Bytes, limit: usize) -> Result<(), HttpError> {
+    let body = inflate(encoding(headers)?, body, limit)?;
+    let charset = Charset::of(headers);
+    match BodyType::of(headers)? {
+        BodyType::Json => {
+            for record in PARSER.parse_all("t", charset.json_text(&body)?)? {
+                let _record = record.map_err(HttpError::invalid)?;
+            }
         }
-    };
-    parse().is_ok()
+        BodyType::Lines => {
+            for line in body.split(|byte| *byte == b'\n') {
+                let text = charset.json_text(line)?.trim();
+                if !text.is_empty() {
+                    let _record = PARSER.parse("t", text).map_err(HttpError::invalid)?;
+                }
+            }
+        }
+        BodyType::Value => {}
+    }
+    Ok(())
 }

@@ -26,13 +26,8 @@ pub(super) enum Secret {
 impl Secret {
     /// Reads the header `Authorization`.
     pub(super) fn parse(header: &[u8]) -> Result<Self, HttpError> {
-        let basic = |encoded: &str| {
-            let decoded = Zeroizing::new(STANDARD.decode(encoded).ok()?);
-            let (user, password) = str::from_utf8(&decoded).ok()?.split_once(':')?;
-            Some(Self::Password { user: user.to_owned(), password: password.to_owned().into() })
-        };
         let parsed = match str::from_utf8(header).ok().and_then(|header| header.split_once(' ')) {
-            Some((scheme, rest)) if scheme.eq_ignore_ascii_case("basic") => basic(rest.trim()),
+            Some((scheme, rest)) if scheme.eq_ignore_ascii_case("basic") => Self::parse_basic(rest.trim()),
             Some((scheme, rest)) if scheme.eq_ignore_ascii_case("bearer") => {
                 Some(Self::Token(rest.trim().to_owned().into()))
             }
@@ -50,6 +45,13 @@ impl Secret {
                 (SaslMechanism::OauthBearer, format!("n,,\x01auth=Bearer {}\x01\x01", **token).into())
             }
         }
+    }
+
+    /// Parses USER:PASSWORD in base64.
+    fn parse_basic(encoded: &str) -> Option<Self> {
+        let decoded = Zeroizing::new(STANDARD.decode(encoded).ok()?);
+        let (user, password) = str::from_utf8(&decoded).ok()?.split_once(':')?;
+        Some(Self::Password { user: user.to_owned(), password: password.to_owned().into() })
     }
 
     /// Whether a Kafka client could log in with it at a listener.
@@ -123,8 +125,9 @@ impl HttpLogin {
     }
 
     pub(super) fn time_left(&self, shell: &Shell) -> Duration {
-        let left = |end: i64| u64::try_from(end.saturating_sub(shell.clock().wall.0)).unwrap_or(0);
-        self.ends_ms.map_or(Duration::MAX, |end| Duration::from_millis(left(end)))
+        let Some(ends_ms) = self.ends_ms else { return Duration::MAX };
+        let left_ms = ends_ms.saturating_sub(shell.clock().wall.0);
+        Duration::from_millis(u64::try_from(left_ms).unwrap_or(0))
     }
 }
 

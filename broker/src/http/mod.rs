@@ -38,7 +38,6 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Router, middleware};
-use highwater_node::Partition;
 use highwater_protocol::error_code::ErrorCode;
 use parking_lot::Mutex;
 use tokio::net::TcpListener;
@@ -205,6 +204,25 @@ async fn cluster_id(State(started): State<StartedShell>) -> Result<impl IntoResp
     Ok(([(CONTENT_TYPE, "application/json")], body.to_string()))
 }
 
+/// Returns a line for each partition with a replica here that is offline, or that has no leader.
+fn offline_partitions(shell: &Shell) -> Vec<String> {
+    let image = shell.image();
+    let mut lines = Vec::new();
+    for partition in shell.node.partitions().iter() {
+        let key = partition.key();
+        let mut reason = Arc::clone(partition).state().offline;
+        if reason.is_none()
+            && let Some(topic) = image.topic_by_id(key.topic_id)
+        {
+            reason = leaderless_reason(shell, topic, key.partition);
+        }
+        if let Some(reason) = reason {
+            lines.push(format!("{key}: {reason}"));
+        }
+    }
+    lines
+}
+
 /// A node is ready if it hears from a controller and its disk responds and has room for records. Offline partitions are listed, but
 /// do not make a node unready. With `?exclude=disk`, neither does a full disk: clients need the node to make room.
 async fn ready(State(started): State<StartedShell>, uri: axum::http::Uri) -> (StatusCode, String) {
@@ -229,15 +247,8 @@ async fn ready(State(started): State<StartedShell>, uri: axum::http::Uri) -> (St
         }
         return (StatusCode::SERVICE_UNAVAILABLE, format!("{refusal}\n"));
     }
-    let image = shell.image();
-    let trouble = |partition: &Arc<dyn Partition>| {
-        let key = partition.key();
-        let offline = Arc::clone(partition).state().offline;
-        let topic = image.topic_by_id(key.topic_id);
-        let reason = offline.or_else(|| leaderless_reason(shell, topic?, key.partition))?;
-        Some(format!("{key}: {reason}"))
-    };
-    let offline: Vec<String> = shell.node.partitions().iter().filter_map(trouble).collect();
+
+    let offline = offline_partitions(shell);
     if offline.is_empty() {
         (StatusCode::OK, "ready\n".to_owned())
     } else {

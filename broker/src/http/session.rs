@@ -92,9 +92,14 @@ fn cookie_name(shell: &Shell) -> String {
 
 fn session_id(shell: &Shell, headers: &HeaderMap) -> Option<String> {
     let start = format!("{}=", cookie_name(shell));
-    // The cookies of other programs on this host may contain anything.
-    let find = |line: &str| line.split(';').find_map(|cookie| cookie.trim().strip_prefix(&start)).map(str::to_owned);
-    headers.get_all(COOKIE).iter().find_map(|line| find(&String::from_utf8_lossy(line.as_bytes())))
+    for line in headers.get_all(COOKIE) {
+        // The cookies of other programs on this host may contain anything.
+        let line = String::from_utf8_lossy(line.as_bytes());
+        if let Some(id) = line.split(';').find_map(|cookie| cookie.trim().strip_prefix(&start)) {
+            return Some(id.to_owned());
+        }
+    }
+    None
 }
 
 fn cookie(shell: &Shell, id: &str, seconds: u64) -> [(HeaderName, String); 1] {

@@ -57,9 +57,13 @@ pub(super) async fn create(caller: Caller, Json(request): Json<TicketRequest>) -
     for topic in &topics {
         caller.require(ApiKey::Fetch, Operation::Read, Resource::Topic(topic))?;
     }
-    // A node without logins ignores tickets. It issues them, so that a page needs no other code for it.
-    let anonymous = || HttpLogin { user: caller.name().to_owned(), stamp: Vec::new(), ends_ms: None };
-    let login = caller.login.clone().unwrap_or_else(anonymous).for_at_most(shell, Duration::from_secs(seconds));
+
+    let login = match &caller.login {
+        Some(login) => login.clone(),
+        // A node without logins ignores tickets. It issues them, so that a page needs no other code for it.
+        None => HttpLogin { user: caller.name().to_owned(), stamp: Vec::new(), ends_ms: None },
+    };
+    let login = login.for_at_most(shell, Duration::from_secs(seconds));
     let claims = TicketClaims { user: login.user, topics, ends_ms: login.ends_ms.unwrap_or_default() };
     let text = URL_SAFE_NO_PAD.encode(json!(claims).to_string());
     let ticket = format!("{text}.{}", signature(shell, &login.stamp, &text)?);
@@ -94,9 +98,11 @@ impl FromRequestParts<Port> for ReadingCaller {
         };
         browser::check(&shell.config, request)?;
         let address = check_for_login(shell, request)?;
-        let invalid =
-            || HttpError::needs_login("the ticket is invalid or has expired: get another from POST /v1/tickets");
-        let (login, topics) = verify(shell, ticket).ok_or_else(invalid)?;
+        let Some((login, topics)) = verify(shell, ticket) else {
+            return Err(HttpError::needs_login(
+                "the ticket is invalid or has expired: get another from POST /v1/tickets",
+            ));
+        };
         Ok(Self { caller: Caller::new(port, address, Some(login))?.sender_of(request), topics: Some(topics) })
     }
 }

@@ -136,11 +136,14 @@ pub(super) async fn rights(caller: Caller, query: Query) -> Answer {
     required(&query, "principal")?.clone_into(&mut session.principal);
     let image = caller.shell.image();
     let name = required(&query, "resource_name")?;
-    let is_allowed =
-        |operation| caller.shell.authorizer.decide(&image, &session, operation, kind, name) == Access::Allowed;
-    Ok(Json(
-        Operation::ALL.iter().filter(|operation| is_allowed(**operation)).map(|operation| operation.name()).collect(),
-    ))
+
+    let mut allowed = Vec::new();
+    for &operation in Operation::ALL.iter() {
+        if caller.shell.authorizer.decide(&image, &session, operation, kind, name) == Access::Allowed {
+            allowed.push(operation.name());
+        }
+    }
+    Ok(Json(allowed.into()))
 }
 
 pub(super) async fn quotas(caller: Caller) -> Answer {

@@ -74,12 +74,20 @@ async fn describe_all(
 ) -> Result<(Vec<Value>, usize), HttpError> {
     // The ids of a copy belong to the context of its original's topic.
     let mut ids = SchemaIds::default();
-    letters.iter().for_each(|letter| ids.add(&letter.topic, &stored(letter.record.clone())));
+    for letter in &letters {
+        ids.add(&letter.topic, &stored(letter.record.clone()));
+    }
     let mut decoder = caller.decoder(ids).await?;
 
     let work = move || {
-        let within_room = |letter| (decoder.json_bytes() < room).then(|| describe(letter, &mut decoder));
-        (letters.into_iter().map_while(within_room).collect(), decoder.json_bytes())
+        let mut described = Vec::new();
+        for letter in letters {
+            if decoder.json_bytes() >= room {
+                break;
+            }
+            described.push(describe(letter, &mut decoder));
+        }
+        (described, decoder.json_bytes())
     };
     caller.port.records.run_decoding(caller.memory.party(), false, work).await
 }
@@ -151,8 +159,10 @@ pub(super) struct LetterTopic {
 /// Turns the dead letters of a share group on.
 pub(super) async fn turn_on(caller: Caller, Json(LetterTopic { group, topic }): Json<LetterTopic>) -> Changed {
     let admin = caller.client().await?.admin();
-    let set = |name: &str, value: &str| ConfigChange::Set(name.to_owned(), value.to_owned());
-    let changes = [set(GROUP_TOPIC_SETTING, &topic), set(COPY_SETTING, "true")];
+    let changes = [
+        ConfigChange::Set(GROUP_TOPIC_SETTING.to_owned(), topic.clone()),
+        ConfigChange::Set(COPY_SETTING.to_owned(), "true".to_owned()),
+    ];
     // A name that the group cannot have creates no topic.
     admin.alter_group_configs(&group, &changes, true).await?;
     prepare_group_topic(&admin, &group, &topic, false).await?;

@@ -210,11 +210,14 @@ struct NewOffset {
 
 impl Reset {
     pub(super) fn offsets(&self) -> Result<Vec<CommittedOffset>, HttpError> {
-        let parse = |NewOffset { topic, partition, offset }: &NewOffset| match offset.parse() {
-            Ok(offset @ 0..) => Ok(CommittedOffset { topic: topic.clone(), partition: *partition, offset }),
-            _ => Err(HttpError::invalid(format!("{offset} is not an offset: must be an integer of at least 0"))),
-        };
-        self.offsets.iter().map(parse).collect()
+        let mut offsets = Vec::new();
+        for NewOffset { topic, partition, offset } in &self.offsets {
+            let Ok(offset @ 0..) = offset.parse::<i64>() else {
+                return Err(HttpError::invalid(format!("{offset} is not an offset: must be an integer of at least 0")));
+            };
+            offsets.push(CommittedOffset { topic: topic.clone(), partition: *partition, offset });
+        }
+        Ok(offsets)
     }
 }
 

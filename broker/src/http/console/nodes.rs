@@ -41,13 +41,20 @@ pub(super) async fn settings(caller: Caller, query: Query) -> Answer {
 }
 
 fn describe_moves(moves: &[PartitionMove]) -> Value {
-    let describe = |planned: &PartitionMove| {
-        json!({
-            "topic": planned.partition.topic, "partition": planned.partition.partition, "from": planned.from, "to": planned.to,
-            "bytes": planned.bytes, "bytes_left": planned.bytes_left, "is_running": planned.is_running, "obstacle": planned.obstacle,
-        })
-    };
-    moves.iter().map(describe).collect()
+    moves.iter().map(describe_move).collect()
+}
+
+fn describe_move(planned: &PartitionMove) -> Value {
+    json!({
+        "topic": planned.partition.topic,
+        "partition": planned.partition.partition,
+        "from": planned.from,
+        "to": planned.to,
+        "bytes": planned.bytes,
+        "bytes_left": planned.bytes_left,
+        "is_running": planned.is_running,
+        "obstacle": planned.obstacle,
+    })
 }
 
 fn change(operation: &str, node: Option<i32>) -> Result<NodeChange, HttpError> {

@@ -92,12 +92,13 @@ pub(super) async fn load(admin: &Admin, group: &str, is_share: bool) -> highwate
 
 /// Returns the lag of each.
 pub(super) async fn measure(caller: &Caller, all: &[&GroupOffset]) -> Vec<Option<Lag>> {
-    let reported = |progress: &&GroupOffset| ReportedOffset {
+    let reported = all.iter().map(|progress| ReportedOffset {
         topic: progress.topic.clone(),
         partition: progress.partition,
         committed: progress.offset,
-    };
-    let in_logs = lag::measure(&caller.shell, all.iter().map(reported).collect()).await;
+    });
+    let in_logs = lag::measure(&caller.shell, reported.collect()).await;
+
     let lags = all.iter().zip(in_logs).map(|(progress, in_log)| match progress.lag {
         LagSource::Log => in_log,
         LagSource::Queue(records) => Some(Lag { records: records?, since: in_log.and_then(|lag| lag.since) }),

@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use highwater_client::admin::{
     Admin, CLUSTER, ConfigChange, ConfigEntry, ConfigResource, NewTopic, Operation, RemotePartition, ResourceType,
 };
-use highwater_client::{Isolation, Partition, StartFrom, Topic};
+use highwater_client::{Isolation, StartFrom, Topic};
 use highwater_common::json::status;
 use highwater_common::remote::Remote;
 use highwater_common::units;
@@ -98,27 +98,36 @@ pub(super) async fn list(caller: Caller) -> Answer {
     let topics = admin.list_topics().await?;
     let time = caller.shell.clock().wall.0;
     let logs = Logs::of(&caller, &admin, &topics).await;
-    let describe = |topic: &Topic| {
-        let keys = || topic.partitions.iter().map(|partition| (topic.name.clone(), partition.index));
-        let count = |has: fn(&Partition) -> bool| topic.partitions.iter().filter(|partition| has(partition)).count();
-        json!({
-            "name": topic.name,
-            "id": topic.id.to_string(),
-            "end": keys().map(|key| Some(logs.offsets.get(&key)?.end)).sum::<Option<i64>>().map(|end| end.to_string()),
-            "is_internal": topic.is_internal,
-            "partitions": topic.partitions.len(),
-            "replicas": topic.partitions.first().map_or(0, |partition| partition.replicas.len()),
-            "leaderless": count(|partition| partition.leader < 0),
-            "under_replicated": count(|partition| partition.isr.len() < partition.replicas.len()),
-            "records": keys().map(|key| logs.offsets.get(&key).map(|log| log.end - log.start)).sum::<Option<i64>>(),
-            "bytes": keys().map(|key| logs.bytes.get(&key)).sum::<Option<i64>>(),
-            "local_records": keys().map(|key| logs.local_records(&key)).sum::<Option<i64>>(),
-            "remote_bytes": logs.remote.bytes_of(&topic.name),
-        })
-    };
-    Ok(Json(
-        json!({ "topics": topics.iter().map(describe).collect::<Vec<_>>(), "time": time, "missing": logs.missing }),
-    ))
+    let topics: Vec<Value> = topics.iter().map(|topic| describe_topic(topic, &logs)).collect();
+    Ok(Json(json!({ "topics": topics, "time": time, "missing": logs.missing })))
+}
+
+fn describe_topic(topic: &Topic, logs: &Logs) -> Value {
+    let partitions = &topic.partitions;
+    let leaderless = partitions.iter().filter(|partition| partition.leader < 0).count();
+    let under_replicated = partitions.iter().filter(|partition| partition.isr.len() < partition.replicas.len()).count();
+
+    // A sum is null if the number of any partition is missing.
+    let keys: Vec<(String, i32)> = partitions.iter().map(|partition| (topic.name.clone(), partition.index)).collect();
+    let end: Option<i64> = keys.iter().map(|key| logs.offsets.get(key).map(|log| log.end)).sum();
+    let records: Option<i64> = keys.iter().map(|key| logs.offsets.get(key).map(|log| log.end - log.start)).sum();
+    let bytes: Option<i64> = keys.iter().map(|key| logs.bytes.get(key)).sum();
+    let local_records: Option<i64> = keys.iter().map(|key| logs.local_records(key)).sum();
+
+    json!({
+        "name": topic.name,
+        "id": topic.id.to_string(),
+        "end": end.map(|end| end.to_string()),
+        "is_internal": topic.is_internal,
+        "partitions": partitions.len(),
+        "replicas": partitions.first().map_or(0, |partition| partition.replicas.len()),
+        "leaderless": leaderless,
+        "under_replicated": under_replicated,
+        "records": records,
+        "bytes": bytes,
+        "local_records": local_records,
+        "remote_bytes": logs.remote.bytes_of(&topic.name),
+    })
 }
 
 pub(super) async fn partitions(caller: Caller, query: Query) -> Answer {
@@ -143,10 +152,11 @@ pub(super) async fn partitions(caller: Caller, query: Query) -> Answer {
         }
     }
 
-    let describe = |partition: &Partition| {
+    let mut partitions = Vec::new();
+    for partition in &topic.partitions {
         let key = (topic.name.clone(), partition.index);
         let offsets = logs.offsets.get(&key);
-        json!({
+        partitions.push(json!({
             "index": partition.index,
             "leader": (partition.leader >= 0).then_some(partition.leader),
             "epoch": partition.leader_epoch,
@@ -158,9 +168,8 @@ pub(super) async fn partitions(caller: Caller, query: Query) -> Answer {
             "bytes": logs.bytes.get(&key),
             "local_records": logs.local_records(&key),
             "remote": logs.remote.partitions.get(&key).map(describe_remote),
-        })
-    };
-    let partitions: Vec<_> = topic.partitions.iter().map(describe).collect();
+        }));
+    }
     Ok(Json(json!({
         "id": topic.id.to_string(),
         "is_internal": topic.is_internal,

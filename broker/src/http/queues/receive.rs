@@ -86,8 +86,10 @@ pub(in crate::http) async fn receive(
 
     let (reply, received) = oneshot::channel();
     tokio::spawn(receive_for(caller.clone(), queue.clone(), request, reply));
-    let failed = || HttpError::new(ErrorCode::UnknownServerError, "failed to receive records: see the node's log");
-    let received = received.await.map_err(|_| failed())??;
+    let Ok(received) = received.await else {
+        return Err(HttpError::new(ErrorCode::UnknownServerError, "failed to receive records: see the node's log"));
+    };
+    let received = received?;
 
     // Many workers may have passed that check before any of them had records.
     if let Err(error) = caller.memory.reserve(2 * received.bytes()).await {

@@ -107,12 +107,10 @@ impl WriteSchemas {
         work: impl FnOnce(&mut Encoders) -> Result<T, HttpError> + Send + 'static,
     ) -> Result<T, HttpError> {
         let encoders = Arc::clone(&self.encoders);
-        let failed = || HttpError::new(ErrorCode::UnknownServerError, "failed to encode records: see the node's log");
-        self.shell
-            .heavy
-            .run(self.party, HTTP_BODY_BYTES, move || work(&mut encoders.lock()))
-            .await
-            .ok_or_else(failed)?
+        match self.shell.heavy.run(self.party, HTTP_BODY_BYTES, move || work(&mut encoders.lock())).await {
+            Some(encoded) => encoded,
+            None => Err(HttpError::new(ErrorCode::UnknownServerError, "failed to encode records: see the node's log")),
+        }
     }
 
     /// Returns the size of all that was encoded.

@@ -72,10 +72,7 @@ impl RecordRoutes {
         work: impl FnOnce(Chunk) -> T + Send + 'static,
     ) -> Result<T, HttpError> {
         // With gzip, zstd or a schema, a few bytes can stand for many megabytes.
-        let is_light = |batch: &Batch| {
-            matches!(batch.header.compression(), Ok(Compression::None | Compression::Snappy | Compression::Lz4))
-        };
-        let is_light = !has_schemas && chunk.bytes <= SMALL_BYTES && chunk.batches.iter().all(is_light);
+        let is_light = !has_schemas && chunk.bytes <= SMALL_BYTES && chunk.batches.iter().all(has_light_compression);
         self.run_decoding(party, is_light, || work(chunk)).await
     }
 
@@ -110,6 +107,10 @@ pub(super) fn find_topic(
 /// Returns a record that the client has read, as its batch has it.
 pub(super) fn stored(ConsumerRecord { offset, timestamp, key, value, headers, .. }: ConsumerRecord) -> Record {
     Record { offset, timestamp, key, value, headers }
+}
+
+fn has_light_compression(batch: &Batch) -> bool {
+    matches!(batch.header.compression(), Ok(Compression::None | Compression::Snappy | Compression::Lz4))
 }
 
 fn no_topic(name: &str) -> HttpError {

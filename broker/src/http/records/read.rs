@@ -153,10 +153,10 @@ pub(in crate::http) async fn value(
     let decode = move |chunk| {
         let range = offset..offset.saturating_add(1);
         let filter = &Filter::default();
-        let mut found = None;
         let scan = Scan { partition: &partition, range, direction: ScanDirection::Forward, filter, max: 1 };
-        let failure = scan.run(chunk, |record| found.replace(record).is_none()).failure;
-        found.ok_or(failure.unwrap_or(missing))
+        let mut first = None;
+        let scanned = scan.run(chunk, |record| first.replace(record).is_none());
+        first.ok_or(scanned.failure.unwrap_or(missing))
     };
     let record = port.records.decode(reader.caller.memory.party(), chunk, false, decode).await??;
 

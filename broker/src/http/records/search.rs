@@ -77,8 +77,9 @@ pub(in crate::http) async fn search(
         bytes: 0,
     };
 
-    let busy = || HttpError::busy(format!("this node runs {SEARCHES} searches, its limit: try again"));
-    let slot = port.records.searches.claim_place(search.reader.caller.memory.party()).await.ok_or_else(busy)?;
+    let Some(slot) = port.records.searches.claim_place(search.reader.caller.memory.party()).await else {
+        return Err(HttpError::busy(format!("this node runs {SEARCHES} searches, its limit: try again")));
+    };
 
     let (stream, response) = EventStream::open(&search.reader.caller);
     let runtime = tokio::runtime::Handle::current();

@@ -99,8 +99,9 @@ pub(in crate::http) async fn tail(
         waited: Duration::ZERO,
     };
 
-    let busy = || HttpError::busy(format!("this node has {TAILS} tails, its limit: use another node"));
-    let slot = port.records.tails.claim_place(party).await.ok_or_else(busy)?;
+    let Some(slot) = port.records.tails.claim_place(party).await else {
+        return Err(HttpError::busy(format!("this node has {TAILS} tails, its limit: use another node")));
+    };
     // A caller that writes a record after it has seen the response finds it in the stream.
     tail.locate(HTTP_LEADER_WAIT).await?;
 

@@ -113,7 +113,9 @@ fn references(given: Vec<ReferenceBody>, of: &SubjectName) -> Result<Vec<Referen
     if given.len() > SOURCES {
         return Err(too_large(format!("the schema has {} references, and the limit is {SOURCES}", given.len())));
     }
-    let reference = |ReferenceBody { name, subject, version }| {
+
+    let mut references = Vec::new();
+    for ReferenceBody { name, subject, version } in given {
         if name.is_empty() || name.len() > NAME_BYTES {
             return Err(invalid(format!("the name of a reference has {} bytes: use 1 to {NAME_BYTES}", name.len())));
         }
@@ -122,9 +124,10 @@ fn references(given: Vec<ReferenceBody>, of: &SubjectName) -> Result<Vec<Referen
                 "the reference {name:?} has version {version}: write one from 1, or -1 for the latest"
             )));
         }
-        Ok(Reference { name, target: SubjectName::parse(&subject, &of.context)?.version(version) })
-    };
-    given.into_iter().map(reference).collect()
+        let target = SubjectName::parse(&subject, &of.context)?.version(version);
+        references.push(Reference { name, target });
+    }
+    Ok(references)
 }
 
 fn stored(field: &str, json: &RawValue, rewrite: fn(&str) -> Result<String, String>) -> Result<String, RegistryError> {

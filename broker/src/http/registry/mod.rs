@@ -136,11 +136,13 @@ async fn answer(port: &Port, request: Request) -> CallResult {
     let writer = Writer { reader, refusal: (!caller.may_change()).then_some(ONLY_READS) };
 
     // A subject may contain an encoded slash, so the path is split first.
-    let decode = |part| {
-        let decoded = percent_decode_str(part).decode_utf8();
-        decoded.map_err(|_| HttpError::invalid(format!("{part} in the path is not UTF-8")))
-    };
-    let parts: Vec<_> = head.uri.path().trim_matches('/').split('/').map(decode).collect::<Result<_, _>>()?;
+    let mut parts = Vec::new();
+    for part in head.uri.path().trim_matches('/').split('/') {
+        let Ok(decoded) = percent_decode_str(part).decode_utf8() else {
+            return Err(HttpError::invalid(format!("{part} in the path is not UTF-8")).into());
+        };
+        parts.push(decoded);
+    }
     let parts: Vec<&str> = parts.iter().map(AsRef::as_ref).collect();
     let (context, path) = match parts.as_slice() {
         ["contexts", context, path @ ..] if !path.is_empty() => (context_name(context)?, path),

@@ -55,17 +55,16 @@ impl<'a> SchemaObject<'a> {
     /// The schema is in `context`. Its references name their subjects so that both its client and an import find them.
     pub(super) fn of_schema(call: &Call, context: &str, id: i32, definition: &'a Arc<Definition>) -> Self {
         let base = if context == call.context { context } else { "" };
-        let reference = |Reference { name, target }: &'a Reference| ReferenceObject {
-            name,
-            subject: target.subject.within(base),
-            version: target.number,
-        };
+        let mut references = Vec::with_capacity(definition.references.len());
+        for Reference { name, target } in &definition.references {
+            references.push(ReferenceObject { name, subject: target.subject.within(base), version: target.number });
+        }
         Self {
             version: None,
             id,
             guid: definition.guid().to_string(),
             schema_type: &definition.format,
-            references: definition.references.iter().map(reference).collect(),
+            references,
             metadata: serde_json::from_str(&definition.metadata).ok(),
             rule_set: serde_json::from_str(&definition.rule_set).ok(),
             schema: definition.text.as_str().into(),
@@ -99,10 +98,13 @@ impl<'a> SchemaObject<'a> {
         if let Some(form) = form {
             let reader = &call.writer.reader;
             let schema = parsed(reader, self.definition).await?;
-            let failed =
-                |error| RegistryError::new(Code::TooLarge, format!("cannot print the schema in that format: {error}"));
             let party = reader.party_for_stored(self.definition);
-            self.schema = parse_with(&reader.shell, party, move |_| schema.print(form).map_err(failed)).await?.into();
+            let printed = parse_with(&reader.shell, party, move |_| {
+                schema.print(form).map_err(|error| {
+                    RegistryError::new(Code::TooLarge, format!("cannot print the schema in that format: {error}"))
+                })
+            });
+            self.schema = printed.await?.into();
         }
         if form == Some(Form::Resolved) {
             self.references.clear();

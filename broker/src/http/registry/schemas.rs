@@ -87,9 +87,11 @@ pub(super) async fn by_id(mut call: Call, id: &str, part: IdAnswer) -> CallResul
             call.reply_page(names)
         }
         IdAnswer::Versions => {
-            let object =
-                |holder: &VersionName| json!({ "subject": holder.subject.to_string(), "version": holder.number });
-            call.reply_page(schema.holders().filter(is_shown).map(object).collect())
+            let mut versions = Vec::new();
+            for holder in schema.holders().filter(is_shown) {
+                versions.push(json!({ "subject": holder.subject.to_string(), "version": holder.number }));
+            }
+            call.reply_page(versions)
         }
         IdAnswer::Object | IdAnswer::Text => {
             let version = image.registry.versions(&subject).rfind(|version| version.id == id && reader.sees(&subject));

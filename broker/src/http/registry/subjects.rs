@@ -18,11 +18,15 @@ const ALL_CONTEXTS: &str = ":*:";
 pub(super) async fn contexts(mut call: Call) -> CallResult {
     call.writer.reader.catch_up().await;
     let reader = &call.writer.reader;
-    let is_visible = |context: &&str| {
-        let all = SubjectName::new(context, "");
-        reader.image.registry.subjects(&all).any(|(name, _)| !name.is_context() && reader.sees(name))
-    };
-    let names: BTreeSet<&str> = reader.image.registry.contexts().filter(is_visible).chain([DEFAULT_CONTEXT]).collect();
+    let registry = &reader.image.registry;
+    let mut names = BTreeSet::from([DEFAULT_CONTEXT]);
+    for context in registry.contexts() {
+        let prefix = SubjectName::new(context, "");
+        if registry.subjects(&prefix).any(|(name, _)| !name.is_context() && reader.sees(name)) {
+            names.insert(context);
+        }
+    }
+
     let prefix = call.query.get("contextPrefix").unwrap_or_default();
     call.reply_page(names.into_iter().filter(|name| name.starts_with(prefix)).collect())
 }
@@ -113,16 +117,16 @@ pub(super) async fn by_metadata(mut call: Call, subject: &str) -> CallResult {
     if keys.len() != values.len() {
         return Err(HttpError::invalid("each key in the query needs one value").into());
     }
-    let fits = |version: &&Version| {
-        let metadata: Value = serde_json::from_str(&version.definition.metadata).unwrap_or_default();
-        (or_deleted || !version.is_deleted)
-            && keys.iter().zip(&values).all(|(key, value)| metadata["properties"][key] == **value)
-    };
+
     let version = call.writer.reader.newest(|reader| {
         reader.require(Operation::Describe, &subject)?;
         reader.image.registry.find(&subject, None, or_deleted)?;
-        let missing = || RegistryError::new(Code::NoSchema, format!("no version of {subject} has these properties"));
-        reader.image.registry.versions(&subject).rfind(fits).cloned().ok_or_else(missing)
+        for version in reader.image.registry.versions(&subject).rev() {
+            if (or_deleted || !version.is_deleted) && has_properties(version, &keys, &values) {
+                return Ok(version.clone());
+            }
+        }
+        Err(RegistryError::new(Code::NoSchema, format!("no version of {subject} has these properties")))
     });
     let version = version.await?;
     SchemaObject::of_version(&call, &subject, &version).reply(call, false).await
@@ -190,4 +194,10 @@ fn version_number(text: &str) -> Result<Option<i32>, RegistryError> {
             Err(RegistryError::new(Code::InvalidVersion, message))
         }
     }
+}
+
+/// Whether the metadata of a version has, for each key, the value at the same position.
+fn has_properties(version: &Version, keys: &[&str], values: &[&str]) -> bool {
+    let metadata: Value = serde_json::from_str(&version.definition.metadata).unwrap_or_default();
+    keys.iter().zip(values).all(|(key, value)| metadata["properties"][key] == **value)
 }
