@@ -106,13 +106,13 @@ impl Certificates {
         for (file, expiry) in expiries {
             page.sample(name, &format!("file=\"{file}\""), expiry.as_secs());
         }
-        let count = |certificate: &Arc<Certificate>| certificate.current.lock().authorities.len();
+        let authorities = self.0.iter().map(|certificate| certificate.current.lock().authorities.len()).max();
         page.family(
             "highwater_tls_authorities",
             "gauge",
             "CAs that this node trusts: two while a new one replaces another.",
         );
-        page.sample("highwater_tls_authorities", "", self.0.iter().map(count).max().unwrap_or_default());
+        page.sample("highwater_tls_authorities", "", authorities.unwrap_or_default());
         let failures: u64 = self.0.iter().map(|certificate| certificate.failures.load(Ordering::Relaxed)).sum();
         let name = "highwater_tls_reload_failures_total";
         page.family(name, "counter", "New certificates that could not be used. The log has the reasons.");
@@ -125,14 +125,13 @@ impl Certificates {
         loop {
             checks.tick().await;
             let all = self.clone();
-            let check = move || {
+            let check = tokio::task::spawn_blocking(move || {
                 for certificate in &all.0 {
                     certificate.reload();
                     certificate.warn_of_expiry();
                 }
-            };
-            let checked = tokio::task::spawn_blocking(check).await;
-            if checked.is_err() {
+            });
+            if check.await.is_err() {
                 tracing::error!("reading the certificates failed unexpectedly");
             }
         }
@@ -143,7 +142,7 @@ impl Certificate {
     fn open(settings: &TlsSettings, config: &Config) -> Result<Self, String> {
         let users = config.listeners.iter().filter(|listener| listener.tls.as_ref() == Some(settings));
         let listeners: Vec<_> = users.map(|listener| (listener.name.clone(), listener.host.clone())).collect();
-        let is_for_nodes = [&config.peer_tls, &config.tls].contains(&&Some(settings.clone()));
+        let is_for_nodes = config.peer_tls.as_ref() == Some(settings) || config.tls.as_ref() == Some(settings);
         let nodes = is_for_nodes.then(|| NodeList { nodes: Mutex::new(config.nodes.clone()), own: config.node_id });
         let user =
             listeners.first().map_or("the port for other nodes".to_owned(), |(name, _)| format!("listener {name}"));
@@ -191,14 +190,19 @@ impl Certificate {
 
     /// Sets the nodes of the cluster.
     pub(crate) fn set_nodes(&self, nodes: &[PeerAddress]) {
-        self.nodes.iter().for_each(|list| *list.nodes.lock() = nodes.to_vec());
+        if let Some(list) = &self.nodes {
+            *list.nodes.lock() = nodes.to_vec();
+        }
     }
 
     /// Whether a verified certificate is one of a node, which makes its holder an administrator: the port for nodes would let the holder
     /// do more.
     pub(crate) fn is_of_node(&self, presented: &CertificateDer<'_>) -> bool {
-        let is_own = || self.nodes.is_some() && self.current.lock().chain.first() == Some(presented);
-        !self.nodes_named_by(presented).is_empty() || is_own()
+        if !self.nodes_named_by(presented).is_empty() {
+            return true;
+        }
+        // This node's own certificate counts, too.
+        self.nodes.is_some() && self.current.lock().chain.first() == Some(presented)
     }
 
     /// Takes new files if they are usable. Others are reported once.
@@ -231,15 +235,13 @@ impl Certificate {
 
     /// Returns the files with the time at which the first certificate in each expires.
     fn expiries(&self) -> Vec<(String, UnixTime)> {
-        let TlsCredentials { chain, authorities, .. } = &**self.current.lock();
-        let earliest =
-            |certificates: &[CertificateDer<'_>]| certificates.iter().filter_map(expiry).min_by_key(UnixTime::as_secs);
-        let files = [(Some(&self.settings.certificate), chain), (self.settings.authorities.as_ref(), authorities)];
-        let expiry = |(source, certificates): (Option<&PemSource>, &Vec<_>)| {
-            let name = source?.path().map_or_else(|| "(inline)".to_owned(), |path| path.display().to_string());
-            Some((name, earliest(certificates)?))
-        };
-        files.into_iter().filter_map(expiry).collect()
+        let credentials = self.current.lock();
+        let mut expiries = Vec::new();
+        expiries.extend(first_expiry(&self.settings.certificate, &credentials.chain));
+        if let Some(source) = &self.settings.authorities {
+            expiries.extend(first_expiry(source, &credentials.authorities));
+        }
+        expiries
     }
 
     /// Connections that are open outlast their certificate, which hides the problem until the next restart.
@@ -263,11 +265,10 @@ impl Certificate {
     /// Clients compare the certificate with the advertised host.
     fn warn_of_other_host(&self) {
         let credentials = Arc::clone(&self.current.lock());
-        let names = |host: &str| {
-            let certificate = ParsedCertificate::try_from(credentials.chain.first()?).ok()?;
-            rustls::client::verify_server_name(&certificate, &ServerName::try_from(host).ok()?).ok()
-        };
-        for (listener, host) in self.listeners.iter().filter(|(_, host)| names(host).is_none()) {
+        for (listener, host) in &self.listeners {
+            if names_host(&credentials.chain, host) {
+                continue;
+            }
             tracing::warn!(
                 listener,
                 host,
@@ -276,6 +277,20 @@ impl Certificate {
             );
         }
     }
+}
+
+/// Returns the name of a file, and when the first of its certificates expires.
+fn first_expiry(source: &PemSource, certificates: &[CertificateDer<'_>]) -> Option<(String, UnixTime)> {
+    let name = source.path().map_or_else(|| "(inline)".to_owned(), |path| path.display().to_string());
+    let earliest = certificates.iter().filter_map(expiry).min_by_key(UnixTime::as_secs)?;
+    Some((name, earliest))
+}
+
+/// Whether the first certificate of a chain is valid for a host.
+fn names_host(chain: &[CertificateDer<'_>], host: &str) -> bool {
+    let Some(Ok(certificate)) = chain.first().map(ParsedCertificate::try_from) else { return false };
+    let Ok(name) = ServerName::try_from(host) else { return false };
+    rustls::client::verify_server_name(&certificate, &name).is_ok()
 }
 
 impl CertificateFiles {
@@ -310,8 +325,11 @@ impl TlsCredentials {
             let server = Arc::new(server.with_no_client_auth().with_cert_resolver(resolver));
             return Ok(Self { chain, server, client: None, authorities: Vec::new() });
         }
-        let authorities = files.authorities.as_ref().map(|files| files.certificates(&settings.trust_passwords.text()));
-        let authorities = authorities.transpose().map_err(in_truststore)?.unwrap_or_default();
+
+        let authorities = match &files.authorities {
+            Some(store) => store.certificates(&settings.trust_passwords.text()).map_err(in_truststore)?,
+            None => Vec::new(),
+        };
         let verifier = Arc::new(verifier(settings, files, &authorities, &provider)?);
         let mut client = None;
         if let Some(nodes) = nodes {
@@ -386,8 +404,12 @@ fn certified_key(
 
 fn allowed_versions(names: &[String]) -> Result<Vec<&'static SupportedProtocolVersion>, String> {
     let known = [("TLSv1.2", &rustls::version::TLS12), ("TLSv1.3", &rustls::version::TLS13)];
-    let is_allowed = |name: &str| names.iter().any(|allowed| allowed.eq_ignore_ascii_case(name));
-    let versions: Vec<_> = known.into_iter().filter(|(name, _)| is_allowed(name)).map(|(_, version)| version).collect();
+    let mut versions = Vec::new();
+    for (name, version) in known {
+        if names.iter().any(|allowed| allowed.eq_ignore_ascii_case(name)) {
+            versions.push(version);
+        }
+    }
     if versions.is_empty() {
         return Err(format!("ssl.enabled.protocols {}: TLSv1.2 and TLSv1.3 are supported", names.join(",")));
     }

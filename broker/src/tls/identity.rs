@@ -10,13 +10,15 @@ use crate::config::PeerAddress;
 /// node.
 pub(crate) fn nodes_named_by(certificate: &CertificateDer<'_>, nodes: &[PeerAddress]) -> Vec<i32> {
     let Ok(certificate) = EndEntityCert::try_from(certificate) else { return Vec::new() };
-    let is_named = |host: &str| {
-        let Ok(name) = ServerName::try_from(host) else { return false };
-        let is_literal = matches!(name, ServerName::IpAddress(_))
-            || certificate.valid_dns_names().any(|name| name.eq_ignore_ascii_case(host));
-        is_literal && certificate.verify_is_valid_for_subject_name(&name).is_ok()
-    };
-    nodes.iter().filter(|node| is_named(&node.host)).map(|node| node.node_id).collect()
+    nodes.iter().filter(|node| names_literally(&certificate, &node.host)).map(|node| node.node_id).collect()
+}
+
+/// Whether a certificate is valid for a host without the help of a wildcard.
+fn names_literally(certificate: &EndEntityCert<'_>, host: &str) -> bool {
+    let Ok(name) = ServerName::try_from(host) else { return false };
+    let is_literal = matches!(name, ServerName::IpAddress(_))
+        || certificate.valid_dns_names().any(|name| name.eq_ignore_ascii_case(host));
+    is_literal && certificate.verify_is_valid_for_subject_name(&name).is_ok()
 }
 
 #[cfg(test)]

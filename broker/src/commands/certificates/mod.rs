@@ -111,11 +111,11 @@ pub fn run(arguments: &CertificatesArguments) -> Result<(), CertificatesError> {
     for node in &arguments.nodes {
         let hosts = std::iter::once(node.as_str()).chain(LOCAL).chain(arguments.host.iter().map(String::as_str));
         let mut names: Vec<String> = Vec::new();
-        hosts.for_each(|host| {
+        for host in hosts {
             if !names.iter().any(|name| name == host) {
                 names.push(host.to_owned());
             }
-        });
+        }
         authority.create(&dir.join(node), node, names, Purpose::Node)?;
     }
     for client in &arguments.client {
@@ -170,11 +170,12 @@ impl Authority {
                 )));
             }
         }
-        let (made, secret, issuer) = create_ca()?;
+
+        let (authority, secret) = create_ca()?;
         write(&key, &secret, SECRET)?;
-        write(&certificate, &made, PUBLIC)?;
+        write(&certificate, &authority.certificate, PUBLIC)?;
         println!("created {} and {}; keep {} off the nodes", certificate.display(), key.display(), key.display());
-        Ok(Self { certificate: made, issuer })
+        Ok(authority)
     }
 
     fn read(certificate: &Path, key: &Path) -> Result<Self, CertificatesError> {
@@ -254,12 +255,13 @@ impl Authority {
     }
 }
 
-/// Returns a new CA: its certificate, its key, and what signs with it.
-fn create_ca() -> Result<(String, String, Issuer<'static, KeyPair>), CertificatesError> {
+/// Returns a new CA, and its key in PEM format.
+fn create_ca() -> Result<(Authority, String), CertificatesError> {
     let pair = generate_key()?;
     let params = ca_params(&pair)?;
     let certificate = pem("CERTIFICATE", params.self_signed(&pair)?.der());
-    Ok((certificate, pem("PRIVATE KEY", pair.serialized_der()), Issuer::new(params, pair)))
+    let key = pem("PRIVATE KEY", pair.serialized_der());
+    Ok((Authority { certificate, issuer: Issuer::new(params, pair) }, key))
 }
 
 fn certificates_in(text: &str) -> Result<Vec<CertificateDer<'static>>, CertificatesError> {

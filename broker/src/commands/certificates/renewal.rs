@@ -55,8 +55,8 @@ fn add_ca(dir: &Path) -> Result<(), CertificatesError> {
         return Err(CertificatesError::Ca("there is a second CA already: run this with --renew".to_owned()));
     }
     let trusted = Authority::open(dir)?.certificate;
-    let (certificate, key, _) = create_ca()?;
-    trust_everywhere(dir, &(trusted + &certificate))?;
+    let (new_ca, key) = create_ca()?;
+    trust_everywhere(dir, &(trusted + &new_ca.certificate))?;
     // Written last, because it allows --renew.
     write(&next, &key, SECRET)
 }
@@ -145,8 +145,16 @@ fn names(certificate: &CertificateDer<'_>) -> Vec<String> {
     else {
         return Vec::new();
     };
-    // They look like `DnsName("hw-1")` and `IpAddress(127.0.0.1)`.
-    let bare = |name: &String| name.split(['(', ')', '"']).filter(|part| !part.is_empty()).nth(1).map(str::to_owned);
-    let canonical = |name: String| name.parse::<std::net::IpAddr>().map_or(name, |address| address.to_string());
-    presented.iter().filter_map(bare).map(canonical).collect()
+
+    let mut names = Vec::new();
+    for text in &presented {
+        // They look like `DnsName("hw-1")` and `IpAddress(127.0.0.1)`.
+        let mut parts = text.split(['(', ')', '"']).filter(|part| !part.is_empty());
+        let Some(name) = parts.nth(1) else { continue };
+        match name.parse::<std::net::IpAddr>() {
+            Ok(address) => names.push(address.to_string()),
+            Err(_) => names.push(name.to_owned()),
+        }
+    }
+    names
 }

@@ -224,10 +224,9 @@ impl LogDir<'_> {
 impl LogContext<'_> {
     /// Whether compaction has merged a segment into the previous one.
     fn is_merged(&self, path: &Path, before: &SegmentReport) -> bool {
-        let below = |end: SegmentPosition| {
-            inspect::base_offset(path).is_some_and(|base| base < before.next_offset.min(end.base_offset))
-        };
-        self.checkpoint().is_some_and(below)
+        let Some(checkpoint) = self.checkpoint() else { return false };
+        let Some(base) = inspect::base_offset(path) else { return false };
+        base < before.next_offset.min(checkpoint.base_offset)
     }
 
     /// Adds the problems of a segment and its index.

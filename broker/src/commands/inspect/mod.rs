@@ -443,13 +443,14 @@ impl<'a> DataDirectory<'a> {
         let mut second = Summary::default();
         let folder = LogDir { disk: self.disk, dir, topic, journal: Some(&again.replay), is_used };
         folder.inspect(shown, &mut LineWriter::new(false, true), &mut second);
-        let found = tally.findings.split_off(before);
-        let is_there = |finding: &FileFinding| {
-            second.findings.iter().any(|other| (&other.path, other.position) == (&finding.path, finding.position))
-        };
-        tally
-            .findings
-            .extend(found.into_iter().filter(|finding| finding.severity != Severity::Damage || is_there(finding)));
+
+        for finding in tally.findings.split_off(before) {
+            let is_found_again =
+                second.findings.iter().any(|other| other.path == finding.path && other.position == finding.position);
+            if finding.severity != Severity::Damage || is_found_again {
+                tally.findings.push(finding);
+            }
+        }
     }
 
     /// Returns the directories of logs. Reports those that a start would delete.
