@@ -135,8 +135,12 @@ fn thinned(mut events: Vec<Event>, bytes: u64) -> Vec<Event> {
 /// Reorders events: the first of each key, then the second of each key, and so on.
 fn take_turns<K: Eq + Hash>(events: &mut Vec<Event>, key: impl Fn(&Event) -> K) {
     let mut counts: HashMap<K, usize> = HashMap::new();
-    let turn = |event: Event| (*counts.entry(key(&event)).and_modify(|count| *count += 1).or_default(), event);
-    let mut turns: Vec<(usize, Event)> = events.drain(..).map(turn).collect();
+    let mut turns: Vec<(usize, Event)> = Vec::with_capacity(events.len());
+    for event in events.drain(..) {
+        let count = counts.entry(key(&event)).or_default();
+        turns.push((*count, event));
+        *count += 1;
+    }
     turns.sort_by_key(|(turn, _)| *turn);
     events.extend(turns.into_iter().map(|(_, event)| event));
 }

@@ -29,8 +29,9 @@ pub(crate) struct OwnPorts {
 impl AddressCheck for Guard {
     /// A name that no entry could allow is not even resolved.
     fn check_name(&self, host: &str, port: u16) -> Result<(), String> {
-        let goes_by_address = |hosts: &Hosts| matches!(hosts, Hosts::Public | Hosts::Range(..));
-        if self.lists_name(host, port) || self.hosts(port).any(goes_by_address) {
+        if self.lists_name(host, port)
+            || self.hosts(port).any(|hosts| matches!(hosts, Hosts::Public | Hosts::Range(..)))
+        {
             Ok(())
         } else {
             Err(unlisted(self.setting, host, port))
@@ -49,18 +50,7 @@ impl AddressCheck for Guard {
             return Err(unlisted(self.setting, host, port));
         }
         for address in addresses {
-            let scope = scope(*address);
-            let allows = |hosts: &Hosts| match hosts {
-                Hosts::Public => scope == AddressScope::Public,
-                // An operator who writes 0.0.0.0/0 does not mean this host, or the service with its credentials.
-                Hosts::Range(first, bits) => {
-                    let is_meant = scope <= AddressScope::Private
-                        || (scope == AddressScope::Local && is_local_range(*first, *bits));
-                    is_meant && is_in_range(*address, *first, *bits)
-                }
-                Hosts::Name(_) | Hosts::Suffix(_) => is_named && scope <= AddressScope::Private,
-            };
-            if !self.hosts(port).any(allows) {
+            if !self.hosts(port).any(|hosts| allows(hosts, *address, is_named)) {
                 let explain = if is_named { needs_range } else { unlisted };
                 return Err(explain(self.setting, host, port));
             }
@@ -90,10 +80,6 @@ impl Guard {
 
 impl OwnPorts {
     async fn includes(&self, network: &dyn Network, addresses: &[IpAddr], port: u16) -> bool {
-        let reaches = |own: IpAddr, address: &IpAddr| match own.is_unspecified() {
-            true => network.is_local(*address),
-            false => own.to_canonical() == *address,
-        };
         let mut own: Vec<IpAddr> = self.bound.iter().filter(|bound| bound.port() == port).map(SocketAddr::ip).collect();
         let advertised: Vec<(String, u16)> = (self.advertised)();
         for (host, _) in advertised.into_iter().filter(|(_, own)| *own == port) {
@@ -102,8 +88,28 @@ impl OwnPorts {
                 Err(_) => own.extend(network.resolve(&host).await.unwrap_or_default()),
             }
         }
-        own.into_iter().any(|own| addresses.iter().any(|address| reaches(own, address)))
+        own.into_iter().any(|own| addresses.iter().any(|address| reaches(network, *address, own)))
     }
+}
+
+/// Whether an entry allows an address. `is_named` says whether some entry lists the name that resolved to it.
+fn allows(hosts: &Hosts, address: IpAddr, is_named: bool) -> bool {
+    let scope = scope(address);
+    match hosts {
+        Hosts::Public => scope == AddressScope::Public,
+        // An operator who writes 0.0.0.0/0 does not mean this host, or the service with its credentials.
+        Hosts::Range(first, bits) => {
+            let is_meant =
+                scope <= AddressScope::Private || (scope == AddressScope::Local && is_local_range(*first, *bits));
+            is_meant && is_in_range(address, *first, *bits)
+        }
+        Hosts::Name(_) | Hosts::Suffix(_) => is_named && scope <= AddressScope::Private,
+    }
+}
+
+/// Whether a connection to `address` arrives at a socket that listens on `own`.
+fn reaches(network: &dyn Network, address: IpAddr, own: IpAddr) -> bool {
+    if own.is_unspecified() { network.is_local(address) } else { own.to_canonical() == address }
 }
 
 fn unlisted(setting: &str, host: &str, port: u16) -> String {

@@ -104,13 +104,17 @@ impl PeerPort {
 
     /// Sets the nodes that requests go to, and whose certificates count.
     fn set_nodes(&self, listed: &BTreeMap<i32, String>) -> Vec<PeerAddress> {
-        let parsed = |(node_id, address): (&i32, &String)| {
-            let (host, port) = crate::config::address::split(address)?;
-            Some(PeerAddress { node_id: *node_id, host, port: port? })
-        };
-        let nodes: Vec<PeerAddress> = listed.iter().filter_map(parsed).collect();
+        let mut nodes = Vec::new();
+        for (&node_id, address) in listed {
+            if let Some((host, Some(port))) = crate::config::address::split(address) {
+                nodes.push(PeerAddress { node_id, host, port });
+            }
+        }
+
         self.peers.set_nodes(&nodes);
-        self.tls.iter().for_each(|tls| tls.certificate.set_nodes(&nodes));
+        if let Some(tls) = &self.tls {
+            tls.certificate.set_nodes(&nodes);
+        }
         nodes
     }
 

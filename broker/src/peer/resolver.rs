@@ -38,19 +38,17 @@ impl Resolver {
     pub(super) fn of(node: &PeerAddress) -> Self {
         let host = node.host.clone();
         let port = node.port;
-        let look_up = move || -> AddressLookup {
-            let host = host.clone();
-            Box::pin(async move {
-                if let Ok(address) = host.parse::<IpAddr>() {
-                    return Ok(vec![SocketAddr::new(address, port)]);
-                }
-                let found = tokio::net::lookup_host((host.as_str(), port)).await;
-                found
-                    .map(Iterator::collect)
-                    .map_err(|error| io::Error::other(format!("cannot resolve {host}: {error}")))
-            })
-        };
-        Self::new(Box::new(look_up))
+        Self::new(Box::new(move || Box::pin(Self::addresses_of(host.clone(), port))))
+    }
+
+    async fn addresses_of(host: String, port: u16) -> io::Result<Vec<SocketAddr>> {
+        if let Ok(address) = host.parse::<IpAddr>() {
+            return Ok(vec![SocketAddr::new(address, port)]);
+        }
+        match tokio::net::lookup_host((host.as_str(), port)).await {
+            Ok(addresses) => Ok(addresses.collect()),
+            Err(error) => Err(io::Error::other(format!("cannot resolve {host}: {error}"))),
+        }
     }
 
     fn new(look_up: Box<dyn Fn() -> AddressLookup + Send + Sync>) -> Self {
