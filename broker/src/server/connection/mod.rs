@@ -1,6 +1,7 @@
 //! One client connection. Each request runs in order, until it only has to wait, and responses are sent in order.
 
-use std::cell::RefCell;
+mod read_buffer;
+
 use std::collections::VecDeque;
 use std::io;
 use std::net::SocketAddr;
@@ -9,19 +10,19 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 
-use bytes::{Buf, BytesMut};
+use bytes::BytesMut;
 use futures_util::FutureExt;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error::DecodeError;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::frame::{LENGTH_BYTES, checked_length};
-use tokio::io::AsyncReadExt;
+use highwater_protocol::frame::LENGTH_BYTES;
 use tokio::sync::watch;
 use tokio::time::{Instant, Sleep};
 
+use self::read_buffer::RequestProgress;
 use super::limits::{
     FAILED_LOGIN_DELAY, IDLE_BUFFER, LOGIN_GRACE, MEMORY_WAIT, PENDING_REQUESTS, READ_STALL, READ_STALL_BYTES,
-    REUSED_BUFFER_BYTES, STOP_GRACE, UNSENT_RESPONSE_BYTES, WIDE_READ_BYTES, WRITE_BATCH_BYTES,
+    STOP_GRACE, UNSENT_RESPONSE_BYTES, WRITE_BATCH_BYTES,
 };
 use super::login::{Reply, StartedLogin, report_success};
 use super::transport::Transport;
@@ -31,7 +32,6 @@ use crate::api::request::mute::Mute;
 use crate::api::request::response::Response;
 use crate::base::actions::Actions;
 use crate::base::counters::CountedClient;
-use crate::base::limits::{READ_BYTES, SMALL_BYTES};
 use crate::base::sharing::{Party, Permit};
 use crate::security::{Session, SessionEnd};
 use crate::shell::{RemoteClient, Shell};
@@ -40,12 +40,6 @@ use crate::shell::{RemoteClient, Shell};
 const FETCHES: [ApiKey; 3] = [ApiKey::Fetch, ApiKey::ShareFetch, ApiKey::ReceiveRecords];
 /// The requests that act on the records before them. They take another way to a partition, and could overtake those.
 const AFTER_RECORDS: [ApiKey; 2] = [ApiKey::EndTxn, ApiKey::DeleteRecords];
-
-thread_local! {
-    /// Connections without a buffer read into this one, so that ten thousand idle connections need no ten thousand
-    /// buffers.
-    static SCRATCH: RefCell<Box<[u8]>> = RefCell::new(vec![0; READ_BYTES].into());
-}
 
 /// Why a connection was closed.
 #[derive(Debug, thiserror::Error)]
@@ -87,13 +81,6 @@ struct PendingRequest {
     _memory: Option<Permit>,
 }
 
-/// How far an incomplete request has arrived. The next [`READ_STALL_BYTES`] must arrive within [`READ_STALL`].
-#[derive(Clone, Copy)]
-struct RequestProgress {
-    since: Instant,
-    bytes: usize,
-}
-
 struct Connection {
     stream: Transport,
     client: RemoteClient,
@@ -110,7 +97,7 @@ struct Connection {
     large_since: Instant,
     /// As whom it takes memory for requests.
     party: Party,
-    /// The right to a buffer of [`WIDE_READ_BYTES`], from a large read until the buffer is freed.
+    /// The right to a buffer of `WIDE_READ_BYTES`, from a large read until the buffer is freed.
     wide_reads: Option<Permit>,
     pending: VecDeque<PendingRequest>,
     /// There was no memory for the next request. It waits until a response has been sent, which frees memory.
@@ -283,22 +270,6 @@ impl Connection {
         result
     }
 
-    /// Takes the first request out of the buffer, without its length.
-    fn split_frame(&mut self, length: usize) -> BytesMut {
-        self.read.advance(LENGTH_BYTES);
-        // A small last request takes the whole buffer, which frees it.
-        let is_last = self.read.len() == length && length < SMALL_BYTES;
-        let frame = if is_last { self.take_buffer() } else { self.read.split_to(length) };
-        if length > REUSED_BUFFER_BYTES {
-            self.read = BytesMut::from(&self.read[..]);
-        }
-
-        // The rest is the beginning of another request, whose time limit starts now.
-        self.restart_progress();
-        self.shell.metrics.bytes_in.fetch_add(length as u64, Ordering::Relaxed);
-        frame
-    }
-
     /// Passes a request to its handler, and queues the answer.
     fn start_request(&mut self, frame: BytesMut, memory: Option<Permit>) -> Result<(), DecodeError> {
         let is_fetch = FETCHES.iter().any(|key| has_key(&frame, *key));
@@ -377,39 +348,6 @@ impl Connection {
         }
     }
 
-    /// Takes memory for a request. A connection with pending requests does not wait for memory here, because their
-    /// responses would wait, too, and keep their own memory. A small request that is a connection's only one is in its
-    /// buffer already, and needs no memory: so clients that fill the memory with large requests block nobody else.
-    async fn reserve(&mut self, bytes: usize) -> Result<(), CloseReason> {
-        let memory = self.buffer_memory.get_or_insert_with(|| self.shell.budget.memory.empty(self.party));
-        if memory.amount() >= bytes || memory.try_resize(bytes) {
-            return Ok(());
-        }
-        self.lacks_memory = !self.pending.is_empty();
-        if self.lacks_memory || bytes <= READ_BYTES {
-            return Ok(());
-        }
-        self.actions.run(&self.shell.notifiers);
-        tokio::time::timeout(MEMORY_WAIT, memory.grow_to(bytes)).await.map_err(|_| CloseReason::NoMemory)
-    }
-
-    /// Takes memory for the next read, if the buffer is large already.
-    async fn make_room(&mut self) -> Result<(), CloseReason> {
-        if self.read.len() < READ_BYTES {
-            self.buffer_memory = None;
-            return Ok(());
-        }
-
-        let begun = Instant::now();
-        if self.buffer_memory.is_none() {
-            self.large_since = begun;
-        }
-        self.reserve(self.read.len().saturating_mul(2)).await?;
-        // The client cannot send while the node waits for memory.
-        self.large_since += begun.elapsed();
-        Ok(())
-    }
-
     /// Whether another request may start. Small requests may have large responses, so these count as well.
     fn has_room(&self) -> bool {
         let answers = self.pending.iter().map(|pending| match &pending.answer {
@@ -423,16 +361,6 @@ impl Connection {
     /// Whether the newest request must finish its preparation before another may start.
     fn is_preparing(&self) -> bool {
         matches!(self.pending.back(), Some(PendingRequest { answer: Answer::Preparing(_), .. }))
-    }
-
-    /// Returns the length of the first request in the buffer, if it is complete.
-    fn frame_length(&self) -> Result<Option<usize>, CloseReason> {
-        let Some(prefix) = self.read.first_chunk::<LENGTH_BYTES>() else { return Ok(None) };
-        if prefix.starts_with(&[0x16, 0x03]) {
-            return Err(CloseReason::Tls);
-        }
-        let length = checked_length(i32::from_be_bytes(*prefix), self.shell.config.max_request_bytes)?;
-        Ok((self.read.len() >= LENGTH_BYTES + length).then_some(length))
     }
 
     /// Takes the finished responses, in order. An error that closes the connection counts only once all responses
@@ -570,54 +498,6 @@ impl Connection {
         if self.is_expired { CloseReason::SessionEnded(SessionEnd::Expired) } else { CloseReason::Stopping }
     }
 
-    /// Restarts the time limit of the incomplete request: the client cannot send while nothing is read.
-    fn restart_progress(&mut self) {
-        if self.buffer_memory.is_some() {
-            self.large_since = Instant::now();
-        }
-        let bytes = self.read.len();
-        self.progress = (bytes > 0).then(|| RequestProgress { since: Instant::now(), bytes });
-    }
-
-    fn fill(&mut self) -> Result<(), CloseReason> {
-        // Unlike `try_read`, `read` knows that the socket is empty if the buffer is not filled, which saves a system
-        // call.
-        let taken = if self.read.capacity() == 0 {
-            SCRATCH.with_borrow_mut(|scratch| {
-                let taken = self.stream.read(scratch).now_or_never();
-                if let Some(Ok(bytes)) = taken {
-                    self.read.reserve(if bytes < SMALL_BYTES { bytes } else { READ_BYTES });
-                    self.read.extend_from_slice(&scratch[..bytes]);
-                }
-                taken
-            })
-        } else {
-            // Double the buffer, so that a large request is copied only a few times. Never trust the length that the
-            // client announces.
-            let needed = READ_BYTES.max(self.read.len());
-            if !self.read.try_reclaim(needed) {
-                self.read.reserve(if self.wide_reads.is_some() { needed.max(WIDE_READ_BYTES) } else { needed });
-            }
-            self.stream.read_buf(&mut self.read).now_or_never()
-        };
-
-        match taken {
-            None => Ok(()),
-            Some(Ok(0)) => Err(CloseReason::ByClient),
-            Some(Ok(bytes)) => {
-                if bytes >= READ_BYTES && self.wide_reads.is_none() {
-                    self.wide_reads = self.shell.budget.wide_reads.try_take(self.party, 1);
-                }
-                self.last_input = Instant::now();
-                if self.progress.is_none_or(|progress| self.read.len() >= progress.bytes + READ_STALL_BYTES) {
-                    self.progress = Some(RequestProgress { since: self.last_input, bytes: self.read.len() });
-                }
-                Ok(())
-            }
-            Some(Err(error)) => Err(error.into()),
-        }
-    }
-
     fn deadline(&self, is_congested: bool) -> Instant {
         if is_congested {
             return Instant::now() + std::time::Duration::from_millis(1);
@@ -633,15 +513,6 @@ impl Connection {
         }
         let idle = self.last_input + self.shell.budget.max_idle;
         self.progress.map_or(idle, |progress| idle.min(progress.since + READ_STALL))
-    }
-
-    fn take_buffer(&mut self) -> BytesMut {
-        self.wide_reads = None;
-        std::mem::take(&mut self.read)
-    }
-
-    fn holds_empty_buffer(&self) -> bool {
-        self.read.is_empty() && (self.read.capacity() > 0 || self.wide_reads.is_some())
     }
 
     fn handle_timeout(&mut self, is_congested: bool) -> Result<(), CloseReason> {

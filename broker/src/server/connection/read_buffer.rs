@@ -1,0 +1,145 @@
+//! The read buffer of a connection: fills it from the socket, takes memory for it, and cuts requests off it.
+
+use std::cell::RefCell;
+use std::sync::atomic::Ordering;
+
+use bytes::{Buf, BytesMut};
+use futures_util::FutureExt;
+use highwater_protocol::frame::{LENGTH_BYTES, checked_length};
+use tokio::io::AsyncReadExt;
+use tokio::time::Instant;
+
+use super::{CloseReason, Connection};
+use crate::base::limits::{READ_BYTES, SMALL_BYTES};
+use crate::server::limits::{MEMORY_WAIT, READ_STALL_BYTES, REUSED_BUFFER_BYTES, WIDE_READ_BYTES};
+
+thread_local! {
+    /// Connections without a buffer read into this one, so that ten thousand idle connections need no ten thousand
+    /// buffers.
+    static SCRATCH: RefCell<Box<[u8]>> = RefCell::new(vec![0; READ_BYTES].into());
+}
+
+/// How far an incomplete request has arrived. The next [`READ_STALL_BYTES`] must arrive within `READ_STALL`.
+#[derive(Clone, Copy)]
+pub(super) struct RequestProgress {
+    pub(super) since: Instant,
+    bytes: usize,
+}
+
+impl Connection {
+    pub(super) fn fill(&mut self) -> Result<(), CloseReason> {
+        // Unlike `try_read`, `read` knows that the socket is empty if the buffer is not filled, which saves a system
+        // call.
+        let taken = if self.read.capacity() == 0 {
+            SCRATCH.with_borrow_mut(|scratch| {
+                let taken = self.stream.read(scratch).now_or_never();
+                if let Some(Ok(bytes)) = taken {
+                    self.read.reserve(if bytes < SMALL_BYTES { bytes } else { READ_BYTES });
+                    self.read.extend_from_slice(&scratch[..bytes]);
+                }
+                taken
+            })
+        } else {
+            // Double the buffer, so that a large request is copied only a few times. Never trust the length that the
+            // client announces.
+            let needed = READ_BYTES.max(self.read.len());
+            if !self.read.try_reclaim(needed) {
+                self.read.reserve(if self.wide_reads.is_some() { needed.max(WIDE_READ_BYTES) } else { needed });
+            }
+            self.stream.read_buf(&mut self.read).now_or_never()
+        };
+
+        match taken {
+            None => Ok(()),
+            Some(Ok(0)) => Err(CloseReason::ByClient),
+            Some(Ok(bytes)) => {
+                if bytes >= READ_BYTES && self.wide_reads.is_none() {
+                    self.wide_reads = self.shell.budget.wide_reads.try_take(self.party, 1);
+                }
+                self.last_input = Instant::now();
+                if self.progress.is_none_or(|progress| self.read.len() >= progress.bytes + READ_STALL_BYTES) {
+                    self.progress = Some(RequestProgress { since: self.last_input, bytes: self.read.len() });
+                }
+                Ok(())
+            }
+            Some(Err(error)) => Err(error.into()),
+        }
+    }
+
+    /// Takes memory for the next read, if the buffer is large already.
+    pub(super) async fn make_room(&mut self) -> Result<(), CloseReason> {
+        if self.read.len() < READ_BYTES {
+            self.buffer_memory = None;
+            return Ok(());
+        }
+
+        let begun = Instant::now();
+        if self.buffer_memory.is_none() {
+            self.large_since = begun;
+        }
+        self.reserve(self.read.len().saturating_mul(2)).await?;
+        // The client cannot send while the node waits for memory.
+        self.large_since += begun.elapsed();
+        Ok(())
+    }
+
+    /// Takes memory for a request. A connection with pending requests does not wait for memory here, because their
+    /// responses would wait, too, and keep their own memory. A small request that is a connection's only one is in its
+    /// buffer already, and needs no memory: so clients that fill the memory with large requests block nobody else.
+    pub(super) async fn reserve(&mut self, bytes: usize) -> Result<(), CloseReason> {
+        let memory = self.buffer_memory.get_or_insert_with(|| self.shell.budget.memory.empty(self.party));
+        if memory.amount() >= bytes || memory.try_resize(bytes) {
+            return Ok(());
+        }
+        self.lacks_memory = !self.pending.is_empty();
+        if self.lacks_memory || bytes <= READ_BYTES {
+            return Ok(());
+        }
+        self.actions.run(&self.shell.notifiers);
+        tokio::time::timeout(MEMORY_WAIT, memory.grow_to(bytes)).await.map_err(|_| CloseReason::NoMemory)
+    }
+
+    /// Returns the length of the first request in the buffer, if it is complete.
+    pub(super) fn frame_length(&self) -> Result<Option<usize>, CloseReason> {
+        let Some(prefix) = self.read.first_chunk::<LENGTH_BYTES>() else { return Ok(None) };
+        if prefix.starts_with(&[0x16, 0x03]) {
+            return Err(CloseReason::Tls);
+        }
+        let length = checked_length(i32::from_be_bytes(*prefix), self.shell.config.max_request_bytes)?;
+        Ok((self.read.len() >= LENGTH_BYTES + length).then_some(length))
+    }
+
+    /// Takes the first request out of the buffer, without its length.
+    pub(super) fn split_frame(&mut self, length: usize) -> BytesMut {
+        self.read.advance(LENGTH_BYTES);
+        // A small last request takes the whole buffer, which frees it.
+        let is_last = self.read.len() == length && length < SMALL_BYTES;
+        let frame = if is_last { self.take_buffer() } else { self.read.split_to(length) };
+        if length > REUSED_BUFFER_BYTES {
+            self.read = BytesMut::from(&self.read[..]);
+        }
+
+        // The rest is the beginning of another request, whose time limit starts now.
+        self.restart_progress();
+        self.shell.metrics.bytes_in.fetch_add(length as u64, Ordering::Relaxed);
+        frame
+    }
+
+    /// Restarts the time limit of the incomplete request: the client cannot send while nothing is read.
+    pub(super) fn restart_progress(&mut self) {
+        if self.buffer_memory.is_some() {
+            self.large_since = Instant::now();
+        }
+        let bytes = self.read.len();
+        self.progress = (bytes > 0).then(|| RequestProgress { since: Instant::now(), bytes });
+    }
+
+    pub(super) fn take_buffer(&mut self) -> BytesMut {
+        self.wide_reads = None;
+        std::mem::take(&mut self.read)
+    }
+
+    pub(super) fn holds_empty_buffer(&self) -> bool {
+        self.read.is_empty() && (self.read.capacity() > 0 || self.wide_reads.is_some())
+    }
+}
