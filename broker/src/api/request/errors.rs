@@ -31,3 +31,15 @@ pub(crate) fn controller_code(reply: Result<Reply, Rejection>) -> ErrorCode {
         Err(rejection) => controller_error_code(&rejection),
     }
 }
+
+/// Returns the outcome of a request that the controller only accepts or rejects.
+pub(crate) fn controller_outcome(reply: Result<Reply, Rejection>) -> Result<(), (ErrorCode, String)> {
+    match reply {
+        Ok(Reply::Accepted) => Ok(()),
+        Ok(Reply::Rejected { code, message }) => Err((code, message)),
+        other => {
+            let message = "the controller does not answer: see `highwater cluster health`";
+            Err((controller_code(other), message.to_owned()))
+        }
+    }
+}

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use highwater_client::embedded::explain_denial;
+use highwater_core::controller::Request;
 use highwater_core::controller::subscriptions::{
     self, CONFLICT, Edit, Edited, Owner, SECRET_BYTES, URL, is_public_setting, not_found, without_query,
 };
-use highwater_core::controller::{Reply, Request};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::alter_subscriptions_request::AlteredSetting;
@@ -16,7 +16,7 @@ use tokio::time::Instant;
 
 use super::{Rejection, creation};
 use crate::api::request::changes::{Change, ChangeRequest, change};
-use crate::api::request::errors::controller_code;
+use crate::api::request::errors::controller_outcome;
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
@@ -136,13 +136,7 @@ async fn ask_controller(shell: &Arc<Shell>, request: Request) -> Result<(), Reje
     let mut actions = Actions::default();
     let reply = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
     actions.run(&shell.notifiers);
-    match reply.await {
-        Ok(Reply::Accepted) => Ok(()),
-        Ok(Reply::Rejected { code, message }) => Err((code, message)),
-        other => {
-            Err((controller_code(other), "the controller does not answer: see `highwater cluster health`".to_owned()))
-        }
-    }
+    controller_outcome(reply.await)
 }
 
 impl ChangeRequest for AlterSubscriptionsRequest {
