@@ -3,9 +3,9 @@
 
 use std::sync::Arc;
 
-use highwater_core::controller::image::{Broker, Image};
+use highwater_core::controller::Request;
+use highwater_core::controller::image::Image;
 use highwater_core::controller::operations::{Move, NodeAddress, Operation};
-use highwater_core::controller::{Reply, Request};
 use highwater_core::rejection::Rejection;
 use highwater_protocol::acl::Operation::Alter;
 use highwater_protocol::error_code::ErrorCode;
@@ -18,7 +18,7 @@ use super::recover::recover;
 use super::signed;
 use crate::api::cluster::operations::plan;
 use crate::api::request::changes::{Change, ChangeRequest, change};
-use crate::api::request::errors::controller_code;
+use crate::api::request::errors::controller_outcome;
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
@@ -28,19 +28,20 @@ use crate::security::access::Resource;
 use crate::shell::Shell;
 
 pub(crate) fn handle(context: &RequestContext, request: AlterNodesRequest, _: &mut Actions) -> Answer {
-    let failed = |(code, message): Rejection| AlterNodesResponse {
-        error_code: code.number(),
-        error_message: Some(message),
-        ..AlterNodesResponse::default()
-    };
     if let Err(code) = context.require(Alter, Resource::Cluster) {
         return context.respond(&failed((code, missing_right(Alter))));
     }
     let shell = Arc::clone(&context.shell);
     context.respond_later(async move {
-        let moves = operate(&shell, &request).await;
-        moves.map_or_else(failed, |moves| AlterNodesResponse { moves, error_message: None, ..Default::default() })
+        match operate(&shell, &request).await {
+            Ok(moves) => AlterNodesResponse { moves, error_message: None, ..Default::default() },
+            Err(rejection) => failed(rejection),
+        }
     })
+}
+
+fn failed((code, message): Rejection) -> AlterNodesResponse {
+    AlterNodesResponse { error_code: code.number(), error_message: Some(message), ..AlterNodesResponse::default() }
 }
 
 async fn operate(shell: &Arc<Shell>, request: &AlterNodesRequest) -> Result<Vec<PlannedMove>, Rejection> {
@@ -63,50 +64,59 @@ async fn operate(shell: &Arc<Shell>, request: &AlterNodesRequest) -> Result<Vec<
             | NodeOperation::RecoverFromBucket
             | NodeOperation::ReplaceConflicting),
         ) => {
-            return recover(shell, how, request).await.map(|()| Vec::new());
+            recover(shell, how, request).await?;
+            return Ok(Vec::new());
         }
         None => return Err(invalid(format!("unknown operation {}: upgrade the nodes", request.operation))),
     };
+
     let image = shell.image();
-    let planned = |planned_move: &Move| {
-        Some(PlannedMove {
-            topic: image.topic_by_id(planned_move.partition_id().0)?.name.clone(),
-            partition: planned_move.partition,
-            source_nodes: planned_move.from.clone(),
-            target_nodes: planned_move.to.clone(),
-            bytes: signed(planned_move.replica_bytes.saturating_mul(planned_move.receivers().count() as u64)),
-        })
-    };
     let moves = match &operation {
-        Operation::Cancel(()) => image.operations.moves.values().filter_map(planned).collect(),
-        operation => operation.moves().iter().filter_map(planned).collect(),
+        Operation::Cancel(()) => describe_moves(&image, image.operations.moves.values()),
+        operation => describe_moves(&image, operation.moves().iter()),
     };
     // A controller of an older release could not decode the request.
     if request.validate_only || !image.has_operations() {
-        return operation.check(&image).map(|_| moves);
+        operation.check(&image)?;
+        return Ok(moves);
     }
+
     let mut actions = Actions::default();
     let reply = shell.ask_controller(Request::Operate(operation), CONTROLLER_WAIT, &mut actions);
     actions.run(&shell.notifiers);
-    match reply.await {
-        Ok(Reply::Accepted) => Ok(moves),
-        Ok(Reply::Rejected { code, message }) => Err((code, message)),
-        other => {
-            Err((controller_code(other), "the controller does not answer: see `highwater cluster health`".to_owned()))
-        }
+    controller_outcome(reply.await)?;
+    Ok(moves)
+}
+
+fn describe_moves<'a>(image: &Image, moves: impl Iterator<Item = &'a Move>) -> Vec<PlannedMove> {
+    let mut described = Vec::new();
+    for planned in moves {
+        let (topic_id, _) = planned.partition_id();
+        let Some(topic) = image.topic_by_id(topic_id) else { continue };
+        described.push(PlannedMove {
+            topic: topic.name.clone(),
+            partition: planned.partition,
+            source_nodes: planned.from.clone(),
+            target_nodes: planned.to.clone(),
+            bytes: signed(planned.replica_bytes.saturating_mul(planned.receivers().count() as u64)),
+        });
     }
+    described
 }
 
 /// Waits for the addresses that the nodes of a cluster report just after its upgrade.
 async fn wait_for_addresses(shell: &Shell) {
     let deadline = Instant::now() + USAGE_WAIT;
-    let lacks_one = |image: &Image| {
-        let is_missing = |broker: &Broker| !broker.is_fenced && !image.operations.nodes.contains_key(&broker.node_id);
-        image.has_operations() && image.brokers.len() > 1 && image.brokers.values().any(is_missing)
-    };
-    while lacks_one(&shell.image()) && Instant::now() < deadline {
+    while lacks_an_address(&shell.image()) && Instant::now() < deadline {
         tokio::time::sleep(IMAGE_CHECK).await;
     }
+}
+
+fn lacks_an_address(image: &Image) -> bool {
+    if !image.has_operations() || image.brokers.len() <= 1 {
+        return false;
+    }
+    image.brokers.values().any(|broker| !broker.is_fenced && !image.operations.nodes.contains_key(&broker.node_id))
 }
 
 impl ChangeRequest for AlterNodesRequest {
@@ -117,25 +127,27 @@ impl ChangeRequest for AlterNodesRequest {
 
         let code = response.map(|response| response.error_code);
         let broker = format!("broker:{}", self.node_id);
-        let of_partitions = |verb: &str| {
-            let what = |index: i32| format!("{verb} partition {index} on broker {}", self.node_id);
-            self.partitions
-                .iter()
-                .map(|named| change(format!("topic:{}", named.topic), what(named.partition), code))
-                .collect()
-        };
-        vec![match NodeOperation::from_number(self.operation) {
-            Some(NodeOperation::Recover) => return of_partitions("recover"),
-            Some(NodeOperation::RecoverEmpty) => return of_partitions("start empty"),
-            Some(NodeOperation::RecoverFromBucket) => return of_partitions("restore"),
-            Some(NodeOperation::ReplaceConflicting) => return of_partitions("replace the replica of"),
-            Some(NodeOperation::Add) => change(broker, format!("add at {}", self.peer_address), code),
-            Some(NodeOperation::Drain) => change(broker, "drain", code),
-            Some(NodeOperation::Undrain) => change(broker, "undrain", code),
-            Some(NodeOperation::Remove) => change(broker, "remove", code),
-            Some(NodeOperation::Balance) => change("cluster", "balance", code),
-            Some(NodeOperation::Cancel) => change("cluster", "cancel planned moves", code),
-            None => return Vec::new(),
-        }]
+        match NodeOperation::from_number(self.operation) {
+            Some(NodeOperation::Recover) => partition_changes(self, "recover", code),
+            Some(NodeOperation::RecoverEmpty) => partition_changes(self, "start empty", code),
+            Some(NodeOperation::RecoverFromBucket) => partition_changes(self, "restore", code),
+            Some(NodeOperation::ReplaceConflicting) => partition_changes(self, "replace the replica of", code),
+            Some(NodeOperation::Add) => vec![change(broker, format!("add at {}", self.peer_address), code)],
+            Some(NodeOperation::Drain) => vec![change(broker, "drain", code)],
+            Some(NodeOperation::Undrain) => vec![change(broker, "undrain", code)],
+            Some(NodeOperation::Remove) => vec![change(broker, "remove", code)],
+            Some(NodeOperation::Balance) => vec![change("cluster", "balance", code)],
+            Some(NodeOperation::Cancel) => vec![change("cluster", "cancel planned moves", code)],
+            None => Vec::new(),
+        }
     }
+}
+
+fn partition_changes(request: &AlterNodesRequest, verb: &str, code: Option<i16>) -> Vec<Change> {
+    let mut changes = Vec::new();
+    for named in &request.partitions {
+        let detail = format!("{verb} partition {} on broker {}", named.partition, request.node_id);
+        changes.push(change(format!("topic:{}", named.topic), detail, code));
+    }
+    changes
 }

@@ -11,7 +11,7 @@ use highwater_protocol::acl::Operation::Describe;
 use highwater_protocol::message::describe_nodes_response::{DescribedMove, DescribedNode, DescribedReplica};
 use highwater_protocol::message::{DescribeNodesRequest, DescribeNodesResponse};
 
-use super::recover::stopped_replicas;
+use super::recover::{StopCause, stopped_replicas};
 use super::signed;
 use crate::api::cluster::operations::usage;
 use crate::api::request::rights::missing_right;
@@ -67,41 +67,7 @@ pub(crate) fn handle(context: &RequestContext, request: DescribeNodesRequest, _:
 }
 
 fn nodes(node: &Node, image: &Image, usage: &BTreeMap<i32, NodeUsage>) -> Vec<DescribedNode> {
-    let addresses = node.node_addresses();
-    let voters = image.controller_voters();
-    let operations = &image.operations;
-    let members = image.controllers.iter().flat_map(Partition::nodes);
-    let ids: BTreeSet<i32> = image.brokers.keys().chain(operations.nodes.keys()).copied().chain(members).collect();
-    let described = |node_id: i32| {
-        let broker = image.brokers.get(&node_id);
-        let usage = usage.get(&node_id);
-        let mode = match operations.mode(node_id) {
-            Mode::Removed => return None,
-            Mode::Leaving | Mode::Stopping => "leaving",
-            Mode::Drained => "drained",
-            Mode::Active if broker.is_none() => "joining",
-            Mode::Active => "active",
-        };
-        let bytes = |of: fn(&NodeUsage) -> u64| usage.map_or(-1, |usage| signed(of(usage)));
-        let described = DescribedNode {
-            node_id,
-            peer_address: addresses.get(&node_id).cloned().unwrap_or_default(),
-            rack: broker.and_then(|broker| broker.rack.clone()),
-            release: usage.map(|usage| usage.release.clone()).unwrap_or_default(),
-            state: if node.is_alive(node_id) { "alive" } else { "silent" }.to_owned(),
-            mode: mode.to_owned(),
-            is_voter: voters.contains(&node_id),
-            log_bytes: bytes(|usage| usage.log_bytes),
-            disk_bytes: bytes(|usage| usage.disk_bytes),
-            free_bytes: bytes(|usage| usage.free_bytes),
-            refusal: node.refusal_of(node_id).map(|refusal| refusal.name().to_owned()).unwrap_or_default(),
-            has_stuck_disk: node.has_stuck_disk(node_id),
-            ..DescribedNode::default()
-        };
-        Some((node_id, described))
-    };
-    let mut nodes: BTreeMap<i32, DescribedNode> = ids.into_iter().filter_map(described).collect();
-    let could_lead = |node_id: i32| node.is_alive(node_id) && operations.mode(node_id) == Mode::Active;
+    let mut nodes = nodes_without_counts(node, image, usage);
     for (topic, partition) in partitions(image) {
         for replica in partition.replicas.iter().chain(&partition.leaving) {
             if let Some(described) = nodes.get_mut(&replica.node_id)
@@ -110,13 +76,60 @@ fn nodes(node: &Node, image: &Image, usage: &BTreeMap<i32, NodeUsage>) -> Vec<De
                 described.replicas += 1;
             }
         }
-        if let Some(leader) = leader(node, topic, partition).and_then(|leader| nodes.get_mut(&leader)) {
-            leader.leaders += 1;
-            leader.sole_leaders +=
-                i32::from(!partition.nodes().any(|other| other != leader.node_id && could_lead(other)));
+        if let Some(leader_id) = leader(node, topic, partition)
+            && let Some(described) = nodes.get_mut(&leader_id)
+        {
+            described.leaders += 1;
+            let has_successor = partition.nodes().any(|other| other != leader_id && could_lead(node, image, other));
+            if !has_successor {
+                described.sole_leaders += 1;
+            }
         }
     }
     nodes.into_values().collect()
+}
+
+/// Describes all nodes that are not removed, but does not count their replicas and leaders.
+fn nodes_without_counts(node: &Node, image: &Image, usage: &BTreeMap<i32, NodeUsage>) -> BTreeMap<i32, DescribedNode> {
+    let addresses = node.node_addresses();
+    let voters = image.controller_voters();
+    let mut ids: BTreeSet<i32> = image.brokers.keys().copied().collect();
+    ids.extend(image.operations.nodes.keys());
+    ids.extend(image.controllers.iter().flat_map(Partition::nodes));
+
+    let mut nodes = BTreeMap::new();
+    for node_id in ids {
+        let broker = image.brokers.get(&node_id);
+        let usage = usage.get(&node_id);
+        let mode = match image.operations.mode(node_id) {
+            Mode::Removed => continue,
+            Mode::Leaving | Mode::Stopping => "leaving",
+            Mode::Drained => "drained",
+            Mode::Active if broker.is_none() => "joining",
+            Mode::Active => "active",
+        };
+        let described = DescribedNode {
+            node_id,
+            peer_address: addresses.get(&node_id).cloned().unwrap_or_default(),
+            rack: broker.and_then(|broker| broker.rack.clone()),
+            release: usage.map(|usage| usage.release.clone()).unwrap_or_default(),
+            state: if node.is_alive(node_id) { "alive" } else { "silent" }.to_owned(),
+            mode: mode.to_owned(),
+            is_voter: voters.contains(&node_id),
+            log_bytes: usage.map_or(-1, |usage| signed(usage.log_bytes)),
+            disk_bytes: usage.map_or(-1, |usage| signed(usage.disk_bytes)),
+            free_bytes: usage.map_or(-1, |usage| signed(usage.free_bytes)),
+            refusal: node.refusal_of(node_id).map(|refusal| refusal.name().to_owned()).unwrap_or_default(),
+            has_stuck_disk: node.has_stuck_disk(node_id),
+            ..DescribedNode::default()
+        };
+        nodes.insert(node_id, described);
+    }
+    nodes
+}
+
+fn could_lead(node: &Node, image: &Image, node_id: i32) -> bool {
+    node.is_alive(node_id) && image.operations.mode(node_id) == Mode::Active
 }
 
 /// Returns the replicas that wait for an operator: those that have stopped, and the new ones of partitions that have lost most disks.
@@ -127,8 +140,8 @@ fn unusable_replicas(image: &Image, usage: &BTreeMap<i32, NodeUsage>) -> Vec<Des
         let is_lost = !partition.lost.is_empty() && !partition.has_majority(|_| true);
         for &ReplicaId { node_id, raft_id } in &partition.replicas {
             let state = match stopped.get(&((topic.id, partition.index), node_id)) {
-                Some(true) => "conflict",
-                Some(false) => "offline",
+                Some(StopCause::Conflict) => "conflict",
+                Some(StopCause::UnusableLog) => "offline",
                 None if is_lost && partition.joining.contains(&raft_id) => "replaced",
                 None => continue,
             };
@@ -157,39 +170,53 @@ fn moves(node: &Node, image: &Image, usage: &BTreeMap<i32, NodeUsage>) -> Vec<De
             sizes.entry(id).or_default().insert(*node_id, bytes);
         }
     }
-    let described = |(topic, partition): (&Topic, &Partition)| {
-        let id = (topic.id, partition.index);
-        let waiting = image.operations.moves.get(&id).filter(|planned| planned.is_waiting(image));
-        let (planned, receivers): (Move, Vec<i32>) = match waiting {
-            Some(planned) => (planned.clone(), planned.receivers().collect()),
-            None if partition.joining.is_empty() && partition.leaving.is_empty() => return None,
-            None => {
-                (running(partition), partition.joining.iter().map(|id| ReplicaId::from_raft_id(*id).node_id).collect())
-            }
-        };
-        let sizes = sizes.remove(&id).unwrap_or_default();
-        let size = sizes.values().copied().max().unwrap_or(planned.replica_bytes);
-        let left = receivers.iter().map(|node_id| size - sizes.get(node_id).copied().unwrap_or(0));
-        let is_alive = |node_id| node.is_alive(node_id);
-        let obstacle = match planned.missing_node(image, is_alive) {
-            Some(missing) if !is_alive(missing) => Some(format!("node {missing} is silent")),
-            Some(missing) if waiting.is_some() && image.operations.mode(missing) == Mode::Drained => {
-                Some(format!("node {missing} is drained"))
-            }
-            _ => leader(node, topic, partition).is_none().then(|| "the partition has no leader".to_owned()),
-        };
-        Some(DescribedMove {
-            topic: topic.name.clone(),
-            partition: partition.index,
-            bytes: signed(size.saturating_mul(receivers.len() as u64)),
-            bytes_left: signed(left.sum()),
-            is_running: waiting.is_none(),
-            obstacle,
-            source_nodes: planned.from,
-            target_nodes: planned.to,
-        })
+
+    let mut moves = Vec::new();
+    for (topic, partition) in partitions(image) {
+        let sizes = sizes.remove(&(topic.id, partition.index)).unwrap_or_default();
+        moves.extend(describe_move(node, image, topic, partition, &sizes));
+    }
+    moves
+}
+
+/// Returns the move of a partition, if one waits or runs. `sizes` has the bytes of its replicas, by node.
+fn describe_move(
+    node: &Node,
+    image: &Image,
+    topic: &Topic,
+    partition: &Partition,
+    sizes: &BTreeMap<i32, u64>,
+) -> Option<DescribedMove> {
+    let waiting = image.operations.moves.get(&(topic.id, partition.index)).filter(|planned| planned.is_waiting(image));
+    if waiting.is_none() && partition.joining.is_empty() && partition.leaving.is_empty() {
+        return None;
+    }
+    let planned = waiting.cloned().unwrap_or_else(|| running(partition));
+    let receivers: Vec<i32> = match waiting {
+        Some(waiting) => waiting.receivers().collect(),
+        None => partition.joining.iter().map(|raft_id| ReplicaId::from_raft_id(*raft_id).node_id).collect(),
     };
-    partitions(image).filter_map(described).collect()
+
+    let size = sizes.values().copied().max().unwrap_or(planned.replica_bytes);
+    let bytes_left = receivers.iter().map(|node_id| size - sizes.get(node_id).copied().unwrap_or(0)).sum();
+    let obstacle = match planned.missing_node(image, |node_id| node.is_alive(node_id)) {
+        Some(missing) if !node.is_alive(missing) => Some(format!("node {missing} is silent")),
+        Some(missing) if waiting.is_some() && image.operations.mode(missing) == Mode::Drained => {
+            Some(format!("node {missing} is drained"))
+        }
+        _ if leader(node, topic, partition).is_none() => Some("the partition has no leader".to_owned()),
+        _ => None,
+    };
+    Some(DescribedMove {
+        topic: topic.name.clone(),
+        partition: partition.index,
+        bytes: signed(size.saturating_mul(receivers.len() as u64)),
+        bytes_left: signed(bytes_left),
+        is_running: waiting.is_none(),
+        obstacle,
+        source_nodes: planned.from,
+        target_nodes: planned.to,
+    })
 }
 
 /// Returns the change that a partition is going through as a move.

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
+use highwater_core::controller::Request;
 use highwater_core::controller::image::{Image, Partition};
 use highwater_core::controller::operations::PartitionId;
 use highwater_core::controller::topics::is_internal;
-use highwater_core::controller::{Reply, Request};
 use highwater_core::rejection::Rejection;
 use highwater_node::{Node, NodeUsage};
 use highwater_protocol::error_code::ErrorCode;
@@ -20,22 +20,31 @@ use uuid::Uuid;
 
 use crate::api::cluster::operations::usage;
 use crate::api::leaders::current::PartitionLeader;
-use crate::api::request::errors::controller_code;
+use crate::api::request::errors::controller_outcome;
 use crate::backup::{LostOffsets, Restore};
 use crate::base::actions::Actions;
 use crate::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
 use crate::shell::Shell;
 
-/// The replicas that are offline because of their logs, by partition and node. `true` for one that differs from its leader.
-pub(super) type StoppedReplicas = BTreeMap<(PartitionId, i32), bool>;
+/// The replicas that are offline because of their logs, by partition and node.
+pub(super) type StoppedReplicas = BTreeMap<(PartitionId, i32), StopCause>;
 
-/// Collects them from the answers of the nodes.
+/// Why a replica has stopped.
+#[derive(Clone, Copy)]
+pub(super) enum StopCause {
+    /// Its log differs from that of its leader.
+    Conflict,
+    UnusableLog,
+}
+
+/// Collects the stopped replicas from the answers of the nodes.
 pub(super) fn stopped_replicas(usage: &BTreeMap<i32, NodeUsage>) -> StoppedReplicas {
     let mut stopped = StoppedReplicas::new();
     for (node_id, usage) in usage {
         for replica in &usage.stopped {
             let topic_id = Uuid::from_slice(&replica.topic_id).unwrap_or_default();
-            stopped.insert(((topic_id, replica.partition), *node_id), replica.has_conflict);
+            let cause = if replica.has_conflict { StopCause::Conflict } else { StopCause::UnusableLog };
+            stopped.insert(((topic_id, replica.partition), *node_id), cause);
         }
     }
     stopped
@@ -90,14 +99,7 @@ async fn change(
         requests.into_iter().map(|request| shell.ask_controller(request, CONTROLLER_WAIT, &mut actions)).collect();
     actions.run(&shell.notifiers);
     for reply in join_all(replies).await {
-        match reply {
-            Ok(Reply::Accepted) => {}
-            Ok(Reply::Rejected { code, message }) => return Err((code, message)),
-            other => {
-                let message = "the controller does not answer: see `highwater cluster health`";
-                return Err((controller_code(other), message.to_owned()));
-            }
-        }
+        controller_outcome(reply)?;
     }
     Ok(())
 }
@@ -134,18 +136,20 @@ fn check(
     let topic = image.topic(&named.topic).ok_or_else(unknown)?;
     let id = (topic.id, named.partition);
     let partition = image.partition(id.0, id.1).ok_or_else(unknown)?;
-    let refused = |reason: String| (ErrorCode::EligibleLeadersNotAvailable, reason);
     let raft_id = if shell.node.is_alive(node_id) { partition.raft_id_on(node_id) } else { None };
-    let raft_id = raft_id.ok_or_else(|| refused(format!("broker {node_id} is silent, or has no replica of it")))?;
+    let Some(raft_id) = raft_id else {
+        let reason = format!("broker {node_id} is silent, or has no replica of it");
+        return Err((ErrorCode::EligibleLeadersNotAvailable, reason));
+    };
 
-    let has_conflict = stopped.get(&(id, node_id)).copied();
+    let stop_cause = stopped.get(&(id, node_id)).copied();
     let has_leader = PartitionLeader::of(shell, topic, named.partition).error.is_none();
     let can_vote = |node_id| shell.node.is_alive(node_id) && !stopped.contains_key(&(id, node_id));
-    let reason = match (operation, has_conflict) {
-        (NodeOperation::ReplaceConflicting, Some(true)) if has_leader => return Ok((id, raft_id)),
+    let reason = match (operation, stop_cause) {
+        (NodeOperation::ReplaceConflicting, Some(StopCause::Conflict)) if has_leader => return Ok((id, raft_id)),
         (NodeOperation::ReplaceConflicting, _) => format!("no replica on broker {node_id} differs from a leader"),
-        (NodeOperation::Recover, Some(true)) => return Ok((id, raft_id)),
-        (NodeOperation::Recover, Some(false)) => format!("the log on broker {node_id} cannot be used"),
+        (NodeOperation::Recover, Some(StopCause::Conflict)) => return Ok((id, raft_id)),
+        (NodeOperation::Recover, Some(StopCause::UnusableLog)) => format!("the log on broker {node_id} cannot be used"),
         _ if has_leader => "it has a leader".to_owned(),
         _ if partition.has_majority(can_vote) && !has_unknown_voters(partition) => {
             "a majority of the replicas is available, and will elect a leader without losing records".to_owned()
@@ -156,7 +160,7 @@ fn check(
         }
         _ => return Ok((id, raft_id)),
     };
-    Err(refused(reason))
+    Err((ErrorCode::EligibleLeadersNotAvailable, reason))
 }
 
 /// Whether a topic's leaders back it up. The controller protects tiered topics itself.
