@@ -25,7 +25,7 @@ use crate::api::request::rights::missing_right;
 use crate::api::request::timeouts::{has_time, request_timeout};
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
-use crate::base::by_topic::by_topic;
+use crate::base::by_topic::{ByTopic, by_topic};
 use crate::base::limits::CONTROLLER_WAIT;
 use crate::security::access::Resource;
 use crate::shell::Shell;
@@ -37,6 +37,8 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Why a partition gets no new leader: Kafka's error code and a message.
 type ElectionError = (ErrorCode, &'static str);
+/// The replica that should lead a partition, or why none is chosen.
+type Choice = Result<LeaderTransfer, ElectionError>;
 
 const UNKNOWN: ElectionError = (ErrorCode::UnknownTopicOrPartition, "unknown topic or partition");
 const NOT_NEEDED: ElectionError = (ErrorCode::ElectionNotNeeded, "the partition already has the requested leader");
@@ -71,95 +73,92 @@ pub(crate) fn elect(context: &RequestContext, request: ElectLeadersRequest, _: &
         let error_code = ErrorCode::InvalidRequest.number();
         return context.respond(&ElectLeadersResponse { error_code, ..ElectLeadersResponse::default() });
     }
-    let image = context.shell.image();
-    let seek = |(topic, index): (&str, i32)| {
-        (
-            topic.to_owned(),
-            Uuid::nil(),
-            index,
-            choose_leader(&context.shell, &image, topic, index, request.election_type),
-        )
-    };
-    let mut topics = match &request.topic_partitions {
-        Some(topics) => by_topic(
-            topics
-                .iter()
-                .flat_map(|named| named.partitions.iter().map(|index| (named.topic.as_str(), *index)))
-                .map(seek),
-        ),
-        None => by_topic(
-            image
-                .topics()
-                .flat_map(|topic| (0..).zip(&topic.partitions).map(|(index, _)| (topic.name.as_str(), index)))
-                .map(seek),
-        ),
-    };
-    if request.topic_partitions.is_none() {
-        // For requests about all partitions, Kafka lists only those that changed their leader.
-        topics.iter_mut().for_each(|(_, _, partitions)| partitions.retain(|(_, sought)| *sought != Err(NOT_NEEDED)));
-        topics.retain(|(_, _, partitions)| !partitions.is_empty());
-    }
+
+    let topics = choose_leaders(&context.shell, &request);
     let deadline = Instant::now() + request_timeout(request.timeout_ms).min(CONTROLLER_WAIT);
     let is_unclean = request.election_type == UNCLEAN;
     let owned_context = context.clone();
     context.respond_later(async move {
         let shell = &owned_context.shell;
-        let handovers =
-            topics.iter().flat_map(|(_, _, partitions)| partitions).filter_map(|(_, sought)| sought.clone().ok());
+        let choices = topics.iter().flat_map(|(_, _, partitions)| partitions);
+        let transfers = choices.filter_map(|(_, choice)| choice.clone().ok()).collect();
         if is_unclean {
-            recover(shell, handovers.collect(), deadline).await;
+            recover(shell, transfers, deadline).await;
+            response(&shell.node, topics, NOT_RECOVERED)
         } else {
-            transfer_leadership(shell, handovers.collect(), deadline).await;
+            transfer_leadership(shell, transfers, deadline).await;
+            response(&shell.node, topics, PREFERRED_BEHIND)
         }
-        let result = |(partition_id, sought): (i32, Result<LeaderTransfer, ElectionError>)| {
-            let rejected = match sought {
-                Ok(handover) if !is_done(&shell.node, &handover) => {
-                    Some(if is_unclean { NOT_RECOVERED } else { PREFERRED_BEHIND })
-                }
-                sought => sought.err(),
-            };
-            let (code, message) = rejected.unzip();
-            PartitionResult {
-                partition_id,
-                error_code: code.unwrap_or(ErrorCode::None).number(),
-                error_message: message.map(str::to_owned),
-            }
-        };
-        let topics = topics.into_iter().map(|(topic, _, partitions)| ReplicaElectionResult {
-            topic,
-            partition_result: partitions.into_iter().map(result).collect(),
-        });
-        ElectLeadersResponse { replica_election_results: topics.collect(), ..ElectLeadersResponse::default() }
     })
+}
+
+/// Returns the outcome for each partition. One whose chosen replica does not lead yet gets the error `unfinished`.
+fn response(node: &Node, topics: ByTopic<Choice>, unfinished: ElectionError) -> ElectLeadersResponse {
+    let mut response = ElectLeadersResponse::default();
+    for (topic, _, partitions) in topics {
+        let mut partition_result = Vec::with_capacity(partitions.len());
+        for (partition_id, choice) in partitions {
+            partition_result.push(match choice {
+                Ok(transfer) if is_done(node, &transfer) => {
+                    PartitionResult { partition_id, error_code: 0, error_message: None }
+                }
+                Ok(_) => partition_failed(partition_id, unfinished),
+                Err(error) => partition_failed(partition_id, error),
+            });
+        }
+        response.replica_election_results.push(ReplicaElectionResult { topic, partition_result });
+    }
+    response
+}
+
+fn partition_failed(partition_id: i32, (code, message): (ErrorCode, &str)) -> PartitionResult {
+    PartitionResult { partition_id, error_code: code.number(), error_message: Some(message.to_owned()) }
 }
 
 /// Returns the response to a request that is rejected as a whole. Version 0 has errors only for partitions.
 fn failed(request: &ElectLeadersRequest, version: i16, code: ErrorCode, message: &str) -> ElectLeadersResponse {
-    let error_code = code.number();
-    let partition = |partition_id: &i32| PartitionResult {
-        partition_id: *partition_id,
-        error_code,
-        error_message: Some(message.to_owned()),
-    };
-    let topics = request.topic_partitions.iter().flatten().map(|named| ReplicaElectionResult {
-        topic: named.topic.clone(),
-        partition_result: named.partitions.iter().map(partition).collect(),
-    });
-    ElectLeadersResponse {
-        error_code: if version > 0 { error_code } else { 0 },
-        replica_election_results: topics.collect(),
-        ..ElectLeadersResponse::default()
+    let mut response = ElectLeadersResponse::default();
+    if version > 0 {
+        response.error_code = code.number();
     }
+    for named in request.topic_partitions.iter().flatten() {
+        let partition_result = named.partitions.iter().map(|index| partition_failed(*index, (code, message))).collect();
+        response.replica_election_results.push(ReplicaElectionResult { topic: named.topic.clone(), partition_result });
+    }
+    response
 }
 
-/// Chooses the replica that should lead a partition, or returns why none is chosen.
-fn choose_leader(
+/// Chooses leaders for the partitions that a request names, or else for all that need one.
+fn choose_leaders(shell: &Shell, request: &ElectLeadersRequest) -> ByTopic<Choice> {
+    let image = shell.image();
+    if let Some(named) = &request.topic_partitions {
+        let partitions = named.iter().flat_map(|named| named.partitions.iter().map(|index| (&named.topic, *index)));
+        return choose_each(shell, &image, partitions, request.election_type);
+    }
+
+    let all = image.topics().flat_map(|topic| (0..).zip(&topic.partitions).map(|(index, _)| (&topic.name, index)));
+    let mut topics = choose_each(shell, &image, all, request.election_type);
+    // For requests about all partitions, Kafka lists only those that changed their leader.
+    for (_, _, partitions) in &mut topics {
+        partitions.retain(|(_, choice)| *choice != Err(NOT_NEEDED));
+    }
+    topics.retain(|(_, _, partitions)| !partitions.is_empty());
+    topics
+}
+
+fn choose_each<'a>(
     shell: &Shell,
     image: &Image,
-    topic: &str,
-    index: i32,
+    partitions: impl Iterator<Item = (&'a String, i32)>,
     election: i8,
-) -> Result<LeaderTransfer, ElectionError> {
+) -> ByTopic<Choice> {
+    by_topic(partitions.map(|(topic, index)| {
+        let choice = choose_leader(shell, image, topic, index, election);
+        (topic.clone(), Uuid::nil(), index, choice)
+    }))
+}
+
+fn choose_leader(shell: &Shell, image: &Image, topic: &str, index: i32, election: i8) -> Choice {
     let topic = image.topic(topic).ok_or(UNKNOWN)?;
     let partition = image.partition(topic.id, index).ok_or(UNKNOWN)?;
     let leader = PartitionLeader::of(shell, topic, index);
@@ -167,14 +166,17 @@ fn choose_leader(
     if leader.error.is_none() && (election == UNCLEAN || leader.node_id == first.node_id) {
         return Err(NOT_NEEDED);
     }
-    let to = |raft_id| LeaderTransfer { topic_id: topic.id.as_bytes().to_vec(), partition: index, raft_id };
+
+    let transfer_to = |raft_id| LeaderTransfer { topic_id: topic.id.as_bytes().to_vec(), partition: index, raft_id };
     if election == UNCLEAN {
-        let is_alive = |node_id| shell.node.is_alive(node_id);
-        if partition.has_majority(is_alive) {
+        if partition.has_majority(|node_id| shell.node.is_alive(node_id)) {
             return Err(HAS_MAJORITY);
         }
-        return recoverable_replica(shell, partition).map(|replica| to(replica.raft_id)).ok_or(NO_LIVE_REPLICA);
+        let replica = recoverable_replica(shell, partition).ok_or(NO_LIVE_REPLICA)?;
+        return Ok(transfer_to(replica.raft_id));
     }
+
+    // The first replica is the preferred one.
     if !shell.node.is_alive(first.node_id) {
         return Err(PREFERRED_OFFLINE);
     }
@@ -187,7 +189,7 @@ fn choose_leader(
     if partition.joining.contains(&first.raft_id) {
         return Err(PREFERRED_BEHIND);
     }
-    Ok(to(first.raft_id))
+    Ok(transfer_to(first.raft_id))
 }
 
 /// Lets each chosen replica continue alone, and waits until it leads.
@@ -211,43 +213,42 @@ async fn recover(shell: &Arc<Shell>, chosen: Vec<LeaderTransfer>, deadline: Inst
 }
 
 /// Asks the leaders to transfer leadership, until all have done so or the deadline has passed.
-async fn transfer_leadership(shell: &Shell, mut handovers: Vec<LeaderTransfer>, deadline: Instant) {
+async fn transfer_leadership(shell: &Shell, mut transfers: Vec<LeaderTransfer>, deadline: Instant) {
     loop {
-        handovers.retain(|handover| !is_done(&shell.node, handover));
-        if handovers.is_empty() || Instant::now() >= deadline {
+        transfers.retain(|transfer| !is_done(&shell.node, transfer));
+        if transfers.is_empty() || Instant::now() >= deadline {
             return;
         }
-        ask(shell, &handovers);
-        let waited_for = handovers.clone();
-        let done = shell.node.when(move |node| waited_for.iter().all(|handover| is_done(node, handover)));
+        ask(shell, &transfers);
+        let waited_for = transfers.clone();
+        let done = shell.node.when(move |node| waited_for.iter().all(|transfer| is_done(node, transfer)));
         // Ask the remaining leaders again.
         drop(tokio::time::timeout_at(deadline.min(Instant::now() + RETRY_INTERVAL), done).await);
     }
 }
 
-fn ask(shell: &Shell, handovers: &[LeaderTransfer]) {
+fn ask(shell: &Shell, transfers: &[LeaderTransfer]) {
     let mut actions = Actions::default();
-    shell.node.request_leader_transfers(handovers.to_vec(), &mut actions);
+    shell.node.request_leader_transfers(transfers.to_vec(), &mut actions);
     actions.run(&shell.notifiers);
 }
 
-fn is_done(node: &Node, handover: &LeaderTransfer) -> bool {
-    let leader = node.leader(Uuid::from_slice(&handover.topic_id).unwrap_or_default(), handover.partition);
-    leader.is_some_and(|leader| leader.node_id == ReplicaId::from_raft_id(handover.raft_id).node_id)
+fn is_done(node: &Node, transfer: &LeaderTransfer) -> bool {
+    let leader = node.leader(Uuid::from_slice(&transfer.topic_id).unwrap_or_default(), transfer.partition);
+    leader.is_some_and(|leader| leader.node_id == ReplicaId::from_raft_id(transfer.raft_id).node_id)
 }
 
 impl ChangeRequest for ElectLeadersRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
-        let detail =
-            if self.election_type == 0 { "elect preferred leaders" } else { "elect leaders that may lack records" };
-        let named = self.topic_partitions.iter().flatten();
-        let named = named.map(|named_topic| {
-            change(topic_resource(&named_topic.topic), detail, response.map(|response| response.error_code))
-        });
-        let all = self
-            .topic_partitions
-            .is_none()
-            .then(|| change("cluster", detail, response.map(|response| response.error_code)));
-        named.chain(all).collect()
+        let detail = if self.election_type == PREFERRED {
+            "elect preferred leaders"
+        } else {
+            "elect leaders that may lack records"
+        };
+        let code = response.map(|response| response.error_code);
+        match &self.topic_partitions {
+            Some(topics) => topics.iter().map(|named| change(topic_resource(&named.topic), detail, code)).collect(),
+            None => vec![change("cluster", detail, code)],
+        }
     }
 }
