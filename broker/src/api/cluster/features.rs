@@ -14,7 +14,6 @@ use crate::base::actions::Actions;
 use crate::security::access::Resource;
 
 pub(crate) fn update(context: &RequestContext, request: UpdateFeaturesRequest, actions: &mut Actions) -> Answer {
-    let failed = |code: ErrorCode| UpdateFeaturesResponse { error_code: code.number(), ..Default::default() };
     if let Err(code) = context.require(Operation::Alter, Resource::Cluster) {
         let error_message = Some(missing_right(Operation::Alter));
         return context.respond(&UpdateFeaturesResponse { error_message, ..failed(code) });
@@ -30,6 +29,10 @@ pub(crate) fn update(context: &RequestContext, request: UpdateFeaturesRequest, a
             other => failed(controller_code(other)),
         }
     })
+}
+
+fn failed(code: ErrorCode) -> UpdateFeaturesResponse {
+    UpdateFeaturesResponse { error_code: code.number(), ..Default::default() }
 }
 
 impl ChangeRequest for UpdateFeaturesRequest {

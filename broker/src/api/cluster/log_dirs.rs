@@ -38,14 +38,15 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeLogDirsRequest
 
 fn describe_log_dirs(context: &RequestContext, request: &DescribeLogDirsRequest) -> DescribeLogDirsResponse {
     let node = &context.shell.node;
-    let named = request.topics.iter().flatten();
-    let wanted: BTreeSet<(&str, i32)> =
-        named.flat_map(|topic| topic.partitions.iter().map(|partition| (topic.topic.as_str(), *partition))).collect();
-    let is_wanted = |topic: &str, partition: i32| request.topics.is_none() || wanted.contains(&(topic, partition));
+    let mut named: BTreeSet<(&str, i32)> = BTreeSet::new();
+    for topic in request.topics.iter().flatten() {
+        named.extend(topic.partitions.iter().map(|partition| (topic.topic.as_str(), *partition)));
+    }
+
     let mut topics: BTreeMap<String, Vec<DescribeLogDirsPartition>> = BTreeMap::new();
     for partition in node.partitions() {
         let key = partition.key();
-        if is_wanted(&key.topic, key.partition) {
+        if request.topics.is_none() || named.contains(&(key.topic.as_str(), key.partition)) {
             topics.entry(key.topic.clone()).or_default().push(DescribeLogDirsPartition {
                 partition_index: key.partition,
                 partition_size: i64::try_from(partition.reader().bytes()).unwrap_or(i64::MAX),
@@ -53,13 +54,13 @@ fn describe_log_dirs(context: &RequestContext, request: &DescribeLogDirsRequest)
             });
         }
     }
+
     let space = node.store().check_space();
-    let bytes = |count: u64| i64::try_from(count).unwrap_or(i64::MAX);
     let result = DescribeLogDirsResult {
         log_dir: node.data_dir().display().to_string(),
         topics: topics.into_iter().map(|(name, partitions)| DescribeLogDirsTopic { name, partitions }).collect(),
-        total_bytes: bytes(space.total),
-        usable_bytes: bytes(space.usable()),
+        total_bytes: i64::try_from(space.total).unwrap_or(i64::MAX),
+        usable_bytes: i64::try_from(space.usable()).unwrap_or(i64::MAX),
         ..DescribeLogDirsResult::default()
     };
     DescribeLogDirsResponse { results: vec![result], ..DescribeLogDirsResponse::default() }
@@ -74,26 +75,28 @@ pub(crate) fn alter(context: &RequestContext, request: AlterReplicaLogDirsReques
     for dir in &request.dirs {
         let path = Path::new(&dir.path);
         let is_own = path == node.data_dir() || Some(path) == absolute.as_deref();
-        let of_all = denied.or((!is_own).then_some(ErrorCode::LogDirNotFound));
         for topic in &dir.topics {
             for partition in &topic.partitions {
-                let code =
-                    of_all.unwrap_or_else(|| find_replica(&image, &topic.name, *partition, node.identity().node_id));
+                let code = match denied {
+                    Some(code) => code,
+                    None if !is_own => ErrorCode::LogDirNotFound,
+                    None => find_replica(&image, &topic.name, *partition, node.identity().node_id),
+                };
                 codes.push((topic.name.as_str(), *partition, code));
             }
         }
     }
 
-    let partition = |(partition_index, code): (i32, ErrorCode)| AlterReplicaLogDirPartitionResult {
-        partition_index,
-        error_code: code.number(),
-    };
     let topics = by_topic(codes.into_iter().map(|(name, index, code)| (name.to_owned(), Uuid::nil(), index, code)));
-    let results = topics.into_iter().map(|(topic_name, _, partitions)| AlterReplicaLogDirTopicResult {
-        topic_name,
-        partitions: partitions.into_iter().map(partition).collect(),
-    });
-    context.respond(&AlterReplicaLogDirsResponse { results: results.collect(), ..Default::default() })
+    let mut results = Vec::new();
+    for (topic_name, _, codes) in topics {
+        let mut partitions = Vec::new();
+        for (partition_index, code) in codes {
+            partitions.push(AlterReplicaLogDirPartitionResult { partition_index, error_code: code.number() });
+        }
+        results.push(AlterReplicaLogDirTopicResult { topic_name, partitions });
+    }
+    context.respond(&AlterReplicaLogDirsResponse { results, ..Default::default() })
 }
 
 /// Returns whether a node has a replica, as an error code. Kafka's tool asks again while the replica is not available.

@@ -10,7 +10,7 @@ use highwater_core::controller::operations::{Operation, Plan, Removal, Usage, pl
 use highwater_core::rejection::Rejection;
 use highwater_node::NodeUsage;
 use highwater_protocol::error_code::ErrorCode;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use crate::api::limits::{AUTO_BALANCE_CHECK, AUTO_BALANCE_WAIT};
 use crate::base::actions::Actions;
@@ -23,12 +23,17 @@ pub(crate) async fn usage(shell: &Shell, of_all_replicas: bool) -> BTreeMap<i32,
     let mut actions = Actions::default();
     let replies = shell.node.request_usage(of_all_replicas, &mut actions);
     actions.run(&shell.notifiers);
-    let answer = |(node_id, reply)| async move {
-        let answer: Result<NodeUsage, _> = tokio::time::timeout(USAGE_WAIT, reply).await.ok()?;
-        Some((node_id, answer.ok()?))
-    };
-    let answers: BTreeMap<i32, NodeUsage> =
-        join_all(replies.into_iter().map(answer)).await.into_iter().flatten().collect();
+
+    let waiting =
+        replies.into_iter().map(|(node_id, reply)| async move { (node_id, timeout(USAGE_WAIT, reply).await) });
+    let mut answers = BTreeMap::new();
+    for (node_id, answer) in join_all(waiting).await {
+        if let Ok(Ok(usage)) = answer {
+            answers.insert(node_id, usage);
+        }
+    }
+
+    // Wait until this node's image is as new as theirs.
     let deadline = Instant::now() + USAGE_WAIT;
     while answers.values().any(|answer| answer.image_index > shell.node.image_index()) && Instant::now() < deadline {
         tokio::time::sleep(IMAGE_CHECK).await;

@@ -15,18 +15,11 @@ use crate::base::actions::Actions;
 use crate::security::access::Resource;
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeQuorumRequest, actions: &mut Actions) -> Answer {
-    let failed = |code: ErrorCode| DescribeQuorumResponse { error_code: code.number(), ..Default::default() };
     if let Err(code) = context.require(Operation::Describe, Resource::Cluster) {
         let error_message = Some(missing_right(Operation::Describe));
         return context.respond(&DescribeQuorumResponse { error_message, ..failed(code) });
     }
-    let is_controllers = match request.topics.as_slice() {
-        [topic] => {
-            topic.topic_name == CONTROLLER && matches!(topic.partitions.as_slice(), [one] if one.partition_index == 0)
-        }
-        _ => false,
-    };
-    if !is_controllers {
+    if !names_only_controller(&request) {
         return context.respond(&unknown(&request));
     }
     let quorum = context.shell.node.quorum(context.shell.clock(), actions);
@@ -39,30 +32,51 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeQuorumRequest,
     })
 }
 
+fn failed(code: ErrorCode) -> DescribeQuorumResponse {
+    DescribeQuorumResponse { error_code: code.number(), ..Default::default() }
+}
+
+fn names_only_controller(request: &DescribeQuorumRequest) -> bool {
+    let [topic] = request.topics.as_slice() else { return false };
+    let [partition] = topic.partitions.as_slice() else { return false };
+    topic.topic_name == CONTROLLER && partition.partition_index == 0
+}
+
 fn described(context: &RequestContext, quorum: &Quorum) -> DescribeQuorumResponse {
     let image = context.shell.image();
-    let offset = |index: u64| i64::try_from(index).unwrap_or(i64::MAX);
-    let state = |member: &QuorumMember| ReplicaState {
-        replica_id: member.node_id,
-        replica_directory_id: image.brokers.get(&member.node_id).map(|broker| broker.directory_id).unwrap_or_default(),
-        log_end_offset: offset(member.last),
-        last_fetch_timestamp: member.heard_at,
-        last_caught_up_timestamp: if member.last >= quorum.committed { member.heard_at } else { -1 },
-    };
-    let members = |votes: bool| quorum.members.iter().filter(move |member| member.votes == votes).map(state).collect();
-    let partition = PartitionData {
+    let mut partition = PartitionData {
         leader_id: quorum.leader,
         leader_epoch: quorum.epoch,
-        high_watermark: offset(quorum.committed),
-        current_voters: members(true),
-        observers: members(false),
+        high_watermark: as_offset(quorum.committed),
         ..PartitionData::default()
     };
+    for member in &quorum.members {
+        let state = replica_state(&image, quorum, member);
+        if member.votes {
+            partition.current_voters.push(state);
+        } else {
+            partition.observers.push(state);
+        }
+    }
     DescribeQuorumResponse {
         topics: vec![TopicData { topic_name: CONTROLLER.to_owned(), partitions: vec![partition] }],
         nodes: quorum.members.iter().filter_map(|member| node(context, &image, member.node_id)).collect(),
         ..DescribeQuorumResponse::default()
     }
+}
+
+fn replica_state(image: &Image, quorum: &Quorum, member: &QuorumMember) -> ReplicaState {
+    ReplicaState {
+        replica_id: member.node_id,
+        replica_directory_id: image.brokers.get(&member.node_id).map(|broker| broker.directory_id).unwrap_or_default(),
+        log_end_offset: as_offset(member.last),
+        last_fetch_timestamp: member.heard_at,
+        last_caught_up_timestamp: if member.last >= quorum.committed { member.heard_at } else { -1 },
+    }
+}
+
+fn as_offset(index: u64) -> i64 {
+    i64::try_from(index).unwrap_or(i64::MAX)
 }
 
 /// Returns the address of a member for this client. Controllers have no address of their own, so it is the broker's.
@@ -74,17 +88,14 @@ fn node(context: &RequestContext, image: &Image, node_id: i32) -> Option<Node> {
 
 /// Responds that the partitions are unknown. Only the controller's is described here.
 fn unknown(request: &DescribeQuorumRequest) -> DescribeQuorumResponse {
-    let topics = request.topics.iter().map(|topic| TopicData {
-        topic_name: topic.topic_name.clone(),
-        partitions: topic
-            .partitions
-            .iter()
-            .map(|partition| PartitionData {
-                partition_index: partition.partition_index,
-                error_code: ErrorCode::UnknownTopicOrPartition.number(),
-                ..PartitionData::default()
-            })
-            .collect(),
-    });
-    DescribeQuorumResponse { topics: topics.collect(), ..DescribeQuorumResponse::default() }
+    let mut topics = Vec::new();
+    for topic in &request.topics {
+        let partitions = topic.partitions.iter().map(|partition| PartitionData {
+            partition_index: partition.partition_index,
+            error_code: ErrorCode::UnknownTopicOrPartition.number(),
+            ..PartitionData::default()
+        });
+        topics.push(TopicData { topic_name: topic.topic_name.clone(), partitions: partitions.collect() });
+    }
+    DescribeQuorumResponse { topics, ..DescribeQuorumResponse::default() }
 }

@@ -4,7 +4,6 @@
 use highwater_core::controller::{Reply, Request, reassignment};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::message::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use highwater_protocol::message::alter_partition_reassignments_response::{
     ReassignablePartitionResponse, ReassignableTopicResponse,
 };
@@ -66,17 +65,16 @@ fn rejected(
     error_message: Option<String>,
 ) -> AlterPartitionReassignmentsResponse {
     let error_code = code.number();
-    let partition = |requested: &ReassignablePartition| ReassignablePartitionResponse {
-        partition_index: requested.partition_index,
-        error_code,
-        error_message: error_message.clone(),
-    };
-    let topic = |requested: &ReassignableTopic| ReassignableTopicResponse {
-        name: requested.name.clone(),
-        partitions: requested.partitions.iter().map(partition).collect(),
-    };
-    let responses = request.topics.iter().map(topic).collect();
-    AlterPartitionReassignmentsResponse { responses, error_message: error_message.clone(), ..failed(code) }
+    let mut responses = Vec::new();
+    for topic in &request.topics {
+        let partitions = topic.partitions.iter().map(|partition| ReassignablePartitionResponse {
+            partition_index: partition.partition_index,
+            error_code,
+            error_message: error_message.clone(),
+        });
+        responses.push(ReassignableTopicResponse { name: topic.name.clone(), partitions: partitions.collect() });
+    }
+    AlterPartitionReassignmentsResponse { responses, error_message, ..failed(code) }
 }
 
 fn failed(code: ErrorCode) -> AlterPartitionReassignmentsResponse {
@@ -93,14 +91,20 @@ impl ChangeRequest for AlterPartitionReassignmentsRequest {
                     .map(|partition| ((&topic.name, partition.partition_index), partition.error_code))
             })
         });
-        let of_all = response.map(|response| response.error_code);
-        let partitions =
-            self.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |partition| (&topic.name, partition)));
-        let moved = partitions.map(|(name, partition)| {
-            let target = partition.replicas.as_ref().map_or("cancel".to_owned(), |replicas| format!("to {replicas:?}"));
-            let detail = format!("move partition {}: {target}", partition.partition_index);
-            change(topic_resource(name), detail, codes.get(&(name, partition.partition_index)).copied().or(of_all))
-        });
-        moved.collect()
+        let request_code = response.map(|response| response.error_code);
+
+        let mut changes = Vec::new();
+        for topic in &self.topics {
+            for partition in &topic.partitions {
+                let index = partition.partition_index;
+                let detail = match &partition.replicas {
+                    Some(replicas) => format!("move partition {index}: to {replicas:?}"),
+                    None => format!("move partition {index}: cancel"),
+                };
+                let code = codes.get(&(&topic.name, index)).copied().or(request_code);
+                changes.push(change(topic_resource(&topic.name), detail, code));
+            }
+        }
+        changes
     }
 }

@@ -16,11 +16,6 @@ use crate::base::actions::Actions;
 use crate::security::access::Resource;
 
 pub(crate) fn handle(context: &RequestContext, request: RestoreBackupRequest, _: &mut Actions) -> Answer {
-    let failed = |(code, message): Rejection| RestoreBackupResponse {
-        error_code: code.number(),
-        error_message: Some(format!("{message:.4000}")),
-        ..Default::default()
-    };
     // Even one topic needs this right: under its new name, other ACLs protect its records.
     let cluster = Resource::Cluster;
     if let Err(code) = context.require(Operation::Alter, cluster) {
@@ -29,6 +24,11 @@ pub(crate) fn handle(context: &RequestContext, request: RestoreBackupRequest, _:
     }
     let own_context = context.clone();
     context.respond_exclusively(async move { operate(&own_context, &request).await.unwrap_or_else(failed) })
+}
+
+fn failed((code, message): Rejection) -> RestoreBackupResponse {
+    let error_message = Some(format!("{message:.4000}"));
+    RestoreBackupResponse { error_code: code.number(), error_message, ..Default::default() }
 }
 
 async fn operate(context: &RequestContext, request: &RestoreBackupRequest) -> Result<RestoreBackupResponse, Rejection> {
@@ -79,8 +79,10 @@ fn point_of(request: &RestoreBackupRequest) -> Result<RestorePoint, Rejection> {
 }
 
 fn history_of(request: &RestoreBackupRequest) -> Result<u32, Rejection> {
-    let message = || format!("there is no history {}: `highwater restore` lists them", request.history);
-    u32::try_from(request.history).map_err(|_| (ErrorCode::InvalidRequest, message()))
+    u32::try_from(request.history).map_err(|_| {
+        let message = format!("there is no history {}: `highwater restore` lists them", request.history);
+        (ErrorCode::InvalidRequest, message)
+    })
 }
 
 impl ChangeRequest for RestoreBackupRequest {

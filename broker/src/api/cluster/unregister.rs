@@ -14,7 +14,6 @@ use crate::base::limits::CONTROLLER_WAIT;
 use crate::security::access::Resource;
 
 pub(crate) fn handle(context: &RequestContext, request: UnregisterBrokerRequest, actions: &mut Actions) -> Answer {
-    let failed = |code: ErrorCode| UnregisterBrokerResponse { error_code: code.number(), ..Default::default() };
     if let Err(code) = context.require(Operation::Alter, Resource::Cluster) {
         let error_message = Some(missing_right(Operation::Alter));
         return context.respond(&UnregisterBrokerResponse { error_message, ..failed(code) });
@@ -26,6 +25,10 @@ pub(crate) fn handle(context: &RequestContext, request: UnregisterBrokerRequest,
             other => failed(controller_code(other)),
         }
     })
+}
+
+fn failed(code: ErrorCode) -> UnregisterBrokerResponse {
+    UnregisterBrokerResponse { error_code: code.number(), ..Default::default() }
 }
 
 impl ChangeRequest for UnregisterBrokerRequest {
