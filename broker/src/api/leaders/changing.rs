@@ -2,6 +2,7 @@
 
 use std::pin::Pin;
 
+use highwater_core::controller::image::Image;
 use highwater_node::{Leader, Node};
 use tokio::time::Instant;
 use uuid::Uuid;
@@ -15,14 +16,20 @@ use crate::shell::Shell;
 pub(crate) async fn new_leader(shell: &Shell, name: &str, id: Uuid, partition: i32, until: Instant) -> Option<Leader> {
     let image = shell.image();
     let topic = if id.is_nil() { image.topic(name) } else { image.topic_by_id(id) }?.id;
-    let own = shell.node.identity().node_id;
-    let serves = move |node: &Node| node.partition(topic, partition).is_some_and(|replica| replica.takes_requests());
-    let is_there = move |node: &Node, leader: &Leader| {
-        if leader.node_id == own { serves(node) } else { node.is_alive(leader.node_id) }
+    let has_leader = shell.node.when(move |node| available_leader(node, topic, partition).is_some());
+    drop(tokio::time::timeout_at(until, has_leader).await);
+    available_leader(&shell.node, topic, partition)
+}
+
+/// Returns a partition's leader, if it is this node and takes requests, or another node that is alive.
+fn available_leader(node: &Node, topic: Uuid, partition: i32) -> Option<Leader> {
+    let leader = node.leader(topic, partition)?;
+    let is_available = if leader.node_id == node.identity().node_id {
+        node.partition(topic, partition).is_some_and(|replica| replica.takes_requests())
+    } else {
+        node.is_alive(leader.node_id)
     };
-    let successor = move |node: &Node| node.leader(topic, partition).filter(|leader| is_there(node, leader));
-    drop(tokio::time::timeout_at(until, shell.node.when(move |node| successor(node).is_some())).await);
-    successor(&shell.node)
+    is_available.then_some(leader)
 }
 
 /// Waits until stopping nodes have transferred leadership of these partitions, as far as other nodes can take over.
@@ -31,24 +38,32 @@ pub(crate) fn leadership_transfers(
     shell: &Shell,
     partitions: impl Iterator<Item = (Uuid, i32)>,
 ) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
-    let leaving = shell.node.stopping_nodes(shell.clock().now);
-    if leaving.is_empty() {
+    let stopping = shell.node.stopping_nodes(shell.clock().now);
+    if stopping.is_empty() {
         return None;
     }
+
     let image = shell.image();
-    let takes = |node_id: i32| !leaving.contains(&node_id) && shell.node.is_alive(node_id);
-    let can_move = |(topic, partition): &(Uuid, i32)| {
-        let partition = image.partition(*topic, *partition);
-        partition.is_some_and(|partition| partition.replicas.iter().any(|replica| takes(replica.node_id)))
-    };
-    let is_left = |partition: &(Uuid, i32)| is_led_by(&shell.node, &leaving, partition) && can_move(partition);
-    let mut left: Vec<(Uuid, i32)> = partitions.filter(is_left).collect();
-    let is_done = move |node: &Node| {
-        while left.pop_if(|last| !is_led_by(node, &leaving, last)).is_some() {}
-        left.is_empty()
-    };
-    let done = tokio::time::timeout(NEW_LEADER_WAIT, shell.node.when(is_done));
+    let mut pending = Vec::new();
+    for partition in partitions {
+        if is_led_by(&shell.node, &stopping, &partition) && has_successor(&shell.node, &image, &stopping, &partition) {
+            pending.push(partition);
+        }
+    }
+
+    let transferred = shell.node.when(move |node| {
+        // Forget the partitions that have moved, up to one that has not.
+        while pending.pop_if(|last| !is_led_by(node, &stopping, last)).is_some() {}
+        pending.is_empty()
+    });
+    let done = tokio::time::timeout(NEW_LEADER_WAIT, transferred);
     Some(Box::pin(async { drop(done.await) }))
+}
+
+/// Whether a partition has a replica on a node that is alive and not stopping.
+fn has_successor(node: &Node, image: &Image, stopping: &[i32], (topic, partition): &(Uuid, i32)) -> bool {
+    let Some(partition) = image.partition(*topic, *partition) else { return false };
+    partition.replicas.iter().any(|replica| !stopping.contains(&replica.node_id) && node.is_alive(replica.node_id))
 }
 
 fn is_led_by(node: &Node, leaders: &[i32], (topic, partition): &(Uuid, i32)) -> bool {
@@ -61,10 +76,10 @@ pub(crate) fn endpoints<E>(
     endpoint: impl Fn(i32, String, i32, Option<String>) -> E,
 ) -> Vec<E> {
     let image = context.shell.image();
-    let reachable = image.brokers.values().filter_map(|broker| Some((broker, context.listener(broker)?)));
-    reachable
-        .map(|(broker, listener)| {
-            endpoint(broker.node_id, listener.host.clone(), i32::from(listener.port), broker.rack.clone())
-        })
-        .collect()
+    let mut endpoints = Vec::new();
+    for broker in image.brokers.values() {
+        let Some(listener) = context.listener(broker) else { continue };
+        endpoints.push(endpoint(broker.node_id, listener.host.clone(), i32::from(listener.port), broker.rack.clone()));
+    }
+    endpoints
 }

@@ -46,14 +46,8 @@ pub(crate) struct PartitionLeader {
 
 impl PartitionLeader {
     pub(crate) fn of(shell: &Shell, topic: &Topic, partition: i32) -> Self {
-        let own = shell.node.identity().node_id;
-        let is_restoring = || shell.node.data(topic.id, partition).is_some_and(|replica| replica.serving().is_some());
-        let here = || {
-            shell.node.partition(topic.id, partition).is_some_and(|partition| partition.serving().is_some())
-                || is_restoring()
-        };
-        let serves = |node_id| if node_id == own { here() } else { shell.node.is_alive(node_id) };
-        match shell.node.leader(topic.id, partition).filter(|leader| serves(leader.node_id)) {
+        let leader = shell.node.leader(topic.id, partition);
+        match leader.filter(|leader| serves(shell, leader.node_id, topic, partition)) {
             Some(leader) => Self {
                 error: ErrorCode::None,
                 node_id: leader.node_id,
@@ -63,4 +57,16 @@ impl PartitionLeader {
             None => Self { error: ErrorCode::LeaderNotAvailable, node_id: -1, epoch: -1, behind: Vec::new() },
         }
     }
+}
+
+/// Whether the node that leads a partition serves it. Of another node, this one knows only whether it is alive.
+fn serves(shell: &Shell, node_id: i32, topic: &Topic, partition: i32) -> bool {
+    if node_id != shell.node.identity().node_id {
+        return shell.node.is_alive(node_id);
+    }
+    if shell.node.partition(topic.id, partition).is_some_and(|partition| partition.serving().is_some()) {
+        return true;
+    }
+    // A partition that is being restored has a leader, too.
+    shell.node.data(topic.id, partition).is_some_and(|replica| replica.serving().is_some())
 }

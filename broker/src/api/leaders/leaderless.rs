@@ -15,8 +15,8 @@ pub(crate) fn has_majority(shell: &Shell, image: &Image, topic: Uuid, partition:
 
 /// Returns the first live replica with a complete log. It can continue alone if an operator allows that.
 pub(crate) fn recoverable_replica(shell: &Shell, partition: &Partition) -> Option<ReplicaId> {
-    let is_complete = |replica: &&ReplicaId| !partition.joining.contains(&replica.raft_id);
-    partition.replicas.iter().filter(is_complete).find(|replica| shell.node.is_alive(replica.node_id)).copied()
+    let mut complete = partition.replicas.iter().filter(|replica| !partition.joining.contains(&replica.raft_id));
+    complete.find(|replica| shell.node.is_alive(replica.node_id)).copied()
 }
 
 /// Returns why a partition has no leader, and what to do. `None` if it has one.
