@@ -10,6 +10,7 @@ use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use highwater_protocol::message::offset_commit_response::{OffsetCommitResponsePartition, OffsetCommitResponseTopic};
+use highwater_protocol::message::offset_delete_request::OffsetDeleteRequestTopic;
 use highwater_protocol::message::offset_delete_response::{OffsetDeleteResponsePartition, OffsetDeleteResponseTopic};
 use highwater_protocol::message::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
 use highwater_protocol::message::offset_fetch_response::{
@@ -65,38 +66,41 @@ pub(crate) fn commit_in_transaction(
         producer: ProducerIdAndEpoch { id: request.producer_id, epoch: request.producer_epoch },
         adds: version >= ADDS_PARTITION,
     };
-    let topic = |topic: TxnOffsetCommitRequestTopic| {
-        let partitions = topic.partitions.into_iter().map(|partition| OffsetCommitRequestPartition {
-            partition_index: partition.partition_index,
-            committed_offset: partition.committed_offset,
-            committed_leader_epoch: partition.committed_leader_epoch,
-            committed_metadata: partition.committed_metadata,
-            ..OffsetCommitRequestPartition::default()
-        });
-        OffsetCommitRequestTopic { name: topic.name, topic_id: topic.topic_id, partitions: partitions.collect() }
-    };
     let commit = OffsetCommitRequest {
         group_id: request.group_id,
         generation_id_or_member_epoch: request.generation_id_or_member_epoch,
         member_id: request.member_id,
         group_instance_id: request.group_instance_id,
-        topics: request.topics.into_iter().map(topic).collect(),
+        topics: request.topics.into_iter().map(plain_topic).collect(),
         ..OffsetCommitRequest::default()
     };
     let decided = decide_commit(context, commit, Some(transaction), actions);
     context.respond_later(async move {
-        let partition = |result: OffsetCommitResponsePartition| {
-            let is_unknown = version < KNOWS_ABORTABLE && result.error_code == ErrorCode::TransactionAbortable.number();
-            let error_code = if is_unknown { ErrorCode::InvalidTxnState.number() } else { result.error_code };
-            TxnOffsetCommitResponsePartition { partition_index: result.partition_index, error_code }
-        };
-        let topics = decided.await.into_iter().map(|topic| TxnOffsetCommitResponseTopic {
-            name: topic.name,
-            topic_id: topic.topic_id,
-            partitions: topic.partitions.into_iter().map(partition).collect(),
-        });
-        TxnOffsetCommitResponse { topics: topics.collect(), ..TxnOffsetCommitResponse::default() }
+        let topics = decided.await.into_iter().map(|topic| transactional_result(topic, version)).collect();
+        TxnOffsetCommitResponse { topics, ..TxnOffsetCommitResponse::default() }
     })
+}
+
+/// Converts a topic of TxnOffsetCommit to one of OffsetCommit.
+fn plain_topic(topic: TxnOffsetCommitRequestTopic) -> OffsetCommitRequestTopic {
+    let partitions = topic.partitions.into_iter().map(|partition| OffsetCommitRequestPartition {
+        partition_index: partition.partition_index,
+        committed_offset: partition.committed_offset,
+        committed_leader_epoch: partition.committed_leader_epoch,
+        committed_metadata: partition.committed_metadata,
+        ..OffsetCommitRequestPartition::default()
+    });
+    OffsetCommitRequestTopic { name: topic.name, topic_id: topic.topic_id, partitions: partitions.collect() }
+}
+
+/// Converts a result of OffsetCommit to one of TxnOffsetCommit, with error codes that the client's version knows.
+fn transactional_result(topic: OffsetCommitResponseTopic, version: i16) -> TxnOffsetCommitResponseTopic {
+    let partitions = topic.partitions.into_iter().map(|result| {
+        let is_unknown = version < KNOWS_ABORTABLE && result.error_code == ErrorCode::TransactionAbortable.number();
+        let error_code = if is_unknown { ErrorCode::InvalidTxnState.number() } else { result.error_code };
+        TxnOffsetCommitResponsePartition { partition_index: result.partition_index, error_code }
+    });
+    TxnOffsetCommitResponseTopic { name: topic.name, topic_id: topic.topic_id, partitions: partitions.collect() }
 }
 
 /// Commits offsets, as part of a transaction if there is one. Returns a result for each partition.
@@ -106,70 +110,108 @@ fn decide_commit(
     transaction: Option<OffsetsTransaction>,
     actions: &mut Actions,
 ) -> impl Future<Output = Vec<OffsetCommitResponseTopic>> + Send + use<> {
-    let image = context.shell.image();
-    let rights = context.rights(&image);
-    let may_end = transaction.as_ref().map_or(Ok(()), |transaction| {
-        rights.require(Operation::Write, Resource::TransactionalId(&transaction.transactional_id))
-    });
-    let may_commit = may_end.and_then(|()| rights.require(Operation::Read, Resource::Group(&request.group_id)));
-    let first_by_id = if transaction.is_some() { IN_TRANSACTION_BY_ID } else { BY_ID };
-    let is_by_id = context.version >= first_by_id;
-    let named = std::mem::take(&mut request.topics).into_iter().filter(|topic| !topic.partitions.is_empty());
-    let mut rejected = Vec::new();
-    for mut topic in named {
-        let absent = match may_commit.and_then(|()| resolve_topic(&rights, is_by_id, &mut topic)) {
-            Ok(count) => {
-                let is_there = |index: i32| usize::try_from(index).is_ok_and(|index| index < count);
-                topic.partitions.extract_if(.., |partition| !is_there(partition.partition_index)).collect()
-            }
-            Err(code) => {
-                rejected.push(commit_failed(&topic, code));
-                continue;
-            }
-        };
-        let absent =
-            OffsetCommitRequestTopic { name: topic.name.clone(), topic_id: topic.topic_id, partitions: absent };
-        if !absent.partitions.is_empty() {
-            rejected.push(commit_failed(&absent, ErrorCode::UnknownTopicOrPartition));
-        }
-        if !topic.partitions.is_empty() {
-            request.topics.push(topic);
-        }
-    }
+    let rejected = take_uncommittable(context, &mut request, transaction.as_ref());
     let sent = request.topics.clone();
     let group = request.group_id.clone();
+
     let has_no_member = request.member_id.is_empty() && transaction.is_none() && !sent.is_empty();
     let is_reset = has_no_member && context.shell.resets.count(context.client.connection.number, &group);
     let resetter = is_reset.then(|| context.clone());
-    let waiting = (!sent.is_empty()).then(|| {
-        let has_room = context.shell.node.check_space().map_err(|_| ErrorCode::CoordinatorNotAvailable);
+
+    let waiting = if sent.is_empty() {
+        None
+    } else if context.shell.node.check_space().is_err() {
+        Some(Err(ErrorCode::CoordinatorNotAvailable))
+    } else {
         let request = Request::CommitOffsets { request, version: context.version, transaction };
-        has_room.and_then(|()| submit(context, &group, request, actions))
-    });
+        Some(submit(context, &group, request, actions))
+    };
     async move {
         let mut topics = rejected;
         if let Some(waiting) = waiting {
             match coordinator_reply(waiting).await {
                 Ok(Reply::CommitOffsets(response)) => {
-                    resetter.inspect(|context| resets::report(context, &group, &sent, &response.topics));
+                    if let Some(context) = resetter {
+                        resets::report(&context, &group, &sent, &response.topics);
+                    }
                     topics.extend(response.topics);
                 }
                 Ok(other) => unreachable!("unexpected reply to a commit: {other:?}"),
                 Err(code) => topics.extend(sent.iter().map(|topic| commit_failed(topic, code))),
             }
         }
-        let all = topics.into_iter().flat_map(|topic| {
-            let name = topic.name;
-            let id = topic.topic_id;
-            topic.partitions.into_iter().map(move |partition| (name.clone(), id, partition.partition_index, partition))
-        });
-        let topics = by_topic(all).into_iter().map(|(name, topic_id, partitions)| OffsetCommitResponseTopic {
-            name,
-            topic_id,
-            partitions: partitions.into_iter().map(|(_, partition)| partition).collect(),
-        });
-        topics.collect()
+        merge_results(topics)
     }
+}
+
+/// Removes the partitions that do not exist or that the client may not commit, and returns the results for them.
+fn take_uncommittable(
+    context: &RequestContext,
+    request: &mut OffsetCommitRequest,
+    transaction: Option<&OffsetsTransaction>,
+) -> Vec<OffsetCommitResponseTopic> {
+    let image = context.shell.image();
+    let rights = context.rights(&image);
+    let may_commit = check_committer(&rights, &request.group_id, transaction);
+    let first_by_id = if transaction.is_some() { IN_TRANSACTION_BY_ID } else { BY_ID };
+    let is_by_id = context.version >= first_by_id;
+
+    let mut rejected = Vec::new();
+    for mut topic in std::mem::take(&mut request.topics) {
+        if topic.partitions.is_empty() {
+            continue;
+        }
+        let count = match may_commit.and_then(|()| resolve_topic(&rights, is_by_id, &mut topic)) {
+            Ok(count) => count,
+            Err(code) => {
+                rejected.push(commit_failed(&topic, code));
+                continue;
+            }
+        };
+
+        let absent = topic.partitions.extract_if(.., |partition| !is_valid_index(partition.partition_index, count));
+        let absent: Vec<_> = absent.collect();
+        if !absent.is_empty() {
+            let absent =
+                OffsetCommitRequestTopic { name: topic.name.clone(), topic_id: topic.topic_id, partitions: absent };
+            rejected.push(commit_failed(&absent, ErrorCode::UnknownTopicOrPartition));
+        }
+        if !topic.partitions.is_empty() {
+            request.topics.push(topic);
+        }
+    }
+    rejected
+}
+
+fn check_committer(
+    rights: &Rights<'_>,
+    group: &str,
+    transaction: Option<&OffsetsTransaction>,
+) -> Result<(), ErrorCode> {
+    if let Some(transaction) = transaction {
+        rights.require(Operation::Write, Resource::TransactionalId(&transaction.transactional_id))?;
+    }
+    rights.require(Operation::Read, Resource::Group(group))
+}
+
+/// Whether a topic with `count` partitions has the one with this index.
+fn is_valid_index(index: i32, count: usize) -> bool {
+    usize::try_from(index).is_ok_and(|index| index < count)
+}
+
+/// Lists each topic and each partition once.
+fn merge_results(topics: Vec<OffsetCommitResponseTopic>) -> Vec<OffsetCommitResponseTopic> {
+    let all = topics.into_iter().flat_map(|topic| {
+        let name = topic.name;
+        let id = topic.topic_id;
+        topic.partitions.into_iter().map(move |partition| (name.clone(), id, partition.partition_index, partition))
+    });
+    let topics = by_topic(all).into_iter().map(|(name, topic_id, partitions)| OffsetCommitResponseTopic {
+        name,
+        topic_id,
+        partitions: partitions.into_iter().map(|(_, partition)| partition).collect(),
+    });
+    topics.collect()
 }
 
 /// Fills in a topic's name and id. Returns its number of partitions.
@@ -178,18 +220,17 @@ fn resolve_topic(
     is_by_id: bool,
     topic: &mut OffsetCommitRequestTopic,
 ) -> Result<usize, ErrorCode> {
-    let may_read = |name: &str| rights.require(Operation::Read, Resource::Topic(name));
-    let found = if is_by_id {
-        let found = rights.image.topic_by_id(topic.topic_id).ok_or(ErrorCode::UnknownTopicId)?;
-        may_read(&found.name)?;
-        found
+    let known = if is_by_id {
+        let known = rights.image.topic_by_id(topic.topic_id).ok_or(ErrorCode::UnknownTopicId)?;
+        rights.require(Operation::Read, Resource::Topic(&known.name))?;
+        known
     } else {
-        may_read(&topic.name)?;
+        rights.require(Operation::Read, Resource::Topic(&topic.name))?;
         rights.image.topic(&topic.name).ok_or(ErrorCode::UnknownTopicOrPartition)?
     };
-    topic.name = found.name.clone();
-    topic.topic_id = found.id;
-    Ok(found.partitions.len())
+    topic.name = known.name.clone();
+    topic.topic_id = known.id;
+    Ok(known.partitions.len())
 }
 
 fn commit_failed(topic: &OffsetCommitRequestTopic, code: ErrorCode) -> OffsetCommitResponseTopic {
@@ -200,6 +241,14 @@ fn commit_failed(topic: &OffsetCommitRequestTopic, code: ErrorCode) -> OffsetCom
     OffsetCommitResponseTopic { name: topic.name.clone(), topic_id: topic.topic_id, partitions: partitions.collect() }
 }
 
+/// A group whose offsets were requested from its coordinator.
+struct PendingFetch {
+    /// The request, without the rejected topics.
+    group: OffsetFetchRequestGroup,
+    rejected: Vec<OffsetFetchResponseTopics>,
+    reply: PendingReply,
+}
+
 pub(crate) fn fetch(context: &RequestContext, request: OffsetFetchRequest, actions: &mut Actions) -> Answer {
     let version = context.version;
     let requires_stable = request.require_stable;
@@ -208,47 +257,63 @@ pub(crate) fn fetch(context: &RequestContext, request: OffsetFetchRequest, actio
     let rights = context.rights(&image);
     let mut known = BTreeSet::new();
     groups.retain(|group| known.insert(group.group_id.clone()));
-    let waiting: Vec<(OffsetFetchRequestGroup, Vec<OffsetFetchResponseTopics>, PendingReply)> = groups
-        .into_iter()
-        .map(|mut group| {
-            remove_duplicates(&mut group);
-            let allowed = rights.require(Operation::Describe, Resource::Group(&group.group_id));
-            let rejected = if allowed.is_ok() { take_rejected(&rights, &mut group) } else { Vec::new() };
-            let mut ask = || {
-                let request = Request::FetchOffsets { request: group.clone(), requires_stable };
-                submit(context, &group.group_id, request, actions)
-            };
-            let waiting = allowed.and_then(|()| ask());
-            (group, rejected, waiting)
-        })
-        .collect();
+
+    let mut fetches = Vec::with_capacity(groups.len());
+    for group in groups {
+        fetches.push(start_fetch(&rights, group, requires_stable, actions));
+    }
+
     let owned_context = context.clone();
     context.respond_later(async move {
         let mut groups = Vec::new();
-        for (group, rejected, waiting) in waiting {
-            let mut found = match coordinator_reply(waiting).await {
-                Ok(Reply::FetchOffsets(found)) => found,
-                Ok(other) => unreachable!("unexpected reply to an offset fetch: {other:?}"),
-                Err(code) => fetch_failed(&group, code),
-            };
-            if found.error_code != 0 && version >= GROUP_ERROR {
-                found.topics.clear();
-            }
-            if found.error_code == 0 {
-                if group.topics.is_none() {
-                    let image = owned_context.shell.image();
-                    let rights = owned_context.rights(&image);
-                    found.topics.retain(|topic| rights.may(Operation::Describe, Resource::Topic(&topic.name)));
-                }
-                found.topics.extend(rejected);
-            }
-            groups.push(found);
+        for fetch in fetches {
+            groups.push(finish_fetch(&owned_context, fetch).await);
         }
         if version >= MANY_GROUPS {
             return OffsetFetchResponse { groups, ..OffsetFetchResponse::default() };
         }
         groups.into_iter().next().map(response_of_old_version).unwrap_or_default()
     })
+}
+
+fn start_fetch(
+    rights: &Rights<'_>,
+    mut group: OffsetFetchRequestGroup,
+    requires_stable: bool,
+    actions: &mut Actions,
+) -> PendingFetch {
+    remove_duplicates(&mut group);
+    if let Err(code) = rights.require(Operation::Describe, Resource::Group(&group.group_id)) {
+        return PendingFetch { group, rejected: Vec::new(), reply: Err(code) };
+    }
+
+    let rejected = take_rejected(rights, &mut group);
+    let request = Request::FetchOffsets { request: group.clone(), requires_stable };
+    let reply = submit(rights.context, &group.group_id, request, actions);
+    PendingFetch { group, rejected, reply }
+}
+
+async fn finish_fetch(context: &RequestContext, fetch: PendingFetch) -> OffsetFetchResponseGroup {
+    let PendingFetch { group, rejected, reply } = fetch;
+    let mut response = match coordinator_reply(reply).await {
+        Ok(Reply::FetchOffsets(response)) => response,
+        Ok(other) => unreachable!("unexpected reply to an offset fetch: {other:?}"),
+        Err(code) => fetch_failed(&group, code),
+    };
+    if response.error_code != 0 {
+        if context.version >= GROUP_ERROR {
+            response.topics.clear();
+        }
+        return response;
+    }
+
+    if group.topics.is_none() {
+        let image = context.shell.image();
+        let rights = context.rights(&image);
+        response.topics.retain(|topic| rights.may(Operation::Describe, Resource::Topic(&topic.name)));
+    }
+    response.topics.extend(rejected);
+    response
 }
 
 /// Removes repeated partitions: otherwise a small request could ask for large metadata many times.
@@ -263,56 +328,52 @@ fn remove_duplicates(group: &mut OffsetFetchRequestGroup) {
 /// Converts a request of an old version, which contains one group.
 fn group_of_old_version(request: OffsetFetchRequest) -> OffsetFetchRequestGroup {
     let topics = request.topics.map(|topics| {
-        let topic = |topic: highwater_protocol::message::offset_fetch_request::OffsetFetchRequestTopic| {
-            OffsetFetchRequestTopics {
-                name: topic.name,
-                partition_indexes: topic.partition_indexes,
-                ..Default::default()
-            }
-        };
-        topics.into_iter().map(topic).collect()
+        let topics = topics.into_iter().map(|topic| OffsetFetchRequestTopics {
+            name: topic.name,
+            partition_indexes: topic.partition_indexes,
+            ..Default::default()
+        });
+        topics.collect()
     });
     OffsetFetchRequestGroup { group_id: request.group_id, topics, ..OffsetFetchRequestGroup::default() }
 }
 
 fn response_of_old_version(group: OffsetFetchResponseGroup) -> OffsetFetchResponse {
-    let partition = |partition: OffsetFetchResponsePartitions| OffsetFetchResponsePartition {
-        partition_index: partition.partition_index,
-        committed_offset: partition.committed_offset,
-        committed_leader_epoch: partition.committed_leader_epoch,
-        metadata: partition.metadata,
-        error_code: partition.error_code,
-    };
-    let topic = |topic: OffsetFetchResponseTopics| OffsetFetchResponseTopic {
-        name: topic.name,
-        partitions: topic.partitions.into_iter().map(partition).collect(),
-    };
-    OffsetFetchResponse {
-        topics: group.topics.into_iter().map(topic).collect(),
-        error_code: group.error_code,
-        ..OffsetFetchResponse::default()
+    let mut topics = Vec::with_capacity(group.topics.len());
+    for topic in group.topics {
+        let partitions = topic.partitions.into_iter().map(|partition| OffsetFetchResponsePartition {
+            partition_index: partition.partition_index,
+            committed_offset: partition.committed_offset,
+            committed_leader_epoch: partition.committed_leader_epoch,
+            metadata: partition.metadata,
+            error_code: partition.error_code,
+        });
+        topics.push(OffsetFetchResponseTopic { name: topic.name, partitions: partitions.collect() });
     }
+    OffsetFetchResponse { topics, error_code: group.error_code, ..OffsetFetchResponse::default() }
 }
 
 /// Removes topics whose id is unknown or that the client may not see, and returns the responses for them. Fills in the names
 /// of the others.
 fn take_rejected(rights: &Rights<'_>, group: &mut OffsetFetchRequestGroup) -> Vec<OffsetFetchResponseTopics> {
-    let resolve = |topic: &mut OffsetFetchRequestTopics| {
-        if rights.context.version >= BY_ID {
-            let found = rights.image.topic_by_id(topic.topic_id).ok_or(ErrorCode::UnknownTopicId)?;
-            topic.name.clone_from(&found.name);
-        }
-        rights.require(Operation::Describe, Resource::Topic(&topic.name))
-    };
+    let Some(topics) = &mut group.topics else { return Vec::new() };
     let mut rejected = Vec::new();
-    group.topics.iter_mut().for_each(|topics| {
-        topics.retain_mut(|topic| {
-            let resolved = resolve(topic);
-            rejected.extend(resolved.err().map(|code| without_offsets(topic, code)));
-            resolved.is_ok()
-        });
+    topics.retain_mut(|topic| match resolve_fetched_topic(rights, topic) {
+        Ok(()) => true,
+        Err(code) => {
+            rejected.push(without_offsets(topic, code));
+            false
+        }
     });
     rejected
+}
+
+fn resolve_fetched_topic(rights: &Rights<'_>, topic: &mut OffsetFetchRequestTopics) -> Result<(), ErrorCode> {
+    if rights.context.version >= BY_ID {
+        let known = rights.image.topic_by_id(topic.topic_id).ok_or(ErrorCode::UnknownTopicId)?;
+        topic.name.clone_from(&known.name);
+    }
+    rights.require(Operation::Describe, Resource::Topic(&topic.name))
 }
 
 fn fetch_failed(group: &OffsetFetchRequestGroup, code: ErrorCode) -> OffsetFetchResponseGroup {
@@ -321,18 +382,14 @@ fn fetch_failed(group: &OffsetFetchRequestGroup, code: ErrorCode) -> OffsetFetch
 }
 
 fn without_offsets(topic: &OffsetFetchRequestTopics, code: ErrorCode) -> OffsetFetchResponseTopics {
-    let partition = |index: &i32| OffsetFetchResponsePartitions {
+    let partitions = topic.partition_indexes.iter().map(|index| OffsetFetchResponsePartitions {
         partition_index: *index,
         committed_offset: -1,
         metadata: Some(String::new()),
         error_code: code.number(),
         ..OffsetFetchResponsePartitions::default()
-    };
-    OffsetFetchResponseTopics {
-        name: topic.name.clone(),
-        topic_id: topic.topic_id,
-        partitions: topic.partition_indexes.iter().map(partition).collect(),
-    }
+    });
+    OffsetFetchResponseTopics { name: topic.name.clone(), topic_id: topic.topic_id, partitions: partitions.collect() }
 }
 
 pub(crate) fn delete_offsets(
@@ -342,18 +399,7 @@ pub(crate) fn delete_offsets(
 ) -> Answer {
     let image = context.shell.image();
     let rights = context.rights(&image);
-    let is_known = |topic: &str, index: i32| {
-        let count = image.topic(topic).map_or(0, |topic| topic.partitions.len());
-        usize::try_from(index).is_ok_and(|index| index < count)
-    };
-    let mut rejected = Vec::new();
-    for topic in &mut request.topics {
-        let denied = rights.require(Operation::Read, Resource::Topic(&topic.name)).err();
-        let is_rejected = |index| denied.is_some() || !is_known(&topic.name, index);
-        let absent = topic.partitions.extract_if(.., |partition| is_rejected(partition.partition_index));
-        let absent: Vec<i32> = absent.map(|partition| partition.partition_index).collect();
-        rejected.push((topic.name.clone(), absent, denied.unwrap_or(ErrorCode::UnknownTopicOrPartition).number()));
-    }
+    let rejected: Vec<_> = request.topics.iter_mut().map(|topic| take_undeletable(&rights, topic)).collect();
     request.topics.retain(|topic| !topic.partitions.is_empty());
     let group = request.group_id.clone();
     let waiting = check_group(context, Operation::Delete, &group)
@@ -365,26 +411,39 @@ pub(crate) fn delete_offsets(
             Err(code) => OffsetDeleteResponse { error_code: code.number(), ..OffsetDeleteResponse::default() },
         };
         if response.error_code == 0 {
-            let done = std::mem::take(&mut response.topics).into_iter().flat_map(|topic| {
-                let name = topic.name;
-                topic
-                    .partitions
-                    .into_iter()
-                    .map(move |partition| (name.clone(), partition.partition_index, partition.error_code))
-            });
-            let rejected = rejected
-                .into_iter()
-                .flat_map(|(name, absent, code)| absent.into_iter().map(move |index| (name.clone(), index, code)));
-            let all = rejected.chain(done).map(|(name, index, code)| (name, Uuid::nil(), index, code));
-            response.topics = by_topic(all).into_iter().map(deletion_response).collect();
+            let deleted = std::mem::take(&mut response.topics);
+            response.topics = merge_deletions(rejected.into_iter().chain(deleted));
         }
         response
     })
 }
 
-fn deletion_response((name, _, partitions): (String, Uuid, Vec<(i32, i16)>)) -> OffsetDeleteResponseTopic {
-    let partition = |(partition_index, error_code)| OffsetDeleteResponsePartition { partition_index, error_code };
-    OffsetDeleteResponseTopic { name, partitions: partitions.into_iter().map(partition).collect() }
+/// Removes the partitions that do not exist, or all if the client may not read the topic. Returns the results for them.
+fn take_undeletable(rights: &Rights<'_>, topic: &mut OffsetDeleteRequestTopic) -> OffsetDeleteResponseTopic {
+    let denied = rights.require(Operation::Read, Resource::Topic(&topic.name)).err();
+    let error_code = denied.unwrap_or(ErrorCode::UnknownTopicOrPartition).number();
+    let count = rights.image.topic(&topic.name).map_or(0, |topic| topic.partitions.len());
+
+    let partitions = topic
+        .partitions
+        .extract_if(.., |partition| denied.is_some() || !is_valid_index(partition.partition_index, count))
+        .map(|partition| OffsetDeleteResponsePartition { partition_index: partition.partition_index, error_code })
+        .collect();
+    OffsetDeleteResponseTopic { name: topic.name.clone(), partitions }
+}
+
+/// Lists each topic and each partition once.
+fn merge_deletions(topics: impl Iterator<Item = OffsetDeleteResponseTopic>) -> Vec<OffsetDeleteResponseTopic> {
+    let all = topics.flat_map(|topic| {
+        let name = topic.name;
+        let partitions = topic.partitions.into_iter();
+        partitions.map(move |partition| (name.clone(), Uuid::nil(), partition.partition_index, partition))
+    });
+    let topics = by_topic(all).into_iter().map(|(name, _, partitions)| OffsetDeleteResponseTopic {
+        name,
+        partitions: partitions.into_iter().map(|(_, partition)| partition).collect(),
+    });
+    topics.collect()
 }
 
 impl ChangeRequest for OffsetDeleteRequest {
@@ -397,15 +456,17 @@ impl ChangeRequest for OffsetDeleteRequest {
                     .map(|partition| ((&topic.name, partition.partition_index), partition.error_code))
             })
         });
-        let of_all = response.map(|response| response.error_code).filter(|code| *code != 0);
-        let partitions = self
-            .topics
-            .iter()
-            .flat_map(|topic| topic.partitions.iter().map(move |partition| (&topic.name, partition.partition_index)));
-        let deleted = partitions.map(|(name, index)| {
-            let detail = format!("delete the offset of {name}-{index}");
-            change(format!("group:{}", self.group_id), detail, of_all.or_else(|| codes.get(&(name, index)).copied()))
-        });
-        deleted.collect()
+        let request_error = response.map(|response| response.error_code).filter(|code| *code != 0);
+
+        let mut changes = Vec::new();
+        for topic in &self.topics {
+            for partition in &topic.partitions {
+                let index = partition.partition_index;
+                let detail = format!("delete the offset of {}-{index}", topic.name);
+                let code = request_error.or_else(|| codes.get(&(&topic.name, index)).copied());
+                changes.push(change(format!("group:{}", self.group_id), detail, code));
+            }
+        }
+        changes
     }
 }
