@@ -33,65 +33,76 @@ fn ask_coordinators<M: Message + Send + 'static, F: Future<Output = M> + Send + 
 ) -> Answer {
     let mut seen = BTreeSet::new();
     groups.retain(|group| seen.insert(group.clone()));
-    let is_broad = groups.len() >= broad_requests::BROAD;
-    let ask = move |context: &RequestContext, actions: &mut Actions| -> Vec<(String, PendingReply)> {
-        let image = context.shell.image();
-        let rights = context.rights(&image);
-        let ask = |group: String| {
-            let allowed = rights.require(operation, Resource::Group(&group));
-            (group.clone(), allowed.and_then(|()| submit(context, &group, request(group.clone()), actions)))
-        };
-        groups.into_iter().map(ask).collect()
-    };
-    if !is_broad {
-        return context.respond_later(answer(ask(context, actions)));
+    if groups.len() < broad_requests::BROAD {
+        let waiting = submit_each(context, groups, operation, request, actions);
+        return context.respond_later(answer(waiting));
     }
+
     let owned_context = context.clone();
     context.respond_exclusively(async move {
         let shell = &owned_context.shell;
-        let ask = |_memory| {
+        let submitting = shell.broad_requests.run(owned_context.response_party(), |_memory| {
             let mut actions = Actions::default();
-            let waiting = ask(&owned_context, &mut actions);
+            let waiting = submit_each(&owned_context, groups, operation, request, &mut actions);
             actions.run(&shell.notifiers);
             waiting
-        };
-        answer(shell.broad_requests.run(owned_context.response_party(), ask).await).await
+        });
+        answer(submitting.await).await
     })
+}
+
+/// Submits a request for each group that the client may use.
+fn submit_each(
+    context: &RequestContext,
+    groups: Vec<String>,
+    operation: Operation,
+    request: fn(String) -> Request,
+    actions: &mut Actions,
+) -> Vec<(String, PendingReply)> {
+    let image = context.shell.image();
+    let rights = context.rights(&image);
+    let mut waiting = Vec::with_capacity(groups.len());
+    for group in groups {
+        let allowed = rights.require(operation, Resource::Group(&group));
+        let reply = allowed.and_then(|()| submit(context, &group, request(group.clone()), actions));
+        waiting.push((group, reply));
+    }
+    waiting
 }
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeGroupsRequest, actions: &mut Actions) -> Answer {
     let owned_context = context.clone();
-    ask_coordinators(
-        context,
-        request.groups,
-        Operation::Describe,
-        Request::Describe,
-        actions,
-        move |waiting| async move {
-            let version = owned_context.version;
-            let image = owned_context.shell.image();
-            let rights = owned_context.rights(&image);
-            let mut groups = Vec::new();
-            for (group_id, waiting) in waiting {
-                let mut group = match coordinator_reply(waiting).await {
-                    Ok(Reply::Describe(group)) => group,
-                    Ok(other) => unreachable!("unexpected reply to a describe request: {other:?}"),
-                    Err(code) => DescribedGroup { error_code: code.number(), group_id, ..DescribedGroup::default() },
-                };
-                if version < GROUP_NOT_FOUND && group.error_code == ErrorCode::GroupIdNotFound.number() {
-                    group.error_code = 0;
-                }
-                if version < GROUP_NOT_FOUND {
-                    group.error_message = None;
-                }
-                if request.include_authorized_operations && group.error_code == 0 {
-                    group.authorized_operations = rights.operations(Resource::Group(&group.group_id));
-                }
-                groups.push(group);
+    ask_coordinators(context, request.groups, Operation::Describe, Request::Describe, actions, move |waiting| {
+        describe_response(owned_context, waiting, request.include_authorized_operations)
+    })
+}
+
+async fn describe_response(
+    context: RequestContext,
+    waiting: Vec<(String, PendingReply)>,
+    includes_operations: bool,
+) -> DescribeGroupsResponse {
+    let image = context.shell.image();
+    let rights = context.rights(&image);
+    let mut groups = Vec::new();
+    for (group_id, waiting) in waiting {
+        let mut group = match coordinator_reply(waiting).await {
+            Ok(Reply::Describe(group)) => group,
+            Ok(other) => unreachable!("unexpected reply to a describe request: {other:?}"),
+            Err(code) => DescribedGroup { error_code: code.number(), group_id, ..DescribedGroup::default() },
+        };
+        if context.version < GROUP_NOT_FOUND {
+            if group.error_code == ErrorCode::GroupIdNotFound.number() {
+                group.error_code = 0;
             }
-            DescribeGroupsResponse { groups, ..DescribeGroupsResponse::default() }
-        },
-    )
+            group.error_message = None;
+        }
+        if includes_operations && group.error_code == 0 {
+            group.authorized_operations = rights.operations(Resource::Group(&group.group_id));
+        }
+        groups.push(group);
+    }
+    DescribeGroupsResponse { groups, ..DescribeGroupsResponse::default() }
 }
 
 pub(crate) fn list(context: &RequestContext, request: ListGroupsRequest, actions: &mut Actions) -> Answer {
@@ -145,7 +156,10 @@ impl ChangeRequest for DeleteGroupsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
         let codes =
             codes(response, |all| all.results.iter().map(|result| (result.group_id.as_str(), result.error_code)));
-        let code = |name: &str| codes.get(name).copied();
-        self.groups_names.iter().map(|name| change(format!("group:{name}"), "delete", code(name))).collect()
+        let mut changes = Vec::new();
+        for name in &self.groups_names {
+            changes.push(change(format!("group:{name}"), "delete", codes.get(name.as_str()).copied()));
+        }
+        changes
     }
 }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use highwater_core::controller::image::{Image, Topic};
+use highwater_core::controller::image::Image;
 use highwater_core::controller::{Reply, Request};
 use highwater_core::internal_topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use highwater_node::coordinator_partition;
@@ -43,10 +43,10 @@ pub(crate) fn find(context: &RequestContext, request: FindCoordinatorRequest, _:
         if let Some(topic) = missing_topic(&owned_context, &request) {
             create_topic(shell, topic).await;
         }
-        if let Some(handed_over) =
+        if let Some(transferred) =
             leadership_transfers(shell, coordinator_partitions(&shell.image(), &request, owned_context.version))
         {
-            handed_over.await;
+            transferred.await;
         }
         answer(&owned_context, &request)
     })
@@ -57,8 +57,9 @@ fn missing_topic(context: &RequestContext, request: &FindCoordinatorRequest) -> 
     let image = context.shell.image();
     let topic = coordinator_topic(&image, request.key_type).filter(|topic| image.topic(topic).is_none())?;
     let rights = context.rights(&image);
-    let may_see = |key: &String| rights.may(Operation::Describe, resource(request.key_type, key));
-    keys(request, context.version).any(may_see).then_some(topic)
+    let mut keys = keys(request, context.version);
+    let may_see_any = keys.any(|key| rights.may(Operation::Describe, resource(request.key_type, key)));
+    may_see_any.then_some(topic)
 }
 
 /// Returns what ACLs protect a coordinator with.
@@ -85,17 +86,17 @@ pub(in crate::api) async fn create_topic(shell: &Arc<Shell>, topic: &'static str
     } else {
         Request::CreateTransactionsTopic { id, fixed }
     };
-    let made = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
+    let created = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
     actions.run(&shell.notifiers);
-    match made.await {
-        Ok(Reply::CreateTopics(made)) => {
+    match created.await {
+        Ok(Reply::CreateTopics(created)) => {
             shell.notifiers.reconciler.notify();
-            for topic in made.topics.iter().filter(|topic| topic.error_code == 0) {
+            for topic in created.topics.iter().filter(|topic| topic.error_code == 0) {
                 let serving = shell.node.when_serving(topic.topic_id, topic.num_partitions);
                 // Clients will learn later that a partition has no leader yet.
                 drop(tokio::time::timeout(CREATE_WAIT, serving).await);
             }
-            let failed = made
+            let failed = created
                 .topics
                 .iter()
                 .find(|topic| topic.error_code != 0 && topic.error_code != ErrorCode::TopicAlreadyExists.number());
@@ -127,25 +128,31 @@ fn coordinator_partitions<'a>(
 fn answer(context: &RequestContext, request: &FindCoordinatorRequest) -> FindCoordinatorResponse {
     let image = context.shell.image();
     let rights = context.rights(&image);
-    let look_up = |key: &String| match look_up_coordinator(&rights, request.key_type, key) {
-        Ok(found) => Coordinator { key: key.clone(), ..found },
+    if context.version >= BATCHED {
+        let keys = request.coordinator_keys.iter();
+        let coordinators = keys.map(|key| describe_coordinator(&rights, request.key_type, key)).collect();
+        return FindCoordinatorResponse { coordinators, ..FindCoordinatorResponse::default() };
+    }
+
+    let coordinator = describe_coordinator(&rights, request.key_type, &request.key);
+    let Coordinator { node_id, host, port, error_code, error_message, .. } = coordinator;
+    // Kafka sends this text in these versions.
+    let error_message = if error_code == 0 { Some("NONE".to_owned()) } else { error_message };
+    FindCoordinatorResponse { node_id, host, port, error_code, error_message, ..FindCoordinatorResponse::default() }
+}
+
+fn describe_coordinator(rights: &Rights<'_>, key_type: i8, key: &str) -> Coordinator {
+    match look_up_coordinator(rights, key_type, key) {
+        Ok(coordinator) => Coordinator { key: key.to_owned(), ..coordinator },
         Err((code, message)) => Coordinator {
-            key: key.clone(),
+            key: key.to_owned(),
             node_id: -1,
             port: -1,
             error_code: code.number(),
             error_message: Some(message),
             ..Coordinator::default()
         },
-    };
-    if context.version >= BATCHED {
-        let coordinators = request.coordinator_keys.iter().map(look_up).collect();
-        return FindCoordinatorResponse { coordinators, ..FindCoordinatorResponse::default() };
     }
-    let Coordinator { node_id, host, port, error_code, error_message, .. } = look_up(&request.key);
-    // Kafka sends this text in these versions.
-    let error_message = if error_code == 0 { Some("NONE".to_owned()) } else { error_message };
-    FindCoordinatorResponse { node_id, host, port, error_code, error_message, ..FindCoordinatorResponse::default() }
 }
 
 /// Returns an error code that makes a transactional producer fail at once, and show the message. librdkafka, which uses
@@ -154,17 +161,17 @@ fn no_transactions(version: i16) -> ErrorCode {
     if version < BATCHED { ErrorCode::TransactionalIdAuthorizationFailed } else { ErrorCode::InvalidRequest }
 }
 
-fn look_up_coordinator(rights: &Rights<'_>, key_type: i8, key: &str) -> Result<Coordinator, (ErrorCode, String)> {
+/// Checks that the client may see a key, and that the cluster has coordinators for it.
+fn check_key(rights: &Rights<'_>, key_type: i8, key: &str) -> Result<(), (ErrorCode, String)> {
     let Rights { context, image } = rights;
-    let check = |resource| {
-        let denied = |code: ErrorCode| (code, "the client may not see it".to_owned());
-        rights.require(Operation::Describe, resource).map_err(denied)
-    };
-    let not_available = |reason: String| (ErrorCode::CoordinatorNotAvailable, reason);
+    if matches!(key_type, GROUP | TRANSACTION)
+        && let Err(code) = rights.require(Operation::Describe, resource(key_type, key))
+    {
+        return Err((code, "the client may not see it".to_owned()));
+    }
     match key_type {
-        GROUP => check(resource(key_type, key))?,
+        GROUP => {}
         TRANSACTION => {
-            check(resource(key_type, key))?;
             if !image.has_transactions() {
                 return Err((no_transactions(context.version), NO_TRANSACTIONS.to_owned()));
             }
@@ -178,15 +185,26 @@ fn look_up_coordinator(rights: &Rights<'_>, key_type: i8, key: &str) -> Result<C
         }
         other => return Err((ErrorCode::InvalidRequest, format!("unknown coordinator type {other}"))),
     }
+    Ok(())
+}
+
+fn look_up_coordinator(rights: &Rights<'_>, key_type: i8, key: &str) -> Result<Coordinator, (ErrorCode, String)> {
+    check_key(rights, key_type, key)?;
+
+    let Rights { context, image } = rights;
     let name = coordinator_topic(image, key_type).unwrap_or(OFFSETS_TOPIC);
-    let topic: &Topic =
-        image.topic(name).ok_or_else(|| not_available(format!("the topic {name} does not exist yet")))?;
+    let Some(topic) = image.topic(name) else {
+        return Err((ErrorCode::CoordinatorNotAvailable, format!("the topic {name} does not exist yet")));
+    };
     let partition = coordinator_partition(topic, key);
-    let leader = PartitionLeader::of(&context.shell, topic, partition);
-    let substitute = (leader.node_id < 0).then(|| substitute(&context.shell, image, topic.id, partition)).flatten();
-    let node_id = substitute.unwrap_or(leader.node_id);
-    let listener = image.brokers.get(&node_id).and_then(|broker| context.listener(broker));
-    let listener = listener.ok_or_else(|| not_available(format!("{name}-{partition} has no leader")))?;
+    let mut node_id = PartitionLeader::of(&context.shell, topic, partition).node_id;
+    if node_id < 0 {
+        node_id = substitute(&context.shell, image, topic.id, partition).unwrap_or(node_id);
+    }
+
+    let Some(listener) = image.brokers.get(&node_id).and_then(|broker| context.listener(broker)) else {
+        return Err((ErrorCode::CoordinatorNotAvailable, format!("{name}-{partition} has no leader")));
+    };
     Ok(Coordinator { node_id, host: listener.host.clone(), port: i32::from(listener.port), ..Coordinator::default() })
 }
 

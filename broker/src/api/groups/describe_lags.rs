@@ -7,19 +7,29 @@ use std::sync::Arc;
 
 use highwater_core::group::{Reply, ReportedQueue, Request};
 use highwater_core::queue::Origin;
+use highwater_node::Node;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::describe_lags_request::LagOffset;
 use highwater_protocol::message::describe_lags_response::{DelayedRecords, DescribedLag};
 use highwater_protocol::message::{DescribeLagsRequest, DescribeLagsResponse};
+use tokio::task::spawn_blocking;
 use uuid::Uuid;
 
 use super::coordinator_reply;
 use super::share::{message_of, submit_share};
 use crate::api::limits::LAG_OFFSETS;
+use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::security::access::Resource;
+
+/// An offset in a partition that this node leads.
+struct LocalOffset {
+    topic_id: Uuid,
+    partition: i32,
+    offset: i64,
+}
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeLagsRequest, actions: &mut Actions) -> Answer {
     if !request.share_group.is_empty() {
@@ -39,29 +49,31 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeLagsRequest, a
         });
     }
 
-    let find = |wanted: &LagOffset| {
-        rights.require(Operation::Describe, Resource::Topic(&wanted.topic))?;
-        let partition = rights.partition(Operation::Describe, &wanted.topic, Uuid::nil(), wanted.partition)?;
-        partition.serving().ok_or(ErrorCode::NotLeaderOrFollower)?;
-        Ok((partition.key().topic_id, wanted.partition, wanted.offset))
-    };
-    let found: Vec<Result<(Uuid, i32, i64), ErrorCode>> = request.offsets.iter().map(find).collect();
+    let offsets: Vec<_> = request.offsets.iter().map(|requested| look_up(&rights, requested)).collect();
     let node = Arc::clone(&context.shell.node);
-    let measure = move |found: Result<(Uuid, i32, i64), ErrorCode>| {
-        let lag = found.and_then(|(topic, partition, offset)| {
-            node.lag(topic, partition, offset).ok_or(ErrorCode::NotLeaderOrFollower)
-        });
-        match lag {
-            Ok(lag) => DescribedLag { error_code: 0, records: lag.records },
-            Err(code) => DescribedLag { error_code: code.number(), records: -1 },
-        }
-    };
     context.respond_later(async move {
         // Batch headers may have to be read from the disk.
-        let lags = tokio::task::spawn_blocking(move || found.into_iter().map(measure).collect()).await;
-        let lags = lags.expect("measuring lag must not panic");
+        let measuring = spawn_blocking(move || offsets.into_iter().map(|offset| measure(&node, offset)).collect());
+        let lags = measuring.await.expect("measuring lag must not panic");
         DescribeLagsResponse { lags, error_message: None, ..DescribeLagsResponse::default() }
     })
+}
+
+fn look_up(rights: &Rights<'_>, requested: &LagOffset) -> Result<LocalOffset, ErrorCode> {
+    rights.require(Operation::Describe, Resource::Topic(&requested.topic))?;
+    let partition = rights.partition(Operation::Describe, &requested.topic, Uuid::nil(), requested.partition)?;
+    partition.serving().ok_or(ErrorCode::NotLeaderOrFollower)?;
+    Ok(LocalOffset { topic_id: partition.key().topic_id, partition: requested.partition, offset: requested.offset })
+}
+
+fn measure(node: &Node, offset: Result<LocalOffset, ErrorCode>) -> DescribedLag {
+    let lag = offset.and_then(|LocalOffset { topic_id, partition, offset }| {
+        node.lag(topic_id, partition, offset).ok_or(ErrorCode::NotLeaderOrFollower)
+    });
+    match lag {
+        Ok(lag) => DescribedLag { error_code: 0, records: lag.records },
+        Err(code) => DescribedLag { error_code: code.number(), records: -1 },
+    }
 }
 
 /// Answers with the partitions that have delayed records, of the topics that the client may see.

@@ -21,24 +21,28 @@ impl Lags {
     /// Asks other nodes about the positions that this one cannot measure. Ignores nodes that do not answer in time.
     pub(crate) async fn fetch(shell: &Shell, positions: Vec<Position<'_>>) -> Self {
         let image = shell.image();
-        let is_here = |(topic, partition, ..): &Position<'_>| {
-            let partition = image.topic(topic).and_then(|topic| shell.node.partition(topic.id, *partition));
-            partition.is_some_and(|partition| partition.committed().is_some())
-        };
-        let elsewhere = positions.into_iter().filter(|position| !is_here(position));
+        let mut elsewhere = Vec::new();
+        for position in positions {
+            if !can_measure(shell, &image, position) {
+                elsewhere.extend(by_id(&image, position));
+            }
+        }
+
         let mut actions = Actions::default();
-        let replies =
-            shell.node.request_lags(elsewhere.filter_map(|position| by_id(&image, position)).collect(), &mut actions);
+        let replies = shell.node.request_lags(elsewhere, &mut actions);
         actions.run(&shell.notifiers);
         let answers = join_all(replies.into_iter().map(|reply| tokio::time::timeout(LAG_WAIT, reply))).await;
-        let measured = answers.into_iter().flatten().flatten().flat_map(|lags| lags.lags);
-        Self(
-            measured
-                .filter_map(|measured| {
-                    Some((measured.position?, Lag { records: measured.records, since: measured.since }))
-                })
-                .collect(),
-        )
+
+        let mut lags = BTreeMap::new();
+        for answer in answers {
+            let Ok(Ok(answer)) = answer else { continue };
+            for measured in answer.lags {
+                if let Some(position) = measured.position {
+                    lags.insert(position, Lag { records: measured.records, since: measured.since });
+                }
+            }
+        }
+        Self(lags)
     }
 
     /// Returns the lag of a position that was given to [`Self::fetch`]. It may read from the disk.
@@ -71,6 +75,11 @@ pub(crate) fn queue_positions(queue: &ReportedQueue) -> impl Iterator<Item = Pos
     let offsets = [(queue.start >= 0).then_some(queue.start), (queue.end != queue.start).then_some(queue.end)];
     let term = (queue.leader_epoch > 0).then_some(queue.leader_epoch);
     offsets.into_iter().flatten().map(move |offset| (queue.topic.as_str(), queue.partition, offset, term))
+}
+
+fn can_measure(shell: &Shell, image: &Image, (topic, partition, ..): Position<'_>) -> bool {
+    let partition = image.topic(topic).and_then(|topic| shell.node.partition(topic.id, partition));
+    partition.is_some_and(|partition| partition.committed().is_some())
 }
 
 fn by_id(image: &Image, (topic, partition, offset, term): Position<'_>) -> Option<PartitionOffset> {

@@ -43,32 +43,28 @@ pub(crate) fn heartbeat(
 
 pub(crate) fn describe(context: &RequestContext, request: ShareGroupDescribeRequest, actions: &mut Actions) -> Answer {
     let image = context.shell.image();
-    let _asks_for_each = context.rights(&image);
-    let ask = |group: String| {
+    // `submit_share` asks for the rights to each group, but a request may have none.
+    context.rights(&image);
+    let mut waiting = Vec::new();
+    for group in distinct(request.group_ids, String::clone) {
         let describe = Request::DescribeShare(group.clone());
-        (submit_share(context, Operation::Describe, &group, describe, actions), group)
-    };
-    let waiting: Vec<_> = distinct(request.group_ids, String::clone).map(ask).collect();
+        let reply = submit_share(context, Operation::Describe, &group, describe, actions);
+        waiting.push((reply, group));
+    }
     let owned_context = context.clone();
     context.respond_later(async move {
         let image = owned_context.shell.image();
         let rights = owned_context.rights(&image);
         let mut groups = Vec::new();
         for (waiting, group_id) in waiting {
-            let failed = |code: ErrorCode, error_message| DescribedGroup {
-                error_code: code.number(),
-                error_message,
-                group_id,
-                ..DescribedGroup::default()
-            };
             let mut group = match coordinator_reply(waiting).await {
                 Ok(Reply::DescribeShare(group)) if may_see_topics(&rights, &group) => group,
                 Ok(Reply::DescribeShare(_)) => {
                     let message = "the group uses topics that the client may not see";
-                    failed(ErrorCode::TopicAuthorizationFailed, Some(message.to_owned()))
+                    describe_failed(group_id, ErrorCode::TopicAuthorizationFailed, Some(message.to_owned()))
                 }
                 Ok(other) => unreachable!("unexpected reply to a describe request: {other:?}"),
-                Err(code) => failed(code, message_of(code)),
+                Err(code) => describe_failed(group_id, code, message_of(code)),
             };
             if request.include_authorized_operations && group.error_code == 0 {
                 group.authorized_operations = rights.operations(Resource::Group(&group.group_id));
@@ -117,6 +113,10 @@ fn check_heartbeat(context: &RequestContext, request: &ShareGroupHeartbeatReques
 
 fn heartbeat_failed(code: ErrorCode) -> ShareGroupHeartbeatResponse {
     ShareGroupHeartbeatResponse { error_code: code.number(), error_message: message_of(code), ..Default::default() }
+}
+
+fn describe_failed(group_id: String, code: ErrorCode, error_message: Option<String>) -> DescribedGroup {
+    DescribedGroup { error_code: code.number(), error_message, group_id, ..DescribedGroup::default() }
 }
 
 /// Whether the client may see every topic that the members of a group use.

@@ -51,12 +51,14 @@ pub(crate) fn describe(
     actions: &mut Actions,
 ) -> Answer {
     let image = context.shell.image();
-    let _asks_for_each = context.rights(&image);
-    let ask = |group: RequestedGroup| {
+    // `submit_share` asks for the rights to each group, but a request may have none.
+    context.rights(&image);
+    let mut waiting = Vec::new();
+    for group in distinct(request.groups, |group| group.group_id.clone()) {
         let describe = Request::DescribeQueues(group.group_id.clone());
-        (submit_share(context, Operation::Describe, &group.group_id, describe, actions), group)
-    };
-    let waiting: Vec<_> = distinct(request.groups, |group| group.group_id.clone()).map(ask).collect();
+        let reply = submit_share(context, Operation::Describe, &group.group_id, describe, actions);
+        waiting.push((reply, group));
+    }
     let owned_context = context.clone();
     context.respond_later(async move {
         let mut groups = Vec::new();
@@ -95,33 +97,33 @@ async fn describe_topics(
     let described = describe_queues(&context.shell, queues, context.version >= WITH_LAG).await;
 
     let Some(requested) = requested else {
-        let topic = |(topic_name, partitions): (String, BTreeMap<i32, DescribedPartition>)| DescribedTopic {
+        let topics = described.into_iter().map(|(topic_name, partitions)| DescribedTopic {
             topic_id: id_of(&image, &topic_name),
             topic_name,
             partitions: partitions.into_values().collect(),
-        };
-        return described.into_iter().map(topic).collect();
+        });
+        return topics.collect();
     };
     requested.into_iter().map(|topic| describe_requested(&rights, topic, &described)).collect()
 }
 
 fn describe_requested(rights: &Rights<'_>, topic: RequestedTopic, described: &Described) -> DescribedTopic {
-    let RequestedTopic { topic_name, partitions } = topic;
+    let topic_name = topic.topic_name;
     let denial = rights.require(Operation::Describe, Resource::Topic(&topic_name)).err();
-    let partition = |partition_index| {
-        let found = described.get(&topic_name).and_then(|partitions| partitions.get(&partition_index));
-        found.cloned().unwrap_or(DescribedPartition {
+
+    let mut partitions = Vec::with_capacity(topic.partitions.len());
+    for partition_index in topic.partitions {
+        let known = described.get(&topic_name).and_then(|partitions| partitions.get(&partition_index));
+        partitions.push(known.cloned().unwrap_or(DescribedPartition {
             partition_index,
             start_offset: UNKNOWN,
             error_code: denial.map_or(0, ErrorCode::number),
             ..DescribedPartition::default()
-        })
-    };
-    DescribedTopic {
-        partitions: partitions.into_iter().map(partition).collect(),
-        topic_id: if denial.is_none() { id_of(rights.image, &topic_name) } else { Uuid::nil() },
-        topic_name,
+        }));
     }
+
+    let topic_id = if denial.is_none() { id_of(rights.image, &topic_name) } else { Uuid::nil() };
+    DescribedTopic { partitions, topic_id, topic_name }
 }
 
 async fn describe_queues(shell: &Arc<Shell>, queues: Vec<ReportedQueue>, with_lag: bool) -> Described {
@@ -129,10 +131,11 @@ async fn describe_queues(shell: &Arc<Shell>, queues: Vec<ReportedQueue>, with_la
     let lags = Lags::fetch(shell, positions).await;
     let shell = Arc::clone(shell);
     let image = shell.image();
-    let describe = move || {
+    // Batch headers may have to be read from the disk.
+    let describing = tokio::task::spawn_blocking(move || {
         let mut described = Described::new();
         for queue in queues {
-            let lag = with_lag.then(|| lags.of_queue(&shell, &image, &queue)).flatten();
+            let lag = if with_lag { lags.of_queue(&shell, &image, &queue) } else { None };
             let partition = DescribedPartition {
                 partition_index: queue.partition,
                 start_offset: queue.start,
@@ -143,9 +146,8 @@ async fn describe_queues(shell: &Arc<Shell>, queues: Vec<ReportedQueue>, with_la
             described.entry(queue.topic).or_default().insert(queue.partition, partition);
         }
         described
-    };
-    // Batch headers may have to be read from the disk.
-    tokio::task::spawn_blocking(describe).await.expect("measuring lag must not panic")
+    });
+    describing.await.expect("measuring lag must not panic")
 }
 
 fn id_of(image: &Image, topic: &str) -> Uuid {
@@ -157,17 +159,8 @@ pub(crate) fn alter(
     mut request: AlterShareGroupOffsetsRequest,
     actions: &mut Actions,
 ) -> Answer {
-    let rejection = |topic: AlterShareGroupOffsetsRequestTopic| {
-        let partitions = topic.partitions.iter().map(|partition| AlterShareGroupOffsetsResponsePartition {
-            partition_index: partition.partition_index,
-            error_code: ErrorCode::TopicAuthorizationFailed.number(),
-            error_message: None,
-        });
-        let partitions = partitions.collect();
-        AlterShareGroupOffsetsResponseTopic { topic_name: topic.topic_name, topic_id: Uuid::nil(), partitions }
-    };
     let denied = request.topics.extract_if(.., |topic| !may_read(context, &topic.topic_name));
-    let denied: Vec<_> = denied.map(rejection).collect();
+    let denied: Vec<_> = denied.map(reset_denied).collect();
     let group = request.group_id.clone();
     let epochs = leader_epochs(&context.shell, &request);
     let waiting = submit_share(context, Operation::Read, &group, Request::ResetQueues(request, epochs), actions);
@@ -186,6 +179,16 @@ pub(crate) fn alter(
         }
         response
     })
+}
+
+fn reset_denied(topic: AlterShareGroupOffsetsRequestTopic) -> AlterShareGroupOffsetsResponseTopic {
+    let partitions = topic.partitions.iter().map(|partition| AlterShareGroupOffsetsResponsePartition {
+        partition_index: partition.partition_index,
+        error_code: ErrorCode::TopicAuthorizationFailed.number(),
+        error_message: None,
+    });
+    let partitions = partitions.collect();
+    AlterShareGroupOffsetsResponseTopic { topic_name: topic.topic_name, topic_id: Uuid::nil(), partitions }
 }
 
 fn leader_epochs(shell: &Shell, request: &AlterShareGroupOffsetsRequest) -> BTreeMap<(Uuid, i32), i32> {
@@ -246,31 +249,34 @@ impl ChangeRequest for AlterShareGroupOffsetsRequest {
                     .map(|partition| ((&topic.topic_name, partition.partition_index), partition.error_code))
             })
         });
-        let of_all = response.map(|response| response.error_code).filter(|code| *code != 0);
+        let request_error = response.map(|response| response.error_code).filter(|code| *code != 0);
         let mut by_outcome: BTreeMap<(&String, Option<i16>), Vec<String>> = BTreeMap::new();
         for topic in &self.topics {
             for partition in &topic.partitions {
                 let index = partition.partition_index;
-                let code = of_all.or_else(|| codes.get(&(&topic.topic_name, index)).copied());
+                let code = request_error.or_else(|| codes.get(&(&topic.topic_name, index)).copied());
                 by_outcome
                     .entry((&topic.topic_name, code))
                     .or_default()
                     .push(format!("{index}:{}", partition.start_offset));
             }
         }
-        let reset = |((topic, code), starts): ((&String, Option<i16>), Vec<String>)| {
-            change(format!("group:{}", self.group_id), format!("set offsets of {topic} to {}", starts.join(" ")), code)
-        };
-        by_outcome.into_iter().map(reset).collect()
+
+        let mut changes = Vec::new();
+        for ((topic, code), starts) in by_outcome {
+            let detail = format!("set offsets of {topic} to {}", starts.join(" "));
+            changes.push(change(format!("group:{}", self.group_id), detail, code));
+        }
+        changes
     }
 }
 
 impl ChangeRequest for DeleteShareGroupOffsetsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
         let codes = codes(response, |all| all.responses.iter().map(|topic| (&topic.topic_name, topic.error_code)));
-        let of_all = response.map(|response| response.error_code).filter(|code| *code != 0);
+        let request_error = response.map(|response| response.error_code).filter(|code| *code != 0);
         let deleted = self.topics.iter().map(|topic| &topic.topic_name).map(|name| {
-            let code = of_all.or_else(|| codes.get(name).copied());
+            let code = request_error.or_else(|| codes.get(name).copied());
             change(format!("group:{}", self.group_id), format!("delete the offsets of {name}"), code)
         });
         deleted.collect()
