@@ -47,23 +47,18 @@ fn describe_acls(
         let Acl { resource_type, resource_name, pattern_type, principal, host, operation, permission } = acl;
         let resource_type = resource_type.number();
         let pattern_type = pattern_type.number();
-        let is_same = |last: &&mut DescribeAclsResource| {
-            (last.resource_type, last.pattern_type) == (resource_type, pattern_type)
-                && last.resource_name == resource_name
-        };
         let operation = operation.number();
         let permission_type = permission.number();
         let description = AclDescription { principal, host, operation, permission_type };
-        match resources.last_mut().filter(is_same) {
-            Some(last) => last.acls.push(description),
-            None => {
-                resources.push(DescribeAclsResource {
-                    resource_type,
-                    resource_name,
-                    pattern_type,
-                    acls: vec![description],
-                });
-            }
+        if let Some(last) = resources.last_mut()
+            && last.resource_type == resource_type
+            && last.pattern_type == pattern_type
+            && last.resource_name == resource_name
+        {
+            last.acls.push(description);
+        } else {
+            let acls = vec![description];
+            resources.push(DescribeAclsResource { resource_type, resource_name, pattern_type, acls });
         }
     }
     Ok(resources)

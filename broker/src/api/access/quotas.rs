@@ -26,7 +26,7 @@ use crate::base::limits::CONTROLLER_WAIT;
 use crate::security::access::Resource;
 
 /// Which names of a type a filter finds.
-enum Wanted {
+enum NameFilter {
     Exactly(Name),
     /// Every name, and the default.
     All,
@@ -61,17 +61,20 @@ fn entry(entity: &Entity, values: &BTreeMap<QuotaKey, Rate>) -> EntryData {
 }
 
 /// Whether an entity has all parts that a filter names, and, if the filter is strict, no others.
-fn fits(filter: &BTreeMap<&str, Wanted>, is_strict: bool, entity: &Entity) -> bool {
+fn fits(filter: &BTreeMap<&str, NameFilter>, is_strict: bool, entity: &Entity) -> bool {
     let parts: BTreeMap<&str, &Name> = entity.parts().collect();
-    let has = |(kind, wanted): (&&str, &Wanted)| match (parts.get(kind), wanted) {
-        (Some(name), Wanted::Exactly(wanted)) => *name == wanted,
-        (found, Wanted::All) => found.is_some(),
-        (None, Wanted::Exactly(_)) => false,
-    };
-    filter.iter().all(has) && (!is_strict || parts.len() == filter.len())
+    for (kind, name_filter) in filter {
+        let Some(name) = parts.get(kind) else { return false };
+        if let NameFilter::Exactly(expected) = name_filter
+            && *name != expected
+        {
+            return false;
+        }
+    }
+    !is_strict || parts.len() == filter.len()
 }
 
-fn parse_filter(components: &[ComponentData]) -> Result<BTreeMap<&str, Wanted>, ErrorWithMessage> {
+fn parse_filter(components: &[ComponentData]) -> Result<BTreeMap<&str, NameFilter>, ErrorWithMessage> {
     const EXACT: i8 = 0;
     const DEFAULT: i8 = 1;
     const SPECIFIED: i8 = 2;
@@ -84,13 +87,13 @@ fn parse_filter(components: &[ComponentData]) -> Result<BTreeMap<&str, Wanted>, 
         if !["user", "client-id", "ip"].contains(&entity_type.as_str()) {
             return Err((ErrorCode::UnsupportedVersion, Some(format!("Unsupported entity type {entity_type}"))));
         }
-        let wanted = match (*match_type, name) {
+        let name_filter = match (*match_type, name) {
             (EXACT, Some(name)) => {
                 let address = if entity_type == "ip" { parse_address(name).map(address_name) } else { None };
-                Wanted::Exactly(Name::Only(address.unwrap_or_else(|| name.clone())))
+                NameFilter::Exactly(Name::Only(address.unwrap_or_else(|| name.clone())))
             }
-            (DEFAULT, None) => Wanted::Exactly(Name::Default),
-            (SPECIFIED, None) => Wanted::All,
+            (DEFAULT, None) => NameFilter::Exactly(Name::Default),
+            (SPECIFIED, None) => NameFilter::All,
             (EXACT, None) => {
                 return invalid("Request specified MATCH_TYPE_EXACT, but set match string to null.".to_owned());
             }
@@ -100,7 +103,7 @@ fn parse_filter(components: &[ComponentData]) -> Result<BTreeMap<&str, Wanted>, 
             }
             (other, _) => return invalid(format!("Unknown match type {other}")),
         };
-        if filter.insert(entity_type.as_str(), wanted).is_some() {
+        if filter.insert(entity_type.as_str(), name_filter).is_some() {
             return invalid(format!("Entity type {entity_type} cannot appear more than once in the filter."));
         }
     }
@@ -115,24 +118,29 @@ fn parse_filter(components: &[ComponentData]) -> Result<BTreeMap<&str, Wanted>, 
 
 pub(crate) fn alter(context: &RequestContext, request: AlterClientQuotasRequest, actions: &mut Actions) -> Answer {
     let entities: Vec<_> = request.entries.iter().map(named_entity).collect();
-    let failed = move |(code, error_message): ErrorWithMessage| {
-        let entry =
-            |entity| altered::EntryData { error_code: code.number(), error_message: error_message.clone(), entity };
-        AlterClientQuotasResponse {
-            entries: entities.into_iter().map(entry).collect(),
-            ..AlterClientQuotasResponse::default()
-        }
-    };
     if let Err((code, message)) = check(context, Operation::AlterConfigs) {
-        return context.respond(&failed((code, message.or_else(|| Some(missing_right(Operation::AlterConfigs))))));
+        let message = message.unwrap_or_else(|| missing_right(Operation::AlterConfigs));
+        return context.respond(&alter_failed(entities, code, Some(message)));
     }
     let reply = context.shell.ask_controller(Request::AlterQuotas(request), CONTROLLER_WAIT, actions);
     context.respond_later(async move {
         match reply.await {
             Ok(Reply::AlterQuotas(response)) => response,
-            other => failed((controller_code(other), None)),
+            other => alter_failed(entities, controller_code(other), None),
         }
     })
+}
+
+fn alter_failed(
+    entities: Vec<Vec<altered::EntityData>>,
+    code: ErrorCode,
+    message: Option<String>,
+) -> AlterClientQuotasResponse {
+    let mut entries = Vec::new();
+    for entity in entities {
+        entries.push(altered::EntryData { error_code: code.number(), error_message: message.clone(), entity });
+    }
+    AlterClientQuotasResponse { entries, ..AlterClientQuotasResponse::default() }
 }
 
 fn named_entity(change: &asked::EntryData) -> Vec<altered::EntityData> {
@@ -156,17 +164,19 @@ impl ChangeRequest for AlterClientQuotasRequest {
         }
 
         let changed = self.entries.iter().enumerate().map(|(at, entry)| {
-            let name = |entity: &asked::EntityData| {
-                format!("{}:{}", entity.entity_type, entity.entity_name.as_deref().unwrap_or("*"))
-            };
-            let operation = |op: &OpData| {
-                if op.remove { format!("remove {}", op.key) } else { format!("{}={}", op.key, op.value) }
-            };
-            let resource = entry.entity.iter().map(name).collect::<Vec<_>>().join(",");
-            let detail = entry.ops.iter().map(operation).collect::<Vec<_>>().join(" ");
+            let resource = entry.entity.iter().map(entity_text).collect::<Vec<_>>().join(",");
+            let detail = entry.ops.iter().map(operation_text).collect::<Vec<_>>().join(" ");
             let code = response.and_then(|response| Some(response.entries.get(at)?.error_code));
             change(resource, format!("quota {detail}"), code)
         });
         changed.collect()
     }
+}
+
+fn entity_text(entity: &asked::EntityData) -> String {
+    format!("{}:{}", entity.entity_type, entity.entity_name.as_deref().unwrap_or("*"))
+}
+
+fn operation_text(op: &OpData) -> String {
+    if op.remove { format!("remove {}", op.key) } else { format!("{}={}", op.key, op.value) }
 }

@@ -93,25 +93,25 @@ pub(crate) fn alter(
     let mut users: Vec<String> = edits.iter().map(|edit| edit.user.clone()).collect();
     users.sort_unstable();
     users.dedup();
-    let failed = move |(code, error_message): ErrorWithMessage| {
-        let result = |user| AlterUserScramCredentialsResult {
-            user,
-            error_code: code.number(),
-            error_message: error_message.clone(),
-        };
-        let results = users.into_iter().map(result).collect();
-        AlterUserScramCredentialsResponse { results, ..AlterUserScramCredentialsResponse::default() }
-    };
     if let Err(failure) = check(context, Operation::Alter) {
-        return context.respond(&failed(failure));
+        return context.respond(&alter_failed(users, failure));
     }
     let reply = context.shell.ask_controller(Request::AlterCredentials(edits), CONTROLLER_WAIT, actions);
     context.respond_later(async move {
         match reply.await {
             Ok(Reply::AlterCredentials(response)) => response,
-            other => failed((controller_code(other), None)),
+            other => alter_failed(users, (controller_code(other), None)),
         }
     })
+}
+
+fn alter_failed(users: Vec<String>, (code, message): ErrorWithMessage) -> AlterUserScramCredentialsResponse {
+    let error_code = code.number();
+    let mut results = Vec::new();
+    for user in users {
+        results.push(AlterUserScramCredentialsResult { user, error_code, error_message: message.clone() });
+    }
+    AlterUserScramCredentialsResponse { results, ..AlterUserScramCredentialsResponse::default() }
 }
 
 fn upsertion(given: ScramCredentialUpsertion) -> CredentialEdit {
