@@ -30,18 +30,22 @@ pub(crate) fn handle(context: &RequestContext, mut request: CreatePartitionsRequ
     let denied = create_partitions_failed(denied, ErrorCode::TopicAuthorizationFailed).results;
     let within = request_timeout(request.timeout_ms);
     let deadline = Instant::now() + within;
-    let wanted: Vec<(String, i32)> = request.topics.iter().map(|topic| (topic.name.clone(), topic.count)).collect();
+    let requested: Vec<(String, i32)> = request.topics.iter().map(|topic| (topic.name.clone(), topic.count)).collect();
     if !has_time(request.timeout_ms) {
-        let mut response = create_partitions_failed(wanted, ErrorCode::RequestTimedOut);
+        let mut response = create_partitions_failed(requested, ErrorCode::RequestTimedOut);
         response.results.extend(denied);
         return context.respond(&response);
     }
     let is_real = !request.validate_only;
-    let existing = |name: &str| image.topic(name).map_or(0, |topic| topic.partitions.len());
-    let more = wanted.iter().map(|(name, count)| usize::try_from(*count).unwrap_or(0).saturating_sub(existing(name)));
-    let more = if is_real { more.sum() } else { 0 };
-    if let Some(throttle_time_ms) = context.reject_mutations(more, CREATE_PARTITIONS_WITH_QUOTA) {
-        let mut response = create_partitions_failed(wanted, ErrorCode::ThrottlingQuotaExceeded);
+    let mut added = 0;
+    if is_real {
+        for (name, count) in &requested {
+            let existing = image.topic(name).map_or(0, |topic| topic.partitions.len());
+            added += usize::try_from(*count).unwrap_or(0).saturating_sub(existing);
+        }
+    }
+    if let Some(throttle_time_ms) = context.reject_mutations(added, CREATE_PARTITIONS_WITH_QUOTA) {
+        let mut response = create_partitions_failed(requested, ErrorCode::ThrottlingQuotaExceeded);
         response.results.extend(denied);
         return context.respond(&CreatePartitionsResponse { throttle_time_ms, ..response });
     }
@@ -51,10 +55,10 @@ pub(crate) fn handle(context: &RequestContext, mut request: CreatePartitionsRequ
         let shell = &owned_context.shell;
         let mut response = match reply.await {
             Ok(Reply::CreatePartitions(response)) => response,
-            other => create_partitions_failed(wanted.clone(), controller_code(other)),
+            other => create_partitions_failed(requested.clone(), controller_code(other)),
         };
         shell.notifiers.reconciler.notify();
-        let counts: BTreeMap<String, i32> = wanted.into_iter().collect();
+        let counts: BTreeMap<String, i32> = requested.into_iter().collect();
         for result in response.results.iter().filter(|result| is_real && result.error_code == 0) {
             let count = counts.get(&result.name).copied().unwrap_or(0);
             if let Some(topic) = shell.image().topic(&result.name) {
@@ -67,9 +71,9 @@ pub(crate) fn handle(context: &RequestContext, mut request: CreatePartitionsRequ
     })
 }
 
-fn create_partitions_failed(wanted: Vec<(String, i32)>, code: ErrorCode) -> CreatePartitionsResponse {
+fn create_partitions_failed(requested: Vec<(String, i32)>, code: ErrorCode) -> CreatePartitionsResponse {
     let result = |(name, _)| CreatePartitionsTopicResult { name, error_code: code.number(), ..Default::default() };
-    CreatePartitionsResponse { results: wanted.into_iter().map(result).collect(), ..Default::default() }
+    CreatePartitionsResponse { results: requested.into_iter().map(result).collect(), ..Default::default() }
 }
 
 impl ChangeRequest for CreatePartitionsRequest {

@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use crate::api::request::changes::{Change, ChangeRequest, change, topic_resource};
 use crate::api::request::errors::controller_code;
-use crate::api::request::rights::missing_right;
+use crate::api::request::rights::{Rights, missing_right};
 use crate::api::request::timeouts::{has_time, request_timeout};
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
@@ -23,15 +23,11 @@ pub(crate) fn handle(context: &RequestContext, mut request: DeleteTopicsRequest,
     let denied = take_undeletable(context, &mut request);
     let named = request.topic_names.iter().map(|name| (Some(name.clone()), Uuid::nil()));
     let all: Vec<_> = named.chain(request.topics.iter().map(|topic| (topic.name.clone(), topic.topic_id))).collect();
-    let early = if shell.setting("delete.topic.enable") == "false" {
-        Some(ErrorCode::TopicDeletionDisabled)
-    } else {
-        (!has_time(request.timeout_ms)).then_some(ErrorCode::RequestTimedOut)
-    };
-    if let Some(code) = early {
-        let mut response = delete_topics_failed(all, code);
-        response.responses.extend(denied);
-        return context.respond(&response);
+    if shell.setting("delete.topic.enable") == "false" {
+        return context.respond(&all_rejected(all, ErrorCode::TopicDeletionDisabled, denied));
+    }
+    if !has_time(request.timeout_ms) {
+        return context.respond(&all_rejected(all, ErrorCode::RequestTimedOut, denied));
     }
     let image = shell.image();
     let deleted = all.iter().filter_map(|(name, id)| match name {
@@ -40,8 +36,7 @@ pub(crate) fn handle(context: &RequestContext, mut request: DeleteTopicsRequest,
     });
     let partitions = deleted.map(|topic| topic.partitions.len()).sum();
     if let Some(throttle_time_ms) = context.reject_mutations(partitions, DELETE_TOPICS_WITH_QUOTA) {
-        let mut response = delete_topics_failed(all, ErrorCode::ThrottlingQuotaExceeded);
-        response.responses.extend(denied);
+        let response = all_rejected(all, ErrorCode::ThrottlingQuotaExceeded, denied);
         return context.respond(&DeleteTopicsResponse { throttle_time_ms, ..response });
     }
     let within = request_timeout(request.timeout_ms);
@@ -66,25 +61,19 @@ fn take_undeletable(context: &RequestContext, request: &mut DeleteTopicsRequest)
     if rights.may(Operation::Delete, Resource::Cluster) {
         return Vec::new();
     }
-    let may_see = |name: &str| rights.may(Operation::Describe, Resource::Topic(name));
-    let may_delete = |name: &str| rights.require(Operation::Delete, Resource::Topic(name)).is_ok();
-    let is_denied = |name: &str| {
-        if may_see(name) {
-            return image.topic(name).is_some() && !may_delete(name);
-        }
-        // RightsChecked only to be reported.
-        let _hidden = may_delete(name);
-        true
-    };
-    let mut denied: Vec<_> =
-        request.topic_names.extract_if(.., |name| is_denied(name)).map(|name| (Some(name), Uuid::nil())).collect();
+
+    let mut denied = Vec::new();
+    for name in request.topic_names.extract_if(.., |name| is_name_denied(&rights, name)) {
+        denied.push((Some(name), Uuid::nil()));
+    }
     request.topics.retain(|topic| match (&topic.name, image.topic_by_id(topic.topic_id)) {
-        (Some(name), _) if is_denied(name) => {
+        (Some(name), _) if is_name_denied(&rights, name) => {
             denied.push((Some(name.clone()), Uuid::nil()));
             false
         }
-        (None, Some(found)) if !may_delete(&found.name) => {
-            denied.push((may_see(&found.name).then(|| found.name.clone()), found.id));
+        (None, Some(known)) if !may_delete(&rights, &known.name) => {
+            let may_see = rights.may(Operation::Describe, Resource::Topic(&known.name));
+            denied.push((may_see.then(|| known.name.clone()), known.id));
             false
         }
         _ => true,
@@ -92,6 +81,31 @@ fn take_undeletable(context: &RequestContext, request: &mut DeleteTopicsRequest)
     let mut denied = delete_topics_failed(denied, ErrorCode::TopicAuthorizationFailed).responses;
     denied.iter_mut().for_each(|topic| topic.error_message = Some(missing_right(Operation::Delete)));
     denied
+}
+
+/// Whether to deny the deletion of a name. A client that may see the name learns instead that no topic has it.
+fn is_name_denied(rights: &Rights<'_>, name: &str) -> bool {
+    if rights.may(Operation::Describe, Resource::Topic(name)) {
+        return rights.image.topic(name).is_some() && !may_delete(rights, name);
+    }
+    // This only reports the denial.
+    may_delete(rights, name);
+    true
+}
+
+fn may_delete(rights: &Rights<'_>, name: &str) -> bool {
+    rights.require(Operation::Delete, Resource::Topic(name)).is_ok()
+}
+
+/// Returns the response to a request that does not reach the controller.
+fn all_rejected(
+    allowed: Vec<(Option<String>, Uuid)>,
+    code: ErrorCode,
+    denied: Vec<DeletableTopicResult>,
+) -> DeleteTopicsResponse {
+    let mut response = delete_topics_failed(allowed, code);
+    response.responses.extend(denied);
+    response
 }
 
 fn delete_topics_failed(all: Vec<(Option<String>, Uuid)>, code: ErrorCode) -> DeleteTopicsResponse {
@@ -103,13 +117,12 @@ fn delete_topics_failed(all: Vec<(Option<String>, Uuid)>, code: ErrorCode) -> De
 impl ChangeRequest for DeleteTopicsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
         if let Some(response) = response {
-            let name = |name: &Option<String>, id| name.clone().unwrap_or_else(|| format!("{id}"));
-            let deleted = response.responses.iter();
-            return deleted
-                .map(|result| {
-                    change(topic_resource(&name(&result.name, result.topic_id)), "delete", Some(result.error_code))
-                })
-                .collect();
+            let mut changes = Vec::new();
+            for result in &response.responses {
+                let name = result.name.clone().unwrap_or_else(|| result.topic_id.to_string());
+                changes.push(change(topic_resource(&name), "delete", Some(result.error_code)));
+            }
+            return changes;
         }
         let names = self.topics.iter().map(|topic| topic.name.clone().unwrap_or_else(|| topic.topic_id.to_string()));
         names

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use highwater_core::controller::image::{Broker, Image, Partition, Topic};
+use highwater_core::controller::image::{Image, Partition, Topic};
 use highwater_core::controller::topics::{check_topic_name, is_internal};
 use highwater_core::controller::{Reply, Request};
 use highwater_protocol::acl::Operation;
@@ -42,27 +42,39 @@ pub(crate) fn handle(context: &RequestContext, request: MetadataRequest, actions
     if let Some(rejected) = reject_ids(context, &request) {
         return context.respond(&rejected);
     }
-    let mut wanted = missing_topics(&image, &request);
-    wanted.retain(|name| rights.may(Operation::Describe, Resource::Topic(name)) && may_create(&rights, name));
+    let mut missing = missing_topics(&image, &request);
+    missing.retain(|name| rights.may(Operation::Describe, Resource::Topic(name)) && may_create(&rights, name));
     if context.client.has_fetched {
         // Otherwise a consumer that is still subscribed would recreate a deleted topic.
-        wanted.retain(|name| !shell.node.was_deleted(name));
+        missing.retain(|name| !shell.node.was_deleted(name));
     }
-    if wanted.is_empty() || !creates_topics(context, &request) {
-        let Some(handed_over) = leadership_transfers(shell, requested_partitions(&image, &request, context.version))
-        else {
-            return answer_now(context, &image, request);
-        };
-        let owned_context = context.clone();
-        return context.respond_later(async move {
-            handed_over.await;
-            answer(&owned_context, &owned_context.shell.image(), &request)
-        });
+    if !missing.is_empty() && creates_topics(context, &request) {
+        return create_and_answer(context, request, missing, actions);
     }
-    let ids = wanted.iter().map(|_| shell.node.random_id()).collect();
-    let topic =
-        |name: String| CreatableTopic { name, num_partitions: -1, replication_factor: -1, ..Default::default() };
-    let create = CreateTopicsRequest { topics: wanted.into_iter().map(topic).collect(), ..Default::default() };
+
+    let partitions = requested_partitions(&image, &request, context.version);
+    let Some(transferred) = leadership_transfers(shell, partitions) else {
+        return answer_now(context, &image, request);
+    };
+    let owned_context = context.clone();
+    context.respond_later(async move {
+        transferred.await;
+        answer(&owned_context, &owned_context.shell.image(), &request)
+    })
+}
+
+fn create_and_answer(
+    context: &RequestContext,
+    request: MetadataRequest,
+    missing: Vec<String>,
+    actions: &mut Actions,
+) -> Answer {
+    let shell = &context.shell;
+    let ids = missing.iter().map(|_| shell.node.random_id()).collect();
+    let mut create = CreateTopicsRequest::default();
+    for name in missing {
+        create.topics.push(CreatableTopic { name, num_partitions: -1, replication_factor: -1, ..Default::default() });
+    }
     let fixed = Arc::clone(shell.node.static_config());
     let created = shell.ask_controller(Request::CreateTopics { request: create, ids, fixed }, CREATE_WAIT, actions);
     let owned_context = context.clone();
@@ -178,18 +190,21 @@ fn answer(context: &RequestContext, image: &Image, request: &MetadataRequest) ->
 }
 
 fn brokers(context: &RequestContext, image: &Image) -> Vec<MetadataResponseBroker> {
-    let broker = |broker: &Broker| {
-        let listener = context.listener(broker)?;
-        Some(MetadataResponseBroker {
+    let mut brokers = Vec::new();
+    for broker in image.brokers.values() {
+        // A fenced broker may still lead partitions, if only the controller's leader does not hear from it.
+        if broker.is_fenced && !context.shell.node.is_alive(broker.node_id) {
+            continue;
+        }
+        let Some(listener) = context.listener(broker) else { continue };
+        brokers.push(MetadataResponseBroker {
             node_id: broker.node_id,
             host: listener.host.clone(),
             port: i32::from(listener.port),
             rack: broker.rack.clone(),
-        })
-    };
-    // A fenced broker may still lead partitions, if only the controller's leader does not hear from it.
-    let is_shown = |broker: &&Broker| !broker.is_fenced || context.shell.node.is_alive(broker.node_id);
-    image.brokers.values().filter(is_shown).filter_map(broker).collect()
+        });
+    }
+    brokers
 }
 
 /// Describes a topic, or says why not. Only a client that may see a topic learns whether a name exists, or which name an id
