@@ -4,6 +4,7 @@ use highwater_core::group::compile_regex;
 use highwater_core::txn::{Description, Reply, Request};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::Timestamp;
 use highwater_protocol::message::describe_transactions_response::{TopicData, TransactionState};
 use highwater_protocol::message::{
     DescribeTransactionsRequest, DescribeTransactionsResponse, ListTransactionsRequest, ListTransactionsResponse,
@@ -73,16 +74,21 @@ fn describe_one(context: &RequestContext, found: Description) -> TransactionStat
 
 /// Lists the transactional ids whose coordinator is this node.
 pub(crate) fn list(context: &RequestContext, request: ListTransactionsRequest, _: &mut Actions) -> Answer {
-    let failed = |code: ErrorCode| ListTransactionsResponse { error_code: code.number(), ..Default::default() };
     // What the client may not see is left out of the response.
     context.rights(&context.shell.image());
     let pattern = request.transactional_id_pattern.as_deref().filter(|pattern| !pattern.is_empty());
     let Ok(pattern) = pattern.map(compile_regex).transpose() else {
-        return context.respond(&failed(ErrorCode::InvalidRegularExpression));
+        return context.respond(&list_failed(ErrorCode::InvalidRegularExpression));
     };
     let (known, unknown_state_filters): (Vec<String>, Vec<String>) =
         request.state_filters.into_iter().partition(|state| Description::STATES.contains(&state.as_str()));
     let filters_states = !known.is_empty() || !unknown_state_filters.is_empty();
+    let filter = TransactionFilter {
+        states: filters_states.then_some(known),
+        producer_ids: request.producer_id_filters,
+        older_than_ms: request.duration_filter,
+    };
+
     let mut actions = Actions::default();
     let coordinators = context.shell.node.txns().into_iter();
     let pending: Vec<_> =
@@ -90,37 +96,55 @@ pub(crate) fn list(context: &RequestContext, request: ListTransactionsRequest, _
     actions.run(&context.shell.notifiers);
     let context_later = context.clone();
     context.respond_later(async move {
-        let mut found = Vec::new();
+        let mut transactions = Vec::new();
         for pending in pending {
             match coordinator_reply(pending).await {
-                Ok(Reply::Listed(listed)) => found.extend(listed),
+                Ok(Reply::Listed(listed)) => transactions.extend(listed),
                 Ok(other) => unreachable!("unexpected reply to ListTransactions: {other:?}"),
                 Err(ErrorCode::NotCoordinator) => {}
-                Err(code) => return failed(code),
+                Err(code) => return list_failed(code),
             }
         }
         let now = context_later.shell.clock().wall;
         let image = context_later.shell.image();
         let rights = context_later.rights(&image);
-        // As in Kafka, ids without a transaction are old.
-        let age = |transaction: &Description| now.0.saturating_sub(transaction.started.map_or(-1, |started| started.0));
-        let is_wanted = |transaction: &Description| {
-            (!filters_states || known.iter().any(|state| state == transaction.state))
-                && (request.producer_id_filters.is_empty()
-                    || request.producer_id_filters.contains(&transaction.producer.id))
-                && (request.duration_filter < 0 || age(transaction) > request.duration_filter)
+        let mut response = ListTransactionsResponse { unknown_state_filters, ..ListTransactionsResponse::default() };
+        for transaction in transactions {
+            if filter.matches(&transaction, now)
                 && pattern.as_ref().is_none_or(|pattern| pattern.is_match(transaction.id.as_bytes()))
                 && rights.may(Operation::Describe, Resource::TransactionalId(&transaction.id))
-        };
-        let state = |transaction: Description| list_transactions_response::TransactionState {
-            transactional_id: transaction.id,
-            producer_id: transaction.producer.id,
-            transaction_state: transaction.state.to_owned(),
-        };
-        ListTransactionsResponse {
-            transaction_states: found.into_iter().filter(is_wanted).map(state).collect(),
-            unknown_state_filters,
-            ..ListTransactionsResponse::default()
+            {
+                response.transaction_states.push(list_transactions_response::TransactionState {
+                    transactional_id: transaction.id,
+                    producer_id: transaction.producer.id,
+                    transaction_state: transaction.state.to_owned(),
+                });
+            }
         }
+        response
     })
+}
+
+fn list_failed(code: ErrorCode) -> ListTransactionsResponse {
+    ListTransactionsResponse { error_code: code.number(), ..Default::default() }
+}
+
+/// The filters of ListTransactions, except its pattern.
+struct TransactionFilter {
+    /// `None` for all.
+    states: Option<Vec<String>>,
+    /// Empty for all.
+    producer_ids: Vec<i64>,
+    /// Negative for all.
+    older_than_ms: i64,
+}
+
+impl TransactionFilter {
+    fn matches(&self, transaction: &Description, now: Timestamp) -> bool {
+        // As in Kafka, ids without a transaction are old.
+        let age_ms = now.0.saturating_sub(transaction.started.map_or(-1, |started| started.0));
+        self.states.as_ref().is_none_or(|states| states.iter().any(|state| state == transaction.state))
+            && (self.producer_ids.is_empty() || self.producer_ids.contains(&transaction.producer.id))
+            && (self.older_than_ms < 0 || age_ms > self.older_than_ms)
+    }
 }

@@ -179,7 +179,7 @@ async fn add_to_one(
     let require =
         |resource: Resource<'_>| if is_from_broker { Ok(()) } else { context.require(Operation::Write, resource) };
     let allowed = require(Resource::TransactionalId(id));
-    let found = |topic: &AddPartitionsToTxnTopic, partition: i32| {
+    let look_up = |topic: &AddPartitionsToTxnTopic, partition: i32| {
         allowed?;
         require(Resource::Topic(&topic.name))?;
         find(&image, topic, partition, listed_at)
@@ -188,7 +188,7 @@ async fn add_to_one(
     let mut has_failed = false;
     for topic in &transaction.topics {
         for partition in &topic.partitions {
-            match found(topic, *partition) {
+            match look_up(topic, *partition) {
                 Ok(listed) => partitions.push(listed),
                 Err(_) => has_failed = true,
             }
@@ -200,17 +200,20 @@ async fn add_to_one(
         decide(context, transaction, partitions).await.err().unwrap_or(ErrorCode::None)
     };
     let code = known_code(code, context.version, ADD_KNOWS_FENCED);
-    let result = |topic: &AddPartitionsToTxnTopic| {
-        let result_of = |partition: &i32| AddPartitionsToTxnPartitionResult {
+    if code == RECONNECT {
+        return None;
+    }
+
+    let mut results = Vec::with_capacity(transaction.topics.len());
+    for topic in &transaction.topics {
+        let partitions = topic.partitions.iter().map(|partition| AddPartitionsToTxnPartitionResult {
             partition_index: *partition,
-            partition_error_code: found(topic, *partition).err().unwrap_or(code).number(),
-        };
-        AddPartitionsToTxnTopicResult {
-            name: topic.name.clone(),
-            results_by_partition: topic.partitions.iter().map(result_of).collect(),
-        }
-    };
-    (code != RECONNECT).then(|| transaction.topics.iter().map(result).collect())
+            partition_error_code: look_up(topic, *partition).err().unwrap_or(code).number(),
+        });
+        let results_by_partition = partitions.collect();
+        results.push(AddPartitionsToTxnTopicResult { name: topic.name.clone(), results_by_partition });
+    }
+    Some(results)
 }
 
 async fn decide(
@@ -247,8 +250,10 @@ fn find(
         return Err(ErrorCode::InvalidTopicException);
     }
     let is_there = usize::try_from(partition).is_ok_and(|partition| partition < known.partitions.len());
-    let listed = ListedPartition { topic: topic.name.as_str().into(), topic_id: known.id, partition, listed_at };
-    is_there.then_some(listed).ok_or(ErrorCode::UnknownTopicOrPartition)
+    if !is_there {
+        return Err(ErrorCode::UnknownTopicOrPartition);
+    }
+    Ok(ListedPartition { topic: topic.name.as_str().into(), topic_id: known.id, partition, listed_at })
 }
 
 /// Adds the partition of `__consumer_offsets` that a group belongs to, for clients of the older protocol.
