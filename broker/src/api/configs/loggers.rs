@@ -37,22 +37,20 @@ pub(super) fn describe(
     Ok(loggers.map(entry).collect())
 }
 
-/// Changes all levels of a resource, or none. Returns `None` for a resource of another type.
+/// Changes all levels of a resource, or none.
 pub(super) fn alter(
     rights: &Rights<'_>,
     resource: &AlterConfigsResource,
     validate_only: bool,
-) -> Option<Result<(), Rejection>> {
-    (resource.resource_type == BROKER_LOGGER).then(|| {
-        check(rights, Operation::AlterConfigs, &resource.resource_name)?;
-        let changes = resource.configs.iter().map(change).collect::<Result<Vec<_>, _>>()?;
-        if !validate_only {
-            for (logger, level) in changes {
-                log_levels::set(logger, level);
-            }
+) -> Result<(), Rejection> {
+    check(rights, Operation::AlterConfigs, &resource.resource_name)?;
+    let changes = resource.configs.iter().map(change).collect::<Result<Vec<_>, _>>()?;
+    if !validate_only {
+        for (logger, level) in changes {
+            log_levels::set(logger, level);
         }
-        Ok(())
-    })
+    }
+    Ok(())
 }
 
 fn check(rights: &Rights<'_>, operation: Operation, node: &str) -> Result<(), Rejection> {

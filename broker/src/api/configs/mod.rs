@@ -1,5 +1,7 @@
 //! Settings: DescribeConfigs (key 32), AlterConfigs (33), IncrementalAlterConfigs (44), ListConfigResources (74).
 
+pub(super) mod alter;
+pub(super) mod incremental;
 mod loggers;
 
 use std::collections::BTreeSet;
@@ -8,36 +10,23 @@ use highwater_core::config::describe::{ConfigValue, Source, broker_values, group
 use highwater_core::config::{ConfigDef, Settings, table};
 use highwater_core::controller::image::ResourceType;
 use highwater_core::controller::topics::check_topic_name;
-use highwater_core::controller::{Reply, Request};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::message::alter_configs_response::AlterConfigsResourceResponse;
 use highwater_protocol::message::describe_configs_request::DescribeConfigsResource;
 use highwater_protocol::message::describe_configs_response::{
     DescribeConfigsResourceResult, DescribeConfigsResult, DescribeConfigsSynonym,
 };
-use highwater_protocol::message::incremental_alter_configs_request::AlterableConfig;
-use highwater_protocol::message::incremental_alter_configs_response::AlterConfigsResourceResponse as IncrementalResponse;
 use highwater_protocol::message::list_config_resources_response::ConfigResource;
 use highwater_protocol::message::{
-    AlterConfigsRequest, AlterConfigsResponse, DescribeConfigsRequest, DescribeConfigsResponse,
-    IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, ListConfigResourcesRequest,
-    ListConfigResourcesResponse,
+    DescribeConfigsRequest, DescribeConfigsResponse, ListConfigResourcesRequest, ListConfigResourcesResponse,
 };
 
 use self::loggers::BROKER_LOGGER;
-use super::request::bucket::{BucketTest, NewSetting};
-use super::request::changes::{Change, ChangeRequest, change, codes, settings};
-use super::request::errors::controller_error_code;
 use super::request::rights::{Rights, missing_right};
 use super::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::broad_requests;
-use crate::base::limits::CONTROLLER_WAIT;
 use crate::security::access::Resource;
-
-/// The operation of IncrementalAlterConfigs that gives a setting a value.
-const SET: i8 = 0;
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeConfigsRequest, _: &mut Actions) -> Answer {
     if request.resources.len() < broad_requests::BROAD {
@@ -199,120 +188,6 @@ fn denial(rights: &Rights<'_>, kind: i8, name: &str) -> Option<(ErrorCode, Strin
     check_rights(rights, Operation::AlterConfigs, ResourceType::from_number(kind)?, name).err()
 }
 
-/// Two API keys that differ in the types of their messages, in the resources that this node changes on its `$own`, and
-/// in whether each setting that they name `$is_set`.
-macro_rules! change_settings {
-    (
-        $function:ident, $forward:ident, $variant:ident, $request:ident, $response:ident, $result:ident, $own:expr,
-        $is_set:expr
-    ) => {
-        pub(crate) fn $function(context: &RequestContext, mut request: $request, actions: &mut Actions) -> Answer {
-            let shell = &context.shell;
-            let image = shell.image();
-            let rights = context.rights(&image);
-            let mut answered = Vec::new();
-            request.resources.retain(|resource| {
-                let resource_type = resource.resource_type;
-                let resource_name = resource.resource_name.clone();
-                let denied = denial(&rights, resource_type, &resource_name).map(Err);
-                let (error_code, error_message) =
-                    match denied.or_else(|| $own(&rights, resource, request.validate_only)) {
-                        Some(Err((code, message))) => (code.number(), Some(message)),
-                        Some(Ok(())) => (0, None),
-                        None => return true,
-                    };
-                answered.push($result { error_code, error_message, resource_type, resource_name });
-                false
-            });
-
-            let mut test = BucketTest::default();
-            for (position, altered) in request.resources.iter().enumerate() {
-                for config in &altered.configs {
-                    let resource_type = altered.resource_type;
-                    let resource = &*altered.resource_name;
-                    let name = &*config.name;
-                    let Some(value) = config.value.as_deref() else { continue };
-                    if !$is_set(config) {
-                        continue;
-                    }
-                    test.add(&shell.buckets, &image, position, &NewSetting { resource_type, resource, name, value });
-                }
-            }
-            test.before(context, actions, move |context, rejected, actions| {
-                answered.extend(rejected.take(&mut request.resources).into_iter().map(|resource| $result {
-                    error_code: ErrorCode::InvalidConfig.number(),
-                    error_message: Some(rejected.cause.clone()),
-                    resource_type: resource.resource_type,
-                    resource_name: resource.resource_name,
-                }));
-                $forward(context, request, answered, actions)
-            })
-        }
-
-        /// Passes on to the controller what is not `answered` yet.
-        fn $forward(
-            context: &RequestContext,
-            request: $request,
-            answered: Vec<$result>,
-            actions: &mut Actions,
-        ) -> Answer {
-            let shell = &context.shell;
-            // The level of the log can change while there is no controller.
-            if request.resources.is_empty() {
-                return context.respond(&$response { responses: answered, ..$response::default() });
-            }
-            let resources = request.resources.iter();
-            let named: Vec<_> =
-                resources.map(|resource| (resource.resource_type, resource.resource_name.clone())).collect();
-            let request = Request::$variant(request, std::sync::Arc::clone(shell.node.static_config()));
-            let reply = shell.ask_controller(request, CONTROLLER_WAIT, actions);
-            let owned_context = context.clone();
-            context.respond_later(async move {
-                let mut response = match reply.await {
-                    Ok(Reply::$variant(response)) => {
-                        owned_context.shell.apply_image().await;
-                        response
-                    }
-                    Ok(other) => unreachable!("the controller answered {other:?} to another question"),
-                    Err(refusal) => {
-                        let error_code = controller_error_code(&refusal).number();
-                        let response = |(resource_type, resource_name)| $result {
-                            error_code,
-                            error_message: Some(refusal.to_string()),
-                            resource_type,
-                            resource_name,
-                        };
-                        $response { responses: named.into_iter().map(response).collect(), ..$response::default() }
-                    }
-                };
-                response.responses.extend(answered);
-                response
-            })
-        }
-    };
-}
-
-change_settings!(
-    alter,
-    forward_alter,
-    AlterConfigs,
-    AlterConfigsRequest,
-    AlterConfigsResponse,
-    AlterConfigsResourceResponse,
-    |_, _, _| None,
-    |_| true
-);
-change_settings!(
-    incremental,
-    forward_incremental,
-    IncrementalAlterConfigs,
-    IncrementalAlterConfigsRequest,
-    IncrementalAlterConfigsResponse,
-    IncrementalResponse,
-    loggers::alter,
-    |config: &AlterableConfig| config.config_operation == SET
-);
-
 pub(crate) fn list(context: &RequestContext, request: ListConfigResourcesRequest, _: &mut Actions) -> Answer {
     if let Err(code) = context.require(Operation::DescribeConfigs, Resource::Cluster) {
         let error_code = code.number();
@@ -346,54 +221,6 @@ pub(crate) fn list(context: &RequestContext, request: ListConfigResourcesRequest
         config_resources.extend(names.into_iter().map(resource));
     }
     context.respond(&ListConfigResourcesResponse { config_resources, ..ListConfigResourcesResponse::default() })
-}
-
-impl ChangeRequest for AlterConfigsRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
-        if self.validate_only {
-            return Vec::new();
-        }
-
-        let codes = codes(response, |all| {
-            all.responses.iter().map(|result| ((result.resource_type, &result.resource_name), result.error_code))
-        });
-        let changed = self.resources.iter().map(|altered| {
-            let detail = format!(
-                "replace all: {}",
-                settings(altered.configs.iter().map(|config| (&config.name, &config.value)))
-            );
-            let resource = config_resource(altered.resource_type, &altered.resource_name);
-            change(resource, detail, codes.get(&(altered.resource_type, &altered.resource_name)).copied())
-        });
-        changed.collect()
-    }
-}
-
-impl ChangeRequest for IncrementalAlterConfigsRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
-        if self.validate_only {
-            return Vec::new();
-        }
-
-        let codes = codes(response, |all| {
-            all.responses.iter().map(|result| ((result.resource_type, &result.resource_name), result.error_code))
-        });
-        let changed = self.resources.iter().map(|altered| {
-            let configs = altered.configs.iter().map(|config| {
-                let verb =
-                    ["set", "reset", "append", "subtract"].get(usize::try_from(config.config_operation).unwrap_or(4));
-                let verb = verb.copied().unwrap_or("unknown");
-                format!("{verb} {}", settings(std::iter::once((&config.name, &config.value))))
-            });
-            let resource = config_resource(altered.resource_type, &altered.resource_name);
-            change(
-                resource,
-                configs.collect::<Vec<_>>().join(", "),
-                codes.get(&(altered.resource_type, &altered.resource_name)).copied(),
-            )
-        });
-        changed.collect()
-    }
 }
 
 /// Names a resource by the number of its type.

@@ -1,0 +1,124 @@
+//! AlterConfigs (key 33): replaces all settings of resources. The controller decides. `incremental.rs` takes the same
+//! steps with its own message types.
+
+use std::sync::Arc;
+
+use highwater_core::controller::{Reply, Request};
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::alter_configs_response::AlterConfigsResourceResponse;
+use highwater_protocol::message::{AlterConfigsRequest, AlterConfigsResponse};
+
+use super::{config_resource, denial};
+use crate::api::request::bucket::{BucketTest, NewSetting};
+use crate::api::request::changes::{Change, ChangeRequest, change, codes, settings};
+use crate::api::request::errors::controller_error_code;
+use crate::api::request::{Answer, RequestContext};
+use crate::base::Rejection;
+use crate::base::actions::Actions;
+use crate::base::limits::CONTROLLER_WAIT;
+
+pub(crate) fn handle(context: &RequestContext, mut request: AlterConfigsRequest, actions: &mut Actions) -> Answer {
+    let shell = &context.shell;
+    let image = shell.image();
+    let rights = context.rights(&image);
+
+    let mut answered = Vec::new();
+    request.resources.retain(|resource| {
+        let Some(rejection) = denial(&rights, resource.resource_type, &resource.resource_name) else { return true };
+        answered.push(result(resource.resource_type, resource.resource_name.clone(), Err(rejection)));
+        false
+    });
+
+    let mut test = BucketTest::default();
+    for (position, resource) in request.resources.iter().enumerate() {
+        for config in &resource.configs {
+            if let Some(value) = &config.value {
+                let setting = NewSetting {
+                    resource_type: resource.resource_type,
+                    resource: &resource.resource_name,
+                    name: &config.name,
+                    value,
+                };
+                test.add(&shell.buckets, &image, position, &setting);
+            }
+        }
+    }
+
+    test.before(context, actions, move |context, rejected, actions| {
+        for resource in rejected.take(&mut request.resources) {
+            let rejection = (ErrorCode::InvalidConfig, rejected.cause.clone());
+            answered.push(result(resource.resource_type, resource.resource_name, Err(rejection)));
+        }
+        forward(context, request, answered, actions)
+    })
+}
+
+/// Passes the request on to the controller. `answered` has the results for the resources that were removed from it.
+fn forward(
+    context: &RequestContext,
+    request: AlterConfigsRequest,
+    answered: Vec<AlterConfigsResourceResponse>,
+    actions: &mut Actions,
+) -> Answer {
+    if request.resources.is_empty() {
+        return context.respond(&AlterConfigsResponse { responses: answered, ..Default::default() });
+    }
+
+    let mut forwarded = Vec::new();
+    for resource in &request.resources {
+        forwarded.push((resource.resource_type, resource.resource_name.clone()));
+    }
+
+    let shell = Arc::clone(&context.shell);
+    let request = Request::AlterConfigs(request, Arc::clone(shell.node.static_config()));
+    let reply = shell.ask_controller(request, CONTROLLER_WAIT, actions);
+    context.respond_later(async move {
+        let mut response = match reply.await {
+            Ok(Reply::AlterConfigs(response)) => {
+                shell.apply_image().await;
+                response
+            }
+            Ok(other) => unreachable!("the controller answered {other:?} to another question"),
+            Err(refusal) => all_failed(forwarded, (controller_error_code(&refusal), refusal.to_string())),
+        };
+        response.responses.extend(answered);
+        response
+    })
+}
+
+fn all_failed(resources: Vec<(i8, String)>, rejection: Rejection) -> AlterConfigsResponse {
+    let mut response = AlterConfigsResponse::default();
+    for (resource_type, resource_name) in resources {
+        response.responses.push(result(resource_type, resource_name, Err(rejection.clone())));
+    }
+    response
+}
+
+fn result(resource_type: i8, resource_name: String, outcome: Result<(), Rejection>) -> AlterConfigsResourceResponse {
+    let (error_code, error_message) = match outcome {
+        Ok(()) => (0, None),
+        Err((code, message)) => (code.number(), Some(message)),
+    };
+    AlterConfigsResourceResponse { error_code, error_message, resource_type, resource_name }
+}
+
+impl ChangeRequest for AlterConfigsRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        if self.validate_only {
+            return Vec::new();
+        }
+
+        let codes = codes(response, |all| {
+            all.responses.iter().map(|result| ((result.resource_type, &result.resource_name), result.error_code))
+        });
+        let changed = self.resources.iter().map(|altered| {
+            let detail = format!(
+                "replace all: {}",
+                settings(altered.configs.iter().map(|config| (&config.name, &config.value)))
+            );
+            let resource = config_resource(altered.resource_type, &altered.resource_name);
+            change(resource, detail, codes.get(&(altered.resource_type, &altered.resource_name)).copied())
+        });
+        changed.collect()
+    }
+}

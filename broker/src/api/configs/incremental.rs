@@ -1,0 +1,146 @@
+//! IncrementalAlterConfigs (key 44): changes single settings of resources. This node changes its own loggers, and the
+//! controller decides about all else. `alter.rs` takes the same steps with its own message types.
+
+use std::sync::Arc;
+
+use highwater_core::controller::{Reply, Request};
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::incremental_alter_configs_response::AlterConfigsResourceResponse;
+use highwater_protocol::message::{IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse};
+
+use super::{config_resource, denial, loggers};
+use crate::api::request::bucket::{BucketTest, NewSetting};
+use crate::api::request::changes::{Change, ChangeRequest, change, codes, settings};
+use crate::api::request::errors::controller_error_code;
+use crate::api::request::{Answer, RequestContext};
+use crate::base::Rejection;
+use crate::base::actions::Actions;
+use crate::base::limits::CONTROLLER_WAIT;
+
+/// The operation that gives a setting a value.
+const SET: i8 = 0;
+
+pub(crate) fn handle(
+    context: &RequestContext,
+    mut request: IncrementalAlterConfigsRequest,
+    actions: &mut Actions,
+) -> Answer {
+    let shell = &context.shell;
+    let image = shell.image();
+    let rights = context.rights(&image);
+
+    let mut answered = Vec::new();
+    request.resources.retain(|resource| {
+        let outcome = match denial(&rights, resource.resource_type, &resource.resource_name) {
+            Some(rejection) => Err(rejection),
+            None if resource.resource_type == loggers::BROKER_LOGGER => {
+                loggers::alter(&rights, resource, request.validate_only)
+            }
+            None => return true,
+        };
+        answered.push(result(resource.resource_type, resource.resource_name.clone(), outcome));
+        false
+    });
+
+    let mut test = BucketTest::default();
+    for (position, resource) in request.resources.iter().enumerate() {
+        for config in &resource.configs {
+            if config.config_operation == SET
+                && let Some(value) = &config.value
+            {
+                let setting = NewSetting {
+                    resource_type: resource.resource_type,
+                    resource: &resource.resource_name,
+                    name: &config.name,
+                    value,
+                };
+                test.add(&shell.buckets, &image, position, &setting);
+            }
+        }
+    }
+
+    test.before(context, actions, move |context, rejected, actions| {
+        for resource in rejected.take(&mut request.resources) {
+            let rejection = (ErrorCode::InvalidConfig, rejected.cause.clone());
+            answered.push(result(resource.resource_type, resource.resource_name, Err(rejection)));
+        }
+        forward(context, request, answered, actions)
+    })
+}
+
+/// Passes the request on to the controller. `answered` has the results for the resources that were removed from it.
+fn forward(
+    context: &RequestContext,
+    request: IncrementalAlterConfigsRequest,
+    answered: Vec<AlterConfigsResourceResponse>,
+    actions: &mut Actions,
+) -> Answer {
+    // The level of the log can change while there is no controller.
+    if request.resources.is_empty() {
+        return context.respond(&IncrementalAlterConfigsResponse { responses: answered, ..Default::default() });
+    }
+
+    let mut forwarded = Vec::new();
+    for resource in &request.resources {
+        forwarded.push((resource.resource_type, resource.resource_name.clone()));
+    }
+
+    let shell = Arc::clone(&context.shell);
+    let request = Request::IncrementalAlterConfigs(request, Arc::clone(shell.node.static_config()));
+    let reply = shell.ask_controller(request, CONTROLLER_WAIT, actions);
+    context.respond_later(async move {
+        let mut response = match reply.await {
+            Ok(Reply::IncrementalAlterConfigs(response)) => {
+                shell.apply_image().await;
+                response
+            }
+            Ok(other) => unreachable!("the controller answered {other:?} to another question"),
+            Err(refusal) => all_failed(forwarded, (controller_error_code(&refusal), refusal.to_string())),
+        };
+        response.responses.extend(answered);
+        response
+    })
+}
+
+fn all_failed(resources: Vec<(i8, String)>, rejection: Rejection) -> IncrementalAlterConfigsResponse {
+    let mut response = IncrementalAlterConfigsResponse::default();
+    for (resource_type, resource_name) in resources {
+        response.responses.push(result(resource_type, resource_name, Err(rejection.clone())));
+    }
+    response
+}
+
+fn result(resource_type: i8, resource_name: String, outcome: Result<(), Rejection>) -> AlterConfigsResourceResponse {
+    let (error_code, error_message) = match outcome {
+        Ok(()) => (0, None),
+        Err((code, message)) => (code.number(), Some(message)),
+    };
+    AlterConfigsResourceResponse { error_code, error_message, resource_type, resource_name }
+}
+
+impl ChangeRequest for IncrementalAlterConfigsRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        if self.validate_only {
+            return Vec::new();
+        }
+
+        let codes = codes(response, |all| {
+            all.responses.iter().map(|result| ((result.resource_type, &result.resource_name), result.error_code))
+        });
+        let changed = self.resources.iter().map(|altered| {
+            let configs = altered.configs.iter().map(|config| {
+                let verb =
+                    ["set", "reset", "append", "subtract"].get(usize::try_from(config.config_operation).unwrap_or(4));
+                let verb = verb.copied().unwrap_or("unknown");
+                format!("{verb} {}", settings(std::iter::once((&config.name, &config.value))))
+            });
+            let resource = config_resource(altered.resource_type, &altered.resource_name);
+            change(
+                resource,
+                configs.collect::<Vec<_>>().join(", "),
+                codes.get(&(altered.resource_type, &altered.resource_name)).copied(),
+            )
+        });
+        changed.collect()
+    }
+}
