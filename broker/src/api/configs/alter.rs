@@ -111,14 +111,14 @@ impl ChangeRequest for AlterConfigsRequest {
         let codes = codes(response, |all| {
             all.responses.iter().map(|result| ((result.resource_type, &result.resource_name), result.error_code))
         });
-        let changed = self.resources.iter().map(|altered| {
-            let detail = format!(
-                "replace all: {}",
-                settings(altered.configs.iter().map(|config| (&config.name, &config.value)))
-            );
+
+        let mut changes = Vec::new();
+        for altered in &self.resources {
             let resource = config_resource(altered.resource_type, &altered.resource_name);
-            change(resource, detail, codes.get(&(altered.resource_type, &altered.resource_name)).copied())
-        });
-        changed.collect()
+            let configs = settings(altered.configs.iter().map(|config| (&config.name, &config.value)));
+            let code = codes.get(&(altered.resource_type, &altered.resource_name)).copied();
+            changes.push(change(resource, format!("replace all: {configs}"), code));
+        }
+        changes
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use highwater_core::controller::{Reply, Request};
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::incremental_alter_configs_request::AlterableConfig;
 use highwater_protocol::message::incremental_alter_configs_response::AlterConfigsResourceResponse;
 use highwater_protocol::message::{IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse};
 
@@ -127,20 +128,27 @@ impl ChangeRequest for IncrementalAlterConfigsRequest {
         let codes = codes(response, |all| {
             all.responses.iter().map(|result| ((result.resource_type, &result.resource_name), result.error_code))
         });
-        let changed = self.resources.iter().map(|altered| {
-            let configs = altered.configs.iter().map(|config| {
-                let verb =
-                    ["set", "reset", "append", "subtract"].get(usize::try_from(config.config_operation).unwrap_or(4));
-                let verb = verb.copied().unwrap_or("unknown");
-                format!("{verb} {}", settings(std::iter::once((&config.name, &config.value))))
-            });
+
+        let mut changes = Vec::new();
+        for altered in &self.resources {
             let resource = config_resource(altered.resource_type, &altered.resource_name);
-            change(
-                resource,
-                configs.collect::<Vec<_>>().join(", "),
-                codes.get(&(altered.resource_type, &altered.resource_name)).copied(),
-            )
-        });
-        changed.collect()
+            let operations: Vec<String> = altered.configs.iter().map(operation_text).collect();
+            let code = codes.get(&(altered.resource_type, &altered.resource_name)).copied();
+            changes.push(change(resource, operations.join(", "), code));
+        }
+        changes
     }
+}
+
+/// Describes an operation for the audit log, as in `set retention.ms=1000`.
+fn operation_text(config: &AlterableConfig) -> String {
+    let verb = match config.config_operation {
+        SET => "set",
+        1 => "reset",
+        2 => "append",
+        3 => "subtract",
+        _ => "unknown",
+    };
+    let setting = settings(std::iter::once((&config.name, &config.value)));
+    format!("{verb} {setting}")
 }

@@ -25,16 +25,20 @@ pub(super) fn describe(
     resource: &DescribeConfigsResource,
 ) -> Result<Vec<DescribeConfigsResourceResult>, Rejection> {
     check(rights, Operation::DescribeConfigs, &resource.resource_name)?;
-    let wanted = resource.configuration_keys.as_deref().unwrap_or_default();
-    let loggers = LOGGERS.iter().filter(|logger| wanted.is_empty() || wanted.iter().any(|key| key == *logger));
-    let entry = |logger: &&str| DescribeConfigsResourceResult {
-        name: (*logger).to_owned(),
+
+    let keys = resource.configuration_keys.as_deref().unwrap_or_default();
+    let loggers = LOGGERS.iter().filter(|logger| keys.is_empty() || keys.iter().any(|key| key == *logger));
+    Ok(loggers.map(|logger| entry(logger)).collect())
+}
+
+fn entry(logger: &str) -> DescribeConfigsResourceResult {
+    DescribeConfigsResourceResult {
+        name: logger.to_owned(),
         value: Some(log_levels::get(logger).to_string().to_uppercase()),
         config_source: SOURCE,
         config_type: ConfigType::Text.number(),
         ..DescribeConfigsResourceResult::default()
-    };
-    Ok(loggers.map(entry).collect())
+    }
 }
 
 /// Changes all levels of a resource, or none.

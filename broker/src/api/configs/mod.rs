@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use highwater_core::config::describe::{ConfigValue, Source, broker_values, group_values, topic_values};
 use highwater_core::config::{ConfigDef, Settings, table};
-use highwater_core::controller::image::ResourceType;
+use highwater_core::controller::image::{Image, ResourceType};
 use highwater_core::controller::topics::check_topic_name;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -25,7 +25,7 @@ use self::loggers::BROKER_LOGGER;
 use super::request::rights::{Rights, missing_right};
 use super::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
-use crate::base::broad_requests;
+use crate::base::{Rejection, broad_requests};
 use crate::security::access::Resource;
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeConfigsRequest, _: &mut Actions) -> Answer {
@@ -41,9 +41,10 @@ fn describe_resources(context: &RequestContext, request: &DescribeConfigsRequest
     let unknown = request.resources.iter().find(|resource| !is_known(resource.resource_type));
     let results = request.resources.iter().map(|resource| {
         // As in Kafka, one unknown resource type rejects the whole request.
-        let described = unknown
-            .map_or(Ok(()), |resource| Err(unknown_resource_type(resource.resource_type)))
-            .and_then(|()| entries(&rights, resource, request));
+        let described = match unknown {
+            Some(unknown) => Err(unknown_resource_type(unknown.resource_type)),
+            None => entries(&rights, resource, request),
+        };
         let mut result = DescribeConfigsResult {
             resource_type: resource.resource_type,
             resource_name: resource.resource_name.clone(),
@@ -76,12 +77,7 @@ fn protected(kind: ResourceType, name: &str) -> Resource<'_> {
 }
 
 /// Returns the rejection of a resource whose settings the client may not use.
-fn check_rights(
-    rights: &Rights<'_>,
-    operation: Operation,
-    kind: ResourceType,
-    name: &str,
-) -> Result<(), (ErrorCode, String)> {
+fn check_rights(rights: &Rights<'_>, operation: Operation, kind: ResourceType, name: &str) -> Result<(), Rejection> {
     rights.require(operation, protected(kind, name)).map_err(|code| (code, missing_right(operation)))
 }
 
@@ -89,70 +85,97 @@ fn entries(
     rights: &Rights<'_>,
     resource: &DescribeConfigsResource,
     request: &DescribeConfigsRequest,
-) -> Result<Vec<DescribeConfigsResourceResult>, (ErrorCode, String)> {
+) -> Result<Vec<DescribeConfigsResourceResult>, Rejection> {
     if resource.resource_type == BROKER_LOGGER {
         return loggers::describe(rights, resource);
     }
-    let Rights { context, image } = rights;
-    let name = &resource.resource_name;
-    let node_id = context.shell.node.identity().node_id;
-    let fixed = context.shell.node.static_config();
-    let kind = ResourceType::from_number(resource.resource_type)
-        .ok_or_else(|| unknown_resource_type(resource.resource_type))?;
-    check_rights(rights, Operation::DescribeConfigs, kind, name)?;
-    let broker = match (kind, name.parse::<i32>()) {
-        (ResourceType::Broker, Ok(id)) if id != node_id => {
-            let message = format!("Unexpected broker id, expected {node_id} or empty string, but received {name}");
-            return Err((ErrorCode::InvalidRequest, message));
-        }
-        (ResourceType::Broker, Err(_)) if !name.is_empty() => {
-            return Err((ErrorCode::InvalidRequest, format!("Broker id must be an integer, but it is: {name}")));
-        }
-        _ => image.broker_settings(node_id, fixed),
+
+    let Some(kind) = ResourceType::from_number(resource.resource_type) else {
+        return Err(unknown_resource_type(resource.resource_type));
     };
-    if kind == ResourceType::Topic {
-        check_topic_name(name)?;
-    }
-    if matches!(kind, ResourceType::Group | ResourceType::ClientMetrics) && name.is_empty() {
-        return Err((ErrorCode::InvalidRequest, "a group or subscription needs a name".to_owned()));
-    }
-    if kind == ResourceType::Topic && image.topic(name).is_none() {
-        return Err((ErrorCode::UnknownTopicOrPartition, format!("The topic '{name}' does not exist.")));
-    }
+    let name = &resource.resource_name;
+    check_rights(rights, Operation::DescribeConfigs, kind, name)?;
+
+    let Rights { context, image } = rights;
+    let node_id = context.shell.node.identity().node_id;
+    check_name(image, node_id, kind, name)?;
+
     let own = image.settings(kind, name);
-    let defaults_only = kind == ResourceType::Broker && name.is_empty();
-    let values = |def: &'static ConfigDef| -> Vec<ConfigValue> {
-        match kind {
+    let broker = image.broker_settings(node_id, context.shell.node.static_config());
+    let keys = resource.configuration_keys.as_deref().unwrap_or_default();
+
+    let mut entries = Vec::new();
+    for def in definitions(kind) {
+        let is_requested = keys.is_empty() || keys.iter().any(|key| key == def.name);
+        if !is_requested {
+            continue;
+        }
+
+        let values = match kind {
             ResourceType::Topic => topic_values(def, own, &broker),
-            ResourceType::Broker if defaults_only => only_set(def, own, Source::DefaultBroker),
+            ResourceType::Broker if name.is_empty() => only_set(def, own, Source::DefaultBroker),
             ResourceType::Broker => broker_values(def, &broker),
             ResourceType::Group | ResourceType::ClientMetrics => group_values(def, own, &broker),
+        };
+        if !values.is_empty() {
+            entries.push(entry(context.version, def, values, request));
         }
+    }
+    Ok(entries)
+}
+
+/// Checks that this node can describe the resource with this name.
+fn check_name(image: &Image, node_id: i32, kind: ResourceType, name: &str) -> Result<(), Rejection> {
+    match kind {
+        ResourceType::Broker => check_broker_name(node_id, name),
+        ResourceType::Topic => {
+            check_topic_name(name)?;
+            if image.topic(name).is_none() {
+                return Err((ErrorCode::UnknownTopicOrPartition, format!("The topic '{name}' does not exist.")));
+            }
+            Ok(())
+        }
+        ResourceType::Group | ResourceType::ClientMetrics => {
+            if name.is_empty() {
+                return Err((ErrorCode::InvalidRequest, "a group or subscription needs a name".to_owned()));
+            }
+            Ok(())
+        }
+    }
+}
+
+/// Accepts the id of this node, and the empty name, which stands for the defaults of all brokers.
+fn check_broker_name(node_id: i32, name: &str) -> Result<(), Rejection> {
+    if name.is_empty() {
+        return Ok(());
+    }
+    let Ok(id) = name.parse::<i32>() else {
+        return Err((ErrorCode::InvalidRequest, format!("Broker id must be an integer, but it is: {name}")));
     };
-    let definitions = match kind {
+    if id != node_id {
+        let message = format!("Unexpected broker id, expected {node_id} or empty string, but received {name}");
+        return Err((ErrorCode::InvalidRequest, message));
+    }
+    Ok(())
+}
+
+fn definitions(kind: ResourceType) -> &'static [ConfigDef] {
+    match kind {
         ResourceType::Topic => table::TOPIC,
         ResourceType::Broker => table::BROKER,
         ResourceType::Group => table::GROUP,
         ResourceType::ClientMetrics => table::CLIENT_METRICS,
-    };
-    let is_wanted = |def: &&'static ConfigDef| match &resource.configuration_keys {
-        None => true,
-        Some(keys) if keys.is_empty() => true,
-        Some(keys) => keys.iter().any(|key| key == def.name),
-    };
-    let described = definitions.iter().filter(is_wanted).filter_map(|def| {
-        let values = values(def);
-        (!values.is_empty()).then(|| entry(context.version, def, values, request))
-    });
-    Ok(described.collect())
+    }
 }
 
 fn only_set(def: &ConfigDef, own: &Settings, source: Source) -> Vec<ConfigValue> {
-    let single = |value: &String| ConfigValue { name: Some(def.name.to_owned()), value: Some(value.clone()), source };
-    own.get(def.name).map(single).into_iter().collect()
+    match own.get(def.name) {
+        Some(value) => vec![ConfigValue { name: Some(def.name.to_owned()), value: Some(value.clone()), source }],
+        None => Vec::new(),
+    }
 }
 
-fn unknown_resource_type(number: i8) -> (ErrorCode, String) {
+fn unknown_resource_type(number: i8) -> Rejection {
     (ErrorCode::InvalidRequest, format!("resource type {number} has no settings"))
 }
 
@@ -164,27 +187,35 @@ fn entry(
 ) -> DescribeConfigsResourceResult {
     let first = values.first().cloned();
     let source = first.as_ref().map_or(Source::Default, |first| first.source);
-    let shown = |value: Option<String>| if def.sensitive { None } else { value };
-    let synonym = |described: ConfigValue| {
-        let value = shown(described.value);
-        let source = described.source.number();
-        described.name.map(|name| DescribeConfigsSynonym { name, value, source })
-    };
+
+    let mut synonyms = Vec::new();
+    if request.include_synonyms {
+        for described in values {
+            let Some(name) = described.name else { continue };
+            let value = unless_secret(def, described.value);
+            synonyms.push(DescribeConfigsSynonym { name, value, source: described.source.number() });
+        }
+    }
+
     DescribeConfigsResourceResult {
         name: def.name.to_owned(),
-        value: shown(first.and_then(|first| first.value)),
+        value: unless_secret(def, first.and_then(|first| first.value)),
         read_only: def.read_only,
         is_default: version == 0 && source == Source::Default,
         config_source: source.number(),
         is_sensitive: def.sensitive,
-        synonyms: if request.include_synonyms { values.into_iter().filter_map(synonym).collect() } else { Vec::new() },
+        synonyms,
         config_type: def.kind.number(),
         documentation: request.include_documentation.then(|| def.doc.to_owned()),
     }
 }
 
+fn unless_secret(def: &ConfigDef, value: Option<String>) -> Option<String> {
+    if def.sensitive { None } else { value }
+}
+
 /// Returns the rejection of a resource whose settings the client may not change. The controller rejects unknown types.
-fn denial(rights: &Rights<'_>, kind: i8, name: &str) -> Option<(ErrorCode, String)> {
+fn denial(rights: &Rights<'_>, kind: i8, name: &str) -> Option<Rejection> {
     check_rights(rights, Operation::AlterConfigs, ResourceType::from_number(kind)?, name).err()
 }
 
@@ -194,33 +225,42 @@ pub(crate) fn list(context: &RequestContext, request: ListConfigResourcesRequest
         return context.respond(&ListConfigResourcesResponse { error_code, ..ListConfigResourcesResponse::default() });
     }
     let image = context.shell.image();
-    let client_metrics = ResourceType::ClientMetrics.number();
     if request.resource_types.iter().any(|kind| !is_known(*kind)) {
         let error_code = ErrorCode::UnsupportedVersion.number();
         return context.respond(&ListConfigResourcesResponse { error_code, ..ListConfigResourcesResponse::default() });
     }
-    let kinds: BTreeSet<i8> = request.resource_types.iter().copied().collect();
-    let wanted: Vec<i8> = if context.version == 0 {
-        vec![client_metrics]
-    } else if request.resource_types.is_empty() {
-        let [topic, broker, group] =
-            [ResourceType::Topic, ResourceType::Broker, ResourceType::Group].map(ResourceType::number);
-        vec![topic, broker, BROKER_LOGGER, client_metrics, group]
-    } else {
-        kinds.into_iter().collect()
-    };
+
     let mut config_resources = Vec::new();
-    for kind in wanted {
+    for kind in listed_types(context.version, &request) {
         let names: Vec<String> = match ResourceType::from_number(kind) {
             Some(ResourceType::Topic) => image.topics().map(|topic| topic.name.clone()).collect(),
             // Each broker has loggers.
             Some(ResourceType::Broker) | None => image.brokers.keys().map(ToString::to_string).collect(),
             Some(kind) => image.configured_resources(kind).map(str::to_owned).collect(),
         };
-        let resource = |resource_name| ConfigResource { resource_name, resource_type: kind };
-        config_resources.extend(names.into_iter().map(resource));
+        for resource_name in names {
+            config_resources.push(ConfigResource { resource_name, resource_type: kind });
+        }
     }
     context.respond(&ListConfigResourcesResponse { config_resources, ..ListConfigResourcesResponse::default() })
+}
+
+/// Returns the numbers of the resource types to list, each once.
+fn listed_types(version: i16, request: &ListConfigResourcesRequest) -> Vec<i8> {
+    if version == 0 {
+        return vec![ResourceType::ClientMetrics.number()];
+    }
+    if request.resource_types.is_empty() {
+        return vec![
+            ResourceType::Topic.number(),
+            ResourceType::Broker.number(),
+            BROKER_LOGGER,
+            ResourceType::ClientMetrics.number(),
+            ResourceType::Group.number(),
+        ];
+    }
+    let kinds: BTreeSet<i8> = request.resource_types.iter().copied().collect();
+    kinds.into_iter().collect()
 }
 
 /// Names a resource by the number of its type.
