@@ -27,6 +27,7 @@ const CREATE_TOPICS_WITH_CONFIGS: i16 = 5;
 
 pub(crate) fn handle(context: &RequestContext, mut request: CreateTopicsRequest, actions: &mut Actions) -> Answer {
     let mut denied = take_denied_topics(context, &mut request);
+
     let image = context.shell.image();
     let mut test = BucketTest::default();
     for (position, topic) in request.topics.iter().enumerate() {
@@ -37,10 +38,11 @@ pub(crate) fn handle(context: &RequestContext, mut request: CreateTopicsRequest,
             test.add(&context.shell.buckets, &image, position, &setting);
         }
     }
+
     test.before(context, actions, move |context, rejected, actions| {
-        let names = rejected.take(&mut request.topics).into_iter().map(|topic| topic.name).collect();
-        for topic in create_topics_failed(names, ErrorCode::InvalidConfig).topics {
-            denied.push(CreatableTopicResult { error_message: Some(rejected.cause.clone()), ..topic });
+        for topic in rejected.take(&mut request.topics) {
+            let error_message = Some(rejected.cause.clone());
+            denied.push(CreatableTopicResult { error_message, ..failed(topic.name, ErrorCode::InvalidConfig) });
         }
         create(context, request, denied, actions)
     })
@@ -58,21 +60,20 @@ fn create(
     let deadline = Instant::now() + within;
     let is_real = !request.validate_only;
     let names: Vec<String> = request.topics.iter().map(|topic| topic.name.clone()).collect();
+
     if !has_time(request.timeout_ms) {
-        let mut response = create_topics_failed(names, ErrorCode::RequestTimedOut);
+        let mut response = all_failed(names, ErrorCode::RequestTimedOut);
         response.topics.extend(denied);
         return context.respond(&response);
     }
-    let partitions = request.topics.iter().map(|topic| match topic.assignments.len() {
-        0 => usize::try_from(topic.num_partitions).unwrap_or(1),
-        assigned => assigned,
-    });
-    let partitions = if is_real { partitions.sum() } else { 0 };
+
+    let partitions = if is_real { request.topics.iter().map(charged_partitions).sum() } else { 0 };
     if let Some(throttle_time_ms) = context.reject_mutations(partitions, CREATE_TOPICS_WITH_QUOTA) {
-        let mut response = create_topics_failed(names, ErrorCode::ThrottlingQuotaExceeded);
+        let mut response = all_failed(names, ErrorCode::ThrottlingQuotaExceeded);
         response.topics.extend(denied);
         return context.respond(&CreateTopicsResponse { throttle_time_ms, ..response });
     }
+
     let ids = names.iter().map(|_| shell.node.random_id()).collect();
     let fixed = Arc::clone(shell.node.static_config());
     let reply = shell.ask_controller(Request::CreateTopics { request, ids, fixed }, within, actions);
@@ -81,9 +82,10 @@ fn create(
         let shell = &owned_context.shell;
         let mut response = match reply.await {
             Ok(Reply::CreateTopics(response)) => response,
-            other => create_topics_failed(names, controller_code(other)),
+            other => all_failed(names, controller_code(other)),
         };
         shell.notifiers.reconciler.notify();
+
         for topic in response.topics.iter_mut() {
             if is_real && topic.error_code == 0 {
                 let serving = shell.node.when_serving(topic.topic_id, topic.num_partitions);
@@ -102,6 +104,15 @@ fn create(
     })
 }
 
+/// Returns how many partitions of a new topic count for the client's quota. The broker's default counts as one.
+fn charged_partitions(topic: &CreatableTopic) -> usize {
+    if topic.assignments.is_empty() {
+        usize::try_from(topic.num_partitions).unwrap_or(1)
+    } else {
+        topic.assignments.len()
+    }
+}
+
 /// Removes the topics that the client may not create, and returns the responses for them.
 fn take_denied_topics(context: &RequestContext, request: &mut CreateTopicsRequest) -> Vec<CreatableTopicResult> {
     let image = context.shell.image();
@@ -109,11 +120,19 @@ fn take_denied_topics(context: &RequestContext, request: &mut CreateTopicsReques
     if rights.may(Operation::Create, Resource::Cluster) {
         return Vec::new();
     }
-    let is_denied =
-        |topic: &mut CreatableTopic| rights.require(Operation::Create, Resource::Topic(&topic.name)).is_err();
-    let denied = request.topics.extract_if(.., is_denied).map(|topic| topic.name).collect();
-    let mut denied = create_topics_failed(denied, ErrorCode::TopicAuthorizationFailed).topics;
-    denied.iter_mut().for_each(|topic| topic.error_message = Some(missing_right(Operation::Create)));
+
+    let mut denied = Vec::new();
+    for topic in std::mem::take(&mut request.topics) {
+        if rights.require(Operation::Create, Resource::Topic(&topic.name)).is_ok() {
+            request.topics.push(topic);
+        } else {
+            let error_message = Some(missing_right(Operation::Create));
+            denied.push(CreatableTopicResult {
+                error_message,
+                ..failed(topic.name, ErrorCode::TopicAuthorizationFailed)
+            });
+        }
+    }
     denied
 }
 
@@ -123,6 +142,7 @@ fn hide_settings(context: &RequestContext, topic: &mut CreatableTopicResult) {
     if topic.error_code != 0 || context.rights(&image).may(Operation::DescribeConfigs, Resource::Topic(&topic.name)) {
         return;
     }
+
     let CreatableTopicResult { num_partitions, replication_factor, configs, .. } = CreatableTopicResult::default();
     topic.num_partitions = num_partitions;
     topic.replication_factor = replication_factor;
@@ -130,9 +150,13 @@ fn hide_settings(context: &RequestContext, topic: &mut CreatableTopicResult) {
     topic.topic_config_error_code = ErrorCode::TopicAuthorizationFailed.number();
 }
 
-fn create_topics_failed(names: Vec<String>, code: ErrorCode) -> CreateTopicsResponse {
-    let result = |name| CreatableTopicResult { name, error_code: code.number(), ..CreatableTopicResult::default() };
-    CreateTopicsResponse { topics: names.into_iter().map(result).collect(), ..CreateTopicsResponse::default() }
+fn all_failed(names: Vec<String>, code: ErrorCode) -> CreateTopicsResponse {
+    let topics = names.into_iter().map(|name| failed(name, code)).collect();
+    CreateTopicsResponse { topics, ..CreateTopicsResponse::default() }
+}
+
+fn failed(name: String, code: ErrorCode) -> CreatableTopicResult {
+    CreatableTopicResult { name, error_code: code.number(), ..CreatableTopicResult::default() }
 }
 
 impl ChangeRequest for CreateTopicsRequest {
@@ -142,13 +166,15 @@ impl ChangeRequest for CreateTopicsRequest {
         }
 
         let codes = codes(response, |all| all.topics.iter().map(|result| (result.name.as_str(), result.error_code)));
-        let code = |name: &str| codes.get(name).copied();
-        let created = self.topics.iter().map(|topic| {
+
+        let mut changes = Vec::new();
+        for topic in &self.topics {
             let configs = settings(topic.configs.iter().map(|config| (&config.name, &config.value)));
             let detail =
                 format!("create partitions={} replicas={} {configs}", topic.num_partitions, topic.replication_factor);
-            change(topic_resource(&topic.name), detail.trim_end().to_owned(), code(&topic.name))
-        });
-        created.collect()
+            let code = codes.get(topic.name.as_str()).copied();
+            changes.push(change(topic_resource(&topic.name), detail.trim_end(), code));
+        }
+        changes
     }
 }
