@@ -3,8 +3,6 @@
 //! The response to an unknown version has version 0 and contains this key alone (KIP-511). Version 3 added the client's
 //! software, version 5 the cluster and node that the client expects (KIP-1242).
 
-use std::ops::RangeInclusive;
-
 use highwater_core::controller::features::FEATURES;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
@@ -14,15 +12,19 @@ use highwater_protocol::message::{ApiVersionsRequest, ApiVersionsResponse};
 use super::request::RequestContext;
 use super::request::response::Response;
 
+/// First version in which the client names its software.
+const NAMES_SOFTWARE: i16 = 3;
 /// First version in which a feature may start at level 0.
 const KNOWS_LEVEL_0: i16 = 4;
+/// First version in which the client may name the cluster and the node that it expects.
+const NAMES_NODE: i16 = 5;
 
 pub(super) fn response(
     context: &RequestContext,
     request: &ApiVersionsRequest,
     served_keys: impl Iterator<Item = ApiKey>,
 ) -> Response {
-    if context.version >= 3 {
+    if context.version >= NAMES_SOFTWARE {
         let name = &request.client_software_name;
         let version = &request.client_software_version;
         if !is_software(name) || !is_software(version) {
@@ -33,20 +35,20 @@ pub(super) fn response(
     if let Some(code) = wrong_node(context, request) {
         return context.encode(&failed(code), Vec::new());
     }
+
     let image = context.shell.image();
-    let finalized = |(name, level): (&String, &i16)| FinalizedFeatureKey {
-        name: name.clone(),
-        max_version_level: *level,
-        min_version_level: *level,
-    };
     let body = ApiVersionsResponse {
         api_keys: served_keys.map(advertised).collect(),
         supported_features: supported_features(context.version),
         finalized_features_epoch: image.features_epoch,
-        finalized_features: image.features.iter().map(finalized).collect(),
+        finalized_features: image.features.iter().map(|(name, level)| finalized_feature(name, *level)).collect(),
         ..ApiVersionsResponse::default()
     };
     context.encode(&body, Vec::new())
+}
+
+fn finalized_feature(name: &str, level: i16) -> FinalizedFeatureKey {
+    FinalizedFeatureKey { name: name.to_owned(), max_version_level: level, min_version_level: level }
 }
 
 /// Returns the features of this release. Omits them below version 4: they start at level 0, which old Java clients
@@ -55,24 +57,27 @@ fn supported_features(version: i16) -> Vec<SupportedFeatureKey> {
     if version < KNOWS_LEVEL_0 {
         return Vec::new();
     }
-    let supported = |(name, levels): &(&str, RangeInclusive<i16>)| SupportedFeatureKey {
+
+    let features = FEATURES.iter().map(|(name, levels)| SupportedFeatureKey {
         name: (*name).to_owned(),
         min_version: *levels.start(),
         max_version: *levels.end(),
-    };
-    FEATURES.iter().map(supported).collect()
+    });
+    features.collect()
 }
 
 /// Returns an error if the client expects another cluster or node. A request names both or neither.
 fn wrong_node(context: &RequestContext, request: &ApiVersionsRequest) -> Option<ErrorCode> {
+    if context.version < NAMES_NODE {
+        return None;
+    }
     match (&request.cluster_id, request.node_id) {
-        _ if context.version < 5 => None,
         (None, -1) => None,
         (None, _) | (Some(_), -1) => Some(ErrorCode::InvalidRequest),
         (Some(cluster), node) => {
             let shell = &context.shell;
             let is_here = *cluster == shell.image().cluster_id.to_string() && node == shell.node.identity().node_id;
-            (!is_here).then_some(ErrorCode::RebootstrapRequired)
+            if is_here { None } else { Some(ErrorCode::RebootstrapRequired) }
         }
     }
 }
@@ -97,9 +102,9 @@ fn advertised(key: ApiKey) -> ApiVersion {
 
 /// Letters, digits, '-' and '.', with a letter or digit at both ends.
 fn is_software(text: &str) -> bool {
-    let ends_well = |letter: Option<char>| letter.is_some_and(|letter| letter.is_ascii_alphanumeric());
-    let is_legal = |letter: char| letter.is_ascii_alphanumeric() || letter == '-' || letter == '.';
-    ends_well(text.chars().next()) && ends_well(text.chars().last()) && text.chars().all(is_legal)
+    text.starts_with(|letter: char| letter.is_ascii_alphanumeric())
+        && text.ends_with(|letter: char| letter.is_ascii_alphanumeric())
+        && text.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '-' || letter == '.')
 }
 
 #[cfg(test)]

@@ -40,13 +40,18 @@ impl ChangeRequest for ImportUsersRequest {
         if self.validate_only {
             return Vec::new();
         }
-        let imported = |name: &str, code| change(format!("user:{name}"), "import the password", code);
+
         let Some(response) = response.filter(|response| response.error_code == 0) else {
             let code = response.map(|response| response.error_code);
             return self.users.iter().map(|user| imported(&user.name, code)).collect();
         };
-        let unchanged = [ImportOutcome::Unchanged, ImportOutcome::Kept].map(ImportOutcome::number);
+
+        let unchanged = [ImportOutcome::Unchanged.number(), ImportOutcome::Kept.number()];
         let changed = response.results.iter().filter(|result| !unchanged.contains(&result.outcome));
         changed.map(|result| imported(&result.name, Some(result.error_code))).collect()
     }
+}
+
+fn imported(user: &str, code: Option<i16>) -> Change {
+    change(format!("user:{user}"), "import the password", code)
 }
