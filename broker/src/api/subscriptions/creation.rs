@@ -32,6 +32,16 @@ const CLOCK_SKEW_MS: i64 = 60_000;
 /// Smaller numbers would be times before 2001, and are meant as offsets, years or dates.
 const EARLIEST_TIME_NUMBER: u64 = 1_000_000_000;
 
+/// What a coordinator says about the name of a group.
+enum GroupLookup {
+    Missing,
+    Exists {
+        group_type: String,
+    },
+    /// The coordinator cannot tell now.
+    Unavailable,
+}
+
 /// Checks the name of a new subscription, and gives the topics that `old` did not have their starts.
 pub(super) async fn prepare(
     shell: &Arc<Shell>,
@@ -45,6 +55,7 @@ pub(super) async fn prepare(
     if old.is_some() && added.is_empty() {
         return Ok(());
     }
+
     let start = parse_start(new.setting(START).expect("it has a default"), shell.clock().wall.0)?;
     let client = shell.own_client().await.map_err(unavailable)?;
     let mut mirrored = HashMap::new();
@@ -58,15 +69,19 @@ pub(super) async fn prepare(
     if is_dry_run {
         return Ok(());
     }
+
     let reads_committed = new.settings.as_ref().is_ok_and(|settings| settings.reads_committed);
-    let mut offsets =
-        in_time("a leader of its topics", offsets(&client, &added, start, reads_committed)).await?.into_iter();
+    let offsets = in_time("a leader of its topics", offsets(&client, &added, start, reads_committed)).await?;
+    let mut offsets = offsets.into_iter();
     for topic in added {
-        let starts = topic.partitions.iter().zip(offsets.by_ref());
-        let starts =
-            starts.map(|(partition, start)| mirrored.remove(&(topic.name.clone(), partition.index)).unwrap_or(start));
-        new.starts.insert(topic.id, starts.collect());
+        let mut starts = Vec::new();
+        for (partition, start) in topic.partitions.iter().zip(&mut offsets) {
+            let mirrored_start = mirrored.remove(&(topic.name.clone(), partition.index));
+            starts.push(mirrored_start.unwrap_or(start));
+        }
+        new.starts.insert(topic.id, starts);
     }
+
     if image.topic(OFFSETS_TOPIC).is_none() {
         create_topic(shell, OFFSETS_TOPIC).await;
     }
@@ -123,58 +138,78 @@ async fn offsets(
     if topics.is_empty() {
         return Ok(Vec::new());
     }
-    let admin =
-        client.admin().isolation(if reads_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted });
-    let wanted = |start: StartFrom| {
-        let mut wanted = Vec::new();
-        for topic in topics {
-            wanted.extend(topic.partitions.iter().map(|partition| (topic.name.clone(), partition.index, start)));
-        }
-        wanted
-    };
+    let isolation = if reads_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
+    let admin = client.admin().isolation(isolation);
 
     // The ends come first, so that a record that arrives between both questions is not skipped.
-    let ends = admin.list_offsets(&wanted(StartFrom::Latest)).await.map_err(unavailable)?;
+    let ends = admin.list_offsets(&offset_queries(topics, StartFrom::Latest)).await.map_err(unavailable)?;
     let starts = match start {
         StartFrom::Latest => ends.clone(),
-        start => admin.list_offsets(&wanted(start)).await.map_err(unavailable)?,
+        start => admin.list_offsets(&offset_queries(topics, start)).await.map_err(unavailable)?,
     };
     Ok(starts.iter().zip(ends).map(|(start, end)| if start.offset < 0 { end.offset } else { start.offset }).collect())
+}
+
+/// Returns the same query for each partition of the topics.
+fn offset_queries(topics: &[&Arc<Topic>], start: StartFrom) -> Vec<(String, i32, StartFrom)> {
+    let mut queries = Vec::new();
+    for topic in topics {
+        for partition in &topic.partitions {
+            queries.push((topic.name.clone(), partition.index, start));
+        }
+    }
+    queries
 }
 
 /// Checks that no group has the name. Should one come in between, the coordinator keeps the subscription from it.
 async fn check_group(shell: &Shell, client: &Client, name: &str) -> Result<(), Rejection> {
     let deadline = Instant::now() + GROUP_REMOVAL_WAIT;
     loop {
-        match group_type(shell, client, name).await {
-            Some(None) => return Ok(()),
-            // A share group may be that of a subscription that was just deleted.
-            Some(Some(kind)) if !kind.eq_ignore_ascii_case("share") || Instant::now() >= deadline => {
-                let message = format!(
-                    "group {name} exists, and a subscription needs its name: choose another, or delete the group"
-                );
-                return Err((ErrorCode::DuplicateResource, message));
+        match look_up_group(shell, client, name).await {
+            GroupLookup::Missing => return Ok(()),
+            GroupLookup::Exists { group_type } => {
+                // A share group may be that of a subscription that was just deleted.
+                let may_disappear = group_type.eq_ignore_ascii_case("share") && Instant::now() < deadline;
+                if !may_disappear {
+                    let message = format!(
+                        "group {name} exists, and a subscription needs its name: choose another, or delete the group"
+                    );
+                    return Err((ErrorCode::DuplicateResource, message));
+                }
             }
-            _ => sleep(GROUP_REMOVAL_CHECK).await,
+            GroupLookup::Unavailable => {}
         }
+        sleep(GROUP_REMOVAL_CHECK).await;
     }
 }
 
-/// Returns the type of a group if it exists, or nothing if its coordinator cannot tell now.
-async fn group_type(shell: &Shell, client: &Client, name: &str) -> Option<Option<String>> {
+async fn look_up_group(shell: &Shell, client: &Client, name: &str) -> GroupLookup {
     let image = shell.image();
-    let Some(topic) = image.topic(OFFSETS_TOPIC) else { return Some(None) };
-    let coordinator = shell.node.leader(topic.id, coordinator_partition(topic, name))?;
-    let connection = BrokerConnection::open(client, coordinator.node_id).await.ok()?;
-    let response = connection.call(&ListGroupsRequest::default(), WITH_TYPES).await.ok()?;
-    let group = response.groups.into_iter().find(|group| group.group_id == name);
-    (response.error_code == 0).then_some(group.map(|group| group.group_type))
+    let Some(topic) = image.topic(OFFSETS_TOPIC) else { return GroupLookup::Missing };
+    let Some(coordinator) = shell.node.leader(topic.id, coordinator_partition(topic, name)) else {
+        return GroupLookup::Unavailable;
+    };
+    let Ok(connection) = BrokerConnection::open(client, coordinator.node_id).await else {
+        return GroupLookup::Unavailable;
+    };
+    let Ok(response) = connection.call(&ListGroupsRequest::default(), WITH_TYPES).await else {
+        return GroupLookup::Unavailable;
+    };
+    if response.error_code != 0 {
+        return GroupLookup::Unavailable;
+    }
+
+    match response.groups.into_iter().find(|group| group.group_id == name) {
+        Some(group) => GroupLookup::Exists { group_type: group.group_type },
+        None => GroupLookup::Missing,
+    }
 }
 
 async fn in_time<T>(whom: &str, asking: impl Future<Output = Result<T, Rejection>>) -> Result<T, Rejection> {
-    let silent =
-        |_| Err((ErrorCode::RequestTimedOut, format!("{whom} does not answer: see `highwater cluster health`")));
-    timeout(CONTROLLER_WAIT, asking).await.unwrap_or_else(silent)
+    match timeout(CONTROLLER_WAIT, asking).await {
+        Ok(result) => result,
+        Err(_) => Err((ErrorCode::RequestTimedOut, format!("{whom} does not answer: see `highwater cluster health`"))),
+    }
 }
 
 fn unavailable(error: impl Display) -> Rejection {
