@@ -85,16 +85,22 @@ async fn operate(
 fn operation(request: &AlterMirrorsRequest) -> Result<MirrorOperation, String> {
     use MirrorOperation::{Alter, Create, Delete, Resync};
 
-    let operation = MirrorOperation::from_number(request.operation);
-    match operation.ok_or_else(|| format!("unknown operation {}: upgrade the nodes", request.operation))? {
-        one @ (Create | Alter | Delete) if !request.topics.is_empty() => {
-            Err(format!("{} takes no list of topics", one.name()))
-        }
-        one @ (Create | Alter) => Ok(one),
-        one if !request.settings.is_empty() => Err(format!("{} takes no settings", one.name())),
-        Resync if request.topics.is_empty() => Err("name the topics to copy again".to_owned()),
-        one => Ok(one),
+    let Some(operation) = MirrorOperation::from_number(request.operation) else {
+        return Err(format!("unknown operation {}: upgrade the nodes", request.operation));
+    };
+
+    let takes_topics = !matches!(operation, Create | Alter | Delete);
+    if !takes_topics && !request.topics.is_empty() {
+        return Err(format!("{} takes no list of topics", operation.name()));
     }
+    let takes_settings = matches!(operation, Create | Alter);
+    if !takes_settings && !request.settings.is_empty() {
+        return Err(format!("{} takes no settings", operation.name()));
+    }
+    if operation == Resync && request.topics.is_empty() {
+        return Err("name the topics to copy again".to_owned());
+    }
+    Ok(operation)
 }
 
 fn stored(shell: &Shell, name: &str) -> Result<Arc<Mirror>, Rejection> {
@@ -107,10 +113,11 @@ async fn apply(
     mirror: &Mirror,
     action: Action,
 ) -> Result<(), Rejection> {
-    match request.validate_only {
-        true => Edit::new(mirror, action).check(&shell.image(), shell.node.static_config()),
-        false => mirror::edit(shell, mirror, action).await.map(drop),
+    if request.validate_only {
+        return Edit::new(mirror, action).check(&shell.image(), shell.node.static_config());
     }
+    mirror::edit(shell, mirror, action).await?;
+    Ok(())
 }
 
 async fn pause(
@@ -137,44 +144,51 @@ async fn resume(shell: &Arc<Shell>, request: &AlterMirrorsRequest, mirror: &Mirr
 
 /// Deletes topics here, and creates them again, as the mirror does with any topic that it lacks.
 async fn resync(shell: &Arc<Shell>, request: &AlterMirrorsRequest, mirror: &Mirror) -> Result<(), Rejection> {
-    let kept = |why: String| (ErrorCode::PolicyViolation, format!("nothing was deleted, because {why}"));
-    let source = Source::new(shell, mirror).map_err(kept)?;
+    let source = Source::new(shell, mirror).map_err(nothing_deleted)?;
     if mirror.is_paused {
-        return Err(kept(format!("mirror {} is paused, and would not copy it again: resume it first", mirror.name)));
+        let why = format!("mirror {} is paused, and would not copy it again: resume it first", mirror.name);
+        return Err(nothing_deleted(why));
     }
     for name in &request.topics {
         if !own_topic(&shell.image(), mirror, name)?.is_copied() {
-            return Err(kept(format!("topic {name} was promoted, and may have records of its own")));
+            return Err(nothing_deleted(format!("topic {name} was promoted, and may have records of its own")));
         }
         if !source.settings.wants_topic(name) {
-            return Err(kept(format!("the mirror no longer selects topic {name}")));
+            return Err(nothing_deleted(format!("the mirror no longer selects topic {name}")));
         }
     }
+
     // Otherwise the records here may be the only ones left.
     let names: Vec<&str> = request.topics.iter().map(String::as_str).collect();
-    let described = source.client().await.map_err(kept)?.metadata(Some(&names)).await;
-    described.map_err(|error| kept(format!("the source cannot provide the records again: {error}")))?;
+    let described = source.client().await.map_err(nothing_deleted)?.metadata(Some(&names)).await;
+    described.map_err(|error| nothing_deleted(format!("the source cannot provide the records again: {error}")))?;
     if request.validate_only {
         return Ok(());
     }
 
-    let rejected =
-        |error: highwater_client::Error| (error.code().unwrap_or(ErrorCode::NotController), error.to_string());
-    let admin = shell.own_client().await.map_err(kept)?.admin();
-    let results = admin.delete_topics(&request.topics).await.map_err(rejected)?;
-    results.into_iter().try_for_each(|result| result.map_err(rejected))?;
+    let admin = shell.own_client().await.map_err(nothing_deleted)?.admin();
+    for result in admin.delete_topics(&request.topics).await.map_err(deletion_failed)? {
+        result.map_err(deletion_failed)?;
+    }
 
     // Until they are back, `status` would not miss them.
-    let later = |why| {
-        (
-            ErrorCode::PolicyViolation,
-            format!("the topics are deleted, and the mirror creates them again when it can: {why}"),
-        )
-    };
     if !crate::registry::catch_up(shell).await {
-        return Err(later("the controller does not answer".to_owned()));
+        return Err(not_created_yet("the controller does not answer".to_owned()));
     }
-    mirror::state::copy_topics(shell, mirror, &source, &request.topics).await.map_err(later)
+    mirror::state::copy_topics(shell, mirror, &source, &request.topics).await.map_err(not_created_yet)
+}
+
+fn nothing_deleted(why: String) -> Rejection {
+    (ErrorCode::PolicyViolation, format!("nothing was deleted, because {why}"))
+}
+
+fn deletion_failed(error: highwater_client::Error) -> Rejection {
+    (error.code().unwrap_or(ErrorCode::NotController), error.to_string())
+}
+
+fn not_created_yet(why: String) -> Rejection {
+    let message = format!("the topics are deleted, and the mirror creates them again when it can: {why}");
+    (ErrorCode::PolicyViolation, message)
 }
 
 impl ChangeRequest for AlterMirrorsRequest {
@@ -187,7 +201,9 @@ impl ChangeRequest for AlterMirrorsRequest {
             return Vec::new();
         };
         let mut words = vec![operation.name().to_owned()];
-        words.extend(self.force.then(|| "--force".to_owned()));
+        if self.force {
+            words.push("--force".to_owned());
+        }
         words.extend(self.topics.iter().cloned());
         // A long entry is cut, so the client properties come last.
         let (properties, own): (Vec<_>, Vec<_>) = self.settings.iter().partition(|setting| setting.name.contains('.'));
