@@ -18,8 +18,13 @@ use crate::queue::ShareSession;
 /// Longest member id, in bytes: a UUID with hyphens.
 const MAX_MEMBER_ID_BYTES: usize = 36;
 
-/// The first and the last offset, and one acknowledgement type for all offsets or one for each.
-pub(super) type Batch = (i64, i64, Vec<i8>);
+/// What a share consumer says about the offsets from `first` to `last`.
+pub(super) struct AcknowledgedRange {
+    pub(super) first: i64,
+    pub(super) last: i64,
+    /// One acknowledgement type for all offsets, or one for each.
+    pub(super) types: Vec<i8>,
+}
 
 /// Acknowledgements that have taken effect, and wait for their save.
 pub(super) struct Acknowledgements(BTreeMap<PartitionId, BoxFuture<'static, Result<(), QueueError>>>);
@@ -67,10 +72,10 @@ impl Acknowledgements {
     pub(super) fn submit(
         rights: &Rights<'_>,
         session: &ShareSession,
-        named: impl Iterator<Item = (PartitionId, Vec<Batch>)>,
+        named: impl Iterator<Item = (PartitionId, Vec<AcknowledgedRange>)>,
         may_renew: bool,
     ) -> Self {
-        let mut by_partition: BTreeMap<PartitionId, Vec<Batch>> = BTreeMap::new();
+        let mut by_partition: BTreeMap<PartitionId, Vec<AcknowledgedRange>> = BTreeMap::new();
         for (partition, batches) in named.filter(|(_, batches)| !batches.is_empty()) {
             by_partition.entry(partition).or_default().extend(batches);
         }
@@ -107,10 +112,10 @@ pub(super) fn for_share_consumer(error: QueueError) -> QueueError {
 }
 
 /// Checks the batches of one partition, and returns a settlement for each stretch of offsets with the same type.
-fn settlements(batches: &[Batch], may_renew: bool) -> Result<Vec<Settlement>, QueueError> {
+fn settlements(batches: &[AcknowledgedRange], may_renew: bool) -> Result<Vec<Settlement>, QueueError> {
     let mut settlements = Vec::new();
     let mut previous = -1;
-    for &(first, last, ref types) in batches {
+    for &AcknowledgedRange { first, last, ref types } in batches {
         if first > last || first <= previous {
             return Err(invalid(format!("offsets {first} to {last} are not in ascending order")));
         }

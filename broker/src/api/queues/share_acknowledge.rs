@@ -9,7 +9,7 @@ use highwater_protocol::message::share_acknowledge_response::{
 use highwater_protocol::message::{ShareAcknowledgeRequest, ShareAcknowledgeResponse};
 use tokio::time::Instant;
 
-use super::acknowledgements::{Acknowledgements, check_member, leader_for, session_error};
+use super::acknowledgements::{AcknowledgedRange, Acknowledgements, check_member, leader_for, session_error};
 use super::{error_fields, lock_ms};
 use crate::api::leaders::changing::endpoints;
 use crate::api::limits::NEW_LEADER_WAIT;
@@ -43,8 +43,11 @@ fn submit(context: &RequestContext, request: ShareAcknowledgeRequest) -> Result<
 
     let named = request.topics.into_iter().flat_map(|topic| {
         topic.partitions.into_iter().map(move |partition| {
-            let batches = partition.acknowledgement_batches.into_iter();
-            let batches = batches.map(|batch| (batch.first_offset, batch.last_offset, batch.acknowledge_types));
+            let batches = partition.acknowledgement_batches.into_iter().map(|batch| AcknowledgedRange {
+                first: batch.first_offset,
+                last: batch.last_offset,
+                types: batch.acknowledge_types,
+            });
             ((topic.topic_id, partition.partition_index), batches.collect())
         })
     });

@@ -14,7 +14,9 @@ use highwater_protocol::message::{ShareFetchRequest, ShareFetchResponse};
 use highwater_protocol::wire::Payload;
 use tokio::time::Instant;
 
-use super::acknowledgements::{Acknowledgements, check_member, for_share_consumer, leader_for, session_error};
+use super::acknowledgements::{
+    AcknowledgedRange, Acknowledgements, check_member, for_share_consumer, leader_for, session_error,
+};
 use super::taking::{Taking, Takings};
 use super::{PartitionId, error_fields, invalid, lock_ms};
 use crate::api::leaders::changing::endpoints;
@@ -76,9 +78,12 @@ fn begin(context: &RequestContext, request: &mut ShareFetchRequest) -> Result<Fe
     let mut acknowledged = Vec::new();
     for topic in std::mem::take(&mut request.topics) {
         for partition in topic.partitions {
-            let batches = partition.acknowledgement_batches.into_iter();
-            let batches: Vec<_> =
-                batches.map(|batch| (batch.first_offset, batch.last_offset, batch.acknowledge_types)).collect();
+            let batches = partition.acknowledgement_batches.into_iter().map(|batch| AcknowledgedRange {
+                first: batch.first_offset,
+                last: batch.last_offset,
+                types: batch.acknowledge_types,
+            });
+            let batches: Vec<_> = batches.collect();
             let id = (topic.topic_id, partition.partition_index);
             named.push(id);
             if !batches.is_empty() {
