@@ -1,7 +1,7 @@
 //! DeleteRecords (key 21): moves the log start of partitions. Their leaders decide.
 
 use highwater_core::data;
-use highwater_node::Rejection;
+use highwater_node::{Rejection, Reply as Pending};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Offset;
@@ -12,15 +12,15 @@ use uuid::Uuid;
 use super::commit_deadline::CommitDeadline;
 use crate::api::request::changes::{Change, ChangeRequest, change, codes, topic_resource};
 use crate::api::request::errors::replica_error_code;
+use crate::api::request::rights::Rights;
 use crate::api::request::timeouts::request_timeout;
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::by_topic::by_topic;
 
 pub(crate) fn handle(context: &RequestContext, request: DeleteRecordsRequest, actions: &mut Actions) -> Answer {
-    let shell = &context.shell;
     let deadline = CommitDeadline::after(request_timeout(request.timeout_ms));
-    let image = shell.image();
+    let image = context.shell.image();
     let rights = context.rights(&image);
     let named = request.topics.into_iter().flat_map(|topic| {
         let name = topic.name;
@@ -30,19 +30,10 @@ pub(crate) fn handle(context: &RequestContext, request: DeleteRecordsRequest, ac
             .map(move |partition| (name.clone(), Uuid::nil(), partition.partition_index, partition.offset))
     });
     let mut topics = Vec::new();
-    for (name, _, wanted) in by_topic(named) {
+    for (name, _, offsets) in by_topic(named) {
         let mut partitions = Vec::new();
-        for (index, offset) in wanted {
-            let waiting = rights.replica(Operation::Delete, &name, Uuid::nil(), index).and_then(|replica| {
-                let serving = replica.serving().ok_or(ErrorCode::NotLeaderOrFollower)?;
-                if !replica.config().deletes() {
-                    return Err(ErrorCode::PolicyViolation);
-                }
-                // Acknowledged records are committed before this request is.
-                let high_watermark = serving.view.high_watermark.max(replica.acknowledged_end());
-                let request = data::Request::DeleteRecords { before: Offset(offset), high_watermark };
-                Ok(replica.submit(request, shell.clock(), actions))
-            });
+        for (index, offset) in offsets {
+            let waiting = submit(&rights, &name, index, Offset(offset), actions);
             partitions.push((index, waiting));
         }
         topics.push((name, partitions));
@@ -73,6 +64,26 @@ pub(crate) fn handle(context: &RequestContext, request: DeleteRecordsRequest, ac
         owned_context.shell.notifiers.retention.notify();
         DeleteRecordsResponse { topics: results, ..DeleteRecordsResponse::default() }
     })
+}
+
+/// Asks the replica of a partition to delete its records before an offset.
+fn submit(
+    rights: &Rights<'_>,
+    topic: &str,
+    partition: i32,
+    before: Offset,
+    actions: &mut Actions,
+) -> Result<Pending<data::Reply>, ErrorCode> {
+    let replica = rights.replica(Operation::Delete, topic, Uuid::nil(), partition)?;
+    let serving = replica.serving().ok_or(ErrorCode::NotLeaderOrFollower)?;
+    if !replica.config().deletes() {
+        return Err(ErrorCode::PolicyViolation);
+    }
+
+    // Acknowledged records are committed before this request is.
+    let high_watermark = serving.view.high_watermark.max(replica.acknowledged_end());
+    let request = data::Request::DeleteRecords { before, high_watermark };
+    Ok(replica.submit(request, rights.context.shell.clock(), actions))
 }
 
 fn new_log_start(reply: Result<data::Reply, Rejection>) -> Result<Offset, ErrorCode> {

@@ -1,9 +1,6 @@
 //! OffsetForLeaderEpoch (key 23), versions 0 to 4: returns where a leader epoch ended, so that a reader notices
 //! truncation (KIP-320).
 
-use std::sync::Arc;
-
-use highwater_node::Partition;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::LeaderEpoch;
@@ -22,16 +19,17 @@ pub(crate) fn handle(context: &RequestContext, request: OffsetForLeaderEpochRequ
     // The end of a past epoch no longer changes, because later entries are committed, so it needs no confirmation.
     // librdkafka needs this answer fast: if it fetches more records in the meantime, it compares the end with its new
     // position, and drops records that the application has not read yet.
-    let may_grow = |partition: &Arc<dyn Partition>, wanted: &OffsetForLeaderPartition| {
-        partition.serving().is_none_or(|serving| wanted.leader_epoch >= serving.epoch.0)
-    };
-    let named =
-        request.topics.iter().flat_map(|topic| topic.partitions.iter().map(|partition| (&topic.topic, partition)));
-    let found = named.filter_map(|(topic, wanted)| {
-        let partition = rights.partition(Operation::Describe, topic, Uuid::nil(), wanted.partition).ok()?;
-        may_grow(&partition, wanted).then_some(partition)
-    });
-    let growing: Vec<_> = found.collect();
+    let mut growing = Vec::new();
+    for topic in &request.topics {
+        for wanted in &topic.partitions {
+            if let Ok(partition) = rights.partition(Operation::Describe, &topic.topic, Uuid::nil(), wanted.partition)
+                && partition.serving().is_none_or(|serving| wanted.leader_epoch >= serving.epoch.0)
+            {
+                growing.push(partition);
+            }
+        }
+    }
+
     context.respond_later(async move {
         // With too low an end, a consumer would believe that records it has read were truncated.
         owned_context.shell.reads.confirm_leadership(&growing).await;
