@@ -48,7 +48,7 @@ pub use node::effects::coordinator_partition;
 pub use node::lag::Lag;
 pub use node::peer_list::NodeAddresses;
 pub use node::producer_ids::ProducerIds;
-pub use node::queues::{DroppedCounts, QueuesWithLetters};
+pub use node::queues::{DroppedCounts, QueuesWithDeadLetters};
 pub use node::recover_cluster::StoppedNode;
 pub use peer::directories::Refusal;
 pub use peer::frame as peer_frame;

@@ -32,7 +32,7 @@ struct Flags {
 
 /// What a backslash and the signs after it stand for.
 enum Escape {
-    Letter(char),
+    Character(char),
     /// In brackets of its own.
     Class(String),
 }
@@ -79,7 +79,7 @@ impl<'a> Translation<'a> {
             '\\' => match self.position_or_reference()? {
                 Some(text) => text,
                 None => match self.escape()? {
-                    Escape::Letter(letter) => format!("[{}]", self.range(letter, letter)),
+                    Escape::Character(letter) => format!("[{}]", self.range(letter, letter)),
                     Escape::Class(class) => class,
                 },
             },
@@ -166,19 +166,19 @@ impl<'a> Translation<'a> {
             'w' | 'W' => class(WORD),
             'h' | 'H' => class(r"\t\x{180e}\p{Zs}"),
             'p' | 'P' => class(&self.property()?),
-            'f' => Escape::Letter('\u{c}'),
-            'n' => Escape::Letter('\n'),
-            'r' => Escape::Letter('\r'),
-            't' => Escape::Letter('\t'),
-            'x' if self.skip("{") => Escape::Letter(letter_of(self.until('}')?)?),
+            'f' => Escape::Character('\u{c}'),
+            'n' => Escape::Character('\n'),
+            'r' => Escape::Character('\r'),
+            't' => Escape::Character('\t'),
+            'x' if self.skip("{") => Escape::Character(dead_letter_of(self.until('}')?)?),
             'x' | 'u' => {
                 let digits = self.rest.split_at_checked(if sign == 'x' { 2 } else { 4 });
                 let (digits, rest) = digits.ok_or_else(|| format!("\\{sign} lacks digits"))?;
                 self.rest = rest;
-                Escape::Letter(letter_of(digits)?)
+                Escape::Character(dead_letter_of(digits)?)
             }
             _ if sign.is_ascii_alphanumeric() => return Err(format!("\\{sign} is not supported")),
-            _ => Escape::Letter(sign),
+            _ => Escape::Character(sign),
         })
     }
 
@@ -221,11 +221,11 @@ impl<'a> Translation<'a> {
                 '[' => Escape::Class(self.class(depth + 1)?),
                 '&' if self.skip("&") => Escape::Class("&&".to_owned()),
                 '\\' => self.escape()?,
-                letter => Escape::Letter(letter),
+                letter => Escape::Character(letter),
             };
             match member {
                 Escape::Class(class) => members.push_str(&class),
-                Escape::Letter(first) => {
+                Escape::Character(first) => {
                     let last = self.end_of_range()?.unwrap_or(first);
                     members.push_str(&self.range(first, last));
                 }
@@ -239,7 +239,7 @@ impl<'a> Translation<'a> {
         }
         match self.take() {
             Some('\\') => match self.escape()? {
-                Escape::Letter(last) => Ok(Some(last)),
+                Escape::Character(last) => Ok(Some(last)),
                 Escape::Class(_) => Err("a range ends with a class; write \\- for the character".to_owned()),
             },
             last => Ok(last),
@@ -258,7 +258,7 @@ impl<'a> Translation<'a> {
     }
 }
 
-fn letter_of(digits: &str) -> Result<char, String> {
+fn dead_letter_of(digits: &str) -> Result<char, String> {
     let letter = u32::from_str_radix(digits, 16).ok().and_then(char::from_u32);
     letter.ok_or_else(|| format!("{digits} is not the hexadecimal number of a character"))
 }

@@ -37,7 +37,7 @@ enum NameRule {
 /// A part of a replacement.
 #[derive(Clone)]
 enum ReplacementPart {
-    Letter(char),
+    Character(char),
     Group(usize),
 }
 
@@ -85,7 +85,7 @@ impl NameRules {
             let mut user = String::new();
             for part in replacement {
                 match part {
-                    ReplacementPart::Letter(letter) => user.push(*letter),
+                    ReplacementPart::Character(letter) => user.push(*letter),
                     ReplacementPart::Group(group) => {
                         user.push_str(found.get(*group).map_or("", |group| group.as_str()))
                     }
@@ -115,7 +115,7 @@ fn parse_replacement(text: &str, pattern: &fancy_regex::Regex) -> Result<Vec<Rep
     while let Some(sign) = signs.next() {
         if sign != '$' {
             let letter = if sign == '\\' { signs.next() } else { Some(sign) };
-            parts.extend(letter.map(ReplacementPart::Letter));
+            parts.extend(letter.map(ReplacementPart::Character));
             continue;
         }
         if signs.next_if_eq(&'{').is_some() {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use highwater_client::admin::NewTopic;
 use highwater_client::{Acks, Client, ErrorCode, Producer};
 use highwater_core::controller::topics::is_internal;
-use highwater_core::queue::LetterSettings;
+use highwater_core::queue::DeadLetterSettings;
 use parking_lot::Mutex;
 use uuid::Uuid;
 
@@ -50,7 +50,7 @@ impl Destinations {
     }
 
     /// Checks that a queue's letters may go to their topic now. The error says why not, and what to do.
-    pub(super) async fn get(&self, queue: &Queue, settings: &LetterSettings) -> Result<DeadLetterTopic, String> {
+    pub(super) async fn get(&self, queue: &Queue, settings: &DeadLetterSettings) -> Result<DeadLetterTopic, String> {
         let shell = &self.delegate.shell;
         let name = settings.topic.as_str();
         if name == queue.topic() || is_internal(name) {

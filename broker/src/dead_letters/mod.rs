@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use highwater_client::ErrorCode;
-use highwater_core::queue::{DeadRecord, LetterSettings, Letters, Origin, QueueId};
+use highwater_core::queue::{DeadLetterSettings, DeadLetters, DeadRecord, Origin, QueueId};
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
 
@@ -39,7 +39,7 @@ pub(crate) async fn run(delegate: Delegate, peers: Option<PeerPort>) {
     let writer = Arc::new(DeadLetterWriter { shell, destinations, writes, busy: Mutex::default() });
     let mut tasks = JoinSet::new();
     loop {
-        let mut announcement = writer.shell.node.queues_with_letters();
+        let mut announcement = writer.shell.node.queues_with_dead_letters();
         let announced = match tokio::time::timeout(LETTER_IDLE, &mut announcement).await {
             Ok(announced) => announced,
             Err(_) => {
@@ -66,7 +66,7 @@ impl DeadLetterWriter {
             if let Ok(queue) = Queue::open(&self.shell.queues, &id.group, id.topic_id, id.partition, origin) {
                 self.write_all(&queue).await;
             }
-            self.shell.queues.unwritten_letters.lock().remove(&id);
+            self.shell.queues.unwritten_dead_letters.lock().remove(&id);
         }
     }
 
@@ -83,11 +83,11 @@ impl DeadLetterWriter {
     /// Writes letters until the queue has none, or is led elsewhere. After an error, the queue announces them again.
     async fn write_all(&self, queue: &Queue) {
         let mut failures = 0;
-        while let Ok(Some(letters)) = queue.letters().await {
+        while let Ok(Some(letters)) = queue.dead_letters().await {
             // Without a topic for them, the queue takes their records back.
-            let Some(settings) = queue.settings().letters else { continue };
+            let Some(settings) = queue.settings().dead_letters else { continue };
             let Err(reason) = self.write_some(queue, &letters, &settings).await else {
-                self.shell.queues.unwritten_letters.lock().remove(&queue.id);
+                self.shell.queues.unwritten_dead_letters.lock().remove(&queue.id);
                 failures = 0;
                 continue;
             };
@@ -102,10 +102,14 @@ impl DeadLetterWriter {
                     if drops { "dropping them" } else { "the queue keeps the records, and stops when it is full" };
                 tracing::warn!(group, topic, partition, reason, "failed to write dead letters; {next}");
             }
-            self.shell.queues.unwritten_letters.lock().insert(Arc::clone(&queue.id), (letters.records.len(), reason));
+            self.shell
+                .queues
+                .unwritten_dead_letters
+                .lock()
+                .insert(Arc::clone(&queue.id), (letters.records.len(), reason));
             if drops {
                 let offsets = letters.records.iter().map(|record| record.offset).collect();
-                queue.finish_letters(letters.generation, offsets, true);
+                queue.finish_dead_letters(letters.generation, offsets, true);
                 failures = 0;
             }
             tokio::time::sleep(LETTER_BACKOFF.pause(failures)).await;
@@ -113,7 +117,12 @@ impl DeadLetterWriter {
     }
 
     /// Writes the first letters, and finishes their records. The error says what is wrong, and what to do.
-    async fn write_some(&self, queue: &Queue, letters: &Letters, settings: &LetterSettings) -> Result<(), String> {
+    async fn write_some(
+        &self,
+        queue: &Queue,
+        letters: &DeadLetters,
+        settings: &DeadLetterSettings,
+    ) -> Result<(), String> {
         let _write = self.writes.take(queue.party, 1).await;
         let destination = self.destinations.get(queue, settings).await?;
         let copies = record::read_copies(&self.shell, queue, &letters.records, settings.copies).await?;
@@ -146,7 +155,7 @@ impl DeadLetterWriter {
 
         // A record is finished only after its dead letter is acknowledged (queue rule 10).
         self.count(&queue.id, written.len());
-        queue.finish_letters(letters.generation, written, false);
+        queue.finish_dead_letters(letters.generation, written, false);
 
         if let Some(why) = failure {
             self.destinations.forget(&destination);
@@ -156,7 +165,7 @@ impl DeadLetterWriter {
     }
 
     fn count(&self, id: &QueueId, letters: usize) {
-        let mut counts = self.shell.queues.written_letters.lock();
+        let mut counts = self.shell.queues.written_dead_letters.lock();
         if counts.len() > LETTER_COUNTS {
             counts.pop_first();
         }

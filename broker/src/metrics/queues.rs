@@ -24,7 +24,7 @@ pub(super) fn write(page: &mut Page, shell: &Shell) {
         "counter",
         "Dead letters that were written for the records of a topic.",
     );
-    let written = shell.queues.written_letters.lock().clone();
+    let written = shell.queues.written_dead_letters.lock().clone();
     for ((group, topic_id), count) in written {
         if let Some(labels) = labels(&group, topic_id) {
             page.sample("highwater_queue_dead_letters_total", &labels, count);
@@ -43,7 +43,7 @@ pub(super) fn write(page: &mut Page, shell: &Shell) {
     }
 
     let mut unwritten: BTreeMap<String, usize> = BTreeMap::new();
-    for (id, (count, _)) in shell.queues.unwritten_letters.lock().iter() {
+    for (id, (count, _)) in shell.queues.unwritten_dead_letters.lock().iter() {
         if let Some(labels) = labels(&id.group, id.topic_id) {
             *unwritten.entry(labels).or_default() += count;
         }

@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use highwater_core::config::topic::TopicConfig;
 use highwater_core::data::{self, DataMachine};
 use highwater_core::queue::{
-    Action, Claim, Generation, Holder, Letters, Origin, QueueError, QueueId, QueueReply, QueueSettings, Settlement,
+    Action, Claim, DeadLetters, Generation, Holder, Origin, QueueError, QueueId, QueueReply, QueueSettings, Settlement,
     Verdict,
 };
 use highwater_core::view::View;
@@ -65,9 +65,9 @@ pub(crate) struct Queues {
     pub(crate) sessions: ShareSessions,
     pub(crate) watches: Watches,
     /// The number of dead letters that were written, by group and topic id.
-    pub(crate) written_letters: Mutex<BTreeMap<(String, Uuid), u64>>,
+    pub(crate) written_dead_letters: Mutex<BTreeMap<(String, Uuid), u64>>,
     /// The queues whose letters cannot be written, with their number and the reason.
-    pub(crate) unwritten_letters: Mutex<BTreeMap<Arc<QueueId>, (usize, String)>>,
+    pub(crate) unwritten_dead_letters: Mutex<BTreeMap<Arc<QueueId>, (usize, String)>>,
 }
 
 impl Queues {
@@ -79,8 +79,8 @@ impl Queues {
             looks: pools.add("queue_looks", QUEUE_LOOKERS, Hold::Brief),
             sessions: ShareSessions::default(),
             watches: Watches::default(),
-            written_letters: Mutex::default(),
-            unwritten_letters: Mutex::default(),
+            written_dead_letters: Mutex::default(),
+            unwritten_dead_letters: Mutex::default(),
         }
     }
 
@@ -284,16 +284,16 @@ impl Queue {
     }
 
     /// Returns the records that wait for their dead letters, if there are any.
-    pub(crate) async fn letters(&self) -> Result<Option<Letters>, QueueError> {
-        match self.ask(Action::Letters).await? {
-            QueueReply::Letters(letters) if !letters.records.is_empty() => Ok(Some(letters)),
+    pub(crate) async fn dead_letters(&self) -> Result<Option<DeadLetters>, QueueError> {
+        match self.ask(Action::DeadLetters).await? {
+            QueueReply::DeadLetters(letters) if !letters.records.is_empty() => Ok(Some(letters)),
             _ => Ok(None),
         }
     }
 
     /// Finishes records whose letters were written, or given up.
-    pub(crate) fn finish_letters(&self, generation: Generation, offsets: Vec<i64>, are_dropped: bool) {
-        drop(self.ask(Action::LettersDone { generation, offsets, are_dropped }));
+    pub(crate) fn finish_dead_letters(&self, generation: Generation, offsets: Vec<i64>, are_dropped: bool) {
+        drop(self.ask(Action::DeadLettersDone { generation, offsets, are_dropped }));
     }
 
     fn serving(&self) -> Result<Serving<View>, QueueError> {

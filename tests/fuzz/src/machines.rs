@@ -158,7 +158,7 @@ fn data_requests(bytes: &[u8]) {
                     acks,
                     bad_timestamps: Vec::new(),
                     bad_schema: None,
-                    has_letters: false,
+                    has_dead_letters: false,
                     transaction: None,
                 };
                 leader.ask(|machine, at, out| machine.decide(at, request, token, out));
@@ -300,7 +300,7 @@ pub(crate) fn snapshots() -> Vec<Vec<u8>> {
             acks: Acks::All,
             bad_timestamps: Vec::new(),
             bad_schema: None,
-            has_letters: false,
+            has_dead_letters: false,
             transaction: None,
         };
         data.ask(|machine, at, out| machine.decide(at, request, Token(0), out));

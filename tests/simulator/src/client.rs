@@ -55,7 +55,7 @@ impl Producer {
             acks: Acks::All,
             bad_timestamps: Vec::new(),
             bad_schema: None,
-            has_letters: false,
+            has_dead_letters: false,
             transaction: None,
         }
     }

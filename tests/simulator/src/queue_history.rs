@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use highwater_core::queue::{Generation, Letters, LockId, QueueId, Verdict};
+use highwater_core::queue::{DeadLetters, Generation, LockId, QueueId, Verdict};
 use highwater_protocol::ids::LeaderEpoch;
 
 use crate::ledger::{PartitionId, Violation};
@@ -56,7 +56,7 @@ struct Fate {
     promises: Vec<(Moment, Option<i64>)>,
     is_accepted: bool,
     is_rejected: bool,
-    has_letter: bool,
+    has_dead_letter: bool,
 }
 
 /// The records of one generation of a queue, by offset and value.
@@ -112,7 +112,7 @@ impl QueueHistory {
     }
 
     /// Notes dead letters. Each needs a reason.
-    pub fn write_letters(&mut self, queue: &Arc<QueueId>, letters: &Letters) -> Result<(), Violation> {
+    pub fn write_dead_letters(&mut self, queue: &Arc<QueueId>, letters: &DeadLetters) -> Result<(), Violation> {
         let fates = self.fates.entry((Arc::clone(queue), letters.generation)).or_default();
         for offset in letters.records.iter().map(|record| record.offset) {
             self.counts.letters += 1;
@@ -121,7 +121,7 @@ impl QueueHistory {
             if dead.is_empty() {
                 return Err(Violation(format!("{queue:?}: offset {offset} is a dead letter, but has attempts left")));
             }
-            dead.into_iter().for_each(|fate| fate.has_letter = true);
+            dead.into_iter().for_each(|fate| fate.has_dead_letter = true);
         }
         Ok(())
     }
@@ -151,14 +151,15 @@ impl QueueHistory {
     pub fn judge(
         &self,
         (queue, generation): (&Arc<QueueId>, Generation),
-        has_letters: bool,
+        has_dead_letters: bool,
         records: BTreeMap<i64, String>,
     ) -> Result<(), Violation> {
         let key = (Arc::clone(queue), generation);
         if self.replaced.contains(&key) && !self.is_recovered {
             return Err(Violation(format!("{queue:?}: {generation:?} is back after a reset")));
         }
-        let is_finished = |fate: &Fate| fate.is_accepted || fate.has_letter || fate.may_be_dead() && !has_letters;
+        let is_finished =
+            |fate: &Fate| fate.is_accepted || fate.has_dead_letter || fate.may_be_dead() && !has_dead_letters;
         for record in records {
             let fate = self.fates.get(&key).and_then(|fates| fates.get(&record));
             if !fate.is_some_and(is_finished) {

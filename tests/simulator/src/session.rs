@@ -238,7 +238,7 @@ impl Session {
             acks: self.acks,
             bad_timestamps: Vec::new(),
             bad_schema: None,
-            has_letters: false,
+            has_dead_letters: false,
             transaction,
         }
     }

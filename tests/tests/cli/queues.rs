@@ -47,7 +47,7 @@ fn letters(broker: &TestBroker, options: &[&str]) -> Vec<Value> {
     broker.ok(&[&["dead-letter", "list", "workers", "--json"], options].concat(), "").objects()
 }
 
-fn with_letters(lines: &str) -> TestBroker {
+fn with_dead_letters(lines: &str) -> TestBroker {
     let broker = broker_with(lines);
     broker.ok(
         &["group", "alter", "workers", "--dead-letter", "dlq.jobs", "--set", "share.auto.offset.reset=earliest"],
@@ -149,7 +149,7 @@ fn mistakes_with_share_groups_change_nothing() {
 
 #[test]
 fn letters_are_sent_again_once_and_only_to_their_group() {
-    let broker = with_letters("a\nb\nc\n");
+    let broker = with_dead_letters("a\nb\nc\n");
     assert_eq!(work(&broker, "others", &["-e"]), "abc");
     reject(&broker, 2, 2);
     let second = letters(&broker, &[]).remove(1);
@@ -177,7 +177,7 @@ fn letters_are_sent_again_once_and_only_to_their_group() {
 
 #[test]
 fn a_copy_is_produced_only_on_request_and_only_to_a_topic_of_the_group() {
-    let broker = with_letters("a\n");
+    let broker = with_dead_letters("a\n");
     reject(&broker, 1, 1);
     broker.ok(&["topic", "trim", "jobs", "--offset", "end", "--yes"], "");
     let stderr = broker.fails(ERROR, &["dead-letter", "resend", "workers"]);

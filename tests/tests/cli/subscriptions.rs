@@ -118,8 +118,8 @@ fn a_blocked_subscription_is_explained_and_its_letter_is_sent_again() {
     );
 
     stand.run(OK, &["subscription", "alter", "billing", "--dead-letter", "failed"]);
-    let has_letter = || stand.run(OK, &["dead-letter", "list", "billing"]).text().contains("500");
-    wait::until("the letter is written", DEADLINE, has_letter);
+    let has_dead_letter = || stand.run(OK, &["dead-letter", "list", "billing"]).text().contains("500");
+    wait::until("the letter is written", DEADLINE, has_dead_letter);
     stand.endpoint.set(|_| closing(200));
     stand.run(OK, &["dead-letter", "resend", "billing"]);
     assert_eq!(stand.delivery(), (false, json!("a")));

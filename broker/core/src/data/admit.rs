@@ -19,7 +19,7 @@ pub(super) struct ProducedBatch {
     pub(super) acks: Acks,
     pub(super) bad_timestamps: Vec<i32>,
     pub(super) bad_schema: Option<Box<BadRecord>>,
-    pub(super) has_letters: bool,
+    pub(super) has_dead_letters: bool,
     pub(super) transaction: Option<BatchTransaction>,
 }
 
@@ -67,7 +67,8 @@ impl DataMachine {
         token: Token,
         out: &mut Outcome<Reply>,
     ) {
-        let ProducedBatch { mut batch, header, acks, bad_timestamps, bad_schema, has_letters, transaction } = produced;
+        let ProducedBatch { mut batch, header, acks, bad_timestamps, bad_schema, has_dead_letters, transaction } =
+            produced;
         let header = &header;
         let required = required_replicas(at);
         // The end of a transaction relies on what its producer was told (transaction rule 9).
@@ -120,7 +121,7 @@ impl DataMachine {
                 format!("producer {} has an open transaction, but this batch is not part of it", header.producer_id);
             return reject(from_state, (ErrorCode::InvalidTxnState, message), Vec::new());
         }
-        if !has_letters && let Some(message) = at.config.too_large(batch.len()) {
+        if !has_dead_letters && let Some(message) = at.config.too_large(batch.len()) {
             return reject(at_once, (ErrorCode::MessageTooLarge, message), bad_timestamps);
         }
         if let Some(rejection) = exceeded_limit(at, header) {

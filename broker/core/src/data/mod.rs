@@ -102,7 +102,7 @@ pub enum Request {
         /// The first record that fails the topic's validation of schemas.
         bad_schema: Option<Box<BadRecord>>,
         /// Whether it has dead letters of a node. Their records were accepted once, so the topic's size limit does not apply.
-        has_letters: bool,
+        has_dead_letters: bool,
         /// The transaction that the batch belongs to. Without it, a transactional batch is rejected.
         transaction: Option<BatchTransaction>,
     },
@@ -226,9 +226,9 @@ impl Machine for DataMachine {
             Request::WriteMarker(_) if takes_only_copies => {
                 out.replies.push((token, Until::Committed(Wait::LastFolded), Reply::MarkerWritten));
             }
-            Request::Produce { batch, header, acks, bad_timestamps, bad_schema, has_letters, transaction } => {
+            Request::Produce { batch, header, acks, bad_timestamps, bad_schema, has_dead_letters, transaction } => {
                 let produced =
-                    ProducedBatch { batch, header, acks, bad_timestamps, bad_schema, has_letters, transaction };
+                    ProducedBatch { batch, header, acks, bad_timestamps, bad_schema, has_dead_letters, transaction };
                 self.produce(at, produced, token, out);
             }
             Request::Verified { producer, verification, answer } => {

@@ -25,9 +25,9 @@ pub enum Effect {
     /// learns from its next save (queue rule 6).
     QueuesReplaced(Vec<QueueId>),
     /// Tells the leaders of partitions that these queues have unwritten letters, which a new leader does not know.
-    LettersWait(Vec<QueueId>),
+    DeadLettersWait(Vec<QueueId>),
     /// Has the dead letters of a queue written. The origin is that of its group.
-    WriteLetters(Arc<QueueId>, Origin),
+    WriteDeadLetters(Arc<QueueId>, Origin),
     /// Logs that a queue hands out no new records, because it has as many delayed ones as it may.
     LogFullQueue(Arc<QueueId>),
     /// Counts records that have left a queue without being done, and without a dead letter.

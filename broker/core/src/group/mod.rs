@@ -199,7 +199,7 @@ impl Machine for GroupMachine {
                 decision.reply(token, Reply::DescribeShare(self.describe_share(group, &at.cluster.image)));
             }
             Request::StoreQueues(requests) => {
-                self.note_letters(&requests, at);
+                self.note_dead_letters(&requests, at);
                 let answers = self.store_queues(requests, at, &mut decision);
                 decision.reply(token, Reply::QueuesStored(answers));
             }

@@ -13,10 +13,10 @@ mod stored;
 
 pub use self::read::{Batches, MAX_HEADERS, Read, Run};
 pub use self::request::{
-    Action, Claim, DeadRecord, DropReason, Holder, Letters, Limits, LockId, LockTime, Locked, LockedRange, LogState,
-    Mode, QueueError, QueueReply, QueueRequest, Settlement, Verdict, Wanted,
+    Action, Claim, DeadLetters, DeadRecord, DropReason, Holder, Limits, LockId, LockTime, Locked, LockedRange,
+    LogState, Mode, QueueError, QueueReply, QueueRequest, Settlement, Verdict, Wanted,
 };
-pub use self::settings::{LetterSettings, QueueSettings, Start};
+pub use self::settings::{DeadLetterSettings, QueueSettings, Start};
 pub use self::stored::{
     DelayedRecord, Fence, Generation, Loaded, Origin, QueueId, Save, StoreAnswer, StoreOperation, StoreRequest,
     StoreResult, StoredQueue, StoredRange,

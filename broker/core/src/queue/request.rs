@@ -49,10 +49,10 @@ pub enum Action {
     /// Makes the records due that wait for a retry.
     EndBackoffs,
     /// Asks which records wait for their dead letters. The reply waits until that is saved.
-    Letters,
+    DeadLetters,
     /// Finishes records whose letters were written, or dropped.
-    LettersDone {
-        /// The generation of [`Letters`].
+    DeadLettersDone {
+        /// The generation of [`DeadLetters`].
         generation: Generation,
         /// The records.
         offsets: Vec<i64>,
@@ -204,7 +204,7 @@ pub struct Locked {
 
 /// Records that wait for their dead letters.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Letters {
+pub struct DeadLetters {
     /// The queue's generation.
     pub generation: Generation,
     /// The leader's term.
@@ -242,7 +242,7 @@ pub enum QueueReply {
     /// The result for each record of [`Action::SettleEach`].
     Settled(Vec<Result<(), QueueError>>),
     /// The records that wait for their letters.
-    Letters(Letters),
+    DeadLetters(DeadLetters),
     /// The request has failed.
     Failed(QueueError),
 }
@@ -282,7 +282,7 @@ pub enum DropReason {
     /// A client has reported them as a gap.
     Gap,
     /// Their letters could not be written.
-    Letter,
+    DeadLetter,
 }
 
 impl QueueError {
@@ -301,7 +301,7 @@ impl DropReason {
             Self::Age => "age",
             Self::Retention => "retention",
             Self::Gap => "gap",
-            Self::Letter => "letter",
+            Self::DeadLetter => "letter",
         }
     }
 }

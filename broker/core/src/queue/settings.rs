@@ -27,7 +27,7 @@ pub struct QueueSettings {
     /// The age at which a record is given up.
     pub max_age_ms: Option<u64>,
     /// Where records go that are given up. Without it, they are dropped and counted.
-    pub letters: Option<LetterSettings>,
+    pub dead_letters: Option<DeadLetterSettings>,
     /// Whether a rejected record may be dropped if there are no letters. Otherwise it is delivered again.
     pub may_drop: bool,
 }
@@ -47,7 +47,7 @@ pub enum Start {
 
 /// How a group's dead letters are written.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct LetterSettings {
+pub struct DeadLetterSettings {
     /// Name of the topic for them.
     pub topic: String,
     /// Whether a letter has the record's key, value and headers.
@@ -71,9 +71,9 @@ impl QueueSettings {
     fn of_subscription(subscription: Option<&Subscription>, id: &QueueId) -> Self {
         let settings = subscription.and_then(|subscription| subscription.settings.as_ref().ok());
         let dead_letter_topic = settings.and_then(|settings| settings.dead_letter.clone());
-        let letters = dead_letter_topic.zip(subscription).map(|(topic, Subscription { owner, .. })| {
+        let dead_letters = dead_letter_topic.zip(subscription).map(|(topic, Subscription { owner, .. })| {
             let principal = if owner.is_administrator { NODE_PRINCIPAL } else { &owner.principal };
-            LetterSettings {
+            DeadLetterSettings {
                 topic,
                 copies: true,
                 drops_on_failure: false,
@@ -90,7 +90,7 @@ impl QueueSettings {
             may_renew: false,
             backoff_ms: 0,
             max_age_ms: settings.and_then(|settings| settings.max_age_ms).map(i64::unsigned_abs),
-            letters,
+            dead_letters,
             may_drop: settings.is_some_and(|settings| settings.exhausted == Exhausted::Drop),
         }
     }
@@ -114,12 +114,12 @@ impl QueueSettings {
         };
 
         let dead_letter_topic = own.get("errors.deadletterqueue.topic.name").map(|name| name.trim());
-        let mut letters = None;
+        let mut dead_letters = None;
         if let Some(topic) = dead_letter_topic
             && !topic.is_empty()
             && cluster.image.share_version() >= 2
         {
-            letters = Some(LetterSettings {
+            dead_letters = Some(DeadLetterSettings {
                 topic: topic.to_owned(),
                 copies: flag("errors.deadletterqueue.copy.record.enable").unwrap_or(false),
                 drops_on_failure: text("errors.deadletterqueue.on.failure").is_some_and(|value| value == "drop"),
@@ -136,7 +136,7 @@ impl QueueSettings {
             may_renew: flag("share.renew.acknowledge.enable").unwrap_or(true),
             backoff_ms: number("share.retry.backoff.ms").unwrap_or(0),
             max_age_ms: number("share.record.max.age.ms").filter(|age| *age > 0),
-            letters,
+            dead_letters,
             may_drop: true,
         }
     }

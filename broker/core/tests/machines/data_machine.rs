@@ -244,7 +244,7 @@ impl Script for TestPartition {
                     acks,
                     bad_timestamps: Vec::new(),
                     bad_schema: None,
-                    has_letters: false,
+                    has_dead_letters: false,
                     transaction,
                 })
             }
@@ -424,7 +424,7 @@ fn the_number_of_idempotent_producers_is_limited() {
                         acks: Acks::All,
                         bad_timestamps: Vec::new(),
                         bad_schema: None,
-                        has_letters: false,
+                        has_dead_letters: false,
                         transaction: None,
                     },
                     token,

@@ -165,7 +165,7 @@ impl TestQueue {
             acks: Acks::All,
             bad_timestamps: Vec::new(),
             bad_schema: None,
-            has_letters: false,
+            has_dead_letters: false,
             transaction: None,
         };
         self.step(|machine, at, out| machine.decide(at, request, Token(0), out));

@@ -174,7 +174,7 @@ impl Node {
                 pending = Some(self.store_queues(std::mem::take(messages), clock, outbox))
             }
             Some(PeerRequest::QueuesReplaced(messages)) => self.queues_replaced(messages, clock, outbox),
-            Some(PeerRequest::LettersWait(messages)) => self.load_queues(messages, clock, outbox),
+            Some(PeerRequest::DeadLettersWait(messages)) => self.load_queues(messages, clock, outbox),
             Some(PeerRequest::Groups(request)) => {
                 pending = Some(self.answer_about_groups(std::mem::take(request), clock, outbox))
             }

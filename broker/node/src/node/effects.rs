@@ -82,10 +82,12 @@ impl Node {
             PendingEffect::Effect(_, Effect::QueuesReplaced(ids)) => {
                 self.tell_leaders(ids, PeerRequest::QueuesReplaced, outbox)
             }
-            PendingEffect::Effect(_, Effect::LettersWait(ids)) => {
-                self.tell_leaders(ids, PeerRequest::LettersWait, outbox)
+            PendingEffect::Effect(_, Effect::DeadLettersWait(ids)) => {
+                self.tell_leaders(ids, PeerRequest::DeadLettersWait, outbox)
             }
-            PendingEffect::Effect(_, Effect::WriteLetters(id, origin)) => self.note_dead_letters(id, origin, outbox),
+            PendingEffect::Effect(_, Effect::WriteDeadLetters(id, origin)) => {
+                self.note_dead_letters(id, origin, outbox)
+            }
             PendingEffect::Effect(_, Effect::LogFullQueue(id)) => self.log_full_queue(&id),
             PendingEffect::Effect(_, Effect::CountDropped(id, reason, records)) => {
                 self.count_dropped(&id, reason, records)

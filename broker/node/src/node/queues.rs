@@ -30,7 +30,7 @@ use crate::replica::replies::{Reply, Sender};
 /// The number of records that have left queues without being done, by group, topic id and reason.
 pub type DroppedCounts = BTreeMap<(String, Uuid, DropReason), u64>;
 /// The queues that have dead letters to write, with the origins of their groups.
-pub type QueuesWithLetters = BTreeMap<Arc<QueueId>, Origin>;
+pub type QueuesWithDeadLetters = BTreeMap<Arc<QueueId>, Origin>;
 
 /// What a node knows about all its queues.
 #[derive(Default)]
@@ -44,8 +44,8 @@ pub(crate) struct NodeQueues {
 /// The queues whose dead letters are due, and the task that waits for some.
 #[derive(Default)]
 struct DueDeadLetters {
-    due: QueuesWithLetters,
-    waiter: Option<Sender<QueuesWithLetters>>,
+    due: QueuesWithDeadLetters,
+    waiter: Option<Sender<QueuesWithDeadLetters>>,
 }
 
 impl Node {
@@ -73,7 +73,7 @@ impl Node {
     }
 
     /// Resolves once queues have dead letters to write. Only one caller may wait.
-    pub fn queues_with_letters(&self) -> Reply<QueuesWithLetters> {
+    pub fn queues_with_dead_letters(&self) -> Reply<QueuesWithDeadLetters> {
         let DueDeadLetters { due, waiter } = &mut *self.queues.dead_letters.lock();
         if !due.is_empty() {
             return Reply::ready(Ok(std::mem::take(due)));

@@ -62,7 +62,7 @@ pub enum PeerRequest {
     QueuesReplaced(QueueMessages),
     /// These queues have unwritten dead letters. There is no response.
     #[prost(message, tag = "13")]
-    LettersWait(QueueMessages),
+    DeadLettersWait(QueueMessages),
     /// Back up or restore the groups of a coordinator.
     #[prost(message, tag = "14")]
     Groups(GroupsRequest),

@@ -133,7 +133,7 @@ impl Sent {
             acks: self.acks,
             bad_timestamps: Vec::new(),
             bad_schema: None,
-            has_letters: false,
+            has_dead_letters: false,
             transaction: None,
         }
     }

@@ -131,7 +131,7 @@ fn poison(index: u64) -> Request {
         acks: Acks::All,
         bad_timestamps: Vec::new(),
         bad_schema: None,
-        has_letters: false,
+        has_dead_letters: false,
         transaction: None,
     }
 }

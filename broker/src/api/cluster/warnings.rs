@@ -38,7 +38,7 @@ pub(crate) fn current(shell: &Shell) -> Vec<String> {
                 .to_owned(),
         );
     }
-    warnings.extend(unwritten_letters(shell));
+    warnings.extend(unwritten_dead_letters(shell));
     warnings.iter().map(|warning| format!("node {} {warning}", config.node_id)).chain(findings(shell)).collect()
 }
 
@@ -56,8 +56,8 @@ fn findings(shell: &Shell) -> Vec<String> {
 }
 
 /// Returns a warning for each of the first groups whose dead letters cannot be written.
-fn unwritten_letters(shell: &Shell) -> Vec<String> {
-    let unwritten = shell.queues.unwritten_letters.lock();
+fn unwritten_dead_letters(shell: &Shell) -> Vec<String> {
+    let unwritten = shell.queues.unwritten_dead_letters.lock();
     let by_group: BTreeMap<&str, &str> =
         unwritten.iter().map(|(id, (_, reason))| (id.group.as_str(), reason.as_str())).collect();
     let warning =

@@ -180,7 +180,7 @@ fn submit(
                 acks: submission.options.acks.clone().map_err(ProduceError::from)?,
                 bad_timestamps: bad_times,
                 bad_schema,
-                has_letters: submission.options.has_dead_letters,
+                has_dead_letters: submission.options.has_dead_letters,
                 transaction,
             },
             AppendRecords::Batch(PreparedBatch::Heavy(..)) => unreachable!("slow work is finished before submitting"),

@@ -80,7 +80,7 @@ fn partitions(shell: &Shell, subscription: &Subscription) -> Vec<DescribedDelive
         for (partition, mut status) in shell.deliveries.partitions(&subscription.name, &topic.name) {
             // Records that wait for their letters fill the window, as blocked ones do.
             let queue = QueueId { group: subscription.name.clone(), topic_id: topic.id, partition };
-            let unwritten = shell.queues.unwritten_letters.lock().get(&queue).cloned();
+            let unwritten = shell.queues.unwritten_dead_letters.lock().get(&queue).cloned();
             if let Some((_, why)) = unwritten
                 && status.state < DeliveryState::Blocked
                 && !subscription.is_paused

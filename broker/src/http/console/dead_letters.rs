@@ -151,13 +151,16 @@ pub(super) async fn resend(caller: Caller, Json(Resend { group, letter, may_copy
 }
 
 #[derive(Deserialize)]
-pub(super) struct LetterTopic {
+pub(super) struct DeadLetterTopicBody {
     group: String,
     topic: String,
 }
 
 /// Turns the dead letters of a share group on.
-pub(super) async fn turn_on(caller: Caller, Json(LetterTopic { group, topic }): Json<LetterTopic>) -> Changed {
+pub(super) async fn turn_on(
+    caller: Caller,
+    Json(DeadLetterTopicBody { group, topic }): Json<DeadLetterTopicBody>,
+) -> Changed {
     let admin = caller.client().await?.admin();
     let changes = [
         ConfigChange::Set(GROUP_TOPIC_SETTING.to_owned(), topic.clone()),

@@ -43,7 +43,7 @@ impl World {
             acks: Acks::All,
             bad_timestamps: Vec::new(),
             bad_schema: None,
-            has_letters: false,
+            has_dead_letters: false,
             transaction: None,
         };
         let pending = PendingRequest::new((host, self.hosts[host].lives), self.now_us);

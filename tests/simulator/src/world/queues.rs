@@ -270,14 +270,20 @@ impl World {
     }
 
     /// Writes the dead letters of a queue, if all its changes are saved. Returns its generation then.
-    pub(super) fn write_letters(&mut self, host: usize, queue: &Arc<QueueId>) -> Result<Option<Generation>, Violation> {
-        let Some(QueueReply::Letters(letters)) = self.tell_queue(host, queue, Action::Letters) else { return Ok(None) };
-        self.queue_history.write_letters(queue, &letters)?;
+    pub(super) fn write_dead_letters(
+        &mut self,
+        host: usize,
+        queue: &Arc<QueueId>,
+    ) -> Result<Option<Generation>, Violation> {
+        let Some(QueueReply::DeadLetters(letters)) = self.tell_queue(host, queue, Action::DeadLetters) else {
+            return Ok(None);
+        };
+        self.queue_history.write_dead_letters(queue, &letters)?;
         let offsets = letters.records.iter().map(|record| record.offset).collect();
         self.tell_queue(
             host,
             queue,
-            Action::LettersDone { generation: letters.generation, offsets, are_dropped: false },
+            Action::DeadLettersDone { generation: letters.generation, offsets, are_dropped: false },
         );
         Ok(Some(letters.generation))
     }
@@ -352,7 +358,7 @@ impl World {
                 jobs = self.try_take(host, queue, DRAIN_RECORDS)?.unwrap_or_default();
             }
 
-            let Some(generation) = self.write_letters(host, queue)? else { continue };
+            let Some(generation) = self.write_dead_letters(host, queue)? else { continue };
             stored = self.stored_queue(queue)?;
             let view = self.hosts[host].node().and_then(|node| node.partition(place.0, place.1)?.committed());
             if stored.as_ref().zip(view).is_some_and(|(stored, view)| stored.start == view.high_watermark.0) {
@@ -375,10 +381,10 @@ impl World {
     }
 
     /// Drains a queue that began at the beginning of its log, and checks that it has finished every committed record.
-    pub(super) fn settle_queue(&mut self, queue: &Arc<QueueId>, has_letters: bool) -> Result<(), Violation> {
+    pub(super) fn settle_queue(&mut self, queue: &Arc<QueueId>, has_dead_letters: bool) -> Result<(), Violation> {
         let (_, generation) = self.drain_queue(queue)?;
         let host = self.led(place_of(queue))?;
         let records = self.records(host, place_of(queue), Meanwhile::Idle)?;
-        self.queue_history.judge((queue, generation), has_letters, records)
+        self.queue_history.judge((queue, generation), has_dead_letters, records)
     }
 }

@@ -109,7 +109,7 @@ impl World {
                 | PeerRequest::Known(_)
                 | PeerRequest::StoreQueues(_)
                 | PeerRequest::QueuesReplaced(_)
-                | PeerRequest::LettersWait(_),
+                | PeerRequest::DeadLettersWait(_),
             ) => self.network.arrivals(own, node_id, &mut self.chance),
             _ => vec![CALL_US],
         };

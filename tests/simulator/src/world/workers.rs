@@ -110,7 +110,7 @@ impl World {
         let has_settings =
             |host: &usize| self.hosts[*host].node().is_some_and(|node| missing_settings(&node.image()).is_none());
         let Some(host) = leader.filter(has_settings) else { return Ok(None) };
-        self.write_letters(host, queue)?;
+        self.write_dead_letters(host, queue)?;
 
         let max_records = self.chance.between(1, MOST_RECORDS) as usize;
         let mode = if self.chance.below(2) == 0 { Mode::Records } else { Mode::Batches(10) };

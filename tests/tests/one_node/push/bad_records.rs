@@ -14,7 +14,7 @@ fn one_bad_record_becomes_a_dead_letter_and_takes_no_others_with_it() {
         }
         assert_eq!(accepted.join(" ") + " ", numbered("a#", 10) + &numbered("b#", 10));
 
-        let letters = stand.wait_for_letters(1);
+        let letters = stand.wait_for_dead_letters(1);
         let told = [letter::OFFSET, letter::DELIVERY_COUNT, letter::MESSAGE].map(|name| header_of(&letters[0], name));
         assert_eq!(told, ["10", "4", "the endpoint answered 500 Internal Server Error"]);
         assert_eq!((letters.len(), letters[0].value.as_deref()), (1, Some(b"bad".as_slice())));
@@ -100,7 +100,7 @@ fn a_hundred_bad_records_in_a_row_are_no_outage() {
         stand.wait_for_metric("records_total", "done", 1);
         stand.produce(&(keyed("bad", 100) + &keyed("good", 1000)));
         stand.wait_for_metric("records_total", "done", 1001);
-        assert_eq!(stand.wait_for_letters(100).len(), 100, "{options}");
+        assert_eq!(stand.wait_for_dead_letters(100).len(), 100, "{options}");
     }
 }
 
@@ -127,7 +127,7 @@ fn a_rejected_record_is_a_dead_letter_at_once_and_alone() {
     stand.create("dead_letter=failed order=partition retry.min_ms=600000");
     stand.produce("a b bad c d named e");
     stand.wait_for_metric("records_total", "done", 5);
-    let values: Vec<_> = stand.wait_for_letters(2).into_iter().filter_map(|letter| letter.value).collect();
+    let values: Vec<_> = stand.wait_for_dead_letters(2).into_iter().filter_map(|letter| letter.value).collect();
     assert_eq!(values, ["bad", "named"]);
 }
 
@@ -149,7 +149,7 @@ fn dead_letters_that_cannot_be_written_show_as_blocked_and_are_not_lost() {
     let why = stand.wait_for_state(DeliveryState::Blocked).last_error.expect("a reason");
     assert!(why.contains("topic failed does not exist"), "{why}");
     calls::create_topic(&mut stand.wire, "failed", 1, &[]).expect("answers").expect("creates");
-    assert_eq!(stand.wait_for_letters(1).len(), 1);
+    assert_eq!(stand.wait_for_dead_letters(1).len(), 1);
     stand.wait_for_state(DeliveryState::Delivering);
 }
 
@@ -158,5 +158,5 @@ fn a_dead_letter_has_a_record_that_fitted_only_compressed() {
     let mut stand = Stand::start(|_| Reply::Status(400));
     stand.create("dead_letter=failed retry.max=0");
     stand.produce_to("t", Compression::Zstd, &[Record::new(None, Some(&"x".repeat(9 << 20)), now_ms())]);
-    assert_eq!(stand.wait_for_letters(1)[0].value.as_ref().map(|value| value.len()), Some(9 << 20));
+    assert_eq!(stand.wait_for_dead_letters(1)[0].value.as_ref().map(|value| value.len()), Some(9 << 20));
 }

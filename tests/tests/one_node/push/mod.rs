@@ -120,7 +120,7 @@ impl Stand {
         calls::read_all(&mut self.wire, "failed", 0, 0).expect("reads")
     }
 
-    fn wait_for_letters(&mut self, count: usize) -> Vec<Record> {
+    fn wait_for_dead_letters(&mut self, count: usize) -> Vec<Record> {
         wait::until_some("the dead letters are written", DEADLINE, || {
             Some(self.letters()).filter(|all| all.len() >= count)
         })
@@ -353,7 +353,7 @@ fn an_endpoint_that_fails_at_everything_is_only_probed() {
     let mut stand = Stand::start(|_| Reply::Status(500));
     stand.create("retry.max=0 retry.min_ms=600000 batch.max_records=1 lanes=1 dead_letter=failed");
     stand.produce(&numbered("v#", 100));
-    stand.wait_for_letters(20);
+    stand.wait_for_dead_letters(20);
     stand.wait_for_state(DeliveryState::BackingOff);
     assert_eq!(stand.endpoint.calls().len(), 20);
 
@@ -383,7 +383,7 @@ fn records_get_too_old_also_while_they_wait_for_an_endpoint() {
     stand.create("max_age_ms=60000 retry.min_ms=600000 dead_letter=failed");
     let aged = |value, age_ms| Record::new(None, Some(value), now_ms() - age_ms);
     stand.produce_to("t", Compression::None, &[aged("old", 70_000), aged("ageing", 59_000), aged("young", 0)]);
-    let letters = stand.wait_for_letters(2);
+    let letters = stand.wait_for_dead_letters(2);
     let told: Vec<_> =
         letters.iter().map(|one| [letter::OFFSET, letter::MESSAGE].map(|name| header_of(one, name))).collect();
     assert_eq!(told, [["0", "too old"], ["1", "too old"]]);

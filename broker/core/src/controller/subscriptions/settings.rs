@@ -191,7 +191,7 @@ impl DeliverySettings {
             conditions: conditions(given)?,
         };
 
-        settings.check_letters(&topics)?;
+        settings.check_dead_letters(&topics)?;
         settings.check_format(given)?;
         settings.check_giving_up()?;
         Ok(settings)
@@ -211,7 +211,7 @@ impl DeliverySettings {
         (self.max_records * self.lanes).clamp(*WINDOWS.start(), *WINDOWS.end())
     }
 
-    fn check_letters(&self, topics: &[String]) -> Result<(), String> {
+    fn check_dead_letters(&self, topics: &[String]) -> Result<(), String> {
         match (&self.dead_letter, self.exhausted) {
             (None, Exhausted::DeadLetter) => Err("exhausted=dead_letter: name a topic in dead_letter".to_owned()),
             (None, _) => Ok(()),

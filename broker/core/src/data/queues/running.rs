@@ -158,7 +158,7 @@ impl RunningQueue {
             }
             action => {
                 self.used_at = step.at.now;
-                let waits_for_save = matches!(action, Action::Settle(..) | Action::SettleEach(_) | Action::Letters);
+                let waits_for_save = matches!(action, Action::Settle(..) | Action::SettleEach(_) | Action::DeadLetters);
                 let reply = self.work(caller, action, step.at);
                 let change = self.state.as_ref().map_or(0, |state| state.changes);
                 let mut is_unsaved = change > self.messages.saved && !matches!(reply, QueueReply::Failed(_));
@@ -215,8 +215,8 @@ impl RunningQueue {
                 state.delayed.end_backoffs();
                 QueueReply::Done
             }
-            Action::Letters => QueueReply::Letters(state.dead_letters(at.epoch)),
-            Action::LettersDone { generation, offsets, are_dropped } => {
+            Action::DeadLetters => QueueReply::DeadLetters(state.dead_letters(at.epoch)),
+            Action::DeadLettersDone { generation, offsets, are_dropped } => {
                 if generation == state.generation {
                     state.finish_dead_letters(&offsets, are_dropped);
                 }
@@ -301,7 +301,7 @@ impl RunningQueue {
         }
         // Dead letters are written only after the coordinator has stored that their records were given up (queue rule 10).
         if state.window.has_dead() {
-            step.effect(Effect::WriteLetters(Arc::clone(&self.id), state.origin));
+            step.effect(Effect::WriteDeadLetters(Arc::clone(&self.id), state.origin));
         }
 
         let needs_start = state.end.is_none();

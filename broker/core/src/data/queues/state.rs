@@ -6,7 +6,7 @@ use super::delayed::Delayed;
 use super::window::{RESENT, Span, SpanState, Window};
 use crate::machine::LeaderContext;
 use crate::queue::{
-    DeadRecord, DelayedRecord, DropReason, Generation, Letters, Loaded, LogState, MAX_REASON_BYTES, Origin,
+    DeadLetters, DeadRecord, DelayedRecord, DropReason, Generation, Loaded, LogState, MAX_REASON_BYTES, Origin,
     QueueSettings, Save, Start, StoredQueue,
 };
 use crate::view::View;
@@ -174,7 +174,7 @@ impl QueueState {
             self.window.insert(Span { attempts, not_before: not_before.min(0), ..Span::new(offset, offset) });
         }
 
-        if self.window.has_dead() && self.settings.letters.is_none() {
+        if self.window.has_dead() && self.settings.dead_letters.is_none() {
             for span in self.window.remove_all(Span::is_dead) {
                 self.change();
                 self.window.insert(Span { state: SpanState::Available, ..span });
@@ -231,7 +231,7 @@ impl QueueState {
     /// Makes dead letters of records that were removed from the window, or drops them.
     pub(super) fn give_up(&mut self, span: Span, why: DropReason, reason: &str) {
         self.change();
-        if self.settings.letters.is_none() {
+        if self.settings.dead_letters.is_none() {
             // A subscription's request may fail after its settings have changed.
             if why == DropReason::Rejected && !self.settings.may_drop {
                 return self.window.insert(Span { state: SpanState::Available, ..span });
@@ -249,7 +249,7 @@ impl QueueState {
         }
     }
 
-    pub(super) fn dead_letters(&self, term: LeaderEpoch) -> Letters {
+    pub(super) fn dead_letters(&self, term: LeaderEpoch) -> DeadLetters {
         let mut records = Vec::new();
         for span in self.window.all() {
             if let SpanState::Dead(reason) = &span.state {
@@ -258,7 +258,7 @@ impl QueueState {
                 }
             }
         }
-        Letters { generation: self.generation, term, records }
+        DeadLetters { generation: self.generation, term, records }
     }
 
     pub(super) fn finish_dead_letters(&mut self, offsets: &[i64], are_dropped: bool) {
@@ -268,7 +268,7 @@ impl QueueState {
             }
             self.change();
             if are_dropped {
-                self.count_dropped(DropReason::Letter, 1);
+                self.count_dropped(DropReason::DeadLetter, 1);
             }
         }
     }

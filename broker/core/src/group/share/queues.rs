@@ -187,7 +187,7 @@ impl<'a> GroupQueues<'a> {
     }
 
     /// Returns the partitions whose queues have records that wait for their dead letters.
-    pub(super) fn with_letters(self) -> impl Iterator<Item = PartitionId> + 'a {
+    pub(super) fn with_dead_letters(self) -> impl Iterator<Item = PartitionId> + 'a {
         let stored = self.records.queues.keys().copied();
         stored.filter(move |partition| self.unfinished(*partition).any(|range| range.dead.is_some()))
     }

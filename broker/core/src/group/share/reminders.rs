@@ -11,34 +11,34 @@ const REMINDER_MS: u64 = 3_000;
 impl GroupMachine {
     /// Schedules the first reminder of a new coordinator, if one is needed.
     pub(in crate::group) fn resume_reminders(&mut self, at: &LeaderContext<'_>) {
-        let has_letters = self.queues_with_letters().next().is_some();
-        self.soft.next_reminder = has_letters.then(|| at.now.after_ms(REMINDER_MS));
+        let has_dead_letters = self.queues_with_dead_letters().next().is_some();
+        self.soft.next_reminder = has_dead_letters.then(|| at.now.after_ms(REMINDER_MS));
     }
 
     /// Schedules a reminder if a save has unwritten letters.
-    pub(in crate::group) fn note_letters(&mut self, requests: &[StoreRequest], at: &LeaderContext<'_>) {
-        let has_letters = requests.iter().any(|request| match &request.operation {
+    pub(in crate::group) fn note_dead_letters(&mut self, requests: &[StoreRequest], at: &LeaderContext<'_>) {
+        let has_dead_letters = requests.iter().any(|request| match &request.operation {
             StoreOperation::Save(save) => save.queue.has_dead(),
             StoreOperation::Load(_) | StoreOperation::Check(_) => false,
         });
-        if has_letters {
+        if has_dead_letters {
             self.soft.next_reminder.get_or_insert(at.now.after_ms(REMINDER_MS));
         }
     }
 
     /// Sends a reminder, and schedules the next one unless all letters are written.
     pub(in crate::group) fn remind(&mut self, at: &LeaderContext<'_>, out: &mut Outcome<Reply>) {
-        let ids: Vec<QueueId> = self.queues_with_letters().collect();
+        let ids: Vec<QueueId> = self.queues_with_dead_letters().collect();
         self.soft.next_reminder = None;
         if !ids.is_empty() {
             self.soft.next_reminder = Some(at.now.after_ms(REMINDER_MS));
-            out.effects.push((Until::Committed(Wait::LastFolded), Effect::LettersWait(ids)));
+            out.effects.push((Until::Committed(Wait::LastFolded), Effect::DeadLettersWait(ids)));
         }
     }
 
-    fn queues_with_letters(&self) -> impl Iterator<Item = QueueId> {
+    fn queues_with_dead_letters(&self) -> impl Iterator<Item = QueueId> {
         self.queues.ids().flat_map(|group| {
-            let partitions = self.queues_of(group).with_letters();
+            let partitions = self.queues_of(group).with_dead_letters();
             partitions.map(|(topic_id, partition)| QueueId { group: group.clone(), topic_id, partition })
         })
     }

@@ -46,14 +46,14 @@ fn written(side: &mut Side, is_copied: &str) {
     consumer.take(side);
 
     consumer.case(side, "rejected", &[(0, 3, &[ACCEPT, GAP, REJECT, RELEASE])]);
-    observe_letter(side, "letter-of-a-rejected-record", &letters.name, 0);
+    observe_dead_letter(side, "letter-of-a-rejected-record", &letters.name, 0);
     consumer.take(side);
     consumer.case(side, "released-too-often", &[(3, 3, &[RELEASE])]);
-    observe_letter(side, "letter-after-the-last-attempt", &letters.name, 1);
+    observe_dead_letter(side, "letter-after-the-last-attempt", &letters.name, 1);
 }
 
 /// Waits for the letter at an offset, and makes it a case.
-fn observe_letter(side: &mut Side, case: &str, topic: &str, offset: i64) {
+fn observe_dead_letter(side: &mut Side, case: &str, topic: &str, offset: i64) {
     let mut letters = Vec::new();
     side.until("the letter is written", |wire| {
         letters = calls::read_all(wire, topic, 0, offset).expect("answers");
