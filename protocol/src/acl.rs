@@ -186,7 +186,7 @@ impl Acl {
             return Err(format!("no client can match the principal {principal:?}: write User:NAME, or {EVERYONE}"));
         }
 
-        let is_of_topics = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '.' | '_' | '-');
+        let is_of_topics = |character: char| character.is_ascii_alphanumeric() || matches!(character, '.' | '_' | '-');
         let names_topics = resource_name.chars().all(is_of_topics)
             || (self.pattern_type == PatternType::Literal && resource_name == WILDCARD);
         if self.resource_type == ResourceType::Topic && self.permission == Permission::Deny && !names_topics {

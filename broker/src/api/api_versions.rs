@@ -102,9 +102,9 @@ fn advertised(key: ApiKey) -> ApiVersion {
 
 /// Letters, digits, '-' and '.', with a letter or digit at both ends.
 fn is_software(text: &str) -> bool {
-    text.starts_with(|letter: char| letter.is_ascii_alphanumeric())
-        && text.ends_with(|letter: char| letter.is_ascii_alphanumeric())
-        && text.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '-' || letter == '.')
+    text.starts_with(|character: char| character.is_ascii_alphanumeric())
+        && text.ends_with(|character: char| character.is_ascii_alphanumeric())
+        && text.chars().all(|character| character.is_ascii_alphanumeric() || character == '-' || character == '.')
 }
 
 #[cfg(test)]

@@ -79,11 +79,11 @@ impl<'a> Translation<'a> {
             '\\' => match self.position_or_reference()? {
                 Some(text) => text,
                 None => match self.escape()? {
-                    Escape::Character(letter) => format!("[{}]", self.range(letter, letter)),
+                    Escape::Character(character) => format!("[{}]", self.range(character, character)),
                     Escape::Class(class) => class,
                 },
             },
-            letter => format!("[{}]", self.range(letter, letter)),
+            character => format!("[{}]", self.range(character, character)),
         };
         self.done.push_str(&text);
         Ok(())
@@ -221,7 +221,7 @@ impl<'a> Translation<'a> {
                 '[' => Escape::Class(self.class(depth + 1)?),
                 '&' if self.skip("&") => Escape::Class("&&".to_owned()),
                 '\\' => self.escape()?,
-                letter => Escape::Character(letter),
+                character => Escape::Character(character),
             };
             match member {
                 Escape::Class(class) => members.push_str(&class),
@@ -250,8 +250,8 @@ impl<'a> Translation<'a> {
     fn range(&self, first: char, last: char) -> String {
         let mut members = format!("\\x{{{:x}}}-\\x{{{:x}}}", u32::from(first), u32::from(last));
         if self.flags.ignores_case {
-            for letter in (first..=last.min('z')).filter(char::is_ascii_alphabetic) {
-                members.extend([letter.to_ascii_lowercase(), letter.to_ascii_uppercase()]);
+            for character in (first..=last.min('z')).filter(char::is_ascii_alphabetic) {
+                members.extend([character.to_ascii_lowercase(), character.to_ascii_uppercase()]);
             }
         }
         members
@@ -259,8 +259,8 @@ impl<'a> Translation<'a> {
 }
 
 fn dead_letter_of(digits: &str) -> Result<char, String> {
-    let letter = u32::from_str_radix(digits, 16).ok().and_then(char::from_u32);
-    letter.ok_or_else(|| format!("{digits} is not the hexadecimal number of a character"))
+    let character = u32::from_str_radix(digits, 16).ok().and_then(char::from_u32);
+    character.ok_or_else(|| format!("{digits} is not the hexadecimal number of a character"))
 }
 
 /// Replaces `\Q…\E` by the numbers of the characters in it.
@@ -279,8 +279,8 @@ fn without_quotations(pattern: &str) -> String {
         };
 
         let (quoted, rest) = quotation.split_once("\\E").unwrap_or((quotation, ""));
-        for letter in quoted.chars() {
-            write!(plain, "\\x{{{:x}}}", u32::from(letter)).expect("a string takes any text");
+        for character in quoted.chars() {
+            write!(plain, "\\x{{{:x}}}", u32::from(character)).expect("a string takes any text");
         }
         signs = rest.chars();
     }

@@ -85,7 +85,7 @@ impl NameRules {
             let mut user = String::new();
             for part in replacement {
                 match part {
-                    ReplacementPart::Character(letter) => user.push(*letter),
+                    ReplacementPart::Character(character) => user.push(*character),
                     ReplacementPart::Group(group) => {
                         user.push_str(found.get(*group).map_or("", |group| group.as_str()))
                     }
@@ -114,8 +114,8 @@ fn parse_replacement(text: &str, pattern: &fancy_regex::Regex) -> Result<Vec<Rep
     let mut signs = text.chars().peekable();
     while let Some(sign) = signs.next() {
         if sign != '$' {
-            let letter = if sign == '\\' { signs.next() } else { Some(sign) };
-            parts.extend(letter.map(ReplacementPart::Character));
+            let character = if sign == '\\' { signs.next() } else { Some(sign) };
+            parts.extend(character.map(ReplacementPart::Character));
             continue;
         }
         if signs.next_if_eq(&'{').is_some() {

@@ -244,8 +244,8 @@ mod tests {
         for (mechanism, proof, _) in EXAMPLES {
             let message = format!("c=biws,r={CLIENT_NONCE}{NONCE},p={proof}");
             let challenge = challenge(mechanism);
-            for (place, letter) in message.char_indices() {
-                let other = if letter == 'A' { "B" } else { "A" };
+            for (place, character) in message.char_indices() {
+                let other = if character == 'A' { "B" } else { "A" };
                 let changed = format!("{}{other}{}", &message[..place], &message[place + 1..]);
                 assert!(challenge.verify(changed.as_bytes()).is_err(), "{changed}");
                 assert!(challenge.verify(&message.as_bytes()[..place]).is_err(), "the first {place}");

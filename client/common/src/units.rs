@@ -55,7 +55,7 @@ pub fn size(text: &str) -> Result<usize, String> {
 
 /// Splits a number from its unit, and returns the unit in lower case.
 fn parts(text: &str) -> Option<(u64, String)> {
-    let digits = text.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(text.len());
+    let digits = text.find(|character: char| !character.is_ascii_digit()).unwrap_or(text.len());
     let (number, unit) = text.split_at(digits);
     Some((number.parse().ok()?, unit.trim_start().to_ascii_lowercase()))
 }

@@ -279,5 +279,5 @@ fn coordinate(field: &Option<String>, bytes: usize) -> Option<Vec<u8>> {
 
 /// Returns the beginning of a text, without control characters.
 fn shown(text: &str) -> String {
-    text.chars().take(SHOWN_LETTERS).map(|letter| if letter.is_control() { '?' } else { letter }).collect()
+    text.chars().take(SHOWN_LETTERS).map(|character| if character.is_control() { '?' } else { character }).collect()
 }

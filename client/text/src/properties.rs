@@ -54,7 +54,8 @@ pub fn parse(text: &str) -> Result<Vec<Property>, String> {
 /// Whether a key has the form of a setting's name, so that a message may show it. Other keys are often a part of a
 /// password or of a private key, from a line that lacks the backslash before it.
 pub fn is_name(key: &str) -> bool {
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "._-".contains(letter) || !letter.is_ascii();
+    let is_plain =
+        |character: char| character.is_ascii_alphanumeric() || "._-".contains(character) || !character.is_ascii();
     if !key.chars().all(is_plain) {
         return false;
     }
@@ -63,7 +64,7 @@ pub fn is_name(key: &str) -> bool {
     }
 
     let has_one_case = key == key.to_ascii_lowercase() || key == key.to_ascii_uppercase();
-    let has_digit = key.contains(|letter: char| letter.is_ascii_digit());
+    let has_digit = key.contains(|character: char| character.is_ascii_digit());
     has_one_case && !has_digit
 }
 
@@ -86,9 +87,9 @@ fn ends_in_backslash(line: &str) -> bool {
 
 fn split(line: &str) -> (&str, &str) {
     let mut is_protected = false;
-    let end = line.find(|letter: char| {
-        let ends = !is_protected && (letter == '=' || letter == ':' || letter.is_whitespace());
-        is_protected = !is_protected && letter == '\\';
+    let end = line.find(|character: char| {
+        let ends = !is_protected && (character == '=' || character == ':' || character.is_whitespace());
+        is_protected = !is_protected && character == '\\';
         ends
     });
     let (key, rest) = line.split_at(end.unwrap_or(line.len()));
@@ -100,31 +101,31 @@ fn split(line: &str) -> (&str, &str) {
 fn unescaped(text: &str) -> Option<String> {
     // As in Java, where `\u` stands for half of a rare letter.
     let mut plain = Vec::new();
-    let mut letters = text.chars();
-    while let Some(mut letter) = letters.next() {
-        if letter == '\\' {
-            letter = match letters.next() {
+    let mut characters = text.chars();
+    while let Some(mut character) = characters.next() {
+        if character == '\\' {
+            character = match characters.next() {
                 Some('f') => '\u{c}',
                 Some('n') => '\n',
                 Some('r') => '\r',
                 Some('t') => '\t',
                 Some('u') => {
-                    plain.push(code_unit(&mut letters)?);
+                    plain.push(code_unit(&mut characters)?);
                     continue;
                 }
                 Some(other) => other,
                 None => break,
             };
         }
-        plain.extend_from_slice(letter.encode_utf16(&mut [0; 2]));
+        plain.extend_from_slice(character.encode_utf16(&mut [0; 2]));
     }
     Some(String::from_utf16_lossy(&plain))
 }
 
-fn code_unit(letters: &mut Chars<'_>) -> Option<u16> {
+fn code_unit(characters: &mut Chars<'_>) -> Option<u16> {
     let mut unit = 0;
     for _ in 0..4 {
-        unit = unit * 16 + letters.next()?.to_digit(16)?;
+        unit = unit * 16 + characters.next()?.to_digit(16)?;
     }
     u16::try_from(unit).ok()
 }

@@ -5,14 +5,14 @@ use std::fmt::Write;
 /// Escapes all control characters, so that the text stays on one line and does not control a terminal.
 pub fn escaped(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
-    for letter in text.chars() {
-        match letter {
-            '\0'..='\u{1f}' => plain.extend(letter.escape_default()),
+    for character in text.chars() {
+        match character {
+            '\0'..='\u{1f}' => plain.extend(character.escape_default()),
             // JSON may have these as they are, so they get its escape. The last two ranges reverse the text around them.
             '\u{7f}'..='\u{9f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => {
-                write!(plain, "\\u{:04x}", u32::from(letter)).expect("a string takes any text");
+                write!(plain, "\\u{:04x}", u32::from(character)).expect("a string takes any text");
             }
-            _ => plain.push(letter),
+            _ => plain.push(character),
         }
     }
     plain

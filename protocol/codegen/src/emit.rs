@@ -11,11 +11,11 @@ const FIRST_OWN_KEY: i16 = 32000;
 /// Converts Kafka's camel case into snake case.
 pub fn snake_case(name: &str) -> String {
     let mut text = String::new();
-    for (place, letter) in name.char_indices() {
-        if letter.is_uppercase() && place > 0 {
+    for (place, character) in name.char_indices() {
+        if character.is_uppercase() && place > 0 {
             text.push('_');
         }
-        text.extend(letter.to_lowercase());
+        text.extend(character.to_lowercase());
     }
     text
 }

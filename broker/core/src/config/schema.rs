@@ -134,7 +134,7 @@ fn parse_strategy(given: &str, names: [&str; 3]) -> Strategy {
 pub(crate) fn parse_context(text: &str) -> Result<String, String> {
     let name = text.trim().trim_matches(':');
     let name = name.strip_prefix('.').unwrap_or(name);
-    let is_plain = name.chars().all(|letter| letter.is_alphanumeric() || "._-".contains(letter));
+    let is_plain = name.chars().all(|character| character.is_alphanumeric() || "._-".contains(character));
     if name.len() > CONTEXT_BYTES || !is_plain {
         return Err(format!(
             "{text:.CONTEXT_BYTES$} is no name for a context: use up to {CONTEXT_BYTES} letters, digits, '.', '_' and '-'"

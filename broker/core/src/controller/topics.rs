@@ -30,7 +30,7 @@ pub fn check_topic_name(name: &str) -> Result<(), Rejection> {
     if name.len() > NAME_BYTES {
         return invalid(format!("Topic name is invalid: its length {} exceeds {NAME_BYTES}", name.len()));
     }
-    if !name.chars().all(|letter| letter.is_ascii_alphanumeric() || matches!(letter, '.' | '_' | '-')) {
+    if !name.chars().all(|character| character.is_ascii_alphanumeric() || matches!(character, '.' | '_' | '-')) {
         return invalid(format!(
             "Topic name is invalid: '{name}' contains characters other than ASCII letters, digits, '.', '_' and '-'"
         ));

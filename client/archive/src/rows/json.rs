@@ -320,13 +320,13 @@ mod tests {
     #[test]
     fn it_accepts_what_serde_json_accepts() {
         let valid = r#" {"a":[1,-0.5E+1,true,false,null,{},[]],"é\n\u00e9\ud83d\ude00":"\"\\\/", "b" : {"c":0}} "#;
-        let (letters, mut random, mut accepted) = (b"\"\\,:{}[]0-.eud8 \n\xff\x00", Random(1), 0);
+        let (characters, mut random, mut accepted) = (b"\"\\,:{}[]0-.eud8 \n\xff\x00", Random(1), 0);
         for _ in 0..5_000 {
             let mut bytes = valid.as_bytes().to_vec();
-            let (position, letter) = (random.index(bytes.len()), letters[random.index(letters.len())]);
+            let (position, character) = (random.index(bytes.len()), characters[random.index(characters.len())]);
             match random.below(4) {
-                0 => bytes[position] = letter,
-                1 => bytes.insert(position, letter),
+                0 => bytes[position] = character,
+                1 => bytes.insert(position, character),
                 2 => _ = bytes.remove(position),
                 _ => bytes.truncate(position),
             }

@@ -55,8 +55,8 @@ pub(super) fn parse(text: &str) -> Result<DeValue<'_>, Mistake> {
 fn syntax_mistake(text: &str, error: &toml::de::Error) -> Mistake {
     let at = error.span().map(|span| span.start);
     let rest = text.get(at.unwrap_or(0)..).unwrap_or_default();
-    let mut line = rest.chars().take_while(|letter| *letter != '\n');
-    let is_pasted = line.any(|letter| matches!(letter, '\u{a0}' | '\u{2018}'..='\u{201e}'));
+    let mut line = rest.chars().take_while(|character| *character != '\n');
+    let is_pasted = line.any(|character| matches!(character, '\u{a0}' | '\u{2018}'..='\u{201e}'));
 
     let hint = if is_pasted { "; the line has a non-breaking space or a curly quote" } else { "" };
     Mistake { at, text: format!("this is not TOML: {}{hint}", error.message()) }

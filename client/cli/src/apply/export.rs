@@ -139,6 +139,6 @@ fn if_read_back(table: String, is_same: impl Fn(&WantedCluster) -> bool) -> Opti
 /// Returns a name as a key, in quotes if it needs them.
 pub(super) fn key(name: &str) -> String {
     let is_bare =
-        !name.is_empty() && name.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_".contains(letter));
+        !name.is_empty() && name.chars().all(|character| character.is_ascii_alphanumeric() || "-_".contains(character));
     if is_bare { name.to_owned() } else { quoted(name) }
 }

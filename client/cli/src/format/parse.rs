@@ -8,7 +8,7 @@ use super::{Attribute, Coding, Format, Number, Part, Piece, Width};
 impl Format {
     /// Parses a format.
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
-        let mut parser = Parser { letters: text.chars().peekable(), text };
+        let mut parser = Parser { characters: text.chars().peekable(), text };
         Ok(Self { pieces: parser.pieces(Scope::Record)? })
     }
 }
@@ -21,7 +21,7 @@ enum Scope {
 }
 
 struct Parser<'a> {
-    letters: Peekable<Chars<'a>>,
+    characters: Peekable<Chars<'a>>,
     text: &'a str,
 }
 
@@ -29,13 +29,13 @@ impl Parser<'_> {
     fn pieces(&mut self, scope: Scope) -> Result<Vec<Piece>, String> {
         let mut pieces: Vec<Piece> = Vec::new();
         loop {
-            let piece = match self.letters.next() {
+            let piece = match self.characters.next() {
                 None if scope == Scope::Header => return Err(self.wrong("%h{ has no }")),
                 None => return Ok(pieces),
                 Some('}') if scope == Scope::Header => return Ok(pieces),
                 Some('%') => self.verb(scope)?,
                 Some('\\') => Piece::Literal(vec![self.escaped()?]),
-                Some(letter) => Piece::Literal(letter.to_string().into_bytes()),
+                Some(character) => Piece::Literal(character.to_string().into_bytes()),
             };
             match (pieces.last_mut(), piece) {
                 (Some(Piece::Literal(before)), Piece::Literal(more)) => before.extend(more),
@@ -45,47 +45,47 @@ impl Parser<'_> {
     }
 
     fn verb(&mut self, scope: Scope) -> Result<Piece, String> {
-        let letter =
-            self.letters.next().ok_or_else(|| self.wrong("a single % at the end; write %% for the character"))?;
-        if matches!(letter, '%' | '{' | '}') {
-            return Ok(Piece::Literal(letter.to_string().into_bytes()));
+        let character =
+            self.characters.next().ok_or_else(|| self.wrong("a single % at the end; write %% for the character"))?;
+        if matches!(character, '%' | '{' | '}') {
+            return Ok(Piece::Literal(character.to_string().into_bytes()));
         }
-        if letter == 'h' && scope == Scope::Record {
-            return match self.letters.next() {
+        if character == 'h' && scope == Scope::Record {
+            return match self.characters.next() {
                 Some('{') => Ok(Piece::Headers(self.pieces(Scope::Header)?)),
                 _ => Err(self.wrong("%h needs a format for each header, as in %h{%k=%v }")),
             };
         }
         let modifier = self.modifier()?;
         let modifier = modifier.as_deref();
-        if let Some(part) = bytes_of(letter, scope) {
+        if let Some(part) = bytes_of(character, scope) {
             return Ok(Piece::Bytes(part, self.coding(modifier)?));
         }
-        if let Some(number) = number_of(letter, scope) {
+        if let Some(number) = number_of(character, scope) {
             return match modifier.and_then(|text| text.strip_prefix("strftime[")) {
                 Some(text) if number == Number::Timestamp => self.time(text),
                 _ => Ok(Piece::Number(number, self.width(modifier)?)),
             };
         }
-        match (letter, modifier) {
+        match (character, modifier) {
             ('a', Some("compression")) if scope == Scope::Record => Ok(Piece::Attribute(Attribute::Compression)),
             ('a', Some("timestamp-type")) if scope == Scope::Record => Ok(Piece::Attribute(Attribute::TimestampType)),
             ('a', _) => Err(self.wrong("%a needs an attribute: write %a{compression} or %a{timestamp-type}")),
-            _ => Err(self.wrong(&format!("%{letter} is unknown here"))),
+            _ => Err(self.wrong(&format!("%{character} is unknown here"))),
         }
     }
 
     /// Parses the braces after a verb.
     fn modifier(&mut self) -> Result<Option<String>, String> {
-        if self.letters.next_if_eq(&'{').is_none() {
+        if self.characters.next_if_eq(&'{').is_none() {
             return Ok(None);
         }
         let mut text = String::new();
-        for letter in self.letters.by_ref() {
-            if letter == '}' && (!text.contains('[') || text.ends_with(']')) {
+        for character in self.characters.by_ref() {
+            if character == '}' && (!text.contains('[') || text.ends_with(']')) {
                 return Ok(Some(text));
             }
-            text.push(letter);
+            text.push(character);
         }
         Err(self.wrong(&format!("{{{text} has no }}")))
     }
@@ -102,7 +102,7 @@ impl Parser<'_> {
 
     fn width(&self, modifier: Option<&str>) -> Result<Width, String> {
         let Some(text) = modifier.filter(|text| *text != "ascii") else { return Ok(Width::Ascii) };
-        let digits = text.find(|letter: char| letter.is_ascii_digit()).unwrap_or(text.len());
+        let digits = text.find(|character: char| character.is_ascii_digit()).unwrap_or(text.len());
         let (kind, bits) = text.split_at(digits);
         let bytes = match bits {
             "8" => 1,
@@ -128,14 +128,14 @@ impl Parser<'_> {
     }
 
     fn escaped(&mut self) -> Result<u8, String> {
-        match self.letters.next() {
+        match self.characters.next() {
             Some('n') => Ok(b'\n'),
             Some('t') => Ok(b'\t'),
             Some('r') => Ok(b'\r'),
             Some('0') => Ok(0),
             Some('\\') => Ok(b'\\'),
             Some('x') => {
-                let digits: String = self.letters.by_ref().take(2).collect();
+                let digits: String = self.characters.by_ref().take(2).collect();
                 let is_whole = digits.len() == 2 && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
                 let number = is_whole.then(|| u8::from_str_radix(&digits, 16).ok()).flatten();
                 number.ok_or_else(|| self.wrong("\\x needs two hexadecimal digits"))
@@ -149,8 +149,8 @@ impl Parser<'_> {
     }
 }
 
-fn bytes_of(letter: char, scope: Scope) -> Option<Part> {
-    match letter {
+fn bytes_of(character: char, scope: Scope) -> Option<Part> {
+    match character {
         't' if scope == Scope::Record => Some(Part::Topic),
         'k' => Some(Part::Key),
         'v' | 's' => Some(Part::Value),
@@ -158,8 +158,8 @@ fn bytes_of(letter: char, scope: Scope) -> Option<Part> {
     }
 }
 
-fn number_of(letter: char, scope: Scope) -> Option<Number> {
-    match letter {
+fn number_of(character: char, scope: Scope) -> Option<Number> {
+    match character {
         'K' => Some(Number::Length(Part::Key)),
         'V' | 'S' => Some(Number::Length(Part::Value)),
         _ if scope == Scope::Header => None,

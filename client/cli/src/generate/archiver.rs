@@ -254,6 +254,6 @@ fn quoted_for_systemd(word: &str) -> String {
     if !word.is_empty() && word.chars().all(is_plain) { word.to_owned() } else { quoted(word).replace('%', "%%") }
 }
 
-fn is_plain(letter: char) -> bool {
-    letter.is_ascii_alphanumeric() || "-._/:=,".contains(letter)
+fn is_plain(character: char) -> bool {
+    character.is_ascii_alphanumeric() || "-._/:=,".contains(character)
 }

@@ -250,7 +250,7 @@ fn count(limit: u16) -> impl Fn(&str) -> Result<u16, String> + Clone {
 fn word(signs: &'static str, what: &'static str) -> impl Fn(&str) -> Result<String, String> + Clone {
     move |text| {
         let text = text.trim();
-        let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || signs.contains(letter);
+        let is_allowed = |character: char| character.is_ascii_alphanumeric() || signs.contains(character);
         if text.starts_with(|first: char| first != '-') && text.chars().all(is_allowed) {
             return Ok(text.to_owned());
         }
@@ -273,7 +273,8 @@ fn host(text: &str) -> Result<String, String> {
 fn label(limit: usize) -> impl Fn(&str) -> Result<String, String> + Clone {
     move |text| {
         let text = text.trim();
-        let is_allowed = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit() || letter == '-';
+        let is_allowed =
+            |character: char| character.is_ascii_lowercase() || character.is_ascii_digit() || character == '-';
         let has_ends = text.starts_with(|first: char| first.is_ascii_lowercase()) && !text.ends_with('-');
         if has_ends && text.len() <= limit && text.chars().all(is_allowed) {
             return Ok(text.to_owned());

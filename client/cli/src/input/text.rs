@@ -59,8 +59,8 @@ impl<R: BufRead> BufRead for Utf16<R> {
             self.decoded.clear();
             self.consumed = 0;
             while self.decoded.len() < MAX_BYTES && !self.decoded.ends_with('\n') {
-                let Some(letter) = self.letter()? else { break };
-                self.decoded.push(letter);
+                let Some(character) = self.character()? else { break };
+                self.decoded.push(character);
             }
         }
         Ok(self.decoded.as_bytes().get(self.consumed..).unwrap_or_default())
@@ -80,12 +80,12 @@ impl<R: BufRead> Read for Utf16<R> {
 }
 
 impl<R: BufRead> Utf16<R> {
-    fn letter(&mut self) -> Result<Option<char>> {
+    fn character(&mut self) -> Result<Option<char>> {
         let Some(first) = self.unit()? else { return Ok(None) };
         let is_half = (0xd800..0xdc00).contains(&first);
         let second = if is_half { self.unit()? } else { None };
-        let mut letters = char::decode_utf16(std::iter::once(first).chain(second));
-        letters.next().transpose().map_err(|_| self.wrong())
+        let mut characters = char::decode_utf16(std::iter::once(first).chain(second));
+        characters.next().transpose().map_err(|_| self.wrong())
     }
 
     fn unit(&mut self) -> Result<Option<u16>> {

@@ -176,31 +176,31 @@ fn indented(json: &str) -> String {
     let mut is_in_string = false;
     let mut is_escaped = false;
     let new_line = |depth: usize| format!("\n{}", "  ".repeat(depth.min(MAX_INDENT)));
-    let mut letters = json.chars().peekable();
-    while let Some(letter) = letters.next() {
-        match letter {
+    let mut characters = json.chars().peekable();
+    while let Some(character) = characters.next() {
+        match character {
             _ if is_in_string => {
-                is_in_string = letter != '"' || is_escaped;
-                is_escaped = letter == '\\' && !is_escaped;
-                out.push(letter);
+                is_in_string = character != '"' || is_escaped;
+                is_escaped = character == '\\' && !is_escaped;
+                out.push(character);
             }
-            '{' | '[' => match letters.next_if(|next| matches!(next, '}' | ']')) {
-                Some(end) => out.extend([letter, end]),
+            '{' | '[' => match characters.next_if(|next| matches!(next, '}' | ']')) {
+                Some(end) => out.extend([character, end]),
                 None => {
                     depth += 1;
-                    out += &format!("{letter}{}", new_line(depth));
+                    out += &format!("{character}{}", new_line(depth));
                 }
             },
             '}' | ']' => {
                 depth = depth.saturating_sub(1);
-                out += &format!("{}{letter}", new_line(depth));
+                out += &format!("{}{character}", new_line(depth));
             }
             ',' => out += &format!(",{}", new_line(depth)),
             ':' => out += ": ",
             ' ' => {}
             _ => {
-                is_in_string = letter == '"';
-                out.push(letter);
+                is_in_string = character == '"';
+                out.push(character);
             }
         }
     }

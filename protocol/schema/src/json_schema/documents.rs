@@ -332,7 +332,7 @@ fn join(base: &str, uri: &str) -> String {
         [b'/', ..] => format!("{}{uri}", split_origin(base).0),
         _ => match split_origin(base) {
             (origin, "") if !origin.is_empty() => format!("{origin}/{uri}"),
-            (origin, path) => format!("{origin}{}{uri}", path.trim_end_matches(|letter| letter != '/')),
+            (origin, path) => format!("{origin}{}{uri}", path.trim_end_matches(|character| character != '/')),
         },
     };
 

@@ -49,8 +49,9 @@ impl Pattern {
             return "";
         }
 
-        let end =
-            text.find(|letter: char| !letter.is_ascii_alphanumeric() && !"_-".contains(letter)).unwrap_or(text.len());
+        let end = text
+            .find(|character: char| !character.is_ascii_alphanumeric() && !"_-".contains(character))
+            .unwrap_or(text.len());
         let is_last_optional = text[end..].starts_with(['?', '*', '{']);
         &text[..end.saturating_sub(is_last_optional.into())]
     }
@@ -127,11 +128,11 @@ impl Matcher<'_> {
                 }
             }
             HirKind::Class(class) => positions.retain_mut(|position| {
-                let Some(letter) = text[*position..].chars().next() else { return false };
-                if !contains(class, letter) {
+                let Some(character) = text[*position..].chars().next() else { return false };
+                if !contains(class, character) {
                     return false;
                 }
-                *position += letter.len_utf8();
+                *position += character.len_utf8();
                 true
             }),
             HirKind::Look(look) => positions.retain(|position| holds(*look, text.as_bytes(), *position) == Some(true)),
@@ -181,7 +182,7 @@ impl Matcher<'_> {
     }
 
     fn group(&mut self, name: &str, tree: &Hir, mut positions: Positions) -> Option<Positions> {
-        match name.trim_end_matches(|letter: char| letter.is_ascii_digit()) {
+        match name.trim_end_matches(|character: char| character.is_ascii_digit()) {
             kind @ ("__ahead" | "__not_ahead") => {
                 let must_match = kind == "__ahead";
                 let mut kept = Vec::new();
@@ -212,13 +213,15 @@ fn ignores_case(text: &str) -> bool {
     })
 }
 
-fn contains(class: &Class, letter: char) -> bool {
+fn contains(class: &Class, character: char) -> bool {
     match class {
         Class::Unicode(class) => {
-            let index = class.ranges().partition_point(|range| range.end() < letter);
-            class.ranges().get(index).is_some_and(|range| range.start() <= letter)
+            let index = class.ranges().partition_point(|range| range.end() < character);
+            class.ranges().get(index).is_some_and(|range| range.start() <= character)
         }
-        Class::Bytes(class) => class.iter().any(|range| (range.start().into()..=range.end().into()).contains(&letter)),
+        Class::Bytes(class) => {
+            class.iter().any(|range| (range.start().into()..=range.end().into()).contains(&character))
+        }
     }
 }
 
@@ -250,20 +253,20 @@ fn name_look_around(text: &str) -> Option<String> {
     let mut named = String::new();
     let mut depth = 0_usize;
     let mut is_in_class = false;
-    let mut letters = text.chars();
+    let mut characters = text.chars();
     loop {
-        let rest = letters.as_str();
-        let Some(letter) = letters.next() else { break };
-        named.push(letter);
-        match letter {
-            '\\' => named.push(letters.next()?),
-            '[' | ']' => is_in_class = letter == '[',
+        let rest = characters.as_str();
+        let Some(character) = characters.next() else { break };
+        named.push(character);
+        match character {
+            '\\' => named.push(characters.next()?),
+            '[' | ']' => is_in_class = character == '[',
             ')' if !is_in_class => depth = depth.checked_sub(1)?,
             '(' if !is_in_class => {
                 depth += 1;
                 if let Some((start, name)) = LOOK_AROUND.iter().find(|(start, _)| rest.starts_with(start)) {
                     named.push_str(&format!("?P<{name}{}>", rest.len()));
-                    letters = rest[start.len()..].chars();
+                    characters = rest[start.len()..].chars();
                 }
             }
             _ => {}

@@ -267,11 +267,11 @@ pub(super) fn join(scope: &str, name: &str) -> String {
 pub(super) fn camel_case(name: &str) -> String {
     let mut camel = String::with_capacity(name.len());
     let mut after_underscore = false;
-    for letter in name.chars() {
-        if letter != '_' {
-            camel.push(if after_underscore { letter.to_ascii_uppercase() } else { letter });
+    for character in name.chars() {
+        if character != '_' {
+            camel.push(if after_underscore { character.to_ascii_uppercase() } else { character });
         }
-        after_underscore = letter == '_';
+        after_underscore = character == '_';
     }
     camel
 }

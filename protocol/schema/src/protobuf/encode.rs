@@ -334,9 +334,9 @@ fn members(json: &Value) -> Result<&[(String, Json)], Fault> {
 
 fn snake_case(path: &str) -> String {
     let mut snake = String::new();
-    for letter in path.chars() {
-        snake.extend(letter.is_ascii_uppercase().then_some('_'));
-        snake.push(letter.to_ascii_lowercase());
+    for character in path.chars() {
+        snake.extend(character.is_ascii_uppercase().then_some('_'));
+        snake.push(character.to_ascii_lowercase());
     }
     snake
 }

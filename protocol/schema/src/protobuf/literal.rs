@@ -7,11 +7,11 @@ use super::descriptor::Type;
 /// In quotes. Only quotes, backslashes and control characters are escaped.
 pub(super) fn string(text: &str) -> String {
     let mut literal = String::from('"');
-    for letter in text.chars() {
-        if letter.is_ascii() || letter.is_control() {
-            literal.push_str(&escape(letter.encode_utf8(&mut [0; 4]).as_bytes()));
+    for character in text.chars() {
+        if character.is_ascii() || character.is_control() {
+            literal.push_str(&escape(character.encode_utf8(&mut [0; 4]).as_bytes()));
         } else {
-            literal.push(letter);
+            literal.push(character);
         }
     }
     literal + "\""
@@ -58,8 +58,8 @@ fn unescape(mut text: &[u8]) -> Option<Vec<u8>> {
             (b'\\', Some(b'0'..=b'7')) => digits(&mut text, 8, 3)?,
             (b'\\', _) => match *text.split_off_first()? {
                 b'x' | b'X' => digits(&mut text, 16, 2)?,
-                letter => {
-                    b"\x07\x08\x0c\n\r\t\x0b\\'\"?"[b"abfnrtv\\'\"?".iter().position(|&known| known == letter)?]
+                character => {
+                    b"\x07\x08\x0c\n\r\t\x0b\\'\"?"[b"abfnrtv\\'\"?".iter().position(|&known| known == character)?]
                 }
             },
             _ => byte,

@@ -136,13 +136,13 @@ fn is_string(token: &str) -> bool {
 
 /// Returns a comment, a string, a word, a run of spaces, or one other character.
 fn first_token(text: &str) -> Option<&str> {
-    let is_word = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
+    let is_word = |character: char| character.is_ascii_alphanumeric() || character == '_';
     let end = match text.chars().next()? {
         '/' if text.starts_with("/*") => text[2..].find("*/").map(|end| end + 4),
         first if first == '#' || text.starts_with("//") => text.find(['\n', '\r']),
         quote @ ('"' | '\'') => string_end(text.as_bytes(), quote as u8),
-        first if is_word(first) => text.find(|letter| !is_word(letter)),
-        first if first.is_ascii_whitespace() => text.find(|letter: char| !letter.is_ascii_whitespace()),
+        first if is_word(first) => text.find(|character| !is_word(character)),
+        first if first.is_ascii_whitespace() => text.find(|character: char| !character.is_ascii_whitespace()),
         first => Some(first.len_utf8()),
     };
     Some(&text[..end.unwrap_or(text.len())])

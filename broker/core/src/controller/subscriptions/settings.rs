@@ -299,7 +299,7 @@ pub(super) fn normalized(name: &str, value: Option<&str>) -> Result<(String, Opt
         }
         Some(value) if WORDS.contains(&name.as_str()) => value.trim().to_ascii_lowercase(),
         // The letters in a time, such as 5M, are not ours to change.
-        Some(value) if name == START && !value.contains(|letter: char| letter.is_ascii_digit()) => {
+        Some(value) if name == START && !value.contains(|character: char| character.is_ascii_digit()) => {
             value.trim().to_ascii_lowercase()
         }
         Some(value) => value.trim().to_owned(),
@@ -385,8 +385,8 @@ fn conditions(given: &Settings) -> Result<Vec<(&'static str, String)>, String> {
     Ok(conditions)
 }
 
-fn is_quote(letter: char) -> bool {
-    letter == '"' || letter == '\'' || CURLY_QUOTES.contains(&letter)
+fn is_quote(character: char) -> bool {
+    character == '"' || character == '\'' || CURLY_QUOTES.contains(&character)
 }
 
 /// Says why a condition would hardly match what its author means. The records that it misses would count as done.

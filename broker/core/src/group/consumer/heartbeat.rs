@@ -120,7 +120,7 @@ fn check(request: &ConsumerGroupHeartbeatRequest, version: i16) -> Result<(), &'
 
 /// Whether a text has nothing but spaces and ASCII control characters below them.
 pub(in crate::group) fn is_blank(text: &str) -> bool {
-    text.chars().all(|letter| letter <= ' ')
+    text.chars().all(|character| character <= ' ')
 }
 
 /// Rejects an assignor that is not enabled.

@@ -233,7 +233,7 @@ fn add_headers(mut record: Record, json: &str, max_headers: usize, encoders: &En
 }
 
 pub(super) fn decode(name: &str, mut text: String) -> Result<Vec<u8>, String> {
-    text.retain(|letter| !matches!(letter, '\r' | '\n'));
+    text.retain(|character| !matches!(character, '\r' | '\n'));
     STANDARD.decode(text).map_err(|why| format!("{name} is not base64: {why}"))
 }
 
