@@ -113,8 +113,8 @@ impl FlushQueue {
 
     /// Returns why requests are rejected, if the journal failed.
     pub(crate) fn rejection(&self) -> Option<Rejection> {
-        let reason = || "the journal failed, and the process is ending".to_owned();
-        self.failure.get().map(|_| Rejection::Offline { reason: reason() })
+        self.failure.get()?;
+        Some(Rejection::Offline { reason: "the journal failed, and the process is ending".to_owned() })
     }
 
     /// Records that the journal failed. This is final, even if a later write would succeed.

@@ -152,11 +152,13 @@ pub(crate) fn log_topic_changes(before: &Image, image: &Image) {
     }
 
     for name in image.settings_changed_since(before, ResourceType::Topic) {
-        let id = |image: &Image| image.topic(name).map(|topic| topic.id);
-        let settings = [before, image].map(|image| image.settings(ResourceType::Topic, name));
+        let old_id = before.topic(name).map(|topic| topic.id);
+        let new_id = image.topic(name).map(|topic| topic.id);
         // A new topic's settings belong to its creation.
-        if id(before) == id(image) {
-            reconfigured.add(|| format!("{name} ({})", difference(settings)));
+        if old_id == new_id {
+            let old_settings = before.settings(ResourceType::Topic, name);
+            let new_settings = image.settings(ResourceType::Topic, name);
+            reconfigured.add(|| format!("{name} ({})", difference(old_settings, new_settings)));
         }
     }
 
@@ -179,10 +181,17 @@ fn describe_topic(topic: &Topic) -> String {
     }
 }
 
-fn difference([before, now]: [&Settings; 2]) -> String {
-    let set = now.iter().filter(|(name, value)| before.get(*name) != Some(value));
-    let set = set.map(|(name, value)| format!("{name}={value}"));
-    let reset =
-        before.keys().filter(|name| !now.contains_key(*name)).map(|name| format!("{name} reset to its default"));
-    set.chain(reset).collect::<Vec<String>>().join(", ")
+fn difference(before: &Settings, now: &Settings) -> String {
+    let mut changes = Vec::new();
+    for (name, value) in now {
+        if before.get(name) != Some(value) {
+            changes.push(format!("{name}={value}"));
+        }
+    }
+    for name in before.keys() {
+        if !now.contains_key(name) {
+            changes.push(format!("{name} reset to its default"));
+        }
+    }
+    changes.join(", ")
 }

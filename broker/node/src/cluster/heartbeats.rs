@@ -61,6 +61,18 @@ impl PeerState {
         self.is_alive && !self.is_stopping
     }
 
+    fn is_stable(&self) -> bool {
+        self.can_lead() && self.alive_since.after_ms(STABLE_MS) <= self.last_heard
+    }
+
+    fn was_heard_lately(&self, now: Monotonic) -> bool {
+        self.last_heard.after_ms(SILENCE_MS) > now
+    }
+
+    fn was_full_lately(&self) -> bool {
+        self.full_at.is_some_and(|full_at| full_at.after_ms(STABLE_MS) > self.last_heard)
+    }
+
     fn is_exhausted(&self) -> bool {
         self.is_alive && self.room == DiskRoom::Exhausted
     }
@@ -185,8 +197,7 @@ impl Heartbeats {
 
     /// Whether the node can lead and has been alive for so long that clients have connected to it again.
     pub(crate) fn is_stable(&self, node_id: i32) -> bool {
-        let is_settled = |peer: &PeerState| peer.alive_since.after_ms(STABLE_MS) <= peer.last_heard;
-        self.state.lock().peers.get(&node_id).is_some_and(|peer| peer.can_lead() && is_settled(peer))
+        self.state.lock().peers.get(&node_id).is_some_and(PeerState::is_stable)
     }
 
     /// Whether the node's last heartbeat said that its disk is below its floor of free space.
@@ -196,8 +207,7 @@ impl Heartbeats {
 
     /// Whether that was so a short while ago. Leaderships should not go back and forth while a disk is close to its floor.
     pub(crate) fn was_full_lately(&self, node_id: i32) -> bool {
-        let is_lately = |peer: &PeerState| peer.full_at.is_some_and(|at| at.after_ms(STABLE_MS) > peer.last_heard);
-        self.state.lock().peers.get(&node_id).is_some_and(is_lately)
+        self.state.lock().peers.get(&node_id).is_some_and(PeerState::was_full_lately)
     }
 
     /// The nodes whose disks have no room even for followers; `None` if there are none.
@@ -219,9 +229,8 @@ impl Heartbeats {
     /// The nodes that recently announced that they are about to stop.
     pub(crate) fn stopping_nodes(&self, now: Monotonic) -> Vec<i32> {
         let state = self.state.lock();
-        let is_lately = |peer: &PeerState| peer.last_heard.after_ms(SILENCE_MS) > now;
-        let leaving = state.peers.iter().filter(|(_, peer)| peer.is_stopping && is_lately(peer));
-        leaving.map(|(node_id, _)| *node_id).collect()
+        let stopping = state.peers.iter().filter(|(_, peer)| peer.is_stopping && peer.was_heard_lately(now));
+        stopping.map(|(node_id, _)| *node_id).collect()
     }
 
     /// Time of the node's last heartbeat, or of this node's start if there was none.

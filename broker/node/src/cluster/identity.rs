@@ -149,11 +149,10 @@ impl Identity {
             ))
         };
         let stored = IdentityFile::decode(bytes.as_ref()).map_err(|_| damaged())?;
-        let id = |bytes: &[u8]| Uuid::from_slice(bytes).map_err(|_| damaged());
         Ok(Some(Self {
             node_id: stored.node_id,
-            directory_id: id(&stored.directory_id)?,
-            cluster_id: id(&stored.cluster_id)?,
+            directory_id: Uuid::from_slice(&stored.directory_id).map_err(|_| damaged())?,
+            cluster_id: Uuid::from_slice(&stored.cluster_id).map_err(|_| damaged())?,
             founders: stored.founders,
             raft_id: stored.raft_id,
         }))

@@ -338,13 +338,18 @@ pub fn frame_length(prefix: [u8; LENGTH_BYTES]) -> Result<usize, PeerFrameError>
     if length > PEER_FRAME_BYTES { Err(PeerFrameError::TooLong(length)) } else { Ok(LENGTH_BYTES + length) }
 }
 
-impl RaftHeader {
-    fn of(topic_id: Uuid, partition: i32, message: &Message) -> Self {
-        let entry = |entry: &Entry| EntryHeader {
+impl EntryHeader {
+    fn of(entry: &Entry) -> Self {
+        Self {
             term: entry.term,
             length: u32::try_from(entry.data.len()).expect("an entry fits the limit"),
             is_membership: entry.get_entry_type() != EntryType::EntryNormal,
-        };
+        }
+    }
+}
+
+impl RaftHeader {
+    fn of(topic_id: Uuid, partition: i32, message: &Message) -> Self {
         Self {
             topic_id: topic_id.as_bytes().to_vec(),
             partition,
@@ -360,7 +365,7 @@ impl RaftHeader {
             reject_hint: message.reject_hint,
             request_snapshot: message.request_snapshot,
             context: message.context.clone(),
-            entries: message.get_entries().iter().map(entry).collect(),
+            entries: message.get_entries().iter().map(EntryHeader::of).collect(),
             held_by_all: 0,
         }
     }

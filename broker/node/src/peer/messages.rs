@@ -386,15 +386,29 @@ pub(crate) struct OfferedFile {
     checksum: u32,
 }
 
-impl TransferOffer {
-    pub(crate) fn of(shipment: u64, manifest: &Manifest) -> Self {
-        let Snapshot { id, next_offset, membership, machine } = manifest.snapshot.clone();
-        let file = |file: &TransferFile| OfferedFile {
+impl OfferedFile {
+    fn of(file: &TransferFile) -> Self {
+        Self {
             base_offset: file.base_offset.0,
             first_index: file.first_index.0,
             bytes: file.bytes,
             checksum: file.checksum,
-        };
+        }
+    }
+
+    fn into_transfer_file(self) -> TransferFile {
+        TransferFile {
+            base_offset: Offset(self.base_offset),
+            first_index: Index(self.first_index),
+            bytes: self.bytes,
+            checksum: self.checksum,
+        }
+    }
+}
+
+impl TransferOffer {
+    pub(crate) fn of(shipment: u64, manifest: &Manifest) -> Self {
+        let Snapshot { id, next_offset, membership, machine } = manifest.snapshot.clone();
         Self {
             shipment,
             index: id.index.0,
@@ -403,17 +417,11 @@ impl TransferOffer {
             membership,
             machine,
             compacted_below: manifest.compacted_below.0,
-            files: manifest.files.iter().map(file).collect(),
+            files: manifest.files.iter().map(OfferedFile::of).collect(),
         }
     }
 
     pub(crate) fn into_manifest(self) -> Manifest {
-        let file = |file: OfferedFile| TransferFile {
-            base_offset: Offset(file.base_offset),
-            first_index: Index(file.first_index),
-            bytes: file.bytes,
-            checksum: file.checksum,
-        };
         Manifest {
             snapshot: Snapshot {
                 id: EntryId { index: Index(self.index), term: LeaderEpoch(self.term) },
@@ -421,7 +429,7 @@ impl TransferOffer {
                 membership: self.membership,
                 machine: self.machine,
             },
-            files: self.files.into_iter().map(file).collect(),
+            files: self.files.into_iter().map(OfferedFile::into_transfer_file).collect(),
             compacted_below: Offset(self.compacted_below),
         }
     }

@@ -75,10 +75,12 @@ impl PeerRequests {
 
     /// Gives up requests to the controller's leader on nodes that are gone.
     pub(crate) fn fail_controller_requests(&self, is_gone: impl Fn(i32) -> bool, outbox: &mut dyn Outbox) {
-        let is_over = |_: &u64, waiting: &mut PendingRequest| waiting.controller.is_some_and(&is_gone);
-        let given_up: Vec<PendingRequest> =
-            self.0.lock().pending.extract_if(.., is_over).map(|(_, waiting)| waiting).collect();
-        for PendingRequest { handler, .. } in given_up {
+        let mut state = self.0.lock();
+        let extracted = state.pending.extract_if(.., |_, request| request.controller.is_some_and(&is_gone));
+        let failed: Vec<PendingRequest> = extracted.map(|(_, request)| request).collect();
+        drop(state);
+
+        for PendingRequest { handler, .. } in failed {
             handler(None, outbox);
         }
     }
