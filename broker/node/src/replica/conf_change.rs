@@ -115,14 +115,8 @@ impl<M: Machine> Replica<M> {
         }
         let raft = &inner.raw.raft;
         let now = Membership::from(&raft.prs().conf().to_conf_state());
-        let last = raft.raft_log.last_index();
-        let is_close = |id: u64| {
-            self.responds(inner, id)
-                && inner.has_entry(id, last.saturating_sub(NEARLY_CAUGHT_UP_ENTRIES))
-                && !inner.throttled.holds_back(id)
-        };
 
-        let wanted_change = match next_step(&now, wanted, raft.id, &is_close) {
+        let wanted_change = match next_step(&now, wanted, raft.id, &|id| self.is_nearly_caught_up(inner, id)) {
             Step::Wait => {
                 // Raft notices which replicas respond only while its clock runs.
                 inner.wake();
@@ -161,6 +155,14 @@ impl<M: Machine> Replica<M> {
         }
         self.handle_readys(inner, outbox);
         false
+    }
+
+    /// Whether a replica responds, lacks only the newest entries, and is not held back by the throttle.
+    fn is_nearly_caught_up(&self, inner: &Inner<M>, id: u64) -> bool {
+        let last = inner.raw.raft.raft_log.last_index();
+        self.responds(inner, id)
+            && inner.has_entry(id, last.saturating_sub(NEARLY_CAUGHT_UP_ENTRIES))
+            && !inner.throttled.holds_back(id)
     }
 
     /// Chooses the next leader among the voters that respond: one with room on its disk, and then the longest log.

@@ -68,8 +68,11 @@ impl<M: Machine> Inner<M> {
     /// Adds the fingerprint of the previous entry to an append, while the leader looks for the place where the follower's log agrees
     /// with its own. Raft does not use the context of an append.
     pub(crate) fn add_fingerprint(&self, message: &mut Message) {
-        let is_probe = |to| self.raw.raft.prs().get(to).is_some_and(|follower| follower.state == ProgressState::Probe);
-        if message.get_msg_type() == MessageType::MsgAppend && is_probe(message.to) {
+        if message.get_msg_type() != MessageType::MsgAppend {
+            return;
+        }
+        let follower = self.raw.raft.prs().get(message.to);
+        if follower.is_some_and(|follower| follower.state == ProgressState::Probe) {
             message.context = self.fingerprint(Index(message.index)).unwrap_or_default();
         }
     }
@@ -81,24 +84,37 @@ impl<M: Machine> Inner<M> {
             return false;
         }
         let known = message.get_entries().iter().take_while(|entry| entry.index <= self.folded.index.0);
-        let has_term = |index: u64, term: u64| raft.raft_log.match_term(index, term);
 
-        let base = self.raw.store().base().index.0;
-        let is_committed = |index: u64| base < index && index <= raft.raft_log.committed;
-        let mut ids = known.clone().map(|entry| (entry.index, entry.term)).chain([(message.index, message.log_term)]);
-        if ids.any(|(index, term)| is_committed(index) && !has_term(index, term)) {
+        for entry in known.clone() {
+            if self.has_committed_other_term(entry.index, entry.term) {
+                return true;
+            }
+        }
+        if self.has_committed_other_term(message.index, message.log_term) {
             return true;
         }
 
         // Raft takes entries with the same index and term for equal. If the newest two are, so are those before them.
         let frames = known.filter(|entry| entry.get_entry_type() == EntryType::EntryNormal && !entry.data.is_empty());
-        let newest = frames.filter(|entry| has_term(entry.index, entry.term)).last();
+        let newest = frames.filter(|entry| raft.raft_log.match_term(entry.index, entry.term)).last();
         let (index, theirs) = match newest {
             Some(entry) => (entry.index, fingerprint(&entry.data)),
-            None if message.context.is_empty() || !has_term(message.index, message.log_term) => return false,
-            None => (message.index, Some(message.context.clone())),
+            None => {
+                if message.context.is_empty() || !raft.raft_log.match_term(message.index, message.log_term) {
+                    return false;
+                }
+                (message.index, Some(message.context.clone()))
+            }
         };
         self.fingerprint(Index(index)).is_some_and(|own| Some(own) != theirs)
+    }
+
+    /// Whether this log holds a committed entry at `index` whose term is not `term`.
+    fn has_committed_other_term(&self, index: u64, term: u64) -> bool {
+        let raft_log = &self.raw.raft.raft_log;
+        let base = self.raw.store().base().index.0;
+        let is_committed = base < index && index <= raft_log.committed;
+        is_committed && !raft_log.match_term(index, term)
     }
 
     /// Lowers the response to an append that ends at `compared`. Raft confirms all committed entries without looking at any, and the

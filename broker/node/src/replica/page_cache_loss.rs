@@ -99,9 +99,12 @@ pub(crate) fn is_superseded(opened: &OpenedLog, partition: &Partition, raft_id: 
     if planted!(OldHistoryKept) {
         return false;
     }
-    // A partition that starts empty has no chosen log. But a damaged one may be of the new history, and its term is unknown.
-    let is_own = |alone: SoleVoter| alone.last != EntryId::default() || opened.damage.is_some();
-    let is_chosen = partition.sole_voter.is_some_and(|alone| alone.raft_id == raft_id && is_own(alone));
+    let is_chosen = match partition.sole_voter {
+        // A partition that starts empty has no chosen log. But a damaged one may be of the new history, and its term
+        // is unknown.
+        Some(voter) if voter.raft_id == raft_id => voter.last != EntryId::default() || opened.damage.is_some(),
+        _ => false,
+    };
     let term = opened.hard_state.term.max(term_number(opened.log.last()));
     !is_chosen && term < partition.recovered_in_term
 }

@@ -45,10 +45,13 @@ impl<M: Machine> Replica<M> {
             return Vec::new();
         }
         let committed = self.committed_index();
-        let is_close = |replica: &ReplicaProgress| {
-            replica.votes && replica.last.0.saturating_add(NEARLY_CAUGHT_UP_ENTRIES) >= committed.0
-        };
-        self.replica_progress().into_iter().filter(is_close).map(|replica| replica.node_id).collect()
+        let mut nodes = Vec::new();
+        for replica in self.replica_progress() {
+            if replica.votes && replica.last.0.saturating_add(NEARLY_CAUGHT_UP_ENTRIES) >= committed.0 {
+                nodes.push(replica.node_id);
+            }
+        }
+        nodes
     }
 }
 
