@@ -136,8 +136,8 @@ impl Backups {
 
     /// Has the next round start again if the folder lacks a piece.
     pub(super) fn check_pieces(&mut self, leader: &LeadingReplica, keys: &BTreeSet<&str>) {
-        let is_gone = |piece: &Row| !keys.contains(leader.folder.key_of(piece).as_str());
-        if self.pieces().any(is_gone) {
+        let lacks_piece = self.pieces().any(|piece| !keys.contains(leader.folder.key_of(piece).as_str()));
+        if lacks_piece {
             self.is_broken = true;
             self.round = None;
             self.next_round = None;
@@ -172,19 +172,19 @@ impl Backups {
             return Ok(());
         }
         let Some(LastManifest { name, .. }) = self.saved else { return Ok(()) };
-        let is_last = |saved: &SavedManifest| {
-            saved.log_start == manifest.log_start.0
-                && saved.rows.iter().eq(manifest.rows())
-                && saved.backup == self.backup
-        };
         match SavedManifest::read(job.bucket.as_ref(), leader.folder, name).await {
-            Ok(Some(saved)) if is_last(&saved) => Ok(()),
+            Ok(Some(saved)) if self.is_saved_as(manifest, &saved) => Ok(()),
             Ok(_) | Err(BucketError::Damaged(_)) => {
                 self.saved = None;
                 Err(JobError::Interrupted)
             }
             Err(error) => Err(error.into()),
         }
+    }
+
+    /// Whether `saved` holds exactly this manifest and this backup.
+    fn is_saved_as(&self, manifest: &Manifest, saved: &SavedManifest) -> bool {
+        saved.log_start == manifest.log_start.0 && saved.rows.iter().eq(manifest.rows()) && saved.backup == self.backup
     }
 
     /// Takes the next step of a round, if one is due.

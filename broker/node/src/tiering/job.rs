@@ -108,8 +108,10 @@ impl Job {
     /// Runs `act` with an outbox, once all jobs have taken their step.
     pub(super) async fn call<T: 'static>(&self, act: impl FnOnce(&Node, Clock, &mut dyn Outbox) -> T + 'static) -> T {
         let (sender, result) = oneshot::channel();
-        let call = move |node: &Node, clock, outbox: &mut dyn Outbox| drop(sender.send(act(node, clock, outbox)));
-        self.shared.calls.borrow_mut().push(Box::new(call));
+        self.shared.calls.borrow_mut().push(Box::new(move |node: &Node, clock, outbox: &mut dyn Outbox| {
+            let value = act(node, clock, outbox);
+            drop(sender.send(value));
+        }));
         result.await.expect("calls are dropped only together with their jobs")
     }
 

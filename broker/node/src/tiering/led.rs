@@ -71,8 +71,11 @@ impl LeadingReplica {
         let replica = Arc::clone(&self.replica);
         let term = self.term;
         let submitted = job.call(move |_, clock, outbox| {
-            let submit = |request| replica.submit(data::Request::Tiering(term, request), clock, outbox);
-            requests.into_iter().map(submit).collect::<Vec<_>>()
+            let mut replies = Vec::with_capacity(requests.len());
+            for request in requests {
+                replies.push(replica.submit(data::Request::Tiering(term, request), clock, outbox));
+            }
+            replies
         });
         let mut last = None;
         for reply in submitted.await {

@@ -87,7 +87,12 @@ impl Tiering {
         // Nothing is tiered before every node knows the commands that add rows (tiering rule 12).
         let may_run = bucket.is_some() && node.is_ready() && node.image().has_tiering();
         let bucket = if may_run { bucket } else { None };
-        if self.jobs.as_ref().is_some_and(|jobs| bucket.is_none_or(|bucket| !Arc::ptr_eq(bucket, &jobs.job.bucket))) {
+        let must_end_jobs = match (&self.jobs, bucket) {
+            (Some(jobs), Some(bucket)) => !Arc::ptr_eq(bucket, &jobs.job.bucket),
+            (Some(_), None) => true,
+            (None, _) => false,
+        };
+        if must_end_jobs {
             self.jobs = None;
             *node.remote.bucket.lock() = BucketStatus::default();
             node.remote.led.lock().clear();
