@@ -98,7 +98,11 @@ pub(crate) fn file_name(base_offset: Offset) -> String {
 
 /// The base offset in a segment's file name.
 pub(crate) fn base_offset_of(name: &str) -> Option<Offset> {
-    name.strip_suffix(".log").filter(|digits| digits.len() == 20).and_then(|digits| digits.parse().ok()).map(Offset)
+    let digits = name.strip_suffix(".log")?;
+    if digits.len() != 20 {
+        return None;
+    }
+    digits.parse().ok().map(Offset)
 }
 
 fn first_cursor(offset: Offset, index: Index) -> Cursor {

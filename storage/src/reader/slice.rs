@@ -148,8 +148,10 @@ impl Slice {
 
     /// Takes a batch off the bytes and checks it. Returns the offset after it.
     fn verify_batch(&self, left: &mut Bytes, expected: Offset) -> Result<Offset, String> {
-        let checked = Batch::split_off(left).and_then(|batch| verify_crc(&batch.bytes).map(|()| batch.header));
-        let header = checked.map_err(|error| error.to_string())?;
+        let batch = Batch::split_off(left).map_err(|error| error.to_string())?;
+        verify_crc(&batch.bytes).map_err(|error| error.to_string())?;
+
+        let header = batch.header;
         if Offset(header.base_offset) != expected {
             return Err(format!("offset {} instead of {}", header.base_offset, expected.0));
         }

@@ -260,11 +260,15 @@ impl Segment {
     /// Writes the index of a long sealed segment that a start had to read, before it reads the next one. All its bytes
     /// must be below a checkpoint.
     pub(crate) fn write_large_index(&self) {
-        let end = Some(self.content.read()).filter(|content| content.index.is_crowded()).map(|content| content.end);
-        if let Some(end) = end {
-            self.mark_synced(end);
-            self.write_index();
+        let content = self.content.read();
+        if !content.index.is_crowded() {
+            return;
         }
+        let end = content.end;
+        drop(content);
+
+        self.mark_synced(end);
+        self.write_index();
     }
 
     /// Replaces the index file if it was found damaged.

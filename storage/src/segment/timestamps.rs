@@ -42,9 +42,14 @@ pub(crate) fn max_timestamp_of(frame: &Frame<'_>, total: usize) -> Option<i64> {
     if header.is_log_append_time() {
         return Some(header.max_timestamp);
     }
-    // Unreadable records are the producer's affair: use the header's timestamp.
-    let read = |whole| timestamp_range(whole, INFLATED_BYTES).map_or(header.claimed_timestamp(), |times| times.newest);
-    (bytes.len() == total).then(|| read(bytes))
+    if bytes.len() != total {
+        return None;
+    }
+    match timestamp_range(bytes, INFLATED_BYTES) {
+        Ok(times) => Some(times.newest),
+        // Unreadable records are the producer's affair: use the header's timestamp.
+        Err(_) => Some(header.claimed_timestamp()),
+    }
 }
 
 /// Same as [`max_timestamp_of`], but `None` if that would need decompression.
@@ -52,6 +57,11 @@ pub(crate) fn cheap_max_timestamp(frame: &Frame<'_>, total: usize) -> Option<i64
     let Frame::Batch(header, _) = frame else { return None };
     let is_plain = header.is_log_append_time() || header.compression() == Ok(Compression::None);
     if is_plain { max_timestamp_of(frame, total) } else { None }
+}
+
+/// Decodes a timestamp of an index file, in which `i64::MIN` stands for none.
+fn stored_timestamp(timestamp: i64) -> Option<i64> {
+    (timestamp != i64::MIN).then_some(timestamp)
 }
 
 impl SegmentTimestamps {
@@ -62,19 +72,23 @@ impl SegmentTimestamps {
     /// As an index file has it. If records are still unread, its rows tell where to continue.
     pub(super) fn indexed(file: &IndexFile, start: Cursor, end: Cursor) -> Result<Self, StorageError> {
         let times = file.summary.timestamps;
-        let some = |timestamp: i64| (timestamp != i64::MIN).then_some(timestamp);
-        let newest = some(times.max);
-        let claimed = some(times.max_claimed);
-        let is_partly_read = times.read_to > 0 && times.read_to != end.position;
-        let row = if is_partly_read { file.row_before(|row| row.position <= times.read_to)? } else { None };
-        let (upto, newest) = match row {
-            _ if times.read_to == end.position => (end, newest),
-            Some(row) => (row.cursor(), some(row.max_timestamp_before)),
-            _ => (start, None),
-        };
+        let claimed = stored_timestamp(times.max_claimed);
+
+        let mut read_to = start;
+        let mut newest = None;
+        if times.read_to == end.position {
+            read_to = end;
+            newest = stored_timestamp(times.max);
+        } else if times.read_to > 0
+            && let Some(row) = file.row_before(|row| row.position <= times.read_to)?
+        {
+            read_to = row.cursor();
+            newest = stored_timestamp(row.max_timestamp_before);
+        }
+
         let first = newest.max(claimed).filter(|first| *first >= 0);
         Ok(Self {
-            read_to: upto,
+            read_to,
             max: newest,
             max_claimed: claimed,
             first,

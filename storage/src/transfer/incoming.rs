@@ -114,12 +114,14 @@ impl IncomingTransfer {
     }
 
     fn end(&self) -> LogState {
-        let place = |file: &TransferFile| SegmentPosition {
-            segment: file.first_index,
-            base_offset: file.base_offset,
-            position: Position(file.bytes),
+        let end = match self.manifest.files.last() {
+            Some(file) => SegmentPosition {
+                segment: file.first_index,
+                base_offset: file.base_offset,
+                position: Position(file.bytes),
+            },
+            None => SegmentPosition::default(),
         };
-        let end = self.manifest.files.last().map(place).unwrap_or_default();
         let Snapshot { id, next_offset, .. } = self.manifest.snapshot;
         LogState {
             checkpoint: Checkpoint { end, last: id, next_offset, truncations: 0 },

@@ -53,8 +53,10 @@ impl OutgoingTransfer {
         let mut bytes = BytesMut::new();
         let Some(segment) = self.segments.get(file) else { return Ok(bytes.freeze()) };
         let mut reached = self.reached.lock();
-        let is_in_front = |(of, cursor): &(usize, Cursor)| *of == file && cursor.position <= position;
-        let from = reached.filter(is_in_front).map_or(segment.start(), |(_, cursor)| cursor);
+        let from = match *reached {
+            Some((reached_file, cursor)) if reached_file == file && cursor.position <= position => cursor,
+            _ => segment.start(),
+        };
         let end = segment.content.read().end;
         let mut checked_from = position;
         if planted!(DamageShipped) {
