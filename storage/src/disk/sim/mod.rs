@@ -464,10 +464,15 @@ impl Disk for SimDisk {
         if world.node(path)? != Inode::Directory {
             return Err(io::ErrorKind::NotADirectory.into());
         }
-        let entries = world.names.iter().filter(|(name, _)| is_entry_of(name, text(path))).map(|(name, node)| {
-            DirEntry { name: name.rsplit('/').next().unwrap_or_default().to_owned(), is_dir: *node == Inode::Directory }
-        });
-        Ok(entries.collect())
+
+        let mut entries = Vec::new();
+        for (full_name, node) in &world.names {
+            if is_entry_of(full_name, text(path)) {
+                let name = full_name.rsplit('/').next().unwrap_or_default();
+                entries.push(DirEntry { name: name.to_owned(), is_dir: *node == Inode::Directory });
+            }
+        }
+        Ok(entries)
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {

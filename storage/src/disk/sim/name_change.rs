@@ -43,7 +43,10 @@ impl NameChange {
     pub(super) fn follow(&self, earlier: Self) -> Option<Self> {
         match self {
             Self::Create(..) => Some(earlier),
-            Self::Remove(gone) => Some(earlier).filter(|earlier| !earlier.names().any(|name| is_within(name, gone))),
+            Self::Remove(gone) => {
+                let is_gone = earlier.names().any(|name| is_within(name, gone));
+                if is_gone { None } else { Some(earlier) }
+            }
             Self::Rename(from, to, _) => {
                 let moved = |name: Name| moved_along(&name, from, to);
                 Some(match earlier {

@@ -94,32 +94,40 @@ impl<'a> UnsyncedChanges<'a> {
         let style = random.below(5);
         let mut of_file = BTreeMap::new();
         let chosen = usize::try_from(random.below(self.changes.len().max(1) as u64)).unwrap_or_default();
-        let answers = self.changes.iter().enumerate().map(|(number, change)| {
+
+        let mut answers = Vec::with_capacity(self.changes.len());
+        for (number, change) in self.changes.iter().enumerate() {
             let most = change.max_answer();
-            let (file, change) = change.origin();
-            let all_or_nothing = |is_kept: bool| if is_kept { most } else { 0 };
-            match style {
-                0 => all_or_nothing(*of_file.entry(file).or_insert_with(|| random.below(2)) == 0),
+            let (file, number_in_file) = change.origin();
+            let is_kept = match style {
+                // Whole files.
+                0 => *of_file.entry(file).or_insert_with(|| random.below(2)) == 0,
+                // Each file up to some moment.
                 1 => {
                     let changes = self.world.changes_of(file);
                     let until = *of_file.entry(file).or_insert_with(|| random.below(changes + 1));
-                    all_or_nothing((change as u64) < until)
+                    (number_in_file as u64) < until
                 }
-                2 => all_or_nothing(number != chosen),
-                3 => all_or_nothing(number == chosen),
-                _ => usize::try_from(random.below(most as u64 + 1)).unwrap_or_default(),
-            }
-        });
-        self.world.after_keeping(&self.changes, &answers.collect::<Vec<_>>())
+                2 => number != chosen,
+                3 => number == chosen,
+                // Independent choices, which may keep a part of a change.
+                _ => {
+                    answers.push(usize::try_from(random.below(most as u64 + 1)).unwrap_or_default());
+                    continue;
+                }
+            };
+            answers.push(if is_kept { most } else { 0 });
+        }
+        self.world.after_keeping(&self.changes, &answers)
     }
 }
 
 impl DiskState {
     /// Whether a file can have a name after a power cut.
     fn may_be_named(&self, file: u64) -> bool {
-        let is_it = |node: &Inode| *node == Inode::File(file);
-        self.durable_names.values().any(is_it)
-            || self.name_changes.iter().filter_map(|change| change.creates()).any(is_it)
+        let inode = Inode::File(file);
+        let mut created = self.name_changes.iter().filter_map(|change| change.creates());
+        self.durable_names.values().any(|node| *node == inode) || created.any(|node| *node == inode)
     }
 
     /// How many changes of a file are unsynced; of names if `file` is 0.
@@ -165,8 +173,10 @@ impl DiskState {
 /// Removes names whose directory does not exist.
 fn remove_orphans(names: &mut BTreeMap<Name, Inode>) {
     let known = names.clone();
-    let is_there = |name: &str| name == "/" || known.get(name) == Some(&Inode::Directory);
-    names.retain(|name, _| successors(parent(name), |name| parent(name)).all(is_there));
+    names.retain(|name, _| {
+        let mut ancestors = successors(parent(name), |name| parent(name));
+        ancestors.all(|dir| dir == "/" || known.get(dir) == Some(&Inode::Directory))
+    });
 }
 
 impl Content {
