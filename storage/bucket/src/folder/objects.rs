@@ -154,7 +154,8 @@ impl ObjectFolder {
             *swept_at = Some(Instant::now());
         }
         for (path, metadata) in entries(uploads).unwrap_or_default() {
-            if metadata.modified().is_ok_and(|time| time.elapsed().is_ok_and(|age| age > BUCKET_STAGING_TIME)) {
+            let Ok(modified) = metadata.modified() else { continue };
+            if modified.elapsed().is_ok_and(|age| age > BUCKET_STAGING_TIME) {
                 let _ = fs::remove_file(path);
             }
         }

@@ -43,8 +43,14 @@ pub enum FailureKind {
 
 impl From<object_store::Error> for Failure {
     fn from(error: object_store::Error) -> Self {
-        let own = std::iter::successors(error.source(), |&cause| cause.source()).find_map(|cause| cause.downcast_ref());
-        own.cloned().unwrap_or_else(|| Self::unanswered(error.to_string()))
+        let mut next_cause = error.source();
+        while let Some(cause) = next_cause {
+            if let Some(failure) = cause.downcast_ref::<Self>() {
+                return failure.clone();
+            }
+            next_cause = cause.source();
+        }
+        Self::unanswered(error.to_string())
     }
 }
 
@@ -110,9 +116,10 @@ impl Failure {
 
     /// Whether the same request may succeed a moment later.
     pub(super) fn may_pass(&self) -> bool {
-        let is_busy = |status: StatusCode| matches!(status.as_u16(), 408 | 429 | 500 | 502..);
+        let Some(status) = self.status else { return true };
+        let is_busy = matches!(status.as_u16(), 408 | 429 | 500 | 502..);
         let codes = ["InternalError", "SlowDown", "RequestTimeout", "ConditionalRequestConflict"];
-        self.status.is_none_or(is_busy) || codes.contains(&self.code.as_str())
+        is_busy || codes.contains(&self.code.as_str())
     }
 
     /// Whether the server may not know this kind of request.

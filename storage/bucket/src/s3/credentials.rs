@@ -103,8 +103,10 @@ fn of_variables(variable: Variables<'_>, words: &Words) -> Result<AmazonS3Builde
             if value.contains(char::is_control) {
                 return Err(format!("{name} has a line break or another control character in it"));
             }
-            let has_break = |token: Vec<u8>| token.iter().any(u8::is_ascii_control);
-            if *key == Key::ContainerAuthorizationTokenFile && std::fs::read(&value).is_ok_and(has_break) {
+            if *key == Key::ContainerAuthorizationTokenFile
+                && let Ok(token) = std::fs::read(&value)
+                && token.iter().any(u8::is_ascii_control)
+            {
                 return Err(format!("the file that {name} names has a line break: remove it, and {restart}"));
             }
             builder = builder.with_config(*key, value);

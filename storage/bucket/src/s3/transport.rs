@@ -52,8 +52,10 @@ impl Transport {
         // Requests for credentials have no signature.
         let is_for_bucket = request.headers().contains_key("x-amz-content-sha256");
         let purpose = if is_for_bucket { "" } else { "cannot get credentials from " };
-        let unanswered = |error| Failure::unanswered(format!("{purpose}{server}: {}", explained(&error)));
-        let answer = self.exchange(request, deadline).await.map_err(unanswered)?;
+        let answer = match self.exchange(request, deadline).await {
+            Ok(answer) => answer,
+            Err(error) => return Err(Failure::unanswered(format!("{purpose}{server}: {}", explained(&error)))),
+        };
 
         let failure = if is_for_bucket {
             Failure::in_answer(request, &answer, &self.region, self.words)
