@@ -158,7 +158,8 @@ impl FlushQueue {
         let mut logs = group_by_log(taken);
         self.choose_routes(store, &mut logs);
         let segments_synced = logs.iter().filter(|log| log.flush.route != Route::Journal).count();
-        let journalled_bytes = logs.iter().filter(|log| log.flush.route == Route::Journal).map(|log| log.bytes).sum();
+        let journalled = logs.iter().filter(|log| log.flush.route == Route::Journal);
+        let journalled_bytes = journalled.map(|log| log.bytes).sum();
         let report = FlushReport { writes, logs: logs.len(), bytes, segments_synced, journalled_bytes };
 
         // The changes hold the bytes of the entries. They are freed before they stop counting.

@@ -16,9 +16,13 @@ pub(crate) fn log_name((topic, partition): PartitionId) -> String {
 
 /// Whether a folder name can be that of a log, and not of something that a user put beside the logs.
 pub fn is_log_name(name: &str) -> bool {
-    let partition_id =
-        name.rsplit_once('-').and_then(|(topic, partition)| Some((topic.parse().ok()?, partition.parse().ok()?)));
-    name == controller_log_name() || partition_id.is_some_and(|partition_id| log_name(partition_id) == name)
+    if name == controller_log_name() {
+        return true;
+    }
+    let Some((topic_id, partition)) = name.rsplit_once('-') else { return false };
+    let Ok(topic_id) = topic_id.parse() else { return false };
+    let Ok(partition) = partition.parse() else { return false };
+    log_name((topic_id, partition)) == name
 }
 
 /// The partition that a replica belongs to. Displayed as `topic-partition`.

@@ -63,7 +63,9 @@ impl Node {
         }
         let mut senders: BTreeMap<i32, BTreeSet<i32>> = BTreeMap::new();
         for &((topic_id, partition), node_id) in &new.replicas {
-            if let Some(leader) = self.leader(topic_id, partition).filter(|leader| leader.node_id != node_id) {
+            if let Some(leader) = self.leader(topic_id, partition)
+                && leader.node_id != node_id
+            {
                 senders.entry(node_id).or_default().insert(leader.node_id);
             }
         }

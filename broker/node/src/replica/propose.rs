@@ -419,8 +419,8 @@ impl<M: Machine> Inner<M> {
 /// membership change.
 pub(crate) fn durable_on(raft: &raft::Raft<RaftStorage>, copies: usize) -> Index {
     let voters = raft.prs().conf().voters();
-    let mut matched: Vec<u64> =
-        raft.prs().iter().filter(|(id, _)| voters.contains(**id)).map(|(_, progress)| progress.matched).collect();
+    let of_voters = raft.prs().iter().filter(|(id, _)| voters.contains(**id));
+    let mut matched: Vec<u64> = of_voters.map(|(_, progress)| progress.matched).collect();
     matched.sort_unstable_by(|left, right| right.cmp(left));
     let rank = copies.min(matched.len()).saturating_sub(1);
     Index(matched.get(rank).copied().unwrap_or(0))

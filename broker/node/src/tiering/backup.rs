@@ -289,7 +289,8 @@ impl Backups {
         let Some(interval_ms) = interval_ms(job, leader) else { return false };
         // The interval may have been shortened.
         let now = job.clock().now;
-        self.round.is_some() || self.next_round.is_none_or(|due| due <= now || due > now.after_ms(interval_ms))
+        let is_due = self.next_round.is_none_or(|due| due <= now || due > now.after_ms(interval_ms));
+        self.round.is_some() || is_due
     }
 
     fn begin_round(&mut self, job: &Job, leader: &LeadingReplica, manifest: &Manifest, view: &View) -> Round {

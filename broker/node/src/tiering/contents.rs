@@ -62,8 +62,12 @@ impl Contents {
     /// Chooses the manifest for a restore.
     pub fn choose(&self, point: RestorePoint) -> Option<BackupName> {
         // A history has two writers at once if a copy of the disks ran beside its original. The held one has lost.
-        let held = self.holds.iter().filter(|(_, holder)| Some(*holder) == point.history.map(Holder::History));
-        point.choose(held.map(|(name, _)| *name)).or_else(|| point.choose(self.manifests.iter().copied()))
+        let history = point.history.map(Holder::History);
+        let held = self.holds.iter().filter(|(_, holder)| Some(*holder) == history);
+        if let Some(name) = point.choose(held.map(|(name, _)| *name)) {
+            return Some(name);
+        }
+        point.choose(self.manifests.iter().copied())
     }
 
     /// Returns the last manifest of each writer, the newest first.

@@ -70,7 +70,8 @@ fn term_of(leader: &LeadingReplica, offset: Offset) -> Option<i32> {
 fn may_have_gone_back(job: &Job, leader: &LeadingReplica, name: BackupName) -> bool {
     let image = job.node.image();
     let Some(partition) = image.partition(leader.folder.topic_id, leader.folder.partition) else { return true };
-    let recovered_in_term = partition.sole_voter.map_or(0, |alone| alone.term).max(partition.recovered_in_term);
+    let sole_voter_term = partition.sole_voter.map_or(0, |voter| voter.term);
+    let recovered_in_term = sole_voter_term.max(partition.recovered_in_term);
     name.history != image.bucket.history.number
         || name.term > leader.term.0
         || u64::from(name.term.unsigned_abs()) < recovered_in_term
@@ -80,6 +81,9 @@ fn may_have_gone_back(job: &Job, leader: &LeadingReplica, name: BackupName) -> b
 pub(super) async fn last_crc(job: &Job, leader: &LeadingReplica, end: Offset) -> Result<Option<u32>, JobError> {
     let found = leader.replica.reader().read(Offset(end.0 - 1), end, 0, true, Isolation::ReadUncommitted);
     let read = found.and_then(|slice| slice.map(|slice| slice.read_verified()).transpose());
-    let header = unless_unreadable(job, leader, read).await?.and_then(|batch| BatchHeader::decode(&batch).ok());
-    Ok(header.filter(|header| header.next_offset() == end).map(|header| header.crc))
+    let Some(batch) = unless_unreadable(job, leader, read).await? else { return Ok(None) };
+    match BatchHeader::decode(&batch) {
+        Ok(header) if header.next_offset() == end => Ok(Some(header.crc)),
+        _ => Ok(None),
+    }
 }
