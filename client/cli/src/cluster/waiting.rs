@@ -54,9 +54,17 @@ pub(super) async fn until(
     result
 }
 
-/// The moves and bytes that were left at recent times.
+/// What was left at recent times, oldest first.
 #[derive(Default)]
-struct Estimate(VecDeque<(Instant, i64, i64)>);
+struct Estimate {
+    samples: VecDeque<WorkLeft>,
+}
+
+struct WorkLeft {
+    at: Instant,
+    moves: i64,
+    bytes: i64,
+}
 
 impl Estimate {
     /// Returns what is left and how long it may take; `None` if there are no moves.
@@ -77,11 +85,17 @@ impl Estimate {
 
     /// Returns the seconds that are left, by bytes or by the number of moves. Small moves take time, too.
     fn time_left(&mut self, now: Instant, moves: i64, bytes: i64) -> Option<u128> {
-        self.0.retain(|(at, ..)| now - *at <= WINDOW);
-        self.0.push_back((now, moves, bytes));
-        let (since, moves_then, bytes_then) = *self.0.front().filter(|(at, ..)| now - *at >= SHORTEST_WINDOW)?;
-        let by_moves = seconds_left(moves, moves_then, now - since);
-        let by_bytes = seconds_left(bytes, bytes_then, now - since);
+        self.samples.retain(|sample| now - sample.at <= WINDOW);
+        self.samples.push_back(WorkLeft { at: now, moves, bytes });
+
+        let oldest = self.samples.front()?;
+        let elapsed = now - oldest.at;
+        if elapsed < SHORTEST_WINDOW {
+            return None;
+        }
+
+        let by_moves = seconds_left(moves, oldest.moves, elapsed);
+        let by_bytes = seconds_left(bytes, oldest.bytes, elapsed);
         by_moves.max(by_bytes)
     }
 }
