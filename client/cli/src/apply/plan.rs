@@ -169,13 +169,15 @@ impl<'a> ClusterComparison<'a> {
         let new = wanted.users.keys().filter(|user| !existing.contains(*user)).count();
         self.totals.users = if new > 0 { existing.len() + new } else { 0 };
         for (user, (at, password)) in &wanted.users {
-            let (action, details) = match existing.contains(user) {
-                false => (Action::Create, Vec::new()),
-                true if self.arguments.reset_passwords && password.is_some() => {
-                    (Action::Change, vec![Detail::new("password", Some("(secret)"), Some("(secret)"))])
+            let mut action = Action::Create;
+            let mut details = Vec::new();
+            if existing.contains(user) {
+                if !self.arguments.reset_passwords || password.is_none() {
+                    continue;
                 }
-                true => continue,
-            };
+                action = Action::Change;
+                details.push(Detail::new("password", Some("(secret)"), Some("(secret)")));
+            }
 
             let Some(password) = password else {
                 self.reject(Some(*at), format!("user {user}: a new user needs password_env or password_file"));
@@ -188,17 +190,21 @@ impl<'a> ClusterComparison<'a> {
                 Err(why) => self.reject(Some(*at), format!("user {user}: {why}")),
             }
         }
+
         if self.prunes(Prune::Users) {
-            let prober = self.arguments.connect.builder()?.prober()?;
-            for user in existing.iter().filter(|user| !wanted.users.contains_key(*user)) {
-                if prober.user() == Some(user) {
-                    self.reject(
-                        None,
-                        format!("--prune would delete {user}, who runs this command: add the user to the file"),
-                    );
-                }
-                self.add(Action::Delete, "user", user, Vec::new(), Step::DeleteUser(user.clone()));
+            self.prune_users(wanted, &existing)?;
+        }
+        Ok(())
+    }
+
+    fn prune_users(&mut self, wanted: &WantedCluster, existing: &BTreeSet<String>) -> Result<(), Failure> {
+        let prober = self.arguments.connect.builder()?.prober()?;
+        for user in existing.iter().filter(|user| !wanted.users.contains_key(*user)) {
+            if prober.user() == Some(user) {
+                let text = format!("--prune would delete {user}, who runs this command: add the user to the file");
+                self.reject(None, text);
             }
+            self.add(Action::Delete, "user", user, Vec::new(), Step::DeleteUser(user.clone()));
         }
         Ok(())
     }
@@ -234,16 +240,19 @@ impl<'a> ClusterComparison<'a> {
             let after = wanted.quotas.get(entity);
             let mut details = Vec::new();
             let mut limits = BTreeMap::new();
-            for (own, kafkas) in quota_limits::LIMITS {
-                let from = before.and_then(|limits| limits.get(kafkas)).copied();
-                let to = after.and_then(|(_, limits)| limits.get(kafkas)).copied();
+            for (name, kafka_name) in quota_limits::LIMITS {
+                let from = before.and_then(|limits| limits.get(kafka_name)).copied();
+                let to = after.and_then(|(_, limits)| limits.get(kafka_name)).copied();
                 if from != to && (to.is_some() || prunes) {
-                    details.push(Detail::new(own, from, to));
-                    limits.insert(kafkas.to_owned(), to);
+                    details.push(Detail::new(name, from, to));
+                    limits.insert(kafka_name.to_owned(), to);
                 }
             }
+            if limits.is_empty() {
+                continue;
+            }
+
             let action = match (before, after) {
-                _ if limits.is_empty() => continue,
                 (None, _) => Action::Create,
                 (_, None) => Action::Delete,
                 _ => Action::Change,
@@ -307,8 +316,12 @@ impl<'a> ClusterComparison<'a> {
     ) {
         let mut details = Vec::new();
         let mut changes = Vec::new();
-        for (key, (_, to)) in wanted.iter().filter(|(key, (_, to))| own.get(*key) != Some(to)) {
-            details.push(Detail::new(key, own.get(key), Some(to)));
+        for (key, (_, to)) in wanted {
+            let from = own.get(key);
+            if from == Some(to) {
+                continue;
+            }
+            details.push(Detail::new(key, from, Some(to)));
             changes.push(ConfigChange::Set(key.clone(), to.clone()));
         }
         if self.prunes(Prune::Settings) {
@@ -347,7 +360,6 @@ impl<'a> ClusterComparison<'a> {
 
         let existing = subscriptions::existing(self.admin).await?;
         let topics: BTreeSet<String> = self.admin.list_topics().await?.into_iter().map(|topic| topic.name).collect();
-        let will_exist = |topic: &str| wanted.topics.contains_key(topic) || topics.contains(topic);
         for (name, subscription) in &wanted.subscriptions {
             let now = existing.iter().find(|candidate| candidate.name == *name);
 
@@ -361,7 +373,7 @@ impl<'a> ClusterComparison<'a> {
 
             // A topic that the subscription already uses may have been deleted since, or be created later.
             let mut new_topics = subscription.topics().filter(|topic| !now.is_some_and(|now| uses_topic(now, topic)));
-            if let Some(topic) = new_topics.find(|topic| !will_exist(topic)) {
+            if let Some(topic) = new_topics.find(|topic| !will_exist(topic, wanted, &topics)) {
                 let near = suggestion::nearest(topic, topics.iter().chain(wanted.topics.keys()).map(String::as_str));
                 let advice = near.map_or("add it to the file".to_owned(), |near| format!("did you mean {near}?"));
                 let text = format!("subscription {name}: topic {topic} does not exist: {advice}");
@@ -372,7 +384,7 @@ impl<'a> ClusterComparison<'a> {
             match subscription.compare(now, self.arguments) {
                 Ok(difference) if difference.settings.is_empty() => {}
                 Ok(subscriptions::Difference { details, settings }) => {
-                    if subscription.topics().all(will_exist) {
+                    if subscription.topics().all(|topic| will_exist(topic, wanted, &topics)) {
                         self.topics_will_exist.insert(self.plan.changes.len());
                     }
                     let action = if now.is_none() { Action::Create } else { Action::Change };
@@ -443,10 +455,11 @@ impl<'a> ClusterComparison<'a> {
         .await
     }
 
-    /// It is not, as far as a client knows that may not see the settings of brokers.
+    /// Returns `false` if this client may not see the settings of brokers.
     async fn is_deletion_disabled(&self) -> bool {
         let brokers = replicas::live_brokers(self.admin).await.unwrap_or_default();
-        let entries = self.settings_of_any(&brokers.iter().map(|broker| broker.id).collect::<Vec<_>>()).await;
+        let ids: Vec<i32> = brokers.iter().map(|broker| broker.id).collect();
+        let entries = self.settings_of_any(&ids).await;
         entries.is_ok_and(|entries| has_value(&entries, "delete.topic.enable", "false"))
     }
 
@@ -532,6 +545,11 @@ impl<'a> ClusterComparison<'a> {
         self.add(Action::Change, "topic", &now.name, details, Step::SetReplicas { topic, partitions, replicas });
         Ok(())
     }
+}
+
+/// Whether a topic is in the file or in the cluster.
+fn will_exist(topic: &str, wanted: &WantedCluster, existing: &BTreeSet<String>) -> bool {
+    wanted.topics.contains_key(topic) || existing.contains(topic)
 }
 
 /// Whether a subscription reads a topic, or writes its dead letters to it.
