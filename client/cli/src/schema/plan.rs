@@ -189,15 +189,7 @@ impl<'a> RegistryComparison<'a> {
                 }
                 VersionState::Missing => self.import(schema, None),
                 VersionState::Moved(number) => {
-                    let mut moved = schema.clone();
-                    moved.version = *number;
-                    moved.is_deleted = true;
-                    let note = format!(
-                        "version {} of the file; the subject has other versions, so it is kept soft-deleted for its records",
-                        schema.version
-                    );
-                    self.import(&moved, Some(note));
-                    self.delete(&moved);
+                    self.import_moved(schema, *number);
                     changed.insert(schema.subject.as_str());
                     continue;
                 }
@@ -213,10 +205,12 @@ impl<'a> RegistryComparison<'a> {
             changed.insert(schema.subject.as_str());
 
             // A later version may have the same schema, and would not be added while this one is live.
-            match schema.is_deleted {
-                true if referenced.contains(&(schema.subject.clone(), schema.version)) => last_deletions.push(schema),
-                true => self.delete(schema),
-                false => {}
+            if schema.is_deleted {
+                if referenced.contains(&(schema.subject.clone(), schema.version)) {
+                    last_deletions.push(schema);
+                } else {
+                    self.delete(schema);
+                }
             }
         }
 
@@ -237,6 +231,20 @@ impl<'a> RegistryComparison<'a> {
         self.coming.schemas.insert(schema.clone());
     }
 
+    /// Imports a version under another number, and soft-deletes it.
+    fn import_moved(&mut self, schema: &SubjectVersion, number: i32) {
+        let mut moved = schema.clone();
+        moved.version = number;
+        moved.is_deleted = true;
+
+        let note = format!(
+            "version {} of the file; the subject has other versions, so it is kept soft-deleted for its records",
+            schema.version
+        );
+        self.import(&moved, Some(note));
+        self.delete(&moved);
+    }
+
     fn delete(&mut self, SubjectVersion { subject, version, .. }: &SubjectVersion) {
         let step = SchemaStep::Delete { subject: subject.clone(), version: *version };
         self.add(Action::Delete, "schema", &format!("{subject}:{version}"), Vec::new(), step);
@@ -244,35 +252,34 @@ impl<'a> RegistryComparison<'a> {
 
     async fn configs(&mut self) -> Result<(), Failure> {
         let configs = &self.wanted.contents.configs;
-        let is_common = |key: &String| CONFIG_FIELDS.contains(&key.as_str());
-        let has_all_fields =
-            configs.values().flat_map(Config::keys).all(is_common) || self.registry.is_confluent().await?;
+        let has_only_common_fields = configs.values().flat_map(Config::keys).all(|key| is_common_field(key));
+        let knows_all_fields = has_only_common_fields || self.registry.is_confluent().await?;
+
         for (name, config) in configs {
-            let (wanted, others): (Config, Config) =
-                config.clone().into_iter().partition(|(key, _)| has_all_fields || is_common(key));
-            for (key, _) in others.iter().filter(|(_, value)| essence(value).is_some()) {
-                let why = format!("{name}: this registry has no {key} in a config: remove that from the file");
-                self.plan.mistakes.push(output::escaped(&why));
+            let mut wanted = Config::new();
+            for (key, value) in config {
+                if knows_all_fields || is_common_field(key) {
+                    wanted.insert(key.clone(), value.clone());
+                } else if essence(value).is_some() {
+                    let why = format!("{name}: this registry has no {key} in a config: remove that from the file");
+                    self.plan.mistakes.push(output::escaped(&why));
+                }
             }
 
             let own = self.settings[name.as_str()].config.clone().unwrap_or_default();
-            let differences: Config =
-                wanted.clone().into_iter().filter(|(key, value)| own.get(key) != Some(value)).collect();
-            if differences.is_empty() {
+            let mut details = Vec::new();
+            for (key, value) in &wanted {
+                let current = own.get(key);
+                if current != Some(value) {
+                    details.push(Detail::new(key, current.map(config_text), Some(config_text(value))));
+                }
+            }
+            if details.is_empty() {
                 continue;
             }
 
-            let mut details = Vec::new();
-            for (key, value) in &differences {
-                details.push(Detail::new(key, own.get(key).map(config_text), Some(config_text(value))));
-            }
-            self.add(
-                Action::Change,
-                "schema_config",
-                name,
-                details,
-                SchemaStep::SetConfig(name.clone(), wanted.clone()),
-            );
+            let step = SchemaStep::SetConfig(name.clone(), wanted.clone());
+            self.add(Action::Change, "schema_config", name, details, step);
             self.coming.configs.insert(name.clone(), wanted);
         }
         Ok(())
@@ -308,6 +315,11 @@ impl<'a> RegistryComparison<'a> {
         }
         Ok(())
     }
+}
+
+/// Whether every registry has this field in a config.
+fn is_common_field(key: &str) -> bool {
+    CONFIG_FIELDS.contains(&key)
 }
 
 /// Returns the state of each version that the file has of a subject.
@@ -461,7 +473,10 @@ fn essence(json: &Value) -> Option<Value> {
             (!items.is_empty()).then_some(Value::Array(items))
         }
         Value::Null => None,
-        scalar => Some(config_text(scalar)).filter(|text| !text.is_empty() && text != "false").map(Value::String),
+        scalar => {
+            let text = config_text(scalar);
+            if text.is_empty() || text == "false" { None } else { Some(Value::String(text)) }
+        }
     }
 }
 
@@ -480,9 +495,7 @@ fn ordered(file: &Contents) -> (Vec<&SubjectVersion>, Vec<&SubjectVersion>) {
     loop {
         let before = ordered.len();
         for queue in &mut queues {
-            while let Some(schema) = queue.pop_front_if(|schema| {
-                referenced(schema).all(|key| placed.contains(&key) || file.find(&key.0, key.1).is_none())
-            }) {
+            while let Some(schema) = queue.pop_front_if(|schema| are_references_placed(schema, file, &placed)) {
                 placed.insert((schema.subject.clone(), schema.version));
                 ordered.push(schema);
             }
@@ -492,4 +505,9 @@ fn ordered(file: &Contents) -> (Vec<&SubjectVersion>, Vec<&SubjectVersion>) {
             return (ordered, queues.iter().map(|queue| queue[0]).collect());
         }
     }
+}
+
+/// Whether each version that a schema references has its place already, or is not in the file.
+fn are_references_placed(schema: &SubjectVersion, file: &Contents, placed: &BTreeSet<(String, i32)>) -> bool {
+    referenced(schema).all(|key| placed.contains(&key) || file.find(&key.0, key.1).is_none())
 }
