@@ -92,11 +92,19 @@ pub(crate) fn parse_format(text: &str) -> Result<Format, String> {
 
 /// Returns the text, and the first line whose encoding had to be guessed.
 pub(super) fn read_quietly(path: &Path) -> Result<(String, Option<usize>), Failure> {
-    let unreadable = |error| input::unreadable(path, &error);
-    let bytes = read_bytes(path, MAX_FILE_BYTES).map_err(unreadable)?;
-    let is_wide = matches!(bytes[..], [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [0, 0, 0xfe, 0xff, ..]);
-    let guessed = bytes.split(|byte| *byte == b'\n').position(|line| !is_wide && str::from_utf8(line).is_err());
-    Ok((highwater_text::file::decode(&bytes).map_err(unreadable)?, guessed.map(|index| index + 1)))
+    let bytes = read_bytes(path, MAX_FILE_BYTES).map_err(|error| input::unreadable(path, &error))?;
+    let text = highwater_text::file::decode(&bytes).map_err(|error| input::unreadable(path, &error))?;
+    Ok((text, first_guessed_line(&bytes)))
+}
+
+/// Returns the number of the first line that is not UTF-8, unless a byte order mark says UTF-16 or UTF-32.
+fn first_guessed_line(bytes: &[u8]) -> Option<usize> {
+    if matches!(bytes, [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [0, 0, 0xfe, 0xff, ..]) {
+        return None;
+    }
+    let mut lines = bytes.split(|byte| *byte == b'\n');
+    let index = lines.position(|line| str::from_utf8(line).is_err())?;
+    Some(index + 1)
 }
 
 fn read(path: &Path) -> Result<String, Failure> {
@@ -139,7 +147,7 @@ impl Drafts {
             root,
             format,
             search: Search::new(root, format)?,
-            open: vec![(identity(&root.path), place.name.clone())],
+            open: vec![OpenFile { identity: identity(&root.path), name: place.name.clone() }],
             files: BTreeMap::new(),
             used: BTreeSet::new(),
         };
@@ -171,12 +179,24 @@ struct RootReader<'a> {
     root: &'a Root,
     format: Format,
     search: Search,
-    /// The files that are being read, each needed by the one before it, with their names for messages.
-    open: Vec<(PathBuf, String)>,
+    /// The files that are being read, each needed by the one before it.
+    open: Vec<OpenFile>,
     /// The file and the draft of each reference's name.
-    files: BTreeMap<String, (PathBuf, usize)>,
+    files: BTreeMap<String, FinishedFile>,
     /// The named references that a file has needed.
     used: BTreeSet<String>,
+}
+
+struct OpenFile {
+    identity: PathBuf,
+    /// For messages.
+    name: String,
+}
+
+struct FinishedFile {
+    identity: PathBuf,
+    /// Its position among the drafts.
+    draft: usize,
 }
 
 impl RootReader<'_> {
@@ -205,19 +225,19 @@ impl RootReader<'_> {
 
     fn check(&self, name: &str, file: &Path) -> Result<(), String> {
         let file = identity(file);
-        if let Some(start) = self.open.iter().position(|(open, _)| *open == file) {
+        if let Some(start) = self.open.iter().position(|open| open.identity == file) {
             if self.format == Format::Json && start + 1 == self.open.len() {
                 return Err(format!("the file names itself: leave out {name}, and write only the part from #"));
             }
-            let cycle: Vec<&str> = self.open[start..].iter().map(|(_, name)| name.as_str()).collect();
+            let cycle: Vec<&str> = self.open[start..].iter().map(|open| open.name.as_str()).collect();
             let advice = "a registry cannot store that, so move what they share into one file";
             return Err(format!("the files need each other ({} -> {}): {advice}", cycle.join(" -> "), cycle[0]));
         }
         match self.files.get(name) {
-            Some((other, _)) if *other != file => Err(format!(
+            Some(other) if other.identity != file => Err(format!(
                 "{name} means {} here, and {} elsewhere: rename one of them",
                 file.display(),
-                other.display()
+                other.identity.display()
             )),
             None if self.open.len() > limits::NESTING || self.files.len() >= limits::SOURCES => Err(format!(
                 "the references exceed the limit of {} files or {} levels: join some of them",
@@ -231,14 +251,15 @@ impl RootReader<'_> {
     fn link(&mut self, name: String, path: &Path) -> Result<(String, Link), Failure> {
         // A file of Avro may define several types, and must not be there twice.
         let file = identity(path);
-        let mut known = self.files.iter().filter(|(_, (other, _))| *other == file);
-        if let Some((name, (_, draft))) = known.find(|(other, _)| self.format == Format::Avro || **other == name) {
-            return Ok((name.clone(), Link::Draft(*draft)));
+        for (known_name, known) in &self.files {
+            if known.identity == file && (self.format == Format::Avro || *known_name == name) {
+                return Ok((known_name.clone(), Link::Draft(known.draft)));
+            }
         }
 
         let text = read(path)?;
         let place = SchemaOrigin::of_file(path);
-        self.open.push((file.clone(), place.name.clone()));
+        self.open.push(OpenFile { identity: file.clone(), name: place.name.clone() });
         let links = self.links(path, &place, &text)?;
         self.open.pop();
         self.check(&name, path).map_err(|why| place.mistake(&SchemaError::new(why)))?;
@@ -250,14 +271,14 @@ impl RootReader<'_> {
         let draft =
             Draft { subject: self.in_context(&subject), place, definition: Definition::new(self.format, text), links };
         let draft = self.drafts.push(draft);
-        self.files.insert(name.clone(), (file, draft));
+        self.files.insert(name.clone(), FinishedFile { identity: file, draft });
         Ok((name, Link::Draft(draft)))
     }
 
     /// Returns the path of a file from the first of these that has it: the import paths, the base, the folders above the root.
     fn relative(&self, file: &Path) -> String {
         let named = self.root.import_paths.iter().chain([&self.root.base]).map(|folder| identity(folder));
-        let mut folders = named.chain(self.open[0].0.ancestors().map(PathBuf::from));
+        let mut folders = named.chain(self.open[0].identity.ancestors().map(PathBuf::from));
         let path = folders.find_map(|folder| file.strip_prefix(folder).ok()).unwrap_or(file);
         path.to_string_lossy().replace(std::path::MAIN_SEPARATOR, "/")
     }
@@ -323,7 +344,11 @@ fn guess_format(path: &Path, text: &str) -> Option<Format> {
 fn position_of(name: &str, text: &str) -> Option<(usize, usize)> {
     let short = name.rsplit('.').next().unwrap_or(name);
     let spellings = [format!("\"{name}\""), format!("\"{name}#"), format!("'{name}'"), format!("\"{short}\"")];
-    let before = &text[..spellings.iter().find_map(|spelling| text.find(spelling))?];
-    let line = before.rsplit('\n').next().unwrap_or(before);
-    Some((before.matches('\n').count() + 1, line.chars().count() + 1))
+    let start = spellings.iter().find_map(|spelling| text.find(spelling))?;
+
+    let before = &text[..start];
+    let line = before.matches('\n').count() + 1;
+    let before_in_line = before.rsplit('\n').next().unwrap_or(before);
+    let column = before_in_line.chars().count() + 1;
+    Some((line, column))
 }
