@@ -18,6 +18,8 @@ use crate::{now_ms, output};
 const TOPIC_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// How long that check may delay printing.
 const TOPIC_CHECK_TIMEOUT: Duration = Duration::from_secs(1);
+/// The end of a partition that is read for ever.
+const NO_END: i64 = i64::MAX;
 
 /// Where to begin in a partition.
 type PartitionOffset = (String, i32, i64);
@@ -29,12 +31,7 @@ pub(super) async fn run(
     printer: Printer,
     deadline: Option<Instant>,
 ) -> Result<(), Failure> {
-    let reset = arguments.connect.value_of("auto.offset.reset")?.map(|value| value.to_ascii_lowercase());
-    if matches!(reset.as_deref(), Some("latest" | "largest" | "end"))
-        && matches!(arguments.range().begin, Position::Earliest)
-    {
-        eprintln!("highwater: without --group, auto.offset.reset does not choose where to begin: use --offset end");
-    }
+    warn_of_offset_reset(arguments)?;
 
     let selection = select(client, arguments).await?;
     let mut reader = PartitionReader::new(client, arguments, &selection, printer, deadline);
@@ -53,13 +50,22 @@ pub(super) async fn run(
     Ok(())
 }
 
+fn warn_of_offset_reset(arguments: &ConsumeArguments) -> Result<(), Failure> {
+    let reset = arguments.connect.value_of("auto.offset.reset")?.map(|value| value.to_ascii_lowercase());
+    let asks_for_end = matches!(reset.as_deref(), Some("latest" | "largest" | "end"));
+    if asks_for_end && matches!(arguments.range().begin, Position::Earliest) {
+        eprintln!("highwater: without --group, auto.offset.reset does not choose where to begin: use --offset end");
+    }
+    Ok(())
+}
+
 struct PartitionReader<'a> {
     client: &'a Client,
     arguments: &'a ConsumeArguments,
     printer: Printer,
     limits: Limits,
     filter: Filter,
-    /// The partitions that are still read, and the offset at which each ends: `i64::MAX` if it has no end.
+    /// The partitions that are still read, and the offset at which each ends, or [`NO_END`].
     ends: BTreeMap<String, BTreeMap<i32, i64>>,
     /// A future time at which the range ends. Until then no partition has an end.
     end_time: Option<i64>,
@@ -79,7 +85,7 @@ impl<'a> PartitionReader<'a> {
     ) -> Self {
         let mut ends: BTreeMap<String, BTreeMap<i32, i64>> = BTreeMap::new();
         for range in selection.ranges.iter().filter(|range| !range.is_empty()) {
-            ends.entry(range.topic.clone()).or_default().insert(range.partition, range.end.unwrap_or(i64::MAX));
+            ends.entry(range.topic.clone()).or_default().insert(range.partition, range.end.unwrap_or(NO_END));
         }
         let end = arguments.range().end;
         let reads_new_partitions = arguments.partitions.is_none() && !arguments.exit && end.is_none_or(is_future);
@@ -158,7 +164,7 @@ impl<'a> PartitionReader<'a> {
     async fn set_ends(&mut self) -> Result<(), Failure> {
         let admin = self.client.admin().isolation(self.arguments.isolation()?);
         for (topic, ends) in &mut self.ends {
-            let open: Vec<i32> = ends.iter().filter(|(_, end)| **end == i64::MAX).map(|(index, _)| *index).collect();
+            let open: Vec<i32> = ends.iter().filter(|(_, end)| **end == NO_END).map(|(index, _)| *index).collect();
             let resolved = resolve(&admin, topic, &open, [Position::Latest]).await?;
             for (partition, offsets) in open.iter().zip(resolved) {
                 let [end] = offsets?;
@@ -193,7 +199,7 @@ impl<'a> PartitionReader<'a> {
         for (name, topic) in metadata.topics {
             let Some(known) = self.partition_counts.get_mut(&name) else { continue };
             for partition in topic.partitions.iter().skip(*known) {
-                self.ends.entry(name.clone()).or_default().insert(partition.index, i64::MAX);
+                self.ends.entry(name.clone()).or_default().insert(partition.index, NO_END);
                 new.push((name.clone(), partition.index, 0));
             }
             *known = topic.partitions.len().max(*known);

@@ -29,10 +29,12 @@ pub(super) struct Printer {
 
 impl Printer {
     pub(super) async fn new(arguments: &ConsumeArguments, client: &Client) -> Result<Self, Failure> {
-        let codecs = match arguments.decode {
-            true => Some(TopicCodecs::new(client, arguments.registry.open(&arguments.connect).await?)),
-            false => None,
-        };
+        let mut codecs = None;
+        if arguments.decode {
+            let registry = arguments.registry.open(&arguments.connect).await?;
+            codecs = Some(TopicCodecs::new(client, registry));
+        }
+
         let may_hint = !arguments.decode && output::is_terminal();
         Ok(Self { format: arguments.format.clone(), output: arguments.output, count: 0, codecs, failures: 0, may_hint })
     }
@@ -81,11 +83,12 @@ impl Printer {
 
         // Most keys are plain text, also where values have a schema.
         let prints_key = is_json || self.format.as_ref().is_some_and(Format::has_key);
-        let key = match prints_key && names_schema(record, Part::Key) && !codec.has_long_key(record).await? {
-            true => decode_part(codec, record, Part::Key).await?,
-            false => Decoding::None,
-        };
-        let decodings = [key, decode_part(codec, record, Part::Value).await?];
+        let mut key = Decoding::None;
+        if prints_key && names_schema(record, Part::Key) && !codec.has_long_key(record).await? {
+            key = decode_part(codec, record, Part::Key).await?;
+        }
+        let value = decode_part(codec, record, Part::Value).await?;
+        let decodings = [key, value];
 
         for (part, decoding) in [Part::Key, Part::Value].into_iter().zip(&decodings) {
             if !is_json && let Decoding::Failed(why) = decoding {
