@@ -7,7 +7,7 @@ const MAX_ROW_BYTES: usize = 16 << 20;
 pub(super) struct StrictQuotes {
     source: Box<dyn BufRead>,
     separator: u8,
-    place: QuoteState,
+    state: QuoteState,
     line: u64,
     row_bytes: usize,
 }
@@ -26,15 +26,15 @@ enum QuoteState {
 
 impl StrictQuotes {
     pub(super) fn new(source: Box<dyn BufRead>, separator: u8) -> Self {
-        Self { source, separator, place: QuoteState::CellStart, line: 1, row_bytes: 0 }
+        Self { source, separator, state: QuoteState::CellStart, line: 1, row_bytes: 0 }
     }
 
     /// Returns whether the byte may stand here.
     fn advance(&mut self, byte: u8) -> bool {
-        let ends_row = matches!(byte, b'\r' | b'\n') && self.place != QuoteState::Quoted;
+        let ends_row = matches!(byte, b'\r' | b'\n') && self.state != QuoteState::Quoted;
         self.row_bytes = if ends_row { 0 } else { self.row_bytes + 1 };
         self.line += u64::from(byte == b'\n');
-        self.place = match (self.place, byte) {
+        self.state = match (self.state, byte) {
             _ if self.row_bytes > MAX_ROW_BYTES => {
                 QuoteState::Wrong("a row is longer than 16 MiB: look for a quote that is not closed")
             }
@@ -48,17 +48,17 @@ impl StrictQuotes {
             (QuoteState::CellStart | QuoteState::Spaces, b' ') => QuoteState::Spaces,
             _ => QuoteState::Plain,
         };
-        !matches!(self.place, QuoteState::Wrong(_))
+        !matches!(self.state, QuoteState::Wrong(_))
     }
 }
 
 impl Read for StrictQuotes {
     fn read(&mut self, buffer: &mut [u8]) -> Result<usize> {
-        if let QuoteState::Wrong(why) = self.place {
+        if let QuoteState::Wrong(why) = self.state {
             return Err(Error::other(format!("in line {}, {why}", self.line)));
         }
         let count = self.source.read(buffer)?;
-        if count == 0 && self.place == QuoteState::Quoted {
+        if count == 0 && self.state == QuoteState::Quoted {
             return Err(Error::other("the file ends within quotes: look for a quote that is not closed"));
         }
         // The rows before a mistake count. Its own row stays unfinished, and the next call reports it.

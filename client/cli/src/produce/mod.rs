@@ -157,12 +157,16 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
     check_input_flags(&arguments)?;
     let client = arguments.connect.client().await?;
     let topic = arguments.topic();
-    let is_own = topic == OWN_TOPIC;
+    let keeps_own_topics = topic == OWN_TOPIC;
 
     // A topic that is named here, and must exist, is checked before any input is read. Others are checked with their records.
-    let is_checked_now = !is_own && !arguments.create;
+    let is_checked_now = !keeps_own_topics && !arguments.create;
     if is_checked_now {
-        client.admin().describe_topic(&topic).await.map_err(|error| missing(error.needing(Operation::Write)))?;
+        client
+            .admin()
+            .describe_topic(&topic)
+            .await
+            .map_err(|error| with_create_hint(error.needing(Operation::Write)))?;
     }
 
     let is_delayed = arguments.delay.is_set();
@@ -200,7 +204,7 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
     // The records that were sent before an error in the input are reported too.
     let report = report.await.map_err(|error| Failure::Error(error.to_string()))?;
     if arguments.json {
-        let topic = (!is_own).then_some(&*topic);
+        let topic = (!keeps_own_topics).then_some(&*topic);
         output::object(&json!({ "topic": topic, "records": report.written, "failed": report.failed }))?;
     } else if !arguments.quiet {
         eprintln!("{}", report.text(&topic));
@@ -239,7 +243,7 @@ async fn source(arguments: &ProduceArguments, client: &Client) -> Result<Admin, 
     }
 }
 
-fn missing(error: Error) -> Failure {
+fn with_create_hint(error: Error) -> Failure {
     match Failure::from(error) {
         Failure::NotFound(text) => Failure::NotFound(format!("{text}: add --create to create the topic")),
         failed => failed,
@@ -314,22 +318,24 @@ impl RecordSender<'_> {
 
     /// Sends the records of one file. Reading blocks this thread; the producer works on others.
     async fn send_file(&mut self, file: &Path, layout: &Layout) -> Result<(), Failure> {
+        const INDENTED_JSON: &str =
+            "each line is a record: join indented JSON with `jq -c`, or send the file with --input raw";
+
+        let is_json_per_line = self.arguments.schemas.parts().value && matches!(layout, Layout::Lines { .. });
         let mut input = Input::open(file, layout)?;
         while let Some(record) = input.next()? {
             let name = input.record_name();
             let source = Source::of(&record);
             let mut record = with_arguments(self.arguments, record);
-            if self.arguments.schemas.parts().value && matches!(layout, Layout::Lines { .. }) {
+
+            if is_json_per_line {
                 match record.value.as_deref().map(<[u8]>::trim_ascii) {
                     Some(b"") => continue,
-                    Some(b"{" | b"[") => {
-                        let why =
-                            "each line is a record: join indented JSON with `jq -c`, or send the file with --input raw";
-                        return Err(Failure::error(why.to_owned()).about(input.line_name()));
-                    }
+                    Some(b"{" | b"[") => return Err(Failure::error(INDENTED_JSON).about(input.line_name())),
                     _ => {}
                 }
             }
+
             if !record.topic.is_empty() {
                 if let Some(topics) = &mut self.topics {
                     topics.prepare(&record.topic, record.partition, &source).await?;
@@ -377,8 +383,7 @@ fn with_arguments(arguments: &ProduceArguments, mut record: CliRecord) -> CliRec
 struct Report {
     written: u64,
     failed: u64,
-    /// The first failure.
-    first: Option<Error>,
+    first_failure: Option<Error>,
 }
 
 impl Report {
@@ -390,7 +395,7 @@ impl Report {
     /// Returns the result of the command. The arguments were valid, so a failed record is never a usage error.
     fn result(self) -> Result<(), Failure> {
         let text = format!("{} failed", wording::count(self.failed, "record"));
-        let Some(first) = self.first else { return Ok(()) };
+        let Some(first) = self.first_failure else { return Ok(()) };
         match first.code() {
             Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId) => {
                 Err(Failure::NotFound(format!("{text}: add --create to create missing topics")))
@@ -454,7 +459,7 @@ async fn collect_deliveries(mut waiting: mpsc::Receiver<PendingRecord>, mut repo
                     let maybe = if error.possibly_written() { " (it may have been written)" } else { "" };
                     reporter.progress.say(&format!("highwater: {name}: {error}{maybe}"));
                 }
-                report.first.get_or_insert(error);
+                report.first_failure.get_or_insert(error);
             }
         }
     }
