@@ -56,8 +56,15 @@ impl Row<'_> {
         })
     }
 
+    /// Returns the time and the text of the last error.
+    fn last_error(&self) -> Option<String> {
+        let delivery = self.delivery?;
+        let error = delivery.last_error.as_ref()?;
+        let time = output::time(delivery.last_error_ms?);
+        Some(format!("{time} {error}"))
+    }
+
     fn cells(&self, topic: &str, partition: i32) -> Vec<String> {
-        let error = self.delivery.and_then(|delivery| Some((delivery.last_error.as_ref()?, delivery.last_error_ms?)));
         vec![
             topic.to_owned(),
             partition.to_string(),
@@ -65,7 +72,7 @@ impl Row<'_> {
             output::or_dash(self.lag),
             output::or_dash(self.start),
             self.oldest_ms.map_or_else(|| "-".to_owned(), output::time),
-            error.map_or_else(|| "-".to_owned(), |(error, time)| format!("{} {error}", output::time(time))),
+            self.last_error().unwrap_or_else(|| "-".to_owned()),
         ]
     }
 }
@@ -142,10 +149,8 @@ fn setting_object(setting: &SubscriptionSetting) -> Value {
 fn print(subscription: &Subscription, rows: &Rows<'_>, shows_defaults: bool) -> Result<(), Failure> {
     let Subscription { name, owner, .. } = subscription;
     let lag = total_lag(rows).map(|lag| format!(", {} behind", wording::count(lag, "record"))).unwrap_or_default();
-    output::line(&output::escaped(&format!(
-        "{name}: {}{lag}, with the rights of {owner}",
-        state(subscription).name()
-    )))?;
+    let headline = format!("{name}: {}{lag}, with the rights of {owner}", state(subscription).name());
+    output::line(&output::escaped(&headline))?;
 
     let partitions: Vec<_> = rows.iter().map(|(&(topic, partition), row)| row.cells(topic, partition)).collect();
     let names = ["TOPIC", "PARTITION", "STATE", "LAG", "OFFSET", "OLDEST", "LAST-ERROR"];

@@ -27,18 +27,28 @@ pub struct DescribeArguments {
 /// Runs `txn describe`.
 pub(super) async fn run(arguments: DescribeArguments) -> Result<(), Failure> {
     let admin = arguments.connect.client().await?.admin();
-    let found = admin.describe_transaction(&arguments.id).await?;
-    let groups = admin.transaction_groups(&found).await;
+    let transaction = admin.describe_transaction(&arguments.id).await?;
+    let groups = admin.transaction_groups(&transaction).await;
     let groups = groups.inspect_err(|error| eprintln!("highwater: cannot tell whose offsets it holds: {error}")).ok();
-    let open_ms = open_ms(&found);
-    let TransactionDescription { id, state, producer_id, producer_epoch, coordinator, timeout, partitions, .. } = found;
+    let open_ms = open_ms(&transaction);
+    let TransactionDescription { id, state, producer_id, producer_epoch, coordinator, timeout, partitions, .. } =
+        transaction;
+
     if arguments.json {
         return output::object(&json!({
-            "id": id, "state": state, "producer_id": producer_id, "producer_epoch": producer_epoch,
-            "coordinator": coordinator, "timeout_ms": timeout.as_millis(), "started_at": found.started_at,
-            "open_ms": open_ms, "partitions": BTreeMap::from_iter(partitions), "groups": groups,
+            "id": id,
+            "state": state,
+            "producer_id": producer_id,
+            "producer_epoch": producer_epoch,
+            "coordinator": coordinator,
+            "timeout_ms": timeout.as_millis(),
+            "started_at": transaction.started_at,
+            "open_ms": open_ms,
+            "partitions": BTreeMap::from_iter(partitions),
+            "groups": groups,
         }));
     }
+
     let age = open_ms.map(|age| format!(" for {}", seconds(age))).unwrap_or_default();
     output::line(&output::escaped(&format!(
         "{id}: {state}{age}, timeout {timeout:?}, producer {producer_id}, epoch {producer_epoch}, \
