@@ -15,6 +15,9 @@ use crate::{acl, output};
 
 const FAILED: &str = "failed";
 
+/// What became of a user, or why the cluster rejected the user.
+type UserResult = Result<ImportOutcome, String>;
+
 /// Arguments of `user import`.
 #[derive(clap::Args, Clone, Debug)]
 pub struct ImportArguments {
@@ -54,17 +57,7 @@ pub(super) async fn run(arguments: ImportArguments) -> Result<(), Failure> {
     }
 
     let admin = arguments.connect.client().await?.admin();
-    let mut results = Vec::new();
-    for users in existing.chunks(MAX_IMPORTED_USERS) {
-        let outcomes = admin.import_users(users, arguments.replace, arguments.dry_run).await.map_err(|error| {
-            let failure = Failure::from(error);
-            match results.len() {
-                0 => failure,
-                done => failure.about(format!("after {done} of {} users (it is safe to repeat this)", existing.len())),
-            }
-        })?;
-        results.extend(outcomes.into_iter().map(|outcome| outcome.map_err(|error| client_error(&error))));
-    }
+    let results = import(&admin, &arguments, &existing).await?;
 
     // A reader that has gone must not hide the users that failed.
     let printed = print(&arguments, &existing, &results);
@@ -79,15 +72,30 @@ pub(super) async fn run(arguments: ImportArguments) -> Result<(), Failure> {
     }
 }
 
-fn result_name(result: &Result<ImportOutcome, String>) -> &'static str {
+/// Returns one result for each user, in their order.
+async fn import(admin: &Admin, arguments: &ImportArguments, users: &[StoredUser]) -> Result<Vec<UserResult>, Failure> {
+    let mut results = Vec::new();
+    for chunk in users.chunks(MAX_IMPORTED_USERS) {
+        let outcomes = match admin.import_users(chunk, arguments.replace, arguments.dry_run).await {
+            Ok(outcomes) => outcomes,
+            Err(error) if results.is_empty() => return Err(Failure::from(error)),
+            Err(error) => {
+                let progress = format!("after {} of {} users (it is safe to repeat this)", results.len(), users.len());
+                return Err(Failure::from(error).about(progress));
+            }
+        };
+        for outcome in outcomes {
+            results.push(outcome.map_err(|error| client_error(&error)));
+        }
+    }
+    Ok(results)
+}
+
+fn result_name(result: &UserResult) -> &'static str {
     result.as_ref().map_or(FAILED, |outcome| outcome.name())
 }
 
-fn print(
-    arguments: &ImportArguments,
-    users: &[StoredUser],
-    results: &[Result<ImportOutcome, String>],
-) -> Result<(), Failure> {
+fn print(arguments: &ImportArguments, users: &[StoredUser], results: &[UserResult]) -> Result<(), Failure> {
     let mut rows = Vec::new();
     for (user, result) in users.iter().zip(results) {
         let mechanisms: Vec<&str> = user.passwords.keys().map(|mechanism| mechanism.name()).collect();
@@ -100,14 +108,17 @@ fn print(
                 "dry_run": arguments.dry_run,
             }))?;
         } else {
-            let result = result.as_ref().map_or_else(|error| format!("{FAILED}: {error}"), |it| it.name().to_owned());
+            let result = match result {
+                Ok(outcome) => outcome.name().to_owned(),
+                Err(error) => format!("{FAILED}: {error}"),
+            };
             rows.push(vec![user.name.clone(), mechanisms.join(","), result]);
         }
     }
     if arguments.json { Ok(()) } else { output::table(&["USER", "MECHANISMS", "RESULT"], &rows) }
 }
 
-fn summarize(arguments: &ImportArguments, users: &[StoredUser], results: &[Result<ImportOutcome, String>]) {
+fn summarize(arguments: &ImportArguments, users: &[StoredUser], results: &[UserResult]) {
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     for result in results {
         *counts.entry(result_name(result)).or_default() += 1;
