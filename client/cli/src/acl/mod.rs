@@ -52,9 +52,13 @@ pub(crate) async fn run(verb: AclVerb) -> Result<(), Failure> {
 /// Returns the JSON object of an ACL.
 fn object(acl: &Acl) -> Value {
     json!({
-        "permission": acl.permission.name(), "principal": acl.principal, "operation": acl.operation.name(),
-        "resource_type": acl.resource_type.name(), "resource": acl.resource_name,
-        "pattern": acl.pattern_type.name(), "host": acl.host,
+        "permission": acl.permission.name(),
+        "principal": acl.principal,
+        "operation": acl.operation.name(),
+        "resource_type": acl.resource_type.name(),
+        "resource": acl.resource_name,
+        "pattern": acl.pattern_type.name(),
+        "host": acl.host,
     })
 }
 
@@ -87,8 +91,14 @@ async fn mention_unknown_user(admin: &Admin, user: &str) {
     }
     // The command succeeds, so only a name that is very close is worth a line.
     let max_distance = SLIP.min(user.chars().count() / 3);
-    let is_close = |name: &&str| suggestion::distance(&name.to_lowercase(), &user.to_lowercase()) <= max_distance;
-    if let Some(name) = suggestion::nearest(user, users.iter().map(|known| known.name.as_str()).filter(is_close)) {
+    let mut close_names = Vec::new();
+    for known in &users {
+        if suggestion::distance(&known.name.to_lowercase(), &user.to_lowercase()) <= max_distance {
+            close_names.push(known.name.as_str());
+        }
+    }
+
+    if let Some(name) = suggestion::nearest(user, close_names.into_iter()) {
         eprintln!("no user {user} has a password here: did you mean {}?", crate::output::escaped(&name));
     }
 }

@@ -97,19 +97,27 @@ enum Attribute {
     TimestampType,
 }
 
+impl Piece {
+    fn has_bytes_of(&self, part: Part) -> bool {
+        matches!(self, Self::Bytes(own, _) if *own == part)
+    }
+
+    fn has_length_of(&self, part: Part) -> bool {
+        matches!(self, Self::Number(Number::Length(own), _) if *own == part)
+    }
+}
+
 impl Format {
     /// Whether it has the key of a record, or its length.
     pub(crate) fn has_key(&self) -> bool {
-        let is_key =
-            |piece: &Piece| matches!(piece, Piece::Bytes(Part::Key, _) | Piece::Number(Number::Length(Part::Key), _));
-        self.pieces.iter().any(is_key)
+        self.pieces.iter().any(|piece| piece.has_bytes_of(Part::Key) || piece.has_length_of(Part::Key))
     }
 }
 
 /// Explains `%T` at a terminal: in kcat it is the timestamp.
 pub(crate) fn hint(format: &Format) {
-    let is_topic_length = |piece: &Piece| matches!(piece, Piece::Number(Number::Length(Part::Topic), _));
-    if format.pieces.iter().any(is_topic_length) && std::io::stderr().is_terminal() {
+    let has_topic_length = format.pieces.iter().any(|piece| piece.has_length_of(Part::Topic));
+    if has_topic_length && std::io::stderr().is_terminal() {
         eprintln!("highwater: %T is the length of the topic name; for the timestamp (%T in kcat), use %d");
     }
 }

@@ -492,6 +492,8 @@ fn time(format: &str, text: &[u8]) -> Result<i64, String> {
     if let Ok(instant) = parsed.to_timestamp() {
         return Ok(instant.as_millisecond());
     }
-    let date = parsed.to_datetime().or_else(|_| parsed.to_date().map(jiff::civil::DateTime::from)).map_err(wrong)?;
-    Ok(date.to_zoned_datetime(TimeZone::UTC).map_err(wrong)?.timestamp().as_millisecond())
+
+    let date = parsed.to_datetime().or_else(|_| parsed.to_date().map(jiff::civil::DateTime::from));
+    let in_utc = date.and_then(|date| date.to_zoned_datetime(TimeZone::UTC)).map_err(wrong)?;
+    Ok(in_utc.timestamp().as_millisecond())
 }

@@ -231,12 +231,21 @@ fn warn_about_two(nodes: usize) {
 
 /// Replaces each `<key>` of a template, and drops the lines whose condition does not hold.
 fn fill(template: &str, values: &[(&str, &str)], conditions: &[(&str, bool)]) -> String {
-    let lines = template.lines().filter_map(|line| match line.split_once(IF) {
-        Some((line, condition)) => conditions.contains(&(condition, true)).then_some(line),
-        None => Some(line),
-    });
-    let text: String = lines.flat_map(|line| [line, "\n"]).collect();
-    values.iter().fold(text, |text, (key, value)| text.replace(&format!("<{key}>"), value))
+    let mut text = String::new();
+    for line in template.lines() {
+        let printed = match line.split_once(IF) {
+            Some((printed, condition)) if conditions.contains(&(condition, true)) => printed,
+            Some(_) => continue,
+            None => line,
+        };
+        text.push_str(printed);
+        text.push('\n');
+    }
+
+    for (key, value) in values {
+        text = text.replace(&format!("<{key}>"), value);
+    }
+    text
 }
 
 fn count(limit: u16) -> impl Fn(&str) -> Result<u16, String> + Clone {
@@ -250,8 +259,9 @@ fn count(limit: u16) -> impl Fn(&str) -> Result<u16, String> + Clone {
 fn word(signs: &'static str, what: &'static str) -> impl Fn(&str) -> Result<String, String> + Clone {
     move |text| {
         let text = text.trim();
-        let is_allowed = |character: char| character.is_ascii_alphanumeric() || signs.contains(character);
-        if text.starts_with(|first: char| first != '-') && text.chars().all(is_allowed) {
+        let has_valid_start = text.starts_with(|first: char| first != '-');
+        let has_valid_characters = text.chars().all(|next| next.is_ascii_alphanumeric() || signs.contains(next));
+        if has_valid_start && has_valid_characters {
             return Ok(text.to_owned());
         }
         Err(format!("write the name of {what}, with letters, digits and {signs}"))
@@ -273,10 +283,9 @@ fn host(text: &str) -> Result<String, String> {
 fn label(limit: usize) -> impl Fn(&str) -> Result<String, String> + Clone {
     move |text| {
         let text = text.trim();
-        let is_allowed =
-            |character: char| character.is_ascii_lowercase() || character.is_ascii_digit() || character == '-';
-        let has_ends = text.starts_with(|first: char| first.is_ascii_lowercase()) && !text.ends_with('-');
-        if has_ends && text.len() <= limit && text.chars().all(is_allowed) {
+        let has_valid_ends = text.starts_with(|first: char| first.is_ascii_lowercase()) && !text.ends_with('-');
+        let has_valid_characters = text.chars().all(|next| matches!(next, 'a'..='z' | '0'..='9' | '-'));
+        if has_valid_ends && text.len() <= limit && has_valid_characters {
             return Ok(text.to_owned());
         }
         Err(format!("write at most {limit} small letters, digits and '-', with a letter first and no '-' last"))
@@ -286,7 +295,8 @@ fn label(limit: usize) -> impl Fn(&str) -> Result<String, String> + Clone {
 /// Parses the size of a volume, also as Kubernetes writes it, and returns it so.
 fn quantity(text: &str) -> Result<String, String> {
     let text = text.trim();
-    let mebibytes = units::size(&if text.ends_with('i') { format!("{text}B") } else { text.to_owned() })? >> 20;
+    let size = if text.ends_with('i') { format!("{text}B") } else { text.to_owned() };
+    let mebibytes = units::size(&size)? >> 20;
     match mebibytes {
         ..1024 => Err("a node needs at least 1GiB: write a unit, as in 100GiB".to_owned()),
         _ if mebibytes % 1024 == 0 => Ok(format!("{}Gi", mebibytes / 1024)),
