@@ -72,14 +72,17 @@ impl Settlement {
 
     fn to_request(&self) -> RecordToSettle {
         let Receipt { topic_id, partition, offset, .. } = self.receipt;
-        let millis = |duration: Duration| i64::try_from(duration.as_millis()).unwrap_or(i64::MAX);
+        let duration_ms = match self.duration {
+            Some(duration) => i64::try_from(duration.as_millis()).unwrap_or(i64::MAX),
+            None => GROUP_DEFAULT,
+        };
         RecordToSettle {
             topic_id,
             partition,
             offset,
             lock: self.receipt.lock.clone(),
             outcome: self.outcome.number(),
-            duration_ms: self.duration.map_or(GROUP_DEFAULT, millis),
+            duration_ms,
             reason: self.reason.clone(),
         }
     }
@@ -109,13 +112,16 @@ impl Queue {
     /// # }
     /// ```
     pub async fn settle(&self, settlements: &[Settlement]) -> Vec<Result<()>> {
-        let request = |settlement: &Settlement| {
+        let mut records = Vec::with_capacity(settlements.len());
+        for settlement in settlements {
             if settlement.receipt.is_of_group(&self.group) {
-                return Ok(settlement.to_request());
+                records.push(Ok(settlement.to_request()));
+            } else {
+                let why = format!("the receipt belongs to another group than {}", self.group);
+                records.push(Err(Error::new(Kind::Config, why)));
             }
-            Err(Error::new(Kind::Config, format!("the receipt belongs to another group than {}", self.group)))
-        };
-        self.send(settlements.iter().map(request).collect()).await
+        }
+        self.send(records).await
     }
 
     /// Delivers finished records once more to this group, with all their attempts. Each is named by topic id, partition and
@@ -130,16 +136,23 @@ impl Queue {
     /// # Ok(()) }
     /// ```
     pub async fn resend(&self, records: &[(Uuid, i32, i64, Option<i32>)]) -> Vec<Result<()>> {
-        let request = |&(topic_id, partition, offset, epoch): &(Uuid, i32, i64, Option<i32>)| RecordToSettle {
-            topic_id,
-            partition,
-            offset,
-            lock: epoch.map_or_else(Bytes::new, |epoch| epoch.to_be_bytes().to_vec().into()),
-            outcome: AcknowledgeType::Resend.number(),
-            duration_ms: GROUP_DEFAULT,
-            reason: String::new(),
-        };
-        self.send(records.iter().map(request).map(Ok).collect()).await
+        let mut requests = Vec::with_capacity(records.len());
+        for &(topic_id, partition, offset, epoch) in records {
+            let lock = match epoch {
+                Some(epoch) => Bytes::copy_from_slice(&epoch.to_be_bytes()),
+                None => Bytes::new(),
+            };
+            requests.push(Ok(RecordToSettle {
+                topic_id,
+                partition,
+                offset,
+                lock,
+                outcome: AcknowledgeType::Resend.number(),
+                duration_ms: GROUP_DEFAULT,
+                reason: String::new(),
+            }));
+        }
+        self.send(requests).await
     }
 
     /// Sends records to their leaders until each has a result. An error among them is its own result.
