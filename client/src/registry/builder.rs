@@ -69,11 +69,11 @@ impl RegistryBuilder {
     /// Sets `basic.auth.user.info`, `bearer.auth.token`, or one of the client's `ssl.*` properties. Each may have
     /// `schema.registry.` before it.
     pub fn set(mut self, key: &str, value: &str) -> Result<Self> {
-        let wrong = |why: String| RegistryError::new(RegistryErrorKind::Config, why);
         match key.strip_prefix("schema.registry.").unwrap_or(key) {
             "basic.auth.user.info" => {
                 let login = value.split_once(':');
-                let (user, password) = login.ok_or_else(|| wrong(format!("write property {key} as USER:PASSWORD")))?;
+                let (user, password) =
+                    login.ok_or_else(|| config_error(format!("write property {key} as USER:PASSWORD")))?;
                 Ok(self.login(Sasl::password(user, password)))
             }
             "bearer.auth.token" => {
@@ -81,10 +81,10 @@ impl RegistryBuilder {
                 Ok(self.login(Sasl::token(move || std::future::ready(Ok::<_, String>(token.clone())))))
             }
             name if name.starts_with("ssl.") && Client::properties().contains(&name) => {
-                self.settings.tls.set(name, value).map_err(|error| wrong(error.to_string()))?;
+                self.settings.tls.set(name, value).map_err(config_error)?;
                 Ok(self)
             }
-            _ => Err(wrong(format!("unknown property {key}"))),
+            _ => Err(config_error(format!("unknown property {key}"))),
         }
     }
 
@@ -110,12 +110,15 @@ impl RegistryBuilder {
 
     /// Checks the settings. The first request opens a connection.
     pub fn build(mut self) -> Result<Registry> {
-        let wrong = |error: crate::Error| RegistryError::new(RegistryErrorKind::Config, error.to_string());
         let Settings { tls, login, connect_timeout, request_timeout, .. } = &mut self.settings;
         property::limit_durations([connect_timeout, request_timeout]);
         tls.enable(self.urls.iter().any(|url| url.is_https));
-        tls.check().map_err(wrong)?;
-        login.iter().try_for_each(Sasl::check).map_err(wrong)?;
+        tls.check().map_err(config_error)?;
+        login.iter().try_for_each(Sasl::check).map_err(config_error)?;
         Ok(Registry::new(Transport::new(self.urls, self.settings)))
     }
+}
+
+fn config_error(why: impl std::fmt::Display) -> RegistryError {
+    RegistryError::new(RegistryErrorKind::Config, why.to_string())
 }

@@ -278,29 +278,17 @@ impl Registry {
         references: &[Reference],
         local: impl Fn(&str, i32) -> Option<Definition>,
     ) -> Result<Vec<(String, String)>> {
-        enum Task {
-            Fetch { reference: Reference, depth: usize },
-            Add(String, String),
-        }
-        let tasks_of = |context: Option<&str>, references: &[Reference], depth| -> Vec<Task> {
-            let qualified = |reference: &Reference| Reference {
-                subject: in_context(context, &reference.subject),
-                ..reference.clone()
-            };
-            references.iter().rev().map(|reference| Task::Fetch { reference: qualified(reference), depth }).collect()
-        };
-
         let mut sources = Vec::new();
         let mut seen = HashSet::new();
         let mut bytes = 0;
-        let mut tasks = tasks_of(context, references, 1);
+        let mut tasks = fetch_tasks(context, references, 1);
         while let Some(task) = tasks.pop() {
             let (Reference { name, subject, version }, depth) = match task {
-                Task::Add(name, text) => {
+                SourceTask::Add { name, text } => {
                     sources.push((name, text));
                     continue;
                 }
-                Task::Fetch { reference, depth } => (reference, depth),
+                SourceTask::Fetch { reference, depth } => (reference, depth),
             };
             if !seen.insert(name.clone()) {
                 continue;
@@ -315,11 +303,35 @@ impl Registry {
             };
             bytes += definition.text.len();
             check_references(seen.len(), depth, bytes)?;
-            tasks.push(Task::Add(name, definition.text));
-            tasks.extend(tasks_of(context_of(&subject), &definition.references, depth + 1));
+            tasks.push(SourceTask::Add { name, text: definition.text });
+            tasks.extend(fetch_tasks(context_of(&subject), &definition.references, depth + 1));
         }
         Ok(sources)
     }
+}
+
+/// A step of [`Registry::sources`], which keeps the steps on a stack.
+enum SourceTask {
+    Fetch {
+        reference: Reference,
+        depth: usize,
+    },
+    /// Lies below the tasks for the schema's references, so that the schema comes after them.
+    Add {
+        name: String,
+        text: String,
+    },
+}
+
+/// Returns a task for each reference, in reverse, so that the first one is on top of the stack.
+fn fetch_tasks(context: Option<&str>, references: &[Reference], depth: usize) -> Vec<SourceTask> {
+    let mut tasks = Vec::new();
+    for reference in references.iter().rev() {
+        let subject = in_context(context, &reference.subject);
+        let reference = Reference { subject, ..reference.clone() };
+        tasks.push(SourceTask::Fetch { reference, depth });
+    }
+    tasks
 }
 
 fn check_references(count: usize, depth: usize, bytes: usize) -> Result<()> {
