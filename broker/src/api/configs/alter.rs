@@ -8,14 +8,13 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::alter_configs_response::AlterConfigsResourceResponse;
 use highwater_protocol::message::{AlterConfigsRequest, AlterConfigsResponse};
 
+use super::forwarding::{all_failed, ask_and_apply};
 use super::{config_resource, denial};
 use crate::api::request::bucket::{BucketTest, NewSetting};
 use crate::api::request::changes::{Change, ChangeRequest, change, codes, settings};
-use crate::api::request::errors::controller_error_code;
 use crate::api::request::{Answer, RequestContext};
 use crate::base::Rejection;
 use crate::base::actions::Actions;
-use crate::base::limits::CONTROLLER_WAIT;
 
 pub(crate) fn handle(context: &RequestContext, mut request: AlterConfigsRequest, actions: &mut Actions) -> Answer {
     let shell = &context.shell;
@@ -69,29 +68,21 @@ fn forward(
         forwarded.push((resource.resource_type, resource.resource_name.clone()));
     }
 
-    let shell = Arc::clone(&context.shell);
+    let shell = &context.shell;
     let request = Request::AlterConfigs(request, Arc::clone(shell.node.static_config()));
-    let reply = shell.ask_controller(request, CONTROLLER_WAIT, actions);
+    let reply = ask_and_apply(shell, request, actions);
     context.respond_later(async move {
         let mut response = match reply.await {
-            Ok(Reply::AlterConfigs(response)) => {
-                shell.apply_image().await;
-                response
-            }
+            Ok(Reply::AlterConfigs(response)) => response,
             Ok(other) => unreachable!("the controller answered {other:?} to another question"),
-            Err(refusal) => all_failed(forwarded, (controller_error_code(&refusal), refusal.to_string())),
+            Err(rejection) => {
+                let responses = all_failed(forwarded, &rejection, result);
+                AlterConfigsResponse { responses, ..Default::default() }
+            }
         };
         response.responses.extend(answered);
         response
     })
-}
-
-fn all_failed(resources: Vec<(i8, String)>, rejection: Rejection) -> AlterConfigsResponse {
-    let mut response = AlterConfigsResponse::default();
-    for (resource_type, resource_name) in resources {
-        response.responses.push(result(resource_type, resource_name, Err(rejection.clone())));
-    }
-    response
 }
 
 fn result(resource_type: i8, resource_name: String, outcome: Result<(), Rejection>) -> AlterConfigsResourceResponse {
