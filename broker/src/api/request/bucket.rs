@@ -35,24 +35,30 @@ impl BucketTest {
     /// Adds a setting of the resource at a position. Positions must not decrease.
     pub(crate) fn add(&mut self, buckets: &Buckets, image: &Image, position: usize, setting: &NewSetting<'_>) {
         let value = setting.value.trim();
-        let choice = || self.choice.clone().unwrap_or_else(|| buckets.choice());
         let choice = match (ResourceType::from_number(setting.resource_type), setting.name) {
             // The controller rejects a folder, and no client may have a node write to one of its choice.
             (Some(ResourceType::Broker), "remote.bucket") if !is_folder(value) => {
-                Choice { url: value.to_owned(), ..choice() }
+                Choice { url: value.to_owned(), ..self.choice_so_far(buckets) }
             }
-            (Some(ResourceType::Broker), "remote.region") => Choice { region: value.to_owned(), ..choice() },
+            (Some(ResourceType::Broker), "remote.region") => {
+                Choice { region: value.to_owned(), ..self.choice_so_far(buckets) }
+            }
             (Some(ResourceType::Topic), "remote.storage.enable") if value.eq_ignore_ascii_case("true") => {
-                let now = image.settings(ResourceType::Topic, setting.resource).get(setting.name);
-                if buckets.has_passed() || now.is_some_and(|now| now.trim().eq_ignore_ascii_case("true")) {
+                let current = image.settings(ResourceType::Topic, setting.resource).get(setting.name);
+                if buckets.has_passed() || current.is_some_and(|current| current.trim().eq_ignore_ascii_case("true")) {
                     return;
                 }
-                choice()
+                self.choice_so_far(buckets)
             }
             _ => return,
         };
         self.choice = Some(choice);
         self.resources.push(position);
+    }
+
+    /// Returns the node's bucket, as the settings that were added so far would change it.
+    fn choice_so_far(&self, buckets: &Buckets) -> Choice {
+        self.choice.clone().unwrap_or_else(|| buckets.choice())
     }
 
     /// Calls `handle` after the test, or at once if there is none.
@@ -65,10 +71,7 @@ impl BucketTest {
         let Some(choice) = self.choice else { return handle(context, Rejected::default(), actions) };
         let context = context.clone();
         Answer::Preparing(Box::pin(async move {
-            let tested = tokio::time::timeout(BUCKET_TEST_WAIT, context.shell.buckets.test(&choice)).await;
-            let silent =
-                || format!("{} does not answer within {BUCKET_TEST_WAIT:?}: check remote.endpoint", choice.url);
-            let rejected = match tested.unwrap_or_else(|_| Err(silent())) {
+            let rejected = match test_in_time(&context.shell.buckets, &choice).await {
                 Ok(()) => Rejected::default(),
                 Err(cause) => {
                     Rejected { resources: self.resources, cause: format!("the bucket does not work: {cause}") }
@@ -87,8 +90,17 @@ impl Rejected {
     /// Removes the rejected resources from those of the request, and returns them.
     pub(crate) fn take<T>(&self, resources: &mut Vec<T>) -> Vec<T> {
         let mut positions = 0..;
-        let is_rejected = |_: &mut T| positions.next().is_some_and(|at| self.resources.binary_search(&at).is_ok());
-        resources.extract_if(.., is_rejected).collect()
+        let rejected = resources.extract_if(.., |_| {
+            positions.next().is_some_and(|position| self.resources.binary_search(&position).is_ok())
+        });
+        rejected.collect()
+    }
+}
+
+async fn test_in_time(buckets: &Buckets, choice: &Choice) -> Result<(), String> {
+    match tokio::time::timeout(BUCKET_TEST_WAIT, buckets.test(choice)).await {
+        Ok(tested) => tested,
+        Err(_) => Err(format!("{} does not answer within {BUCKET_TEST_WAIT:?}: check remote.endpoint", choice.url)),
     }
 }
 

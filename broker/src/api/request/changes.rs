@@ -81,7 +81,9 @@ impl<R: ChangeRequest + Send + 'static> ChangeReport<R> {
 impl<R: ChangeRequest> ChangeReport<R> {
     fn report(&mut self, response: Option<&R::Response>) {
         let Some(request) = self.request.take() else { return };
-        request.changes(response).into_iter().for_each(|change| record(&self.context, change));
+        for change in request.changes(response) {
+            record(&self.context, change);
+        }
     }
 }
 
@@ -183,12 +185,20 @@ pub(crate) fn topic_resource(name: &str) -> String {
 
 /// Returns settings without the values of secrets, and of settings that do not exist.
 pub(crate) fn settings<'a>(all: impl Iterator<Item = (&'a String, &'a Option<String>)>) -> String {
+    let mut texts = Vec::new();
+    for (name, value) in all {
+        texts.push(match value {
+            Some(value) if is_public(name) => format!("{name}={value}"),
+            Some(_) => format!("{name}=(hidden)"),
+            None => name.clone(),
+        });
+    }
+    texts.join(" ")
+}
+
+/// Whether a name is that of a logger, or of a setting that is no secret.
+fn is_public(name: &str) -> bool {
     let tables = [table::TOPIC, table::BROKER, table::GROUP, table::CLIENT_METRICS];
-    let is_public = |name: &str| tables.iter().filter_map(|table| find(table, name)).any(|def| !def.sensitive);
-    let text = |(name, value): (&String, &Option<String>)| match value {
-        Some(value) if is_public(name) || LOGGERS.contains(&name.as_str()) => format!("{name}={value}"),
-        Some(_) => format!("{name}=(hidden)"),
-        None => name.clone(),
-    };
-    all.map(text).collect::<Vec<_>>().join(" ")
+    let mut definitions = tables.iter().filter_map(|table| find(table, name));
+    definitions.any(|def| !def.sensitive) || LOGGERS.contains(&name)
 }

@@ -230,12 +230,12 @@ impl RequestContext {
     ) -> Answer {
         let context = self.clone();
         Answer::Exclusive(Box::pin(async move {
-            let build = |mut memory: Permit| {
+            let build_response = |mut memory: Permit| {
                 let response = context.encode(&body(&context), Vec::new());
                 memory.resize(response.len());
                 Response { memory: Some(Box::new(memory)), ..response }
             };
-            context.shell.broad_requests.run(context.response_party(), build).await
+            context.shell.broad_requests.run(context.response_party(), build_response).await
         }))
     }
 
@@ -247,9 +247,10 @@ impl RequestContext {
     ) -> Answer {
         let context = self.clone();
         Answer::Exclusive(Box::pin(async move {
-            let whole = || concatenated(&context.encode(&body(&context), Vec::new()).chunks);
+            let encode_whole = || concatenated(&context.encode(&body(&context), Vec::new()).chunks);
             let party = context.response_party();
-            let (mut shared, memory) = context.shell.broad_requests.run_shared(party, question, whole).await;
+            let (mut shared, memory) = context.shell.broad_requests.run_shared(party, question, encode_whole).await;
+
             // Only the correlation id differs between the clients.
             let mut start = BytesMut::from(&shared.split_to(LENGTH_BYTES)[..]);
             shared.advance(size_of::<i32>());

@@ -72,8 +72,8 @@ async fn write_bytes(stream: &TcpStream, run: Vec<Bytes>) -> io::Result<()> {
     let mut since_yield = 0;
     while !left.is_empty() {
         let written = match &*left {
-            [one] => stream.try_write(one),
-            several => stream.try_write_vectored(several.get(..several.len().min(SLICES)).unwrap_or_default()),
+            [buffer] => stream.try_write(buffer),
+            buffers => stream.try_write_vectored(buffers.get(..buffers.len().min(SLICES)).unwrap_or_default()),
         };
         match written {
             Ok(0) => return Err(io::ErrorKind::WriteZero.into()),

@@ -16,17 +16,26 @@ const LONGEST_MUTE: Duration = BURST;
 /// The same for the processor time of requests, as in Kafka.
 const LONGEST_MUTE_FOR_TIME: Duration = Duration::from_secs(1);
 
+/// Where a client stands with one of its quotas.
+struct QuotaStanding {
+    /// For how long the client has to wait.
+    wait: Duration,
+    /// What the quota allows per second.
+    rate: f64,
+}
+
 impl RequestContext {
     /// Charges the client for what it has used. Returns the time for which its connection is not read, in ms.
     pub(crate) fn charge(&self, key: QuotaKey, used: f64) -> i32 {
-        self.measure(key, used).map_or(0, |(wait, _)| self.slow_down(key, wait))
+        self.measure(key, used).map_or(0, |standing| self.slow_down(key, standing.wait))
     }
 
     /// Charges the client for the processor time of its request, which has taken some until now, and may take more until its
     /// response is ready.
     pub(crate) fn charge_time(&self, answer: Answer, taken: Duration) -> Answer {
-        let Some((wait, _)) = self.measure(QuotaKey::RequestPercentage, percent(taken)) else { return answer };
-        self.slow_down(QuotaKey::RequestPercentage, wait);
+        let Some(standing) = self.measure(QuotaKey::RequestPercentage, percent(taken)) else { return answer };
+        self.slow_down(QuotaKey::RequestPercentage, standing.wait);
+
         let timed = |response| Box::pin(Timed { context: self.clone(), response, taken: Duration::ZERO });
         match answer {
             Answer::Pending(response) => Answer::Pending(timed(response)),
@@ -41,8 +50,8 @@ impl RequestContext {
         match self.measure(QuotaKey::ConsumerByteRate, 0.0) {
             None => Ok(usize::MAX),
             // The conversion keeps to the limits of the type.
-            Some((wait, rate)) if wait.is_zero() => Ok((rate * BURST.as_secs_f64()) as usize),
-            Some((wait, _)) => Err(self.slow_down(QuotaKey::ConsumerByteRate, wait)),
+            Some(QuotaStanding { wait, rate }) if wait.is_zero() => Ok((rate * BURST.as_secs_f64()) as usize),
+            Some(QuotaStanding { wait, .. }) => Err(self.slow_down(QuotaKey::ConsumerByteRate, wait)),
         }
     }
 
@@ -57,7 +66,7 @@ impl RequestContext {
             self.charge(key, partitions as f64);
             return None;
         }
-        let (wait, _) = self.measure(key, 0.0)?;
+        let wait = self.measure(key, 0.0)?.wait;
         if wait.is_zero() {
             self.measure(key, partitions as f64);
             return None;
@@ -77,14 +86,17 @@ impl RequestContext {
         milliseconds(wait)
     }
 
-    /// Returns for how long the client has to wait, and its rate.
-    fn measure(&self, key: QuotaKey, used: f64) -> Option<(Duration, f64)> {
+    /// Charges the client without slowing it down. Returns `None` if no quota applies.
+    fn measure(&self, key: QuotaKey, used: f64) -> Option<QuotaStanding> {
         if !self.has_quotas {
             return None;
         }
         let shell = &self.shell;
         let client = (self.session.user(), self.client_id.as_deref().unwrap_or_default());
-        shell.meters.charge_client(&shell.image().security.quotas, client, key, used, shell.clocks.uptime())
+        let image = shell.image();
+        let (wait, rate) =
+            shell.meters.charge_client(&image.security.quotas, client, key, used, shell.clocks.uptime())?;
+        Some(QuotaStanding { wait, rate })
     }
 }
 
