@@ -154,17 +154,12 @@ fn check_delays(
     let batch = Batch { header: *header, bytes: Bytes::copy_from_slice(batch) };
     for (position, record) in (0..).zip(records(&batch, limit)?.with_header_limit(MAX_HEADERS)) {
         let record = record?;
-        // Retention counts from the record's timestamp. Its last tenth is left for the work and its retries.
-        let written = if config.log_append_time || record.timestamp < 0 { wall.0 } else { record.timestamp };
-        let is_too_late = |due: i64| {
-            config.retention_ms >= 0 && due > wall.0 && due.saturating_sub(written) > config.retention_ms / 10 * 9
-        };
         let reason = match deliver_at(&record.headers) {
             Err(text) => format!("is {text:?}, not a time in ms since 1970 such as {}", wall.0),
             Ok(Some(due)) if due > 0 && due < SECONDS_NOT_MS => {
                 format!("is {due}, which is not in ms since 1970: now is {}", wall.0)
             }
-            Ok(Some(due)) if is_too_late(due) => {
+            Ok(Some(due)) if is_due_too_late(config, wall, record.timestamp, due) => {
                 format!(
                     "is {due}, which is beyond nine tenths of retention.ms={}: choose an earlier time, or raise that",
                     config.retention_ms
@@ -175,6 +170,17 @@ fn check_delays(
         return Err(BatchError::Undeliverable(position, reason));
     }
     Ok(())
+}
+
+/// Whether a record with this timestamp would be due too close to the end of its retention, or after it.
+fn is_due_too_late(config: &TopicConfig, wall: Timestamp, timestamp: i64, due: i64) -> bool {
+    if config.retention_ms < 0 || due <= wall.0 {
+        return false;
+    }
+
+    // Retention counts from the record's timestamp. Its last tenth is left for the work and its retries.
+    let written = if config.log_append_time || timestamp < 0 { wall.0 } else { timestamp };
+    due.saturating_sub(written) > config.retention_ms / 10 * 9
 }
 
 /// Result of checking a batch's records.
@@ -211,7 +217,7 @@ fn check_records(
         return Ok(RecordCheck { newest, bad_times: Vec::new() });
     }
 
-    let mut number = 0;
+    let mut position = 0;
     let mut highest = -1;
     let mut keyless = Vec::new();
     let mut bad_times = Vec::new();
@@ -220,12 +226,12 @@ fn check_records(
         // -1 means that the record has no timestamp.
         let is_bad_time = record.timestamp != -1 && (is_early(record.timestamp) || is_late(record.timestamp));
         if !config.log_append_time && is_bad_time && bad_times.len() < NAMED_RECORDS {
-            bad_times.push(number);
+            bad_times.push(position);
         }
         if config.compacts() && !record.has_key && keyless.len() < NAMED_RECORDS {
-            keyless.push(number);
+            keyless.push(position);
         }
-        number += 1;
+        position += 1;
         true
     })?;
 

@@ -58,10 +58,13 @@ pub(crate) fn handle(context: &RequestContext, request: ListOffsetsRequest, _: &
     let owned_context = context.clone();
     let image = context.shell.image();
     let rights = context.rights(&image);
-    let partition = |(topic, partition): (&str, &ListOffsetsPartition)| {
-        rights.partition(Operation::Describe, topic, Uuid::nil(), partition.partition_index).ok()
-    };
-    let partitions: Vec<_> = requested_partitions(&request).filter_map(partition).collect();
+    let mut partitions = Vec::new();
+    for (topic, requested) in requested_partitions(&request) {
+        if let Ok(partition) = rights.partition(Operation::Describe, topic, Uuid::nil(), requested.partition_index) {
+            partitions.push(partition);
+        }
+    }
+
     // Older versions have no timeout, which is 0 here.
     let timeout_ms = u64::try_from(request.timeout_ms).ok().filter(|ms| *ms > 0);
     let deadline = timeout_ms.map(|ms| Instant::now() + Duration::from_millis(ms));
@@ -84,22 +87,27 @@ pub(crate) fn handle(context: &RequestContext, request: ListOffsetsRequest, _: &
 fn lookups(context: &RequestContext, request: &ListOffsetsRequest) -> Vec<Result<OffsetLookup, ErrorCode>> {
     let image = context.shell.image();
     let rights = context.rights(&image);
-    let mut times: BTreeMap<(&str, i32), usize> = BTreeMap::new();
+    let mut mentions: BTreeMap<(&str, i32), usize> = BTreeMap::new();
     for (topic, partition) in requested_partitions(request) {
-        *times.entry((topic, partition.partition_index)).or_default() += 1;
+        *mentions.entry((topic, partition.partition_index)).or_default() += 1;
     }
-    let lookup = |(topic, partition): (&str, &ListOffsetsPartition)| {
-        rights.require(Operation::Describe, Resource::Topic(topic))?;
-        // It is unclear which of the two counts.
-        if times.get(&(topic, partition.partition_index)).is_some_and(|times| *times > 1) {
+
+    let mut lookups = Vec::new();
+    for (topic, partition) in requested_partitions(request) {
+        let is_repeated = mentions.get(&(topic, partition.partition_index)).is_some_and(|count| *count > 1);
+        let lookup = if let Err(code) = rights.require(Operation::Describe, Resource::Topic(topic)) {
+            Err(code)
+        } else if is_repeated {
+            // It is unclear which of the two counts.
             Err(ErrorCode::InvalidRequest)
         } else if request.replica_id == DEBUGGING {
             replica_offset(&rights, topic, partition).map(OffsetLookup::Known)
         } else {
             leader_offset(&rights, topic, partition, read::isolation(request.isolation_level))
-        }
-    };
-    requested_partitions(request).map(lookup).collect()
+        };
+        lookups.push(lookup);
+    }
+    lookups
 }
 
 /// As in Kafka, only a search that may need the bucket has a deadline.
@@ -111,7 +119,7 @@ async fn search_in_time(
     let lookup = lookup?;
     let is_tiered = match &lookup {
         OffsetLookup::Known(_) => false,
-        OffsetLookup::Search(partition, ..) => partition.manifest().is_some_and(|manifest| !manifest.rows().is_empty()),
+        OffsetLookup::Search(partition, ..) => tiered_to(partition.as_ref()).is_some(),
     };
     let searching = search(context, lookup);
     match deadline {
@@ -131,12 +139,8 @@ async fn search(context: &RequestContext, lookup: OffsetLookup) -> Result<FoundO
             reads.find_max_timestamp(context.party(&partition.key().topic), &partition, offsets).await?
         }
     };
-    let timed = |TimedRecord { offset, timestamp, epoch }| FoundOffset {
-        offset: offset.0,
-        timestamp: timestamp.0,
-        epoch: epoch.0,
-    };
-    Ok(found.map_or(NOTHING, timed))
+    let Some(TimedRecord { offset, timestamp, epoch }) = found else { return Ok(NOTHING) };
+    Ok(FoundOffset { offset: offset.0, timestamp: timestamp.0, epoch: epoch.0 })
 }
 
 fn answer(
@@ -172,10 +176,14 @@ fn first_version(timestamp: i64) -> i16 {
 }
 
 /// Returns the start or the end of the local replica's log.
-fn replica_offset(rights: &Rights<'_>, topic: &str, wanted: &ListOffsetsPartition) -> Result<FoundOffset, ErrorCode> {
-    let partition = rights.partition(Operation::Describe, topic, Uuid::nil(), wanted.partition_index)?;
+fn replica_offset(
+    rights: &Rights<'_>,
+    topic: &str,
+    requested: &ListOffsetsPartition,
+) -> Result<FoundOffset, ErrorCode> {
+    let partition = rights.partition(Operation::Describe, topic, Uuid::nil(), requested.partition_index)?;
     let reader = partition.reader();
-    let offset = match wanted.timestamp {
+    let offset = match requested.timestamp {
         LATEST => reader.next_offset(),
         EARLIEST => partition
             .manifest()
@@ -191,20 +199,20 @@ fn replica_offset(rights: &Rights<'_>, topic: &str, wanted: &ListOffsetsPartitio
 fn leader_offset(
     rights: &Rights<'_>,
     topic: &str,
-    wanted: &ListOffsetsPartition,
+    requested: &ListOffsetsPartition,
     isolation: Isolation,
 ) -> Result<OffsetLookup, ErrorCode> {
     let context = rights.context;
-    let partition = rights.partition(Operation::Describe, topic, Uuid::nil(), wanted.partition_index)?;
+    let partition = rights.partition(Operation::Describe, topic, Uuid::nil(), requested.partition_index)?;
     let serving = partition.serving().ok_or(ErrorCode::NotLeaderOrFollower)?;
-    let epoch = wanted.current_leader_epoch;
+    let epoch = requested.current_leader_epoch;
     if epoch != -1 && epoch < serving.epoch.0 {
         return Err(ErrorCode::FencedLeaderEpoch);
     }
     if epoch > serving.epoch.0 {
         return Err(ErrorCode::UnknownLeaderEpoch);
     }
-    if context.version < first_version(wanted.timestamp) {
+    if context.version < first_version(requested.timestamp) {
         return Err(ErrorCode::UnsupportedVersion);
     }
 
@@ -214,19 +222,23 @@ fn leader_offset(
         timestamp: -1,
         epoch: partition.epoch_of(offset).unwrap_or(serving.epoch).0,
     };
-    let tiered_to =
-        || partition.manifest().filter(|manifest| !manifest.rows().is_empty()).map(|manifest| manifest.tiered_to);
-    Ok(OffsetLookup::Known(match wanted.timestamp {
+    Ok(OffsetLookup::Known(match requested.timestamp {
         LATEST => FoundOffset { offset: offsets.end.0, timestamp: -1, epoch: serving.epoch.0 },
         EARLIEST => at(offsets.start),
         EARLIEST_LOCAL => at(offsets.start.max(partition.reader().first_offset())),
-        LATEST_TIERED => tiered_to().map_or(NOTHING, |end| at(Offset(end.0 - 1))),
+        LATEST_TIERED => tiered_to(partition.as_ref()).map_or(NOTHING, |end| at(Offset(end.0 - 1))),
         EARLIEST_PENDING_UPLOAD if !rights.image.is_tiered(topic) => NOTHING,
-        EARLIEST_PENDING_UPLOAD => at(tiered_to().unwrap_or_default().max(offsets.start)),
+        EARLIEST_PENDING_UPLOAD => at(tiered_to(partition.as_ref()).unwrap_or_default().max(offsets.start)),
         MAX_TIMESTAMP => return Ok(OffsetLookup::Search(partition, offsets, None)),
         timestamp if timestamp < 0 => return Err(ErrorCode::UnsupportedVersion),
         timestamp => return Ok(OffsetLookup::Search(partition, offsets, Some(Timestamp(timestamp)))),
     }))
+}
+
+/// Returns the end of what the bucket has of a partition, if it has anything.
+fn tiered_to(partition: &dyn Partition) -> Option<Offset> {
+    let manifest = partition.manifest()?;
+    if manifest.rows().is_empty() { None } else { Some(manifest.tiered_to) }
 }
 
 fn response(version: i16, partition_index: i32, found: Result<FoundOffset, ErrorCode>) -> ListOffsetsPartitionResponse {

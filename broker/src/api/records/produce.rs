@@ -310,8 +310,8 @@ async fn answer(
     let mut leader_deadline = None;
     for (name, topic_id, partitions) in topics {
         let mut partition_responses = Vec::new();
-        for (index, waiting) in partitions {
-            let mut response = match waiting {
+        for (index, append) in partitions {
+            let mut response = match append {
                 Err(rejected) => error_response(index, rejected),
                 Ok((reply, volume)) => match deadline.wait(&context, (&name, topic_id, index), reply).await {
                     None => {
@@ -353,8 +353,8 @@ async fn answer(
 
 /// Returns the first error of a request without a response.
 async fn first_error(shell: Arc<Shell>, topics: PendingTopics) -> Option<ErrorCode> {
-    for (index, waiting) in topics.into_iter().flat_map(|(_, _, partitions)| partitions) {
-        let code = match waiting {
+    for (index, append) in topics.into_iter().flat_map(|(_, _, partitions)| partitions) {
+        let code = match append {
             Err(rejected) => rejected.code.number(),
             Ok((reply, volume)) => {
                 let response = partition_response(index, reply.await, || -1);
@@ -421,7 +421,7 @@ fn prepare_partition(
         return Err(ProduceError::plain(ErrorCode::MessageTooLarge, message));
     }
     let prepared = prepare(batch, header, &config, options.clock.wall, WorkLimit::Small);
-    let batch = prepared.map_err(|problem| problem.into_produce_error(log_start))?;
+    let batch = prepared.map_err(|error| error.into_produce_error(log_start))?;
 
     let mut unvalidated = None;
     if config.schemas.validates() {
@@ -459,7 +459,7 @@ impl PartitionAppend {
         let records = match self.records {
             AppendRecords::Batch(PreparedBatch::Heavy(batch, header)) => {
                 let prepared = prepare(batch, header, config, wall, WorkLimit::Unlimited);
-                AppendRecords::Batch(prepared.map_err(|problem| problem.into_produce_error(self.log_start))?)
+                AppendRecords::Batch(prepared.map_err(|error| error.into_produce_error(self.log_start))?)
             }
             done => done,
         };
@@ -574,8 +574,8 @@ fn partition_response(
             ..PartitionProduceResponse::default()
         },
         Ok(Reply::Rejected { code, message, records }) => {
-            let is_early = matches!(code, ErrorCode::MessageTooLarge | ErrorCode::NotEnoughReplicas);
-            let log_start = if is_early { -1 } else { log_start() };
+            let omits_log_start = matches!(code, ErrorCode::MessageTooLarge | ErrorCode::NotEnoughReplicas);
+            let log_start = if omits_log_start { -1 } else { log_start() };
             error_response(index, ProduceError { code, message, records, log_start })
         }
         Ok(other) => unreachable!("unexpected reply to a produce: {other:?}"),
@@ -588,20 +588,22 @@ fn partition_response(
 
 fn error_response(index: i32, rejected: ProduceError) -> PartitionProduceResponse {
     // Java's producer shows this text instead of the message. Keep it short if there is one for each of many records.
-    let what = match rejected.code {
+    let record_message = match rejected.code {
         _ if rejected.records.len() == 1 => &rejected.message,
         ErrorCode::InvalidTimestamp => "time out of bounds",
         _ => "no key",
     };
-    let record_error =
-        |batch_index| BatchIndexAndErrorMessage { batch_index, batch_index_error_message: Some(what.to_owned()) };
+    let record_errors = rejected.records.iter().map(|&batch_index| BatchIndexAndErrorMessage {
+        batch_index,
+        batch_index_error_message: Some(record_message.to_owned()),
+    });
     PartitionProduceResponse {
         index,
         error_code: rejected.code.number(),
         base_offset: -1,
         log_append_time_ms: -1,
         log_start_offset: rejected.log_start,
-        record_errors: rejected.records.iter().copied().map(record_error).collect(),
+        record_errors: record_errors.collect(),
         error_message: Some(rejected.message.clone()),
         ..PartitionProduceResponse::default()
     }

@@ -53,13 +53,12 @@ impl<'a> Validator<'a> {
             let topic = Arc::clone(topic);
             let own_config = Arc::clone(config);
             let lent = std::mem::take(batch);
-            let work = move || {
+            let validating = self.context.shell.heavy.run(party, limit, move || {
                 let verdict = validate(&shell, &topic, &own_config.schemas, (&header, &lent), limit);
                 (verdict, lent)
-            };
-            let finished = self.context.shell.heavy.run(party, limit, work).await;
+            });
             // A panic there closes the connection, as it does on this thread.
-            let (verdict, returned) = finished.expect("validating records must not panic");
+            let (verdict, returned) = validating.await.expect("validating records must not panic");
             *batch = returned;
 
             match verdict {

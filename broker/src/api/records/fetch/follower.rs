@@ -55,21 +55,23 @@ pub(super) fn preferred_replica(
     options: &FetchOptions,
 ) -> Option<i32> {
     let rack = options.rack.as_deref().filter(|rack| !rack.is_empty())?;
-    let is_in_rack = |node_id: i32| {
-        let broker = image.brokers.get(&node_id).filter(|broker| !broker.is_fenced);
-        broker.is_some_and(|broker| broker.rack.as_deref() == Some(rack)) && shell.node.is_alive(node_id)
-    };
-    if is_in_rack(shell.node.identity().node_id) {
+    if is_alive_in_rack(shell, image, rack, shell.node.identity().node_id) {
         return None;
     }
 
     let key = partition.key();
     let assignment = image.partition(key.topic_id, key.partition)?;
-    let nodes_in_rack: Vec<i32> = assignment.nodes().filter(|node_id| is_in_rack(*node_id)).collect();
+    let nodes_in_rack: Vec<i32> =
+        assignment.nodes().filter(|node_id| is_alive_in_rack(shell, image, rack, *node_id)).collect();
     if nodes_in_rack.is_empty() {
         return None;
     }
 
     let caught_up = Arc::clone(partition).nearly_caught_up_nodes();
     nodes_in_rack.into_iter().find(|node_id| caught_up.contains(node_id))
+}
+
+fn is_alive_in_rack(shell: &Shell, image: &Image, rack: &str, node_id: i32) -> bool {
+    let Some(broker) = image.brokers.get(&node_id) else { return false };
+    !broker.is_fenced && broker.rack.as_deref() == Some(rack) && shell.node.is_alive(node_id)
 }

@@ -186,6 +186,13 @@ impl FetchOptions {
     }
 }
 
+/// The batches that were found in a partition.
+struct FoundRecords {
+    records: Records,
+    /// The offset up to which the consumer may read.
+    below: Offset,
+}
+
 /// The bytes to send for a partition.
 struct PartitionSlice {
     partition: Arc<dyn Partition>,
@@ -361,13 +368,13 @@ fn read_partition(
     let bytes_left = options.max_bytes.saturating_sub(result.bytes);
     let is_first = result.bytes == 0;
     match find_records(rights, &partition, request, options, bytes_left, is_first, &mut data) {
-        Ok(read) => {
+        Ok(found) => {
             result.is_urgent |= is_urgent(&data);
-            let is_at_end = read.as_ref().is_none_or(|(below, records)| records.offsets().end >= *below);
+            let is_at_end = found.as_ref().is_none_or(|found| found.records.offsets().end >= found.below);
             if is_at_end && partition.acknowledged_end().0 > data.high_watermark {
                 result.unflushed.push(Arc::clone(&partition));
             }
-            (data, read.map(|(below, records)| PartitionSlice { partition, records, below }))
+            (data, found.map(|FoundRecords { records, below }| PartitionSlice { partition, records, below }))
         }
         Err(Unread::Later(download)) => {
             result.download.get_or_insert(download);
@@ -385,8 +392,8 @@ fn read_partition(
     }
 }
 
-/// Checks the consumer's epoch and offset, and finds its batches. Returns them with the offset up to which it may read.
-/// Everything else that the consumer has to know goes into `data`.
+/// Checks the consumer's epoch and offset, and finds its batches. Everything else that the consumer has to know goes
+/// into `data`.
 fn find_records(
     rights: &Rights<'_>,
     partition: &Arc<dyn Partition>,
@@ -395,7 +402,7 @@ fn find_records(
     bytes_left: usize,
     is_first: bool,
     data: &mut PartitionData,
-) -> Result<Option<(Offset, Records)>, Unread> {
+) -> Result<Option<FoundRecords>, Unread> {
     let shell = &rights.context.shell;
     let ReadableView { view, epoch, is_led } = readable_view(shell, partition, options)?;
     if request.current_leader_epoch >= 0 {
@@ -452,7 +459,7 @@ fn find_records(
     if options.isolation == Isolation::ReadCommitted {
         data.aborted_transactions = Some(read::aborted_transactions(records.aborted()));
     }
-    Ok(Some((below, records)))
+    Ok(Some(FoundRecords { records, below }))
 }
 
 /// Finds a requested partition on this node.
@@ -465,8 +472,7 @@ fn find_partition(
         return Err(ErrorCode::UnknownTopicId);
     }
     if options.is_follower {
-        let denied = |_| ErrorCode::TopicAuthorizationFailed;
-        rights.require(Operation::ClusterAction, Resource::Cluster).map_err(denied)?;
+        rights.require(Operation::ClusterAction, Resource::Cluster).map_err(|_| ErrorCode::TopicAuthorizationFailed)?;
     }
     rights.partition(Operation::Read, &request.topic, request.topic_id, request.partition)
 }
