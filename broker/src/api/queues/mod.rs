@@ -26,8 +26,9 @@ fn check_group(rights: &Rights<'_>, group: Option<&str>) -> Result<(), QueueErro
     }
     let wrong_id = || invalid(format!("a group id has 1 to {MAX_GROUP_ID_BYTES} bytes"));
     let group = group.ok_or_else(wrong_id)?;
-    let denied = |code| QueueError::new(code, "the client may not read from the group");
-    rights.require(Operation::Read, Resource::Group(group)).map_err(denied)?;
+    if let Err(code) = rights.require(Operation::Read, Resource::Group(group)) {
+        return Err(QueueError::new(code, "the client may not read from the group"));
+    }
     if (1..=MAX_GROUP_ID_BYTES).contains(&group.len()) { Ok(()) } else { Err(wrong_id()) }
 }
 
@@ -57,10 +58,12 @@ fn open(
 }
 
 fn readable_topic<'a>(rights: &Rights<'a>, topic_id: Uuid) -> Result<&'a Topic, QueueError> {
-    let topic = rights.image.topic_by_id(topic_id);
-    let topic = topic.ok_or_else(|| QueueError::new(ErrorCode::UnknownTopicId, "no topic has this id"))?;
-    let denied = |code| QueueError::new(code, "the client may not read from the topic");
-    rights.require(Operation::Read, Resource::Topic(&topic.name)).map_err(denied)?;
+    let Some(topic) = rights.image.topic_by_id(topic_id) else {
+        return Err(QueueError::new(ErrorCode::UnknownTopicId, "no topic has this id"));
+    };
+    if let Err(code) = rights.require(Operation::Read, Resource::Topic(&topic.name)) {
+        return Err(QueueError::new(code, "the client may not read from the topic"));
+    }
     Ok(topic)
 }
 

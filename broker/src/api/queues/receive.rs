@@ -62,9 +62,12 @@ async fn receive(
         create_topic(shell, OFFSETS_TOPIC).await;
     }
 
-    let named =
-        request.topics.iter().flat_map(|topic| topic.partitions.iter().map(|partition| (topic.topic_id, *partition)));
-    let mut partitions: Vec<PartitionId> = named.collect();
+    let mut partitions: Vec<PartitionId> = Vec::new();
+    for topic in &request.topics {
+        for partition in &topic.partitions {
+            partitions.push((topic.topic_id, *partition));
+        }
+    }
     partitions.sort_unstable();
     partitions.dedup();
 

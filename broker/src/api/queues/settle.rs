@@ -35,9 +35,10 @@ pub(crate) fn handle(context: &RequestContext, request: SettleRecordsRequest, _:
         let mut response = SettleRecordsResponse::default();
         match settle(&owned_context, &request).await {
             Ok(results) => {
-                let fields = results.into_iter().map(error_fields);
-                response.results =
-                    fields.map(|(error_code, error_message)| SettleResult { error_code, error_message }).collect();
+                for result in results {
+                    let (error_code, error_message) = error_fields(result);
+                    response.results.push(SettleResult { error_code, error_message });
+                }
             }
             Err(error) => (response.error_code, response.error_message) = error_fields(Err(error)),
         }
@@ -107,8 +108,9 @@ fn origin(rights: &Rights<'_>, request: &SettleRecordsRequest) -> Result<Origin,
         // Unlike a receive, this creates no group.
         return Ok(Origin::Members);
     }
-    let denied = |code| QueueError::new(code, "the client may not change the subscription");
-    rights.require(Operation::AlterConfigs, Resource::Group(group)).map_err(denied)?;
+    if let Err(code) = rights.require(Operation::AlterConfigs, Resource::Group(group)) {
+        return Err(QueueError::new(code, "the client may not change the subscription"));
+    }
     Ok(Origin::Subscription)
 }
 

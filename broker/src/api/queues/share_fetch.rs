@@ -105,9 +105,10 @@ fn begin(context: &RequestContext, request: &mut ShareFetchRequest) -> Result<Fe
 
     let forgotten = request.forgotten_topics_data.iter();
     let forgotten = forgotten.flat_map(|topic| topic.partitions.iter().map(|partition| (topic.topic_id, *partition)));
-    let exists = |(topic_id, partition)| image.partition(topic_id, partition).is_some();
     let mut added: Vec<PartitionId> = named.into_iter().filter(|partition| !session.has(partition)).collect();
-    let mut partitions = session.update(added.iter().copied(), forgotten, exists);
+    let mut partitions = session.update(added.iter().copied(), forgotten, |(topic_id, partition)| {
+        image.partition(topic_id, partition).is_some()
+    });
     added.retain(|partition| partitions.binary_search(partition).is_ok());
 
     let is_last = epoch == -1;
@@ -155,9 +156,7 @@ async fn answer(context: &RequestContext, request: &ShareFetchRequest, fetch: Fe
     };
 
     // librdkafka asks again at once, also after errors that will stay.
-    let stays =
-        |result: &Result<Taken, QueueError>| result.as_ref().is_err_and(|error| LASTING_ERRORS.contains(&error.code));
-    if !taken.is_empty() && taken.iter().all(|(_, result)| stays(result)) {
+    if !taken.is_empty() && taken.iter().all(|(_, result)| is_lasting_error(result)) {
         tokio::time::sleep(max_wait(request).min(LASTING_ERROR_WAIT)).await;
     }
 
@@ -188,6 +187,10 @@ async fn answer(context: &RequestContext, request: &ShareFetchRequest, fetch: Fe
         }
     }
     response
+}
+
+fn is_lasting_error(result: &Result<Taken, QueueError>) -> bool {
+    result.as_ref().is_err_and(|error| LASTING_ERRORS.contains(&error.code))
 }
 
 fn partition_data(result: Result<Taken, QueueError>) -> PartitionData {
