@@ -66,38 +66,40 @@ fn describe_acls(
 
 pub(crate) fn create(context: &RequestContext, request: CreateAclsRequest, actions: &mut Actions) -> Answer {
     let count = request.creations.len();
-    let failed = move |(code, error_message): ErrorWithMessage| CreateAclsResponse {
-        results: vec![AclCreationResult { error_code: code.number(), error_message }; count],
-        ..CreateAclsResponse::default()
-    };
     if let Err(failure) = check(context, Operation::Alter) {
-        return context.respond(&failed(failure));
+        return context.respond(&create_failed(count, failure));
     }
     let reply = context.shell.ask_controller(Request::CreateAcls(request), CONTROLLER_WAIT, actions);
     context.respond_later(async move {
         match reply.await {
             Ok(Reply::CreateAcls(response)) => response,
-            other => failed((controller_code(other), None)),
+            other => create_failed(count, (controller_code(other), None)),
         }
     })
 }
 
+fn create_failed(count: usize, (code, error_message): ErrorWithMessage) -> CreateAclsResponse {
+    let result = AclCreationResult { error_code: code.number(), error_message };
+    CreateAclsResponse { results: vec![result; count], ..CreateAclsResponse::default() }
+}
+
 pub(crate) fn delete(context: &RequestContext, request: DeleteAclsRequest, actions: &mut Actions) -> Answer {
     let count = request.filters.len();
-    let failed = move |(code, error_message): ErrorWithMessage| {
-        let result = DeleteAclsFilterResult { error_code: code.number(), error_message, matching_acls: Vec::new() };
-        DeleteAclsResponse { filter_results: vec![result; count], ..DeleteAclsResponse::default() }
-    };
     if let Err(failure) = check(context, Operation::Alter) {
-        return context.respond(&failed(failure));
+        return context.respond(&delete_failed(count, failure));
     }
     let reply = context.shell.ask_controller(Request::DeleteAcls(request), CONTROLLER_WAIT, actions);
     context.respond_later(async move {
         match reply.await {
             Ok(Reply::DeleteAcls(response)) => response,
-            other => failed((controller_code(other), None)),
+            other => delete_failed(count, (controller_code(other), None)),
         }
     })
+}
+
+fn delete_failed(count: usize, (code, error_message): ErrorWithMessage) -> DeleteAclsResponse {
+    let result = DeleteAclsFilterResult { error_code: code.number(), error_message, matching_acls: Vec::new() };
+    DeleteAclsResponse { filter_results: vec![result; count], ..DeleteAclsResponse::default() }
 }
 
 /// Checks that ACLs are in use, and that the client may do this with them.
@@ -118,16 +120,15 @@ fn with_message((code, message): (ErrorCode, String)) -> ErrorWithMessage {
 
 impl ChangeRequest for CreateAclsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
-        let code = |at: usize| Some(response?.results.get(at)?.error_code);
-        let created = self.creations.iter().enumerate().map(|(at, creation)| {
+        let mut changes = Vec::new();
+        for (position, creation) in self.creations.iter().enumerate() {
             let detail = rule(creation.permission_type, creation.operation, &creation.principal, &creation.host);
-            change(
-                acl_resource(creation.resource_type, creation.resource_pattern_type, &creation.resource_name),
-                detail,
-                code(at),
-            )
-        });
-        created.collect()
+            let resource =
+                acl_resource(creation.resource_type, creation.resource_pattern_type, &creation.resource_name);
+            let result = response.and_then(|response| response.results.get(position));
+            changes.push(change(resource, detail, result.map(|result| result.error_code)));
+        }
+        changes
     }
 }
 

@@ -55,9 +55,14 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeClientQuotasRe
 }
 
 fn entry(entity: &Entity, values: &BTreeMap<QuotaKey, Rate>) -> EntryData {
-    let part = |(kind, name): (&str, &Name)| EntityData { entity_type: kind.to_owned(), entity_name: name.as_option() };
-    let value = |(key, rate): (&QuotaKey, &Rate)| ValueData { key: key.name().to_owned(), value: rate.0 };
-    EntryData { entity: entity.parts().map(part).collect(), values: values.iter().map(value).collect() }
+    let mut entry = EntryData { entity: Vec::new(), values: Vec::new() };
+    for (kind, name) in entity.parts() {
+        entry.entity.push(EntityData { entity_type: kind.to_owned(), entity_name: name.as_option() });
+    }
+    for (key, rate) in values {
+        entry.values.push(ValueData { key: key.name().to_owned(), value: rate.0 });
+    }
+    entry
 }
 
 /// Whether an entity has all parts that a filter names, and, if the filter is strict, no others.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use highwater_core::controller::image::Image;
 use highwater_core::controller::security::check_level;
-use highwater_core::controller::security::credentials::{Credential, CredentialEdit, ScramMechanism};
+use highwater_core::controller::security::credentials::{CredentialEdit, ScramMechanism};
 use highwater_core::controller::{Reply, Request};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -67,11 +67,11 @@ fn describe_user(image: &Image, user: String, is_repeated: bool) -> DescribeUser
             (ErrorCode::ResourceNotFound, Some(message), Vec::new())
         }
         Some(credentials) => {
-            let info = |(mechanism, credential): (&ScramMechanism, &Credential)| CredentialInfo {
+            let infos = credentials.iter().map(|(mechanism, credential)| CredentialInfo {
                 mechanism: mechanism.number(),
                 iterations: credential.iterations,
-            };
-            (ErrorCode::None, None, credentials.iter().map(info).collect())
+            });
+            (ErrorCode::None, None, infos.collect())
         }
     };
     DescribeUserScramCredentialsResult { user, error_code: code.number(), error_message, credential_infos }
@@ -129,9 +129,14 @@ fn check(context: &RequestContext, operation: Operation) -> Result<(), ErrorWith
 impl ChangeRequest for AlterUserScramCredentialsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
         let codes = codes(response, |all| all.results.iter().map(|result| (result.user.as_str(), result.error_code)));
-        let code = |name: &str| codes.get(name).copied();
         let deleted = self.deletions.iter().map(|deletion| (&deletion.name, "delete the password"));
         let set = self.upsertions.iter().map(|upsertion| (&upsertion.name, "set the password"));
-        deleted.chain(set).map(|(user, detail)| change(format!("user:{user}"), detail, code(user))).collect()
+
+        let mut changes = Vec::new();
+        for (user, detail) in deleted.chain(set) {
+            let code = codes.get(user.as_str()).copied();
+            changes.push(change(format!("user:{user}"), detail, code));
+        }
+        changes
     }
 }

@@ -37,24 +37,37 @@ fn failed((code, message): Rejection) -> DescribeMirrorsResponse {
 }
 
 fn described(shell: &Shell, image: &Image, mirror: &Mirror, has_partitions: bool) -> DescribedMirror {
-    let topic = |topic: &MirroredTopic| response::MirroredTopic {
-        name: topic.name.clone(),
-        state: if mirror.is_paused && topic.is_copied() { Phase::Paused } else { topic.phase() }.name().to_owned(),
-        partition_count: image.topic(&topic.name).map_or(0, |local| local.partitions.len() as i32),
-        copied_ends: topic.ends.clone(),
-        partitions: match has_partitions && topic.is_copied() {
-            true => shell.mirrors.progress.partitions(topic.uuid()),
-            false => Vec::new(),
-        },
-    };
     DescribedMirror {
         name: mirror.name.clone(),
         id: mirror.uuid(),
         source_cluster_id: mirror.source_cluster_id.clone(),
         is_paused: mirror.is_paused,
         settings: settings::describe(mirror),
-        topics: image.mirrors.topics_of(&mirror.name).map(|mirrored| topic(mirrored)).collect(),
+        topics: image
+            .mirrors
+            .topics_of(&mirror.name)
+            .map(|mirrored| described_topic(shell, image, mirror, mirrored, has_partitions))
+            .collect(),
         findings: shell.mirrors.findings_of(mirror.uuid()).into_iter().map(finding).collect(),
+    }
+}
+
+fn described_topic(
+    shell: &Shell,
+    image: &Image,
+    mirror: &Mirror,
+    topic: &MirroredTopic,
+    has_partitions: bool,
+) -> response::MirroredTopic {
+    let phase = if mirror.is_paused && topic.is_copied() { Phase::Paused } else { topic.phase() };
+    let partitions =
+        if has_partitions && topic.is_copied() { shell.mirrors.progress.partitions(topic.uuid()) } else { Vec::new() };
+    response::MirroredTopic {
+        name: topic.name.clone(),
+        state: phase.name().to_owned(),
+        partition_count: image.topic(&topic.name).map_or(0, |local| local.partitions.len() as i32),
+        copied_ends: topic.ends.clone(),
+        partitions,
     }
 }
 

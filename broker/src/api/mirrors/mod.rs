@@ -14,6 +14,8 @@ use crate::security::access::Resource;
 /// Checks a right on the cluster. A mirror may create any topic and any ACL, so no smaller right will do.
 fn require(context: &RequestContext, operation: Operation) -> Result<(), Rejection> {
     let cluster = Resource::Cluster;
-    let explained = |code| (code, explain_denial(context.session.user(), operation, cluster.kind(), cluster.name()));
-    context.require(operation, cluster).map_err(explained)
+    context.require(operation, cluster).map_err(|code| {
+        let message = explain_denial(context.session.user(), operation, cluster.kind(), cluster.name());
+        (code, message)
+    })
 }

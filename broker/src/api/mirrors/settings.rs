@@ -42,13 +42,13 @@ pub(super) async fn create(
 
 fn add_report(report: Report, response: &mut AlterMirrorsResponse) {
     let count = |count: Option<usize>| count.map_or(-1, |count| count as i32);
-    let finding = |Finding { severity, kind, name, message, .. }| AlterFinding {
+    let findings = report.findings.into_iter().map(|Finding { severity, kind, name, message, .. }| AlterFinding {
         severity: severity.number(),
         kind: kind.name().to_owned(),
         name,
         message,
-    };
-    response.findings = report.findings.into_iter().map(finding).collect();
+    });
+    response.findings = findings.collect();
     response.topics = report.topics;
     response.groups = count(report.groups);
     response.acls = count(report.acls);

@@ -24,11 +24,6 @@ use crate::security::access::Resource;
 use crate::shell::Shell;
 
 pub(crate) fn handle(context: &RequestContext, request: AlterSubscriptionsRequest, _: &mut Actions) -> Answer {
-    let failed = |(code, message): Rejection| AlterSubscriptionsResponse {
-        error_code: code.number(),
-        error_message: Some(format!("{message:.2000}")),
-        ..Default::default()
-    };
     if let Err(denial) = require(context, Operation::AlterConfigs, Resource::Group(&request.name)) {
         return context.respond(&failed(denial));
     }
@@ -44,6 +39,14 @@ pub(crate) fn handle(context: &RequestContext, request: AlterSubscriptionsReques
             }
         }
     })
+}
+
+fn failed((code, message): Rejection) -> AlterSubscriptionsResponse {
+    AlterSubscriptionsResponse {
+        error_code: code.number(),
+        error_message: Some(format!("{message:.2000}")),
+        ..Default::default()
+    }
 }
 
 async fn operate(
@@ -128,8 +131,10 @@ async fn edit(
 }
 
 fn require(context: &RequestContext, operation: Operation, resource: Resource<'_>) -> Result<(), Rejection> {
-    let explained = |code| (code, explain_denial(context.session.user(), operation, resource.kind(), resource.name()));
-    context.require(operation, resource).map_err(explained)
+    context.require(operation, resource).map_err(|code| {
+        let message = explain_denial(context.session.user(), operation, resource.kind(), resource.name());
+        (code, message)
+    })
 }
 
 async fn ask_controller(shell: &Arc<Shell>, request: Request) -> Result<(), Rejection> {
@@ -166,8 +171,8 @@ impl ChangeRequest for AlterSubscriptionsRequest {
 fn without_secrets(AlteredSetting { name, value }: &AlteredSetting) -> String {
     let name = name.trim().to_ascii_lowercase();
     // A whole header, as in `Authorization: Bearer …`, may have been given as a name.
-    let is_in_name = |letter: char| letter.is_ascii_alphanumeric() || "._-".contains(letter);
-    let shown = name.split(|letter| !is_in_name(letter)).next().unwrap_or_default();
+    let mut words = name.split(|character: char| !character.is_ascii_alphanumeric() && !"._-".contains(character));
+    let shown = words.next().unwrap_or_default();
     match value {
         Some(url) if name == URL => format!("{URL}={}", without_query(url)),
         Some(value) if is_public_setting(&name) => format!("{shown}={value}"),

@@ -72,8 +72,11 @@ pub(crate) fn handle(context: &RequestContext, mut request: CreatePartitionsRequ
 }
 
 fn create_partitions_failed(requested: Vec<(String, i32)>, code: ErrorCode) -> CreatePartitionsResponse {
-    let result = |(name, _)| CreatePartitionsTopicResult { name, error_code: code.number(), ..Default::default() };
-    CreatePartitionsResponse { results: requested.into_iter().map(result).collect(), ..Default::default() }
+    let mut response = CreatePartitionsResponse::default();
+    for (name, _) in requested {
+        response.results.push(CreatePartitionsTopicResult { name, error_code: code.number(), ..Default::default() });
+    }
+    response
 }
 
 impl ChangeRequest for CreatePartitionsRequest {
@@ -83,10 +86,12 @@ impl ChangeRequest for CreatePartitionsRequest {
         }
 
         let codes = codes(response, |all| all.results.iter().map(|result| (result.name.as_str(), result.error_code)));
-        let code = |name: &str| codes.get(name).copied();
-        self.topics
-            .iter()
-            .map(|topic| change(topic_resource(&topic.name), format!("partitions={}", topic.count), code(&topic.name)))
-            .collect()
+
+        let mut changes = Vec::new();
+        for topic in &self.topics {
+            let code = codes.get(topic.name.as_str()).copied();
+            changes.push(change(topic_resource(&topic.name), format!("partitions={}", topic.count), code));
+        }
+        changes
     }
 }

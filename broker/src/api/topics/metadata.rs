@@ -122,13 +122,13 @@ fn reject_ids(context: &RequestContext, request: &MetadataRequest) -> Option<Met
     if context.version >= BY_ID || topics.iter().all(|topic| topic.name.is_some() && topic.topic_id.is_nil()) {
         return None;
     }
-    let rejected = |topic: &MetadataRequestTopic| MetadataResponseTopic {
+    let rejected = topics.iter().map(|topic| MetadataResponseTopic {
         error_code: ErrorCode::InvalidRequest.number(),
         name: Some(topic.name.clone().unwrap_or_default()),
         topic_id: topic.topic_id,
         ..MetadataResponseTopic::default()
-    };
-    Some(MetadataResponse { topics: topics.iter().map(rejected).collect(), ..MetadataResponse::default() })
+    });
+    Some(MetadataResponse { topics: rejected.collect(), ..MetadataResponse::default() })
 }
 
 /// Returns the requested names of topics that do not exist. If a request has an id, its name is ignored.
