@@ -12,13 +12,12 @@ use crate::outgoing::{self, Guard, OwnPorts};
 
 /// Returns the CAs for endpoints, once it has read those of `push.ca.file`.
 pub(super) fn authorities(config: &Config) -> Result<Authorities, StartError> {
-    let authorities = outgoing::authorities(config.push.authorities.clone(), StorePasswords::default());
-    if config.push.authorities.is_some() {
-        let wrong =
-            |why: String| StartError::Tls(format!("push.ca.file: {}", why.trim_start_matches("ssl.truststore: ")));
-        authorities.read().map_err(wrong)?;
+    let passwords = StorePasswords::default();
+    if let Some(source) = &config.push.authorities {
+        outgoing::check_authorities(source, &passwords)
+            .map_err(|reason| StartError::Tls(format!("push.ca.file: {reason}")))?;
     }
-    Ok(authorities)
+    Ok(outgoing::authorities(config.push.authorities.clone(), passwords))
 }
 
 /// `bound` has the addresses of this node for clients and for HTTP.
@@ -43,7 +42,15 @@ fn own_ports(config: &Config, node: &Arc<Node>, bound: &[SocketAddr]) -> OwnPort
 fn advertised(node: &Node) -> Vec<(String, u16)> {
     let image = node.image();
     let peers = node.node_addresses();
-    let listeners = image.brokers.values().flat_map(|broker| &broker.listeners);
-    let peers = peers.values().filter_map(|peer| address::split(peer)).filter_map(|(host, port)| Some((host, port?)));
-    listeners.map(|listener| (listener.host.clone(), listener.port)).chain(peers).collect()
+
+    let mut addresses = Vec::new();
+    for listener in image.brokers.values().flat_map(|broker| &broker.listeners) {
+        addresses.push((listener.host.clone(), listener.port));
+    }
+    for peer in peers.values() {
+        if let Some((host, Some(port))) = address::split(peer) {
+            addresses.push((host, port));
+        }
+    }
+    addresses
 }
