@@ -3,14 +3,16 @@
 use std::sync::Arc;
 
 use highwater_core::config::schema::DEFAULT_CONTEXT;
-use highwater_core::controller::registry::{Code, RegistryError, SubjectName, VersionName};
+use highwater_core::controller::registry::{
+    Code, RegistryError, StoredSchema, Subject, SubjectName, Version, VersionName,
+};
 use highwater_schema::frame::SchemaId;
 use serde_json::json;
 use uuid::Uuid;
 
 use super::objects::SchemaObject;
 use super::subjects::{prefixes, visible};
-use super::{Call, CallResult, ListPage, reply};
+use super::{Call, CallResult, ListPage, ShownVersions, reply};
 use crate::http::limits::{LISTED_SCHEMA_BYTES, LISTED_SCHEMAS};
 use crate::mirror::state::fetch_from_source;
 use crate::registry::Reader;
@@ -34,11 +36,8 @@ pub(super) async fn list(mut call: Call) -> CallResult {
     call.refuse("ruleType")?;
     call.writer.reader.catch_up().await;
     let prefixes = prefixes(&call, "")?;
-    let all = visible(&call.writer.reader, &prefixes).flat_map(|(name, subject)| {
-        let versions = move || subject.versions().filter(move |version| shown.has(version));
-        let first = if only_latest { versions().next_back().map_or(0, |latest| latest.number) } else { 0 };
-        versions().filter(move |version| version.number >= first).map(move |version| (name, version))
-    });
+    let all = visible(&call.writer.reader, &prefixes)
+        .flat_map(|(name, subject)| listed_versions(subject, shown, only_latest).map(move |version| (name, version)));
 
     let mut page = Vec::new();
     let mut bytes = 0;
@@ -63,37 +62,48 @@ pub(super) async fn list(mut call: Call) -> CallResult {
     Ok(reply(&objects))
 }
 
+/// Returns the versions of a subject that [`list`] shows.
+fn listed_versions(subject: &Subject, shown: ShownVersions, only_latest: bool) -> impl Iterator<Item = &Version> {
+    let mut first = 0;
+    if only_latest && let Some(latest) = subject.versions().rfind(|version| shown.has(version)) {
+        first = latest.number;
+    }
+    subject.versions().filter(move |version| shown.has(version) && version.number >= first)
+}
+
 pub(super) async fn by_id(mut call: Call, id: &str, part: IdAnswer) -> CallResult {
-    let missing = || RegistryError::new(Code::NoSchema, format!("there is no schema with id {id:.40}"));
-    let id = id.trim().parse().map_err(|_| missing())?;
+    let id = parse_id(id)?;
     let subject = subject_of_id(&mut call, id).await?;
-    let find = |reader: &Reader| reader.schema(&subject.context, SchemaId::Id(id)).map(|(_, _, schema)| schema.clone());
     let wants_max_id = call.flag("fetchMaxId")?;
     let or_deleted = call.flag("deleted")?;
+
+    // The schema of an id never changes, but its holders and the highest id do.
     let is_fixed = matches!(part, IdAnswer::Object | IdAnswer::Text) && !wants_max_id;
     let reader = &mut call.writer.reader;
     fetch_from_source(reader, &subject.context, SchemaId::Id(id)).await?;
-    let schema = if is_fixed { reader.known(find).await? } else { reader.newest(find).await? };
+    let schema = if is_fixed {
+        reader.known(|reader| schema_of_id(reader, &subject.context, id)).await?
+    } else {
+        reader.newest(|reader| schema_of_id(reader, &subject.context, id)).await?
+    };
 
     let reader = &call.writer.reader;
-    let image = Arc::clone(&call.writer.reader.image);
-    let is_shown =
-        |holder: &&VersionName| reader.sees(&holder.subject) && (or_deleted || image.registry.is_live(holder));
     match part {
         IdAnswer::Subjects => {
-            let mut names: Vec<_> =
-                schema.holders().filter(is_shown).map(|holder| holder.subject.to_string()).collect();
+            let holders = shown_holders(reader, &schema, or_deleted);
+            let mut names: Vec<_> = holders.map(|holder| holder.subject.to_string()).collect();
             names.dedup();
             call.reply_page(names)
         }
         IdAnswer::Versions => {
             let mut versions = Vec::new();
-            for holder in schema.holders().filter(is_shown) {
+            for holder in shown_holders(reader, &schema, or_deleted) {
                 versions.push(json!({ "subject": holder.subject.to_string(), "version": holder.number }));
             }
             call.reply_page(versions)
         }
         IdAnswer::Object | IdAnswer::Text => {
+            let image = Arc::clone(&reader.image);
             let version = image.registry.versions(&subject).rfind(|version| version.id == id && reader.sees(&subject));
             let mut object = match version {
                 Some(version) => SchemaObject::of_version(&call, &subject, version),
@@ -103,6 +113,27 @@ pub(super) async fn by_id(mut call: Call, id: &str, part: IdAnswer) -> CallResul
             object.reply(call, part == IdAnswer::Text).await
         }
     }
+}
+
+fn parse_id(text: &str) -> Result<i32, RegistryError> {
+    text.trim()
+        .parse()
+        .map_err(|_| RegistryError::new(Code::NoSchema, format!("there is no schema with id {text:.40}")))
+}
+
+fn schema_of_id(reader: &Reader, context: &str, id: i32) -> Result<StoredSchema, RegistryError> {
+    let (_, _, schema) = reader.schema(context, SchemaId::Id(id))?;
+    Ok(schema.clone())
+}
+
+/// Returns the versions that have a schema, and that the caller may see.
+fn shown_holders<'a>(
+    reader: &'a Reader,
+    schema: &'a StoredSchema,
+    or_deleted: bool,
+) -> impl Iterator<Item = &'a VersionName> {
+    let visible = schema.holders().filter(move |holder| reader.sees(&holder.subject));
+    visible.filter(move |holder| or_deleted || reader.image.registry.is_live(holder))
 }
 
 /// Returns the subject that chooses the context of an id, and the version that the answer names. A deserializer that knows nothing
