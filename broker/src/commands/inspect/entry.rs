@@ -89,15 +89,14 @@ fn within(path: &Path, depth: usize) -> Line {
 fn record_line(line: Line, record: &Record) -> Line {
     let key = text(record.key.as_ref());
     let value = text(record.value.as_ref());
-    let headers: Vec<Value> = record
-        .headers
-        .iter()
-        .map(|header| {
-            let key = text(Some(&header.key));
-            let value = text(header.value.as_ref());
-            json!({ key.name("key"): key.value, value.name("value"): value.value })
-        })
-        .collect();
+
+    let mut headers = Vec::new();
+    for header in &record.headers {
+        let key = text(Some(&header.key));
+        let value = text(header.value.as_ref());
+        headers.push(json!({ key.name("key"): key.value, value.name("value"): value.value }));
+    }
+
     line.with("offset", record.offset)
         .with("timestamp", record.timestamp)
         .with(key.name("key"), key.value)
@@ -122,10 +121,10 @@ impl ShownBytes {
 }
 
 fn text(bytes: Option<&Bytes>) -> ShownBytes {
-    match bytes.map(|bytes| std::str::from_utf8(bytes).map_err(|_| STANDARD.encode(bytes))) {
-        None => ShownBytes { is_base64: false, value: Value::Null },
-        Some(Ok(text)) => ShownBytes { is_base64: false, value: text.into() },
-        Some(Err(base64)) => ShownBytes { is_base64: true, value: base64.into() },
+    let Some(bytes) = bytes else { return ShownBytes { is_base64: false, value: Value::Null } };
+    match std::str::from_utf8(bytes) {
+        Ok(text) => ShownBytes { is_base64: false, value: text.into() },
+        Err(_) => ShownBytes { is_base64: true, value: STANDARD.encode(bytes).into() },
     }
 }
 

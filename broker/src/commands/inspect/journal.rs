@@ -38,8 +38,10 @@ pub(super) fn read_files(disk: &Arc<dyn Disk>, dir: &Path, is_used: bool) -> Res
 
 /// The directory with the journal's files.
 pub(super) fn dir_of(disk: &Arc<dyn Disk>, root: &Path) -> PathBuf {
-    let apart = Place::find(disk.as_ref(), root, None).ok().filter(|place| place.other_dir().is_some());
-    apart.map_or_else(|| root.join("journal"), |place| place.dir())
+    match Place::find(disk.as_ref(), root, None) {
+        Ok(place) if place.other_dir().is_some() => place.dir(),
+        _ => root.join("journal"),
+    }
 }
 
 fn is_whole(journal: &JournalReport) -> bool {

@@ -150,28 +150,23 @@ fn dispatch(
         from: arguments.from,
         to: arguments.to,
     };
-    if is_dir {
-        let has = |name: &str| path.join(name).exists();
-        if has("logs") || has("journal") || has(IDENTITY_FILE) {
-            return DataDirectory::read(disk, path, out, tally)?.inspect_logs(
-                arguments.log.as_deref(),
-                &shown,
-                out,
-                tally,
-            );
-        }
-        if let Some(log) = &arguments.log {
-            return Err(InspectError::NotFound(format!(
-                "{} is not a data directory, so it has no log {log}",
-                path.display()
-            )));
-        }
-        if has(META) || !inspect::segments(disk.as_ref(), path).map_err(unreadable)?.is_empty() {
-            return inspect_log_dir(disk, path, &shown, out, tally);
-        }
-        return inspect_journal(disk, path, &shown, out, tally);
+    if !is_dir {
+        return inspect_file(disk, path, &shown, out, tally);
     }
-    inspect_file(disk, path, &shown, out, tally)
+
+    let is_data_directory = ["logs", "journal", IDENTITY_FILE].iter().any(|name| path.join(name).exists());
+    if is_data_directory {
+        let directory = DataDirectory::read(disk, path, out, tally)?;
+        return directory.inspect_logs(arguments.log.as_deref(), &shown, out, tally);
+    }
+    if let Some(log) = &arguments.log {
+        let reason = format!("{} is not a data directory, so it has no log {log}", path.display());
+        return Err(InspectError::NotFound(reason));
+    }
+    if path.join(META).exists() || !inspect::segments(disk.as_ref(), path).map_err(unreadable)?.is_empty() {
+        return inspect_log_dir(disk, path, &shown, out, tally);
+    }
+    inspect_journal(disk, path, &shown, out, tally)
 }
 
 fn unreadable(error: StorageError) -> InspectError {
@@ -405,18 +400,17 @@ impl<'a> DataDirectory<'a> {
                 )));
             }
             Some(_) => tally.is_part = true,
-            None => {
+            // A damaged log.meta has been reported already, and may belong to a log that seems to be missing.
+            None if known.len() == names.len() && self.usage == DirectoryUsage::Free => {
                 for (id, _) in replay.logs.iter().filter(|(id, log)| !log.is_dropped && !known.contains(id)) {
                     let reason = format!(
                         "the directory of log {} is missing, although the journal has no record of its deletion",
                         id.0
                     );
-                    // A damaged log.meta has been reported already, and may belong to this log.
-                    if known.len() == names.len() && self.usage == DirectoryUsage::Free {
-                        tally.findings.push(FileFinding::damage(&logs, 0, reason));
-                    }
+                    tally.findings.push(FileFinding::damage(&logs, 0, reason));
                 }
             }
+            None => {}
         }
         Ok(())
     }
@@ -462,16 +456,22 @@ impl<'a> DataDirectory<'a> {
                 return Vec::new();
             }
         };
+
         let folders = entries.into_iter().filter(|entry| entry.is_dir).map(|entry| entry.name);
-        let (left, names) = folders.partition::<Vec<_>, _>(|name| inspect::is_leftover(name));
-        for name in left {
+        let (leftovers, others) = folders.partition::<Vec<_>, _>(|name| inspect::is_leftover(name));
+        for name in leftovers {
             let reason = "a log that was being created or deleted; a start deletes it";
             tally.findings.push(FileFinding::new(Severity::Note, &logs.join(name), 0, reason));
         }
-        let (names, strange) =
-            names.into_iter().partition(|name| is_log_name(name) || self.has_files(&logs.join(name)));
-        for name in strange {
-            tally.findings.push(FileFinding::new(Severity::Note, &logs.join(name), 0, "not a log; a start ignores it"));
+
+        let mut names = Vec::new();
+        for name in others {
+            let dir = logs.join(&name);
+            if is_log_name(&name) || self.has_files(&dir) {
+                names.push(name);
+            } else {
+                tally.findings.push(FileFinding::new(Severity::Note, &dir, 0, "not a log; a start ignores it"));
+            }
         }
         names
     }
@@ -514,7 +514,11 @@ impl Summary {
     }
 
     pub(crate) fn damages(&self) -> usize {
-        self.findings.iter().filter(|finding| finding.severity == Severity::Damage).count()
+        self.count(Severity::Damage)
+    }
+
+    fn count(&self, severity: Severity) -> usize {
+        self.findings.iter().filter(|finding| finding.severity == severity).count()
     }
 
     /// Prints each problem once, and how much was checked.
@@ -527,7 +531,7 @@ impl Summary {
             }
         }
         self.findings = reported;
-        let count = |severity| self.findings.iter().filter(|finding| finding.severity == severity).count();
+
         let line = Line::new("summary", 0)
             .with("state", if self.damages() == 0 { "good" } else { "damaged" })
             .with("checked", if self.is_part { "a part" } else { "all" })
@@ -536,9 +540,9 @@ impl Summary {
             .with("segment_bytes", self.bytes)
             .with("batches", self.batches)
             .with("records", self.records)
-            .with("damages", count(Severity::Damage))
-            .with("torn", count(Severity::Torn))
-            .with("notes", count(Severity::Note));
+            .with("damages", self.damages())
+            .with("torn", self.count(Severity::Torn))
+            .with("notes", self.count(Severity::Note));
         out.always(&line);
     }
 }
