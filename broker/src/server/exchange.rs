@@ -182,16 +182,17 @@ async fn plain(
 
 /// Checks a token (RFC 7628), and returns its user and how long it is good.
 async fn token(shell: &Shell, settings: &LoginSettings, message: &[u8]) -> Result<(String, Duration), LoginError> {
-    let malformed = || LoginError::Malformed("the OAUTHBEARER message is not n,[a=NAME],^Aauth=Bearer TOKEN^A^A");
-    let (other, token) = std::str::from_utf8(message).ok().and_then(parse_token).ok_or_else(malformed)?;
+    let Some((claimed_user, token)) = std::str::from_utf8(message).ok().and_then(parse_token) else {
+        return Err(LoginError::Malformed("the OAUTHBEARER message is not n,[a=NAME],^Aauth=Bearer TOKEN^A^A"));
+    };
+
     let checker = settings.tokens.as_ref().and_then(|settings| shell.tokens.get(settings));
     let checker = checker.ok_or(LoginError::Mechanism)?;
     let token = checker.check(token).await.map_err(LoginError::Token)?;
-    if other.is_some_and(|other| other != token.user) {
-        Err(LoginError::OtherUser)
-    } else {
-        Ok((token.user, token.lifetime))
+    if claimed_user.is_some_and(|claimed| claimed != token.user) {
+        return Err(LoginError::OtherUser);
     }
+    Ok((token.user, token.lifetime))
 }
 
 /// Returns the user that the client wants to be, if it names one, and the token. Extensions have no meaning here.

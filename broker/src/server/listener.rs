@@ -100,14 +100,15 @@ fn time_to_wait(shell: &Shell, address: IpAddr) -> Result<Duration, ConnectionLi
     let image = shell.image();
     let quota = image.security.quotas.of_address(address, counted_as(address));
     let Some((sharing, rate)) = quota else { return Ok(Duration::ZERO) };
-    let charge = |connections| {
-        let who = (sharing.clone(), QuotaKey::ConnectionCreationRate);
-        shell.meters.charge(who, rate, connections, shell.clocks.uptime())
-    };
-    if charge(0.0) >= BURST {
+    let meter = (sharing, QuotaKey::ConnectionCreationRate);
+
+    // A charge of nothing tells how long the wait is already, so a rejected connection does not make it longer.
+    let backlog = shell.meters.charge(meter.clone(), rate, 0.0, shell.clocks.uptime());
+    if backlog >= BURST {
         return Err(ConnectionLimit::Rate(rate));
     }
-    let wait = charge(1.0);
+
+    let wait = shell.meters.charge(meter, rate, 1.0, shell.clocks.uptime());
     shell.metrics.count_throttled(QuotaKey::ConnectionCreationRate, wait);
     Ok(wait)
 }

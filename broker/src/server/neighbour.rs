@@ -22,22 +22,37 @@ pub(crate) fn reached_address(stream: &TcpStream, client: SocketAddr) -> Option<
 /// Returns whether an address is in a network of this host, but is not the gateway. Connections to a container's
 /// published ports come from the gateway, and for these clients `localhost` is right.
 fn is_neighbour(routes: &str, client: Ipv4Addr) -> bool {
-    let routes: Vec<[Ipv4Addr; 3]> = routes.lines().skip(1).filter_map(route).collect();
-    let is_gateway = routes.iter().any(|[_, gateway, _]| *gateway == client);
-    let is_near = |[network, gateway, mask]: &[Ipv4Addr; 3]| {
-        gateway.is_unspecified() && !mask.is_unspecified() && client & *mask == *network
-    };
-    !is_gateway && routes.iter().any(is_near)
+    let routes: Vec<KernelRoute> = routes.lines().skip(1).filter_map(KernelRoute::parse).collect();
+    let is_gateway = routes.iter().any(|route| route.gateway == client);
+    !is_gateway && routes.iter().any(|route| route.reaches_directly(client))
 }
 
-/// Reads destination, gateway and mask from one line.
-fn route(line: &str) -> Option<[Ipv4Addr; 3]> {
-    let fields: Vec<&str> = line.split_whitespace().collect();
-    // Each number is in network byte order, but printed as if it were in this host's.
-    let address = |position: usize| {
-        u32::from_str_radix(fields.get(position)?, 16).ok().map(|bits| Ipv4Addr::from(bits.to_ne_bytes()))
-    };
-    Some([address(1)?, address(2)?, address(7)?])
+/// One line of [`ROUTES`].
+struct KernelRoute {
+    network: Ipv4Addr,
+    gateway: Ipv4Addr,
+    mask: Ipv4Addr,
+}
+
+impl KernelRoute {
+    fn parse(line: &str) -> Option<Self> {
+        let fields: Vec<&str> = line.split_whitespace().collect();
+        Some(Self {
+            network: parse_address(fields.get(1)?)?,
+            gateway: parse_address(fields.get(2)?)?,
+            mask: parse_address(fields.get(7)?)?,
+        })
+    }
+
+    fn reaches_directly(&self, address: Ipv4Addr) -> bool {
+        self.gateway.is_unspecified() && !self.mask.is_unspecified() && address & self.mask == self.network
+    }
+}
+
+/// The number is in network byte order, but printed as if it were in this host's.
+fn parse_address(hex: &str) -> Option<Ipv4Addr> {
+    let bits = u32::from_str_radix(hex, 16).ok()?;
+    Some(Ipv4Addr::from(bits.to_ne_bytes()))
 }
 
 #[cfg(test)]

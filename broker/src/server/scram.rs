@@ -51,8 +51,10 @@ impl<'a> ClientFirst<'a> {
         let user = attributes.next().and_then(|attribute| attribute.strip_prefix("n="));
         let user = user.and_then(name).ok_or(LoginError::Malformed("no valid user name"))?;
         let nonce = attributes.next().and_then(|attribute| attribute.strip_prefix("r="));
-        let is_nonce = |nonce: &&str| !nonce.is_empty() && nonce.bytes().all(|byte| byte.is_ascii_graphic());
-        let nonce = nonce.filter(is_nonce).ok_or(LoginError::Malformed("no valid nonce"))?;
+        let nonce = nonce.unwrap_or_default();
+        if nonce.is_empty() || !nonce.bytes().all(|byte| byte.is_ascii_graphic()) {
+            return Err(LoginError::Malformed("no valid nonce"));
+        }
         if attributes.any(|attribute| attribute.eq_ignore_ascii_case("tokenauth=true")) {
             return Err(LoginError::Malformed("delegation tokens are not supported"));
         }
