@@ -41,13 +41,8 @@ pub(crate) struct Traffic(RwLock<HashMap<Uuid, TrafficCounters>>);
 
 impl Traffic {
     pub(crate) fn count(&self, node: &Node, direction: Direction, volume: Volume) {
-        let add = |counters: &TrafficCounters| {
-            let [bytes, records] = &counters[direction as usize];
-            bytes.fetch_add(volume.bytes, Ordering::Relaxed);
-            records.fetch_add(volume.records, Ordering::Relaxed);
-        };
         if let Some(counters) = self.0.read().get(&volume.topic_id) {
-            return add(counters);
+            return add(counters, direction, volume);
         }
 
         let image = node.image();
@@ -58,7 +53,7 @@ impl Traffic {
             let kept = topics.len();
             topics.reserve(kept);
         }
-        add(topics.entry(volume.topic_id).or_default());
+        add(topics.entry(volume.topic_id).or_default(), direction, volume);
     }
 
     /// Writes the counters of existing topics. Those with a replica here start at 0, so that a rate includes their first records.
@@ -67,9 +62,6 @@ impl Traffic {
         let own = node.identity().node_id;
         let mut rows = Vec::new();
         for topic in image.topics() {
-            let load = |counters: &TrafficCounters| {
-                counters.as_flattened().iter().map(|counter| counter.load(Ordering::Relaxed)).collect()
-            };
             let counted: Option<Vec<u64>> = self.0.read().get(&topic.id).map(load);
             if counted.is_some() || topic.partitions.iter().any(|partition| partition.has_replica_on(own)) {
                 rows.push((format!("topic=\"{}\"", topic.name), counted.unwrap_or_else(|| vec![0; METRICS.len()])));
@@ -82,4 +74,15 @@ impl Traffic {
             }
         }
     }
+}
+
+fn add(counters: &TrafficCounters, direction: Direction, volume: Volume) {
+    let [bytes, records] = &counters[direction as usize];
+    bytes.fetch_add(volume.bytes, Ordering::Relaxed);
+    records.fetch_add(volume.records, Ordering::Relaxed);
+}
+
+/// Returns the values in the order of [`METRICS`].
+fn load(counters: &TrafficCounters) -> Vec<u64> {
+    counters.as_flattened().iter().map(|counter| counter.load(Ordering::Relaxed)).collect()
 }

@@ -50,12 +50,13 @@ impl EventBudget {
     /// Starts a new minute. Returns an event for each kind of which the last one left some out.
     pub(super) fn renew(&mut self) -> Vec<Event> {
         let exceeded = std::mem::take(self).kinds.into_iter().filter(|(_, counts)| counts.left_out > 0);
-        let summary = |(message, counts): (String, EventCounts)| {
+        let mut summaries = Vec::new();
+        for (message, counts) in exceeded {
             let mut event = Event::new(Level::INFO, "too many events of one kind; only the log has all of them");
             event.add("kind", message);
             event.add("left_out", counts.left_out);
-            event
-        };
-        exceeded.map(summary).collect()
+            summaries.push(event);
+        }
+        summaries
     }
 }

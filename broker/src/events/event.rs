@@ -36,10 +36,18 @@ impl Event {
 
     /// Returns the host of the client that caused the event, or an empty text.
     pub(super) fn host(&self) -> &str {
-        let field = |wanted: &str| self.fields.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.as_str());
+        if let Some(address) = self.field("address") {
+            return address;
+        }
+
         // Lines about connections have a host and a port.
-        let of_connection = || Some(field("client")?.rsplit_once(':')?.0);
-        field("address").or_else(of_connection).unwrap_or_default()
+        let client = self.field("client").unwrap_or_default();
+        client.rsplit_once(':').map_or("", |(host, _port)| host)
+    }
+
+    fn field(&self, name: &str) -> Option<&str> {
+        let (_, value) = self.fields.iter().find(|(key, _)| key == name)?;
+        Some(value)
     }
 
     /// Returns the event as a line of JSON.

@@ -50,12 +50,15 @@ pub(crate) fn set(logger: &'static str, level: Option<LevelFilter>) {
 impl Levels {
     /// Returns a filter as in `RUST_LOG`, in which the last level of a target counts. No client can silence the audit log.
     fn text(&self, changed: &BTreeMap<&'static str, LevelFilter>) -> String {
-        let part = |(logger, level): (&&str, &LevelFilter)| match *logger {
-            ROOT => format!(",{level}"),
-            target => format!(",{target}={level}"),
-        };
-        let changed: String = changed.iter().map(part).collect();
-        format!("{}{changed},audit={}", self.configured, level_in(&self.configured, "audit"))
+        let mut parts = vec![self.configured.clone()];
+        for (&logger, level) in changed {
+            match logger {
+                ROOT => parts.push(level.to_string()),
+                target => parts.push(format!("{target}={level}")),
+            }
+        }
+        parts.push(format!("audit={}", level_in(&self.configured, "audit")));
+        parts.join(",")
     }
 }
 

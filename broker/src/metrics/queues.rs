@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use highwater_core::controller::image::Image;
 use uuid::Uuid;
 
 use super::lag::escape_label;
@@ -10,9 +11,6 @@ use crate::shell::Shell;
 
 pub(super) fn write(page: &mut Page, shell: &Shell) {
     let image = shell.image();
-    let labels = |group: &str, topic_id: Uuid| {
-        image.topic_by_id(topic_id).map(|topic| format!("group=\"{}\",topic=\"{}\"", escape_label(group), topic.name))
-    };
     page.gauge(
         "highwater_share_sessions",
         "Share sessions: one for each share consumer that fetches here.",
@@ -26,7 +24,7 @@ pub(super) fn write(page: &mut Page, shell: &Shell) {
     );
     let written = shell.queues.written_dead_letters.lock().clone();
     for ((group, topic_id), count) in written {
-        if let Some(labels) = labels(&group, topic_id) {
+        if let Some(labels) = queue_labels(&image, &group, topic_id) {
             page.sample("highwater_queue_dead_letters_total", &labels, count);
         }
     }
@@ -37,14 +35,14 @@ pub(super) fn write(page: &mut Page, shell: &Shell) {
         "Records that left a queue without being done, and without a dead letter.",
     );
     for ((group, topic_id, reason), count) in shell.node.dropped_records() {
-        if let Some(labels) = labels(&group, topic_id) {
+        if let Some(labels) = queue_labels(&image, &group, topic_id) {
             page.sample("highwater_queue_dropped_total", &format!("{labels},reason=\"{}\"", reason.name()), count);
         }
     }
 
     let mut unwritten: BTreeMap<String, usize> = BTreeMap::new();
     for (id, (count, _)) in shell.queues.unwritten_dead_letters.lock().iter() {
-        if let Some(labels) = labels(&id.group, id.topic_id) {
+        if let Some(labels) = queue_labels(&image, &id.group, id.topic_id) {
             *unwritten.entry(labels).or_default() += count;
         }
     }
@@ -56,4 +54,10 @@ pub(super) fn write(page: &mut Page, shell: &Shell) {
     for (labels, count) in unwritten {
         page.sample("highwater_queue_unwritten_letters", &labels, count);
     }
+}
+
+/// Returns nothing if the topic does not exist.
+fn queue_labels(image: &Image, group: &str, topic_id: Uuid) -> Option<String> {
+    let topic = image.topic_by_id(topic_id)?;
+    Some(format!("group=\"{}\",topic=\"{}\"", escape_label(group), topic.name))
 }

@@ -56,14 +56,19 @@ fn write_bucket(page: &mut Page, bucket: &DescribedBucket, is_owned: bool, topic
     });
 }
 
-/// A leader without a backup counts from its election.
 fn oldest_backup_ms(bucket: &DescribedBucket, topics: &[RemoteTopic]) -> i64 {
-    let age = |age_ms: i64, led_ms: i64| if age_ms >= 0 { age_ms } else { led_ms.max(0) };
-    let partitions = topics.iter().filter(|topic| topic.backup_interval_ms >= 0).flat_map(|topic| &topic.partitions);
-    let ages = partitions
-        .filter(|partition| !partition.is_restoring)
-        .map(|partition| age(partition.backup_age_ms, partition.led_ms));
-    ages.fold(age(bucket.backup_age_ms, bucket.led_ms), i64::max)
+    let mut oldest_ms = time_without_backup_ms(bucket.backup_age_ms, bucket.led_ms);
+    for topic in topics.iter().filter(|topic| topic.backup_interval_ms >= 0) {
+        for partition in topic.partitions.iter().filter(|partition| !partition.is_restoring) {
+            oldest_ms = oldest_ms.max(time_without_backup_ms(partition.backup_age_ms, partition.led_ms));
+        }
+    }
+    oldest_ms
+}
+
+/// A leader without a backup counts from its election.
+fn time_without_backup_ms(backup_age_ms: i64, led_ms: i64) -> i64 {
+    if backup_age_ms >= 0 { backup_age_ms } else { led_ms.max(0) }
 }
 
 fn write_partitions(page: &mut Page, topics: &[RemoteTopic]) {

@@ -75,8 +75,8 @@ impl Finding {
 
 impl Ord for Finding {
     fn cmp(&self, other: &Self) -> std::cmp::Ordering {
-        let key = |finding: &Self| (Reverse(finding.severity), finding.kind);
-        (key(self), &self.name, &self.message).cmp(&(key(other), &other.name, &other.message))
+        let own = (Reverse(self.severity), self.kind, &self.name, &self.message);
+        own.cmp(&(Reverse(other.severity), other.kind, &other.name, &other.message))
     }
 }
 
