@@ -54,15 +54,19 @@ async fn create_user(shell: &Arc<Shell>, user: &str, password: &Password) -> boo
         ScramMechanism::ALL.map(|mechanism| (mechanism, credential(mechanism, password.text())))
     });
     let Ok(derived) = derived.await else { return false };
-    let edit = |(mechanism, credential): (ScramMechanism, _)| CredentialEdit {
-        user: user.to_owned(),
-        mechanism: mechanism.number(),
-        credential: Some(credential),
-        only_if_new: true,
-    };
+
+    let mut edits = Vec::new();
+    for (mechanism, credential) in derived {
+        edits.push(CredentialEdit {
+            user: user.to_owned(),
+            mechanism: mechanism.number(),
+            credential: Some(credential),
+            only_if_new: true,
+        });
+    }
 
     let mut actions = Actions::default();
-    let request = Request::AlterCredentials(derived.map(edit).to_vec());
+    let request = Request::AlterCredentials(edits);
     let reply = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
     actions.run(&shell.notifiers);
     let Ok(Reply::AlterCredentials(response)) = reply.await else { return false };

@@ -8,14 +8,13 @@ use highwater_core::controller::registration::Registration;
 use highwater_node::NodeOptions;
 use highwater_storage::journal::record::Boot;
 use highwater_storage::store::Options;
-use tokio::net::TcpSocket;
 
 use super::limits::INDEX_BYTES;
 use super::ports::KafkaPorts;
 use crate::base::descriptors::Descriptors;
 use crate::base::memory_limit::scaled;
+use crate::config::Config;
 use crate::config::address::joined;
-use crate::config::{Config, KafkaListener};
 
 pub(super) fn node_options(config: &Config, kafka: &KafkaPorts) -> NodeOptions {
     let alone = config.future_peer.as_ref().map(|(node, _)| node);
@@ -46,10 +45,14 @@ pub(super) fn node_options(config: &Config, kafka: &KafkaPorts) -> NodeOptions {
 
 /// Returns Kafka's settings, with the id, directory and addresses that this node really uses.
 fn settings_in_use(config: &Config, KafkaPorts { sockets, advertised }: &KafkaPorts) -> Settings {
-    let bound = |(listener, socket): (&KafkaListener, &TcpSocket)| {
-        socket.local_addr().map_or_else(|_| listener.bind.clone(), |address| format!("{}://{address}", listener.name))
-    };
-    let bound: Vec<String> = config.listeners.iter().zip(sockets).map(bound).collect();
+    let mut bound = Vec::new();
+    for (listener, socket) in config.listeners.iter().zip(sockets) {
+        match socket.local_addr() {
+            Ok(address) => bound.push(format!("{}://{address}", listener.name)),
+            Err(_) => bound.push(listener.bind.clone()),
+        }
+    }
+
     let advertised =
         advertised.iter().map(|listener| format!("{}://{}", listener.name, joined(&listener.host, listener.port)));
     let id = config.node_id.to_string();

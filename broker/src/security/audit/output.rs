@@ -58,15 +58,19 @@ impl Output {
 
 /// Appends to a file. Opens it again if it was renamed or deleted, as `logrotate` does.
 fn append(path: &Path, open: &mut Option<File>, lines: &str) -> Result<()> {
-    let is_same = |file: &File| match (file.metadata(), path.metadata()) {
-        (Ok(file), Ok(there)) => (file.dev(), file.ino()) == (there.dev(), there.ino()),
-        _ => false,
-    };
-    let file = match open.take().filter(is_same) {
+    let file = match open.take().filter(|file| is_at(file, path)) {
         Some(file) => file,
         None => OpenOptions::new().append(true).create(true).mode(MODE).open(path)?,
     };
     open.insert(file).write_all(lines.as_bytes())
+}
+
+/// Whether `path` still names an open file.
+fn is_at(file: &File, path: &Path) -> bool {
+    match (file.metadata(), path.metadata()) {
+        (Ok(open), Ok(named)) => open.dev() == named.dev() && open.ino() == named.ino(),
+        _ => false,
+    }
 }
 
 #[cfg(test)]
