@@ -39,12 +39,16 @@ impl Probe {
 }
 
 async fn read_back(bucket: &OpenBucket, folder: &str, key: &str) -> Result<(), BucketError> {
-    let fault = |what| Err(BucketError::Failed(format!("{} {what} {key}, which was just written", bucket.url())));
-    if bucket.get(key, Some(1..CONTENT.len() as u64)).await? != CONTENT[1..] {
-        return fault("returns other bytes for");
+    let bytes = bucket.get(key, Some(1..CONTENT.len() as u64)).await?;
+    if bytes != CONTENT[1..] {
+        let reason = format!("{} returns other bytes for {key}, which was just written", bucket.url());
+        return Err(BucketError::Failed(reason));
     }
-    if !bucket.list(folder).await?.iter().any(|listed| listed.key == key) {
-        return fault("does not list");
+
+    let objects = bucket.list(folder).await?;
+    if !objects.iter().any(|object| object.key == key) {
+        let reason = format!("{} does not list {key}, which was just written", bucket.url());
+        return Err(BucketError::Failed(reason));
     }
     Ok(())
 }

@@ -59,18 +59,27 @@ pub(super) fn scope(address: IpAddr) -> AddressScope {
         return range.map_or(AddressScope::Public, |(.., scope)| *scope);
     };
 
-    let inner = |high: u16, low: u16| scope(Ipv4Addr::from_bits(u32::from(high) << 16 | u32::from(low)).into());
     match v6.segments() {
         _ if v6.is_unspecified() => AddressScope::Unusable,
         // NAT64 and 6to4 lead to the IPv4 address inside.
-        [0x64, 0xff9b, 0, 0, 0, 0, high, low] | [0x2002, high, low, ..] => inner(high, low),
-        [0x64, 0xff9b, 1, .., high, low] => inner(high, low).max(AddressScope::Private),
+        [0x64, 0xff9b, 0, 0, 0, 0, high, low] | [0x2002, high, low, ..] => embedded_scope(high, low),
+        [0x64, 0xff9b, 1, .., high, low] => embedded_scope(high, low).max(AddressScope::Private),
         _ => {
-            let first = |[high, low]: [u16; 2]| Ipv6Addr::new(high, low, 0, 0, 0, 0, 0, 0).into();
-            let range = V6.iter().find(|(groups, bits, _)| is_in_range(address, first(*groups), *bits));
-            range.map_or(AddressScope::Private, |(.., scope)| *scope)
+            for &([high, low], bits, scope) in &V6 {
+                let first = Ipv6Addr::new(high, low, 0, 0, 0, 0, 0, 0);
+                if is_in_range(address, first.into(), bits) {
+                    return scope;
+                }
+            }
+            AddressScope::Private
         }
     }
+}
+
+/// Returns the scope of the IPv4 address in two groups of an IPv6 address.
+fn embedded_scope(high: u16, low: u16) -> AddressScope {
+    let address = Ipv4Addr::from_bits(u32::from(high) << 16 | u32::from(low));
+    scope(address.into())
 }
 
 /// Whether a range has only addresses of [`AddressScope::Local`].

@@ -178,18 +178,21 @@ pub(super) async fn connect(
     protocol: Protocol,
     tls: Option<&PeerTls>,
 ) -> io::Result<PeerStream> {
-    let socket = async || {
-        let socket = TcpStream::connect(address).await?;
-        super::set_socket_options(&socket).map(|()| socket)
-    };
-    let Some(tls) = tls else { return Ok(PeerStream::plain(socket().await?)) };
-    match tls.connect(to, socket().await?, protocol).await {
+    let socket = open_socket(address).await?;
+    let Some(tls) = tls else { return Ok(PeerStream::plain(socket)) };
+    match tls.connect(to, socket, protocol).await {
         Err(error) if !tls.is_required => {
             tracing::debug!(node = %to, %error, "connecting to another node without TLS");
-            Ok(PeerStream::plain(socket().await?))
+            Ok(PeerStream::plain(open_socket(address).await?))
         }
         connected => connected,
     }
+}
+
+async fn open_socket(address: SocketAddr) -> io::Result<TcpStream> {
+    let socket = TcpStream::connect(address).await?;
+    super::set_socket_options(&socket)?;
+    Ok(socket)
 }
 
 /// Says what a failed handshake means.

@@ -329,11 +329,8 @@ impl<'a> Driver<'a> {
         match answer {
             Answer::Done => self.conclude(batch, |_| None, time),
             Answer::Partial { failed, rejected } => {
-                note_error(&format!(
-                    "the endpoint named {} of {} records as failed",
-                    failed.len(),
-                    batch.records.len()
-                ));
+                let error = format!("the endpoint named {} of {} records as failed", failed.len(), batch.records.len());
+                note_error(&error);
                 self.receive_partial(batch, &failed, &rejected, time);
             }
             Answer::Failed { reason, cause, retry_after_ms } => {

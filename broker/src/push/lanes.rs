@@ -170,11 +170,14 @@ impl<'a> Lanes<'a> {
         } else {
             0
         };
-        let sort_key = |record: &Held| (if is_unordered { record.due_at } else { 0 }, record.offset);
 
         let lane = self.lanes.entry(number).or_default();
         lane.kept_bytes += kept_bytes(&record);
-        let index = lane.waiting.partition_point(|other| sort_key(other) < sort_key(&record));
+        let index = if is_unordered {
+            lane.waiting.partition_point(|other| (other.due_at, other.offset) < (record.due_at, record.offset))
+        } else {
+            lane.waiting.partition_point(|other| other.offset < record.offset)
+        };
         lane.waiting.insert(index, record);
     }
 
