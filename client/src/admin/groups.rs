@@ -285,12 +285,18 @@ impl Admin {
         let (_, response) = self.call_coordinator(group, &request, offset_commit_code).await?;
 
         let what = || format!("setting the offsets of group {group}");
+        // Newer versions of the response have the id of a topic in place of its name.
+        let names: BTreeMap<_, _> = request.topics.iter().map(|topic| (topic.topic_id, &topic.name)).collect();
         for topic in &response.topics {
+            let name = match names.get(&topic.topic_id) {
+                Some(name) if topic.name.is_empty() => name,
+                _ => &topic.name,
+            };
             for partition in &topic.partitions {
                 let code = partition.error_code;
                 let has_members = code == ErrorCode::UnknownMemberId.number();
                 let advice = has_members.then_some("the group has members: stop them first");
-                let denied = denied_name(code, group, &topic.name);
+                let denied = denied_name(code, group, name);
                 check_code(code, what, advice).needs(&self.client, Operation::Read, denied)?;
             }
         }

@@ -179,6 +179,9 @@ fn each_error_on_the_way_to_a_secured_broker_names_the_next_step() {
     secured.operate(&["acl", "allow", "Ann M\u{fc}ller", "produce", "topic:t"], "");
     let done = secured.run(&[with_tls, user], &produce, "v\n");
     assert_eq!(done.code, OK, "{}", done.stderr);
+    secured.operate(&["acl", "allow", "Ann M\u{fc}ller", "consume", "group:g"], "");
+    let reset = ["group", "reset", "g", "-t", "t", "--to", "start", "--yes", "--password-file", &right];
+    fails(ERROR, &[with_tls, user], &reset, "`highwater acl allow 'Ann M\u{fc}ller' consume topic:t`");
 
     let address = secured.broker.process.kafka();
     let url = format!("kafka+tls://Ann%20M%C3%BCller:p@ss: w%25rd@{address}");
