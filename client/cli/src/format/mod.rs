@@ -296,6 +296,7 @@ mod tests {
             ("%V:%v\\n", "9:ab\n", "ended"),
             ("%V:%v\\n", "2:abc\n", "expected"),
             ("%V:%v\\n", "99999999999:abc\n", "limit"),
+            ("%H\\n%h{%k\\n}", "99999999999\na\n", "ended after 1 of 99999999999 headers"),
             ("%v{hex}\\n", "0x\n", "hexadecimal"),
             ("%v{base64}\\n", "?\n", "base64"),
             ("%v{json}\\n", "12\n", "null, a string"),
@@ -304,6 +305,12 @@ mod tests {
             let error = all(format, text.as_bytes()).expect_err(format);
             assert!(error.contains(why), "{format}: {error}");
         }
+    }
+
+    #[test]
+    fn input_without_separators_is_not_cut_at_the_limit() {
+        let error = all("%v", &vec![0; (256 << 20) + 1]).map(|records| records.len()).expect_err("is too long");
+        assert!(error.contains("longer than 268435456 bytes"), "{error}");
     }
 
     #[test]

@@ -218,7 +218,10 @@ fn read_pieces(pieces: &[Piece], source: &mut impl BufRead, state: &mut PartialR
                 }
             }
             Piece::Headers(inner) => {
-                for _ in 0..state.headers {
+                for position in 0..state.headers {
+                    if peek(source)?.is_none() {
+                        return Err(format!("the input ended after {position} of {} headers", state.headers));
+                    }
                     let header = read_header(inner, state.is_text, source)?;
                     state.record.headers.push(header);
                 }
@@ -372,7 +375,10 @@ fn until(end: Option<&[u8]>, is_text: bool, source: &mut impl BufRead) -> Result
     let mut text = Vec::new();
     let most = u64::try_from(MAX_BYTES).unwrap_or(u64::MAX);
     let Some((end, last)) = end.and_then(|end| Some((end, *end.last()?))) else {
-        source.take(most).read_to_end(&mut text).map_err(|error| error.to_string())?;
+        source.by_ref().take(most).read_to_end(&mut text).map_err(|error| error.to_string())?;
+        if peek(source)?.is_some() {
+            return Err(format!("the last part of the record is longer than {MAX_BYTES} bytes"));
+        }
         return Ok(text);
     };
     let with_crlf = if is_text { with_cr(end) } else { end.to_vec() };
