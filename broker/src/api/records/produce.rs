@@ -389,7 +389,7 @@ fn prepare_partition(
         return Err(ProduceError::plain(ErrorCode::TransactionalIdAuthorizationFailed, message));
     }
     if options.version >= BY_ID && target.id.is_nil() {
-        return Err(ProduceError::plain(ErrorCode::UnknownTopicId, "no topic has an id of zeros".to_owned()));
+        return Err(ProduceError::plain(ErrorCode::UnknownTopicId, "topic id must not be all zeros".to_owned()));
     }
     let replica = rights
         .replica(Operation::Write, target.name, target.id, target.partition)
@@ -590,8 +590,9 @@ fn error_response(index: i32, rejected: ProduceError) -> PartitionProduceRespons
     // Java's producer shows this text instead of the message. Keep it short if there is one for each of many records.
     let record_message = match rejected.code {
         _ if rejected.records.len() == 1 => &rejected.message,
-        ErrorCode::InvalidTimestamp => "time out of bounds",
-        _ => "no key",
+        ErrorCode::InvalidRecord => "no key",
+        // A batch that is too large also names its records with a bad timestamp.
+        _ => "time out of bounds",
     };
     let record_errors = rejected.records.iter().map(|&batch_index| BatchIndexAndErrorMessage {
         batch_index,
@@ -606,5 +607,23 @@ fn error_response(index: i32, rejected: ProduceError) -> PartitionProduceRespons
         record_errors: record_errors.collect(),
         error_message: Some(rejected.message.clone()),
         ..PartitionProduceResponse::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_of_several_rejected_records_has_its_own_reason() {
+        for (code, reason) in [
+            (ErrorCode::InvalidRecord, "no key"),
+            (ErrorCode::InvalidTimestamp, "time out of bounds"),
+            (ErrorCode::MessageTooLarge, "time out of bounds"),
+        ] {
+            let rejected = ProduceError { code, message: String::new(), records: vec![0, 2], log_start: 0 };
+            let response = error_response(0, rejected);
+            assert_eq!(response.record_errors[1].batch_index_error_message.as_deref(), Some(reason));
+        }
     }
 }
