@@ -128,7 +128,9 @@ fn s14_a_new_producer_id_outlives_its_coordinator() {
 /// An instance in the last epoch is fenced, and so is the one that fenced it.
 #[test]
 fn s15_there_is_always_an_epoch_to_fence_with() {
-    check(1, Newer, &[(Core::LastEpochGivenOut.into(), "reads [zombie]")], |world, producer, x| {
+    // The coordinator begins no transaction in the last epoch, so an instance that was given it cannot write.
+    let symptom = r#""newest") is rejected with InvalidProducerEpoch"#;
+    check(1, Newer, &[(Core::LastEpochGivenOut.into(), symptom)], |world, producer, x| {
         use_up_epochs(world, producer)?;
         write(world, producer, x, "fenced")?;
         let (mut second, mut third) = (start(world, "p")?, start(world, "p")?);
