@@ -153,7 +153,9 @@ class Client:
         return self.complaints.read().decode(errors="replace")[-500:]
 
     def close(self):
-        self.process.stdin.close()
+        # A client that has died is among the failures, which are still to be printed.
+        with contextlib.suppress(BrokenPipeError):
+            self.process.stdin.close()
         try:
             self.process.wait(10)
         except subprocess.TimeoutExpired:
