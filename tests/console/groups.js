@@ -3,18 +3,24 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { button, change, eventually, fill, inspect, row, see, submit, visit, withPage } from "./support/browser.js";
-import { FIRST_ORDER } from "./support/shop.js";
+import { FIRST_ORDER, ORDERS } from "./support/shop.js";
 
 const figure = (page, name) => page.locator(".figures div").filter({ hasText: name }).locator("dd");
 const seeLag = (page, lag) =>
   eventually(async () => assert.equal(await figure(page, "Lag in records").innerText(), lag));
 
-/** The page rounds to a minute or a tenth of an hour, and may have asked up to a minute ago. */
+const minutesSince = (order) => (Date.now() - FIRST_ORDER - order * 1000) / 60_000;
+
+/**
+ * The age is that of the newest record in the order's batch, which may be the last order. The page rounds to a minute or a tenth of an
+ * hour, and may have asked up to a minute ago.
+ */
 function assertAgeOfOrder(order, amount, unit) {
-  const minutes = (Date.now() - FIRST_ORDER - order * 1000) / 60_000;
   const shownMinutes = unit === "h" ? amount * 60 : amount;
   const rounding = unit === "h" ? 3 : 0.5;
-  assert.ok(Math.abs(shownMinutes - minutes) <= rounding + 1, `${amount} ${unit} is shown for ${minutes} minutes`);
+  const least = minutesSince(ORDERS - 1) - rounding - 1;
+  const most = minutesSince(order) + rounding;
+  assert.ok(least <= shownMinutes && shownMinutes <= most, `${amount} ${unit} is not ${least} to ${most} minutes`);
 }
 
 export function testGroups(node) {
