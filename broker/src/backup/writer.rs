@@ -94,8 +94,15 @@ pub(crate) async fn back_up(shell: Arc<Shell>) {
             }
             pause = BACKUP_RETRY.min(interval);
         }
-        pause = pause.max(std::mem::take(&mut writer.effort) * PAUSE_FACTOR);
+        let effort = std::mem::take(&mut writer.effort);
+        pause = pause.max(pause_after(effort, interval));
     }
+}
+
+/// Returns the pause that keeps backups from taking a whole processor. The effort includes any time for which the process was frozen, so
+/// without the limit of one interval, a stall of a minute would stop backups for ten.
+fn pause_after(effort: Duration, interval: Duration) -> Duration {
+    interval.min(effort * PAUSE_FACTOR)
 }
 
 /// Says so if the cluster has had backups, and `remote.backup.ms` is no longer given. `last` remembers the time of the last one.
@@ -363,4 +370,16 @@ async fn overdue_topics(shell: &Shell, image: &Image, interval: Duration) -> Vec
 
 fn millis(duration: Duration) -> i64 {
     i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stall_while_the_state_is_gathered_delays_the_next_backup_by_one_interval_at_most() {
+        let interval = Duration::from_secs(60);
+        assert_eq!(pause_after(Duration::from_millis(200), interval), Duration::from_secs(2));
+        assert_eq!(pause_after(Duration::from_secs(13), interval), interval);
+    }
 }
