@@ -11,8 +11,8 @@ INSTALLED = ROOT / "target" / "interop"
 
 
 class Client:
-    def __init__(self, *program, protocol="classic", static=True, growth="seen", tries=1):
-        self.program, self.protocol, self.static, self.growth, self.tries = program, protocol, static, growth, tries
+    def __init__(self, *program, protocol="classic", static=True, growth="seen"):
+        self.program, self.protocol, self.static, self.growth = program, protocol, static, growth
 
     def command(self, bootstrap, group, topic, name, instance):
         return [*self.program, bootstrap, group, topic, name, *([instance] if instance else [])]
@@ -85,9 +85,8 @@ CLIENTS = {
     "kafkajs": node("kafkajs", static=False),
     # Three bugs of this client: the leader of a classic group may assign partitions from old metadata; with the consumer protocol it
     # ends with a TypeError when it gets a partition that its metadata lacks; and its static members leave permanently (epoch -1).
-    # On a busy host its stream also mixes up partitions after a rebalance. Such a run proves nothing, so it gets several tries.
-    "platformatic": node("platformatic", growth=None, tries=5),
-    "platformatic consumer": node("platformatic", "consumer", growth=None, static=False, tries=3),
+    "platformatic": node("platformatic", growth=None),
+    "platformatic consumer": node("platformatic", "consumer", growth=None, static=False),
 }
 
 CLIENTS["java-4.4 and confluent-kafka"] = Mixed(CLIENTS["java-4.4"], CLIENTS["confluent-kafka"])

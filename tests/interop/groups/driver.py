@@ -107,11 +107,6 @@ def run(label, binary, nodes):
             cluster.end()
 
 
-def passes(label, given):
-    tries = CLIENTS[label].tries if label in CLIENTS else 1
-    return any(run(label, given.binary, given.nodes) for _ in range(tries))
-
-
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--binary", required=True)
@@ -121,7 +116,7 @@ def main():
     given = parser.parse_args()
     labels = [one for one in (ONCE if given.once else [*MIGRATIONS, *CLIENTS]) if re.search(given.only, one)]
     with concurrent.futures.ThreadPoolExecutor(AT_A_TIME) as pool:
-        passed = list(pool.map(lambda label: passes(label, given), labels))
+        passed = list(pool.map(lambda label: run(label, given.binary, given.nodes), labels))
     print(f"{passed.count(True)} passed, {passed.count(False)} failed")
     return 0 if passed and all(passed) else 1
 

@@ -64,13 +64,23 @@ async function kafkajs({ bootstrap, group, topic, name }) {
         await consumer.commitOffsets([{ topic, partition, offset: next }])
       } catch (error) {
         say('commit-failed', error)
-        throw error
+        // KafkaJS joins again after an error about a rebalance, but does not recognize it inside the wrapper of its own retries.
+        throw error.cause ?? error
       }
       say('committed', partition, next)
     }
   })
   await leaving
   await consumer.disconnect()
+}
+
+async function commitMessage(message) {
+  try {
+    await message.commit()
+    say('committed', message.partition, message.offset + 1n)
+  } catch (error) {
+    say('commit-failed', error)
+  }
 }
 
 async function platformatic({ variant, bootstrap, group, topic, name, instance }) {
@@ -92,13 +102,18 @@ async function platformatic({ variant, bootstrap, group, topic, name, instance }
       : { sessionTimeout: SESSION_MS, rebalanceTimeout: SESSION_MS, heartbeatInterval: HEARTBEAT_MS }),
     ...(instance ? { groupInstanceId: instance } : {})
   })
-  // The stream goes on with what it fetched before a rebalance, and then with all behind the committed offset: who does not
-  // want partitions that it has lost, or records twice, has to look.
+  // A stream keeps the records that it fetched before a rebalance, also of lost partitions. Dropping only those would leave a gap if
+  // the partition came back. So each assignment gets a new stream, which starts at the committed offsets.
+  let isStreamOutdated = false
+  // Without this, the end of a stream would end the subscription, and the next one would cause a rebalance.
+  consumer.topics.track(topic)
+  // A new stream repeats the records whose commit has failed.
   let positions = new Map()
   const take = () => {
     const partitions = consumer.assignments?.find(one => one.topic === topic)?.partitions ?? []
     const same = partitions.length === positions.size && partitions.every(one => positions.has(one))
     if (same && variant === 'consumer') return
+    isStreamOutdated = true
     positions = new Map(partitions.map(one => [one, positions.get(one) ?? 0n]))
     assigned(partitions)
   }
@@ -117,18 +132,21 @@ async function platformatic({ variant, bootstrap, group, topic, name, instance }
   // A broker that is away longer than the client retries ends the stream: the application opens another.
   while (!isLeaving) {
     try {
+      isStreamOutdated = false
       stream = await consumer.consume({ topics: [topic], mode: 'committed', fallbackMode: 'earliest' })
+      const uncommitted = new Map()
       for await (const message of stream) {
         if (variant === 'consumer') take()
-        if (message.offset < (positions.get(message.partition) ?? Infinity)) continue
-        positions.set(message.partition, message.offset + 1n)
-        say('got', message.partition, message.offset, message.value)
-        try {
-          await message.commit()
-          say('committed', message.partition, message.offset + 1n)
-        } catch (error) {
-          say('commit-failed', error)
+        if (isStreamOutdated) break
+        if (message.offset >= positions.get(message.partition)) {
+          positions.set(message.partition, message.offset + 1n)
+          say('got', message.partition, message.offset, message.value)
+          uncommitted.set(message.partition, message)
         }
+        // With a commit for each record, it could not keep up with the writer on a slow disk.
+        if (stream.readableLength > 0) continue
+        await Promise.all([...uncommitted.values()].map(commitMessage))
+        uncommitted.clear()
       }
     } catch (error) {
       say('commit-failed', 'the stream ended:', error)
