@@ -88,6 +88,14 @@ def migration(group, old, new):
     return took
 
 
+def warnings_of(cluster: Cluster) -> list[str]:
+    warnings = []
+    for node, broker in cluster.brokers.items():
+        lines = broker.log.read_text().splitlines()
+        warnings += [f"node {node}: {line}" for line in lines if '"level":"INFO"' not in line]
+    return warnings
+
+
 def run(label, binary, nodes):
     with tempfile.TemporaryDirectory() as directory:
         cluster = Cluster(binary, directory, nodes, *SETTINGS)
@@ -100,7 +108,7 @@ def run(label, binary, nodes):
             print(f"{label}: {records} records, each processed, {twice} twice; {steps}", flush=True)
             return True
         except Failed as failed:
-            print(f"{label}: FAILED: {failed}", flush=True)
+            print(f"{label}: FAILED: {failed}", *warnings_of(cluster), sep="\n  ", flush=True)
             return False
         finally:
             group.end()

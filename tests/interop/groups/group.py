@@ -85,7 +85,8 @@ class Member:
         self.reading.join()
 
     def story(self):
-        told = f"member {self.number}: {len(self.got)} records, partitions {sorted(self.partitions)}"
+        newest = max((int(value) for _, _, value in self.got), default=None)
+        told = f"member {self.number}: {len(self.got)} records, the newest {newest}, partitions {sorted(self.partitions)}"
         if self.failures:
             told += f", {len(self.failures)} failed commits, the last: {self.failures[-1][:200]}"
         if self.expected_to_run and self.process.poll() is not None:
@@ -116,6 +117,10 @@ class Writer:
             self.failed.append(error)
         else:
             self.written[message.value().decode()] = (message.partition(), message.offset())
+
+    def story(self):
+        state = "runs" if self.running.is_alive() else "has ended"
+        return f"the writer {state}: {self.count} records sent, {len(self.written)} acknowledged, {len(self.failed)} failed {self.failed[:3]}"
 
     def stop(self):
         self.stopping.set()
@@ -202,7 +207,8 @@ class Group:
             ended = [one for one in self.members if one.process.poll() is not None]
             if ended or time.monotonic() - begun > deadline:
                 why = "a member ended" if ended else f"not within {deadline} s"
-                told = [what if isinstance(what, str) else what(), *(one.story() for one in self.every), self.described()]
+                stories = [process.story() for process in [self.writer, *self.every]]
+                told = [what if isinstance(what, str) else what(), *stories, self.described()]
                 raise Failed(f"{why}: " + "\n  ".join(told))
             time.sleep(0.02)
         return time.monotonic() - begun
