@@ -20,8 +20,8 @@ from group import FIRST_JOIN_DEADLINE, Failed, Group  # noqa: E402
 from broker import Cluster  # noqa: E402
 
 PARTITIONS, GROWN = 6, 8
-# They mostly wait for sessions to expire or for each other.
-AT_A_TIME = 5
+# They wait for much of their time. But with five groups on one core, a JVM needs more than a minute to start.
+AT_A_TIME = 3
 # Members of the classic protocol use the same: sessions of 6 s, heartbeats every 500 ms.
 SESSION_S = 6
 SETTINGS = [
