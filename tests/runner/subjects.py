@@ -45,7 +45,13 @@ OF_OTHER_SUBJECTS = "clusters faults limits one_node cli agreement broker order_
 
 # Those that take longest come first, so that no lane is left alone at the end.
 SUBJECTS = [
-    same("everything", f"tests/binaries {EVERYTHING}", install="tests/archive/install"),
+    Subject(
+        "everything",
+        [f"tests/binaries {EVERYTHING}"],
+        # Its load has a fixed rate. With less than a whole core, the uploads fall further and further behind.
+        [f"nice -n -10 tests/binaries {EVERYTHING}"],
+        install="tests/archive/install",
+    ),
     same("operations", f"tests/binaries {OTHER_CLUSTERS}"),
     Subject(
         "cluster",
