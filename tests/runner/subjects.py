@@ -48,7 +48,7 @@ SUBJECTS = [
     Subject(
         "everything",
         [f"tests/binaries {EVERYTHING}"],
-        # Its load has a fixed rate. With less than a whole core, the uploads fall further and further behind.
+        # Its load has a fixed rate, and needs a whole core.
         [f"nice -n -10 tests/binaries {EVERYTHING}"],
         install="tests/archive/install",
     ),
