@@ -30,7 +30,8 @@ func runTransactions(arguments []string) {
 }
 
 func writeTransactions(ctx context.Context, bootstrap kgo.Opt, topic string, partitions int, id string, count int) int {
-	client, err := kgo.NewClient(bootstrap, kgo.TransactionalID(id), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	client, err := kgo.NewClient(bootstrap, kgo.Dialer(dialWithRetries), kgo.TransactionalID(id),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	must(err)
 	defer client.Close()
 	for transaction := range count {
@@ -48,7 +49,7 @@ func writeTransactions(ctx context.Context, bootstrap kgo.Opt, topic string, par
 
 // Copies so many records to another topic, and commits the offsets in the same transactions. Every third one is aborted.
 func copyRecords(ctx context.Context, bootstrap kgo.Opt, topic string, id string, count int, to string) int {
-	session, err := kgo.NewGroupTransactSession(bootstrap, kgo.TransactionalID(id), kgo.ConsumerGroup(id),
+	session, err := kgo.NewGroupTransactSession(bootstrap, kgo.Dialer(dialWithRetries), kgo.TransactionalID(id), kgo.ConsumerGroup(id),
 		kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.RequireStableFetchOffsets(),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxPartitionBytes(2000))
 	must(err)
