@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/IBM/sarama"
 )
@@ -51,6 +52,9 @@ func (s saramaClient) readCommittedConfig() *sarama.Config {
 	config.Consumer.IsolationLevel = sarama.ReadCommitted
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest
 	config.Consumer.Offsets.AutoCommit.Enable = false
+	// The default of the other clients. sarama sends its heartbeats to a paused coordinator for as long as the pause lasts, and a long
+	// pause takes about as long as its own default of 10 s.
+	config.Consumer.Group.Session.Timeout = 45 * time.Second
 	return config
 }
 
