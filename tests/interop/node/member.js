@@ -47,6 +47,10 @@ async function kafkajs({ bootstrap, group, topic, name }) {
   })
   consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => assigned(payload.memberAssignment[topic]))
   consumer.on(consumer.events.REBALANCING, () => assigned([]))
+  // Only this event proves a commit. Once the consumer stops, `commitOffsets` returns without an error even if it has failed.
+  consumer.on(consumer.events.COMMIT_OFFSETS, ({ payload: { topics } }) => {
+    for (const { partition, offset } of topics[0].partitions) say('committed', partition, offset)
+  })
   consumer.on(consumer.events.CRASH, ({ payload: { error, restart } }) => {
     if (restart) return
     console.error(error)
@@ -67,7 +71,6 @@ async function kafkajs({ bootstrap, group, topic, name }) {
         // KafkaJS joins again after an error about a rebalance, but does not recognize it inside the wrapper of its own retries.
         throw error.cause ?? error
       }
-      say('committed', partition, next)
     }
   })
   await leaving
