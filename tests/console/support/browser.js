@@ -9,8 +9,8 @@ import axe from "axe-core";
 import { chromium } from "playwright-core";
 import { IS_LONG, TARGET } from "./nodes.js";
 
-/** How long a test waits for a condition, in ms. */
-const DEADLINE = 30_000;
+/** How long a test waits for a condition, in ms. On a busy host, one click has taken 30 s. */
+const DEADLINE = 120_000;
 const WIDE = { width: 1280, height: 720 };
 const NARROW = { width: 375, height: 740 };
 const LOOKS = {
