@@ -5,8 +5,12 @@ Every line says what happened, with moments in nanoseconds of the machine's mono
 assigned PARTITION
 read NOW PARTITION OFFSET VALUE          the value in hexadecimal, its padding taken off
 commit BEGUN NOW PARTITION OFFSET TAKEN  1 where the broker took it, 0 where that is not known
+
+If it skips offsets, it prints the end of librdkafka's log to stderr.
 """
 
+import collections
+import logging
 import select
 import struct
 import sys
@@ -18,6 +22,16 @@ from confluent_kafka import Consumer, KafkaException, TopicPartition
 brokers, topic, group = sys.argv[1:]
 COMMIT_EVERY_S = 0.1
 HEADER = 28
+KEPT_LOG_LINES = 5000
+
+
+class RecentLog(logging.Handler):
+    def __init__(self):
+        super().__init__()
+        self.lines = collections.deque(maxlen=KEPT_LOG_LINES)
+
+    def emit(self, record):
+        self.lines.append(f"{time.strftime('%T')} {record.getMessage()}")
 
 
 def say(*words):
@@ -46,8 +60,21 @@ def commit(due):
 def assigned(_consumer, partitions):
     for given in partitions:
         say("assigned", given.partition)
+        next_offsets.pop(given.partition, None)
 
 
+def explain_skip(message):
+    expected = next_offsets.get(message.partition(), message.offset())
+    if message.offset() > expected:
+        skip = f"librdkafka has skipped from {expected} to {message.offset()} in partition {message.partition()}, after:"
+        print(skip, *recent_log.lines, sep="\n", file=sys.stderr)
+    next_offsets[message.partition()] = message.offset() + 1
+
+
+next_offsets = {}
+recent_log = RecentLog()
+logger = logging.Logger("librdkafka")
+logger.addHandler(recent_log)
 consumer = Consumer({
     "bootstrap.servers": brokers,
     "group.id": group,
@@ -55,7 +82,8 @@ consumer = Consumer({
     "auto.offset.reset": "earliest",
     "reconnect.backoff.ms": 20,
     "reconnect.backoff.max.ms": 100,
-    "log_level": 0,
+    "debug": "consumer,topic",
+    "logger": logger,
 })
 consumer.subscribe([topic], on_assign=assigned)
 due, committed_at = {}, time.monotonic()
@@ -63,6 +91,7 @@ while not select.select([sys.stdin], [], [], 0)[0]:
     message = consumer.poll(COMMIT_EVERY_S)
     # An error is the cluster's state, and the consumer goes on by itself.
     if message is not None and message.error() is None:
+        explain_skip(message)
         value = outline(message.value()).hex()
         say("read", time.monotonic_ns(), message.partition(), message.offset(), value)
         due[message.partition()] = message.offset() + 1
