@@ -258,8 +258,14 @@ impl Reader {
     /// Whether the offsets have this partition, and its leader is not older than the records that were read.
     fn is_as_known(&self, partition: &Partition) -> bool {
         let Some(position) = self.offsets.next.get(&partition.index) else { return false };
-        partition.leader_epoch == NO_EPOCH || partition.leader_epoch >= position.epoch
+        !has_older_leader(partition, position.epoch)
     }
+}
+
+/// Whether a partition's leader has a lower epoch than this one. Without a leader, its epoch proves nothing: the node that
+/// has answered may be cut off, or have just started.
+fn has_older_leader(partition: &Partition, epoch: i32) -> bool {
+    partition.leader >= 0 && partition.leader_epoch != NO_EPOCH && partition.leader_epoch < epoch
 }
 
 fn fetch() -> Fetch {
@@ -277,4 +283,23 @@ async fn survey(source: Source, surveys: mpsc::Sender<Survey>) {
 /// Returns a topic's id as a table stores it: empty if the cluster has none.
 pub(crate) fn id_of(topic: &Topic) -> String {
     if topic.id.is_nil() { String::new() } else { topic.id.to_string() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NO_LEADER: i32 = -1;
+
+    fn partition(leader: i32, leader_epoch: i32) -> Partition {
+        Partition { index: 0, leader, leader_epoch, replicas: vec![1], isr: Vec::new(), offline: Vec::new() }
+    }
+
+    #[test]
+    fn only_the_epoch_of_a_leader_shows_that_the_log_has_gone_back() {
+        assert!(has_older_leader(&partition(1, 4), 5));
+        assert!(!has_older_leader(&partition(1, 5), 5));
+        assert!(!has_older_leader(&partition(1, NO_EPOCH), 5));
+        assert!(!has_older_leader(&partition(NO_LEADER, 4), 5));
+    }
 }
