@@ -32,6 +32,8 @@ const NOTICED_WITHIN: Duration = Duration::from_secs(30);
 const MOVES_WITHIN: Duration = Duration::from_secs(60);
 /// What nodes may complain of: a client that ended while it was answered, and a node that was killed.
 const EXPECTED: &[&str] = &["connection closed", "node is silent", "fencing a silent node"];
+/// What a node may complain of when both others are down.
+const WITHOUT_MAJORITY: &[&str] = &["a majority of the replicas does not answer"];
 const BY_RACK: &[(&str, &str)] =
     &[("replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector")];
 
@@ -303,7 +305,7 @@ fn metrics_and_probes_describe_a_cluster() {
     let ready = || get(cluster.process(0).http(), "/readyz").expect("answers");
     wait::until("the last node is not ready", NOTICED_WITHIN, || ready().0 == 503);
     assert!(ready().1.contains("a majority"), "{:?}", ready());
-    let said = cluster.finish(&[EXPECTED, &["a majority of the replicas does not answer"]].concat());
+    let said = cluster.finish(&[EXPECTED, WITHOUT_MAJORITY].concat());
     for line in &said {
         let (_node, line) = line.split_once(": ").expect("the node's name first");
         assert!(serde_json::from_str::<Value>(line).is_ok(), "not JSON: {line}");
@@ -385,6 +387,47 @@ fn a_follower_returns_the_leader() {
     assert_eq!((refused.current_leader.leader_id, refused.current_leader.leader_epoch), (node_id, epoch));
     assert!(read.node_endpoints.iter().any(|endpoint| (endpoint.node_id, endpoint.port) == (node_id, port)));
     cluster.finish(EXPECTED);
+}
+
+/// With an epoch of -1, consumers of librdkafka validated their positions again, and some skipped records.
+#[test]
+fn a_partition_without_a_leader_keeps_its_last_epoch() {
+    let mut cluster = start(3, &[]);
+    cluster.operate(&["topic", "create", "t", "-r", "1"]);
+    let leader = cluster.leaders("t")[0];
+    let witness = (leader + 1) % 3;
+    let epoch = wait_for_epoch(&cluster, witness, ErrorCode::None);
+    assert!(epoch > 0);
+
+    cluster.kill(&[leader]);
+    assert_eq!(wait_for_epoch(&cluster, witness, ErrorCode::LeaderNotAvailable), epoch);
+
+    cluster.leave_out(leader);
+    cluster.restart(witness);
+    assert_eq!(wait_for_epoch(&cluster, witness, ErrorCode::LeaderNotAvailable), 0, "it has heard of no leader");
+    cluster.finish(&[EXPECTED, WITHOUT_MAJORITY].concat());
+}
+
+#[test]
+fn a_leader_that_resigns_leaves_its_epoch() {
+    let mut cluster = start(3, &[]);
+    cluster.operate(&["topic", "create", "t", "-r", "3"]);
+    let leader = cluster.leaders("t")[0];
+    let epoch = wait_for_epoch(&cluster, leader, ErrorCode::None);
+
+    cluster.kill(&[(leader + 1) % 3, (leader + 2) % 3]);
+    assert!(wait_for_epoch(&cluster, leader, ErrorCode::LeaderNotAvailable) >= epoch);
+    cluster.finish(&[EXPECTED, WITHOUT_MAJORITY].concat());
+}
+
+/// Waits until a node describes the first partition of `t` with this code, and returns the leader epoch in that answer.
+fn wait_for_epoch(cluster: &Cluster, node: usize, code: ErrorCode) -> i32 {
+    let mut wire = Wire::connect(cluster.kafka(node)).expect("connects");
+    wait::until_some(&format!("the partition is described with {code:?}"), NOTICED_WITHIN, || {
+        let topics = calls::metadata(&mut wire, Some(&["t"])).expect("answers");
+        let partition = topics[0].partitions.first()?;
+        (partition.error_code == code.number()).then_some(partition.leader_epoch)
+    })
 }
 
 /// Returns the answer to a fetch of a consumer in a rack.

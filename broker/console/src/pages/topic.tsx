@@ -39,7 +39,7 @@ const COLUMNS: Column<Partition>[] = [
     cell: ({ leader }) => (leader === null ? <Badge tone="bad">none</Badge> : `node ${leader}`),
   },
   { title: "Replicas", cell: (partition) => <Replicas {...partition} /> },
-  numbers("Leader epoch", ({ epoch }) => (epoch < 0 ? null : epoch)),
+  numbers("Leader epoch", ({ leader, epoch }) => (leader === null ? null : epoch)),
   { title: "Log start", kind: "number", cell: ({ start }) => number(start) },
   { title: "High watermark", kind: "number", cell: ({ end }) => number(end) },
   numbers("Records", recordsOf),

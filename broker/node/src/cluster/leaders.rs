@@ -24,6 +24,8 @@ pub struct Leader {
 #[derive(Default)]
 struct LeaderTable {
     leaders: BTreeMap<PartitionId, Leader>,
+    /// Epoch of the last leader that was removed from `leaders`.
+    former_epochs: BTreeMap<PartitionId, LeaderEpoch>,
     /// Nodes whose replicas are not in sync, as last reported by a leader. A new leader starts from this list.
     out_of_sync: BTreeMap<PartitionId, Vec<i32>>,
     /// Partitions that this node led until its replica went offline.
@@ -49,6 +51,11 @@ impl Leaders {
 
     pub(crate) fn of(&self, topic: Uuid, partition: i32) -> Option<Leader> {
         self.table.read().leaders.get(&(topic, partition)).copied()
+    }
+
+    /// The epoch of a partition's last leader that resigned, or whose node restarted.
+    pub(crate) fn former_epoch(&self, partition_id: PartitionId) -> Option<LeaderEpoch> {
+        self.table.read().former_epochs.get(&partition_id).copied()
     }
 
     /// Announces to all nodes that a replica here began to serve.
@@ -125,7 +132,11 @@ impl Leaders {
     pub(crate) fn forget_node(&self, node_id: i32) {
         let mut table = self.table.write();
         table.received.remove(&node_id);
-        table.leaders.retain(|_, leader| leader.node_id != node_id);
+
+        let LeaderTable { leaders, former_epochs, .. } = &mut *table;
+        for (partition_id, leader) in leaders.extract_if(.., |_, leader| leader.node_id == node_id) {
+            former_epochs.insert(partition_id, leader.epoch);
+        }
     }
 
     /// Records another node's announcement. Returns the partitions whose leader resigned.
@@ -177,6 +188,7 @@ impl Leaders {
     pub(crate) fn retain(&self, exists: impl Fn(Uuid, i32) -> bool) {
         let mut table = self.table.write();
         table.leaders.retain(|(topic, partition), _| exists(*topic, *partition));
+        table.former_epochs.retain(|(topic, partition), _| exists(*topic, *partition));
         table.out_of_sync.retain(|(topic, partition), _| exists(*topic, *partition));
         table.resigned.retain(|(topic, partition), _| exists(*topic, *partition));
     }
@@ -204,6 +216,7 @@ impl LeaderTable {
     fn remove_leader(&mut self, partition_id: PartitionId, leader: Leader) {
         if self.leaders.get(&partition_id) == Some(&leader) {
             self.leaders.remove(&partition_id);
+            self.former_epochs.insert(partition_id, leader.epoch);
         }
     }
 
@@ -251,6 +264,30 @@ mod tests {
         leaders.receive(3, &announcement(3, true, 6));
         assert!(!leaders.has_missed_announcement(3, 3));
         assert_eq!(leaders.of(Uuid::nil(), 0).map(|leader| leader.node_id), Some(3));
+    }
+
+    #[test]
+    fn the_epoch_of_a_leader_is_kept_when_it_resigns_or_its_node_restarts() {
+        let leaders = Leaders::new(1);
+        let partition_id = (Uuid::nil(), 0);
+        leaders.receive(2, &announcement(1, false, 5));
+        assert_eq!(leaders.former_epoch(partition_id), None);
+
+        let mut resignation = announcement(2, false, 5);
+        resignation.leaderships[0].has_ended = true;
+        leaders.receive(2, &resignation);
+        assert_eq!(leaders.of(Uuid::nil(), 0), None);
+        assert_eq!(leaders.former_epoch(partition_id), Some(LeaderEpoch(5)));
+
+        leaders.receive(3, &announcement(1, false, 6));
+        leaders.forget_node(2);
+        assert_eq!(leaders.former_epoch(partition_id), Some(LeaderEpoch(5)), "node 3 still leads");
+        leaders.forget_node(3);
+        assert_eq!(leaders.of(Uuid::nil(), 0), None);
+        assert_eq!(leaders.former_epoch(partition_id), Some(LeaderEpoch(6)));
+
+        leaders.retain(|_, _| false);
+        assert_eq!(leaders.former_epoch(partition_id), None);
     }
 
     #[test]

@@ -43,7 +43,7 @@ use highwater_core::controller::operations::Mode;
 use highwater_core::data::DataMachine;
 use highwater_core::group::GroupMachine;
 use highwater_core::txn::TxnMachine;
-use highwater_protocol::ids::Monotonic;
+use highwater_protocol::ids::{LeaderEpoch, Monotonic};
 use highwater_storage::disk::Disk;
 use highwater_storage::store::{Options, Store};
 use parking_lot::Mutex;
@@ -233,6 +233,11 @@ impl Node {
     /// The leader of a partition. The controller's topic has the nil id.
     pub fn leader(&self, topic: Uuid, partition: i32) -> Option<Leader> {
         self.context.leaders.of(topic, partition)
+    }
+
+    /// The epoch of a partition's last leader that resigned, or whose node restarted. It is not kept on disk.
+    pub fn former_leader_epoch(&self, topic: Uuid, partition: i32) -> Option<LeaderEpoch> {
+        self.context.leaders.former_epoch((topic, partition))
     }
 
     /// The nodes whose replicas of a partition are not in sync, as its leader announced: they lack committed records. A

@@ -2,8 +2,12 @@
 
 use highwater_core::controller::image::{Partition, ReplicaId, Topic};
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::LeaderEpoch;
 
 use crate::shell::Shell;
+
+/// Epoch of a partition of which this node knows no leader, not even a former one. Every leader has a higher one.
+const BEFORE_ALL_LEADERS: LeaderEpoch = LeaderEpoch(0);
 
 /// Returns the node that leads the controller, or -1.
 pub(crate) fn controller(shell: &Shell) -> i32 {
@@ -46,16 +50,24 @@ pub(crate) struct PartitionLeader {
 
 impl PartitionLeader {
     pub(crate) fn of(shell: &Shell, topic: &Topic, partition: i32) -> Self {
-        let leader = shell.node.leader(topic.id, partition);
-        match leader.filter(|leader| serves(shell, leader.node_id, topic, partition)) {
-            Some(leader) => Self {
+        match shell.node.leader(topic.id, partition) {
+            Some(leader) if serves(shell, leader.node_id, topic, partition) => Self {
                 error: ErrorCode::None,
                 node_id: leader.node_id,
                 epoch: leader.epoch.0,
                 behind: shell.node.out_of_sync_nodes(topic.id, partition),
             },
-            None => Self { error: ErrorCode::LeaderNotAvailable, node_id: -1, epoch: -1, behind: Vec::new() },
+            Some(leader) => Self::unavailable(leader.epoch),
+            None => {
+                Self::unavailable(shell.node.former_leader_epoch(topic.id, partition).unwrap_or(BEFORE_ALL_LEADERS))
+            }
         }
+    }
+
+    /// A partition without a leader still has an epoch, as in Kafka. With -1, librdkafka would forget the epoch that it
+    /// knows. It would then validate its position in the middle of a fetch, and could skip records.
+    fn unavailable(last_epoch: LeaderEpoch) -> Self {
+        Self { error: ErrorCode::LeaderNotAvailable, node_id: -1, epoch: last_epoch.0, behind: Vec::new() }
     }
 }
 
