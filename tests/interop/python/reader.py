@@ -6,7 +6,8 @@ assigned PARTITION
 read NOW PARTITION OFFSET VALUE          the value in hexadecimal, its padding taken off
 commit BEGUN NOW PARTITION OFFSET TAKEN  1 where the broker took it, 0 where that is not known
 
-If it skips offsets, it prints the end of librdkafka's log to stderr.
+If it skips offsets, it prints the end of librdkafka's log to stderr. "Seek ... in state validate-epoch-wait" there means that
+it has believed in a truncation. docs/build/kafka-clients.md describes a race in the client that can cause this.
 """
 
 import collections
