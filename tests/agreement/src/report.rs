@@ -169,7 +169,8 @@ Kafka's clients and tools work with Highwater unchanged. This page lists what di
 9. **Topics have more settings**, such as `flush.mode` and `delete.protection`. Kafka rejects them, so
    [exclude them](../operate/cluster.md#racks-and-mirrors) when you mirror there.
 10. **During an election, a partition has no leader**, where Kafka names the old one. Give sarama
-    [more retries](../build/transactions.md#differences-from-apache-kafka).
+    [more retries](../build/transactions.md#differences-from-apache-kafka). The partition's leader epoch is the last one that the node
+    has heard of since it started, or 0.
 
 ## Differences of single answers
 
