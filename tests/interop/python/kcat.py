@@ -36,11 +36,14 @@ class Client:
         settings = ["-X", f"acks={acks}", "-X", f"enable.idempotence={str(idempotent).lower()}"]
         if codec != "none":
             settings += ["-z", codec]
+        sent = 0
         for arguments, records in itertools.groupby(load(file), key=record_arguments):
-            self.run(
-                ["-P", "-t", topic, "-p", str(partition), *settings, *arguments],
-                BETWEEN_RECORDS.join(map(as_input, records)),
-            )
+            inputs = [as_input(record) for record in records]
+            self.run(["-P", "-t", topic, "-p", str(partition), *settings, *arguments], BETWEEN_RECORDS.join(inputs))
+            sent += len(inputs)
+            if acks == "0":
+                # The next process has another connection, so its records could overtake these. The partition began empty.
+                self.consume(topic, [partition], "earliest", sent)
 
     def oversize(self, topic, size):
         try:
