@@ -14,7 +14,7 @@ use highwater::commands::certificates::{self, CertificatesArguments, Certificate
 use highwater::commands::health::{self, HealthError, Probe};
 use highwater::commands::inspect::{self, InspectArguments};
 use highwater::commands::recover_cluster::{self, RecoverArguments};
-use highwater::config::{Config, ConfigError, RawConfig};
+use highwater::config::{Config, ConfigError, RawConfig, ReservedPort};
 use highwater::events::log_fields::EscapedFields;
 use highwater::events::{self, NodeRuntime, log_levels};
 use highwater::{Running, StartError, start};
@@ -236,10 +236,8 @@ fn run(arguments: &ServeArguments, trial: Option<u16>, is_json: &mut bool) -> Re
             given.allow_push_to_loopback();
             given.allow_mirrors_of_loopback();
         }
-        let nodes = match trial {
-            Some(count) if count > 1 => given.dev_nodes(count)?,
-            _ => vec![given],
-        };
+        let peer_ports = if count > 1 { ReservedPort::for_nodes(count)? } else { Vec::new() };
+        let nodes = if count > 1 { given.dev_nodes(&peer_ports)? } else { vec![given] };
         let mut configs = nodes.into_iter().map(Config::resolve).collect::<Result<Vec<_>, _>>()?;
         if let Some(first) = configs.first() {
             *is_json = first.json_logs;
@@ -259,6 +257,8 @@ fn run(arguments: &ServeArguments, trial: Option<u16>, is_json: &mut bool) -> Re
             _ = terminate.recv() => return Ok(()),
             _ = interrupt.recv() => return Ok(()),
         };
+        // All nodes listen now, so their ports need no reservation.
+        drop(peer_ports);
         print_banners(&running, arguments.json, *is_json, trial.is_some());
         if is_for_kafka {
             running.iter().for_each(|node| node.banner().print_kafka_started_lines(*is_json));

@@ -1,22 +1,46 @@
 //! Configures a cluster of several nodes on this host, for `dev`.
 
-use std::net::TcpListener;
+use std::net::{Ipv4Addr, SocketAddr};
+
+use tokio::net::TcpSocket;
 
 use super::address::{joined, split};
 use super::{ConfigError, RawConfig};
 
-/// Default addresses: of peers, and of the first node for clients.
-const HOST: &str = "127.0.0.1";
+/// Default addresses of the first node for clients.
 const KAFKA: &str = "127.0.0.1:9092";
 const HTTP: &str = "127.0.0.1:8080";
 
+/// A port on the loopback where a node will listen for its peers. Keep it until the node listens: otherwise Linux may give
+/// the port to another socket, such as one for clients on port 0.
+pub struct ReservedPort {
+    address: SocketAddr,
+    _socket: TcpSocket,
+}
+
+impl ReservedPort {
+    /// Reserves a free port for each of `count` nodes.
+    pub fn for_nodes(count: u16) -> Result<Vec<Self>, ConfigError> {
+        let reserved: std::io::Result<Vec<Self>> = (0..count).map(|_| Self::new()).collect();
+        reserved.map_err(|error| ConfigError::BadValue(format!("{count} nodes: {error}")))
+    }
+
+    fn new() -> std::io::Result<Self> {
+        let socket = TcpSocket::new_v4()?;
+        // The node can bind the same port, because both sockets have this option and this one never listens.
+        socket.set_reuseaddr(true)?;
+        socket.bind((Ipv4Addr::LOCALHOST, 0).into())?;
+        Ok(Self { address: socket.local_addr()?, _socket: socket })
+    }
+}
+
 impl RawConfig {
-    /// Returns the configurations of `count` nodes. Each node has its own directory and rack, and the ports after those
-    /// of the previous node.
-    pub fn dev_nodes(&self, count: u16) -> Result<Vec<Self>, ConfigError> {
-        let peers = free_ports(count).map_err(|error| ConfigError::BadValue(format!("{count} nodes: {error}")))?;
-        let nodes = (1..).zip(&peers).map(|(id, port)| format!("{id}={HOST}:{port}")).collect::<Vec<_>>().join(",");
-        (0..count).map(|position| self.dev_node(position, &nodes)).collect()
+    /// Returns the configurations of one node for each of `peers`. Each node has its own directory and rack, and the ports
+    /// for clients after those of the previous node.
+    pub fn dev_nodes(&self, peers: &[ReservedPort]) -> Result<Vec<Self>, ConfigError> {
+        let entries: Vec<String> = (1..).zip(peers).map(|(id, peer)| format!("{id}={}", peer.address)).collect();
+        let nodes = entries.join(",");
+        (0..).take(peers.len()).map(|position| self.dev_node(position, &nodes)).collect()
     }
 
     /// Returns the configuration of the node at this position in the list `nodes`.
@@ -53,12 +77,6 @@ impl RawConfig {
     }
 }
 
-/// Finds free ports. All are held until the last one is found, so that none is returned twice.
-fn free_ports(count: u16) -> std::io::Result<Vec<u16>> {
-    let held: Vec<TcpListener> = (0..count).map(|_| TcpListener::bind((HOST, 0))).collect::<Result<_, _>>()?;
-    held.iter().map(|listener| Ok(listener.local_addr()?.port())).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::super::Config;
@@ -69,7 +87,8 @@ mod tests {
         let mut given = RawConfig::default();
         given.own.insert("node.dir".to_owned(), "/tmp/trial".to_owned());
         given.own.insert("node.http".to_owned(), "127.0.0.1:0".to_owned());
-        let nodes = given.dev_nodes(3).expect("three nodes");
+        let peers = ReservedPort::for_nodes(3).expect("three ports");
+        let nodes = given.dev_nodes(&peers).expect("three nodes");
         let nodes: Vec<Config> = nodes.into_iter().map(|given| Config::resolve(given).expect("resolves")).collect();
         let places = nodes.iter().map(|node| (node.node_id, node.listeners[0].bind.as_str(), node.http.as_str()));
         let expected = [
@@ -81,6 +100,20 @@ mod tests {
         assert_eq!(nodes[2].dir.to_str(), Some("/tmp/trial/3"));
         assert_eq!(nodes[0].nodes, nodes[2].nodes);
         given.own.insert("node.kafka".to_owned(), "127.0.0.1:65534".to_owned());
-        assert!(given.dev_nodes(3).is_err());
+        assert!(given.dev_nodes(&peers).is_err());
+    }
+
+    /// The ports were free again before the nodes started. Now and then a listener for clients got one, and `dev` exited.
+    #[tokio::test]
+    async fn a_reserved_port_is_in_use_but_its_node_can_listen() -> std::io::Result<()> {
+        let reserved = ReservedPort::new()?;
+        let other = TcpSocket::new_v4()?.bind(reserved.address);
+        assert_eq!(other.map_err(|error| error.kind()), Err(std::io::ErrorKind::AddrInUse));
+
+        let listener = tokio::net::TcpListener::bind(reserved.address).await?;
+        let peer = tokio::net::TcpStream::connect(reserved.address).await?;
+        let (_, accepted_from) = listener.accept().await?;
+        assert_eq!(accepted_from, peer.local_addr()?);
+        Ok(())
     }
 }

@@ -44,6 +44,7 @@ use highwater_core::config::{Settings, check, find, table};
 
 pub(crate) use self::audit::AuditOutput;
 pub use self::audit::AuditSettings;
+pub use self::dev_cluster::ReservedPort;
 pub use self::error::ConfigError;
 pub use self::first_topics::FirstTopic;
 pub(crate) use self::http::HttpOpen;

@@ -494,10 +494,12 @@ fn consumers_read_from_the_replica_in_their_rack() {
 fn dev_starts_three_nodes_and_stops_them_with_its_process() {
     let mut command = Command::new(binary());
     command.args(["dev", "-n", "3", "--json", "--kafka", "127.0.0.1:0", "--http", "127.0.0.1:0"]);
-    let mut trial = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("starts");
+    let log = tempfile::NamedTempFile::new().expect("a file");
+    let mut trial = command.stdout(Stdio::piped()).stderr(log.reopen().expect("opens")).spawn().expect("starts");
     let lines = BufReader::new(trial.stdout.take().expect("piped")).lines().take(3);
     let nodes: Vec<Value> =
         lines.map(|line| serde_json::from_str(&line.expect("a line")).expect("an object")).collect();
+    assert_eq!(nodes.len(), 3, "it has exited:\n{}", std::fs::read_to_string(&log).expect("reads"));
     let kafka = nodes[1]["kafka"].as_str().expect("an address");
     assert_eq!(said(kafka, OK, &["cluster", "health", "--wait", "30"]), "healthy\n");
     assert_eq!(said(kafka, OK, &["cluster", "nodes", "--json"]).lines().count(), 3);
