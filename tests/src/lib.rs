@@ -14,7 +14,7 @@ pub mod identity_provider;
 pub mod load;
 pub mod login_node;
 pub mod loop_disk;
-mod loopback;
+pub mod loopback;
 pub mod lossy_proxy;
 pub mod mirror;
 pub mod network;

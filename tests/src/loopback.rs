@@ -1,13 +1,16 @@
-//! Addresses on the loopback for the nodes of one cluster.
+//! Addresses on the loopback that no other test on this host uses.
 
 use std::collections::VecDeque;
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::{LazyLock, Mutex};
 use std::time::Duration;
 
 use crate::wait;
 
 const MOST_NODES: u8 = 8;
+/// The last byte of an address that is in no block.
+const OUTSIDE_BLOCKS: u8 = 254;
 const BLOCK_DEADLINE: Duration = Duration::from_secs(600);
 
 /// The first addresses of the blocks that no cluster of this process has. A block that was given back is taken last, since the
@@ -29,9 +32,7 @@ impl Addresses {
 
     pub(crate) fn of(&self, node: usize) -> IpAddr {
         assert!(node < MOST_NODES.into(), "a cluster has at most {MOST_NODES} nodes");
-        let [_, _, high, low] = std::process::id().to_be_bytes();
-        // Other programs use 127.0.
-        Ipv4Addr::new(127, high | 0x80, low, self.first + node as u8).into()
+        own_host(self.first + node as u8)
     }
 }
 
@@ -39,4 +40,19 @@ impl Drop for Addresses {
     fn drop(&mut self) {
         FREE_BLOCKS.lock().expect("no panic").push_back(self.first);
     }
+}
+
+/// Returns an address where nobody listens until the caller does. A free port of 127.0.0.1 would not do: the kernel can give it
+/// to the next socket that asks for any port.
+pub fn unused_address() -> SocketAddr {
+    // A listener on 0.0.0.0 takes its port on every address. So these are below the kernel's ports, and those of the Python tests.
+    static NEXT_PORT: AtomicU16 = AtomicU16::new(15000);
+    SocketAddr::new(own_host(OUTSIDE_BLOCKS), NEXT_PORT.fetch_add(1, Ordering::Relaxed))
+}
+
+/// Returns an address that the id of this process makes unique.
+fn own_host(last_byte: u8) -> IpAddr {
+    let [_, _, high, low] = std::process::id().to_be_bytes();
+    // Other programs use 127.0.
+    Ipv4Addr::new(127, high | 0x80, low, last_byte).into()
 }

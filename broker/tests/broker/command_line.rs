@@ -6,6 +6,8 @@ use std::process::{Command, Output, Stdio};
 
 use highwater_storage::disk::os::is_in_memory;
 
+use crate::ports;
+
 fn highwater(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_highwater"));
     command.args(arguments).env_clear().stdin(Stdio::null());
@@ -105,8 +107,7 @@ fn a_journal_on_tmpfs_is_rejected() {
 #[test]
 fn two_listeners_with_one_port_are_named() {
     let dir = tempfile::tempdir().expect("a directory");
-    let free =
-        std::net::TcpListener::bind("127.0.0.1:0").expect("a port").local_addr().expect("an address").to_string();
+    let (free, _reserved) = ports::reserve();
     let dir = dir.path().to_str().expect("text");
     for other in ["--http", "--external"] {
         let mut command = highwater(&["serve", "--dir", dir, "--kafka", &free, other, &free]);

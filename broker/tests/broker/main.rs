@@ -5,4 +5,5 @@ mod command_line;
 mod example;
 mod in_process;
 mod inspect;
+mod ports;
 mod running;

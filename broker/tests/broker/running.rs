@@ -1,12 +1,14 @@
 //! What operators see of running nodes: settings in use, disk space after a trim, and metrics of partitions without a leader.
 
 use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use tempfile::TempDir;
+
+use crate::ports;
 
 const LIMIT: Duration = Duration::from_secs(30);
 
@@ -118,11 +120,9 @@ fn a_trim_frees_the_disk_soon() {
 /// A partition was missing from all metrics while its only broker was dead.
 #[test]
 fn live_nodes_report_partitions_without_a_leader() {
-    let ports: Vec<TcpListener> = (0..3).map(|_| TcpListener::bind("127.0.0.1:0").expect("a port")).collect();
-    let address = |port: &TcpListener| port.local_addr().expect("an address").to_string();
-    let list = (1..).zip(&ports).map(|(id, port): (i32, _)| format!("{id}={}", address(port))).collect::<Vec<_>>();
-    drop(ports);
-    let list = list.join(",");
+    let peers = [ports::reserve(), ports::reserve(), ports::reserve()];
+    let entries: Vec<String> = (1..).zip(&peers).map(|(id, (address, _))| format!("{id}={address}")).collect();
+    let list = entries.join(",");
     let mut nodes =
         start(&[&["--id", "1", "--nodes", &list], &["--id", "2", "--nodes", &list], &["--id", "3", "--nodes", &list]]);
     nodes[0].run(&["topic", "create", "single", "--partitions", "3", "--replicas", "1"], b"");

@@ -1,9 +1,7 @@
 // Real nodes for the browser, and the command line to prepare and check them.
 
 import { execFile, spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
@@ -82,18 +80,20 @@ async function serve(flags, environment = {}) {
   };
 }
 
-async function freePorts(count) {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, "127.0.0.1"));
-  await Promise.all(servers.map((server) => once(server, "listening")));
-  const ports = servers.map((server) => server.address().port);
-  await Promise.all(servers.map((server) => once(server.close(), "close")));
-  return ports;
+/**
+ * Returns a node's address for its peers. The process id makes the host unique, as in tests/src/loopback.rs. A free port of
+ * 127.0.0.1 would not do: another listener can get it before the node starts.
+ */
+function peerAddress(id) {
+  const high = (process.pid >> 8) & 0xff;
+  const low = process.pid & 0xff;
+  return `127.${high | 0x80}.${low}.${id}:9093`;
 }
 
-/** Starts nodes without logins. Callers behind a proxy may only read. */
-export async function startCluster(count) {
-  const ports = await freePorts(count);
-  const nodes = ports.map((port, index) => `${index + 1}=127.0.0.1:${port}`).join(",");
+/** Starts nodes without logins. Callers behind a proxy may only read. A process can have one cluster at a time. */
+export function startCluster(count) {
+  const ids = Array.from({ length: count }, (_, index) => index + 1);
+  const nodes = ids.map((id) => `${id}=${peerAddress(id)}`).join(",");
   const settings = [
     "http.open=read",
     "push.allow=127.0.0.1:*",
@@ -104,7 +104,7 @@ export async function startCluster(count) {
     FEW_COORDINATORS,
   ];
   const flags = ["--nodes", nodes, ...settings.flatMap((setting) => ["-D", setting])];
-  return Promise.all(ports.map((_, index) => serve([...flags, "--id", `${index + 1}`])));
+  return Promise.all(ids.map((id) => serve([...flags, "--id", `${id}`])));
 }
 
 /** Starts one node without logins, with settings in the form NAME=VALUE. */

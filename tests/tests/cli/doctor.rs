@@ -6,7 +6,8 @@ use std::time::{Duration, SystemTime};
 
 use highwater_tests::certificates::{Certificates, TestCa};
 use highwater_tests::cluster::{Cluster, Setup};
-use highwater_tests::process::{Process, Start, any_port};
+use highwater_tests::loopback::unused_address;
+use highwater_tests::process::{Process, Start};
 use highwater_tests::size::{Size, leaves_out, skips};
 use highwater_tests::wrong_clock::Clock;
 
@@ -35,7 +36,7 @@ fn address(broker: &TestBroker) -> String {
 #[test]
 fn a_wrong_port_is_recognised() {
     let broker = TestBroker::new();
-    let silent = TcpListener::bind(any_port()).expect("a port");
+    let silent = TcpListener::bind(unused_address()).expect("a port");
     let other = silent.local_addr().expect("an address").to_string();
     check(&other, &["--timeout", "200ms"], &[("ok", "port", &other), ("problem", "protocol", "paused or overloaded")]);
     drop(silent);
@@ -60,7 +61,7 @@ fn wrong_advertised_addresses_are_named() {
     let other = TestBroker::new();
     let (dir, settings) = (tempfile::tempdir().expect("a directory"), [("node.advertise", &*address(&other))]);
     // A node reports the address that it advertises, so the test chooses the real one.
-    let kafka = TcpListener::bind(any_port()).and_then(|unused| unused.local_addr()).expect("a port");
+    let kafka = unused_address();
     let _misleading = Process::start(&Start { dir: dir.path(), settings: &settings, kafka });
     check(&kafka.to_string(), &[], &[("problem", "broker", "where another cluster answers")]);
     let both = format!("{},{}", address(&other), kafka);

@@ -31,6 +31,7 @@ mod warnings;
 use std::io::{BufRead, BufReader};
 use std::time::{Duration, Instant};
 
+use highwater_tests::loopback::unused_address;
 use highwater_tests::process::any_port;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
@@ -75,9 +76,7 @@ fn failures_have_exit_statuses_and_messages() {
 
 #[test]
 fn an_unreachable_bootstrap_address_is_named() {
-    let listener = std::net::TcpListener::bind(any_port()).expect("a port");
-    let address = listener.local_addr().expect("an address").to_string();
-    drop(listener);
+    let address = unused_address().to_string();
     for verb in [&["topics"][..], &["consume", "t"], &["produce", "t"], &["cluster", "info"]] {
         let done = finish(spawn(verb, &address), b"");
         assert_eq!(done.code, ERROR, "{verb:?}");
@@ -112,11 +111,8 @@ fn addresses_of_other_services_are_explained() {
 
 #[test]
 fn an_unreachable_advertised_address_is_named() {
-    let unused = || {
-        let listener = std::net::TcpListener::bind(any_port()).expect("a port");
-        listener.local_addr().expect("an address").to_string()
-    };
-    let (kafka, wrong) = (unused(), unused());
+    let kafka = unused_address().to_string();
+    let wrong = unused_address().to_string();
     let dir = tempfile::tempdir().expect("a directory");
     let dir = dir.path().to_str().expect("text");
     let serve = ["serve", "--json", "--dir", dir, "--kafka", &kafka, "--http", "127.0.0.1:0", "--advertise", &wrong];

@@ -147,20 +147,11 @@ fn partitions_can_be_recovered_from_one_of_two_replicas() {
 /// The HTTP port accepted connections and never answered, so probes timed out.
 #[test]
 fn a_node_answers_probes_while_it_waits_for_the_others() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let free = || std::net::TcpListener::bind("127.0.0.1:0").and_then(|socket| socket.local_addr()).expect("a port");
-    let (http, own, other) = (free(), free(), free());
-    let nodes = format!("1={own},2={other}");
-    let mut node = Command::new(binary())
-        .args(["serve", "--kafka", "127.0.0.1:0", "--id", "1", "--nodes", &nodes, "--http", &http.to_string(), "--dir"])
-        .arg(dir.path())
-        .stderr(std::process::Stdio::null())
-        .spawn()
-        .expect("the binary runs");
-    let alive = wait::until_some("the node answers", WHOLE_WITHIN, || get(http, "/healthz").ok());
-    let ready = get(http, "/readyz").expect("answers");
-    node.kill().expect("kills");
-    node.wait().expect("waits");
-    assert_eq!((alive.0, ready.0), (200, 503));
-    assert!(ready.1.contains("waiting for"), "{}", ready.1);
+    let cluster = Cluster::prepare(Setup { nodes: 2, has_network: false, disk_bytes: None, settings: &[] });
+    cluster.start_during(0, || {
+        let alive = wait::until_some("the node answers", WHOLE_WITHIN, || get(cluster.http(0), "/healthz").ok());
+        let ready = get(cluster.http(0), "/readyz").expect("answers");
+        assert_eq!((alive.0, ready.0), (200, 503));
+        assert!(ready.1.contains("waiting for"), "{}", ready.1);
+    });
 }

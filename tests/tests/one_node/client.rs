@@ -11,6 +11,7 @@ use highwater_client::{
     Acks, Client, Compression, Consumer, ConsumerRecord, Delivery, ErrorCode, Kind, Producer, Record, StartFrom,
     TryEnqueue,
 };
+use highwater_tests::loopback::unused_address;
 use highwater_tests::process::{Process, Start, any_port};
 use tokio::time::{Instant, timeout};
 
@@ -571,7 +572,7 @@ async fn a_connection_is_diagnosed() {
     let reached = stand.client.diagnose().await;
     assert_eq!(reached.len(), 1);
     assert!(reached[0].error.is_none() && reached[0].broker.address() == stand.process.kafka().to_string());
-    let closed = std::net::TcpListener::bind(any_port()).expect("a port").local_addr().expect("an address");
+    let closed = unused_address();
     // One reachable address is enough.
     let both = format!("{closed},{}", stand.process.kafka());
     Client::builder(both).connect().await.expect("the second one answers");
