@@ -1,8 +1,7 @@
 """Tests consumer groups of many clients on clusters whose coordinator is killed.
 
 Each client has its own cluster and topic. Numbered records are written all the time. In the end every record must have been
-processed, and only those twice whose reader stopped or lost the partition before it committed them, or says that
-a known fault of its client has rewound it.
+processed, and only those twice whose reader stopped or lost the partition before it committed them.
 """
 
 import argparse

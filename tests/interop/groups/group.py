@@ -64,8 +64,6 @@ class Member:
             self.uncommitted = [one for one in self.uncommitted if rest and one[1] >= ends.get(one[0], 0)]
         elif word == "commit-failed":
             self.failures.append(" ".join(rest))
-        elif word == "rewound":
-            self.at_risk.update({record for record in self.got if record[0] == int(rest[0])})
 
     def risk(self):
         self.at_risk.update(self.uncommitted)

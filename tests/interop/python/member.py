@@ -8,7 +8,6 @@ Says on stdout what happens to it, a line each:
     committed                   all that it got so far
     committed PARTITION OFFSET  what it got of this partition before this offset
     commit-failed WHY
-    rewound PARTITION           a known fault of the client makes it read a partition again that it never gave up
 It leaves when its stdin ends. The members in other languages do the same.
 """
 
@@ -44,8 +43,6 @@ def confluent(variant, bootstrap, group, topic, name, instance):
     }  # fmt: skip
     consumer = Consumer(config)
     owned = set()
-    # The owned partitions whose offset 0 it has read since it got them.
-    begun = set()
 
     def taken(_, partitions):
         owned.update(one.partition for one in partitions)
@@ -53,21 +50,12 @@ def confluent(variant, bootstrap, group, topic, name, instance):
 
     def given(_, partitions):
         owned.difference_update(one.partition for one in partitions)
-        begun.intersection_update(owned)
         assigned(owned)
-
-    def begins(partition):
-        # After a rebalance during its lookup of the start, librdkafka may apply auto.offset.reset again: docs/build/kafka-clients.md.
-        if partition in begun:
-            say("rewound", partition)
-        begun.add(partition)
 
     consumer.subscribe([topic], on_assign=taken, on_revoke=given, on_lost=given)
     while not leaving.is_set():
         records = [one for one in consumer.consume(100, 0.2) if not one.error()]
         for record in records:
-            if record.offset() == 0:
-                begins(record.partition())
             say("got", record.partition(), record.offset(), record.value().decode())
         if records:
             try:
