@@ -28,6 +28,22 @@ def assigned(partitions):
     say("assigned", ",".join(str(number) for number in sorted(partitions)))
 
 
+def start_new_partitions_at_zero(consumer, partitions):
+    """Avoids a race in librdkafka. If an incremental rebalance interrupts its search for the start of a partition, it may return to
+    that start half a second later. So it gets the start of each partition that has no committed offset."""
+    from confluent_kafka import OFFSET_INVALID, KafkaException
+
+    try:
+        committed = consumer.committed(partitions, timeout=2)
+    except KafkaException:
+        return  # The coordinator is away. The client fetches the offsets itself when it is back.
+    new = {one.partition for one in committed if one.offset == OFFSET_INVALID and not one.error}
+    for one in partitions:
+        if one.partition in new:
+            one.offset = 0
+    consumer.incremental_assign(partitions)
+
+
 def confluent(variant, bootstrap, group, topic, name, instance):
     from confluent_kafka import Consumer
 
@@ -45,6 +61,8 @@ def confluent(variant, bootstrap, group, topic, name, instance):
     owned = set()
 
     def taken(_, partitions):
+        if partitions and variant != "classic":
+            start_new_partitions_at_zero(consumer, partitions)
         owned.update(one.partition for one in partitions)
         assigned(owned)
 
