@@ -119,6 +119,8 @@ class Highwater(Process):
     settings: tuple[str, ...] = ("log.free.space.floor.bytes=0", "push.allow=127.0.0.1/32:*")
     # Whether the nodes reach each other through proxies.
     has_proxies = False
+    # Replaces the folders in `directory` if each node has a disk of its own.
+    node_directories: tuple[pathlib.Path, ...] = ()
 
     def program(self) -> str:
         return Build.program("highwater")
@@ -131,7 +133,8 @@ class Highwater(Process):
 
     def command(self, directory, node=1):
         address = self.addresses[node - 1]
-        command = [self.program(), "serve", "--json", "--dir", str(directory / str(node)), "--http", "127.0.0.1:0"]
+        data = self.node_directories[node - 1] if self.node_directories else directory / str(node)
+        command = [self.program(), "serve", "--json", "--dir", str(data), "--http", "127.0.0.1:0"]
         command += [word for setting in self.settings for word in ("-D", setting)]
         if self.has_tls:
             settings = [f"listeners=SSL://{address}", f"ssl.keystore.location={TLS}/localhost", f"ssl.cipher.suites={CIPHER}"]
@@ -182,6 +185,7 @@ class Kafka(Broker):
     name = "kafka"
     port = FIRST_PORT
     directory = TARGET / "kafka" / "data"
+    settings: tuple[str, ...] = ()
 
     def flushed(self) -> "Kafka":
         """Returns the same running nodes, with a topic that they flush before each acknowledgement."""
@@ -200,7 +204,7 @@ class Kafka(Broker):
         if self.directory != Kafka.directory:
             assert self.nodes == 1, "the nodes would share the directory"
             settings.append(f"log.dirs={self.directory}")
-        self.tool("start", str(self.nodes), *settings, *(self.tls_settings() if self.has_tls else []))
+        self.tool("start", str(self.nodes), *self.settings, *settings, *(self.tls_settings() if self.has_tls else []))
         self.pids = [int(line.split()[1]) for line in self.tool("pids").splitlines()]
 
     def tls_settings(self):
