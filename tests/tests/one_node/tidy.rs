@@ -80,6 +80,19 @@ fn every_dependency_has_a_reason() {
     }
 }
 
+/// The profile `long` took these settings from `release`, so the longest runs checked the least.
+#[test]
+fn optimized_tests_keep_assertions_and_overflow_checks() {
+    for profile in ["[profile.long]", "[profile.fuzz]"] {
+        let section = WORKSPACE.split(profile).nth(1).expect("a section");
+        let section = section.split("\n[").next().expect("its lines");
+        for check in ["debug-assertions", "overflow-checks"] {
+            assert!(section.contains(&format!("\n{check} = true")), "{profile} lacks {check}");
+            assert!(!WORKSPACE.contains(&format!("{check} = false")), "a package or profile turns off {check}");
+        }
+    }
+}
+
 /// The compiler ignores a file that no `mod` line names, so its tests would silently not run.
 #[test]
 fn every_file_of_tests_is_compiled() {
