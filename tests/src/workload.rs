@@ -142,7 +142,7 @@ impl Workload {
                 foreign::Member::start(library, bootstrap, TOPIC, member, group),
             )
         };
-        let are_installed = !leaves_out("the clients of other projects");
+        let are_installed = !leaves_out(Size::Full, "the clients of other projects");
         let mut foreign: Vec<_> = FOREIGN.into_iter().filter(|_| are_installed).map(start_foreign).collect();
         [READER, MEMBER].iter().for_each(|client| shared.recorder.reads(*client, BEGIN_DEADLINE));
         foreign.iter_mut().for_each(|(_, member)| member.wait_for_a_commit());

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
 use highwater_storage::disk::os::is_in_memory;
+use highwater_tests::size::{Size, skips};
 
 use crate::ports;
 
@@ -96,9 +97,11 @@ fn a_journal_on_tmpfs_is_rejected() {
     let [data, journal] =
         [env!("CARGO_TARGET_TMPDIR"), "/dev/shm"].map(|parent| tempfile::tempdir_in(parent).expect("a directory"));
     // A reboot would take both, so there is nothing to reject.
-    if is_in_memory(data.path()) {
+    if is_in_memory(data.path()) && skips(Size::Full, "target/tmp on a disk") {
         return;
     }
+    assert!(!is_in_memory(data.path()), "this test needs target/tmp on a disk");
+
     let setting = format!("log.journal.dir={}", journal.path().display());
     check_refused(serve_in(data.path(), &["-D", &setting]), 1, &["log.journal.dir", "is on tmpfs"]);
 }

@@ -35,31 +35,36 @@ pub fn scaled<T>(short: T, long: T) -> T {
 pub fn skips(smallest: Size, needs: &str) -> bool {
     let is_skipped = size() < smallest;
     if is_skipped {
-        let script = if smallest == Size::Long { "tests/long" } else { "tests/run" };
-        let line = format!("skipped {}: it needs {needs}; {script} runs it\n", test_name());
-        print_past_the_harness(&line);
-        // `tests/run` counts the printed lines, and its tests may not write here.
-        if let Ok(mut list) = File::options().create(true).append(true).open(list_of_skipped_tests()) {
-            list.write_all(line.as_bytes()).expect("the list of skipped tests can be written");
-        }
+        report(smallest, &format!("skipped {}: it needs {needs}", test_name()));
     }
     is_skipped
 }
 
-/// Returns whether this run leaves out a part of a test that needs other software, and prints so. `tests/run` then runs that
-/// test again, whole. Call it on the test's own thread.
-pub fn leaves_out(part: &str) -> bool {
-    let is_left_out = size() == Size::Small;
+/// Returns whether this run leaves out a part of a test that belongs to larger ones, and prints so. Call it on the
+/// test's own thread.
+pub fn leaves_out(smallest: Size, part: &str) -> bool {
+    let is_left_out = size() < smallest;
     if is_left_out {
-        print_past_the_harness(&format!("shortened {}: it leaves out {part}; tests/run runs it\n", test_name()));
+        report(smallest, &format!("shortened {}: it leaves out {part}", test_name()));
     }
     is_left_out
 }
 
-/// Returns the file with a line for each skipped test. All test binaries of one run of cargo have the same.
+/// Returns the file with a line for each skipped or shortened test. All test binaries of one run of cargo share it.
 pub fn list_of_skipped_tests() -> PathBuf {
     let binary = std::env::current_exe().expect("the path of this test");
     binary.with_file_name(format!("skipped-tests-{}", std::os::unix::process::parent_id()))
+}
+
+fn report(smallest: Size, omission: &str) {
+    let script = if smallest == Size::Long { "tests/long" } else { "tests/run" };
+    let line = format!("{omission}; {script} runs it\n");
+    print_past_the_harness(&line);
+
+    // `tests/run` counts the printed lines, and its tests may not write here.
+    if let Ok(mut list) = File::options().create(true).append(true).open(list_of_skipped_tests()) {
+        list.write_all(line.as_bytes()).expect("the list of skipped tests can be written");
+    }
 }
 
 fn test_name() -> String {

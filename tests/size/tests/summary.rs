@@ -1,5 +1,6 @@
 //! Prints the last line of `cargo test --workspace`. Cargo counts a skipped test as passed, so this says how many there were.
 
+use std::collections::BTreeSet;
 use std::io::ErrorKind;
 
 fn main() {
@@ -11,10 +12,13 @@ fn main() {
     };
     std::fs::remove_file(&path).expect("the list of skipped tests can be removed");
 
-    let skipped = list.lines().count();
-    let long = list.lines().filter(|line| line.ends_with("tests/long runs it")).count();
+    // A test may print the same line several times.
+    let (skipped, shortened): (BTreeSet<&str>, BTreeSet<&str>) =
+        list.lines().partition(|line| line.starts_with("skipped"));
+    let in_ci = skipped.iter().filter(|line| line.ends_with("tests/run runs it")).count();
     println!(
-        "Skipped, but counted above as passed: {skipped}. tests/run runs {} of them, tests/long all.",
-        skipped - long
+        "Skipped, but counted above as passed: {}. tests/run runs {in_ci} of them, tests/long all. Shortened: {}.",
+        skipped.len(),
+        shortened.len()
     );
 }

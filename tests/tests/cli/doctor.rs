@@ -112,7 +112,7 @@ fn the_dates_of_a_certificate_are_checked() {
     let tls = dir.path().to_str().expect("text");
     let broker = TestBroker::with_settings(&[("tls.dir", tls)]);
     check(&address(&broker), &["--tls", tls], &[("warning", "certificate", "Renew it soon")]);
-    if leaves_out("the expired certificate, which needs libfaketime") {
+    if leaves_out(Size::Full, "the expired certificate, which needs libfaketime") {
         return;
     }
     assert!(with_clock("+5d", &["-b", &address(&broker), "--tls", tls]).contains("its certificate expired 2 days ago"));

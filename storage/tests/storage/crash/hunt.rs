@@ -3,9 +3,9 @@
 use std::fmt::Write as _;
 
 use highwater_storage::planted::{Bug, current, plant};
+use test_size::{Size, skips};
 
 use super::explore::{Effort, Report, explore, guarded, in_parallel};
-use super::is_long;
 use super::print_uncaptured;
 use super::safety::SCHEDULES;
 
@@ -29,8 +29,7 @@ struct HuntResult {
 
 #[test]
 fn every_planted_mistake_is_caught() {
-    // Minutes of processor time: for `tests/long`.
-    if !is_long() {
+    if skips(Size::Long, "minutes of a processor") {
         return;
     }
     std::panic::set_hook(without_expected_panics(std::panic::take_hook()));

@@ -90,7 +90,7 @@ fn every_crash_point() {
         report.actions,
     ));
     assert_eq!(report.coverage.unlisted(), [], "operations that are not listed");
-    if !is_long() {
+    if test_size::leaves_out(test_size::Size::Long, "the check that crashes reach every kind of operation") {
         return;
     }
     assert_eq!(report.coverage.missing(), [], "operations that no crash has interrupted");
