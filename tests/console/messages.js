@@ -199,8 +199,8 @@ export function testMessages(node) {
     });
   });
 
-  if (!IS_LONG) return;
-  test("a search of a million records stops within a second, and continues", async (context) => {
+  const skip = !IS_LONG && "it needs minutes; tests/long runs it";
+  test("a search of a million records stops within a second, and continues", { skip }, async (context) => {
     await node.run("topic create million -p 4 -r 3");
     await node.run("produce million", `{"hay":"${"x".repeat(90)}"}\n`.repeat(1_000_000));
     await produce(node, "million", [{ value_text: '{"needle":1}' }]);
