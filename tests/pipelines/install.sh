@@ -73,14 +73,14 @@ unpack_debian() {
   rm -rf lists ./*.deb
 }
 
-# Builds the broker if it is missing, and runs a driver, which can import support.py. With INSTALL_ONLY=1, the script ends here.
+# Builds the broker if it is missing or outdated, and runs a driver, which can import support.py. With INSTALL_ONLY=1, the script ends here.
 drive() { # name of the Python environment, driver, arguments...
   [ -z "${INSTALL_ONLY:-}" ] || exit 0
-  local debug_build=${CARGO_TARGET_DIR:-$root/target}/debug/highwater
-  export HIGHWATER=${HIGHWATER:-${BINARY:-$debug_build}}
-  if [ ! -x "$HIGHWATER" ]; then
-    command -v cargo > /dev/null || { echo "$HIGHWATER is missing, and so is cargo: install Rust with rustup" >&2; exit 1; }
+  export HIGHWATER=${HIGHWATER:-${BINARY:-}}
+  if [ -z "$HIGHWATER" ] && ! HIGHWATER=$("$root/tests/built" highwater 2> /dev/null); then
+    command -v cargo > /dev/null || { echo "cargo is missing, and has to build Highwater: install Rust with rustup" >&2; exit 1; }
     (cd "$root" && cargo build --locked --workspace --bin highwater)
+    HIGHWATER=${CARGO_TARGET_DIR:-$root/target}/debug/highwater
   fi
   PYTHONPATH=$pipelines:$root/tests/interop exec "$installed/$1/bin/python3" "${@:2}"
 }

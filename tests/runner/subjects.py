@@ -24,6 +24,8 @@ def same(name: str, command: str, computes: bool = False, install: str = "") -> 
 BROKER = '"${BINARY:-target/debug/highwater}"'
 PYTHON = "target/interop/venv/bin/python -B"
 SIMULATOR = "tests/cargo optimized && target/long/highwater-sim"
+# Sources may change in the hours of tests/long, and tests/built would then reject the programs with our client.
+BUILD_CLIENTS = "tests/cargo build"
 # Builds leave the processors to the tests that run beside them.
 OTHER_CHECKOUT = "nice tests/other-checkout"
 OLD_RELEASES = ["7cc6982", "a6ab0a3", "04ab41e", "44660c6", "d35f0b7", "d7336341"]
@@ -91,13 +93,13 @@ SUBJECTS = [
     Subject(
         "groups",
         ["tests/interop/groups/run --nodes 3 --only '^(java-4.4 consumer|confluent-kafka cooperative|franz-go)$'"],
-        ["tests/interop/groups/run", "tests/interop/groups/run --nodes 3 --once"],
+        [f"{BUILD_CLIENTS} && tests/interop/groups/run", f"{BUILD_CLIENTS} && tests/interop/groups/run --nodes 3 --once"],
     ),
     Subject("share", ["tests/interop/share/run --short"], ["tests/interop/share/run"]),
     Subject(
         "transactions",
         [f"{PYTHON} tests/interop/transactions.py {BROKER} 12 --seed 1 --faults kill"],
-        [f"{PYTHON} tests/interop/transactions.py {BROKER}"],
+        [f"{BUILD_CLIENTS} && {PYTHON} tests/interop/transactions.py {BROKER}"],
     ),
     Subject(
         "connect",

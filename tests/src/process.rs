@@ -6,7 +6,7 @@ use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::str::FromStr;
-use std::sync::mpsc;
+use std::sync::{OnceLock, mpsc};
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Resource, Signal, WaitOptions, getrlimit, kill_process, setrlimit, waitpid};
@@ -342,15 +342,25 @@ pub fn any_port() -> SocketAddr {
 
 /// Returns the path of the broker's binary: the variable `BINARY`, or else the one next to the test's own.
 pub fn binary() -> PathBuf {
+    static CHECKED: OnceLock<PathBuf> = OnceLock::new();
+
     if let Some(binary) = std::env::var_os("BINARY").map(PathBuf::from) {
         assert!(binary.is_absolute() && binary.exists(), "BINARY must be the full path of a program, not {binary:?}");
         return binary;
     }
+    CHECKED.get_or_init(|| built("highwater")).clone()
+}
+
+/// Returns the path of a program of another package, which cargo does not build for this test. Panics if it is missing
+/// or older than its sources.
+pub fn built(name: &str) -> PathBuf {
     let test = std::env::current_exe().expect("a path of this test");
-    let target = test.ancestors().nth(2).expect("target/<profile>/deps/<test>");
-    let binary = target.join("highwater");
-    assert!(binary.exists(), "{} is not built: run `cargo build -p highwater` first", binary.display());
-    binary
+    let program = test.ancestors().nth(2).expect("target/<profile>/deps/<test>").join(name);
+
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("built");
+    let output = Command::new(script).arg(&program).output().expect("tests/built runs");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    program
 }
 
 /// Returns the arguments that every test broker needs.

@@ -7,6 +7,7 @@ processed, and only those twice whose reader stopped or lost the partition befor
 import argparse
 import concurrent.futures
 import re
+import subprocess
 import sys
 import tempfile
 import time
@@ -123,6 +124,9 @@ def main():
     parser.add_argument("--once", action="store_true", help="one group for each client, not for each of its variants")
     given = parser.parse_args()
     labels = [one for one in (ONCE if given.once else [*MIGRATIONS, *CLIENTS]) if re.search(given.only, one)]
+    has_our_client = any("highwater" in label for label in labels)
+    if has_our_client and subprocess.call([f"{INTEROP}/../built", "group_member"], stdout=subprocess.DEVNULL):
+        return 1
     with concurrent.futures.ThreadPoolExecutor(AT_A_TIME) as pool:
         passed = list(pool.map(lambda label: run(label, given.binary, given.nodes), labels))
     print(f"{passed.count(True)} passed, {passed.count(False)} failed")

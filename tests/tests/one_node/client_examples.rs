@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use highwater_client::admin::ConfigChange;
 use highwater_client::{Client, Record};
-use highwater_tests::process::{Process, Start, any_port, lines};
+use highwater_tests::process::{Process, Start, any_port, built, lines};
 use highwater_tests::wait;
 use rustix::process::{Pid, Signal, kill_process};
 
@@ -20,9 +20,9 @@ struct Example {
 
 impl Example {
     fn start(name: &str, arguments: &[&str]) -> Self {
-        let program = std::path::Path::new(env!("CARGO_BIN_EXE_invoices")).with_file_name("examples").join(name);
+        let program = built(&format!("examples/{name}"));
         let child = Command::new(program).args(arguments).stdout(Stdio::piped()).spawn();
-        let mut child = child.expect("`cargo test --workspace` builds the examples");
+        let mut child = child.expect("starts");
         Self { lines: lines(child.stdout.take().expect("is piped")), child }
     }
 

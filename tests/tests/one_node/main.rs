@@ -34,6 +34,7 @@ mod made_for_kafka;
 mod mirror;
 mod mirror_state;
 mod openapi;
+mod outdated_programs;
 mod push;
 mod queues;
 mod registry;
