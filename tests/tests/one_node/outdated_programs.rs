@@ -15,7 +15,7 @@ const FUTURE: u64 = 10_000_000_000;
 
 /// Files in `target/debug`, with their text and time.
 const BUILD: &[(&str, &str, u64)] = &[
-    ("deps/highwater-1.d", "x.d: broker/src/main.rs Cargo.toml\n", COMPILED),
+    ("deps/highwater-1.d", "x.d: /x/clippy.toml broker/src/main.rs Cargo.toml\n", COMPILED),
     ("deps/highwater-1", "", LINKED),
     ("deps/highwater_storage-1.d", "x.d: storage/src/lib.rs storage/src/a\\ b.rs\n\nx.rlib:\n", COMPILED),
     ("deps/highwater_storage-2.d", "x.d: storage/src/lib.rs storage/src/unused.rs\n\nx.rlib:\n", COMPILED - 1),
