@@ -16,6 +16,7 @@ use crate::cursor::Cursor;
 pub use crate::damage::Damage;
 pub use crate::disk::scratch::ScratchDisk;
 use crate::disk::{Disk, OpenMode};
+use crate::disk_queue::DiskQueue;
 use crate::entry::{Frame, INTERNAL_HEADER, parse_header};
 use crate::error::{Context, StorageError};
 use crate::index::file::{IndexFile, Summary};
@@ -282,7 +283,7 @@ pub fn segment(
         Some(after) => after.next_index,
         None => first_index(disk.as_ref(), path)?,
     };
-    let files = OpenFiles::new(Arc::clone(disk), 1, 1);
+    let files = OpenFiles::new(Arc::clone(disk), DiskQueue::default(), 1, 1);
     let segment = Segment::new(files, path.to_owned(), base_offset, first_index, None);
     let term = after.and_then(|after| after.terms.last()).map_or(LeaderEpoch(i32::MIN), |term| term.0);
     let mut batches = 0;
@@ -496,7 +497,7 @@ pub fn recovered(
     all_damaged: bool,
 ) -> Result<RecoveredLog, StorageError> {
     let scratch: Arc<dyn Disk> = Arc::new(ScratchDisk::over(Arc::clone(disk)));
-    let files = OpenFiles::new(scratch, OPEN_FILES, INDEX_BYTES);
+    let files = OpenFiles::new(scratch, DiskQueue::default(), OPEN_FILES, INDEX_BYTES);
     let name = dir.file_name().unwrap_or_default().to_string_lossy();
     let found = recovery::recover(&files, dir, id, &name, replayed, all_damaged, &Arc::new(AtomicU64::new(0)))?;
     Ok(RecoveredLog { log: found.log, damage: found.damage })
@@ -530,7 +531,7 @@ mod tests {
     fn busy_segment_gets_an_index_of_its_synced_part() {
         let (disk, path) = (SimDisk::new(), PathBuf::from("/00000000000000000000.log"));
         let file = disk.open(&path, OpenMode::CreateNew).expect("creates");
-        let files = OpenFiles::new(Arc::new(disk.clone()), 1, 1);
+        let files = OpenFiles::new(Arc::new(disk.clone()), DiskQueue::default(), 1, 1);
         let segment = Segment::new(files, path.clone(), Offset(0), Index(1), Some(file));
         let count = crate::limits::RECENT_INDEX_ITEMS + 100;
         for index in 1..=count as u64 {

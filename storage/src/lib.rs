@@ -1,7 +1,7 @@
 //! The storage of one data directory: segment files, their indices, one journal shared by all logs, and recovery.
 //!
 //! This crate knows neither topics nor leaders. A log has a name and a [`journal::record::LogId`]; an entry has an
-//! index and a term. There is no clock, no async code and no direct file access: the disk is an argument.
+//! index and a term. There is no clock, no async code and no direct file access: disk and time are arguments.
 //!
 //! Invariants on disk:
 //! - A segment begins with an internal entry, which carries the format version, the index and the term.
@@ -17,6 +17,7 @@ pub mod compaction;
 mod cursor;
 mod damage;
 pub mod disk;
+pub mod disk_queue;
 pub mod entry;
 pub mod error;
 pub mod index;
@@ -34,6 +35,7 @@ mod parallel;
 pub mod planted;
 pub mod reader;
 mod recovery;
+pub mod scheduler;
 pub mod scrub;
 mod segment;
 mod shared_log;

@@ -1,5 +1,7 @@
 //! The limits of a store.
 
+use std::time::Duration;
+
 /// Journal records are padded to this length, so that a write never has to read the rest of a page first.
 pub const BLOCK: usize = 4096;
 /// Length of a directory's first journal file. Small, so that the first start takes milliseconds.
@@ -14,9 +16,25 @@ pub const FULL_JOURNAL_FILES: usize = 8;
 pub const WALK_BYTES: usize = 256 * 1024;
 /// A log with this many unsynced bytes is synced in the background.
 pub const SYNC_BYTES: u64 = 64 << 20;
-/// Logs are synced in parallel in the background as long as their unsynced bytes together are fewer than this.
-pub const PARALLEL_SYNC_BYTES: u64 = 4 << 20;
-/// The most logs of such a group.
+/// How long a piece of background work should take, and so how long a flush waits for it.
+pub const PIECE_TIME: Duration = Duration::from_millis(10);
+/// Background work that has waited this long for a flush gets another window.
+pub const FLUSH_PRIORITY_TIME: Duration = Duration::from_millis(100);
+/// The least bytes of background work that may be at the device at a time.
+pub const LEAST_WINDOW_BYTES: u64 = 256 << 10;
+/// The most of them.
+pub const LARGEST_WINDOW_BYTES: u64 = 64 << 20;
+/// A shorter read or write costs as much as this. Write-back leaves logs with fewer dirty bytes to their next sync.
+pub const OPERATION_BYTES: u64 = 32 << 10;
+/// Write-back begins above so many pieces of dirty bytes. The kernel may write those at any time, all at once.
+pub const DIRTY_PIECES: u64 = 4;
+/// With so many more, write-back is behind.
+pub const BEHIND_PIECES: u64 = 24;
+/// At the limit of unsynced bytes, a piece of write-back is as large as so many others.
+pub const URGENT_PIECES: u64 = 4;
+/// How often a log that keeps growing is written back before its sync takes the rest.
+pub const WRITE_BACK_PASSES: usize = 8;
+/// The most logs that are synced together in the background.
 pub const PARALLEL_SYNC_LOGS: usize = 64;
 /// How many logs to create with one sync. Other syncs have to wait for it.
 pub const LOGS_CREATED_TOGETHER: usize = 512;

@@ -15,13 +15,14 @@ use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Offset};
 
 pub use self::truncation::Truncation;
 use crate::damage::Damage;
-use crate::disk::{OpenMode, WriteBack};
+use crate::disk::{OpenMode, WHOLE_FILE, WriteBack};
 use crate::entry::{Frame, FrameKind, LogEntry, is_batch, parse, parse_trusted};
 use crate::error::{Context, StorageError};
 use crate::index::row::InternalFrame;
 use crate::journal::record::{Change, Checkpoint, LogId, Run};
 use crate::open_files::OpenFiles;
 use crate::reader::LogReader;
+use crate::scheduler::Blocking;
 use crate::segment::{Segment, cheap_max_timestamp, file_name};
 pub use crate::shared_log::SegmentInfo;
 use crate::shared_log::{SharedLog, State};
@@ -119,10 +120,11 @@ impl Log {
 
     /// Appends entries to the page cache. Each frame already carries its offset and term.
     pub fn append(&mut self, entries: &[LogEntry]) -> Result<(), StorageError> {
+        let shared = Arc::clone(&self.shared);
         // Neighbouring batches share one write. An internal entry may open a segment, and is written alone.
         for run in entries.chunk_by(|entry, next| is_batch(&entry.frame) && is_batch(&next.frame)) {
             self.shared.check_usable()?;
-            let done = self.append_run(run);
+            let done = shared.files.queue.scheduler.block(Blocking::PageCache, || self.append_run(run));
             self.shared.note_failure(done)?;
         }
         Ok(())
@@ -350,8 +352,24 @@ impl LogHandle {
     pub(crate) fn write_back(&self, step: WriteBack) {
         let newest = self.0.state.read().segments.last().cloned();
         if let Some(segment) = newest.filter(|segment| segment.unsynced() > 0) {
-            segment.write_back(step);
+            segment.write_back(step, WHOLE_FILE);
         }
+    }
+
+    /// The bytes that a sync would still have to write. An offline log has none, because it is never synced.
+    pub fn dirty_bytes(&self) -> u64 {
+        if self.is_poisoned() {
+            return 0;
+        }
+        self.0.state.read().segments.iter().map(|segment| segment.dirty()).map(|dirty| dirty.end - dirty.start).sum()
+    }
+
+    /// The segments with such bytes, oldest first.
+    pub(crate) fn dirty_segments(&self) -> Vec<Arc<Segment>> {
+        if self.is_poisoned() {
+            return Vec::new();
+        }
+        self.0.state.read().segments.iter().filter(|segment| !segment.dirty().is_empty()).cloned().collect()
     }
 
     /// Saves a snapshot durably and keeps the newest `kept` ones.

@@ -8,6 +8,7 @@ mod fd_limit_disk;
 
 use std::collections::VecDeque;
 use std::io;
+use std::ops::Range;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
@@ -16,6 +17,7 @@ use parking_lot::Mutex;
 
 use self::fd_limit_disk::FdLimitDisk;
 use crate::disk::{Disk, DiskFile, OpenMode, WriteBack};
+use crate::disk_queue::DiskQueue;
 use crate::error::{Context, StorageError};
 use crate::index::cache::IndexCache;
 use crate::parallel::map_in_parallel;
@@ -30,6 +32,7 @@ pub(crate) struct OpenFiles {
     disk: Arc<dyn Disk>,
     files: Arc<SegmentFiles>,
     pub(crate) indexes: IndexCache,
+    pub(crate) queue: DiskQueue,
     /// Advances when old trust expires; see `segment/trust.rs`.
     trust_round: AtomicU64,
 }
@@ -63,10 +66,10 @@ pub(crate) struct Slot<T: ?Sized> {
 }
 
 impl OpenFiles {
-    pub(crate) fn new(disk: Arc<dyn Disk>, files: usize, index_bytes: usize) -> Arc<Self> {
+    pub(crate) fn new(disk: Arc<dyn Disk>, queue: DiskQueue, files: usize, index_bytes: usize) -> Arc<Self> {
         let files = Arc::new(SegmentFiles { cache: FileCache::new(files), closing: Mutex::default() });
         let disk = Arc::new(FdLimitDisk::new(disk, Arc::clone(&files)));
-        Arc::new(Self { disk, files, indexes: IndexCache::new(index_bytes), trust_round: AtomicU64::new(0) })
+        Arc::new(Self { disk, files, indexes: IndexCache::new(index_bytes), queue, trust_round: AtomicU64::new(0) })
     }
 
     /// The disk. It closes segment files when the process has no file descriptor left.
@@ -300,9 +303,11 @@ impl Slot<dyn DiskFile> {
     }
 
     /// Takes a step ahead of [`Self::sync`], which then returns its error.
-    pub(crate) fn write_back(&self, file: &dyn DiskFile, step: WriteBack) {
+    pub(crate) fn write_back(&self, step: WriteBack, range: Range<u64>) {
+        // A closed file is synced.
+        let Some(file) = self.open.lock().clone() else { return };
         let _alone = self.syncing.lock();
-        if let Err(error) = file.write_back(step) {
+        if let Err(error) = file.write_back(step, range) {
             if planted!(WriteBackErrorForgotten) {
                 return;
             }
@@ -367,7 +372,7 @@ mod tests {
             })
             .collect();
         disk.sync_dir(Path::new("/")).expect("syncs");
-        let files = OpenFiles::new(Arc::new(disk.clone()), LIMIT, LIMIT);
+        let files = OpenFiles::new(Arc::new(disk.clone()), DiskQueue::default(), LIMIT, LIMIT);
         (disk, files, slots)
     }
 

@@ -4,11 +4,13 @@
 //! complete frame. The first 17 bytes of a batch are not covered by its CRC. They are checked against the previous
 //! frame instead: each frame has to continue where that one ends.
 
+mod dirty;
 mod rows;
 mod timestamps;
 mod trust;
 
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
@@ -17,7 +19,7 @@ use highwater_protocol::records::batch;
 use parking_lot::{Mutex, RwLock};
 
 use crate::cursor::Cursor;
-use crate::disk::{DiskFile, WriteBack, remove_if_there};
+use crate::disk::{DiskFile, remove_if_there};
 use crate::entry::{
     COMMON_HEADER, CommonHeader, Frame, FrameKind, INTERNAL_HEADER, INTERNAL_MAGIC, parse, parse_header,
 };
@@ -28,6 +30,7 @@ use crate::index::row::{InternalFrame, Row};
 use crate::journal::record::{Checkpoint, Position, SegmentPosition};
 use crate::limits::{REWRITE_BYTES, WALK_BYTES};
 use crate::open_files::{OpenFiles, Slot};
+use crate::scheduler::Blocking;
 use crate::segment::rows::SegmentIndex;
 use crate::segment::timestamps::SegmentTimestamps;
 pub(crate) use crate::segment::timestamps::{cheap_max_timestamp, max_timestamp_of};
@@ -53,6 +56,8 @@ pub(crate) struct Segment {
     pub(crate) content: RwLock<SegmentContent>,
     /// Bytes that may be sent without reading them.
     pub(crate) trust: Arc<Mutex<Trust>>,
+    /// Where the last write-back ended.
+    written_back: AtomicU64,
 }
 
 /// What is known of a segment's content.
@@ -118,7 +123,7 @@ impl Segment {
         first_index: Index,
         file: Option<Arc<dyn DiskFile>>,
     ) -> Self {
-        let content = SegmentContent::new(base_offset, first_index);
+        let content = RwLock::new(SegmentContent::new(base_offset, first_index));
         let slot = Arc::default();
         if let Some(file) = file {
             files.put_file(&slot, file);
@@ -126,7 +131,8 @@ impl Segment {
         let index = Arc::default();
         let checksum = Arc::default();
         let trust = Arc::default();
-        Self { base_offset, first_index, path, files, slot, index, checksum, content: RwLock::new(content), trust }
+        let written_back = AtomicU64::new(0);
+        Self { base_offset, first_index, path, files, slot, index, checksum, content, trust, written_back }
     }
 
     /// Opens a segment by the header and the terms of its index file. `None` if they are unusable, or if the file covers
@@ -273,13 +279,6 @@ impl Segment {
         Ok(start)
     }
 
-    /// Takes a step ahead of [`Self::sync_file`], which reports all errors.
-    pub(crate) fn write_back(&self, step: WriteBack) {
-        if let Ok(file) = self.file() {
-            self.slot.write_back(file.as_ref(), step);
-        }
-    }
-
     /// Syncs its file.
     pub(crate) fn sync_file(&self) -> Result<(), StorageError> {
         self.slot.sync(self.file()?.as_ref()).context("sync", &self.path)
@@ -410,10 +409,11 @@ impl Segment {
 
         self.delete_outdated_index()?;
         let file = self.file()?;
-        self.shorten_durably(file.as_ref(), position)?;
+        self.files.queue.scheduler.block(Blocking::Device, || self.shorten_durably(file.as_ref(), position))?;
 
         content.end = position;
         content.synced = position;
+        self.written_back.store(position, Ordering::Relaxed);
         content.next_index = end.last.index.next();
         content.next_offset = end.next_offset;
         content.terms.truncate(end.last.index.next());
@@ -565,6 +565,7 @@ mod tests {
     use super::*;
     use crate::disk::sim::SimDisk;
     use crate::disk::{Disk, OpenMode};
+    use crate::disk_queue::DiskQueue;
     use crate::entry::{internal_frame, parse_trusted};
 
     /// While a sync was running, compaction replaced one of its segments. The sync then wrote the old index beside the
@@ -574,7 +575,7 @@ mod tests {
         let disk = SimDisk::new();
         let path = PathBuf::from("/00000000000000000000.log");
         let file = disk.open(&path, OpenMode::CreateNew).expect("creates");
-        let files = OpenFiles::new(Arc::new(disk.clone()), 1, 1);
+        let files = OpenFiles::new(Arc::new(disk.clone()), DiskQueue::default(), 1, 1);
         let segment = Segment::new(files, path.clone(), Offset(0), Index(1), Some(file));
         let id = EntryId { index: Index(1), term: LeaderEpoch(1) };
         let frame = internal_frame(FrameKind::Noop, id, Offset(0), b"old");

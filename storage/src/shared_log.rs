@@ -129,6 +129,11 @@ impl SharedLog {
         done
     }
 
+    /// The unsynced bytes that this process has written. Takes no lock.
+    pub(crate) fn counted_bytes(&self) -> u64 {
+        self.counted.load(Ordering::Acquire)
+    }
+
     pub(crate) fn count_unsynced(&self, bytes: u64) {
         self.unsynced.fetch_add(bytes, Ordering::AcqRel);
         self.counted.fetch_add(bytes, Ordering::AcqRel);

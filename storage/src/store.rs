@@ -14,6 +14,7 @@
 
 mod flush;
 mod maintenance;
+mod write_back;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -26,18 +27,22 @@ use parking_lot::{Mutex, MutexGuard, RwLock};
 pub use self::flush::{LogFlush, Route};
 use crate::damage::Damage;
 use crate::disk::{Disk, DiskFile, Space};
+use crate::disk_queue::DiskQueue;
 use crate::error::{Context, StorageError};
 use crate::journal::place::Place;
 use crate::journal::record::{Change, HardState, LogChanges, LogId};
 use crate::journal::{self, InitialJournalState, Journal, LogState, Replay, ReplayedLog};
 use crate::kept;
-use crate::limits::{BLOCK, FIRST_JOURNAL_BYTES, FULL_JOURNAL_FILES, JOURNAL_FILE_PART, LOGS_CREATED_TOGETHER};
+use crate::limits::{
+    BLOCK, FIRST_JOURNAL_BYTES, FULL_JOURNAL_FILES, JOURNAL_FILE_PART, LEAST_WINDOW_BYTES, LOGS_CREATED_TOGETHER,
+};
 use crate::log::{Log, LogHandle, Snapshot};
 use crate::log_dir::{self, NewLogDir};
 use crate::open_files::OpenFiles;
 pub use crate::opening::OpenedLog;
 use crate::opening::Opening;
 use crate::recovery;
+use crate::scheduler::{PlainThreads, Scheduler};
 use crate::scrub::Scrub;
 use crate::shared_log::State;
 use crate::sync_threads::SyncThreads;
@@ -60,6 +65,16 @@ pub struct Options {
     pub open_files: usize,
     /// Memory for indexes that had to be rebuilt. Each mapped or open index file counts as a share of it.
     pub index_bytes: usize,
+    /// The least bytes of background work that may be at the device at a time. Simulations have small logs, and lower it.
+    pub least_window_bytes: u64,
+    /// The threads and the clock of the process.
+    pub scheduler: Arc<dyn Scheduler>,
+}
+
+impl Options {
+    fn new_disk_queue(&self) -> DiskQueue {
+        DiskQueue::new(Arc::clone(&self.scheduler), self.least_window_bytes)
+    }
 }
 
 impl Default for Options {
@@ -72,6 +87,8 @@ impl Default for Options {
             free_space_floor_bytes: 256 << 20,
             open_files: 512,
             index_bytes: 128 << 20,
+            least_window_bytes: LEAST_WINDOW_BYTES,
+            scheduler: Arc::new(PlainThreads),
         }
     }
 }
@@ -154,6 +171,7 @@ pub struct Store {
     no_room_at: AtomicU64,
     /// Whether a record was written since the last maintenance.
     is_busy: AtomicBool,
+    is_write_back_behind: AtomicBool,
     scrub: Scrub,
     /// Idle logs that maintenance still has to sync.
     idle: Mutex<Vec<LogHandle>>,
@@ -169,7 +187,7 @@ impl Store {
     ) -> Result<OpenedStore, StorageError> {
         let logs_dir = root.join("logs");
         create_dirs(disk.as_ref(), root, [root, &root.join("journal"), &logs_dir])?;
-        let files = OpenFiles::new(disk, options.open_files, options.index_bytes);
+        let files = OpenFiles::new(disk, options.new_disk_queue(), options.open_files, options.index_bytes);
         let disk = Arc::clone(files.disk());
 
         let place = Place::find(disk.as_ref(), root, options.journal_dir.as_deref())?;
@@ -215,6 +233,7 @@ impl Store {
             missing_journal_bytes: AtomicU64::new(0),
             no_room_at: AtomicU64::new(0),
             is_busy: AtomicBool::new(false),
+            is_write_back_behind: AtomicBool::new(false),
             scrub: Scrub::default(),
             idle: Mutex::default(),
         });
@@ -473,6 +492,18 @@ impl Store {
             has_too_many_files = false;
         }
         has_too_many_files || self.unsynced_bytes() > self.options.unsynced_limit_bytes
+    }
+
+    /// Whether one of those limits is near, so that callers should keep the rest for producers of few records.
+    pub fn nears_unsynced_limit(&self) -> bool {
+        let limit = self.options.unsynced_limit_bytes;
+        self.full_journal_files.load(Ordering::Relaxed) >= FULL_JOURNAL_FILES
+            || self.unsynced_bytes() > limit - limit / 16
+    }
+
+    /// The queue of background work on the disk of the data directory.
+    pub fn disk_queue(&self) -> &DiskQueue {
+        &self.files.queue
     }
 
     /// Sets how many segment files may stay open.

@@ -17,7 +17,7 @@ use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_storage::disk::os::OsDisk;
-use highwater_storage::disk::{Disk, OpenMode, WriteBack};
+use highwater_storage::disk::{Disk, OpenMode, WHOLE_FILE, WriteBack};
 use serde_json::{Value, json};
 
 const PRODUCE: i16 = 9;
@@ -120,7 +120,7 @@ impl Load {
 
             let written: Vec<_> = numbers.take(files.len()).map(|number| &files[number % files.len()]).collect();
             for step in [WriteBack::Start, WriteBack::Wait] {
-                written.iter().try_for_each(|file| file.write_back(step))?;
+                written.iter().try_for_each(|file| file.write_back(step, WHOLE_FILE))?;
             }
             written.iter().try_for_each(|file| file.sync_data())?;
         }

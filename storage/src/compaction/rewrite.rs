@@ -18,6 +18,7 @@ use highwater_protocol::records::record::Record;
 use super::key_map::KeyMap;
 use super::{AbortedRecords, CompactionOptions, Throttle};
 use crate::disk::{DiskFile, OpenMode, remove_if_there};
+use crate::disk_queue::DiskWork;
 use crate::entry::{Frame, FrameKind, internal_frame, parse_trusted};
 use crate::error::{Context, StorageError};
 use crate::segment::{Segment, index_path};
@@ -262,6 +263,7 @@ impl SegmentRewrite {
         let start = self.length() - self.bytes as u64;
         let frames: Vec<&[u8]> = self.frames.iter().map(|frame| &frame[..]).collect();
         self.file.write_at(&frames, start)?;
+        self.segment.files().queue.write_back(DiskWork::Compaction, self.file.as_ref(), start..self.length())?;
         self.frames.clear();
         self.bytes = 0;
         Ok(())

@@ -12,6 +12,7 @@ pub mod sim;
 mod write_back;
 
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -82,6 +83,9 @@ pub trait Disk: Send + Sync {
     fn space(&self, path: &Path) -> io::Result<Space>;
 }
 
+/// The range of [`DiskFile::write_back`] that covers any file.
+pub const WHOLE_FILE: Range<u64> = 0..u64::MAX;
+
 /// A step of [`DiskFile::write_back`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum WriteBack {
@@ -101,6 +105,10 @@ pub trait DiskFile: Send + Sync {
     }
     /// Reads up to `buffer.len()` bytes; fewer only at the end of the file.
     fn read_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize>;
+    /// Like [`Self::read_at`], for bytes that are not in memory. The device gets little more to read than was asked for.
+    fn read_cold(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
+        self.read_at(buffer, position)
+    }
     /// Fills the buffer if all bytes are in memory. Returns `false` if it would have to wait for the device, or if the
     /// file is too short.
     fn read_resident(&self, buffer: &mut [u8], position: u64) -> bool;
@@ -109,7 +117,7 @@ pub trait DiskFile: Send + Sync {
     /// Truncates the file, or extends it with zeros.
     fn set_len(&self, length: u64) -> io::Result<()>;
     /// Does the first part of a sync, which makes nothing durable. The sync does not repeat an error of this call.
-    fn write_back(&self, _step: WriteBack) -> io::Result<()> {
+    fn write_back(&self, _step: WriteBack, _range: Range<u64>) -> io::Result<()> {
         Ok(())
     }
     /// Makes content and length durable (fdatasync).

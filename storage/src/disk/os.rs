@@ -3,6 +3,7 @@
 use std::fs::{self, File, OpenOptions};
 use std::io;
 use std::num::NonZeroU64;
+use std::ops::Range;
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
@@ -19,6 +20,9 @@ use super::{DirEntry, Disk, DiskFile, OpenMode, Space, WriteBack, map};
 
 /// Distance of the bytes that are probed to see whether a range is in memory. The kernel reads ahead by as much.
 const PROBE_STEP: u64 = 64 * 1024;
+
+/// The length of one request for cold bytes. A cloud's volume counts this much as one operation.
+const COLD_REQUEST_BYTES: usize = 256 * 1024;
 
 /// `TMPFS_MAGIC` in linux/magic.h.
 const TMPFS: i64 = 0x0102_1994;
@@ -207,8 +211,35 @@ impl DiskFile for OsFile {
         Ok(done)
     }
 
+    fn read_cold(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
+        // Short reads need the kernel's read-ahead, which is short then too.
+        if buffer.len() as u64 <= PROBE_STEP {
+            return self.read_at(buffer, position);
+        }
+
+        // After a long read, the kernel would read as much again. It does not for pages that were requested in advance.
+        for start in (0..buffer.len()).step_by(COLD_REQUEST_BYTES) {
+            let length = COLD_REQUEST_BYTES.min(buffer.len() - start);
+            // This is only advice: without it, the reads below fetch the bytes.
+            let _ = fadvise(&self.file, position + start as u64, NonZeroU64::new(length as u64), Advice::WillNeed);
+        }
+        let mut done = 0;
+        for part in buffer.chunks_mut(PROBE_STEP as usize) {
+            let count = self.read_at(part, position + done as u64)?;
+            done += count;
+            if count < part.len() {
+                break;
+            }
+        }
+        Ok(done)
+    }
+
     fn read_resident(&self, buffer: &mut [u8], position: u64) -> bool {
         let length = buffer.len();
+        // A read that does not wait still has the device fetch all that is missing, past the queue.
+        if length as u64 > PROBE_STEP && !self.is_resident(position, length as u64) {
+            return false;
+        }
         match self.read_nowait(buffer, position) {
             Some(count) => count == length,
             None => {
@@ -241,8 +272,8 @@ impl DiskFile for OsFile {
         self.file.set_len(length)
     }
 
-    fn write_back(&self, step: WriteBack) -> io::Result<()> {
-        write_back(&self.file, step)
+    fn write_back(&self, step: WriteBack, range: Range<u64>) -> io::Result<()> {
+        write_back(&self.file, step, range)
     }
 
     fn sync_data(&self) -> io::Result<()> {

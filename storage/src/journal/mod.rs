@@ -35,6 +35,7 @@ pub use self::replay::{MissingRecords, Replay, ReplayedLog, replay};
 pub(crate) use self::state::InitialJournalState;
 pub use self::state::LogState;
 use crate::disk::{Disk, DiskFile, OpenMode, remove_if_there};
+use crate::disk_queue::{DiskQueue, DiskWork};
 use crate::error::{Context, StorageError};
 use crate::limits::{FIRST_JOURNAL_BYTES, FREE_JOURNAL_FILES, FULL_JOURNAL_FILES};
 
@@ -429,6 +430,7 @@ fn holds_entries(logs: &[LogChanges]) -> bool {
 /// the file is no longer wanted or there is no room.
 pub fn create_zeroed(
     disk: &dyn Disk,
+    queue: &DiskQueue,
     dir: &Path,
     number: u64,
     length: u64,
@@ -444,7 +446,9 @@ pub fn create_zeroed(
             return Ok(None);
         }
         let piece = usize::try_from(length - position).unwrap_or(ZERO_CHUNK).min(ZERO_CHUNK);
-        let done = match file.write_at(&[&zeros[..piece]], position) {
+        let range = position..position + piece as u64;
+        let written = file.write_at(&[&zeros[..piece]], position);
+        let done = match written.and_then(|()| queue.write_back(DiskWork::JournalFile, file.as_ref(), range)) {
             Ok(()) => file.sync_data().map_err(|error| ("sync", error)),
             Err(error) => Err(("write", error)),
         };

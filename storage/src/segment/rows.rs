@@ -15,6 +15,7 @@ use crate::index::aborted::AbortedTransaction;
 use crate::index::file::{self, IndexFile, Summary};
 use crate::index::row::{InternalFrame, Row, SegmentRows};
 use crate::limits::{RECENT_INDEX_ITEMS, SYNC_BYTES};
+use crate::scheduler::Blocking;
 
 /// The active segment gets a new index after this many bytes, so that a start reads no more than that.
 const INDEX_EVERY: u64 = SYNC_BYTES;
@@ -348,8 +349,11 @@ impl Segment {
         content: &SegmentContent,
         mut look: impl FnMut(&IndexFile) -> Result<T, StorageError>,
     ) -> Result<T, StorageError> {
-        let file = self.files.indexes.get(&self.index, |_| true, || self.open_index(content).map(IndexFile::mapped));
-        match file.and_then(|file| look(&file)) {
+        let open = || self.open_index(content).map(IndexFile::mapped);
+        let found = self.files.queue.scheduler.block(Blocking::PageCache, || {
+            self.files.indexes.get(&self.index, |_| true, open).and_then(|file| look(&file))
+        });
+        match found {
             Err(error) if !error.is_lack_of_resources() => self.look_up_rebuilt(content, look),
             found => found,
         }

@@ -85,7 +85,7 @@ impl Segment {
         if self.read_resident(file, buffer, position) {
             return Ok(buffer.len());
         }
-        file.read_at(buffer, position).context("read", &self.path)
+        self.files.queue.read(file, buffer, position).context("read", &self.path)
     }
 
     /// Fills a buffer if that does not wait for the device. Otherwise ends the trust in those bytes and everything

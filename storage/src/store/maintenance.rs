@@ -6,12 +6,10 @@ use std::sync::atomic::Ordering;
 use super::Store;
 use crate::error::{Context, StorageError};
 use crate::journal;
-use crate::journal::record::{Change, Checkpoint, LogChanges, LogId};
-use crate::limits::{CROWDED_SYNCS, IDLE_SYNCS, PARALLEL_SYNC_BYTES, PARALLEL_SYNC_LOGS, SYNC_BYTES, TIMESTAMP_BYTES};
+use crate::journal::record::{Change, LogChanges, LogId};
+use crate::limits::{CROWDED_SYNCS, IDLE_SYNCS, SYNC_BYTES, TIMESTAMP_BYTES};
 use crate::log::LogHandle;
-use crate::parallel::map_in_parallel;
 use crate::scrub::ScrubResult;
-use crate::sync_threads::write_back_together;
 
 impl Store {
     /// Runs one round of background work: syncs logs with many unsynced bytes, frees journal files, prepares a spare
@@ -149,7 +147,7 @@ impl Store {
 
     /// Syncs logs, several at a time, and journals their checkpoints.
     fn checkpoint(&self, due: &[LogHandle], failed: &mut Vec<(LogId, StorageError)>) -> Result<(), StorageError> {
-        let synced = self.sync_in_groups(due);
+        let synced = self.sync_in_background(due);
         let mut record = Vec::new();
         for (log, done) in due.iter().map(LogHandle::id).zip(synced) {
             match done {
@@ -158,20 +156,6 @@ impl Store {
             }
         }
         if record.is_empty() { Ok(()) } else { self.write_journal(&record) }
-    }
-
-    /// Many small syncs can share the device and a commit of its file system; large ones would delay the journal.
-    fn sync_in_groups(&self, due: &[LogHandle]) -> Vec<Result<Checkpoint, StorageError>> {
-        let bytes: u64 = due.iter().map(LogHandle::unsynced_bytes).sum();
-        let average = bytes / (due.len().max(1) as u64) + 1;
-        let together = usize::try_from(PARALLEL_SYNC_BYTES / average).unwrap_or(usize::MAX);
-
-        let mut synced = Vec::new();
-        for group in due.chunks(together.clamp(1, PARALLEL_SYNC_LOGS)) {
-            write_back_together(group);
-            synced.extend(map_in_parallel(self.disk.parallel_syncs(), group, LogHandle::sync));
-        }
-        synced
     }
 
     /// Repeats in the current journal file what older files hold of a log that is offline or has no directory. No
@@ -240,7 +224,10 @@ impl Store {
 
         let (number, length) = self.journal.lock().reserve_spare();
         let is_wanted = || !self.is_shutting_down.load(Ordering::Acquire);
-        match journal::create_zeroed(self.disk.as_ref(), dir, number, length, is_wanted)? {
+        // A journal on another disk shares it with no other background work.
+        let own_queue = self.has_journal_apart.then(|| self.options.new_disk_queue());
+        let queue = own_queue.as_ref().unwrap_or(self.disk_queue());
+        match journal::create_zeroed(self.disk.as_ref(), queue, dir, number, length, is_wanted)? {
             Some(file) => self.journal.lock().add_spare(number, file, length),
             // A quota applies, or something else used the space. Try again once more is free.
             None => self.no_room_at.store(free, Ordering::Relaxed),

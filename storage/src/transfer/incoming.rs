@@ -9,6 +9,7 @@ use highwater_protocol::ids::{EntryId, Offset};
 
 use super::{Manifest, TransferFile, head};
 use crate::disk::{DiskFile, OpenMode, remove_if_there};
+use crate::disk_queue::DiskWork;
 use crate::error::{Context, StorageError};
 use crate::journal::record::{Checkpoint, LogId, Position, SegmentPosition};
 use crate::journal::{LogState, ReplayedLog};
@@ -151,6 +152,7 @@ impl IncomingTransfer {
             return Err(StorageError::corrupt(&path, position, reason));
         }
         part.write_at(&[bytes], position).context("write", &path)?;
+        self.files.queue.write_back(DiskWork::Replication, part.as_ref(), position..end).context("write", &path)?;
         let is_last = end == file.bytes;
         let mut needs_sync = is_last || position / SYNC_BYTES < end / SYNC_BYTES;
         if planted!(ReceivedNotSynced) {

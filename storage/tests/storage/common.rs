@@ -86,6 +86,7 @@ pub(crate) fn small_options() -> Options {
         journal_file_bytes: 16 << 10,
         unsynced_limit_bytes: 1 << 20,
         free_space_floor_bytes: 0,
+        least_window_bytes: 512,
         open_files: 4,
         index_bytes: 16 << 10,
         ..Options::default()

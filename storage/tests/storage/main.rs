@@ -12,3 +12,4 @@ mod start;
 mod times;
 mod transactions;
 mod transfer;
+mod write_back;

@@ -12,6 +12,7 @@ mod power;
 
 use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 use std::os::fd::BorrowedFd;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -578,7 +579,7 @@ impl DiskFile for SimFile {
         Ok(())
     }
 
-    fn write_back(&self, step: WriteBack) -> io::Result<()> {
+    fn write_back(&self, step: WriteBack, _: Range<u64>) -> io::Result<()> {
         match step {
             WriteBack::Start => Ok(()),
             WriteBack::Wait => self.take_failure(self.world.lock().files.entry(self.id).or_default()),

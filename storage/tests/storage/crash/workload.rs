@@ -19,7 +19,7 @@ use super::model::{Crash, Model, Models, Presence, check};
 use crate::common::{ROOT, batch, id, internal, open};
 
 /// Everything that a workload can do. The tests check that all of it happens.
-pub(crate) const ACTIONS: [&str; 29] = [
+pub(crate) const ACTIONS: [&str; 30] = [
     "append, acks=all",
     "append, flush.mode=os",
     "change of flush.mode",
@@ -31,6 +31,7 @@ pub(crate) const ACTIONS: [&str; 29] = [
     "discard a received log",
     "disk full",
     "failed fsync",
+    "failed write-back",
     "flush by segment sync",
     "flush by segment sync beside the record",
     "flush of unjournalled entries",
@@ -197,6 +198,7 @@ impl Driver {
             102..104 => self.restart(),
             104..106 => self.stop_soon(),
             106..111 => self.continue_transfer(&name),
+            111..112 => self.fail_write_back(&name),
             _ => self.maintain(),
         }
     }
@@ -582,6 +584,7 @@ impl Driver {
     }
 
     fn maintain(&mut self) -> Result<(), StorageError> {
+        self.store.write_back(0, 1);
         for (log, error) in self.store.maintain()? {
             let name = self.owners.iter().find(|(_, owner)| owner.log.id() == log).map(|(name, _)| name.clone());
             self.settle::<()>(&name.expect("it is open"), Err(error))?;
@@ -601,6 +604,21 @@ impl Driver {
         assert!(done.is_err(), "the failed sync returns an error");
         self.settle(name, done)?;
         self.count("failed fsync");
+        Ok(())
+    }
+
+    /// Loses the unsynced bytes of a log on their way to the device. A sync that hid this would lead to a wrong checkpoint.
+    fn fail_write_back(&mut self, name: &str) -> Result<(), StorageError> {
+        let handle = self.owners[name].log.handle();
+        if !self.owner(name).takes_input() || handle.unsynced_bytes() == 0 {
+            return Ok(());
+        }
+        self.disk.lose_writeback_of(&format!("/{name}/"));
+        while self.store.write_back(0, 1) {}
+        // The sync succeeds if the file was synced and closed before.
+        if self.settle(name, handle.sync())?.is_none() {
+            self.count("failed write-back");
+        }
         Ok(())
     }
 

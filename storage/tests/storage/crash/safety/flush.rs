@@ -92,3 +92,18 @@ pub(super) fn rule_23_failed_write_back_fails_the_sync() {
         assert_eq!(failed, [log.handle().id()]);
     }
 }
+
+/// The write-back in the background gets the error, long before the sync. A checkpoint would release the journal's copy.
+#[test]
+pub(super) fn rule_23_failed_write_back_in_the_background_makes_no_checkpoint() {
+    let (disk, store, mut log) = checkpointed();
+    fill_to(&mut log, 80, 4);
+    flush(&store, &mut log);
+    disk.lose_writeback_of("/one/");
+    assert!(store.write_back(0, 1));
+
+    store.sync_soon(log.handle());
+    let failed: Vec<_> = store.maintain().unwrap().into_iter().map(|(id, _)| id).collect();
+    assert_eq!(failed, [log.id()]);
+    assert_eq!(log.handle().checkpointed_index().0, 40);
+}

@@ -86,6 +86,7 @@ schedules![
     flush::rule_23_checkpoint_follows_in_the_next_record,
     flush::rule_23_truncated_log_waits_for_its_checkpoint,
     flush::rule_23_failed_write_back_fails_the_sync,
+    flush::rule_23_failed_write_back_in_the_background_makes_no_checkpoint,
     place::rule_24_old_journal_is_refused,
     place::rule_24_old_directory_is_refused,
 ];

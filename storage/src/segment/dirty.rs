@@ -1,0 +1,28 @@
+//! The dirty bytes of a segment: those that were neither synced nor handed to write-back. They only guide the pace of writing,
+//! and no sync relies on them.
+
+use std::ops::Range;
+use std::sync::atomic::Ordering;
+
+use super::Segment;
+use crate::disk::WriteBack;
+
+impl Segment {
+    pub(crate) fn dirty(&self) -> Range<u64> {
+        let content = self.content.read();
+        self.written_back.load(Ordering::Relaxed).clamp(content.synced, content.end)..content.end
+    }
+
+    /// Returns the first dirty bytes, which the caller has to write back.
+    pub(crate) fn take_dirty(&self, most: u64) -> Range<u64> {
+        let dirty = self.dirty();
+        let end = dirty.end.min(dirty.start.saturating_add(most));
+        self.written_back.store(end, Ordering::Relaxed);
+        dirty.start..end
+    }
+
+    /// Takes a step ahead of [`Self::sync_file`], which reports all errors.
+    pub(crate) fn write_back(&self, step: WriteBack, range: Range<u64>) {
+        self.slot.write_back(step, range);
+    }
+}

@@ -1,0 +1,151 @@
+//! Writes segments from the page cache to the device piece by piece, so that neither a sync nor the kernel has much to write at
+//! once. This makes nothing durable: only the sync afterwards does, and it reports the errors of both (safety rule 23).
+
+use std::cmp::Reverse;
+use std::ops::Range;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use super::Store;
+use crate::disk::WriteBack;
+use crate::disk_queue::DiskWork;
+use crate::error::StorageError;
+use crate::journal::record::Checkpoint;
+use crate::limits::{
+    BEHIND_PIECES, DIRTY_PIECES, OPERATION_BYTES, PARALLEL_SYNC_LOGS, URGENT_PIECES, WRITE_BACK_PASSES,
+};
+use crate::log::LogHandle;
+use crate::parallel::map_in_parallel;
+use crate::segment::Segment;
+use crate::sync_threads::write_back_together;
+
+/// Ranges of segments that go to the device together.
+#[derive(Default)]
+struct Piece {
+    ranges: Vec<(Arc<Segment>, Range<u64>)>,
+    /// Their length. A short range counts as [`OPERATION_BYTES`].
+    cost: u64,
+}
+
+impl Store {
+    /// Writes back a piece of the logs with the most dirty bytes, if there are more than a few pieces. `unflushed_bytes` do not
+    /// count, because their flush may sync them, and neither do logs with fewer than `least_bytes`. Returns whether it has
+    /// written anything.
+    pub fn write_back(&self, unflushed_bytes: u64, least_bytes: u64) -> bool {
+        let piece_bytes = self.disk_queue().piece_bytes();
+        let allowed = unflushed_bytes + DIRTY_PIECES * piece_bytes;
+        let mut logs = Vec::new();
+        if self.unsynced_bytes() > allowed {
+            logs = self.dirty_logs(least_bytes.min(piece_bytes));
+        }
+        let dirty_bytes: u64 = logs.iter().map(|(bytes, _)| bytes).sum();
+        self.is_write_back_behind.store(dirty_bytes > allowed + BEHIND_PIECES * piece_bytes, Ordering::Relaxed);
+        if dirty_bytes <= allowed {
+            return false;
+        }
+
+        // Long ranges need the fewest operations, of which a cloud's volume allows only some thousand a second.
+        logs.sort_by_key(|(bytes, _)| Reverse(*bytes));
+        let most = self.write_back_bytes();
+        let mut piece = Piece::default();
+        for segment in logs.iter().flat_map(|(_, log)| log.dirty_segments()) {
+            piece.add(&segment, most);
+            if piece.cost >= most {
+                break;
+            }
+        }
+        self.write_piece(piece);
+        true
+    }
+
+    /// Whether bytes become dirty faster than [`Self::write_back`] gets them to the device.
+    pub fn is_write_back_behind(&self) -> bool {
+        self.is_write_back_behind.load(Ordering::Relaxed)
+    }
+
+    /// Syncs logs without holding up flushes. Returns the results in the order of the logs.
+    pub fn sync_in_background(&self, mut logs: &[LogHandle]) -> Vec<Result<Checkpoint, StorageError>> {
+        let mut synced = Vec::new();
+        while !logs.is_empty() {
+            let (group, rest) = logs.split_at(self.group_length(logs));
+            // All waits for a turn come before the syncs, which hold a lock that the flusher needs.
+            for _ in 0..WRITE_BACK_PASSES {
+                if group.iter().map(LogHandle::dirty_bytes).sum::<u64>() <= self.write_back_bytes() {
+                    break;
+                }
+                self.write_back_whole(group);
+            }
+            write_back_together(group);
+            synced.extend(map_in_parallel(self.disk.parallel_syncs(), group, LogHandle::sync));
+            logs = rest;
+        }
+        synced
+    }
+
+    /// Returns the logs that have at least so many dirty bytes, with that number.
+    fn dirty_logs(&self, least: u64) -> Vec<(u64, LogHandle)> {
+        let logs = self.logs.read();
+        let unsynced: Vec<LogHandle> = logs.values().filter(|log| log.0.counted_bytes() >= least).cloned().collect();
+        drop(logs);
+        unsynced.into_iter().map(|log| (log.dirty_bytes(), log)).filter(|(bytes, _)| *bytes >= least).collect()
+    }
+
+    /// How many of the first logs to sync together, so that they share a commit of the file system. Their write-back has to be
+    /// short, or the first ones are dirty again by its end.
+    fn group_length(&self, logs: &[LogHandle]) -> usize {
+        let most = DIRTY_PIECES * self.write_back_bytes();
+        let mut bytes = 0;
+        for (count, log) in logs.iter().enumerate() {
+            if bytes >= most || count == PARALLEL_SYNC_LOGS {
+                return count;
+            }
+            bytes += log.dirty_bytes().max(OPERATION_BYTES);
+        }
+        logs.len()
+    }
+
+    /// Writes back what is dirty now. More may arrive meanwhile.
+    fn write_back_whole(&self, logs: &[LogHandle]) {
+        let mut piece = Piece::default();
+        for segment in logs.iter().flat_map(LogHandle::dirty_segments) {
+            let end = segment.dirty().end;
+            while segment.dirty().start < end.min(segment.dirty().end) {
+                let most = self.write_back_bytes();
+                piece.add(&segment, most);
+                if piece.cost >= most {
+                    self.write_piece(std::mem::take(&mut piece));
+                }
+            }
+        }
+        self.write_piece(piece);
+    }
+
+    /// The size of the next piece. It outgrows those of other work as the unsynced bytes near their limit.
+    fn write_back_bytes(&self) -> u64 {
+        let pieces = 1 + URGENT_PIECES * self.unsynced_bytes() / self.options.unsynced_limit_bytes.max(1);
+        pieces.min(URGENT_PIECES) * self.disk_queue().piece_bytes()
+    }
+
+    fn write_piece(&self, piece: Piece) {
+        if piece.ranges.is_empty() {
+            return;
+        }
+        let _turn = self.disk_queue().turn(DiskWork::WriteBack, piece.cost);
+        for step in [WriteBack::Start, WriteBack::Wait] {
+            for (segment, range) in &piece.ranges {
+                segment.write_back(step, range.clone());
+            }
+        }
+    }
+}
+
+impl Piece {
+    /// Adds the first dirty bytes of a segment, as far as the piece stays within `most`.
+    fn add(&mut self, segment: &Arc<Segment>, most: u64) {
+        let range = segment.take_dirty(most.saturating_sub(self.cost));
+        if !range.is_empty() {
+            self.cost += (range.end - range.start).max(OPERATION_BYTES);
+            self.ranges.push((Arc::clone(segment), range));
+        }
+    }
+}
