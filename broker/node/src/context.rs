@@ -8,6 +8,7 @@ use highwater_core::controller::image::LogEnd;
 use highwater_protocol::ids::Monotonic;
 use highwater_storage::journal::record::{Boot, LogId};
 use highwater_storage::log::Snapshot;
+use highwater_storage::scheduler::Scheduler;
 use parking_lot::Mutex;
 use uuid::Uuid;
 
@@ -46,6 +47,7 @@ pub(crate) struct OfflineReplica {
 pub(crate) struct NodeContext {
     /// The current boot and device, if known.
     pub(crate) boot: Option<Boot>,
+    pub(crate) scheduler: Arc<dyn Scheduler>,
     pub(crate) flush: FlushQueue,
     pub(crate) deadlines: Deadlines,
     pub(crate) cold_reads: ColdReads,
@@ -82,7 +84,8 @@ impl NodeContext {
         let lag_ms = options.static_config.get("replica.lag.time.max.ms").and_then(|text| text.parse().ok());
         Arc::new(Self {
             boot: options.boot,
-            flush: FlushQueue::new(options.least_segment_sync_bytes),
+            scheduler: Arc::clone(&options.storage.scheduler),
+            flush: FlushQueue::new(options.least_segment_sync_bytes, Arc::clone(&options.storage.scheduler)),
             deadlines: Deadlines::default(),
             cold_reads: ColdReads::default(),
             snapshots: Mutex::default(),

@@ -1,5 +1,7 @@
 //! The limits of a node, each with a name.
 
+use std::time::Duration;
+
 /// How often a node looks for hanging transactions. It asks the coordinators about those that are open at two checks in a row.
 pub const HANGING_CHECK_MS: u64 = 15_000;
 
@@ -12,13 +14,19 @@ pub const SEGMENT_SYNC_BYTES: usize = 256 * 1024;
 /// Fewer bytes of a log are always journalled. A sync would write more: the last page again, and the length of the file.
 pub const LEAST_SEGMENT_SYNC_BYTES: usize = 8 * 1024;
 
-/// Most bytes of earlier flushes that such a sync writes along with its own, because all replicas wait for them.
-pub const SEGMENT_SYNC_BACKLOG_BYTES: usize = 4 << 20;
+/// A replica whose lock is not free within this time counts as blocked.
+pub const LOCK_WAIT: Duration = Duration::from_millis(2);
+
+/// Most ticks in a row that pass over a blocked replica. After these 9 s the ticker waits for it, and the disk soon counts as stuck.
+pub const POSTPONED_TICKS: u32 = 180;
+
+/// Most messages without entries that wait for a blocked replica. Older ones are dropped, as if they were lost on the way.
+pub const POSTPONED_MESSAGES: usize = 256;
 
 /// Most bytes of batches that a leader holds back to write them together.
 pub const HELD_BYTES: usize = 1 << 20;
 
-/// Largest number of unflushed bytes in all logs together. Above it, the broker stops reading from sockets.
+/// Largest number of unflushed bytes in all logs together. Above it, all producers wait.
 pub const UNFLUSHED_BYTES: usize = 64 * 1024 * 1024;
 
 /// Largest Raft message, in bytes of entries.
@@ -168,7 +176,7 @@ pub const SNAPSHOTS_KEPT: usize = 2;
 
 const _: () = assert!(
     SEGMENT_SYNC_BYTES < UNFLUSHED_BYTES,
-    "one log must reach the size for a segment sync before sockets are no longer read"
+    "one log must reach the size for a segment sync before producers wait"
 );
 
 const _: () =

@@ -54,6 +54,7 @@ highwater_protocol::plantable! {
     OldHistoryKept: "a replica keeps its log although its partition was recovered without it",
     VotesBeforeComparing: "a starting node votes before its peers have compared its directory",
     GoneMadeAnew: "a starting node applies an old image, and creates a replica again that was deleted",
+    SlowFollowerIsSilent: "a follower answers no heartbeat while it waits for its flush",
     StuckDiskIgnored: "a node whose disk hangs keeps its leaderships",
     UploadSkipsSegments: "an upload begins with the newest sealed segment, and not where the rows end",
     DeletedAfterFailure: "a leader deletes an object if the command with its row fails",

@@ -276,6 +276,7 @@ impl Host {
             storage: Options {
                 journal_file_bytes: 1 << 20,
                 free_space_floor_bytes: FREE_BYTES,
+                least_window_bytes: 4096,
                 open_files: 64,
                 index_bytes: 64 << 10,
                 ..Options::default()

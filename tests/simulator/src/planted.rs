@@ -163,7 +163,10 @@ const OF_MIRRORS: &[(Bug, &str)] = &[
 ];
 
 /// The same for disks that hang.
-const OF_DISKS: &[(Bug, &str)] = &[(Bug::Node(node::Bug::StuckDiskIgnored), "stuck_disks::a_leader")];
+const OF_DISKS: &[(Bug, &str)] = &[
+    (Bug::Node(node::Bug::StuckDiskIgnored), "stuck_disks::a_leader"),
+    (Bug::Node(node::Bug::SlowFollowerIsSilent), "stuck_disks::slow_flushes"),
+];
 
 /// The mistakes that have a schedule, by subject.
 const SUBJECTS: [(&str, &[(Bug, &str)]); 6] = [

@@ -119,11 +119,11 @@ impl FetchWaiters {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
 
     #[derive(Default)]
-    struct Woken(usize);
+    pub(crate) struct Woken(usize);
 
     impl Outbox for Woken {
         fn notify_flusher(&mut self, _: crate::base::outbox::Urgency) {}

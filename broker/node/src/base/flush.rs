@@ -4,20 +4,24 @@
 //! it leaves the number of the durable Ready in the replica's mailbox and only tries the lock (safety rule 15).
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use highwater_storage::error::StorageError;
 use highwater_storage::journal::record::{Change, LogId};
 use highwater_storage::log::LogHandle;
+use highwater_storage::scheduler::Scheduler;
 use highwater_storage::store::{LogFlush, Route, Store};
 use parking_lot::Mutex;
 
-use crate::base::flush_rule::{FlushRule, LogBytes};
+use crate::base::flush_rule::{FlushRule, FlushTiming};
 use crate::base::outbox::Outbox;
 use crate::error::{Fatal, Rejection};
-use crate::limits::{SEGMENT_SYNC_BYTES, UNFLUSHED_BYTES};
+use crate::limits::UNFLUSHED_BYTES;
+
+/// Producers count as silent until they have appended so many bytes. A few small records do not end the silence.
+const SILENCE_BYTES: u64 = 32 << 10;
 
 /// A replica that requested a flush.
 pub(crate) trait FlushTarget: Send + Sync {
@@ -51,6 +55,14 @@ pub(crate) struct FlushRequest {
     pub(crate) sync_segments: bool,
 }
 
+/// The logs that a flush takes from the queue.
+#[derive(Clone, Copy)]
+pub(crate) enum FlushScope {
+    All,
+    /// Those with few bytes, and only if they would otherwise wait for long syncs of others.
+    SmallLogs,
+}
+
 /// What a flush did.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct FlushReport {
@@ -63,12 +75,18 @@ pub struct FlushReport {
     /// Logs whose segment was synced instead of journalled.
     pub segments_synced: usize,
     journalled_bytes: usize,
+    silence: Duration,
 }
 
 /// The queue in front of the flusher.
 pub(crate) struct FlushQueue {
     waiting: Mutex<Vec<FlushRequest>>,
     bytes: AtomicUsize,
+    /// The bytes of all requests so far.
+    appended_bytes: AtomicU64,
+    /// When that count last passed a multiple of [`SILENCE_BYTES`].
+    silent_since: Mutex<Duration>,
+    scheduler: Arc<dyn Scheduler>,
     /// Held while a flush runs.
     running: Mutex<()>,
     rule: Mutex<FlushRule>,
@@ -77,10 +95,13 @@ pub(crate) struct FlushQueue {
 }
 
 impl FlushQueue {
-    pub(crate) fn new(least_segment_sync_bytes: usize) -> Self {
+    pub(crate) fn new(least_segment_sync_bytes: usize, scheduler: Arc<dyn Scheduler>) -> Self {
         Self {
             waiting: Mutex::default(),
             bytes: AtomicUsize::new(0),
+            appended_bytes: AtomicU64::new(0),
+            silent_since: Mutex::default(),
+            scheduler,
             running: Mutex::default(),
             rule: Mutex::new(FlushRule::new(least_segment_sync_bytes)),
             failure: OnceLock::new(),
@@ -90,6 +111,10 @@ impl FlushQueue {
     pub(crate) fn push(&self, unflushed: FlushRequest) {
         // Count first: a flush subtracts the bytes of every request that it finds.
         self.bytes.fetch_add(unflushed.bytes, Ordering::AcqRel);
+        let before = self.appended_bytes.fetch_add(unflushed.bytes as u64, Ordering::Relaxed);
+        if before % SILENCE_BYTES + unflushed.bytes as u64 >= SILENCE_BYTES {
+            *self.silent_since.lock() = self.scheduler.now();
+        }
         self.waiting.lock().push(unflushed);
     }
 
@@ -98,7 +123,7 @@ impl FlushQueue {
         let _waiting = std::mem::take(&mut *self.waiting.lock());
     }
 
-    /// Whether so many bytes are unflushed that no more requests should be read.
+    /// Whether so many bytes are unflushed that no more records should be taken.
     pub(crate) fn is_congested(&self) -> bool {
         self.bytes.load(Ordering::Acquire) > UNFLUSHED_BYTES
     }
@@ -109,6 +134,10 @@ impl FlushQueue {
 
     pub(crate) fn bytes(&self) -> usize {
         self.bytes.load(Ordering::Acquire)
+    }
+
+    pub(crate) fn appended_bytes(&self) -> u64 {
+        self.appended_bytes.load(Ordering::Relaxed)
     }
 
     /// Returns why requests are rejected, if the journal failed.
@@ -137,8 +166,13 @@ impl FlushQueue {
         drop(self.running.lock());
     }
 
-    /// Makes all queued changes durable. Returns `None` if there were none.
-    pub(crate) fn flush(&self, store: &Store, outbox: &mut dyn Outbox) -> Result<Option<FlushReport>, Fatal> {
+    /// Makes queued changes durable. Returns `None` if there were none.
+    pub(crate) fn flush(
+        &self,
+        scope: FlushScope,
+        store: &Store,
+        outbox: &mut dyn Outbox,
+    ) -> Result<Option<FlushReport>, Fatal> {
         let _running = self.running.lock();
 
         // After a failed sync, the kernel may have dropped the bytes, and would report the next sync as a success.
@@ -149,24 +183,31 @@ impl FlushQueue {
             }));
         }
 
-        let taken = std::mem::take(&mut *self.waiting.lock());
+        let taken = match scope {
+            FlushScope::All => std::mem::take(&mut *self.waiting.lock()),
+            FlushScope::SmallLogs => self.take_small_logs(store),
+        };
         if taken.is_empty() {
             return Ok(None);
         }
         let bytes = taken.iter().map(|unflushed| unflushed.bytes).sum();
         let writes = taken.len();
         let mut logs = group_by_log(taken);
+        // A journal on another disk waits for no background work.
+        let priority = (!store.has_journal_apart()).then(|| store.disk_queue().begin_flush(bytes as u64));
         self.choose_routes(store, &mut logs);
         let segments_synced = logs.iter().filter(|log| log.flush.route != Route::Journal).count();
         let journalled = logs.iter().filter(|log| log.flush.route == Route::Journal);
         let journalled_bytes = journalled.map(|log| log.bytes).sum();
-        let report = FlushReport { writes, logs: logs.len(), bytes, segments_synced, journalled_bytes };
 
         // The changes hold the bytes of the entries. They are freed before they stop counting.
         let (flushes, waiting): (Vec<_>, Vec<_>) = logs.into_iter().map(|log| (log.flush, log.waiting)).unzip();
         let mut failed: BTreeMap<_, _> = store.flush(flushes).map_err(|error| self.fail(error))?.into_iter().collect();
+        drop(priority);
         let counted = self.bytes.fetch_sub(bytes, Ordering::AcqRel);
         assert!(counted >= bytes, "{bytes} bytes were flushed, but only {counted} were queued");
+        let silence = self.scheduler.now().saturating_sub(*self.silent_since.lock());
+        let report = FlushReport { writes, logs: waiting.len(), bytes, segments_synced, journalled_bytes, silence };
 
         // Only now may the replicas acknowledge: segments and record are durable. A log with synced segments needs the
         // record too, which has its hard state and truncations (safety rules 3 and 4).
@@ -180,9 +221,33 @@ impl FlushQueue {
         Ok(Some(report))
     }
 
-    /// Learns how long a flush took, and returns whether the disk was its limit.
-    pub(crate) fn record_time(&self, report: &FlushReport, took: Duration) -> bool {
-        self.rule.lock().record(report.bytes, report.journalled_bytes, took)
+    /// Takes all requests of a log or none, so that its changes keep their order.
+    fn take_small_logs(&self, store: &Store) -> Vec<FlushRequest> {
+        let rule = self.rule.lock();
+        if !rule.is_disk_the_limit() || store.has_journal_apart() {
+            return Vec::new();
+        }
+
+        let mut waiting = self.waiting.lock();
+        let mut bytes_by_log: BTreeMap<LogId, usize> = BTreeMap::new();
+        for request in waiting.iter() {
+            *bytes_by_log.entry(request.log.id()).or_default() += request.bytes;
+        }
+        let least_synced = rule.least_synced_bytes(bytes_by_log.values().copied());
+        let synced_bytes = bytes_by_log.values().filter(|bytes| **bytes >= least_synced).sum();
+        waiting.extract_if(.., |request| rule.goes_ahead(bytes_by_log[&request.log.id()], synced_bytes)).collect()
+    }
+
+    /// Learns how long a flush took, and returns whether the next one should wait to grow.
+    pub(crate) fn record_time(&self, store: &Store, report: &FlushReport, took: Duration) -> bool {
+        let FlushReport { bytes, journalled_bytes, silence, .. } = *report;
+        let is_write_back_behind = store.is_write_back_behind();
+        self.rule.lock().record(FlushTiming { bytes, journalled_bytes, took, silence, is_write_back_behind })
+    }
+
+    pub(crate) fn is_disk_the_limit(&self) -> bool {
+        // The rule learns nothing while there are no flushes.
+        self.bytes() > 0 && self.rule.lock().is_disk_the_limit()
     }
 
     /// Has those logs of a flush synced for which that pays.
@@ -192,12 +257,16 @@ impl FlushQueue {
             return;
         }
 
-        let synced = self.rule.lock().choose(logs.iter().map(|log| log.bytes));
-        for log in logs.iter_mut().filter(|log| log.flush.route == Route::Journal) {
-            let backlog = log.unsynced_bytes().saturating_sub(log.bytes);
-            if synced.include(LogBytes { new: log.bytes, backlog }) {
+        let least_bytes = self.rule.lock().least_synced_bytes(logs.iter().map(|log| log.bytes));
+        // A sync also writes what earlier flushes have journalled, and all replicas wait for that.
+        let most_backlog = 2 * store.disk_queue().window_bytes();
+        let mut total_backlog = 0;
+        for log in logs.iter_mut().filter(|log| log.flush.route == Route::Journal && log.bytes >= least_bytes) {
+            let backlog = log.backlog();
+            if total_backlog + backlog <= most_backlog {
+                total_backlog += backlog;
                 log.flush.route = Route::Segments;
-            } else if log.bytes >= SEGMENT_SYNC_BYTES {
+            } else if backlog > most_backlog {
                 // Without its backlog, later flushes can sync it.
                 store.sync_soon(log.flush.log.clone());
             }
@@ -223,8 +292,9 @@ struct Waiting {
 }
 
 impl QueuedLog {
-    fn unsynced_bytes(&self) -> usize {
-        usize::try_from(self.flush.log.unsynced_bytes()).unwrap_or(usize::MAX)
+    /// The dirty bytes of the log beyond those of this flush and as many again, which cost no more than a copy in the journal.
+    fn backlog(&self) -> u64 {
+        self.flush.log.dirty_bytes().saturating_sub(2 * self.bytes as u64)
     }
 }
 

@@ -5,11 +5,15 @@
 
 use std::time::Duration;
 
-use crate::limits::{SEGMENT_SYNC_BACKLOG_BYTES, SEGMENT_SYNC_BYTES};
+use crate::limits::SEGMENT_SYNC_BYTES;
 
-/// The disk is the limit if one of this many recent flushes was both large and slow.
-const RECENT_FLUSHES: u32 = 4;
 const SLOW_FLUSH: Duration = Duration::from_millis(3);
+/// A flush of this length shows a full disk by itself, also one that answers small flushes quickly.
+const LONG_FLUSH: Duration = Duration::from_millis(40);
+/// Each flush that shows a full disk adds one or two to its score, and each other flush takes a quarter. From this score on,
+/// the disk is the limit. A single slow flush has only met a piece of background work.
+const FULL_SCORE: u32 = 6;
+const HIGHEST_SCORE: u32 = 4 * FULL_SCORE;
 /// A disk is fast if it has ever flushed entries in less than this. Its slow flushes have waited for a processor, and more syncs
 /// would only take more of that.
 const FAST_FLUSH: Duration = Duration::from_micros(750);
@@ -18,57 +22,47 @@ const LARGE_FLUSH_FACTOR: usize = 16;
 /// Syncs pay if the logs have this many times the least bytes on average: 32 KiB.
 const AVERAGE_FACTOR: usize = 4;
 
-/// What a flush has of one log.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct LogBytes {
-    /// The bytes of its new entries.
-    pub(crate) new: usize,
-    /// What earlier flushes have journalled. A sync writes that too.
-    pub(crate) backlog: usize,
-}
-
-/// The logs of a flush that are synced.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum SyncedLogs {
-    /// All with at least this many new bytes.
-    AllFrom(usize),
-    /// Those with [`SEGMENT_SYNC_BYTES`], unless all replicas would have to wait for a long backlog.
-    Large,
-}
-
-impl SyncedLogs {
-    pub(crate) fn include(self, log: LogBytes) -> bool {
-        match self {
-            Self::AllFrom(least) => log.new >= least,
-            Self::Large => log.new >= SEGMENT_SYNC_BYTES && log.backlog <= SEGMENT_SYNC_BACKLOG_BYTES,
-        }
-    }
+/// What a flush says about the disk.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct FlushTiming {
+    pub(crate) bytes: usize,
+    pub(crate) journalled_bytes: usize,
+    pub(crate) took: Duration,
+    /// For how long next to nothing had been appended at its end.
+    pub(crate) silence: Duration,
+    pub(crate) is_write_back_behind: bool,
 }
 
 pub(crate) struct FlushRule {
     /// Fewer bytes of a log are always journalled. The other sizes are multiples, so that the simulator can shrink them all.
     least_bytes: usize,
-    /// The number of flushes since one was large and slow.
-    flushes_since_slow: u32,
+    score: u32,
     is_disk_fast: bool,
 }
 
 impl FlushRule {
     pub(crate) fn new(least_bytes: usize) -> Self {
-        Self { least_bytes, flushes_since_slow: RECENT_FLUSHES, is_disk_fast: false }
+        Self { least_bytes, score: 0, is_disk_fast: false }
     }
 
-    /// Returns whether the disk was the limit of this flush.
-    pub(crate) fn record(&mut self, bytes: usize, journalled_bytes: usize, took: Duration) -> bool {
+    /// Returns whether the next flush should wait to grow.
+    pub(crate) fn record(&mut self, flush: FlushTiming) -> bool {
         // A flush without entries for the journal may not have reached the disk.
-        self.is_disk_fast |= journalled_bytes > 0 && took < FAST_FLUSH;
-        let was_slow = !self.is_disk_fast && bytes >= LARGE_FLUSH_FACTOR * self.least_bytes && took >= SLOW_FLUSH;
-        self.flushes_since_slow = if was_slow { 0 } else { self.flushes_since_slow.saturating_add(1) };
-        was_slow
+        self.is_disk_fast |= flush.journalled_bytes > 0 && flush.took < FAST_FLUSH;
+        let was_large = flush.bytes >= LARGE_FLUSH_FACTOR * self.least_bytes;
+        let was_slow = !self.is_disk_fast && was_large && flush.took >= SLOW_FLUSH;
+
+        // Syncs and waits make flushes large and slow under any load, so that alone proves nothing. But a load that the disk can
+        // bear keeps arriving, while producers that it holds back fall silent.
+        let wants_more = flush.silence >= flush.took / 3 || flush.is_write_back_behind;
+        let was_full = (was_slow && wants_more) || (was_large && flush.took >= LONG_FLUSH);
+        let points = if flush.took >= LONG_FLUSH / 4 { 2 } else { 1 };
+        self.score = if was_full { HIGHEST_SCORE.min(self.score + points) } else { self.score * 3 / 4 };
+        was_slow && wants_more && self.is_disk_the_limit()
     }
 
-    /// Decides by the new bytes of each log of a flush.
-    pub(crate) fn choose(&self, logs: impl Iterator<Item = usize>) -> SyncedLogs {
+    /// Returns from how many new bytes on a log is synced, given those of each log of the flush.
+    pub(crate) fn least_synced_bytes(&self, logs: impl Iterator<Item = usize>) -> usize {
         let mut count = 0;
         let mut total = 0;
         for bytes in logs.filter(|bytes| *bytes >= self.least_bytes) {
@@ -76,12 +70,21 @@ impl FlushRule {
             total += bytes;
         }
 
-        let is_disk_the_limit = self.flushes_since_slow < RECENT_FLUSHES;
-        if is_disk_the_limit && total >= count * AVERAGE_FACTOR * self.least_bytes {
-            SyncedLogs::AllFrom(self.least_bytes)
+        if self.is_disk_the_limit() && total >= count * AVERAGE_FACTOR * self.least_bytes {
+            self.least_bytes
         } else {
-            SyncedLogs::Large
+            SEGMENT_SYNC_BYTES
         }
+    }
+
+    /// Whether a log is flushed before so many bytes of others are synced.
+    pub(crate) fn goes_ahead(&self, log_bytes: usize, synced_bytes: usize) -> bool {
+        let is_small = (1..self.least_bytes).contains(&log_bytes);
+        is_small && synced_bytes >= LARGE_FLUSH_FACTOR * self.least_bytes
+    }
+
+    pub(crate) fn is_disk_the_limit(&self) -> bool {
+        self.score >= FULL_SCORE
     }
 }
 
@@ -90,37 +93,55 @@ mod tests {
     use super::*;
     use crate::limits::LEAST_SEGMENT_SYNC_BYTES;
 
-    /// Returns the sizes of the synced logs, after flushes of these KiB and microseconds.
-    fn synced(earlier: &[(usize, u64)], logs_kib: &[usize], backlog: usize) -> Vec<usize> {
-        let mut rule = FlushRule::new(LEAST_SEGMENT_SYNC_BYTES);
-        for (kib, micros) in earlier {
-            rule.record(kib << 10, kib << 10, Duration::from_micros(*micros));
-        }
-        let synced = rule.choose(logs_kib.iter().map(|kib| kib << 10));
-        logs_kib.iter().copied().filter(|kib| synced.include(LogBytes { new: kib << 10, backlog })).collect()
+    /// A flush during which records kept arriving.
+    fn steady(kib: usize, micros: u64) -> FlushTiming {
+        let bytes = kib << 10;
+        FlushTiming { bytes, journalled_bytes: bytes, took: Duration::from_micros(micros), ..FlushTiming::default() }
     }
 
-    const SLOW: (usize, u64) = (128, 3000);
-    const SMALL: (usize, u64) = (1, 5000);
+    /// A flush for which the producers waited.
+    fn awaited(kib: usize, micros: u64) -> FlushTiming {
+        FlushTiming { silence: Duration::from_micros(micros / 2), ..steady(kib, micros) }
+    }
+
+    /// Returns the sizes of the synced logs after so many of these flushes, and whether the flush has waited to grow.
+    fn after(earlier: &[(usize, FlushTiming)], logs_kib: &[usize]) -> (Vec<usize>, bool) {
+        let mut rule = FlushRule::new(LEAST_SEGMENT_SYNC_BYTES);
+        let mut waits = false;
+        for (count, flush) in earlier {
+            (0..*count).for_each(|_| waits = rule.record(*flush));
+        }
+        let least = rule.least_synced_bytes(logs_kib.iter().map(|kib| kib << 10));
+        (logs_kib.iter().copied().filter(|kib| kib << 10 >= least).collect(), waits)
+    }
 
     #[test]
     fn a_disk_at_its_limit_syncs_any_number_of_logs_that_are_large_on_average() {
-        assert_eq!(synced(&[SLOW], &[1, 8, 56], usize::MAX), [8, 56]);
-        assert_eq!(synced(&[SLOW], &[32; 500], 0).len(), 500);
-        assert!(synced(&[SLOW], &[16; 40], 0).is_empty());
+        let full = [(6, awaited(128, 3000))];
+        assert_eq!(after(&full, &[1, 8, 56]), (vec![8, 56], true));
+        assert_eq!(after(&full, &[32; 500]).0.len(), 500);
+        assert!(after(&full, &[16; 40]).0.is_empty());
+    }
+
+    /// One slow flush started the wait, which made the next flush large and slow, and so on at a third of the disk's rate.
+    #[test]
+    fn a_load_that_the_disk_can_bear_returns_to_the_journal() {
+        assert_eq!(after(&[(1, awaited(2000, 50_000))], &[64]), (vec![], false));
+        assert_eq!(after(&[(99, awaited(2000, 20_000)), (1, steady(1500, 22_000))], &[64]), (vec![64], false));
+        assert_eq!(after(&[(99, awaited(2000, 20_000)), (5, steady(1500, 22_000))], &[64]), (vec![], false));
+        assert_eq!(after(&[(99, awaited(128, 2900))], &[64]), (vec![], false));
     }
 
     #[test]
-    fn a_slow_flush_counts_for_four_more() {
-        assert_eq!(synced(&[SLOW, SMALL, SMALL, SMALL], &[64], 0), [64]);
-        assert!(synced(&[SLOW, SMALL, SMALL, SMALL, SMALL], &[64], 0).is_empty());
-        assert!(synced(&[(128, 2900)], &[64], 0).is_empty());
+    fn a_steady_load_is_synced_if_the_disk_cannot_write_it_twice() {
+        let behind = FlushTiming { is_write_back_behind: true, ..steady(800, 10_000) };
+        assert_eq!(after(&[(6, behind)], &[64]), (vec![64], true));
+        assert_eq!(after(&[(1, steady(1, 300)), (6, steady(4000, 45_000))], &[64]), (vec![64], false));
     }
 
     #[test]
-    fn a_fast_disk_syncs_only_large_logs_without_a_backlog() {
-        assert_eq!(synced(&[(1, 300), SLOW], &[255, 256], 0), [256]);
-        assert!(synced(&[(1, 300), SLOW], &[256], 5 << 20).is_empty());
-        assert_eq!(synced(&[(0, 1), SLOW], &[64], 0), [64]);
+    fn a_fast_disk_syncs_only_large_logs() {
+        assert_eq!(after(&[(1, steady(1, 300)), (9, awaited(128, 3000))], &[255, 256]), (vec![256], false));
+        assert_eq!(after(&[(1, steady(0, 1)), (9, awaited(128, 3000))], &[64]).0, [64]);
     }
 }

@@ -6,10 +6,12 @@ use std::sync::atomic::Ordering;
 use highwater_protocol::ids::{EntryId, Monotonic};
 use highwater_storage::error::StorageError;
 use highwater_storage::journal::record::{Change, LogChanges, LogId};
+use highwater_storage::limits::OPERATION_BYTES;
+use highwater_storage::log::LogHandle;
 
 use crate::base::outbox::Outbox;
 use crate::error::Fatal;
-use crate::limits::{SCRUB_BYTES, SNAPSHOTS_KEPT};
+use crate::limits::{SCRUB_BYTES, SEGMENT_SYNC_BYTES, SNAPSHOTS_KEPT};
 use crate::node::Node;
 
 impl Node {
@@ -26,6 +28,13 @@ impl Node {
         }
         self.report_space();
         self.check_controller()
+    }
+
+    /// Writes a piece of the segments from the page cache to the device, if enough waits. Returns whether it did.
+    pub fn write_back(&self) -> bool {
+        // A disk at its limit has no operations to spare for short ranges.
+        let least_bytes = if self.is_disk_the_limit() { SEGMENT_SYNC_BYTES as u64 } else { OPERATION_BYTES };
+        self.store.write_back(self.unflushed_bytes() as u64, least_bytes)
     }
 
     /// Logs when the broker begins to reject records because the disk is nearly full, and when it accepts them again.
@@ -80,12 +89,12 @@ impl Node {
     /// same.
     fn save_snapshots(&self, outbox: &mut dyn Outbox) -> Result<(), Fatal> {
         let waiting = std::mem::take(&mut *self.context.snapshots.lock());
+        let logs: Vec<LogHandle> = waiting.keys().filter_map(|log| self.store.handle(*log)).collect();
         let mut record = Vec::new();
-        for log in waiting.keys().copied() {
-            match self.store.handle(log).map(|handle| handle.sync()) {
-                Some(Ok(checkpoint)) => record.push(LogChanges { log, changes: vec![Change::Checkpoint(checkpoint)] }),
-                Some(Err(error)) => self.log_failed(log, error, outbox),
-                None => {}
+        for (log, synced) in logs.iter().map(LogHandle::id).zip(self.store.sync_in_background(&logs)) {
+            match synced {
+                Ok(checkpoint) => record.push(LogChanges { log, changes: vec![Change::Checkpoint(checkpoint)] }),
+                Err(error) => self.log_failed(log, error, outbox),
             }
         }
 

@@ -51,7 +51,7 @@ use uuid::Uuid;
 
 use crate::base::clock::Clock;
 use crate::base::cold_reads::ColdEntries;
-use crate::base::flush::FlushReport;
+use crate::base::flush::{FlushReport, FlushScope};
 use crate::base::ids::is_log_name;
 use crate::base::options::NodeOptions;
 use crate::base::outbox::Outbox;
@@ -362,7 +362,7 @@ impl Node {
         })
     }
 
-    /// Whether so many bytes are unflushed or unsynced that the broker should stop reading from sockets.
+    /// Whether so many bytes are unflushed or unsynced that the broker should take no records at all.
     pub fn is_congested(&self) -> bool {
         self.context.flush.is_congested() || self.store.above_unsynced_limit()
     }
@@ -370,6 +370,21 @@ impl Node {
     /// Bytes appended and not yet flushed.
     pub fn unflushed_bytes(&self) -> usize {
         self.context.flush.bytes()
+    }
+
+    /// Whether the recent flushes show that producers want more than the disk can do.
+    pub fn is_disk_the_limit(&self) -> bool {
+        self.context.flush.is_disk_the_limit()
+    }
+
+    /// All bytes that were ever queued for a flush.
+    pub fn appended_bytes(&self) -> u64 {
+        self.context.flush.appended_bytes()
+    }
+
+    /// The most ticks in a row that a replica has missed until now, because the holder of its lock is blocked.
+    pub fn missed_ticks(&self) -> u32 {
+        self.context.deadlines.missed_ticks()
     }
 
     /// Fails if the disk has too little free space for new records.
@@ -383,13 +398,18 @@ impl Node {
 
     /// Makes all appended entries durable. Returns `None` if there were none. Call it from one thread only.
     pub fn flush(&self, outbox: &mut dyn Outbox) -> Result<Option<FlushReport>, Fatal> {
-        self.context.flush.flush(&self.store, outbox)
+        self.context.flush.flush(FlushScope::All, &self.store, outbox)
     }
 
-    /// Tells the node how long a flush took, which decides whether the next ones sync segments. Returns whether the disk was
-    /// the limit of this one.
+    /// Flushes the logs with few bytes, if [`Self::flush`] would make them wait for long syncs. Call it just before that.
+    pub fn flush_small_logs(&self, outbox: &mut dyn Outbox) -> Result<Option<FlushReport>, Fatal> {
+        self.context.flush.flush(FlushScope::SmallLogs, &self.store, outbox)
+    }
+
+    /// Tells the node how long a flush took, which decides whether the next ones sync segments. Returns whether the next one
+    /// should wait to grow.
     pub fn record_flush_time(&self, report: &FlushReport, took: Duration) -> bool {
-        self.context.flush.record_time(report, took)
+        self.context.flush.record_time(&self.store, report, took)
     }
 
     /// Runs everything that is due by now.

@@ -1,9 +1,15 @@
-//! Results that the flusher leaves for a replica, because it never waits for a replica's lock.
+//! Results that the flusher leaves for a replica, because it never waits for a replica's lock. Messages without entries
+//! wait here too while the replica is blocked.
 
+use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering, fence};
 
+use highwater_protocol::ids::Index;
 use highwater_storage::error::StorageError;
 use parking_lot::Mutex;
+use raft::eraftpb::Message;
+
+use crate::limits::POSTPONED_MESSAGES;
 
 /// The mailbox of one replica.
 ///
@@ -20,6 +26,9 @@ pub(crate) struct FlushMailbox {
     /// Why the log can no longer be made durable.
     failure: Mutex<Option<StorageError>>,
     has_failed: AtomicBool,
+    /// Each with the last entry that all replicas store, as its sender knows it.
+    messages: Mutex<VecDeque<(Message, Index)>>,
+    has_messages: AtomicBool,
 }
 
 impl FlushMailbox {
@@ -28,6 +37,7 @@ impl FlushMailbox {
         self.flushed.load(Ordering::SeqCst) <= self.taken.load(Ordering::SeqCst)
             && !self.truncated.load(Ordering::SeqCst)
             && !self.has_failed.load(Ordering::SeqCst)
+            && !self.has_messages.load(Ordering::SeqCst)
     }
 
     pub(crate) fn put_flushed(&self, ready: u64) {
@@ -44,6 +54,24 @@ impl FlushMailbox {
         *self.failure.lock() = Some(error);
         self.has_failed.store(true, Ordering::SeqCst);
         fence(Ordering::SeqCst);
+    }
+
+    pub(crate) fn put_message(&self, message: Message, held_by_all: Index) {
+        let mut messages = self.messages.lock();
+        if messages.len() == POSTPONED_MESSAGES {
+            messages.pop_front();
+        }
+        messages.push_back((message, held_by_all));
+        self.has_messages.store(true, Ordering::SeqCst);
+        fence(Ordering::SeqCst);
+    }
+
+    pub(crate) fn take_messages(&self) -> VecDeque<(Message, Index)> {
+        if self.has_messages.swap(false, Ordering::SeqCst) {
+            std::mem::take(&mut *self.messages.lock())
+        } else {
+            VecDeque::new()
+        }
     }
 
     pub(crate) fn take_flushed(&self) -> u64 {

@@ -87,7 +87,7 @@ impl<M: Machine> Replica<M> {
         outbox: &mut dyn Outbox,
         act: impl FnOnce(&Self, &mut Inner<M>, &mut dyn Outbox) -> T,
     ) -> Option<T> {
-        let mut inner = self.inner.lock();
+        let mut inner = self.lock();
         let done = self.catch_panic(&mut inner, outbox, |replica, inner, outbox| {
             if hold == Hold::Never || inner.held.is_empty() {
                 replica.take_flush_results(inner, outbox);
@@ -118,7 +118,7 @@ impl<M: Machine> Replica<M> {
     /// Runs `act` under the lock, without the other steps. There is no outbox for results that the flusher leaves
     /// meanwhile. They are due at once, and the next tick takes them, unless another step comes first.
     pub(crate) fn with_lock<T>(self: &Arc<Self>, act: impl FnOnce(&mut Inner<M>) -> T) -> T {
-        let done = act(&mut self.inner.lock());
+        let done = act(&mut self.lock());
         if !self.mailbox.is_empty()
             && let Some(mut inner) = self.inner.try_lock()
         {
@@ -127,15 +127,22 @@ impl<M: Machine> Replica<M> {
         done
     }
 
-    /// Handles the flusher's results, unless another thread holds the lock. That thread does it after unlocking.
+    /// Handles what is in the mailbox, unless another thread holds the lock. That thread does it after unlocking.
     pub(crate) fn handle_mailbox(self: &Arc<Self>, outbox: &mut dyn Outbox) {
         while !self.mailbox.is_empty() {
             // The flusher must not write held batches. The step that does so takes its results too.
             let Some(mut inner) = self.inner.try_lock().filter(|inner| inner.held.is_empty()) else { return };
+            let messages = self.mailbox.take_messages();
             self.catch_panic(&mut inner, outbox, |replica, inner, outbox| {
                 replica.take_flush_results(inner, outbox);
                 replica.handle_readys(inner, outbox);
                 replica.publish(inner, outbox);
+                for (message, held_by_all) in messages {
+                    replica.throttle_learners(inner);
+                    replica.step_message(inner, message, held_by_all, outbox);
+                    replica.handle_readys(inner, outbox);
+                    replica.publish(inner, outbox);
+                }
             });
             self.queue_cold_reads(&mut inner, outbox);
             self.update_deadline(&mut inner);
@@ -341,6 +348,7 @@ impl<M: Machine> Replica<M> {
             held.extend(from_leader);
         } else {
             self.send(inner, from_leader, outbox);
+            self.send_keep_alive(inner, &held, outbox);
         }
         held
     }

@@ -29,6 +29,7 @@ pub(crate) mod raft_storage;
 pub(crate) mod read_index;
 pub(crate) mod rebuild;
 pub(crate) mod replies;
+mod slow_disk;
 pub(crate) mod status;
 pub(crate) mod tiering;
 pub(crate) mod unpersisted_readies;
@@ -37,7 +38,7 @@ pub(crate) mod view;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 
 use highwater_core::cluster::Cluster;
 use highwater_core::config::topic::TopicConfig;
@@ -108,6 +109,8 @@ pub struct Replica<M: Machine> {
     log: LogHandle,
     reader: LogReader,
     inner: Mutex<Inner<M>>,
+    /// Another thread has already waited for the lock's present holder, and given up.
+    was_blocked: AtomicBool,
     /// The flusher's results. The lock's holder takes them after unlocking.
     pub(crate) mailbox: FlushMailbox,
     /// This is the controller's replica. Its view is the image.
@@ -245,6 +248,7 @@ impl<M: Machine> Replica<M> {
             log,
             reader,
             inner: Mutex::new(inner),
+            was_blocked: AtomicBool::new(false),
             mailbox: FlushMailbox::default(),
             is_controller,
             has_lost: page_cache == PageCache::Lost,
@@ -470,6 +474,10 @@ impl<M: Machine> FlushTarget for Replica<M> {
 }
 
 impl<M: Machine> DeadlineTarget for Replica<M> {
+    fn is_blocked(&self) -> bool {
+        Replica::is_blocked(self)
+    }
+
     fn expire(self: Arc<Self>, clock: Clock, outbox: &mut dyn Outbox) {
         self.tick(clock, outbox);
     }

@@ -17,6 +17,7 @@ use crate::peer::directories::Refusal;
 use crate::peer::frame::{Hibernate, TransferNeeded};
 use crate::replica::conf_change::WantedMembers;
 use crate::replica::raft_storage::RaftStorage;
+use crate::replica::slow_disk::is_keep_alive;
 use crate::replica::status::RaftStatus;
 use crate::replica::{Inner, Replica};
 
@@ -87,6 +88,60 @@ impl<M: Machine> Replica<M> {
         });
     }
 
+    /// Checks a message of a peer, and passes it to Raft.
+    pub(super) fn step_message(
+        &self,
+        inner: &mut Inner<M>,
+        mut message: Message,
+        held_by_all: Index,
+        outbox: &mut dyn Outbox,
+    ) {
+        // The message may be for an earlier replica on this node, which was removed.
+        if !inner.takes_input() || message.to != inner.raw.raft.id {
+            return;
+        }
+
+        // These checks come before Raft sees the message. It would panic about lost entries, and take contradicting
+        // ones for equal (safety rule 22).
+        if let Some(reason) = inner.lost_entries(&message) {
+            if self.is_controller {
+                let evidence = "the controller's leader has confirmations of entries that this copy lacks";
+                self.context().progress.refuse(Refusal::OldCopy, evidence.to_owned());
+            }
+            self.go_offline(inner, Rejection::Offline { reason }, outbox);
+            return;
+        }
+        if inner.conflicts_with(&message) {
+            return self.stop_for_conflict(inner, outbox);
+        }
+        if inner.takes_back_entries(&message) || inner.throttled.ignores(&message) {
+            return;
+        }
+        if is_keep_alive(&message) {
+            return inner.receive_keep_alive(&message);
+        }
+
+        inner.wake();
+        inner.leader_held_by_all = inner.leader_held_by_all.max(held_by_all);
+        if planted!(SentCountsAsTaken)
+            && message.get_msg_type() == MessageType::MsgAppendResponse
+            && let Some(progress) = inner.raw.raft.prs().get(message.from)
+            && progress.state == ProgressState::Replicate
+            && !message.reject
+        {
+            message.index = progress.next_idx - 1;
+        }
+        let is_append = message.get_msg_type() == MessageType::MsgAppend && message.term >= inner.raw.raft.term;
+        let last_sent = message.index.saturating_add(message.get_entries().len() as u64);
+        if let Err(error) = inner.raw.step(message) {
+            tracing::debug!(replica = %self.key(), %error, "Raft rejected a message from a peer");
+        }
+        if is_append {
+            inner.confirm_only(last_sent);
+        }
+        inner.randomize_election_timeout(self.context().election_seed);
+    }
+
     fn start_election(&self, inner: &mut Inner<M>) {
         if !inner.raw.raft.promotable() {
             return;
@@ -98,49 +153,13 @@ impl<M: Machine> Replica<M> {
 }
 
 impl<M: Machine> RaftReplica for Replica<M> {
-    fn receive(self: Arc<Self>, mut message: Message, held_by_all: Index, outbox: &mut dyn Outbox) {
-        self.locked_step(outbox, |replica, inner, outbox| {
-            // The message may be for an earlier replica on this node, which was removed.
-            if !inner.takes_input() || message.to != inner.raw.raft.id {
-                return;
-            }
-
-            // These checks come before Raft sees the message. It would panic about lost entries, and take contradicting
-            // ones for equal (safety rule 22).
-            if let Some(reason) = inner.lost_entries(&message) {
-                if replica.is_controller {
-                    let evidence = "the controller's leader has confirmations of entries that this copy lacks";
-                    replica.context().progress.refuse(Refusal::OldCopy, evidence.to_owned());
-                }
-                replica.go_offline(inner, Rejection::Offline { reason }, outbox);
-                return;
-            }
-            if inner.conflicts_with(&message) {
-                return replica.stop_for_conflict(inner, outbox);
-            }
-            if inner.takes_back_entries(&message) || inner.throttled.ignores(&message) {
-                return;
-            }
-            inner.wake();
-            inner.leader_held_by_all = inner.leader_held_by_all.max(held_by_all);
-            if planted!(SentCountsAsTaken)
-                && message.get_msg_type() == MessageType::MsgAppendResponse
-                && let Some(progress) = inner.raw.raft.prs().get(message.from)
-                && progress.state == ProgressState::Replicate
-                && !message.reject
-            {
-                message.index = progress.next_idx - 1;
-            }
-            let is_append = message.get_msg_type() == MessageType::MsgAppend && message.term >= inner.raw.raft.term;
-            let last_sent = message.index.saturating_add(message.get_entries().len() as u64);
-            if let Err(error) = inner.raw.step(message) {
-                tracing::debug!(replica = %replica.key(), %error, "Raft rejected a message from a peer");
-            }
-            if is_append {
-                inner.confirm_only(last_sent);
-            }
-            inner.randomize_election_timeout(replica.context().election_seed);
-        });
+    fn receive(self: Arc<Self>, message: Message, held_by_all: Index, outbox: &mut dyn Outbox) {
+        // The votes and heartbeats of all partitions share a connection, which must not wait for one of them.
+        if message.get_msg_type() != MessageType::MsgAppend && self.is_blocked() {
+            self.mailbox.put_message(message, held_by_all);
+            return self.handle_mailbox(outbox);
+        }
+        self.locked_step(outbox, |replica, inner, outbox| replica.step_message(inner, message, held_by_all, outbox));
     }
 
     fn raft_status(self: Arc<Self>) -> RaftStatus {
@@ -173,6 +192,10 @@ impl<M: Machine> RaftReplica for Replica<M> {
     }
 
     fn hibernate(self: Arc<Self>, message: &Hibernate, outbox: &mut dyn Outbox) {
+        // As if the message was lost.
+        if self.is_blocked() {
+            return;
+        }
         self.locked_step(outbox, |replica, inner, _| {
             replica.queue_commit_index(inner);
             inner.hibernate(message);

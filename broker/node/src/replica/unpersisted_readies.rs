@@ -34,6 +34,11 @@ impl UnpersistedReadies {
         self.waiting.iter().any(|waiting| waiting.has_new_vote)
     }
 
+    /// The messages that wait.
+    pub(crate) fn messages(&self) -> impl Iterator<Item = &Message> {
+        self.waiting.iter().flat_map(|waiting| &waiting.messages)
+    }
+
     /// Whether this Ready is durable.
     pub(crate) fn is_durable(&self, number: u64) -> bool {
         self.waiting.front().is_none_or(|first| first.number > number)

@@ -4,11 +4,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures_util::FutureExt;
 use highwater_core::data::{Reply, Request};
+use highwater_node::peer_frame::{LENGTH_BYTES, PeerMessage};
 use highwater_node::{DeferredAction, FetchWaiter, Node, Outbox, Rejection, Urgency};
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::ids::Offset;
+use highwater_protocol::ids::{Index, Offset};
+use raft::eraftpb::{Message, MessageType};
 
 use crate::bench::{Bench, Recorder, Sent, answer, appended, code};
 
@@ -71,54 +74,65 @@ fn one_flush_serves_all_partitions_with_one_write_and_one_sync() {
     assert!(topics[..2].iter().all(|topic| bench.values(*topic).len() == 2));
 }
 
+/// An outbox that has another thread use the node while a write holds its replica's lock.
+struct HeldUp {
+    meanwhile: Option<Box<dyn FnOnce() -> Recorder + Send>>,
+    own: Recorder,
+    of_other_thread: Recorder,
+}
+
+impl HeldUp {
+    fn new(bench: &Bench, act: impl FnOnce(&Node, &mut Recorder) + Send + 'static) -> Self {
+        let node = Arc::clone(&bench.node);
+        let meanwhile = Box::new(move || {
+            let mut outbox = Recorder::default();
+            act(&node, &mut outbox);
+            outbox
+        });
+        Self { meanwhile: Some(meanwhile), own: Recorder::default(), of_other_thread: Recorder::default() }
+    }
+}
+
+impl Outbox for HeldUp {
+    #[expect(clippy::disallowed_methods, reason = "the flusher and the connections have their own threads")]
+    fn notify_flusher(&mut self, _: Urgency) {
+        let Some(meanwhile) = self.meanwhile.take() else { return };
+        let (done, result) = mpsc::channel();
+        std::thread::spawn(move || drop(done.send(meanwhile())));
+        self.of_other_thread = result.recv_timeout(DEADLINE).expect("the other thread does not wait for this replica");
+    }
+
+    fn run_later(&mut self, reply: DeferredAction) {
+        self.own.run_later(reply);
+    }
+
+    fn wake(&mut self, waiter: Arc<FetchWaiter>) {
+        self.own.wake(waiter);
+    }
+
+    fn image_changed(&mut self) {}
+
+    fn notify_maintenance(&mut self) {}
+    fn notify_reader(&mut self) {}
+
+    fn notify_peer(&mut self, _: i32) {}
+
+    fn notify_requests(&mut self) {}
+}
+
 /// A slow write holds its replica's lock. Other partitions must not wait for it.
 #[test]
-#[expect(clippy::disallowed_methods, reason = "the flusher has its own thread")]
 fn the_flusher_waits_for_no_replica() {
-    struct HeldUp {
-        node: Arc<Node>,
-        own: Recorder,
-        flusher: Option<Recorder>,
-    }
-
-    impl Outbox for HeldUp {
-        fn notify_flusher(&mut self, _: Urgency) {
-            let (node, (done, flushed)) = (Arc::clone(&self.node), mpsc::channel());
-            std::thread::spawn(move || {
-                let mut outbox = Recorder::default();
-                let report = node.flush(&mut outbox).expect("flushes");
-                drop(done.send((report, outbox)));
-            });
-            let (report, outbox) = flushed.recv_timeout(DEADLINE).expect("the flusher does not wait for this replica");
-            assert_eq!(report.map(|report| report.logs), Some(2), "it also flushes the log of the locked replica");
-            self.flusher = Some(outbox);
-        }
-
-        fn run_later(&mut self, reply: DeferredAction) {
-            self.own.run_later(reply);
-        }
-
-        fn wake(&mut self, waiter: Arc<FetchWaiter>) {
-            self.own.wake(waiter);
-        }
-
-        fn image_changed(&mut self) {}
-
-        fn notify_maintenance(&mut self) {}
-        fn notify_reader(&mut self) {}
-
-        fn notify_peer(&mut self, _: i32) {}
-
-        fn notify_requests(&mut self) {}
-    }
-
     let mut bench = Bench::new(15);
     let (free, held) = (bench.topic("free", &[]), bench.topic("held", &[]));
     let mut first = bench.send(free, &Sent::new("a"));
-    let mut outbox = HeldUp { node: Arc::clone(&bench.node), own: Recorder::default(), flusher: None };
+    let mut outbox = HeldUp::new(&bench, |node, outbox| {
+        let report = node.flush(outbox).expect("flushes");
+        assert_eq!(report.map(|report| report.logs), Some(2), "it also flushes the log of the locked replica");
+    });
     let request = Sent::new("b").request(bench.clock.wall);
     let mut second = bench.replica(held).submit(request, bench.clock, &mut outbox);
-    for fire in outbox.flusher.expect("a write notifies the flusher").fires {
+    for fire in outbox.of_other_thread.fires {
         fire();
     }
     assert_eq!(appended(&mut first), 0, "the reply comes while the other replica is locked");
@@ -127,6 +141,24 @@ fn the_flusher_waits_for_no_replica() {
         fire();
     }
     assert_eq!(appended(&mut second), 0);
+}
+
+/// The heartbeats of all partitions, and those of the node, waited behind the one for a replica in a slow write.
+#[test]
+fn a_heartbeat_for_a_blocked_replica_waits_without_its_connection() {
+    let mut bench = Bench::new(16);
+    let topic_id = bench.topic("held", &[]);
+    let replica = bench.replica(topic_id);
+    let raft_id = bench.node.image().partition(topic_id, 0).expect("exists").replicas[0].raft_id;
+    let mut message = Box::new(Message { from: 2, to: raft_id, term: 9, ..Message::default() });
+    message.set_msg_type(MessageType::MsgHeartbeat);
+    let frame = PeerMessage::Raft { topic_id, partition: 0, held_by_all: Index(0), message }.encode();
+    let frame = Bytes::from(frame.pieces().concat()).slice(LENGTH_BYTES..);
+
+    let clock = bench.clock;
+    let mut outbox = HeldUp::new(&bench, move |node, outbox| node.receive(2, frame, clock, outbox).expect("is valid"));
+    drop(replica.submit(Sent::new("a").request(clock.wall), clock, &mut outbox));
+    assert!(replica.serving().is_none(), "the lock's holder has learned of the newer term");
 }
 
 #[test]
@@ -285,4 +317,23 @@ fn a_look_at_a_replica_swallows_no_flush() {
         answered
     });
     assert_eq!(answered, LOOKS, "every flush is reported");
+}
+
+#[test]
+fn under_a_flood_a_small_write_is_durable_before_the_large_ones_of_its_flush() {
+    let mut bench = Bench::new(17);
+    let (large, small) = (bench.topic("large", &[]), bench.topic("small", &[]));
+    for _ in 0..3 {
+        drop(bench.send(large, &Sent::big("a", 300_000)));
+        let report = bench.node.flush(&mut bench.outbox).expect("flushes").expect("has entries");
+        bench.node.record_flush_time(&report, Duration::from_millis(50));
+    }
+
+    let mut of_large = bench.send(large, &Sent::big("b", 300_000));
+    let mut of_small = bench.send(small, &Sent::new("c"));
+    bench.node.flush_small_logs(&mut bench.outbox).expect("flushes");
+    bench.finish_turn();
+    assert_eq!(appended(&mut of_small), 0);
+    assert!(answer(&mut of_large).is_none());
+    assert_eq!(bench.after_power_cut(1).values(small), ["c"]);
 }

@@ -459,6 +459,7 @@ impl World {
                 self.inside(UPKEEP_US, host, ProcessEvent::Upkeep);
                 self.with(host, |node, clock, effects| {
                     node.continue_transfers(clock, effects);
+                    node.write_back();
                     node.store().mark_idle_logs();
                     node.scrub(clock.now, effects);
                 });
@@ -481,10 +482,11 @@ impl World {
             }
             ProcessEvent::Flush => {
                 self.hosts[host].is_flushing = false;
-                // Every other flush counts as slow, so that logs change between the journal and syncs.
-                let took = std::time::Duration::from_micros(2500 + self.now_us % self.hosts[host].flush_us.max(1));
+                // Four of five flushes count as long, so that logs change between the journal and syncs.
+                let took = std::time::Duration::from_millis(20 + self.now_us % 101);
                 let has_failed = self.with(host, |node, _, effects| {
-                    node.flush(effects)
+                    node.flush_small_logs(effects)
+                        .and_then(|_| node.flush(effects))
                         .map(|report| report.as_ref().map(|report| node.record_flush_time(report, took)))
                         .is_err()
                 });

@@ -35,3 +35,21 @@ fn nodes_that_share_a_hanging_disk_wait_and_continue() {
         world.end()
     });
 }
+
+/// The responses to heartbeats waited for the followers' flushes, so the leader missed its majority and stepped down.
+#[test]
+fn slow_flushes_cost_no_leadership() {
+    check_run(&[(Bug::SlowFollowerIsSilent.into(), "the leader steps down")], || {
+        let mut world = World::calm(1, 3)?;
+        let place = world.first_place();
+        let leader = world.led(place)?;
+        let term = world.term(leader, place);
+        for _ in 0..3 {
+            (0..3).for_each(|host| world.hang_disk(host, 5000));
+            ensure(!world.wait(5000, |world| !world.serves(leader, place))?, "the leader steps down")?;
+            world.wait_for_a_record(place, 5000)?;
+        }
+        ensure(world.term(leader, place) == term, "there was an election")?;
+        world.end()
+    });
+}

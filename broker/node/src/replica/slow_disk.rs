@@ -1,0 +1,77 @@
+//! Keeps a replica that waits for the disk from holding up others, and from looking silent.
+//!
+//! A write into the page cache can block, and the replica's lock is held meanwhile. Requests then wait outside the threads that
+//! serve other connections. Ticks and messages without entries are postponed.
+//!
+//! A follower's responses wait for its flush. If that takes long, it sends *keep-alives*: responses to heartbeats that confirm
+//! nothing, not even a commit index (safety rule 2).
+
+use std::sync::atomic::Ordering;
+
+use highwater_core::machine::Machine;
+use highwater_storage::scheduler::Blocking;
+use parking_lot::MutexGuard;
+use raft::StateRole;
+use raft::eraftpb::{Message, MessageType};
+
+use crate::base::outbox::Outbox;
+use crate::limits::LOCK_WAIT;
+use crate::replica::{Inner, Replica};
+
+impl<M: Machine> Replica<M> {
+    /// Takes the lock. After unlocking, the caller has to look into the mailbox (safety rule 15).
+    pub(super) fn lock(&self) -> MutexGuard<'_, Inner<M>> {
+        let at_once = self.inner.try_lock_for(LOCK_WAIT);
+        let inner = at_once.unwrap_or_else(|| self.context.scheduler.block(Blocking::Lock, || self.inner.lock()));
+        self.was_blocked.store(false, Ordering::Relaxed);
+        inner
+    }
+
+    /// Whether another thread keeps the lock. If not, this may have held it, so a locked step has to follow (safety rule 15).
+    pub(super) fn is_blocked(&self) -> bool {
+        // Only the first caller waits, or many blocked replicas would hold up ticks and messages after all.
+        let was_blocked = self.was_blocked.load(Ordering::Relaxed);
+        let is_blocked = self.inner.is_locked() && (was_blocked || self.inner.try_lock_for(LOCK_WAIT).is_none());
+        self.was_blocked.store(is_blocked, Ordering::Relaxed);
+        is_blocked
+    }
+
+    /// Sends a keep-alive if `held` has the response to a heartbeat, and that to an earlier one still waits. Term and vote must
+    /// be durable (safety rule 3).
+    pub(super) fn send_keep_alive(&self, inner: &Inner<M>, held: &[Message], outbox: &mut dyn Outbox) {
+        if planted!(SlowFollowerIsSilent) {
+            return;
+        }
+        let Some(response) = held.iter().find(|message| is_heartbeat_response(message)) else { return };
+        if !inner.unpersisted.messages().any(is_heartbeat_response) {
+            return;
+        }
+
+        // Raft never sets `reject` in such a response, and older releases ignore it.
+        let mut keep_alive = Message { reject: true, commit: 0, ..response.clone() };
+        keep_alive.clear_context();
+        self.send(inner, vec![keep_alive], outbox);
+    }
+}
+
+impl<M: Machine> Inner<M> {
+    /// Counts the sender of a keep-alive for the leader's majority. Raft does not get the message, because it would answer by
+    /// sending entries again to a disk that is behind already.
+    pub(super) fn receive_keep_alive(&mut self, message: &Message) {
+        let raft = &mut self.raw.raft;
+        if raft.state == StateRole::Leader
+            && raft.term == message.term
+            && let Some(progress) = raft.mut_prs().get_mut(message.from)
+        {
+            progress.recent_active = true;
+        }
+    }
+}
+
+pub(super) fn is_keep_alive(message: &Message) -> bool {
+    message.reject && is_heartbeat_response(message)
+}
+
+fn is_heartbeat_response(message: &Message) -> bool {
+    message.get_msg_type() == MessageType::MsgHeartbeatResponse
+}
