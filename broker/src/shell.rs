@@ -16,6 +16,7 @@ use highwater_node::{Clock, Node, Rejection};
 use parking_lot::Mutex;
 
 use crate::base::actions::Actions;
+use crate::base::admission::Admission;
 use crate::base::broad_requests::BroadRequests;
 use crate::base::budget::{Budget, ConnectionLimits};
 use crate::base::clocks::Clocks;
@@ -46,6 +47,7 @@ pub(crate) struct Shell {
     pub(crate) http_port: u16,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) budget: Arc<Budget>,
+    pub(crate) admission: Arc<Admission>,
     pub(crate) reads: Arc<Reads>,
     pub(crate) buckets: Arc<Buckets>,
     pub(crate) heavy: Arc<HeavyTasks>,

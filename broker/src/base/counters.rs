@@ -11,6 +11,7 @@ use highwater_protocol::api::ApiKey;
 use highwater_storage::compaction::CompactionResult;
 use parking_lot::Mutex;
 
+use super::disk_load::DiskLoad;
 use super::limits::{CLIENT_SOFTWARES, STUCK_FLUSH};
 use super::page::Page;
 use super::traffic::Traffic;
@@ -52,6 +53,7 @@ pub(crate) struct Metrics {
     /// Records in Produce requests that reached their replica.
     pub(crate) records_in: AtomicU64,
     pub(crate) traffic: Traffic,
+    pub(crate) disk_load: DiskLoad,
     pub(crate) cold_reads: AtomicU64,
     scrubbed_bytes: AtomicU64,
     compactions: AtomicU64,
@@ -127,6 +129,7 @@ impl Metrics {
             bytes_out: AtomicU64::new(0),
             records_in: AtomicU64::new(0),
             traffic: Traffic::default(),
+            disk_load: DiskLoad::default(),
             cold_reads: AtomicU64::new(0),
             scrubbed_bytes: AtomicU64::new(0),
             compactions: AtomicU64::new(0),
@@ -179,6 +182,12 @@ impl Metrics {
         self.flushed_bytes.fetch_add(report.bytes as u64, Ordering::Relaxed);
         self.flushed_segments.fetch_add(report.segments_synced as u64, Ordering::Relaxed);
         self.flush_seconds.add(took);
+    }
+
+    /// The time of all flushes so far, with the one that runs.
+    pub(crate) fn flush_time(&self) -> Duration {
+        let running = self.flush_began.lock().map(|began| began.elapsed()).unwrap_or_default();
+        running + Duration::from_micros(self.flush_seconds.sum_us.load(Ordering::Relaxed))
     }
 
     pub(crate) fn count_scrubbed(&self, bytes: u64) {

@@ -5,6 +5,13 @@ use std::time::Duration;
 
 /// A flush that has run for this long is reported as stuck.
 pub(crate) const STUCK_FLUSH: Duration = Duration::from_secs(10);
+/// After a write into the page cache that took this long, no write runs directly on a thread that serves connections for a while.
+pub(crate) const SLOW_WRITE: Duration = Duration::from_millis(20);
+pub(crate) const SLOW_WRITE_MEMORY: Duration = Duration::from_millis(250);
+/// With so many threads blocked in writes, all producers wait. The runtime has 512 threads for work that blocks.
+pub(crate) const BLOCKED_WRITERS: usize = 128;
+/// What all producers share from one flush to the next while the unsynced bytes are near their limit.
+pub(crate) const RESERVE_ROUND_BYTES: u64 = 32 << 10;
 /// Minimum buffer space for a read from a socket.
 pub(crate) const READ_BYTES: usize = 64 * 1024;
 /// Connections that get a larger buffer for their reads at the same time.

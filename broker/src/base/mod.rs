@@ -2,6 +2,7 @@
 //! configuration or a request.
 
 pub(crate) mod actions;
+pub(crate) mod admission;
 pub(crate) mod backoff;
 pub(crate) mod broad_requests;
 pub(crate) mod budget;
@@ -10,6 +11,7 @@ pub(crate) mod clocks;
 pub(crate) mod counters;
 pub(crate) mod descriptors;
 pub(crate) mod directory_locks;
+pub(crate) mod disk_load;
 pub(crate) mod fetch_wakeups;
 pub(crate) mod flush_pacer;
 pub(crate) mod heavy_tasks;
@@ -22,6 +24,7 @@ pub(crate) mod owned_task;
 pub(crate) mod page;
 pub(crate) mod sharing;
 pub(crate) mod traffic;
+pub(crate) mod workers;
 
 use highwater_protocol::error_code::ErrorCode;
 

@@ -18,6 +18,7 @@ pub(crate) struct Notifiers {
     pub(crate) ticker: Notifier,
     pub(crate) reconciler: Notifier,
     pub(crate) maintenance: Notifier,
+    pub(crate) write_back: Notifier,
     pub(crate) reader: Notifier,
     pub(crate) cleaner: Notifier,
     pub(crate) retention: Notifier,

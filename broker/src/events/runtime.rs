@@ -25,9 +25,11 @@ impl NodeRuntime {
     pub fn new(nodes: u16) -> std::io::Result<Self> {
         let events = Arc::new(EventLog::default());
         let mut builder = Builder::new_multi_thread();
-        if nodes > 1 {
+        // Tokio's own variable decides if it is set.
+        if nodes > 1 || std::env::var_os("TOKIO_WORKER_THREADS").is_none() {
             let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
-            builder.worker_threads(cores.div_ceil(nodes.into()));
+            // With one more, all cores can write to the page cache, and a thread is left if those writes block.
+            builder.worker_threads(cores.div_ceil(nodes.into()) + 1);
         }
         let of_threads = Arc::clone(&events);
         let runtime =

@@ -1,5 +1,6 @@
 //! The page for Prometheus: the counters of `base`, and what is computed when the page is asked for.
 
+mod disk;
 pub(crate) mod lag;
 mod mirrors;
 mod process;
@@ -27,6 +28,7 @@ pub(crate) fn text(shell: &Shell, groups: &GroupLags, transactions: &[Descriptio
     shell.certificates.write_metrics(&mut page);
     shell.metrics.write(&mut page);
     shell.budget.pools.write_metrics(&mut page);
+    disk::write(&mut page, shell);
     process::write(&mut page);
     write_nodes(&mut page, shell);
     write_partitions(&mut page, shell);

@@ -14,6 +14,7 @@ use bytes::Bytes;
 use highwater_node::Formation;
 use highwater_node::calls::{PeerRequest, RequestEnvelope};
 use highwater_node::limits::PEER_FRAME_BYTES;
+use highwater_storage::disk_queue::DiskWork;
 use hyper_util::rt::TokioIo;
 use parking_lot::RwLock;
 use prost::Message;
@@ -292,7 +293,8 @@ impl tonic::server::UnaryService<Bytes> for PeerService {
             // Some requests read from the disk.
             let answering = tokio::task::spawn_blocking(move || {
                 let mut actions = Actions::default();
-                let answer = served.node.answer_request(&request, sender.known(), served.clocks.read(), &mut actions);
+                let answer = DiskWork::Replication
+                    .run(|| served.node.answer_request(&request, sender.known(), served.clocks.read(), &mut actions));
                 actions.run(&served.notifiers);
                 answer
             });

@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering;
 
 use highwater_node::Partition;
 use highwater_protocol::ids::Offset;
+use highwater_storage::disk_queue::DiskWork;
 use highwater_storage::journal::record::LogId;
 use highwater_storage::reader::{Isolation, LogReader, Slice};
 use parking_lot::Mutex;
@@ -86,7 +87,8 @@ impl Reads {
             let _memory = memory;
             for _ in 0..fetches {
                 let from = *reached.borrow();
-                let Some((next, was_cold)) = verify_next(&reader, from, below, bytes) else { break };
+                let verified = DiskWork::ReadAhead.run(|| verify_next(&reader, from, below, bytes));
+                let Some((next, was_cold)) = verified else { break };
                 metrics.cold_reads.fetch_add(was_cold.into(), Ordering::Relaxed);
                 reached.send_replace(next);
             }

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-/// Requests of one connection that may be pending. Further requests wait until one is answered.
-pub(super) const PENDING_REQUESTS: usize = 128;
+/// Requests of one connection that may be pending. Further requests wait until one is answered. librdkafka sends one batch in
+/// a request, and needs so many to fill the next flush of a slow disk during the current one.
+pub(super) const PENDING_REQUESTS: usize = 384;
 /// Finished response bytes of one connection. While more are unsent, its next request waits.
 pub(super) const UNSENT_RESPONSE_BYTES: usize = 1 << 20;
 /// The space for a connection that fills a read of `READ_BYTES`. Batches of one read share a write.

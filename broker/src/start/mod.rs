@@ -19,7 +19,7 @@ use std::net::Ipv4Addr;
 use std::sync::{Arc, OnceLock};
 
 use futures_util::future::BoxFuture;
-use highwater_node::{Formation, Node};
+use highwater_node::{Formation, Node, NodeOptions};
 use highwater_storage::disk::os::OsDisk;
 use parking_lot::Mutex;
 use tokio::net::TcpSocket;
@@ -28,13 +28,14 @@ use tokio::sync::watch;
 use self::banner::Banner;
 pub use self::error::StartError;
 use self::limits::{ENFORCEMENT_WARNING, READY_CHECK, REFUSAL_NOTICE};
-use self::ports::{ClientPorts, KafkaPorts};
+use self::ports::ClientPorts;
 pub use self::running::Running;
 use self::threads::NodeThreads;
 use crate::api::cluster::{operations, warnings};
 use crate::api::served_keys;
 use crate::backup::{self};
 use crate::base::actions::Actions;
+use crate::base::admission::Admission;
 use crate::base::broad_requests::BroadRequests;
 use crate::base::budget::Budget;
 use crate::base::clocks::Clocks;
@@ -44,6 +45,7 @@ use crate::base::heavy_tasks::HeavyTasks;
 use crate::base::meters::Meters;
 use crate::base::notifiers::Notifiers;
 use crate::base::random;
+use crate::base::workers::Workers;
 use crate::bucket::Buckets;
 use crate::config::Config;
 use crate::feature_state::backups::Backups;
@@ -102,8 +104,10 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
     }
     tasks.push(tokio::spawn(http::serve(http_socket, http_certificate, http_port)));
 
+    let workers = Arc::new(Workers::current());
+    let options = options::node_options(&config, &kafka, Arc::clone(&workers));
     let ServingNode { node, notifiers, clocks } =
-        open_node(&config, &kafka, peers.as_ref(), &budget, &mut tasks).await?;
+        open_node(&config, options, peers.as_ref(), &budget, &mut tasks).await?;
 
     let metrics = Arc::new(Metrics::new(served_keys()));
     let first_session = i32::try_from(random() & 0x3fff_ffff).expect("30 bits fit");
@@ -127,6 +131,7 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
         deliveries: Deliveries::default(),
         backups: Backups::default(),
         own_clients: OnceLock::new(),
+        admission: Arc::new(Admission::new(Arc::clone(&node), Arc::clone(&notifiers), workers)),
         reads,
         buckets,
         node,
@@ -218,12 +223,11 @@ async fn open_peer_port(
 /// Forms or joins the cluster if the directory is new, recovers the logs, and connects the node to its peers.
 async fn open_node(
     config: &Config,
-    kafka: &KafkaPorts,
+    mut options: NodeOptions,
     peers: Option<&PeerPort>,
     budget: &Budget,
     tasks: &mut Tasks,
 ) -> Result<ServingNode, StartError> {
-    let mut options = options::node_options(config, kafka);
     two_replicas::warn(&options.static_config);
     let clocks = Clocks::new();
     let forming = Formation::open(Arc::new(OsDisk), &options, &mut random)?;

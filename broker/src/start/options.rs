@@ -13,10 +13,11 @@ use super::limits::INDEX_BYTES;
 use super::ports::KafkaPorts;
 use crate::base::descriptors::Descriptors;
 use crate::base::memory_limit::scaled;
+use crate::base::workers::Workers;
 use crate::config::Config;
 use crate::config::address::joined;
 
-pub(super) fn node_options(config: &Config, kafka: &KafkaPorts) -> NodeOptions {
+pub(super) fn node_options(config: &Config, kafka: &KafkaPorts, workers: Arc<Workers>) -> NodeOptions {
     let alone = config.future_peer.as_ref().map(|(node, _)| node);
     NodeOptions {
         node_id: config.node_id,
@@ -29,6 +30,7 @@ pub(super) fn node_options(config: &Config, kafka: &KafkaPorts) -> NodeOptions {
             free_space_floor_bytes: config.free_space_floor_bytes,
             open_files: Descriptors::of_process().segment_files(0),
             index_bytes: scaled(INDEX_BYTES),
+            scheduler: workers,
             ..Options::default()
         },
         boot: current_boot(&config.dir),

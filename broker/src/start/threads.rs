@@ -8,10 +8,12 @@ use std::task::Waker;
 use std::time::{Duration, Instant};
 
 use highwater_node::tiering::Tiering;
-use highwater_node::{Fatal, Node, Urgency};
+use highwater_node::{Fatal, FlushReport, Node, Urgency};
+use highwater_storage::disk_queue::DiskWork;
 use highwater_storage::error::StorageError;
 
 use crate::base::actions::Actions;
+use crate::base::admission::Admission;
 use crate::base::clocks::Clocks;
 use crate::base::counters::Metrics;
 use crate::base::flush_pacer::{FlushPacer, let_flush_grow};
@@ -69,10 +71,11 @@ pub(crate) struct NodeThreads {
     notifiers: Arc<Notifiers>,
     clocks: Clocks,
     metrics: Arc<Metrics>,
+    admission: Arc<Admission>,
     buckets: Arc<Buckets>,
     remote_reads: Arc<RemoteReads>,
     stopping: Arc<AtomicBool>,
-    /// Rounds of the heartbeat thread since the ticker finished one. Time would also pass while the whole process is paused.
+    /// Rounds of the heartbeat thread since every replica had its tick. Time would also pass while the whole process is paused.
     missed_ticks: Arc<AtomicU32>,
     retention_check: Duration,
     linger: Option<Duration>,
@@ -86,6 +89,7 @@ impl NodeThreads {
             notifiers: Arc::clone(&shell.notifiers),
             clocks: shell.clocks,
             metrics: Arc::clone(&shell.metrics),
+            admission: Arc::clone(&shell.admission),
             buckets: Arc::clone(&shell.buckets),
             remote_reads: Arc::clone(&shell.reads.remote),
             stopping: Arc::default(),
@@ -103,11 +107,12 @@ impl NodeThreads {
             self.spawn("ticker", Self::ticker)?,
             self.spawn("reconciler", Self::reconciler)?,
             self.spawn("maintenance", Self::maintenance)?,
-            self.spawn("reader", Self::reader)?,
-            self.spawn("cleaner", Self::cleaner)?,
+            self.spawn("write-back", Self::write_back)?,
+            self.spawn("reader", |threads| DiskWork::Replication.run(|| threads.reader()))?,
+            self.spawn("cleaner", |threads| DiskWork::Compaction.run(|| threads.cleaner()))?,
             self.spawn("heartbeats", Self::heartbeats)?,
             self.spawn("retention", Self::retention)?,
-            self.spawn("tiering", Self::tiering)?,
+            self.spawn("tiering", |threads| DiskWork::Upload.run(|| threads.tiering()))?,
             self.spawn("timestamps", Self::timestamps)?,
         ])
     }
@@ -132,6 +137,7 @@ impl NodeThreads {
         self.notifiers.ticker.notify();
         self.notifiers.reconciler.notify();
         self.notifiers.maintenance.notify();
+        self.notifiers.write_back.notify();
         self.notifiers.reader.notify();
         self.notifiers.cleaner.notify();
         self.notifiers.heartbeats.notify();
@@ -149,21 +155,40 @@ impl NodeThreads {
         let mut pacer = FlushPacer::new(self.linger);
         while !self.is_stopping() {
             self.notifiers.flusher.wait(pacer.next_flush());
+            if self.timed_flush(|| self.node.flush_small_logs(&mut actions)).is_some() {
+                actions.run(&self.notifiers);
+            }
+
             let started = Instant::now();
-            self.metrics.set_running_flush(Some(started));
-            let flushed = self.node.flush(&mut actions).unwrap_or_else(|error| self.exit_fatal(&error));
-            self.metrics.set_running_flush(None);
-            let took = started.elapsed();
+            self.admission.begin_round();
+            let flushed = self.timed_flush(|| self.node.flush(&mut actions));
             let waiting_bytes = self.node.unflushed_bytes();
             actions.run(&self.notifiers);
 
-            let Some(report) = flushed else { continue };
+            let Some((report, took)) = flushed else { continue };
             pacer.record_flush(started, report.writes);
-            self.metrics.record_flush(&report, took);
+            self.admission.record_flush(&report, took);
             if self.node.record_flush_time(&report, took) {
-                let_flush_grow(took, waiting_bytes + report.bytes, || self.node.unflushed_bytes());
+                let expected_bytes = (waiting_bytes + report.bytes).min(self.admission.limit_bytes() as usize);
+                let_flush_grow(took, expected_bytes, || self.node.unflushed_bytes());
             }
         }
+    }
+
+    /// Runs a flush and counts it. Returns what it did and how long that took, unless it had nothing to do.
+    fn timed_flush(
+        &self,
+        flush: impl FnOnce() -> Result<Option<FlushReport>, Fatal>,
+    ) -> Option<(FlushReport, Duration)> {
+        let started = Instant::now();
+        self.metrics.set_running_flush(Some(started));
+        let flushed = flush().unwrap_or_else(|error| self.exit_fatal(&error));
+        self.metrics.set_running_flush(None);
+
+        let report = flushed?;
+        let took = started.elapsed();
+        self.metrics.record_flush(&report, took);
+        Some((report, took))
     }
 
     fn ticker(&self) {
@@ -172,7 +197,7 @@ impl NodeThreads {
             self.notifiers.ticker.wait(TICK_INTERVAL);
             self.node.tick(self.clocks.read(), &mut actions);
             actions.run(&self.notifiers);
-            self.missed_ticks.store(0, Ordering::Relaxed);
+            self.missed_ticks.store(self.node.missed_ticks(), Ordering::Relaxed);
         }
     }
 
@@ -186,6 +211,16 @@ impl NodeThreads {
                 tracing::error!(%error, "failed to apply the partition assignment");
             }
             actions.run(&self.notifiers);
+        }
+    }
+
+    /// Writes segments to the device as they grow. Maintenance would leave them waiting while it prepares a journal file.
+    fn write_back(&self) {
+        while !self.is_stopping() {
+            if !self.node.write_back() {
+                self.notifiers.write_back.wait(MAINTENANCE_INTERVAL);
+            }
+            self.admission.wake();
         }
     }
 
@@ -246,14 +281,18 @@ impl NodeThreads {
         }
     }
 
-    /// Sends node heartbeats, which no other work may delay. They say whether the disk is stuck: a flush does not return, or the
-    /// ticker waits behind a write.
+    /// Sends node heartbeats, which no other work may delay. They say whether the disk is stuck: a flush does not return, or a
+    /// tick waits behind a write.
     fn heartbeats(&self) {
         let mut actions = Actions::default();
         let mut stuck_flush_ticks = 0;
         let mut closed_ports = None;
+        let mut producers_waited = Duration::ZERO;
         while !self.is_stopping() {
             self.notifiers.heartbeats.wait(TICK_INTERVAL);
+            self.admission.workers.wake_if_blocked();
+            producers_waited = self.sample_disk_load(producers_waited);
+
             let missed_ticks = self.missed_ticks.fetch_add(1, Ordering::Relaxed);
             stuck_flush_ticks = if self.metrics.stuck_flush().is_some() { stuck_flush_ticks + 1 } else { 0 };
             let is_stuck = stuck_flush_ticks >= STUCK_FLUSH_TICKS || missed_ticks >= MAX_MISSED_TICKS;
@@ -278,6 +317,14 @@ impl NodeThreads {
         }
     }
 
+    /// Returns how long producers have waited so far, for the next call.
+    fn sample_disk_load(&self, waited_before: Duration) -> Duration {
+        let waited = self.admission.waited();
+        let have_waited = waited > waited_before || self.admission.waiting() > 0 || self.node.is_disk_the_limit();
+        self.metrics.disk_load.sample(self.node.store().disk_queue(), self.metrics.flush_time(), have_waited);
+        waited
+    }
+
     /// Clients would otherwise wait for their time limits before they look for the new leaders.
     fn close_ports(&self) -> ClosedPorts {
         ClosedPorts::close(&self.kafka_addresses).unwrap_or_else(|error| {
@@ -295,7 +342,8 @@ impl NodeThreads {
             if let Err(error) = self.node.maintain(&mut actions) {
                 self.exit_fatal(&error);
             }
-            self.node.continue_transfers(self.clocks.read(), &mut actions);
+            self.admission.wake();
+            DiskWork::Replication.run(|| self.node.continue_transfers(self.clocks.read(), &mut actions));
             if looked_for_idle.elapsed() >= IDLE_SYNC {
                 looked_for_idle = Instant::now();
                 self.node.store().mark_idle_logs();
@@ -306,7 +354,7 @@ impl NodeThreads {
                 self.node.store().begin_trust_round();
             }
 
-            let scrubbed = self.node.scrub(self.clocks.read().now, &mut actions);
+            let scrubbed = DiskWork::Scrub.run(|| self.node.scrub(self.clocks.read().now, &mut actions));
             self.metrics.count_scrubbed(scrubbed);
             actions.run(&self.notifiers);
         }

@@ -68,7 +68,7 @@ fn check_not_retried(log: &Path, process: u32) {
     assert_eq!(later.count(), 0, "a failed sync is the last: {syncs:#?}");
 }
 
-fn batch(bytes: usize) -> BytesMut {
+pub(crate) fn batch(bytes: usize) -> BytesMut {
     let mut builder = BatchBuilder::new(Compression::None);
     builder.push(&Record { value: Some(Bytes::from(vec![b'x'; bytes])), timestamp: 1, ..Record::default() });
     builder.build().expect("a batch")

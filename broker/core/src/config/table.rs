@@ -230,7 +230,7 @@ pub const BROKER: &[ConfigDef] = &[
     ConfigDef { name: "log.scrub.bytes.per.second", kind: Long, default: Some("10485760"), read_only: true, sensitive: false, doc: "How many bytes of sealed segments to read and verify per second; 0 disables it." },
     ConfigDef { name: "log.segment.bytes", kind: Int, default: Some("1073741824"), read_only: false, sensitive: false, doc: "Default for the topic setting segment.bytes." },
     ConfigDef { name: "log.segment.delete.delay.ms", kind: Long, default: Some("60000"), read_only: false, sensitive: false, doc: "Has no effect: files are deleted as soon as the deletion is committed and no reader uses them." },
-    ConfigDef { name: "log.unsynced.max.bytes", kind: Long, default: Some("268435456"), read_only: true, sensitive: false, doc: "Stop reading from sockets while more bytes than this are written to segments but not synced." },
+    ConfigDef { name: "log.unsynced.max.bytes", kind: Long, default: Some("268435456"), read_only: true, sensitive: false, doc: "Let producers wait while more bytes than this are written to segments but not synced." },
     ConfigDef { name: "max.connection.creation.rate", kind: Int, default: Some("2147483647"), read_only: false, sensitive: false, doc: "Has no effect: the quota connection_creation_rate limits each address." },
     ConfigDef { name: "max.connections", kind: Int, default: Some("2147483647"), read_only: false, sensitive: false, doc: "The largest number of open connections, over all listeners." },
     ConfigDef { name: "max.connections.per.ip", kind: Int, default: Some("2147483647"), read_only: false, sensitive: false, doc: "The largest number of open connections from one IPv4 address or one IPv6 /64 network." },

@@ -38,6 +38,7 @@ pub(crate) fn current(shell: &Shell) -> Vec<String> {
                 .to_owned(),
         );
     }
+    warnings.extend(shell.metrics.disk_load.warning());
     warnings.extend(unwritten_dead_letters(shell));
     warnings.iter().map(|warning| format!("node {} {warning}", config.node_id)).chain(findings(shell)).collect()
 }

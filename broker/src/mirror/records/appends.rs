@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
@@ -10,10 +9,8 @@ use futures_util::{FutureExt as _, StreamExt as _};
 use highwater_core::data::mirror::MirrorRequest;
 
 use super::partition::{CopyFailure, LedPartition};
+use crate::base::admission::Share;
 use crate::shell::Shell;
-
-/// How often a congested node is asked again, as for a producer.
-const CONGESTION_CHECK: Duration = Duration::from_millis(1);
 
 /// A topic's name, and a partition.
 type Key = (Arc<str>, i32);
@@ -30,11 +27,12 @@ struct Ended {
 pub(super) struct Appends {
     pending: FuturesUnordered<BoxFuture<'static, Ended>>,
     bytes: usize,
+    share: Share,
     failures: BTreeMap<Key, CopyFailure>,
 }
 
 impl Appends {
-    /// Submits the requests for one answer of `bytes` bytes. Waits only while too much is unflushed.
+    /// Submits the requests for one answer of `bytes` bytes. Waits only while the disk is behind, as a producer does.
     pub(super) async fn submit(
         &mut self,
         shell: &Shell,
@@ -43,10 +41,12 @@ impl Appends {
         bytes: usize,
     ) {
         let mut replies = Vec::with_capacity(requests.len());
+        let request_bytes = bytes / requests.len().max(1);
         for request in requests {
-            while shell.node.is_congested() {
-                tokio::time::sleep(CONGESTION_CHECK).await;
+            if !shell.admission.allows(&mut self.share, request_bytes) {
+                shell.admission.wait(&mut self.share, request_bytes).await;
             }
+            self.share.spend(request_bytes);
             replies.push(partition.submit(shell, request));
             // An answer may have many thousands of batches.
             tokio::task::coop::consume_budget().await;

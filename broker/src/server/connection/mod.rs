@@ -31,6 +31,7 @@ use crate::api::request::Answer;
 use crate::api::request::mute::Mute;
 use crate::api::request::response::Response;
 use crate::base::actions::Actions;
+use crate::base::admission::Share;
 use crate::base::counters::CountedClient;
 use crate::base::sharing::{Party, Permit};
 use crate::security::{Session, SessionEnd};
@@ -102,6 +103,8 @@ struct Connection {
     pending: VecDeque<PendingRequest>,
     /// There was no memory for the next request. It waits until a response has been sent, which frees memory.
     lacks_memory: bool,
+    /// What it may produce while the disk is behind.
+    share: Share,
     actions: Actions,
     /// Progress of the incomplete request in the buffer.
     progress: Option<RequestProgress>,
@@ -142,6 +145,7 @@ pub(crate) async fn serve(
         wide_reads: None,
         pending: VecDeque::new(),
         lacks_memory: false,
+        share: Share::default(),
         actions: Actions::default(),
         progress: None,
         last_input: Instant::now(),
@@ -232,7 +236,7 @@ impl Connection {
     /// Handles all complete requests in the buffer.
     async fn take_frames(&mut self) -> Result<(), CloseReason> {
         let mut result = Ok(());
-        while self.may_take() && !self.shell.node.is_congested() {
+        while self.may_take() && self.delayed_produce().is_none() {
             let length = match self.frame_length() {
                 Ok(Some(length)) => length,
                 Ok(None) => break,
@@ -274,6 +278,9 @@ impl Connection {
     fn start_request(&mut self, frame: BytesMut, memory: Option<Permit>) -> Result<(), DecodeError> {
         let is_fetch = FETCHES.iter().any(|key| has_key(&frame, *key));
         let is_produce = has_key(&frame, ApiKey::Produce);
+        if is_produce {
+            self.share.spend(frame.len());
+        }
         self.client.has_fetched |= is_fetch;
         self.actions.more_records_follow = self.next_is_produce();
 
@@ -291,6 +298,15 @@ impl Connection {
             && (self.pending.is_empty() || !self.is_login())
             && !self.waits_for_records()
             && self.mute.end().is_none()
+    }
+
+    /// Returns the length of the next request if that is a produce request which has to wait for the disk. It may be incomplete.
+    fn delayed_produce(&mut self) -> Option<usize> {
+        if !self.next_has_key(ApiKey::Produce) {
+            return None;
+        }
+        let length = self.announced_length().ok()??;
+        (!self.shell.admission.allows(&mut self.share, length)).then_some(length)
     }
 
     /// Whether the next request has to wait until the produce requests before it are answered.
@@ -413,7 +429,8 @@ impl Connection {
         session_end: Pin<&mut impl Future<Output = SessionEnd>>,
         mut alarm: Pin<&mut Sleep>,
     ) -> Result<(), CloseReason> {
-        let is_congested = self.shell.node.is_congested();
+        let delayed_bytes = self.delayed_produce();
+        let is_congested = delayed_bytes.is_some();
         let may_take = self.may_take() && !is_congested;
         if may_take && self.frame_length()?.is_some() {
             // This request had to wait for the others. Perhaps no further bytes arrive that would wake this connection.
@@ -461,6 +478,7 @@ impl Connection {
                 }
                 Ok(())
             }
+            () = self.shell.admission.wait(&mut self.share, delayed_bytes.unwrap_or(0)), if is_congested => Ok(()),
             readable = self.stream.readable(), if may_read => {
                 readable?;
                 self.make_room().await?;
@@ -499,16 +517,13 @@ impl Connection {
     }
 
     fn deadline(&self, is_congested: bool) -> Instant {
-        if is_congested {
-            return Instant::now() + std::time::Duration::from_millis(1);
-        }
         if self.is_closing() {
             return Instant::now() + STOP_GRACE;
         }
         if self.holds_empty_buffer() {
             return self.last_input + IDLE_BUFFER;
         }
-        if !self.pending.is_empty() {
+        if is_congested || !self.pending.is_empty() {
             return Instant::now() + self.shell.budget.max_idle;
         }
         let idle = self.last_input + self.shell.budget.max_idle;
@@ -520,7 +535,7 @@ impl Connection {
             drop(self.take_buffer());
             return Ok(());
         }
-        if is_congested || (!self.pending.is_empty() && !self.is_closing()) {
+        if (is_congested || !self.pending.is_empty()) && !self.is_closing() {
             return Ok(());
         }
         if self.is_closing() {

@@ -101,12 +101,17 @@ impl Connection {
 
     /// Returns the length of the first request in the buffer, if it is complete.
     pub(super) fn frame_length(&self) -> Result<Option<usize>, CloseReason> {
+        Ok(self.announced_length()?.filter(|length| self.read.len() >= LENGTH_BYTES + length))
+    }
+
+    /// The same, even if only its beginning has arrived.
+    pub(super) fn announced_length(&self) -> Result<Option<usize>, CloseReason> {
         let Some(prefix) = self.read.first_chunk::<LENGTH_BYTES>() else { return Ok(None) };
         if prefix.starts_with(&[0x16, 0x03]) {
             return Err(CloseReason::Tls);
         }
         let length = checked_length(i32::from_be_bytes(*prefix), self.shell.config.max_request_bytes)?;
-        Ok((self.read.len() >= LENGTH_BYTES + length).then_some(length))
+        Ok(Some(length))
     }
 
     /// Takes the first request out of the buffer, without its length.

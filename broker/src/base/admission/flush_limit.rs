@@ -1,0 +1,81 @@
+//! How many bytes may wait for the next flush: about what the disk flushes in [`FLUSH_TIME`].
+
+use std::time::Duration;
+
+use highwater_node::limits::UNFLUSHED_BYTES;
+
+const FLUSH_TIME: Duration = Duration::from_millis(50);
+/// A flush of many logs may take longer, so that each has enough bytes for a sync, which writes them only once.
+const TIME_PER_LOG: Duration = Duration::from_micros(750);
+const LONGEST_FLUSH_TIME: Duration = Duration::from_millis(125);
+/// A flush may take this many times as long as the quickest one. Smaller flushes would not help a disk with a long delay.
+const DELAY_FACTOR: u32 = 4;
+const LEAST_BYTES: u64 = 256 << 10;
+const FIRST_BYTES: u64 = 1 << 20;
+/// Two such flushes leave room for small producers, below the limit at which all wait.
+const MOST_BYTES: u64 = UNFLUSHED_BYTES as u64 * 3 / 8;
+
+pub(super) struct FlushLimit {
+    pub(super) bytes: u64,
+    quickest: Duration,
+}
+
+impl FlushLimit {
+    pub(super) fn new() -> Self {
+        Self { bytes: FIRST_BYTES, quickest: Duration::MAX }
+    }
+
+    /// Adapts to a flush. One that was far below the limit says nothing about it.
+    pub(super) fn record(&mut self, bytes: u64, logs: usize, took: Duration) {
+        if bytes > 0 {
+            self.quickest = self.quickest.min(took);
+        }
+        if bytes < self.bytes / 2 {
+            return;
+        }
+
+        let for_logs = LONGEST_FLUSH_TIME.min(FLUSH_TIME + TIME_PER_LOG.mul_f64(logs as f64));
+        let goal = for_logs.max(self.quickest * DELAY_FACTOR);
+        // Entries of other leaders make a flush larger than the limit.
+        let used = bytes.min(self.bytes);
+        let fitting = used as f64 * goal.div_duration_f64(took);
+        let fitting = (fitting as u64).min(2 * used);
+        self.bytes = self.bytes.midpoint(fitting).clamp(LEAST_BYTES, MOST_BYTES);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the milliseconds of a flush after a while under a flood, to which so many leaders add their limit.
+    fn flush_ms(mb_per_second: u64, delay_ms: u64, logs: usize, leaders: u64) -> u64 {
+        let time_of = |bytes| Duration::from_micros(1000 * delay_ms + bytes / mb_per_second);
+        let mut limit = FlushLimit::new();
+        limit.record(100, 1, time_of(100));
+        for _ in 0..30 {
+            let bytes = leaders * limit.bytes;
+            limit.record(bytes, logs, time_of(bytes));
+        }
+        (time_of(leaders * limit.bytes).as_secs_f64() * 1000.0).round() as u64
+    }
+
+    #[test]
+    fn a_flush_takes_the_same_time_on_any_disk_and_with_any_number_of_leaders() {
+        assert_eq!([flush_ms(10, 1, 4, 1), flush_ms(400, 1, 4, 1), flush_ms(25, 1, 4, 3)], [53; 3]);
+    }
+
+    #[test]
+    fn many_logs_and_a_long_delay_allow_longer_flushes() {
+        assert_eq!(flush_ms(125, 1, 1000, 1), 125);
+        assert_eq!(flush_ms(50, 60, 1, 1), 240);
+    }
+
+    #[test]
+    fn a_small_flush_that_stalls_leaves_the_limit() {
+        let mut limit = FlushLimit::new();
+        limit.record(1000, 1, Duration::from_millis(1));
+        limit.record(1000, 1, Duration::from_secs(1));
+        assert_eq!(limit.bytes, FIRST_BYTES);
+    }
+}

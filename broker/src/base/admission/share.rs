@@ -1,0 +1,51 @@
+//! What one producer may still append while the next flush is full.
+
+#[derive(Default)]
+pub(crate) struct Share {
+    round: u64,
+    bytes: u64,
+    /// The size of a request that had to wait. So much is kept from one round to the next.
+    saves_for: u64,
+}
+
+impl Share {
+    /// Adds the bytes of a round. Returns `false` if it has got them already.
+    pub(super) fn renew(&mut self, round: u64, bytes: u64) -> bool {
+        if self.round == round {
+            return false;
+        }
+        self.round = round;
+        self.bytes = self.bytes.min(self.saves_for) + bytes;
+        true
+    }
+
+    pub(super) fn covers(&self, bytes: usize) -> bool {
+        self.bytes >= bytes as u64
+    }
+
+    pub(super) fn save_for(&mut self, bytes: usize) {
+        self.saves_for = bytes as u64;
+    }
+
+    pub(crate) fn spend(&mut self, bytes: usize) {
+        self.bytes = self.bytes.saturating_sub(bytes as u64);
+        self.saves_for = 0;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_request_that_waits_saves_up_and_keeps_that_until_it_has_arrived() {
+        let mut share = Share::default();
+        let covered =
+            |share: &mut Share, rounds: [u64; 4]| rounds.map(|round| share.renew(round, 10) && share.covers(25));
+        assert_eq!(covered(&mut share, [1, 2, 3, 4]), [false; 4]);
+        share.save_for(25);
+        assert_eq!(covered(&mut share, [5, 6, 7, 8]), [false, true, true, true]);
+        share.spend(25);
+        assert_eq!(covered(&mut share, [9, 10, 11, 12]), [false; 4]);
+    }
+}

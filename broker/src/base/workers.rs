@@ -1,0 +1,100 @@
+//! Keeps the threads that serve connections from waiting for the disk.
+//!
+//! Work that blocks stays on its thread, so that the writes of a partition keep their order. The other tasks of that thread move to
+//! a new one. That costs more than a write into the page cache, so such writes are direct while they are quick.
+//!
+//! Invariant: one worker is in no direct write.
+
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
+
+use highwater_storage::scheduler::{Blocking, Scheduler};
+use tokio::runtime::{Handle, RuntimeFlavor};
+
+use super::limits::{BLOCKED_WRITERS, SLOW_WRITE, SLOW_WRITE_MEMORY};
+
+/// The async threads of a node, as its store sees them.
+#[derive(Debug)]
+pub(crate) struct Workers {
+    runtime: Handle,
+    count: usize,
+    started: Instant,
+    /// The tasks that use the page cache now, or wait for a replica's lock.
+    writers: AtomicUsize,
+    /// No write is direct before this time, in milliseconds since `started`.
+    slow_until_ms: AtomicU64,
+}
+
+/// Counts a writer until it is dropped, also after a panic.
+struct Writer<'a>(&'a AtomicUsize);
+
+impl Workers {
+    /// Returns those of the current runtime.
+    pub(crate) fn current() -> Self {
+        let runtime = Handle::current();
+        let count = runtime.metrics().num_workers();
+        Self { runtime, count, started: Instant::now(), writers: AtomicUsize::new(0), slow_until_ms: AtomicU64::new(0) }
+    }
+
+    /// Wakes an idle worker if another one may be blocked. Otherwise none of them might look at the sockets.
+    pub(crate) fn wake_if_blocked(&self) {
+        if self.writers.load(Ordering::Relaxed) > 0 {
+            self.runtime.spawn(async {});
+        }
+    }
+
+    /// Whether so many threads are blocked that producers must not take more of them.
+    pub(crate) fn are_exhausted(&self) -> bool {
+        self.writers.load(Ordering::Relaxed) >= self.count + BLOCKED_WRITERS
+    }
+}
+
+impl Scheduler for Workers {
+    fn now(&self) -> Duration {
+        self.started.elapsed()
+    }
+
+    fn run(&self, blocking: Blocking, work: &mut dyn FnMut()) {
+        if tokio::task::try_id().is_none() {
+            return work();
+        }
+        if blocking == Blocking::Device {
+            return move_other_tasks(work);
+        }
+
+        let writers = self.writers.fetch_add(1, Ordering::Relaxed) + 1;
+        let _writer = Writer(&self.writers);
+        if blocking == Blocking::Lock {
+            return move_other_tasks(work);
+        }
+
+        let began = self.now();
+        let was_slow = began < Duration::from_millis(self.slow_until_ms.load(Ordering::Relaxed));
+        if was_slow || writers >= self.count {
+            move_other_tasks(work);
+        } else {
+            work();
+        }
+
+        let ended = self.now();
+        if ended - began >= SLOW_WRITE {
+            self.slow_until_ms.store((ended + SLOW_WRITE_MEMORY).as_millis() as u64, Ordering::Relaxed);
+        }
+    }
+}
+
+impl Drop for Writer<'_> {
+    fn drop(&mut self) {
+        self.0.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+/// Runs work on this thread while another one takes over its tasks.
+fn move_other_tasks(work: &mut dyn FnMut()) {
+    // A user's test may stop its node from a runtime with one thread.
+    if Handle::try_current().is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::MultiThread) {
+        tokio::task::block_in_place(work);
+    } else {
+        work();
+    }
+}

@@ -1,0 +1,35 @@
+//! Metrics of who uses the disk, and who waits for it.
+
+use highwater_storage::disk_queue::DiskWork;
+
+use crate::base::disk_load::name_of;
+use crate::base::page::Page;
+use crate::shell::Shell;
+
+pub(super) fn write(page: &mut Page, shell: &Shell) {
+    let help = "Share of the last 10 s in which producers or background work waited for the disk.";
+    page.gauge("highwater_disk_saturation_ratio", help, shell.metrics.disk_load.saturation());
+
+    let admission = &shell.admission;
+    let help = "Bytes that may wait for the next flush before large producers wait.";
+    page.gauge("highwater_flush_limit_bytes", help, admission.limit_bytes());
+    page.gauge("highwater_producers_waiting", "Producers that wait because the disk is behind.", admission.waiting());
+    let help = "Time that producers have waited because the disk was behind.";
+    page.counter("highwater_producer_wait_seconds_total", help, admission.waited().as_secs_f64());
+
+    let queue = shell.node.store().disk_queue();
+    let help = "Bytes of background work that may be at the disk at a time.";
+    page.gauge("highwater_disk_window_bytes", help, queue.window_bytes());
+
+    let uses = DiskWork::ALL.map(|work| (format!("work=\"{}\"", name_of(work)), queue.use_by(work)));
+    let name = "highwater_disk_work_seconds_total";
+    page.family(name, "counter", "Time that background work was at the disk.");
+    for (label, used) in &uses {
+        page.sample(name, label, used.busy.as_secs_f64());
+    }
+    let name = "highwater_disk_wait_seconds_total";
+    page.family(name, "counter", "Time that background work has waited for its turn at the disk.");
+    for (label, used) in &uses {
+        page.sample(name, label, used.waited.as_secs_f64());
+    }
+}
