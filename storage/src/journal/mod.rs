@@ -64,6 +64,8 @@ pub struct Journal {
     /// The file that is being written, and the position in it.
     current: JournalFile,
     position: u64,
+    /// The short first file ended before a spare was ready. The current one grows, so each sync has to store its length too.
+    waits_for_spare: bool,
     lap: u64,
     next_lap: u64,
     /// Older files that may still be needed, oldest first.
@@ -113,6 +115,7 @@ impl Journal {
             dir: dir.to_owned(),
             current,
             position: 0,
+            waits_for_spare: false,
             lap,
             next_lap,
             full: Vec::new(),
@@ -153,7 +156,8 @@ impl Journal {
         }
 
         let (mut pieces, length) = encode(self.header(), &self.newest, logs);
-        if self.position + length > self.current.length && self.position > 0 {
+        let is_full = self.position + length > self.current.length && self.position > 0;
+        if is_full || (self.waits_for_spare && self.has_spares()) {
             self.switch_file(length, holds_entries(logs))?;
             // The new file has another lap, and its first record has taken the sequence number.
             (pieces, _) = encode(self.header(), &self.newest, logs);
@@ -254,8 +258,11 @@ impl Journal {
     /// Whether to create a spare file, so that no flush has to wait for one. There should be one for the next records
     /// and one that only checkpoints may use.
     pub fn needs_spare(&self) -> bool {
-        self.free.iter().filter(|file| file.length >= self.file_bytes).count() < 2
-            && self.position > self.current.length / 4
+        !self.has_spares() && (self.waits_for_spare || self.position > self.current.length / 4)
+    }
+
+    fn has_spares(&self) -> bool {
+        self.free.iter().filter(|file| file.length >= self.file_bytes).count() >= 2
     }
 
     /// The length of new files.
@@ -346,6 +353,9 @@ impl Journal {
         // A durable record must have said that the file no longer counts (safety rule 5).
         let is_unneeded = next.entries.is_empty() && next.usable_after <= self.durable;
         assert!(is_unneeded, "{} is reused while a start would still read it", next.path.display());
+
+        let leaves_first_file = (FIRST_JOURNAL_BYTES..self.file_bytes).contains(&self.current.length);
+        self.waits_for_spare = leaves_first_file && next.length < self.file_bytes;
 
         let before = std::mem::replace(&mut self.current, next);
         self.full.push(before);
