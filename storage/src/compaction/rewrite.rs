@@ -1,6 +1,6 @@
 //! Rewrites sealed segments without obsolete records, and merges neighbours as long as they fit into one file.
 //!
-//! A gap frame takes the place of any number of removed entries and says at which index and offset the log continues.
+//! A gap frame takes the place of removed entries of one term, and says at which index and offset the log continues.
 //! The new file is written under a temporary name and synced. Then the first old segment's index is deleted, the new
 //! file is renamed to that segment, the other old files are deleted, and a new index is written. So a start at any
 //! moment finds either the old or the new file complete, and never with the other one's index. It deletes old segments
@@ -145,6 +145,10 @@ impl SegmentRewrite {
                 Filtered::Nothing => {
                     if planted!(AbortedEntryStays) {
                         self.segment.content.write().add_aborted(&found.frame);
+                    }
+                    // Without the index, only the frames tell at which offset a term begins.
+                    if self.gap.is_some_and(|(last, _)| last.term != found.id.term) {
+                        self.close_gap().context("write", &self.temporary)?;
                     }
                     self.gap = Some((found.id, found.next.offset));
                     return Ok(true);

@@ -377,3 +377,30 @@ fn young_records_are_not_compacted() {
     let unsettled = CompactionOptions { raft_first_index: Index(1), ..options(&log, 10_000) };
     assert_eq!(log.handle().dirtiness(&unsettled).dirty_bytes, 0, "Raft may request these entries");
 }
+
+/// One gap replaced the last records of a term and the first entry of the next. Once the index was rebuilt, that term began too early,
+/// so a leader took its own backup for one of another history.
+#[test]
+fn terms_of_a_compacted_log_begin_at_the_same_offsets_without_its_index() {
+    let (disk, store, mut log) = crate::common::fresh("one");
+    for term in 1..=3 {
+        append_internal(&mut log, FrameKind::Noop, term);
+        let (id, offset) = next(&log, term);
+        let mut builder = BatchBuilder::new(Compression::None);
+        builder.push(&Record::new(Some("key"), Some("value"), 0));
+        let mut frame = builder.build().unwrap();
+        stamp(&mut frame, offset, id.term);
+        log.append(&[LogEntry { id, frame: frame.freeze() }]).unwrap();
+    }
+    append_internal(&mut log, FrameKind::Roll, 3);
+    flush_by_sync(&store, &mut log);
+    save_snapshot(&log, log.last().index);
+    let terms = log.reader().epochs_of(Offset(0)..Offset(3));
+    log.handle().compact(&options(&log, 10_000), &mut |_| Ok(())).unwrap();
+
+    let disk = disk.after_kill();
+    disk.remove_file(&Path::new(ROOT).join("logs/one/00000000000000000000.index")).unwrap();
+    let (_store, log) = reopened(&disk, 1);
+    assert_eq!(log.reader().epochs_of(Offset(0)..Offset(3)), terms);
+    assert_eq!(read(&log, 0).len(), 1);
+}
