@@ -133,6 +133,7 @@ impl Operation {
                 Ok([nodes::undrain(image, *node_id)?, moves::keep_replicas_on(image, *node_id)].concat())
             }
             Self::Remove(Removal { node_id, moves }) => {
+                nodes::check_other_removals(image, *node_id)?;
                 Ok([nodes::remove(image, *node_id)?, moves::replace_waiting(image, moves)].concat())
             }
             Self::Balance(Plan { moves }) => {

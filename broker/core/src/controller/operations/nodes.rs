@@ -291,6 +291,26 @@ pub(super) fn remove(image: &Image, node_id: i32) -> Result<Vec<Change>, Rejecti
     Ok(entry.with_mode(Mode::Leaving).changes(image))
 }
 
+/// Rejects a removal that leaves too few nodes together with one that has begun. Its plan may be from before that one.
+pub(super) fn check_other_removals(image: &Image, node_id: i32) -> Result<(), Rejection> {
+    if !matches!(image.operations.mode(node_id), Mode::Active | Mode::Drained) || !image.brokers.contains_key(&node_id)
+    {
+        return Ok(());
+    }
+    let Some(other) = in_mode(image, Mode::Leaving).next() else { return Ok(()) };
+
+    let left = image.staying_brokers().filter(|broker| broker.node_id != node_id).count();
+    let partitions = image.topics().flat_map(|topic| &topic.partitions);
+    let replicas = partitions.map(|partition| partition.replicas.len()).max().unwrap_or(0);
+    if replicas <= left {
+        return Ok(());
+    }
+    invalid(format!(
+        "node {} is being removed, too, which leaves {left} of the {replicas} nodes that a partition needs: add a node first, with `highwater cluster add`",
+        other.node_id
+    ))
+}
+
 pub(super) fn cancel_removals(image: &Image) -> Vec<Change> {
     in_mode(image, Mode::Leaving).flat_map(|node| node.clone().with_mode(Mode::Active).changes(image)).collect()
 }

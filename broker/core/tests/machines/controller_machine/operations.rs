@@ -27,6 +27,7 @@ pub(super) fn run(bench: &mut TestController, command: &Command<'_>) -> Option<S
         "undrain" => Operation::Undrain(node()),
         "cancel" => Operation::Cancel(()),
         "balance" => Operation::Balance(Plan { moves: plan_balance(&image, &usage(&image, command)) }),
+        "remove-by-old-plan" => Operation::Remove(Removal { node_id: node(), moves: Vec::new() }),
         "remove" => match plan_removal(&image, &usage(&image, command), node()) {
             Ok(moves) => Operation::Remove(Removal { node_id: node(), moves }),
             Err((code, message)) => return Some(format!("{}: {message}\n", code.name())),
