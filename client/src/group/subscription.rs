@@ -48,19 +48,22 @@ impl MemberSubscription {
         Ok(writer.into_bytes())
     }
 
-    /// Reads a subscription of any version. Ignores fields that later versions append.
+    /// Reads a subscription of any version. Ignores fields that later versions append. The bytes may end after any
+    /// whole field, because some clients, such as kafka-go, name a higher version than they write.
     pub(crate) fn decode(bytes: &Bytes) -> Result<Self, DecodeError> {
         let mut reader = Reader::new(BytesMut::from(&bytes[..]));
         let version = reader.i16()?;
+        let has_field = |reader: &Reader, from_version| version >= from_version && reader.remaining() > 0;
+
         let topics = reader.array(false, 2, |reader| reader.string(false))?;
-        let user_data = reader.nullable_bytes(false)?;
-        let owned = if version >= 1 { read_partitions(&mut reader)? } else { PartitionSet::new() };
-        let told = if version >= 2 { reader.i32()? } else { -1 };
-        let rack = if version >= 3 { reader.nullable_string(false)? } else { None };
+        let user_data = if has_field(&reader, 0) { reader.nullable_bytes(false)? } else { None };
+        let owned = if has_field(&reader, 1) { read_partitions(&mut reader)? } else { PartitionSet::new() };
+        let told = if has_field(&reader, 2) { Some(reader.i32()?) } else { None };
+        let rack = if has_field(&reader, 3) { reader.nullable_string(false)? } else { None };
         reader.skip_rest();
         // Older members with the cooperative assignor send the generation as user data.
         let in_user_data = user_data.as_ref().and_then(|data| <[u8; 4]>::try_from(&data[..]).ok());
-        let generation = if version >= 2 { told } else { in_user_data.map_or(-1, i32::from_be_bytes) };
+        let generation = told.or(in_user_data.map(i32::from_be_bytes)).unwrap_or(-1);
         Ok(Self { topics, user_data, owned, generation, rack })
     }
 }

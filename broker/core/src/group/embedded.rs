@@ -1,5 +1,8 @@
 //! The embedded consumer protocol of Apache Kafka, versions 0 to 3: the subscription that a classic consumer sends in
 //! JoinGroup, and the assignment that it gets in SyncGroup. A later version is read like version 3.
+//!
+//! Some clients name a higher version than they write: kafka-go says 1, and ends after the user data. So the bytes may end after
+//! any whole field from the topics on.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use highwater_protocol::error::DecodeError;
@@ -31,17 +34,29 @@ pub(super) fn version(bytes: &[u8]) -> i16 {
     bytes.first_chunk().map_or(0, |version| i16::from_be_bytes(*version))
 }
 
+/// Reads only the topics, which all versions have in the same place. As in Kafka, the fields of later versions do not matter.
+pub(super) fn read_subscribed_topics(bytes: &[u8]) -> Result<Vec<String>, DecodeError> {
+    let mut reader = Reader::new(BytesMut::from(bytes));
+    read_version(&mut reader)?;
+    reader.array(false, 2, |reader| reader.string(false))
+}
+
 pub(super) fn read_subscription(bytes: &[u8]) -> Result<ConsumerSubscription, DecodeError> {
     let mut reader = Reader::new(BytesMut::from(bytes));
     let version = read_version(&mut reader)?;
+    let has_field = |reader: &Reader, from_version| version >= from_version && reader.remaining() > 0;
+
     let topics = reader.array(false, 2, |reader| reader.string(false))?;
-    reader.nullable_bytes(false)?;
-    let owned = if version >= 1 { read_partitions(&mut reader)? } else { ByName::new() };
-    if version >= 2 {
+    if has_field(&reader, 0) {
+        // The user data.
+        reader.nullable_bytes(false)?;
+    }
+    let owned = if has_field(&reader, 1) { read_partitions(&mut reader)? } else { ByName::new() };
+    if has_field(&reader, 2) {
         // The generation of the owned partitions.
         reader.i32()?;
     }
-    let rack_id = if version >= 3 { reader.nullable_string(false)? } else { None };
+    let rack_id = if has_field(&reader, 3) { reader.nullable_string(false)? } else { None };
     Ok(ConsumerSubscription { topics, owned, rack_id: rack_id.filter(|rack| !rack.is_empty()) })
 }
 
@@ -49,7 +64,7 @@ pub(super) fn read_assignment(bytes: &[u8]) -> Result<ConsumerAssignment, Decode
     let mut reader = Reader::new(BytesMut::from(bytes));
     read_version(&mut reader)?;
     let partitions = read_partitions(&mut reader)?;
-    let user_data = reader.nullable_bytes(false)?;
+    let user_data = if reader.remaining() > 0 { reader.nullable_bytes(false)? } else { None };
     Ok(ConsumerAssignment { partitions, has_user_data: user_data.is_some_and(|data| !data.is_empty()) })
 }
 
@@ -115,12 +130,36 @@ mod tests {
             let topics = vec!["a".to_owned(), "bc".to_owned()];
             let wanted = ConsumerSubscription { topics, owned, rack_id: rack.map(str::to_owned) };
             assert_eq!(read_subscription(&bytes), Ok(wanted), "{bytes:?}");
-            for length in 0..bytes.len().min(15) {
+            for length in 0..13 {
                 assert!(read_subscription(&bytes[..length]).is_err(), "cut after {length}");
             }
         }
         assert!(read_subscription(&[0xff, 0xff, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff]).is_err(), "a version below 0");
         assert!(read_subscription(&[0, 0, 0x7f, 0xff, 0xff, 0xff]).is_err(), "more topics than there are bytes");
+    }
+
+    /// The subscription of kafka-go could not be read, so its group counted as a reader of every topic.
+    #[test]
+    fn a_subscription_may_end_before_the_fields_of_its_version() {
+        for version in 1..=3 {
+            let short = [&[0, version][..], &topics()].concat();
+            let subscription = read_subscription(&short).expect("reads");
+            assert_eq!(subscription.topics, ["a", "bc"]);
+            assert_eq!(subscription.owned, []);
+
+            let with_owned = [short, owned()].concat();
+            assert_eq!(read_subscription(&with_owned).expect("reads").owned, [("a".to_owned(), vec![0, 5])]);
+
+            let torn = &with_owned[..with_owned.len() - 1];
+            assert!(read_subscription(torn).is_err(), "the member may own more partitions");
+            assert_eq!(read_subscribed_topics(torn).expect("reads"), ["a", "bc"]);
+        }
+    }
+
+    #[test]
+    fn an_assignment_may_end_before_its_user_data() {
+        let assignment = read_assignment(&[vec![0, 1], owned()].concat()).expect("reads");
+        assert_eq!(assignment.partitions, [("a".to_owned(), vec![0, 5])]);
     }
 
     #[test]

@@ -209,3 +209,11 @@ fn subscriptions_have_the_same_bytes_as_in_java() {
         let _error = super::super::subscription::decode_assignment(&encoded.slice(..cut));
     }
 }
+
+/// kafka-go says version 1, and ends after the user data. As the leader of its group, this client gave it no partitions.
+#[test]
+fn a_subscription_may_end_before_the_fields_of_its_version() {
+    let short = bytes::Bytes::from_static(&[0, 1, 0, 0, 0, 1, 0, 1, b't', 0xff, 0xff, 0xff, 0xff]);
+    let expected = MemberSubscription { topics: vec!["t".to_owned()], ..MemberSubscription::none() };
+    assert_eq!(MemberSubscription::decode(&short).expect("decodes"), expected);
+}

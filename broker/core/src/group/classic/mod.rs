@@ -207,8 +207,7 @@ impl ClassicGroup {
         let mut topics = BTreeSet::new();
         for member in self.members.values() {
             let metadata = member.metadata(protocol)?;
-            let subscription = embedded::read_subscription(metadata).ok()?;
-            topics.extend(subscription.topics);
+            topics.extend(embedded::read_subscribed_topics(metadata).ok()?);
         }
         Some(topics)
     }
