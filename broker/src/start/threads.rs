@@ -245,7 +245,7 @@ impl NodeThreads {
             if self.is_stopping() {
                 return;
             }
-            if retained.elapsed() < self.retention_check && self.node.check_space().is_ok() {
+            if retained.elapsed() < self.retention_check && !self.node.is_retention_urgent() {
                 self.node.trim_moved(&mut actions);
             } else {
                 retained = Instant::now();

@@ -38,6 +38,16 @@ impl Node {
         }
     }
 
+    /// Whether this node's disk is near its floor of free space, or below it.
+    pub(crate) fn is_short_of_space(&self) -> bool {
+        self.missing_spare_bytes() > 0
+    }
+
+    /// Whether retention should run without waiting for its interval. A full follower depends on its leader for that.
+    pub fn is_retention_urgent(&self) -> bool {
+        self.is_short_of_space() || self.context.peers.nodes().into_iter().any(|node_id| self.is_full(node_id))
+    }
+
     /// Returns why a partition that is led here has no room for records, if it has none.
     pub fn why_no_room(&self, key: &ReplicaKey) -> Option<String> {
         if let Err(rejection) = self.check_space() {

@@ -79,7 +79,7 @@ impl Node {
         let mut first = Ok(());
         for replica in self.hosting.all_data() {
             let Some(view) = replica.committed() else { continue };
-            first = first.and(replica.trim(view.log_start));
+            first = first.and(self.trim_replica(&replica, view.log_start));
         }
         Ok(first?)
     }

@@ -1,8 +1,15 @@
 //! Deletes segments soon after a log start has moved, for example by DeleteRecords. Retention itself runs too rarely for that.
 
+use std::sync::Arc;
+
+use highwater_core::data::DataMachine;
+use highwater_protocol::ids::Offset;
+use highwater_storage::error::StorageError;
+
 use super::Node;
 use crate::base::outbox::Outbox;
 use crate::limits::ROLL_FREE_BYTES;
+use crate::replica::Replica;
 
 impl Node {
     /// Deletes segments below the log start, where there may be some. The next [`Node::apply_retention`] reports errors.
@@ -17,7 +24,17 @@ impl Node {
                 // The active segment has only deleted records: close it, so that it can be deleted as well.
                 replica.roll_expired(view.log_start, false, outbox);
             }
-            drop(replica.trim(view.log_start));
+            drop(self.trim_replica(&replica, view.log_start));
         }
+    }
+
+    /// Deletes the segments below a committed log start. A node that is short of space keeps none of them for other replicas,
+    /// which then get the remaining files.
+    pub(super) fn trim_replica(
+        &self,
+        replica: &Arc<Replica<DataMachine>>,
+        log_start: Offset,
+    ) -> Result<(), StorageError> {
+        if self.is_short_of_space() { replica.trim_for_room(log_start) } else { replica.trim(log_start) }
     }
 }

@@ -48,6 +48,12 @@ impl World {
         self.hosts[host].limit(0);
     }
 
+    /// Leaves this many bytes free on a host's disk.
+    pub fn leave_free(&mut self, host: usize, bytes: u64) {
+        let space = self.node(host).store().check_space();
+        self.hosts[host].limit(space.total - space.free + bytes);
+    }
+
     /// Waits for the end of a host's pause.
     pub fn wait_until_awake(&mut self, host: usize) -> Result<(), Violation> {
         assert!(self.hosts[host].paused_until_us > self.now_us, "the pause was too short for the schedule");

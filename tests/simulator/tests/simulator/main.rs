@@ -14,6 +14,7 @@ mod queues;
 mod recovery;
 mod registry;
 mod schedule;
+mod space;
 mod story;
 mod stuck_disks;
 mod tiering;
