@@ -1,15 +1,13 @@
 //! Keeps the machine at the end of the log: folds the entries that are appended, and forgets those that are truncated.
 
-use bytes::Bytes;
 use highwater_core::machine::{Entry, Machine};
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch};
 use highwater_storage::entry::{Frame, FrameKind, LogEntry, internal_frame, is_batch, parse_trusted};
 use highwater_storage::error::StorageError;
-use highwater_storage::log::Snapshot;
 use raft::eraftpb::{Entry as RaftEntry, EntryType};
 
 use crate::error::NodeError;
-use crate::replica::rebuild::rebuild;
+use crate::replica::rebuild::{rebuild, roll_snapshot};
 use crate::replica::{Inner, PendingView};
 
 impl<M: Machine> Inner<M> {
@@ -80,16 +78,9 @@ impl<M: Machine> Inner<M> {
             self.views.push_back(PendingView { index: entry.id.index, view, bytes: entry.frame.len() });
         }
         if is_roll {
-            self.rolls.push_back(self.snapshot(entry.id));
+            let next_offset = self.raw.store().log.next_offset();
+            self.rolls.push_back(roll_snapshot(&self.machine, entry.id, next_offset));
         }
-    }
-
-    /// Returns the machine's snapshot as of the last folded entry. The membership is added when the roll is applied.
-    fn snapshot(&self, id: EntryId) -> Snapshot {
-        let mut machine = Vec::new();
-        self.machine.save(&mut machine);
-        let next_offset = self.raw.store().log.next_offset();
-        Snapshot { id, next_offset, membership: Bytes::new(), machine: Bytes::from(machine) }
     }
 
     /// Rebuilds the machine and drops all state that came from the removed entries.

@@ -1,6 +1,6 @@
 //! Builds a replica from its log and newest snapshot.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Weak};
 
@@ -71,6 +71,7 @@ pub(crate) struct StartState<M: Machine> {
     pub(crate) views: Vec<(Index, M::View)>,
     pub(crate) members: ConfState,
     pub(crate) memberships: BTreeMap<Index, Bytes>,
+    pub(crate) rolls: VecDeque<Snapshot>,
     pub(crate) state: raft::eraftpb::HardState,
     /// The snapshot's last entry.
     pub(crate) saved: EntryId,
@@ -81,7 +82,8 @@ impl<M: Machine> StartState<M> {
     /// Loads the newest snapshot and folds all entries after it.
     pub(crate) fn read(opened: &OpenedLog, context: &NodeContext) -> Result<Self, NodeError> {
         let OpenedLog { log, hard_state, unsynced_since: open, .. } = opened;
-        let RebuiltState { machine, snapshot, views, memberships } = rebuild::<M>(log, Index(hard_state.commit))?;
+        let RebuiltState { machine, snapshot, views, memberships, rolls } =
+            rebuild::<M>(log, Index(hard_state.commit))?;
         let corrupt = |reason: String| NodeError::Machine { log: log.name().to_owned(), reason };
         let membership = Membership::from_bytes(&snapshot.membership).map_err(|error| corrupt(error.to_string()))?;
         let last = log.last();
@@ -106,7 +108,7 @@ impl<M: Machine> StartState<M> {
             state.commit = snapshot.id.index.0.min(last.index.0);
         }
         let members = ConfState::from(&membership);
-        Ok(Self { machine, views, members, memberships, state, saved: snapshot.id, page_cache })
+        Ok(Self { machine, views, members, memberships, rolls, state, saved: snapshot.id, page_cache })
     }
 
     /// The state for a log that cannot be read. The replica exists, but is offline from the start.
@@ -120,6 +122,7 @@ impl<M: Machine> StartState<M> {
             views: Vec::new(),
             members,
             memberships: BTreeMap::new(),
+            rolls: VecDeque::new(),
             state,
             saved,
             page_cache: PageCache::Closed,
@@ -149,6 +152,7 @@ pub(crate) fn build_replica<M: Machine>(
         environment.cluster,
         context,
     );
+    replica.inner.lock().rolls = start.rolls;
     let target: Weak<dyn FlushTarget> = Arc::downgrade(&(Arc::clone(&replica) as Arc<dyn FlushTarget>));
     context.register(replica.log_id(), target);
     Ok(replica)

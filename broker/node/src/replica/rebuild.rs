@@ -1,14 +1,15 @@
 //! Rebuilds a machine from its newest snapshot and the entries after it: at a start, and after a truncation.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 use highwater_core::machine::{Entry, Machine};
-use highwater_protocol::ids::{EntryId, Index};
+use highwater_protocol::ids::{EntryId, Index, Offset};
 use highwater_storage::entry::{Frame, FrameKind};
 use highwater_storage::log::{Batches, Log, Snapshot};
 
 use crate::error::NodeError;
+use crate::limits::SNAPSHOTS_KEPT;
 use crate::replica::doubted::Doubted;
 
 /// The state that the log contains.
@@ -20,6 +21,8 @@ pub(crate) struct RebuiltState<M: Machine> {
     pub(crate) views: Vec<(Index, M::View)>,
     /// Membership changes after the snapshot.
     pub(crate) memberships: BTreeMap<Index, Bytes>,
+    /// The snapshots of the last rolls after it, which were never saved.
+    pub(crate) rolls: VecDeque<Snapshot>,
 }
 
 /// Loads the newest snapshot and folds the entries after it. Those up to `committed` are known to be committed.
@@ -35,7 +38,7 @@ pub(crate) fn rebuild<M: Machine>(log: &Log, committed: Index) -> Result<Rebuilt
     };
     let begin = snapshot.id.index;
     let views = vec![(begin, machine.view())];
-    let mut rebuilt = RebuiltState { machine, snapshot, views, memberships: BTreeMap::new() };
+    let mut rebuilt = RebuiltState { machine, snapshot, views, memberships: BTreeMap::new(), rolls: VecDeque::new() };
 
     // Each part ends with a view, so that readers get the committed one without the rest (safety rule 9).
     let committed = committed.clamp(begin, last);
@@ -45,6 +48,13 @@ pub(crate) fn rebuild<M: Machine>(log: &Log, committed: Index) -> Result<Rebuilt
     }
     rebuilt.fold(log, committed.next(), last)?;
     Ok(rebuilt)
+}
+
+/// Returns the snapshot of a machine that has just folded a roll. The membership is added when the roll is applied.
+pub(super) fn roll_snapshot(machine: &impl Machine, id: EntryId, next_offset: Offset) -> Snapshot {
+    let mut saved = Vec::new();
+    machine.save(&mut saved);
+    Snapshot { id, next_offset, membership: Bytes::new(), machine: Bytes::from(saved) }
 }
 
 impl<M: Machine> RebuiltState<M> {
@@ -72,6 +82,12 @@ impl<M: Machine> RebuiltState<M> {
                     self.machine.fold(id, Entry::Other)
                 }
             };
+            if let Frame::Internal { kind: FrameKind::Roll, next_offset, .. } = frame {
+                self.rolls.push_back(roll_snapshot(&self.machine, id, next_offset));
+                if self.rolls.len() > SNAPSHOTS_KEPT {
+                    self.rolls.pop_front();
+                }
+            }
         })?;
 
         // Reading whole batches checks their CRCs.

@@ -94,3 +94,17 @@ fn compaction_goes_on_below_the_floor() {
     assert!(clean(&mut bench));
     assert!(is_clean(&bench, topic));
 }
+
+/// The process ended before it had saved the snapshot of a roll. The segment before that roll stayed until the next one.
+#[test]
+fn a_segment_that_was_sealed_just_before_a_kill_is_compacted() {
+    let mut bench = Bench::new(4);
+    let topic = bench.topic("t", &[("cleanup.policy", "compact"), ("segment.bytes", "1048576")]);
+    for bytes in [1_000_000, 1_000_000, 1] {
+        bench.produce(topic, &Sent::big("x", bytes));
+    }
+    let mut bench = bench.after_kill();
+    bench.upkeep();
+    assert!(clean(&mut bench));
+    assert!(is_clean(&bench, topic));
+}
