@@ -9,7 +9,7 @@ use std::sync::{Arc, OnceLock};
 use highwater_protocol::ids::{EntryId, Index, Offset, Timestamp};
 use parking_lot::{Mutex, RwLock};
 
-pub(crate) use self::compaction_progress::Progress;
+pub(crate) use self::compaction_progress::{LastPass, Progress};
 use crate::error::{Context, StorageError};
 use crate::journal::record::{Checkpoint, LogId};
 use crate::open_files::OpenFiles;
@@ -61,6 +61,7 @@ pub(crate) struct SharedLog {
     pub(crate) compaction_progress: Mutex<Option<Progress>>,
     /// Whether the last compaction failed or made no progress.
     pub(crate) compaction_failed: AtomicBool,
+    pub(crate) last_pass: Mutex<Option<LastPass>>,
 }
 
 #[derive(Default)]
@@ -98,6 +99,7 @@ impl SharedLog {
             rewriting: Mutex::new(()),
             compaction_progress: Mutex::new(None),
             compaction_failed: AtomicBool::new(false),
+            last_pass: Mutex::new(None),
         }
     }
 

@@ -168,6 +168,12 @@ pub const ROLL_FREE_BYTES: u64 = 256 << 10;
 /// snapshot and their journal records.
 pub const NEW_SEGMENT_BYTES: u64 = 64 << 10;
 
+/// The active segment of a compacted partition is sealed for lack of room only if it has so many bytes.
+pub const COMPACTION_ROLL_BYTES: u64 = 256 << 10;
+
+/// While the partition still takes records, the segment must also be this fraction of its log, because each pass reads all of it.
+pub const COMPACTION_ROLL_PART: u64 = 10;
+
 /// Smallest number of bytes that one scrub verifies, unless the configured rate is lower.
 pub const SCRUB_BYTES: u64 = 256 * 1024;
 

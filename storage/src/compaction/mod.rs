@@ -8,6 +8,7 @@
 //! A pass ends at the last stable offset, below which the result of each transaction is known. It removes the records of
 //! aborted transactions, which do not count as the newest of their key, and all markers. Segments are rewritten in their
 //! order, and a marker comes after its records. So these are gone from the disk before their marker is.
+//! After a segment that is skipped for lack of room, markers and tombstones stay: that segment may have what they delete.
 //!
 //! A file beside the segments holds the progress and says which segments may have been rewritten. If it is lost, the
 //! next pass only reads more than it has to.
@@ -26,7 +27,7 @@ use highwater_protocol::records::batch::{Batch, BatchHeader};
 use highwater_protocol::records::record::records;
 
 use self::key_map::KeyMap;
-use self::rewrite::{Rules, SegmentRewrite};
+use self::rewrite::{Rules, SegmentRewrite, rewritten_bytes};
 use crate::disk::remove_if_there;
 use crate::entry::Frame;
 use crate::error::StorageError;
@@ -34,7 +35,7 @@ use crate::index::aborted::AbortedTransaction;
 use crate::log::LogHandle;
 use crate::reader::visit_aborted;
 use crate::segment::Segment;
-use crate::shared_log::{Progress, SharedLog};
+use crate::shared_log::{LastPass, Progress, SharedLog};
 
 /// The file that a pass writes before renaming it to a segment.
 pub(crate) const TEMPORARY_SEGMENT: &str = "segment.clean";
@@ -62,8 +63,8 @@ pub struct CompactionOptions {
     pub inflated_bytes: usize,
     /// Neighbouring segments are merged up to this size.
     pub segment_bytes: u64,
-    /// Disk space for new files before the old ones are deleted. A larger segment is left alone, and so are all after
-    /// it.
+    /// Disk space for new files before the old ones are deleted. A segment whose remaining records need more is
+    /// left alone.
     pub free_bytes: u64,
 }
 
@@ -91,6 +92,8 @@ pub struct CompactionResult {
     pub bytes_after: u64,
     /// Whether no progress is possible, because one batch has more keys than fit into the map.
     pub is_stuck: bool,
+    /// The least room that one of the skipped segments needs.
+    pub needed_bytes: Option<u64>,
 }
 
 impl Dirtiness {
@@ -107,7 +110,15 @@ impl LogHandle {
         let compacted_up_to = self.0.compaction_progress().clean;
         let has_failed = self.0.compaction_failed.load(Ordering::Relaxed);
         let mut dirtiness = Dirtiness { clean_bytes: 0, dirty_bytes: 0, oldest: None, has_failed };
-        for segment in eligible(&self.0, compacted_up_to, options) {
+        let segments = eligible(&self.0, compacted_up_to, options);
+        let end = end_of(&segments);
+        let last_pass = *self.0.last_pass.lock();
+        if last_pass.is_some_and(|last| end <= last.end && last.needed_bytes > Some(options.free_bytes)) {
+            // Without more room or more records, a pass would only repeat the last one.
+            return dirtiness;
+        }
+
+        for segment in segments {
             let content = segment.content.read();
             if content.next_offset <= compacted_up_to {
                 dirtiness.clean_bytes += content.end;
@@ -141,18 +152,21 @@ impl LogHandle {
             "compaction passes the last stable offset (transaction rule 15)"
         );
 
+        let end = end_of(&segments);
         let mut newest = KeyMap::new(options.map_bytes);
         let until = read_keys(shared, &segments, compacted_up_to, &mut newest, options, throttle)?;
 
         let temporary = shared.dir.join(TEMPORARY_SEGMENT);
-        let rules = Rules { newest: &newest, until, options };
-        let rewritten = rewrite(shared, segments, &rules, &temporary, throttle);
+        let mut rules = Rules::new(&newest, until, options);
+        let rewritten = rewrite(shared, segments, &mut rules, &temporary, throttle);
         remove_if_there(shared.files.disk().as_ref(), &temporary)?;
         let done = rewritten?;
 
-        if until > compacted_up_to {
-            shared.save_compaction_progress(Progress { clean: until, ..shared.compaction_progress() })?;
+        let clean = rules.first_skipped.unwrap_or(until);
+        if clean > compacted_up_to {
+            shared.save_compaction_progress(Progress { clean, ..shared.compaction_progress() })?;
         }
+        *shared.last_pass.lock() = Some(LastPass { end, needed_bytes: done.needed_bytes });
         Ok(CompactionResult { is_stuck: until <= compacted_up_to, ..done })
     }
 }
@@ -162,15 +176,26 @@ impl LogHandle {
 fn rewrite(
     shared: &SharedLog,
     segments: Vec<Arc<Segment>>,
-    rules: &Rules<'_>,
+    rules: &mut Rules<'_>,
     temporary: &Path,
     throttle: Throttle<'_>,
 ) -> Result<CompactionResult, StorageError> {
     let mut done = CompactionResult::default();
-    let mut left = segments.into_iter().take_while(|segment| segment.base_offset < rules.until).peekable();
+    let until = rules.until;
+    let mut left = segments.into_iter().take_while(|segment| segment.base_offset < until).peekable();
     while let Some(first) = left.next() {
-        let mut rewriting = SegmentRewrite::begin(&first, temporary)?;
         let aborted = AbortedRecords::of(shared, &first)?;
+        let may_not_fit = first.content.read().end > rules.options.free_bytes;
+        if may_not_fit {
+            let Some(bytes) = rewritten_bytes(&first, rules, &aborted, throttle)? else { continue };
+            if bytes > rules.options.free_bytes {
+                rules.first_skipped.get_or_insert(first.base_offset);
+                done.needed_bytes = Some(done.needed_bytes.map_or(bytes, |least| least.min(bytes)));
+                continue;
+            }
+        }
+
+        let mut rewriting = SegmentRewrite::begin(&first, temporary)?;
         rewriting.add_segment(first, rules, &aborted, throttle)?;
         while let Some(next) = left.next_if(|next| rewriting.has_room_for(next, rules)) {
             let aborted = AbortedRecords::of(shared, &next)?;
@@ -200,6 +225,11 @@ fn rewrite(
     Ok(done)
 }
 
+/// Returns the offset after these segments.
+fn end_of(segments: &[Arc<Segment>]) -> Offset {
+    segments.last().map_or(Offset(0), |last| last.content.read().next_offset)
+}
+
 /// The segments that may be rewritten, oldest first.
 fn eligible(shared: &SharedLog, compacted_up_to: Offset, options: &CompactionOptions) -> Vec<Arc<Segment>> {
     // At startup, the segment that contains the newest checkpoint must be at least as long as the checkpoint says. So
@@ -222,7 +252,7 @@ fn eligible(shared: &SharedLog, compacted_up_to: Offset, options: &CompactionOpt
         let is_young = options.min_lag_ms > 0
             && content.next_offset > compacted_up_to
             && age_ms.is_some_and(|age_ms| age_ms < options.min_lag_ms);
-        if !is_final || is_young || content.end > options.free_bytes {
+        if !is_final || is_young {
             break;
         }
         segments.push(Arc::clone(segment));

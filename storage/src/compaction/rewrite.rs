@@ -19,7 +19,7 @@ use super::key_map::KeyMap;
 use super::{AbortedRecords, CompactionOptions, Throttle};
 use crate::disk::{DiskFile, OpenMode, remove_if_there};
 use crate::disk_queue::DiskWork;
-use crate::entry::{Frame, FrameKind, internal_frame, parse_trusted};
+use crate::entry::{Frame, FrameKind, INTERNAL_HEADER, internal_frame, parse_trusted};
 use crate::error::{Context, StorageError};
 use crate::segment::{Segment, index_path};
 use crate::shared_log::SharedLog;
@@ -37,6 +37,8 @@ pub(super) struct Rules<'a> {
     /// …below this offset. All later records stay.
     pub(super) until: Offset,
     pub(super) options: &'a CompactionOptions,
+    /// The base offset of the first segment that was skipped for lack of room.
+    pub(super) first_skipped: Option<Offset>,
 }
 
 /// A new segment made from one or more old ones, not renamed yet.
@@ -54,12 +56,17 @@ pub(super) struct SegmentRewrite {
     is_changed: bool,
 }
 
-impl Rules<'_> {
+impl<'a> Rules<'a> {
+    pub(super) fn new(newest: &'a KeyMap, until: Offset, options: &'a CompactionOptions) -> Self {
+        Self { newest, until, options, first_skipped: None }
+    }
+
     /// Removes internal frames, markers, aborted records and obsolete records.
     fn filter_frame(&self, frame: Frame<'_>, bytes: &Bytes, aborted: &AbortedRecords) -> Filtered {
         match frame {
             Frame::Internal { .. } => Filtered::Nothing,
             Frame::Batch(header, _) if Offset(header.base_offset) >= self.until => Filtered::Unchanged,
+            Frame::Batch(header, _) if header.is_control() && self.first_skipped.is_some() => Filtered::Unchanged,
             Frame::Batch(header, _) if header.is_control() => Filtered::Nothing,
             Frame::Batch(header, _) => {
                 let mut is_aborted = aborted.contain(&header);
@@ -89,7 +96,7 @@ impl Rules<'_> {
             return true;
         }
         let Some(key) = &record.key else { return false };
-        let is_gone = record.value.is_none() && drops_tombstones;
+        let is_gone = record.value.is_none() && drops_tombstones && self.first_skipped.is_none();
         !self.newest.supersedes(key, record.offset) && !is_gone
     }
 }
@@ -272,6 +279,35 @@ impl SegmentRewrite {
         self.bytes = 0;
         Ok(())
     }
+}
+
+/// Returns the length that a segment would have after its rewrite, without writing anything. `None` if it would lose no record.
+pub(super) fn rewritten_bytes(
+    segment: &Segment,
+    rules: &Rules<'_>,
+    aborted: &AbortedRecords,
+    throttle: Throttle<'_>,
+) -> Result<Option<u64>, StorageError> {
+    let mut bytes = 0;
+    let mut is_changed = false;
+    let mut gap_term = None;
+    let end = segment.content.read().end;
+    segment.walk(segment.start(), end, 0, &mut |found, shown| {
+        throttle(found.total as u64)?;
+        let whole = Bytes::copy_from_slice(shown);
+        let left =
+            if found.position == 0 { Filtered::Unchanged } else { rules.filter_frame(found.frame, &whole, aborted) };
+        is_changed |= left != Filtered::Unchanged && matches!(found.frame, Frame::Batch(..));
+        bytes += match &left {
+            Filtered::Unchanged => found.total,
+            Filtered::Batch(batch) => batch.len(),
+            Filtered::Nothing if gap_term == Some(found.id.term) => 0,
+            Filtered::Nothing => INTERNAL_HEADER,
+        };
+        gap_term = (left == Filtered::Nothing).then_some(found.id.term);
+        Ok(true)
+    })?;
+    Ok(is_changed.then_some(bytes as u64))
 }
 
 /// Deletes the index of a segment durably, so that it cannot come back beside the new file.

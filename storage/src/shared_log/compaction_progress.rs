@@ -21,6 +21,15 @@ pub(crate) struct Progress {
     pub(crate) rewritten: Offset,
 }
 
+/// What the last pass of this process has left to do.
+#[derive(Clone, Copy)]
+pub(crate) struct LastPass {
+    /// The offset after the segments that it could use.
+    pub(crate) end: Offset,
+    /// The least room that one of the segments needs which it skipped.
+    pub(crate) needed_bytes: Option<u64>,
+}
+
 impl Progress {
     /// Reads the progress. If the file is damaged, assumes that every segment except the active one was rewritten.
     fn read(shared: &SharedLog) -> Self {

@@ -404,3 +404,37 @@ fn terms_of_a_compacted_log_begin_at_the_same_offsets_without_its_index() {
     assert_eq!(log.reader().epochs_of(Offset(0)..Offset(3)), terms);
     assert_eq!(read(&log, 0).len(), 1);
 }
+
+/// Appends a batch for each key and value, then a roll.
+fn write_segment(store: &Store, log: &mut Log, records: &[(&str, Option<&str>)]) {
+    for (key, value) in records {
+        let (id, offset) = next(log, 1);
+        let mut builder = BatchBuilder::new(Compression::None);
+        builder.push(&Record::new(Some(*key), *value, 0));
+        let mut frame = builder.build().unwrap();
+        stamp(&mut frame, offset, id.term);
+        log.append(&[LogEntry { id, frame: frame.freeze() }]).unwrap();
+    }
+    append_internal(log, FrameKind::Roll, 1);
+    flush_by_sync(store, log);
+    save_snapshot(log, log.last().index);
+}
+
+/// A large segment kept all later ones from being compacted, although that would have made room for it.
+#[test]
+fn segment_that_does_not_fit_is_skipped_and_its_tombstones_stay() {
+    let (_disk, store, mut log) = crate::common::fresh("one");
+    let large = "v".repeat(2000);
+    append_internal(&mut log, FrameKind::Noop, 1);
+    write_segment(&store, &mut log, &[("deleted", Some("secret")), ("large", Some(&large))]);
+    write_segment(&store, &mut log, &[("deleted", None), ("other", Some(&large)), ("other", Some("small"))]);
+    let offsets_after_pass = |free_bytes, wall| {
+        let options = CompactionOptions { free_bytes, ..options(&log, wall) };
+        log.handle().compact(&options, &mut |_| Ok(())).unwrap();
+        read(&log, 0).iter().map(|record| record.offset).collect::<Vec<_>>()
+    };
+
+    assert_eq!(offsets_after_pass(1000, 10_000), [0, 1, 2, 4]);
+    assert_eq!(offsets_after_pass(1000, 20_000), [0, 1, 2, 4], "without its tombstone, the value would be back");
+    assert_eq!(offsets_after_pass(3000, 30_000), [1, 4]);
+}

@@ -7,10 +7,12 @@ use highwater_core::config::cleaner::CleanerConfig;
 use highwater_protocol::ids::Timestamp;
 use highwater_storage::compaction::{CompactionOptions, CompactionResult, Dirtiness, Throttle};
 use highwater_storage::error::StorageError;
+use highwater_storage::store::SpaceReport;
 
 use crate::base::outbox::Outbox;
 use crate::node::Node;
 use crate::replica::partition::Partition;
+use crate::replica::release::KeptFor;
 
 /// The result of compacting one log.
 #[derive(Debug)]
@@ -58,14 +60,24 @@ impl Node {
         due.sort_by(|left, right| right.priority().partial_cmp(&left.priority()).unwrap_or(Ordering::Equal));
 
         // Other writes use the same free space, so check it as compaction goes on.
-        let throttle: Throttle<'_> =
-            &mut |bytes| if self.room_bytes() == 0 { Err(StorageError::Interrupted) } else { throttle(bytes) };
+        let space = self.store.check_space();
+        let least_bytes = kept_bytes(&space).min(space.floor / 2);
+        let throttle: Throttle<'_> = &mut |bytes| {
+            if self.store.check_space().usable() <= least_bytes {
+                return Err(StorageError::Interrupted);
+            }
+            throttle(bytes)
+        };
         for next in due {
             let Some(handle) = self.store.handle(next.partition.log_id()) else { continue };
             let key = next.partition.key();
             match handle.compact(&next.bounds, throttle) {
                 Ok(done) if done.is_stuck => {
                     tracing::warn!(replica = %key, "cannot compact: the keys of one batch do not fit into log.cleaner.dedupe.buffer.size; raise that setting");
+                }
+                Ok(CompactionResult { segments: 0, needed_bytes: Some(needed_bytes), .. }) => {
+                    let room_bytes = next.bounds.free_bytes;
+                    tracing::warn!(replica = %key, needed_bytes, room_bytes, "cannot compact: the new segment does not fit on the disk; free space");
                 }
                 Ok(done) => {
                     tracing::debug!(replica = %key, ?done, "compacted");
@@ -80,7 +92,21 @@ impl Node {
     }
 
     fn candidate(&self, partition: Arc<dyn Partition>, cleaner: &CleanerConfig, wall: Timestamp) -> Option<DirtyLog> {
-        let (config, raft_first_index, last_stable_offset) = Arc::clone(&partition).compaction_input()?;
+        let config = Arc::clone(&partition).topic_config();
+        if !config.compacts() {
+            return None;
+        }
+
+        let space = self.store.check_space();
+        let is_full = !space.is_enough();
+        let kept_for = if is_full {
+            KeptFor::Nobody
+        } else if self.is_short_of_space() {
+            KeptFor::Alive
+        } else {
+            KeptFor::All
+        };
+        let (raft_first_index, last_stable_offset) = Arc::clone(&partition).compaction_input(kept_for)?;
         let bounds = CompactionOptions {
             raft_first_index,
             last_stable_offset,
@@ -92,7 +118,7 @@ impl Node {
             // Retention deletes whole segments, which are as old as their newest record. So where it applies, segments
             // are not merged.
             segment_bytes: if config.deletes() { 0 } else { config.segment_bytes },
-            free_bytes: self.room_bytes(),
+            free_bytes: space.usable() - kept_bytes(&space),
         };
 
         let log = self.store.handle(partition.log_id())?;
@@ -103,15 +129,14 @@ impl Node {
         let dirtiness = log.dirtiness(&bounds);
         let is_overdue =
             dirtiness.oldest.is_some_and(|oldest| wall.0.saturating_sub(oldest.0) > config.max_compaction_lag_ms);
-        let is_due = dirtiness.dirty_bytes > 0 && (is_overdue || dirtiness.ratio() >= config.min_dirty_ratio);
+        let is_due =
+            dirtiness.dirty_bytes > 0 && (is_full || is_overdue || dirtiness.ratio() >= config.min_dirty_ratio);
         is_due.then_some(DirtyLog { partition, bounds, dirtiness, is_overdue })
     }
+}
 
-    /// Bytes that compaction may use. It leaves the configured floor of free space to new records. Below the floor it
-    /// may use half of it, because only compaction may be able to free space.
-    fn room_bytes(&self) -> u64 {
-        let space = self.store.check_space();
-        let kept = if space.is_enough() { space.floor } else { space.floor / 2 };
-        space.usable().saturating_sub(kept)
-    }
+/// Returns the free bytes that compaction leaves alone: the floor, which is for new records. Below the floor only compaction may be
+/// able to free space, so it may use half of the floor, and always a quarter of what is left.
+fn kept_bytes(space: &SpaceReport) -> u64 {
+    if space.is_enough() { space.floor } else { (space.floor / 2).min(space.usable() / 4 * 3) }
 }

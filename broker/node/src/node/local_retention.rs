@@ -7,6 +7,7 @@ use highwater_core::manifest::Manifest;
 use highwater_protocol::ids::{Offset, Timestamp};
 
 use crate::base::clock::Clock;
+use crate::base::ids::ReplicaKey;
 use crate::base::outbox::Outbox;
 use crate::limits::{EARLY_ROLL_BYTES, NEW_SEGMENT_BYTES, ROLL_FREE_BYTES, SPARE_DISK_BYTES};
 use crate::node::Node;
@@ -68,9 +69,8 @@ impl Node {
     }
 
     /// Whether another node with a replica of this partition has a full disk.
-    pub(crate) fn has_full_replica(&self, replica: &Replica<DataMachine>) -> bool {
+    pub(crate) fn has_full_replica(&self, key: &ReplicaKey) -> bool {
         let image = self.image();
-        let key = replica.key();
         image
             .partition(key.topic_id, key.partition)
             .is_some_and(|partition| partition.nodes().any(|node_id| self.is_full(node_id)))
@@ -114,7 +114,8 @@ impl Node {
             let is_next = replica.reader().segments().last().is_some_and(|active| {
                 active.bytes >= EARLY_ROLL_BYTES && active.base_offset <= manifest.untiered_from()
             });
-            let is_due = is_next && replica.config().tiering.uploads() && (is_short || self.has_full_replica(replica));
+            let is_due =
+                is_next && replica.config().tiering.uploads() && (is_short || self.has_full_replica(replica.key()));
             if is_due && free >= ROLL_FREE_BYTES && replica.roll_expired(serving.view.log_start, true, outbox) {
                 free -= NEW_SEGMENT_BYTES;
             }

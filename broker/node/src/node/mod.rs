@@ -2,6 +2,7 @@
 
 pub(crate) mod changed_topics;
 pub(crate) mod compaction;
+mod compaction_rolls;
 pub(crate) mod controller_client;
 pub(crate) mod copy_rates;
 pub(crate) mod deleted_topics;

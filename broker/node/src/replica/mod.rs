@@ -28,6 +28,7 @@ pub(crate) mod raft_step;
 pub(crate) mod raft_storage;
 pub(crate) mod read_index;
 pub(crate) mod rebuild;
+pub(crate) mod release;
 pub(crate) mod replies;
 mod slow_disk;
 pub(crate) mod status;
@@ -437,14 +438,6 @@ impl<M: Machine> Replica<M> {
     pub(crate) fn trim_for_room(self: &Arc<Self>, below: Offset) -> Result<(), StorageError> {
         let _freed_after_unlock = self.reader.hold_files(below);
         self.with_log(|storage| storage.trim(below, Index(u64::MAX)))
-    }
-
-    /// Lets Raft forget entries that compaction may rewrite. Returns the first index that Raft keeps.
-    pub(crate) fn release_for_compaction(self: &Arc<Self>) -> Index {
-        self.with_lock(|inner| {
-            let held_by_all = inner.held_by_all(&self.context.heartbeats);
-            inner.raw.mut_store().release(held_by_all)
-        })
     }
 
     pub(crate) fn context(&self) -> &NodeContext {

@@ -17,6 +17,7 @@ use crate::base::fetch_waiters::FetchWaiters;
 use crate::base::ids::ReplicaKey;
 use crate::base::outbox::Outbox;
 use crate::error::Rejection;
+use crate::replica::release::KeptFor;
 use crate::replica::replies::Reply;
 use crate::replica::view::Serving;
 use crate::replica::{Replica, ReplicaState};
@@ -51,9 +52,12 @@ pub trait Partition: Send + Sync {
     fn read_failed(self: Arc<Self>, error: StorageError, outbox: &mut dyn Outbox);
     /// Starts an election.
     fn campaign(self: Arc<Self>, clock: Clock, outbox: &mut dyn Outbox);
-    /// The configuration, the first index that Raft keeps, and the last stable offset, for compaction. `None` if the log
-    /// must not be compacted now.
-    fn compaction_input(self: Arc<Self>) -> Option<(Arc<TopicConfig>, Index, Offset)>;
+    /// The topic's configuration.
+    fn topic_config(self: Arc<Self>) -> Arc<TopicConfig>;
+    /// The first index that Raft keeps, and the last stable offset, for compaction. `None` if the log must not be compacted now.
+    fn compaction_input(self: Arc<Self>, kept_for: KeptFor) -> Option<(Index, Offset)>;
+    /// Rolls the active segment, if this replica leads and the segment has records. Returns whether it rolled.
+    fn seal(self: Arc<Self>, outbox: &mut dyn Outbox) -> bool;
     /// Records that the snapshot as of this entry is durable.
     fn snapshot_saved(self: Arc<Self>, saved: EntryId);
     /// Resolves once a majority has confirmed, after this call, that this replica leads.
@@ -125,14 +129,21 @@ impl<M: Machine<View = View>> Partition for Replica<M> {
         Replica::campaign(&self, clock, outbox);
     }
 
-    fn compaction_input(self: Arc<Self>) -> Option<(Arc<TopicConfig>, Index, Offset)> {
+    fn topic_config(self: Arc<Self>) -> Arc<TopicConfig> {
+        self.config()
+    }
+
+    fn compaction_input(self: Arc<Self>, kept_for: KeptFor) -> Option<(Index, Offset)> {
         let view = self.committed()?;
         let mut stable = view.last_stable_offset;
         if planted!(UnstableCompacted) {
             stable = view.high_watermark;
         }
-        let config = Replica::config(&self);
-        config.compacts().then(|| (config, self.release_for_compaction(), stable))
+        Some((self.release_for_compaction(kept_for), stable))
+    }
+
+    fn seal(self: Arc<Self>, outbox: &mut dyn Outbox) -> bool {
+        self.roll_expired(Offset(0), true, outbox)
     }
 
     fn snapshot_saved(self: Arc<Self>, saved: EntryId) {

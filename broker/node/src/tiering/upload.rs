@@ -46,7 +46,7 @@ pub(super) fn ready_offsets(job: &Job, leader: &LeadingReplica, view: &View) -> 
 
     let is_due = has_lagged(&config, segment, later, job.clock().wall)
         || job.node.missing_spare_bytes() > 0
-        || job.node.has_full_replica(&leader.replica);
+        || job.node.has_full_replica(leader.replica.key());
     is_due.then(|| from.max(segment.base_offset)..segment.next_offset)
 }
 

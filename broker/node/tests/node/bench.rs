@@ -89,6 +89,7 @@ pub(crate) struct Bench {
 
 /// A batch to send.
 pub(crate) struct Sent {
+    pub(crate) key: Option<String>,
     pub(crate) value: String,
     pub(crate) records: usize,
     pub(crate) producer: Option<(i64, i16, i32)>,
@@ -98,11 +99,15 @@ pub(crate) struct Sent {
 
 impl Sent {
     pub(crate) fn new(value: impl Into<String>) -> Self {
-        Self { value: value.into(), records: 1, producer: None, timestamp: None, acks: Acks::All }
+        Self { key: None, value: value.into(), records: 1, producer: None, timestamp: None, acks: Acks::All }
     }
 
     pub(crate) fn big(value: &str, bytes: usize) -> Self {
         Self::new(value.repeat(bytes / value.len()))
+    }
+
+    pub(crate) fn keyed(self, key: &str) -> Self {
+        Self { key: Some(key.to_owned()), ..self }
     }
 
     pub(crate) fn numbered(self, id: i64, epoch: i16, sequence: i32) -> Self {
@@ -123,7 +128,11 @@ impl Sent {
             builder = builder.producer(id, epoch, sequence);
         }
         for _ in 0..self.records {
-            builder.push(&Record::new(None, Some(self.value.as_str()), self.timestamp.unwrap_or(wall.0)));
+            builder.push(&Record::new(
+                self.key.as_deref(),
+                Some(self.value.as_str()),
+                self.timestamp.unwrap_or(wall.0),
+            ));
         }
         let batch = builder.build().expect("builds");
         let header = validate(&batch).expect("valid");

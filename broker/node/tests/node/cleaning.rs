@@ -72,7 +72,7 @@ fn compaction_leaves_the_floor_to_records() {
         disk.set_capacity(used + free);
         node.store().maintain().expect("upkeep");
     };
-    leave(FLOOR + SEGMENT - 200_000);
+    leave(FLOOR + 1);
     assert!(!clean(&mut bench), "the new segment would not fit above the floor");
     leave(FLOOR + SEGMENT);
     assert!(!clean_while(&mut bench, &|| leave(FLOOR / 2)), "other writes have used the space meanwhile");
@@ -107,4 +107,24 @@ fn a_segment_that_was_sealed_just_before_a_kill_is_compacted() {
     bench.upkeep();
     assert!(clean(&mut bench));
     assert!(is_clean(&bench, topic));
+}
+
+/// The active segment filled the disk. No write could seal it any more, and compaction wanted room for a whole copy.
+#[test]
+fn an_active_segment_is_compacted_on_a_full_disk_if_its_output_fits() {
+    const FLOOR: u64 = 5_000_000;
+    let mut bench = Bench::open(SimDisk::new(), 5, start_clock(), FLOOR).expect("a node starts on an empty disk");
+    let topic = bench.topic("t", &[("cleanup.policy", "compact")]);
+    for _ in 0..40 {
+        bench.produce(topic, &Sent::big("x", 100_000).keyed("key"));
+        bench.upkeep();
+    }
+    bench.disk.set_capacity(bench.used_bytes() + FLOOR * 2 / 5);
+    bench.upkeep();
+
+    bench.node.roll_for_compaction(&mut bench.outbox);
+    bench.upkeep();
+    assert!(clean(&mut bench));
+    assert!(is_clean(&bench, topic));
+    assert!(!clean(&mut bench));
 }

@@ -51,7 +51,7 @@ impl World {
                     let Some(bytes) = self.fetch(host, place, view, at, READ_BYTES)? else { break };
                     let watch = &mut self.watch;
                     let next = batches(place, view, at, bytes, &mut |batch| watch.sees(host, place, &batch.header))?;
-                    let is_compacted = self.topics.last() == Some(&place.0);
+                    let is_compacted = Arc::clone(&partition).topic_config().compacts();
                     if next <= at && (partition.serving().is_none() || is_compacted) {
                         // The replica received segment files, and learns only later that the leader has trimmed the
                         // beginning. Or compaction has removed everything up to the end.

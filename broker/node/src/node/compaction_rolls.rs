@@ -1,0 +1,38 @@
+//! Seals active segments that compaction cannot wait for. It rewrites only sealed ones, and the next write may never come.
+
+use std::sync::Arc;
+
+use crate::base::outbox::Outbox;
+use crate::limits::{COMPACTION_ROLL_BYTES, COMPACTION_ROLL_PART, NEW_SEGMENT_BYTES, ROLL_FREE_BYTES};
+use crate::node::Node;
+use crate::replica::partition::Partition;
+
+impl Node {
+    /// Rolls the compacted partitions that are led here and need it. Call it about once a second.
+    pub fn roll_for_compaction(&self, outbox: &mut dyn Outbox) {
+        let mut free = self.store.check_space().free;
+        for partition in self.partitions().into_iter().filter(|partition| partition.serving().is_some()) {
+            let config = Arc::clone(&partition).topic_config();
+            if !config.compacts() {
+                continue;
+            }
+
+            let is_due = self.needs_roll_for_room(partition.as_ref());
+            // On a full disk, failing to create the next segment would take the partition offline.
+            if is_due && free >= ROLL_FREE_BYTES && partition.seal(outbox) {
+                free -= NEW_SEGMENT_BYTES;
+            }
+        }
+    }
+
+    /// Whether a replica is on a full disk, and compacting the active segment may free enough to be worth a pass.
+    fn needs_roll_for_room(&self, partition: &dyn Partition) -> bool {
+        if !self.has_full_replica(partition.key()) {
+            return false;
+        }
+        let reader = partition.reader();
+        let active_bytes = reader.segments().last().map_or(0, |active| active.bytes);
+        let cannot_grow = self.why_no_room(partition.key()).is_some();
+        active_bytes >= COMPACTION_ROLL_BYTES && (cannot_grow || active_bytes >= reader.bytes() / COMPACTION_ROLL_PART)
+    }
+}
