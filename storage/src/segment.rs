@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Offset};
+use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Offset, Timestamp};
 use highwater_protocol::records::batch;
 use parking_lot::{Mutex, RwLock};
 
@@ -58,6 +58,8 @@ pub(crate) struct Segment {
     pub(crate) trust: Arc<Mutex<Trust>>,
     /// Where the last write-back ended.
     written_back: AtomicU64,
+    /// Since when its records wait for compaction, once that was asked.
+    pub(crate) waiting_since: OnceLock<Timestamp>,
 }
 
 /// What is known of a segment's content.
@@ -132,7 +134,20 @@ impl Segment {
         let checksum = Arc::default();
         let trust = Arc::default();
         let written_back = AtomicU64::new(0);
-        Self { base_offset, first_index, path, files, slot, index, checksum, content, trust, written_back }
+        let waiting_since = OnceLock::new();
+        Self {
+            base_offset,
+            first_index,
+            path,
+            files,
+            slot,
+            index,
+            checksum,
+            content,
+            trust,
+            written_back,
+            waiting_since,
+        }
     }
 
     /// Opens a segment by the header and the terms of its index file. `None` if they are unusable, or if the file covers

@@ -253,7 +253,7 @@ impl NodeThreads {
                     tracing::error!(%error, "failed to delete expired segments");
                 }
             }
-            self.node.roll_for_compaction(&mut actions);
+            self.node.roll_for_compaction(self.clocks.read().wall, &mut actions);
             self.node.apply_local_retention(self.clocks.read(), &mut actions);
             self.remote_reads.maintain(self.node.remote_config());
             actions.run(&self.notifiers);

@@ -14,6 +14,7 @@
 //! next pass only reads more than it has to.
 
 mod key_map;
+mod lag;
 mod rewrite;
 
 use std::collections::BTreeMap;
@@ -27,6 +28,7 @@ use highwater_protocol::records::batch::{Batch, BatchHeader};
 use highwater_protocol::records::record::records;
 
 use self::key_map::KeyMap;
+pub use self::lag::Overdue;
 use self::rewrite::{Rules, SegmentRewrite, rewritten_bytes};
 use crate::disk::remove_if_there;
 use crate::entry::Frame;
@@ -75,8 +77,8 @@ pub struct Dirtiness {
     pub clean_bytes: u64,
     /// Bytes since then.
     pub dirty_bytes: u64,
-    /// The highest timestamp of the oldest segment with new bytes.
-    pub oldest: Option<Timestamp>,
+    /// Whether a tombstone may have had its time. After a start, that is unknown until the first pass.
+    pub may_drop_tombstones: bool,
     /// Whether the last pass failed or made no progress.
     pub has_failed: bool,
 }
@@ -109,7 +111,7 @@ impl LogHandle {
     pub fn dirtiness(&self, options: &CompactionOptions) -> Dirtiness {
         let compacted_up_to = self.0.compaction_progress().clean;
         let has_failed = self.0.compaction_failed.load(Ordering::Relaxed);
-        let mut dirtiness = Dirtiness { clean_bytes: 0, dirty_bytes: 0, oldest: None, has_failed };
+        let mut dirtiness = Dirtiness { clean_bytes: 0, dirty_bytes: 0, may_drop_tombstones: false, has_failed };
         let segments = eligible(&self.0, compacted_up_to, options);
         let end = end_of(&segments);
         let last_pass = *self.0.last_pass.lock();
@@ -118,13 +120,14 @@ impl LogHandle {
             return dirtiness;
         }
 
+        let is_horizon_reached = last_pass.is_none_or(|last| last.next_horizon <= options.now.0);
+        dirtiness.may_drop_tombstones = is_horizon_reached && !segments.is_empty() && end >= compacted_up_to;
         for segment in segments {
             let content = segment.content.read();
             if content.next_offset <= compacted_up_to {
                 dirtiness.clean_bytes += content.end;
             } else {
                 dirtiness.dirty_bytes += content.end;
-                dirtiness.oldest = dirtiness.oldest.or(content.max_timestamp());
             }
         }
         dirtiness
@@ -166,8 +169,9 @@ impl LogHandle {
         if clean > compacted_up_to {
             shared.save_compaction_progress(Progress { clean, ..shared.compaction_progress() })?;
         }
-        *shared.last_pass.lock() = Some(LastPass { end, needed_bytes: done.needed_bytes });
-        Ok(CompactionResult { is_stuck: until <= compacted_up_to, ..done })
+        let next_horizon = rules.next_horizon.get();
+        *shared.last_pass.lock() = Some(LastPass { end, needed_bytes: done.needed_bytes, next_horizon });
+        Ok(CompactionResult { is_stuck: until <= compacted_up_to && end > compacted_up_to, ..done })
     }
 }
 
@@ -182,11 +186,13 @@ fn rewrite(
 ) -> Result<CompactionResult, StorageError> {
     let mut done = CompactionResult::default();
     let until = rules.until;
+    // Such a pass changes few segments, so it does not copy each one on trial.
+    let is_only_for_tombstones = until <= shared.compaction_progress().clean;
     let mut left = segments.into_iter().take_while(|segment| segment.base_offset < until).peekable();
     while let Some(first) = left.next() {
         let aborted = AbortedRecords::of(shared, &first)?;
         let may_not_fit = first.content.read().end > rules.options.free_bytes;
-        if may_not_fit {
+        if may_not_fit || is_only_for_tombstones {
             let Some(bytes) = rewritten_bytes(&first, rules, &aborted, throttle)? else { continue };
             if bytes > rules.options.free_bytes {
                 rules.first_skipped.get_or_insert(first.base_offset);

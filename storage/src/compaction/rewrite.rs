@@ -6,6 +6,7 @@
 //! moment finds either the old or the new file complete, and never with the other one's index. It deletes old segments
 //! whose content is inside the new one.
 
+use std::cell::Cell;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -39,6 +40,8 @@ pub(super) struct Rules<'a> {
     pub(super) options: &'a CompactionOptions,
     /// The base offset of the first segment that was skipped for lack of room.
     pub(super) first_skipped: Option<Offset>,
+    /// When the first of the tombstones that were kept so far may be removed.
+    pub(super) next_horizon: Cell<i64>,
 }
 
 /// A new segment made from one or more old ones, not renamed yet.
@@ -58,7 +61,7 @@ pub(super) struct SegmentRewrite {
 
 impl<'a> Rules<'a> {
     pub(super) fn new(newest: &'a KeyMap, until: Offset, options: &'a CompactionOptions) -> Self {
-        Self { newest, until, options, first_skipped: None }
+        Self { newest, until, options, first_skipped: None, next_horizon: Cell::new(i64::MAX) }
     }
 
     /// Removes internal frames, markers, aborted records and obsolete records.
@@ -86,7 +89,17 @@ impl<'a> Rules<'a> {
             is_over = true;
         }
         let horizon = options.now.0.saturating_add(options.delete_retention_ms);
-        let left = filtered(batch, options.inflated_bytes, horizon, &mut |record: &Record| self.keeps(record, is_over));
+        let mut keeps_tombstone = false;
+        let left = filtered(batch, options.inflated_bytes, horizon, &mut |record: &Record| {
+            let stays = self.keeps(record, is_over);
+            keeps_tombstone |= stays && record.value.is_none();
+            stays
+        });
+
+        if keeps_tombstone && left.is_ok() {
+            let horizon = delete_horizon(batch).unwrap_or(horizon);
+            self.next_horizon.set(self.next_horizon.get().min(horizon));
+        }
         left.unwrap_or(Filtered::Unchanged)
     }
 

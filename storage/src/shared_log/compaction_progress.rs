@@ -28,6 +28,8 @@ pub(crate) struct LastPass {
     pub(crate) end: Offset,
     /// The least room that one of the segments needs which it skipped.
     pub(crate) needed_bytes: Option<u64>,
+    /// When the first of the tombstones that it kept may be removed; `i64::MAX` without any.
+    pub(crate) next_horizon: i64,
 }
 
 impl Progress {

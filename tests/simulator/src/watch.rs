@@ -144,7 +144,15 @@ impl Watch {
     /// Checks that a committed batch is the same on every node, for ever.
     pub fn sees(&mut self, host: usize, place: PartitionId, batch: &BatchHeader) -> Result<(), Violation> {
         let seen = (batch.leader_epoch, batch.crc);
-        let known = *self.committed.entry((place, batch.base_offset)).or_insert(seen);
+        let key = (place, batch.base_offset);
+
+        // Compaction changes the CRC when it removes some records of a batch, or notes the time of a tombstone.
+        let is_rewritten = batch.count <= batch.last_offset_delta || batch.has_delete_horizon();
+        if is_rewritten && self.committed.get(&key).is_none_or(|(term, _)| *term == batch.leader_epoch) {
+            return Ok(());
+        }
+
+        let known = *self.committed.entry(key).or_insert(seen);
         if known == seen {
             return Ok(());
         }

@@ -96,12 +96,15 @@ impl Node {
         if !config.compacts() {
             return None;
         }
+        let log = self.store.handle(partition.log_id())?;
+        // If a segment cannot be read, the pass reports that.
+        let is_overdue = log.overdue(wall, config.max_compaction_lag_ms).map_or(true, |found| found.is_sealed_overdue);
 
         let space = self.store.check_space();
         let is_full = !space.is_enough();
         let kept_for = if is_full {
             KeptFor::Nobody
-        } else if self.is_short_of_space() {
+        } else if is_overdue || self.is_short_of_space() {
             KeptFor::Alive
         } else {
             KeptFor::All
@@ -121,16 +124,14 @@ impl Node {
             free_bytes: space.usable() - kept_bytes(&space),
         };
 
-        let log = self.store.handle(partition.log_id())?;
-        if config.min_compaction_lag_ms > 0 || config.max_compaction_lag_ms < i64::MAX {
-            // These limits go by the age of segments, not by the timestamps that producers set.
+        if config.min_compaction_lag_ms > 0 {
+            // This limit goes by the timestamps of the records, not by what their headers claim.
             log.ages(Timestamp(i64::MAX)).ok()?;
         }
         let dirtiness = log.dirtiness(&bounds);
-        let is_overdue =
-            dirtiness.oldest.is_some_and(|oldest| wall.0.saturating_sub(oldest.0) > config.max_compaction_lag_ms);
-        let is_due =
-            dirtiness.dirty_bytes > 0 && (is_full || is_overdue || dirtiness.ratio() >= config.min_dirty_ratio);
+        let is_worth_a_pass = is_full || is_overdue || dirtiness.ratio() >= config.min_dirty_ratio;
+        let has_max_lag = config.max_compaction_lag_ms < i64::MAX;
+        let is_due = (dirtiness.dirty_bytes > 0 && is_worth_a_pass) || (has_max_lag && dirtiness.may_drop_tombstones);
         is_due.then_some(DirtyLog { partition, bounds, dirtiness, is_overdue })
     }
 }

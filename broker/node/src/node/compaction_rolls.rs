@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use highwater_protocol::ids::Timestamp;
+
 use crate::base::outbox::Outbox;
 use crate::limits::{COMPACTION_ROLL_BYTES, COMPACTION_ROLL_PART, NEW_SEGMENT_BYTES, ROLL_FREE_BYTES};
 use crate::node::Node;
@@ -9,7 +11,7 @@ use crate::replica::partition::Partition;
 
 impl Node {
     /// Rolls the compacted partitions that are led here and need it. Call it about once a second.
-    pub fn roll_for_compaction(&self, outbox: &mut dyn Outbox) {
+    pub fn roll_for_compaction(&self, wall: Timestamp, outbox: &mut dyn Outbox) {
         let mut free = self.store.check_space().free;
         for partition in self.partitions().into_iter().filter(|partition| partition.serving().is_some()) {
             let config = Arc::clone(&partition).topic_config();
@@ -17,12 +19,20 @@ impl Node {
                 continue;
             }
 
-            let is_due = self.needs_roll_for_room(partition.as_ref());
+            let is_due = self.needs_roll_for_lag(partition.as_ref(), config.max_compaction_lag_ms, wall)
+                || self.needs_roll_for_room(partition.as_ref());
             // On a full disk, failing to create the next segment would take the partition offline.
             if is_due && free >= ROLL_FREE_BYTES && partition.seal(outbox) {
                 free -= NEW_SEGMENT_BYTES;
             }
         }
+    }
+
+    /// Whether the active segment is the next one that is overdue. Waiting for the sealed ones keeps records with old timestamps
+    /// from starting a segment every second.
+    fn needs_roll_for_lag(&self, partition: &dyn Partition, max_lag_ms: i64, wall: Timestamp) -> bool {
+        let Some(log) = self.store.handle(partition.log_id()) else { return false };
+        log.overdue(wall, max_lag_ms).is_ok_and(|overdue| overdue.is_active_overdue && !overdue.is_sealed_overdue)
     }
 
     /// Whether a replica is on a full disk, and compacting the active segment may free enough to be worth a pass.

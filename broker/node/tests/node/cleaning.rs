@@ -5,7 +5,7 @@ use std::sync::Arc;
 use highwater_storage::disk::sim::SimDisk;
 use uuid::Uuid;
 
-use crate::bench::{Bench, Sent, start_clock};
+use crate::bench::{Bench, Sent, WALL, start_clock};
 
 /// Creates a compacted topic with a full segment. Its records have no keys, so compaction removes them all.
 fn dirty(bench: &mut Bench, name: &str, settings: &[(&str, &str)]) -> Uuid {
@@ -122,9 +122,44 @@ fn an_active_segment_is_compacted_on_a_full_disk_if_its_output_fits() {
     bench.disk.set_capacity(bench.used_bytes() + FLOOR * 2 / 5);
     bench.upkeep();
 
-    bench.node.roll_for_compaction(&mut bench.outbox);
+    bench.node.roll_for_compaction(bench.clock.wall, &mut bench.outbox);
     bench.upkeep();
     assert!(clean(&mut bench));
     assert!(is_clean(&bench, topic));
     assert!(!clean(&mut bench));
+}
+
+/// Lets time pass, and returns whether a log is compacted then.
+fn is_compacted_after(bench: &mut Bench, ms: u64) -> bool {
+    bench.pass(ms);
+    bench.node.roll_for_compaction(bench.clock.wall, &mut bench.outbox);
+    bench.upkeep();
+    clean(bench)
+}
+
+/// Only a write sealed a segment, so an old value stayed on a quiet topic for good.
+#[test]
+fn the_longest_lag_holds_without_a_write_whatever_the_timestamps_are() {
+    for timestamp in [WALL, WALL + 600_000, -1] {
+        let mut bench = Bench::new(6);
+        let topic = bench.topic("t", &[("cleanup.policy", "compact"), ("max.compaction.lag.ms", "3000")]);
+        for value in ["old", "new"] {
+            bench.produce(topic, &Sent::new(value).keyed("key").at(timestamp));
+        }
+        assert!(!is_compacted_after(&mut bench, 0));
+        assert!(!is_compacted_after(&mut bench, 3000));
+        assert!(is_compacted_after(&mut bench, 1), "with the timestamp {timestamp}");
+        assert!(!is_compacted_after(&mut bench, 10_000));
+    }
+}
+
+/// The lag was counted from the newest record of a segment.
+#[test]
+fn the_longest_lag_counts_from_the_first_record_also_after_a_restart() {
+    let mut bench = Bench::new(7);
+    let topic = bench.topic("t", &[("cleanup.policy", "compact"), ("max.compaction.lag.ms", "3000")]);
+    bench.produce(topic, &Sent::new("old").keyed("key"));
+    bench.pass(2000);
+    bench.produce(topic, &Sent::new("new").keyed("key"));
+    assert!(is_compacted_after(&mut bench.after_kill(), 1001));
 }

@@ -472,7 +472,7 @@ impl World {
                 self.inside(RETENTION_US, host, ProcessEvent::Retain);
                 // If the disk fails, the partition goes offline.
                 self.with(host, |node, clock, effects| drop(node.apply_retention(clock, effects)));
-                self.with(host, |node, _, effects| node.roll_for_compaction(effects));
+                self.with(host, |node, clock, effects| node.roll_for_compaction(clock.wall, effects));
                 if !self.is_scheduled {
                     self.consume_again(host)?;
                     self.compact(host);

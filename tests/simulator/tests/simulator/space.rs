@@ -1,9 +1,10 @@
 //! Deleted records leave the disks in time, also while a node is down.
 
 use highwater_protocol::ids::Offset;
-use highwater_simulator::world::World;
+use highwater_protocol::records::record::Record;
+use highwater_simulator::world::{Meanwhile, World};
 
-use crate::schedule::{check_run, ensure};
+use crate::schedule::{check_run, ensure, restart};
 
 /// Two nodes kept deleted segments for the third one until their disks were full, and a trim freed nothing.
 #[test]
@@ -28,4 +29,40 @@ fn a_node_that_is_short_of_space_keeps_nothing_for_an_absent_one() {
         world.append(place, "kept")?;
         world.ends_with(place, &["kept"])
     });
+}
+
+/// On a quiet topic, a deleted value and its tombstone outlived `max.compaction.lag.ms` and `delete.retention.ms`.
+#[test]
+fn every_replica_of_a_quiet_topic_erases_a_deleted_key() {
+    for running in [&[0, 1, 2][..], &[0, 1]] {
+        check_run(&[], || {
+            let mut world = World::new(1, 3).scheduled()?;
+            let place = world.last_place();
+            let settings =
+                [("max.compaction.lag.ms", "3000"), ("delete.retention.ms", "20000"), ("min.insync.replicas", "1")];
+            ensure(world.configure_topic("topic1", &settings)?, "the settings are rejected")?;
+            if !running.contains(&2) {
+                world.switch_off(2);
+            }
+            for (key, value) in [("deleted", Some("secret")), ("deleted", None), ("kept", Some("kept"))] {
+                world.produce(place, std::iter::once(Record::new(Some(key), value, 0)))?;
+            }
+
+            world.live(12_000)?;
+            for &host in running {
+                ensure(world.compact(host) && !world.compact(host), "there is not exactly one pass")?;
+                world.reads(host, place, Meanwhile::Idle, &["", "kept"])?;
+            }
+
+            restart(&mut world, &[0])?;
+            world.live(21_000)?;
+            for &host in running {
+                ensure(world.compact(host) && !world.compact(host), "there is not exactly one pass for the tombstone")?;
+            }
+            if !running.contains(&2) {
+                world.switch_on(2);
+            }
+            world.ends_with(place, &["kept"])
+        });
+    }
 }

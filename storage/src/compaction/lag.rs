@@ -1,0 +1,62 @@
+//! How long records have waited for compaction.
+
+use highwater_protocol::ids::Timestamp;
+
+use crate::entry::Frame;
+use crate::error::StorageError;
+use crate::log::LogHandle;
+use crate::segment::Segment;
+
+/// Which segments have records that have waited longer than `max.compaction.lag.ms`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Overdue {
+    /// A sealed one has.
+    pub is_sealed_overdue: bool,
+    /// The active one has.
+    pub is_active_overdue: bool,
+}
+
+impl LogHandle {
+    /// Finds the segments whose compaction is overdue. The first call for a segment reads the header of its first batch.
+    pub fn overdue(&self, now: Timestamp, max_lag_ms: i64) -> Result<Overdue, StorageError> {
+        let mut overdue = Overdue::default();
+        if max_lag_ms == i64::MAX {
+            return Ok(overdue);
+        }
+
+        let compacted_up_to = self.0.compaction_progress().clean;
+        let segments = self.0.state.read().segments.clone();
+        for segment in segments {
+            if segment.content.read().next_offset <= compacted_up_to.max(segment.base_offset) {
+                continue;
+            }
+            if now.0.saturating_sub(waiting_since(&segment, now)?.0) <= max_lag_ms {
+                continue;
+            }
+            if segment.content.read().is_sealed {
+                overdue.is_sealed_overdue = true;
+            } else {
+                overdue.is_active_overdue = true;
+            }
+        }
+        Ok(overdue)
+    }
+}
+
+/// Returns the timestamp of a segment's first batch. If that is missing or in the future, the time of the first call counts.
+fn waiting_since(segment: &Segment, now: Timestamp) -> Result<Timestamp, StorageError> {
+    if let Some(since) = segment.waiting_since.get() {
+        return Ok(*since);
+    }
+
+    let mut since = now;
+    let end = segment.content.read().end;
+    segment.walk(segment.start(), end, u64::MAX, &mut |found, _| {
+        let Frame::Batch(header, _) = found.frame else { return Ok(true) };
+        if header.claimed_timestamp() >= 0 {
+            since = now.min(Timestamp(header.claimed_timestamp()));
+        }
+        Ok(false)
+    })?;
+    Ok(*segment.waiting_since.get_or_init(|| since))
+}
