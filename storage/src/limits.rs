@@ -12,6 +12,8 @@ pub const JOURNAL_FILE_PART: u64 = 32;
 pub const FREE_JOURNAL_FILES: usize = 3;
 /// Callers should stop accepting records above this number of journal files that wait for checkpoints.
 pub const FULL_JOURNAL_FILES: usize = 8;
+/// Bytes of a journal file that one round of maintenance overwrites with zeros. A flush may have to wait for them.
+pub const ERASED_PIECE_BYTES: u64 = 256 << 10;
 /// Bytes per read when frames are read one after the other.
 pub const WALK_BYTES: usize = 256 * 1024;
 /// A log with this many unsynced bytes is synced in the background.

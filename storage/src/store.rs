@@ -12,6 +12,7 @@
 //! kept/<label>.7                            the files of a deleted log that may be the last copy of some records
 //! ```
 
+mod erasure;
 mod flush;
 mod maintenance;
 mod write_back;

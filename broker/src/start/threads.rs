@@ -64,6 +64,9 @@ const TRIM_INTERVAL: Duration = Duration::from_secs(1);
 /// long).
 const TRUST_ROUND: Duration = Duration::from_secs(300);
 
+/// How often the journal overwrites its old entries, which may have been deleted from their logs.
+const JOURNAL_ERASURE: Duration = Duration::from_secs(600);
+
 /// State that the threads share.
 #[derive(Clone)]
 pub(crate) struct NodeThreads {
@@ -338,6 +341,7 @@ impl NodeThreads {
         let mut actions = Actions::default();
         let mut looked_for_idle = Instant::now();
         let mut trusted = Instant::now();
+        let mut erased = Instant::now();
         while !self.is_stopping() {
             self.notifiers.maintenance.wait(MAINTENANCE_INTERVAL);
             if let Err(error) = self.node.maintain(&mut actions) {
@@ -349,6 +353,10 @@ impl NodeThreads {
                 looked_for_idle = Instant::now();
                 self.node.store().mark_idle_logs();
                 self.node.store().note_journal_progress();
+            }
+            if erased.elapsed() >= JOURNAL_ERASURE {
+                erased = Instant::now();
+                self.node.store().erase_journal_soon();
             }
             if trusted.elapsed() >= TRUST_ROUND {
                 trusted = Instant::now();

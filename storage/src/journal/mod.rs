@@ -13,6 +13,7 @@
 //!   needed file. A file is reused only after a later record, which says that the file is not needed, is durable.
 
 pub(crate) mod codec;
+pub(crate) mod erasure;
 mod pending;
 pub mod place;
 pub mod record;
@@ -29,6 +30,7 @@ use bytes::Bytes;
 use highwater_protocol::ids::{EntryId, Index};
 
 use self::codec::{Header, encode};
+use self::erasure::EntryBytes;
 pub use self::pending::PendingChanges;
 use self::record::{Change, LogChanges, LogId};
 pub use self::replay::{MissingRecords, Replay, ReplayedLog, replay};
@@ -55,6 +57,15 @@ struct JournalFile {
     usable_after: u64,
     /// For each log, the number of truncations and the index of the newest entry or truncation in this file.
     entries: BTreeMap<LogId, (u64, Index)>,
+    entry_bytes: EntryBytes,
+}
+
+impl JournalFile {
+    /// Returns a file that has never had a record.
+    fn new(number: u64, path: PathBuf, file: Arc<dyn DiskFile>, length: u64) -> Self {
+        let entry_bytes = EntryBytes::default();
+        Self { number, path, file, length, first: 0, usable_after: 0, entries: BTreeMap::new(), entry_bytes }
+    }
 }
 
 /// The journal of a directory.
@@ -66,6 +77,10 @@ pub struct Journal {
     position: u64,
     /// The short first file ended before a spare was ready. The current one grows, so each sync has to store its length too.
     waits_for_spare: bool,
+    /// An erasure is due, and has not begun.
+    wants_erasure: bool,
+    /// An erasure has marked the current file, so the next record goes to another one.
+    must_switch: bool,
     lap: u64,
     next_lap: u64,
     /// Older files that may still be needed, oldest first.
@@ -116,6 +131,8 @@ impl Journal {
             current,
             position: 0,
             waits_for_spare: false,
+            wants_erasure: false,
+            must_switch: false,
             lap,
             next_lap,
             full: Vec::new(),
@@ -157,7 +174,11 @@ impl Journal {
 
         let (mut pieces, length) = encode(self.header(), &self.newest, logs);
         let is_full = self.position + length > self.current.length && self.position > 0;
-        if is_full || (self.waits_for_spare && self.has_spares()) {
+        if is_full || self.must_switch || (self.waits_for_spare && self.has_spares()) {
+            if !is_full {
+                // A file that was still growing must not count as a spare one later.
+                self.current.length = self.current.file.length().context("get the length of", &self.current.path)?;
+            }
             self.switch_file(length, holds_entries(logs))?;
             // The new file has another lap, and its first record has taken the sequence number.
             (pieces, _) = encode(self.header(), &self.newest, logs);
@@ -279,7 +300,7 @@ impl Journal {
     /// Adds a spare file.
     pub fn add_spare(&mut self, number: u64, file: Arc<dyn DiskFile>, length: u64) {
         let path = file_path(&self.dir, number);
-        self.free.push(JournalFile { number, path, file, length, first: 0, usable_after: 0, entries: BTreeMap::new() });
+        self.free.push(JournalFile::new(number, path, file, length));
     }
 
     /// Whether the newest record contains entries. Only another record would prove that they are durable.
@@ -308,6 +329,7 @@ impl Journal {
         self.current.file.write_at(&slices, self.position).context("write", &self.current.path)?;
 
         self.current.length = self.current.length.max(self.position + length);
+        self.current.entry_bytes.note_record(self.position..self.position + length, holds_entries(logs));
         self.position += length;
         self.sequence += 1;
         self.newest.clear();
@@ -361,6 +383,7 @@ impl Journal {
         self.full.push(before);
         self.current.length = self.current.length.max(self.file_bytes);
         self.position = 0;
+        self.must_switch = false;
 
         // A new lap sets the new records apart from what is left in the file (safety rule 6).
         self.lap = self.next_lap;
@@ -507,7 +530,7 @@ fn create_file(disk: &Arc<dyn Disk>, dir: &Path, number: u64, length: u64) -> Re
         let zeros = vec![0; usize::try_from(length).unwrap_or_default()];
         file.write_at(&[&zeros], 0).context("write", &path)?;
     }
-    Ok(JournalFile { number, path, file, length, first: 0, usable_after: 0, entries: BTreeMap::new() })
+    Ok(JournalFile::new(number, path, file, length))
 }
 
 fn file_path(dir: &Path, number: u64) -> PathBuf {
@@ -530,7 +553,10 @@ fn open_existing(disk: &Arc<dyn Disk>, dir: &Path) -> Result<Vec<JournalFile>, S
         let path = dir.join(&entry.name);
         let file = disk.open(&path, OpenMode::ReadWrite).context("open", &path)?;
         let length = file.length().context("get the length of", &path)?;
-        files.push(JournalFile { number, path, file, length, first: 0, usable_after: 0, entries: BTreeMap::new() });
+        files.push(JournalFile {
+            entry_bytes: EntryBytes::anywhere(length),
+            ..JournalFile::new(number, path, file, length)
+        });
     }
     Ok(files)
 }

@@ -41,6 +41,7 @@ impl Store {
         }
 
         self.prepare_spare()?;
+        self.continue_erasure()?;
         self.repair_indexes();
 
         // A start takes a damaged last record for a torn tail. An empty record behind it proves that it was durable.

@@ -3,6 +3,7 @@
 mod common;
 mod compaction;
 mod crash;
+mod erasure;
 mod full_disk;
 mod golden;
 mod indexes;

@@ -199,6 +199,7 @@ impl Driver {
             104..106 => self.stop_soon(),
             106..111 => self.continue_transfer(&name),
             111..112 => self.fail_write_back(&name),
+            112..113 => self.erase_journal(),
             _ => self.maintain(),
         }
     }
@@ -591,6 +592,12 @@ impl Driver {
         }
         self.count("maintenance");
         Ok(())
+    }
+
+    /// Takes enough rounds to write the first zeros.
+    fn erase_journal(&mut self) -> Result<(), StorageError> {
+        self.store.erase_journal_soon();
+        (0..4).try_for_each(|_| self.maintain())
     }
 
     /// Makes a sync of a segment fail.

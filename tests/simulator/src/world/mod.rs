@@ -70,6 +70,8 @@ const TICK_US: u64 = 50_000;
 const UPKEEP_US: u64 = 500_000;
 /// Time between two runs of retention.
 const RETENTION_US: u64 = 5 * SECOND;
+/// How often the journal erases its old entries.
+const ERASURE_US: u64 = 60 * SECOND;
 /// Replicas per partition, if there are enough nodes.
 const COPIES: usize = 3;
 /// One in this many seeds has a topic with `flush.mode=os`.
@@ -473,6 +475,9 @@ impl World {
                 // If the disk fails, the partition goes offline.
                 self.with(host, |node, clock, effects| drop(node.apply_retention(clock, effects)));
                 self.with(host, |node, clock, effects| node.roll_for_compaction(clock.wall, effects));
+                if self.now_us % ERASURE_US < RETENTION_US {
+                    self.with(host, |node, _, _| node.store().erase_journal_soon());
+                }
                 if !self.is_scheduled {
                     self.consume_again(host)?;
                     self.compact(host);
