@@ -40,6 +40,7 @@ highwater_protocol::plantable! {
     OldSubscriptionLoaded: "a subscription gets the queue of an earlier one with its name",
     QueuesBeforeUpgrade: "queues are stored before every node supports them",
     OpenProducerExpires: "a partition forgets an idle producer with an open transaction",
+    RetryingProducerForgotten: "a crowded partition counts the time before a batch as idle time of its producer",
     StaleSchemaEditStored: "the controller stores a schema that was checked against versions that have changed since",
     ReferencedVersionDeleted: "the controller deletes a version that another one references",
     ImportTakesUsedId: "an import gets an id that holds another schema",

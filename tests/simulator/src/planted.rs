@@ -86,6 +86,7 @@ const OF_TRANSACTIONS: &[(Bug, &str)] = &[
     (Bug::Storage(storage::Bug::AbortedEntryStays), "s27"),
     (Bug::Node(node::Bug::UnstableBytesWake), "s31"),
     (Bug::Core(core::Bug::OpenProducerExpires), "s34"),
+    (Bug::Core(core::Bug::RetryingProducerForgotten), "producers::a_crowded"),
     (Bug::Core(core::Bug::OldConnectionCounts), "s06"),
     (Bug::Node(node::Bug::HangingIgnored), "a_hanging"),
     (Bug::Node(node::Bug::SilentCoordinatorIgnored), "a_silent_coordinator"),

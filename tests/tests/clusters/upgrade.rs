@@ -204,7 +204,7 @@ fn upgrade(commit: &str, level: i16) {
     assert!(cluster.directory(2).join("progress").exists());
     cluster.set_program(2, &previous);
     cluster.set_arguments(2, &[]);
-    cluster.start_rejected(2, "highwater.version at level 12");
+    cluster.start_rejected(2, "highwater.version at level 13");
     cluster.set_program(2, &binary());
     cluster.set_arguments(2, &arguments);
     cluster.start_missing();

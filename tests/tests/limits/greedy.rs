@@ -1,5 +1,8 @@
 //! Valid requests that ask for too much: their cost is limited.
 
+use std::process::Command;
+use std::time::Duration;
+
 use bytes::BytesMut;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::create_partitions_request::CreatePartitionsTopic;
@@ -13,10 +16,10 @@ use highwater_protocol::records::batch::stamp_crc;
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
-use highwater_tests::calls;
 use highwater_tests::node::TestNode;
-use highwater_tests::process::{Process, Start, any_port};
+use highwater_tests::process::{Process, Start, any_port, binary};
 use highwater_tests::wire::Wire;
+use highwater_tests::{calls, wait};
 
 const MIB: u64 = 1 << 20;
 
@@ -151,8 +154,11 @@ fn a_huge_fetch_takes_little_memory() {
 /// Batches with invented producer ids: a partition remembers a limited number of producers.
 #[test]
 fn the_number_of_producers_is_limited() {
-    const MOST: i64 = 20_000;
+    const MOST: i64 = 250_000;
     const MORE: i64 = 1000;
+    if test_size::skips(test_size::Size::Long, "a quarter of a million requests") {
+        return;
+    }
     let node = TestNode::start(&[]);
     let mut wire = node.connect();
     create(&mut wire, "t", 1, &[]);
@@ -171,7 +177,7 @@ fn the_number_of_producers_is_limited() {
                 match ErrorCode::from_number(response.responses[0].partition_responses[0].error_code) {
                     ErrorCode::None => assert_eq!(refused, 0, "none is taken behind one that was refused"),
                     code => {
-                        assert_eq!(code, ErrorCode::PolicyViolation);
+                        assert_eq!(code, ErrorCode::NotEnoughReplicas);
                         refused += 1;
                     }
                 }
@@ -180,7 +186,13 @@ fn the_number_of_producers_is_limited() {
     });
     println!("{} producer ids: {refused} refused, {} MiB more", MOST + MORE, grown / MIB);
     assert_eq!(refused, MORE, "as many as are beyond the bound");
-    assert!(grown < 32 * MIB, "{grown} bytes more");
+    assert!(grown < 96 * MIB, "{grown} bytes more");
+    wait::until("health names the partition", Duration::from_secs(20), || {
+        let mut health = Command::new(binary());
+        health.args(["cluster", "health"]).env("HIGHWATER_BOOTSTRAP", node.process.kafka().to_string());
+        let output = health.output().expect("runs");
+        String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).contains("lets new producers of t-0 wait")
+    });
     create(&mut wire, "other", 1, &[]);
     let answer = calls::produce(&mut wire, "other", 0, -1, batch(Compression::None, 10)).expect("answers");
     assert_eq!(answer.error_code, 0, "other partitions are as before");

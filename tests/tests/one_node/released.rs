@@ -17,6 +17,7 @@ use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::{Header, Record};
 use highwater_tests::caller::Caller;
+use highwater_tests::node::start_and_connect;
 use highwater_tests::process::{Process, Start, any_port, binary};
 use highwater_tests::registry::{order, with};
 use highwater_tests::sasl::{self, Scram};
@@ -129,7 +130,7 @@ fn data_of_the_first_release_is_complete() {
     let status = || run(&process, &["cluster", "upgrade", "status", "--json"]);
     assert!(status().contains(r#""level":1,"#), "it could return to the old release: {}", status());
     run(&process, &["cluster", "upgrade", "finish", "--yes"]);
-    assert!(status().contains(r#""level":12,"#), "{}", status());
+    assert!(status().contains(r#""level":13,"#), "{}", status());
     assert!(run(&process, &["cluster", "upgrade", "status"]).contains("share.version is at level 2"));
     run(&process, &["user", "create", "orders"]);
 }
@@ -515,6 +516,53 @@ fn the_unfinished_ranges_of_level_12_are_complete() {
     let dir = unpacked("level-12");
     let offsets: Vec<Value> = receive(&start(dir.path())).iter().map(|record| record["offset"].clone()).collect();
     assert_eq!(offsets, (3..60).step_by(2).map(|offset| offset.to_string()).collect::<Vec<_>>());
+}
+
+/// In the archive, each of 10,001 producers has written one record. The snapshot has a time mark, and so has the log after it.
+#[test]
+fn the_producers_of_level_13_are_complete() {
+    if !archive("level-13").exists() && std::env::var_os("REWRITE").is_some() {
+        write_archive_of_level_13();
+    }
+    let dir = unpacked("level-13");
+    let (_process, mut wire) = start_and_connect(&dir.path().join("data"), &[]);
+    for producer in [10_000, 5000, 0, 10_001] {
+        assert_eq!(produce_first_record(&mut wire, producer), producer);
+    }
+}
+
+fn write_archive_of_level_13() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let data = dir.path().join("data");
+    let (mut process, mut wire) = start_and_connect(&data, &[("log.journal.file.bytes", "1048576")]);
+    run(&process, &["topic", "create", "t", "-c", "retention.ms=-1"]);
+    for producer in 0..=10_000 {
+        produce_first_record(&mut wire, producer);
+    }
+
+    let logs = std::fs::read_dir(data.join("logs")).expect("lists").map(|log| log.expect("lists").path());
+    let length = |segment: &Path| segment.metadata().map_or(0, |metadata| metadata.len());
+    let segments = logs.map(|log| log.join("00000000000000000000.log"));
+    let first = segments.max_by_key(|segment| length(segment)).expect("the topic has a log");
+    let wait_for_time_mark = |segment: &Path| {
+        let before = length(segment);
+        wait::until("a time mark is written", Duration::from_secs(30), || length(segment) > before);
+    };
+    wait_for_time_mark(&first);
+    run(&process, &["topic", "trim", "t", "--offset", "end", "--yes"]);
+    wait::until("the segment is deleted", Duration::from_secs(30), || !first.exists());
+    wait_for_time_mark(&first.with_file_name("00000000000000010001.log"));
+    process.kill();
+    pack(dir.path(), "level-13");
+}
+
+/// Sends the first record of a producer to the topic `t`, and returns its offset.
+fn produce_first_record(wire: &mut Wire, producer: i64) -> i64 {
+    let mut builder = BatchBuilder::new(Compression::None).producer(producer, 0, 0);
+    builder.push(&Record::default());
+    let answer = calls::produce(wire, "t", 0, 1, builder.build().expect("builds")).expect("answers");
+    assert_eq!(answer.error_code, 0);
+    answer.base_offset
 }
 
 /// The archive has the mirror `old`, whose source is gone, with the topic `t`, a copied group, and the promoted topic `done`.

@@ -74,6 +74,8 @@ pub struct TopicConfig {
     pub producer_expiration_ms: u64,
     /// The mirror that copies the topic, until it is promoted.
     pub mirror: Option<MirrorConfig>,
+    /// Whether `highwater.version` allows time marks, and with them more producers.
+    pub has_time_marks: bool,
 }
 
 /// What the partitions of a topic know of its mirror.
@@ -135,6 +137,7 @@ impl TopicConfig {
             tiering: TieringConfig::from_values(value),
             producer_expiration_ms,
             mirror: None,
+            has_time_marks: false,
         }
     }
 

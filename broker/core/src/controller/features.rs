@@ -44,12 +44,15 @@ const HISTORIES_LEVEL: i16 = 11;
 
 /// The level from which on the unfinished ranges of a queue may be records of their own. Older releases would take them for finished.
 const QUEUE_RANGES_LEVEL: i16 = 12;
+/// The level from which on a partition with many producers writes time marks, and remembers more of them. Older releases would leave
+/// the marks out of their snapshots, and reject all new producers.
+const TIME_MARKS_LEVEL: i16 = 13;
 /// Share groups at level 1, with dead letters at level 2.
 const SHARE: &str = "share.version";
 
 /// The features of this release, with the levels that it supports.
 pub const FEATURES: &[(&str, RangeInclusive<i16>)] =
-    &[("group.version", 0..=1), (FORMATS, 1..=QUEUE_RANGES_LEVEL), (SHARE, 0..=2), ("transaction.version", 0..=2)];
+    &[("group.version", 0..=1), (FORMATS, 1..=TIME_MARKS_LEVEL), (SHARE, 0..=2), ("transaction.version", 0..=2)];
 
 const UPGRADE: i8 = 1;
 const SAFE_DOWNGRADE: i8 = 2;
@@ -159,6 +162,11 @@ impl Image {
     /// Whether all brokers know the records of unfinished ranges.
     pub(crate) fn has_queue_ranges(&self) -> bool {
         self.has_formats(QUEUE_RANGES_LEVEL)
+    }
+
+    /// Whether all brokers know time marks.
+    pub(crate) fn has_time_marks(&self) -> bool {
+        self.has_formats(TIME_MARKS_LEVEL)
     }
 
     /// Whether the cluster is known to be at a level without journals on other disks.

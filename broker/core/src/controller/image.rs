@@ -437,7 +437,7 @@ impl Image {
     /// Returns the settings of a topic that are in force on a broker.
     pub fn topic_config(&self, topic: &str, node_id: i32, fixed: &Settings) -> TopicConfig {
         let config = self.config_with(self.settings(ResourceType::Topic, topic), node_id, fixed);
-        TopicConfig { mirror: self.mirrors.config(topic), ..config }
+        TopicConfig { mirror: self.mirrors.config(topic), has_time_marks: self.has_time_marks(), ..config }
     }
 
     /// Same, for a topic with these settings of its own.

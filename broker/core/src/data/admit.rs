@@ -5,8 +5,10 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Timestamp;
 use highwater_protocol::records::batch::{BatchHeader, stamp, stamp_create_time, stamp_log_append_time};
 
-use super::producers::{self, SequenceCheck};
-use super::{Acks, BadRecord, BatchTransaction, CROWDED_EXPIRATION_MS, DataMachine, RETRY_WINDOW_MS, Reply};
+use super::expiry::producer_limit;
+use super::limits::CROWDED_EXPIRATION_MS;
+use super::producers::SequenceCheck;
+use super::{Acks, BadRecord, BatchTransaction, DataMachine, RETRY_WINDOW_MS, Reply};
 use crate::machine::{Append, LeaderContext, Outcome, Token, Until, Wait};
 use crate::producer::ProducerIdAndEpoch;
 use crate::rejection::Rejection;
@@ -138,6 +140,17 @@ impl DataMachine {
             return reject(at_once, (code, message), position.into_iter().collect());
         }
 
+        // Removing another producer now would let a retry of that one be written twice, so the new one has to wait.
+        if header.is_idempotent() && self.producers.is_crowded() {
+            let limit = producer_limit(at);
+            if !self.producers.has_room_for(header.producer_id, limit) {
+                self.rejected_at = Some(at.now);
+                self.producer_rejected_at = Some(at.now);
+                self.expire_soon_if_crowded(at.now);
+                return reject(at_once, too_many_producers(limit), Vec::new());
+            }
+        }
+
         let is_gap = matches!(verdict, SequenceCheck::Resumed | SequenceCheck::OutOfOrder { .. });
         if is_gap && self.expects_earlier_batch(at, header) {
             return reject(at_once, earlier_batch_missing(header), Vec::new());
@@ -263,6 +276,15 @@ fn earlier_batch_missing(header: &BatchHeader) -> Rejection {
     (ErrorCode::LeaderNotAvailable, message)
 }
 
+/// Clients retry after this code, and know that the batch was not written.
+fn too_many_producers(limit: usize) -> Rejection {
+    let idle_seconds = CROWDED_EXPIRATION_MS / 1000;
+    let message = format!(
+        "the partition has reached its limit of {limit} idempotent producers, and removes those that send nothing for {idle_seconds} s: try again, and reuse producers"
+    );
+    (ErrorCode::NotEnoughReplicas, message)
+}
+
 fn sequence_error(header: &BatchHeader, verdict: SequenceCheck) -> Rejection {
     let id = header.producer_id;
     let epoch = header.producer_epoch;
@@ -281,14 +303,6 @@ fn sequence_error(header: &BatchHeader, verdict: SequenceCheck) -> Rejection {
         SequenceCheck::OutOfOrder { expected } => (
             ErrorCode::OutOfOrderSequenceNumber,
             format!("producer {id} sent sequence {sequence} in epoch {epoch}, but {expected} is next"),
-        ),
-        SequenceCheck::TooManyProducers => (
-            ErrorCode::PolicyViolation,
-            format!(
-                "the partition already has {} idempotent producers, which is the limit; producers that send nothing for {} s are removed",
-                producers::MAX_PRODUCERS,
-                CROWDED_EXPIRATION_MS / 1000
-            ),
         ),
         SequenceCheck::Next | SequenceCheck::Resumed | SequenceCheck::Duplicate(_) => {
             unreachable!("these are not rejected")

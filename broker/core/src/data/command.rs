@@ -5,6 +5,7 @@ use highwater_protocol::ids::Offset;
 use prost::Message;
 
 use super::mirror::{Mirrored, Progress, Stop};
+use super::time_marks::TimeMark;
 use crate::config::topic::FlushMode;
 use crate::manifest::{Row, Tier};
 use crate::txn::partition::SavedTransaction;
@@ -36,6 +37,9 @@ pub(super) struct Command {
     pub(super) clears_stop: bool,
     #[prost(bool, tag = "10")]
     pub(super) ends_mirror: bool,
+    /// Makes this command a time mark: at least so long has passed since the previous one. Needs `highwater.version` 13.
+    #[prost(uint64, optional, tag = "11")]
+    pub(super) elapsed_ms: Option<u64>,
 }
 
 /// A snapshot.
@@ -62,6 +66,8 @@ pub(super) struct Snapshot {
     pub(super) is_restoring: bool,
     #[prost(message, optional, tag = "10")]
     pub(super) mirror: Option<Mirrored>,
+    #[prost(message, repeated, tag = "11")]
+    pub(super) time_marks: Vec<TimeMark>,
 }
 
 #[derive(Clone, PartialEq, Message)]

@@ -7,11 +7,14 @@
 mod admit;
 mod command;
 mod copies;
+mod expiry;
 mod job;
+mod limits;
 pub mod mirror;
 mod producers;
 mod queues;
 mod tiering;
+mod time_marks;
 mod transactional;
 
 use std::sync::Arc;
@@ -26,11 +29,13 @@ use prost::Message;
 use self::admit::ProducedBatch;
 use self::command::{Command, Snapshot};
 pub use self::copies::Copies;
+use self::limits::EXPIRY_CHECK_MS;
 use self::mirror::{MirrorRequest, Mirrored, Position};
 pub use self::producers::Producer;
 use self::producers::Producers;
 use self::queues::Queues;
 pub use self::tiering::TieringRequest;
+use self::time_marks::TimeMarks;
 use crate::config::topic::{FlushMode, TopicConfig};
 use crate::controller::bucket::Beginning;
 use crate::effect::{VerificationId, WriteMarker};
@@ -41,16 +46,6 @@ use crate::queue::{QueueReply, QueueRequest};
 use crate::txn::partition::Transactions;
 use crate::txn::verification::Verifications;
 use crate::view::View;
-
-/// How often the leader checks for idle producers.
-const EXPIRY_CHECK_MS: u64 = 600_000;
-/// The same when there are many producers.
-const CROWDED_CHECK_MS: u64 = 10_000;
-/// How long a producer must be idle to be removed when there are many producers. Clients retry for less than that (Java for
-/// 2 minutes, librdkafka for 5).
-const CROWDED_EXPIRATION_MS: u64 = 360_000;
-/// Most producers that one command removes, so that it stays far below the size limit of an entry.
-const MAX_EXPIRED_PER_COMMAND: usize = 10_000;
 
 /// How long to wait for a temporarily rejected batch to come again. The previous leader may have been stopped or
 /// disconnected together with the producer.
@@ -190,6 +185,7 @@ pub struct DataMachine {
     next_offset: Offset,
     log_start: Offset,
     producers: Producers,
+    time_marks: TimeMarks,
     transactions: Transactions,
     flush_mode: FlushMode,
     manifest: Arc<Manifest>,
@@ -199,6 +195,10 @@ pub struct DataMachine {
     verifications: Verifications<ProducedBatch>,
     queues: Queues,
     next_expiry: Option<Monotonic>,
+    /// When this leader wrote its last time mark, or was elected.
+    marked_at: Option<Monotonic>,
+    /// When this leader last rejected a new producer because of their number.
+    producer_rejected_at: Option<Monotonic>,
     /// When a batch was last rejected temporarily, by this leader or, as of its election, by the previous one.
     rejected_at: Option<Monotonic>,
 }
@@ -286,6 +286,8 @@ impl Machine for DataMachine {
             self.rejected_at = Some(at.now);
         }
         self.next_expiry = Some(at.now.after_ms(EXPIRY_CHECK_MS.min(at.config.producer_expiration_ms.max(1))));
+        self.marked_at = Some(at.now);
+        self.expire_soon_if_crowded(at.now);
     }
 
     fn deposed(&mut self) {
@@ -293,6 +295,8 @@ impl Machine for DataMachine {
         self.verifications.clear();
         self.queues = Queues::default();
         self.next_expiry = None;
+        self.marked_at = None;
+        self.producer_rejected_at = None;
     }
 
     fn deadline(&self) -> Option<Monotonic> {
@@ -357,6 +361,7 @@ impl Machine for DataMachine {
             next_offset: self.next_offset.0,
             log_start: self.log_start.0,
             producers: self.producers.save(),
+            time_marks: self.time_marks.0.clone(),
             flush_mode: command::number(self.flush_mode),
             transactions: self.transactions.save(),
             rows: self.manifest.rows().iter().cloned().collect(),
@@ -386,11 +391,14 @@ impl Machine for DataMachine {
             next_offset: Offset(snapshot.next_offset),
             log_start: Offset(snapshot.log_start),
             producers: Producers::load(snapshot.producers),
+            time_marks: TimeMarks(snapshot.time_marks),
             flush_mode: command::flush_mode(snapshot.flush_mode),
             transactions: Transactions::load(snapshot.transactions),
             verifications: Verifications::default(),
             queues: Queues::default(),
             next_expiry: None,
+            marked_at: None,
+            producer_rejected_at: None,
             rejected_at: None,
         })
     }
@@ -410,32 +418,6 @@ impl DataMachine {
             self.queues.wake_for_batch(at, self.view(), out);
             // They come before the producer's answer, so that its next request finds the queue awake.
             out.replies.rotate_left(others);
-        }
-    }
-
-    /// Removes idle producers, and schedules the next check.
-    fn expire_producers(&mut self, at: &LeaderContext<'_>, out: &mut Outcome<Reply>) {
-        let mut expiration_ms = at.config.producer_expiration_ms;
-        let mut check_ms = EXPIRY_CHECK_MS;
-        if self.producers.is_crowded() {
-            expiration_ms = expiration_ms.min(CROWDED_EXPIRATION_MS);
-            check_ms = CROWDED_CHECK_MS;
-        }
-        let idle = self.producers.idle_for(&self.transactions, at.now, expiration_ms, MAX_EXPIRED_PER_COMMAND);
-
-        // If more producers are idle than one command takes, the machine stays due.
-        let pause_ms = if idle.len() == MAX_EXPIRED_PER_COMMAND { 0 } else { check_ms.min(expiration_ms.max(1)) };
-        self.next_expiry = Some(at.now.after_ms(pause_ms));
-        if !idle.is_empty() {
-            out.append = Some(Append::Command(Command::expire(idle).to_bytes()));
-        }
-    }
-
-    /// Schedules an early check for idle producers if there are many.
-    fn expire_soon_if_crowded(&mut self, now: Monotonic) {
-        if self.producers.is_crowded() {
-            let soon = now.after_ms(CROWDED_CHECK_MS);
-            self.next_expiry = Some(self.next_expiry.map_or(soon, |next| next.min(soon)));
         }
     }
 
@@ -498,6 +480,9 @@ impl DataMachine {
         }
         if let Some(mode) = command.flush_mode {
             self.flush_mode = command::flush_mode(mode);
+        }
+        if let Some(elapsed_ms) = command.elapsed_ms {
+            self.time_marks.fold(at.index, elapsed_ms);
         }
         for producer in command.expired_producers {
             self.producers.remove(producer);

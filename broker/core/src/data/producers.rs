@@ -9,6 +9,7 @@ use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Monotonic, Offset, Ti
 use highwater_protocol::records::batch::{BatchHeader, sequence_after};
 
 use super::command::{SavedBatch, SavedProducer};
+use super::limits::CROWDED_PRODUCERS;
 use crate::txn::partition::Transactions;
 
 /// Number of batches by which a retry is recognized.
@@ -16,11 +17,6 @@ const WINDOW: usize = 5;
 /// How far back a sequence number counts as old. Sequence numbers wrap around to 0, so a greater distance means that it is
 /// ahead.
 const MAX_BEFORE_WINDOW: i32 = i32::MAX / 2;
-
-/// Most producers of a partition. Each costs memory until it has been idle for long, and a client may send any producer id.
-pub(super) const MAX_PRODUCERS: usize = 20_000;
-/// From this number on, producers are removed after a shorter idle time.
-const CROWDED_PRODUCERS: usize = MAX_PRODUCERS / 2;
 
 /// How long a producer stays at least after its last transaction.
 const KEPT_AFTER_MARKER_MS: u64 = 3_600_000;
@@ -104,6 +100,8 @@ impl ProducerState {
             let records = sequence_distance(oldest.base_sequence, oldest.last_sequence).saturating_add(1);
             self.records_before_window = self.records_before_window.saturating_add(records).min(MAX_BEFORE_WINDOW);
         }
+        // Many producers send only one batch.
+        self.batches.reserve_exact(1);
         self.batches.push_back(batch);
     }
 }
@@ -125,7 +123,16 @@ pub(super) enum SequenceCheck {
     BeforeWindow,
     OldEpoch { current: i16 },
     OutOfOrder { expected: i32 },
-    TooManyProducers,
+}
+
+/// When a producer counts as idle.
+#[derive(Clone, Copy)]
+pub(super) struct IdleRule {
+    pub(super) now: Monotonic,
+    /// It is idle if this leader has had no batch of it for so long.
+    pub(super) expiration_ms: u64,
+    /// Without transactions, it is also idle if its last batch is below this index.
+    pub(super) old_below: Index,
 }
 
 #[derive(Default)]
@@ -138,12 +145,10 @@ impl Producers {
     /// Compares a batch with the window of its producer.
     ///
     /// An unknown producer may start with any sequence number: its window may have expired, and a rejection would make it
-    /// renumber records that are already in the log. A new epoch starts at 0. If there are too many producers, a new one is
-    /// rejected. Removing another one instead would let a retry of that one be written twice.
+    /// renumber records that are already in the log. A new epoch starts at 0.
     pub(super) fn check(&self, header: &BatchHeader) -> SequenceCheck {
         let Some(state) = self.known.get(&header.producer_id) else {
             return match header.base_sequence {
-                _ if self.known.len() >= MAX_PRODUCERS => SequenceCheck::TooManyProducers,
                 0 => SequenceCheck::Next,
                 _ => SequenceCheck::Resumed,
             };
@@ -207,20 +212,23 @@ impl Producers {
         self.last_active.clear();
     }
 
-    /// Returns the producers that have been idle for this long, at most `limit`. A producer with an open transaction is not
-    /// idle. One whose transaction has ended stays for at least an hour, because a repeated marker may still come.
-    pub(super) fn idle_for(
-        &self,
-        transactions: &Transactions,
-        now: Monotonic,
-        expiration_ms: u64,
-        limit: usize,
-    ) -> Vec<i64> {
-        let idle = self.known.keys().copied().filter(|id| self.is_idle(*id, transactions, now, expiration_ms));
-        idle.take(limit).collect()
+    /// Returns at most `limit` idle producers, those with the oldest batches first.
+    pub(super) fn longest_idle(&self, transactions: &Transactions, rule: IdleRule, limit: usize) -> Vec<i64> {
+        let mut idle = Vec::new();
+        for (&id, state) in &self.known {
+            let last_index = state.batches.back().map(|last| last.entry.index);
+            if self.is_idle(id, last_index, transactions, rule) {
+                idle.push((last_index, id));
+            }
+        }
+        idle.sort_unstable();
+        idle.into_iter().take(limit).map(|(_, id)| id).collect()
     }
 
-    fn is_idle(&self, id: i64, transactions: &Transactions, now: Monotonic, expiration_ms: u64) -> bool {
+    /// A producer with an open transaction is not idle. One whose transaction has ended stays for at least an hour, because a
+    /// repeated marker may still come.
+    fn is_idle(&self, id: i64, last_index: Option<Index>, transactions: &Transactions, rule: IdleRule) -> bool {
+        let IdleRule { now, expiration_ms, old_below } = rule;
         let known = transactions.get(id);
         let mut has_open_transaction = known.is_some_and(|known| known.first_offset.is_some());
         if planted!(OpenProducerExpires) {
@@ -228,6 +236,9 @@ impl Producers {
         }
         if has_open_transaction {
             return false;
+        }
+        if known.is_none() && last_index.is_some_and(|index| index < old_below) {
+            return true;
         }
 
         let expiration_ms = if known.is_some() { expiration_ms.max(KEPT_AFTER_MARKER_MS) } else { expiration_ms };
@@ -237,6 +248,11 @@ impl Producers {
     pub(super) fn remove(&mut self, producer: i64) {
         self.known.remove(&producer);
         self.last_active.remove(&producer);
+    }
+
+    /// Whether a producer is known, or fewer than `limit` are.
+    pub(super) fn has_room_for(&self, producer: i64, limit: usize) -> bool {
+        self.known.len() < limit || self.known.contains_key(&producer)
     }
 
     /// Whether there are so many producers that idle ones are removed early.

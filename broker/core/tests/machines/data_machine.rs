@@ -1,5 +1,7 @@
 //! The data machine: transcripts, and properties of its snapshots and sequence numbers.
 
+mod crowded;
+
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
@@ -43,6 +45,7 @@ struct TestPartition {
     caught_up: usize,
     settings: BTreeMap<String, String>,
     expiration_ms: u64,
+    has_time_marks: bool,
     /// The request that was decided last.
     token: Token,
     /// The last verification of each producer.
@@ -61,6 +64,7 @@ impl TestPartition {
             caught_up: 1,
             settings: BTreeMap::new(),
             expiration_ms: 86_400_000,
+            has_time_marks: true,
             token: Token(0),
             verifications: BTreeMap::new(),
         };
@@ -71,7 +75,7 @@ impl TestPartition {
     fn config(&self) -> TopicConfig {
         let default = |name: &str| find(table::TOPIC, name).and_then(|def| def.default).unwrap_or_default().to_owned();
         let value = |name: &str| self.settings.get(name).cloned().unwrap_or_else(|| default(name));
-        TopicConfig::from_values(&value, self.expiration_ms)
+        TopicConfig { has_time_marks: self.has_time_marks, ..TopicConfig::from_values(&value, self.expiration_ms) }
     }
 
     fn last(&self) -> EntryId {
@@ -397,69 +401,6 @@ fn transcripts() {
 fn a_log_starts_with_an_entry_of_the_leader() {
     let bench = TestPartition::new();
     assert_eq!(bench.last(), EntryId { index: Index(1), term: LeaderEpoch(1) });
-}
-
-/// Batches with invented producer ids, each used once, took memory without limit, because a producer is only forgotten
-/// after it has been idle for a day. Now a partition has a limit. A new producer above it is rejected with an error that
-/// clients do not retry, and producers that have been idle for longer than clients retry are removed.
-#[test]
-fn the_number_of_idempotent_producers_is_limited() {
-    const MAX: i64 = 20_000;
-    let mut bench = TestPartition::new();
-    let mut send = |machine: &mut DataMachine, now: u64, id: i64| {
-        let mut builder = BatchBuilder::new(Compression::None).producer(id, 0, 0);
-        builder.push(&Record { timestamp: WALL, ..Record::default() });
-        let batch = builder.build().expect("builds");
-        let header = validate(&batch).expect("valid");
-        let mut out = Outcome::default();
-        bench.now = now;
-        std::mem::swap(&mut bench.machine, machine);
-        bench.ask(
-            |machine, at, token| {
-                machine.decide(
-                    at,
-                    Request::Produce {
-                        batch,
-                        header,
-                        acks: Acks::All,
-                        bad_timestamps: Vec::new(),
-                        bad_schema: None,
-                        has_dead_letters: false,
-                        transaction: None,
-                    },
-                    token,
-                    &mut out,
-                );
-                if let Some(Append::Batch(taken)) = &out.append {
-                    let header = BatchHeader::decode(taken).expect("decodes");
-                    machine.fold(EntryId::default(), Entry::Batch(&header, taken));
-                }
-            },
-            7,
-        );
-        std::mem::swap(&mut bench.machine, machine);
-        match out.replies.pop() {
-            Some((_, _, Reply::Rejected { code, .. })) => Some(code),
-            _ => None,
-        }
-    };
-    let mut machine = DataMachine::default();
-    for id in 0..MAX {
-        assert_eq!(send(&mut machine, 1_000, id), None, "producer {id}");
-    }
-    assert_eq!(send(&mut machine, 2_000, MAX), Some(ErrorCode::PolicyViolation));
-    assert_eq!(send(&mut machine, 400_000, 3), None, "a retry of a known producer is accepted");
-    let due = machine.deadline().expect("many producers are checked");
-    assert!(due.0 <= 12_000, "soon: {due:?}");
-
-    let mut out = Outcome::default();
-    bench.now = 400_000;
-    std::mem::swap(&mut bench.machine, &mut machine);
-    bench.ask(|machine, at, _| machine.expire(at, &mut out), 0);
-    let Some(Append::Command(command)) = out.append else { panic!("idle producers are removed") };
-    bench.machine.fold(EntryId::default(), Entry::Command(&command));
-    let left = bench.decide(Request::DescribeProducers).matches("producer ").count();
-    assert_eq!(left, 10_000, "one command removes 10,000");
 }
 
 /// One line of a random history.

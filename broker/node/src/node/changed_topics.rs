@@ -59,6 +59,10 @@ impl<'a> ChangedTopics<'a> {
 }
 
 fn has_same_settings(before: &Image, image: &Image, node_id: i32) -> bool {
+    // The configuration of a topic also says which formats it may write.
+    if before.features != image.features {
+        return false;
+    }
     ["", &node_id.to_string()]
         .iter()
         .all(|name| before.settings(ResourceType::Broker, name) == image.settings(ResourceType::Broker, name))

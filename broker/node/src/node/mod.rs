@@ -22,6 +22,7 @@ pub(crate) mod peer_input;
 pub(crate) mod peer_list;
 pub(crate) mod periodic;
 pub(crate) mod producer_ids;
+mod producer_limit;
 mod promotions;
 pub(crate) mod queues;
 pub(crate) mod quorum;
@@ -33,6 +34,7 @@ pub(crate) mod transfer;
 pub(crate) mod trim;
 pub(crate) mod usage;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -91,6 +93,8 @@ pub struct Node {
     pub(crate) context: Arc<NodeContext>,
     pub(crate) hosting: Hosting,
     pub(crate) random: Mutex<Box<dyn FnMut() -> u64 + Send>>,
+    /// The partitions that have lately rejected a new producer.
+    at_producer_limit: Mutex<BTreeSet<String>>,
     /// When sealed segments were last verified.
     pub(crate) last_scrub: Mutex<Monotonic>,
     /// When the periodic tasks run next.
@@ -171,6 +175,7 @@ impl Node {
             context,
             hosting,
             random: Mutex::new(random),
+            at_producer_limit: Mutex::default(),
             last_scrub: Mutex::new(clock.now),
             next_tasks: Mutex::new(clock.now),
             registration: Mutex::default(),

@@ -10,6 +10,8 @@ use crate::shell::Shell;
 
 /// Most groups that the warnings of one kind name.
 const WARNED_GROUPS: usize = 20;
+/// The same for partitions.
+const WARNED_PARTITIONS: usize = 20;
 
 /// Returns all warnings of this node.
 pub(crate) fn current(shell: &Shell) -> Vec<String> {
@@ -40,6 +42,7 @@ pub(crate) fn current(shell: &Shell) -> Vec<String> {
     }
     warnings.extend(shell.metrics.disk_load.warning());
     warnings.extend(unwritten_dead_letters(shell));
+    warnings.extend(waiting_producers(shell));
     warnings.iter().map(|warning| format!("node {} {warning}", config.node_id)).chain(findings(shell)).collect()
 }
 
@@ -64,6 +67,17 @@ fn unwritten_dead_letters(shell: &Shell) -> Vec<String> {
     let warning =
         |(group, reason)| format!("cannot write the dead letters of group {group}, and keeps their records: {reason}");
     by_group.into_iter().take(WARNED_GROUPS).map(warning).collect()
+}
+
+/// Returns a warning for each of the first partitions in which new producers wait.
+fn waiting_producers(shell: &Shell) -> Vec<String> {
+    let warning = |partition| {
+        format!(
+            "lets new producers of {partition} wait, because it has too many idempotent producers: reuse producers, add \
+             partitions, or set enable.idempotence=false in those that send only once"
+        )
+    };
+    shell.node.partitions_at_producer_limit().into_iter().take(WARNED_PARTITIONS).map(warning).collect()
 }
 
 /// Logs, once at the start, what the cluster has and this node does not enforce.

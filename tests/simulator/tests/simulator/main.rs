@@ -10,6 +10,7 @@ mod members;
 mod mirror;
 mod nodes;
 mod old_copies;
+mod producers;
 mod queues;
 mod recovery;
 mod registry;

@@ -1,0 +1,74 @@
+//! Producers that live for one request.
+
+use highwater_core::controller;
+use highwater_core::controller::features::Supported;
+use highwater_core::data::{Reply, Request};
+use highwater_core::planted::Bug;
+use highwater_protocol::message::UpdateFeaturesRequest;
+use highwater_protocol::message::update_features_request::FeatureUpdateKey;
+use highwater_simulator::client::Producer;
+use highwater_simulator::ledger::{PartitionId, Violation};
+use highwater_simulator::pending_request::PendingRequest;
+use highwater_simulator::world::World;
+
+use crate::schedule::{check_run, ensure, replace_leader, restart};
+
+/// Enough producers to crowd a partition.
+const PRODUCERS: i64 = 10_001;
+/// No other client of the simulator has this producer id or a higher one.
+const FIRST_ID: i64 = 1_000_000;
+
+/// Each new leader kept all producers for another six minutes, so a rolling restart let their number grow to the limit.
+#[test]
+fn a_crowded_partition_forgets_producers_once_they_no_longer_retry() {
+    check_run(&[(Bug::RetryingProducerForgotten.into(), "written twice")], || {
+        let mut world = upgraded_cluster()?;
+        let place = world.first_place();
+        world.live(100_000)?;
+        for id in FIRST_ID..FIRST_ID + PRODUCERS {
+            submit(&mut world, place, Producer::new(id, place).request(0))?;
+        }
+
+        world.live(150_000)?;
+        replace_leader(&mut world, place)?;
+        world.live(50_000)?;
+        restart(&mut world, &[0, 1, 2])?;
+        world.live(130_000)?;
+        let retry = submit(&mut world, place, Producer::new(FIRST_ID, place).request(0))?;
+        let reply = world.response(retry)?;
+        let is_recognized = matches!(reply, Some(Reply::Appended { base_offset, .. }) if base_offset.0 == 0);
+        ensure(is_recognized, &format!("a retry is written twice: {reply:?}"))?;
+
+        world.live(100_000)?;
+        let description = submit(&mut world, place, Request::DescribeProducers)?;
+        let are_forgotten = matches!(world.response(description)?, Some(Reply::Producers(left)) if left.len() == 1);
+        ensure(are_forgotten, "idle producers stay")
+    });
+}
+
+/// Returns a cluster whose partitions were running when it reached the level of time marks.
+fn upgraded_cluster() -> Result<World, Violation> {
+    let feature = "highwater.version".to_owned();
+    let mut older = Supported::default();
+    older.0.insert(feature.clone(), 1..=12);
+    let mut world = World::new(1, 3);
+    (0..3).for_each(|host| world.install(host, older.clone()));
+    let mut world = world.scheduled()?;
+    ensure(world.configure_topic("topic0", &[("retention.ms", "-1")])?, "the setting is rejected")?;
+
+    (0..3).for_each(|host| world.install(host, Supported::default()));
+    restart(&mut world, &[0, 1, 2])?;
+    world.live(30_000)?;
+    let update = FeatureUpdateKey { feature, max_version_level: 13, ..FeatureUpdateKey::default() };
+    let request = UpdateFeaturesRequest { feature_updates: vec![update], ..UpdateFeaturesRequest::default() };
+    world.control(controller::Request::UpdateFeatures(request))?;
+    Ok(world)
+}
+
+fn submit(world: &mut World, place: PartitionId, request: Request) -> Result<PendingRequest<Reply>, Violation> {
+    let leader = world.led(place)?;
+    Ok(world.visit(leader, |node, clock, effects| {
+        let replica = node.data(place.0, place.1)?;
+        Some(Box::pin(replica.submit(request, clock, effects)))
+    }))
+}
