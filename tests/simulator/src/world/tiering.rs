@@ -59,7 +59,8 @@ impl World {
     pub(super) fn given_up(&self, place: PartitionId) -> Offset {
         let noted = self.switches.given_up.get(&place).copied().unwrap_or_default();
         // All nodes may have been down at each look since the switch.
-        if self.is_switched_off() && place.0 == self.topics[0] { noted.max(self.reach_of_bucket(place)) } else { noted }
+        let is_switched_off = self.is_switched_off() && self.topics.first() == Some(&place.0);
+        if is_switched_off { noted.max(self.reach_of_bucket(place)) } else { noted }
     }
 
     /// Brings the topics into the state that the operator wants, and sometimes wants another.
