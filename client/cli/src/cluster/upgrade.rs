@@ -15,7 +15,7 @@ use crate::{confirm, output};
 /// How long a broker may take to name its levels.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// What each level of `highwater.version` allows, from 2 on.
-const FEATURES: [&str; 9] = [
+const FEATURES: [&str; 12] = [
     "users, ACLs and quotas",
     "transactions",
     "adding, draining, removing and balancing nodes",
@@ -25,6 +25,9 @@ const FEATURES: [&str; 9] = [
     "tiered storage and backups",
     "mirrors",
     "the journal on its own disk",
+    "earlier backups",
+    "cheaper acknowledgements of queues",
+    "more idempotent producers in a partition",
 ];
 /// The features of Kafka that an upgrade raises too, with their names in JSON. They can be lowered again.
 const KAFKA_FEATURES: [(&str, &str); 2] =
