@@ -22,14 +22,22 @@ pub const SYNC_BYTES: u64 = 64 << 20;
 pub const PIECE_TIME: Duration = Duration::from_millis(10);
 /// Background work that has waited this long for a flush gets another window.
 pub const FLUSH_PRIORITY_TIME: Duration = Duration::from_millis(100);
+/// While producers need the disk, work that can wait gets one piece in this time.
+pub const YIELDING_PIECE_TIME: Duration = Duration::from_millis(25);
+/// For how long a flush or a piece of work shows who uses the disk.
+pub const DISK_MEMORY: Duration = Duration::from_millis(200);
 /// The least bytes of background work that may be at the device at a time.
 pub const LEAST_WINDOW_BYTES: u64 = 256 << 10;
 /// The most of them.
 pub const LARGEST_WINDOW_BYTES: u64 = 64 << 20;
 /// A shorter read or write costs as much as this. Write-back leaves logs with fewer dirty bytes to their next sync.
 pub const OPERATION_BYTES: u64 = 32 << 10;
+/// A read from the device fetches at least so many bytes, because the next ones are usually wanted too.
+pub const LEAST_COLD_READ_BYTES: usize = 128 << 10;
 /// Write-back begins above so many pieces of dirty bytes. The kernel may write those at any time, all at once.
 pub const DIRTY_PIECES: u64 = 4;
+/// With so many more, work that can wait gives way.
+pub const LAGGING_PIECES: u64 = 8;
 /// With so many more, write-back is behind.
 pub const BEHIND_PIECES: u64 = 24;
 /// At the limit of unsynced bytes, a piece of write-back is as large as so many others.

@@ -8,7 +8,7 @@ use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Once, OnceLock};
 use std::time::UNIX_EPOCH;
 
 use highwater_protocol::ids::Timestamp;
@@ -17,8 +17,9 @@ use rustix::io::{Errno, ReadWriteFlags};
 
 use super::write_back::write_back;
 use super::{DirEntry, Disk, DiskFile, OpenMode, Space, WriteBack, map};
+use crate::limits::LEAST_COLD_READ_BYTES;
 
-/// Distance of the bytes that are probed to see whether a range is in memory. The kernel reads ahead by as much.
+/// Distance of the bytes that are probed to see whether a range is in memory.
 const PROBE_STEP: u64 = 64 * 1024;
 
 /// The length of one request for cold bytes. A cloud's volume counts this much as one operation.
@@ -158,15 +159,25 @@ struct OsFile {
     lacks_nowait: AtomicBool,
     /// Whether the file system is tmpfs, which is always in memory.
     is_tmpfs: OnceLock<bool>,
+    stopped_read_ahead: Once,
 }
 
 impl OsFile {
     fn new(file: File) -> Self {
-        Self { file, lacks_nowait: AtomicBool::new(false), is_tmpfs: OnceLock::new() }
+        Self { file, lacks_nowait: AtomicBool::new(false), is_tmpfs: OnceLock::new(), stopped_read_ahead: Once::new() }
+    }
+
+    /// The kernel would read megabytes ahead in each file, past the queue, and flushes would wait behind them.
+    fn stop_read_ahead(&self) {
+        self.stopped_read_ahead.call_once(|| {
+            // This is only advice.
+            let _ = fadvise(&self.file, 0, None, Advice::Random);
+        });
     }
 
     /// Reads only bytes that are in memory. `None` if the file system does not support that.
     fn read_nowait(&self, buffer: &mut [u8], position: u64) -> Option<usize> {
+        self.stop_read_ahead();
         if self.lacks_nowait.load(Ordering::Relaxed) {
             return None;
         }
@@ -212,26 +223,14 @@ impl DiskFile for OsFile {
     }
 
     fn read_cold(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
-        // Short reads need the kernel's read-ahead, which is short then too.
-        if buffer.len() as u64 <= PROBE_STEP {
-            return self.read_at(buffer, position);
-        }
-
-        // After a long read, the kernel would read as much again. It does not for pages that were requested in advance.
-        for start in (0..buffer.len()).step_by(COLD_REQUEST_BYTES) {
-            let length = COLD_REQUEST_BYTES.min(buffer.len() - start);
-            // This is only advice: without it, the reads below fetch the bytes.
+        let wanted = buffer.len().max(LEAST_COLD_READ_BYTES);
+        for start in (0..wanted).step_by(COLD_REQUEST_BYTES) {
+            let length = COLD_REQUEST_BYTES.min(wanted - start);
+            // This is only advice: without it, the read below fetches the bytes.
             let _ = fadvise(&self.file, position + start as u64, NonZeroU64::new(length as u64), Advice::WillNeed);
         }
-        let mut done = 0;
-        for part in buffer.chunks_mut(PROBE_STEP as usize) {
-            let count = self.read_at(part, position + done as u64)?;
-            done += count;
-            if count < part.len() {
-                break;
-            }
-        }
-        Ok(done)
+        self.stop_read_ahead();
+        self.read_at(buffer, position)
     }
 
     fn read_resident(&self, buffer: &mut [u8], position: u64) -> bool {

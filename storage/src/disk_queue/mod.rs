@@ -19,7 +19,10 @@ use parking_lot::{Condvar, Mutex};
 use self::window::Window;
 pub use self::work::DiskWork;
 use crate::disk::{DiskFile, WriteBack};
-use crate::limits::{FLUSH_PRIORITY_TIME, LARGEST_WINDOW_BYTES, OPERATION_BYTES};
+use crate::limits::{
+    DISK_MEMORY, FLUSH_PRIORITY_TIME, LARGEST_WINDOW_BYTES, LEAST_COLD_READ_BYTES, OPERATION_BYTES, PIECE_TIME,
+    YIELDING_PIECE_TIME,
+};
 use crate::scheduler::{Blocking, PlainThreads, Scheduler};
 
 const KINDS: usize = DiskWork::ALL.len();
@@ -49,6 +52,17 @@ struct State {
     running_bytes: u64,
     /// The bytes of the pieces that the running flush has found at the device, and of those begun since.
     begun_during_flush: Option<u64>,
+    /// When the last piece ended, and since when pieces have followed each other without a pause.
+    last_ended: Duration,
+    busy_since: Duration,
+    /// Write-back needs more of the disk than its turns give it.
+    is_write_back_lagging: bool,
+    /// Until when the flushes count as needing all of the disk.
+    flushes_fill_until: Duration,
+    /// When the next piece of work that gives way may begin.
+    next_yielding_turn: Duration,
+    /// Until when work counts as running that could give way, and does not.
+    has_spare_until: Duration,
     /// The threads that wait, by kind.
     lines: [VecDeque<Arc<Condvar>>; KINDS],
     /// The kind that had the last turn.
@@ -75,6 +89,12 @@ impl DiskQueue {
             running_pieces: 0,
             running_bytes: 0,
             begun_during_flush: None,
+            last_ended: Duration::ZERO,
+            busy_since: Duration::ZERO,
+            is_write_back_lagging: false,
+            flushes_fill_until: Duration::ZERO,
+            next_yielding_turn: Duration::ZERO,
+            has_spare_until: Duration::ZERO,
             lines: Default::default(),
             last_kind: 0,
             uses: Default::default(),
@@ -106,6 +126,20 @@ impl DiskQueue {
         FlushPriority(self)
     }
 
+    /// Says that the flushes need all of the disk, so that work which can wait gives way for a moment.
+    pub fn note_full_disk(&self) {
+        self.state.lock().flushes_fill_until = self.scheduler.now() + DISK_MEMORY;
+    }
+
+    /// Whether work that can wait has just run without giving way. Then a slow flush does not show a full disk.
+    pub fn has_work_to_spare(&self) -> bool {
+        self.scheduler.now() < self.state.lock().has_spare_until
+    }
+
+    pub(crate) fn set_write_back_lagging(&self, is_lagging: bool) {
+        self.state.lock().is_write_back_lagging = is_lagging;
+    }
+
     /// The size that the next piece should have.
     pub(crate) fn piece_bytes(&self) -> u64 {
         self.window_bytes() / PIECES
@@ -118,6 +152,14 @@ impl DiskQueue {
         let waiter = Arc::new(Condvar::new());
 
         let mut state = self.state.lock();
+        // A disk whose clock stands still takes no time.
+        if work.can_wait() && !asked.is_zero() {
+            let pause = state.pause_before(bytes, asked);
+            if !pause.is_zero() {
+                waiter.wait_for(&mut state, pause);
+            }
+        }
+
         let is_whole_piece = bytes >= state.window.bytes() / PIECES;
         state.lines[work as usize].push_back(Arc::clone(&waiter));
         while !(state.is_next(&waiter) && state.has_room_for(bytes)) {
@@ -130,6 +172,9 @@ impl DiskQueue {
         let began = self.scheduler.now();
         state.lines[work as usize].pop_front();
         state.last_kind = work as usize;
+        if state.running_pieces == 0 && began > state.last_ended + PIECE_TIME / 2 {
+            state.busy_since = began;
+        }
         state.running_pieces += 1;
         state.running_bytes += bytes;
         state.begun_during_flush = state.begun_during_flush.map(|begun| begun + bytes);
@@ -144,7 +189,7 @@ impl DiskQueue {
             let mut done = 0;
             while done < buffer.len() {
                 let length = (buffer.len() - done).min(self.piece_bytes() as usize);
-                let _turn = self.turn(DiskWork::of_reads(), length as u64);
+                let _turn = self.turn(DiskWork::of_reads(), length.max(LEAST_COLD_READ_BYTES) as u64);
                 let count = file.read_cold(&mut buffer[done..done + length], position + done as u64)?;
                 done += count;
                 if count < length {
@@ -175,6 +220,18 @@ impl Default for DiskQueue {
 }
 
 impl State {
+    /// Returns how long a piece of work that can wait leaves the disk to the writes of producers.
+    fn pause_before(&mut self, bytes: u64, now: Duration) -> Duration {
+        if !self.is_write_back_lagging && self.flushes_fill_until <= now {
+            self.has_spare_until = now + DISK_MEMORY;
+            return Duration::ZERO;
+        }
+        let turn = self.next_yielding_turn.max(now);
+        let part_of_piece = (bytes * PIECES) as f64 / self.window.bytes() as f64;
+        self.next_yielding_turn = turn + YIELDING_PIECE_TIME.mul_f64(part_of_piece.min(1.0));
+        turn - now
+    }
+
     /// Kinds take turns, and the threads of a kind keep their order.
     fn next(&self) -> Option<&Arc<Condvar>> {
         (1..=KINDS).find_map(|step| self.lines[(self.last_kind + step) % KINDS].front())
@@ -214,7 +271,10 @@ impl Drop for Turn<'_> {
         state.running_bytes -= self.bytes;
         state.uses[self.work as usize].busy += took;
 
-        let was_limit = self.is_whole_piece || state.next().is_some();
+        // Work that is done in a moment needs no larger pieces, and says little: a cloud's volume is quicker after each pause.
+        state.last_ended = self.began + took;
+        let is_lasting = state.last_ended >= state.busy_since + PIECE_TIME;
+        let was_limit = is_lasting && (self.is_whole_piece || state.next().is_some());
         state.window.record_piece(took, was_limit);
         state.wake_next();
     }

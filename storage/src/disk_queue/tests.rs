@@ -88,3 +88,19 @@ fn one_window_begins_during_a_flush_unless_that_hangs() {
     drop(flush);
     assert_eq!([(); 4].map(|()| has_room_after_a_piece()), [true; 4]);
 }
+
+#[test]
+fn reads_give_way_only_while_producers_need_the_disk() {
+    let queue = DiskQueue::new(Arc::new(PlainThreads), LEAST_WINDOW_BYTES);
+    let piece_bytes = queue.piece_bytes();
+    let pauses = |bytes, now| [(); 3].map(|()| queue.state.lock().pause_before(bytes, now).as_millis());
+    queue.note_full_disk();
+    assert_eq!(pauses(piece_bytes, Duration::ZERO), [0, 25, 50]);
+    queue.set_write_back_lagging(true);
+    assert_eq!(pauses(piece_bytes / 4, DISK_MEMORY), [0, 6, 12]);
+    assert!(!queue.has_work_to_spare());
+
+    queue.set_write_back_lagging(false);
+    assert_eq!(pauses(piece_bytes, DISK_MEMORY), [0; 3]);
+    assert!(queue.has_work_to_spare());
+}

@@ -46,6 +46,11 @@ impl DiskWork {
         job()
     }
 
+    /// Whether it should give way to the writes of producers. A commit may wait for replication, and the scrub has a low rate anyway.
+    pub(super) fn can_wait(self) -> bool {
+        matches!(self, Self::Read | Self::ReadAhead | Self::Compaction | Self::Upload)
+    }
+
     /// The kind for which this thread reads.
     pub(crate) fn of_reads() -> Self {
         READS_FOR.get()

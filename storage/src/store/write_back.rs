@@ -12,7 +12,7 @@ use crate::disk_queue::DiskWork;
 use crate::error::StorageError;
 use crate::journal::record::Checkpoint;
 use crate::limits::{
-    BEHIND_PIECES, DIRTY_PIECES, OPERATION_BYTES, PARALLEL_SYNC_LOGS, URGENT_PIECES, WRITE_BACK_PASSES,
+    BEHIND_PIECES, DIRTY_PIECES, LAGGING_PIECES, OPERATION_BYTES, PARALLEL_SYNC_LOGS, URGENT_PIECES, WRITE_BACK_PASSES,
 };
 use crate::log::LogHandle;
 use crate::parallel::map_in_parallel;
@@ -40,6 +40,7 @@ impl Store {
         }
         let dirty_bytes: u64 = logs.iter().map(|(bytes, _)| bytes).sum();
         self.is_write_back_behind.store(dirty_bytes > allowed + BEHIND_PIECES * piece_bytes, Ordering::Relaxed);
+        self.disk_queue().set_write_back_lagging(dirty_bytes > allowed + LAGGING_PIECES * piece_bytes);
         if dirty_bytes <= allowed {
             return false;
         }

@@ -82,6 +82,8 @@ pub struct FlushReport {
 pub(crate) struct FlushQueue {
     waiting: Mutex<Vec<FlushRequest>>,
     bytes: AtomicUsize,
+    /// The number of all flushes of entries so far, and their bytes.
+    totals: Mutex<(u64, u64)>,
     /// The bytes of all requests so far.
     appended_bytes: AtomicU64,
     /// When that count last passed a multiple of [`SILENCE_BYTES`].
@@ -99,6 +101,7 @@ impl FlushQueue {
         Self {
             waiting: Mutex::default(),
             bytes: AtomicUsize::new(0),
+            totals: Mutex::default(),
             appended_bytes: AtomicU64::new(0),
             silent_since: Mutex::default(),
             scheduler,
@@ -134,6 +137,10 @@ impl FlushQueue {
 
     pub(crate) fn bytes(&self) -> usize {
         self.bytes.load(Ordering::Acquire)
+    }
+
+    pub(crate) fn totals(&self) -> (u64, u64) {
+        *self.totals.lock()
     }
 
     pub(crate) fn appended_bytes(&self) -> u64 {
@@ -206,6 +213,11 @@ impl FlushQueue {
         drop(priority);
         let counted = self.bytes.fetch_sub(bytes, Ordering::AcqRel);
         assert!(counted >= bytes, "{bytes} bytes were flushed, but only {counted} were queued");
+        if bytes > 0 {
+            let (count, total_bytes) = &mut *self.totals.lock();
+            *count += 1;
+            *total_bytes += bytes as u64;
+        }
         let silence = self.scheduler.now().saturating_sub(*self.silent_since.lock());
         let report = FlushReport { writes, logs: waiting.len(), bytes, segments_synced, journalled_bytes, silence };
 
@@ -242,7 +254,21 @@ impl FlushQueue {
     pub(crate) fn record_time(&self, store: &Store, report: &FlushReport, took: Duration) -> bool {
         let FlushReport { bytes, journalled_bytes, silence, .. } = *report;
         let is_write_back_behind = store.is_write_back_behind();
-        self.rule.lock().record(FlushTiming { bytes, journalled_bytes, took, silence, is_write_back_behind })
+        let has_work_to_spare = store.disk_queue().has_work_to_spare();
+
+        let mut rule = self.rule.lock();
+        let should_grow = rule.record(FlushTiming {
+            bytes,
+            journalled_bytes,
+            took,
+            silence,
+            is_write_back_behind,
+            has_work_to_spare,
+        });
+        if rule.is_disk_the_limit() && !store.has_journal_apart() {
+            store.disk_queue().note_full_disk();
+        }
+        should_grow
     }
 
     pub(crate) fn is_disk_the_limit(&self) -> bool {

@@ -31,6 +31,8 @@ pub(crate) struct FlushTiming {
     /// For how long next to nothing had been appended at its end.
     pub(crate) silence: Duration,
     pub(crate) is_write_back_behind: bool,
+    /// Reads ran beside it, and did not give way.
+    pub(crate) has_work_to_spare: bool,
 }
 
 pub(crate) struct FlushRule {
@@ -55,7 +57,9 @@ impl FlushRule {
         // Syncs and waits make flushes large and slow under any load, so that alone proves nothing. But a load that the disk can
         // bear keeps arriving, while producers that it holds back fall silent.
         let wants_more = flush.silence >= flush.took / 3 || flush.is_write_back_behind;
-        let was_full = (was_slow && wants_more) || (was_large && flush.took >= LONG_FLUSH);
+        let seemed_full = (was_slow && wants_more) || (was_large && flush.took >= LONG_FLUSH);
+        // Syncs beside reads are slow enough to keep themselves going. The reads give way first, once write-back lags.
+        let was_full = seemed_full && !flush.has_work_to_spare;
         let points = if flush.took >= LONG_FLUSH / 4 { 2 } else { 1 };
         self.score = if was_full { HIGHEST_SCORE.min(self.score + points) } else { self.score * 3 / 4 };
         was_slow && wants_more && self.is_disk_the_limit()
@@ -137,6 +141,13 @@ mod tests {
         let behind = FlushTiming { is_write_back_behind: true, ..steady(800, 10_000) };
         assert_eq!(after(&[(6, behind)], &[64]), (vec![64], true));
         assert_eq!(after(&[(1, steady(1, 300)), (6, steady(4000, 45_000))], &[64]), (vec![64], false));
+    }
+
+    /// Beside a consumer of old records, flushes began to sync segments, and small writes then took half a second.
+    #[test]
+    fn a_disk_is_not_the_limit_while_reads_could_give_way() {
+        let beside_reads = FlushTiming { has_work_to_spare: true, ..awaited(2000, 50_000) };
+        assert_eq!(after(&[(99, beside_reads)], &[64]), (vec![], false));
     }
 
     #[test]
