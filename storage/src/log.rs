@@ -4,6 +4,7 @@
 //! [`crate::reader::LogReader`] and never wait for the owner.
 
 mod ages;
+mod start_point;
 mod truncation;
 
 use std::path::Path;
@@ -13,6 +14,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use bytes::Bytes;
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Offset};
 
+pub use self::start_point::StartPoint;
 pub use self::truncation::Truncation;
 use crate::damage::Damage;
 use crate::disk::{OpenMode, WHOLE_FILE, WriteBack};

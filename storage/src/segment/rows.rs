@@ -132,7 +132,14 @@ impl SegmentContent {
     /// Notes the present end as one to write an index for, if enough was added since the last one.
     pub(super) fn note_index_due(&mut self) {
         let is_due = self.end >= self.index.tried_at + INDEX_EVERY || self.index.added >= RECENT_INDEX_ITEMS;
-        if is_due && self.index.due.is_none() {
+        if is_due {
+            self.request_index();
+        }
+    }
+
+    /// Has the next sync write an index up to the present end.
+    pub(crate) fn request_index(&mut self) {
+        if self.index.due.is_none() && self.end > self.index.tried_at {
             self.index.due = Some(self.summary());
         }
     }
