@@ -1,6 +1,7 @@
-"""The case of three nodes with a delay between them. Each node is behind a proxy (benches/src/bin/delay.rs); clients connect directly."""
+"""The cases of three nodes with a delay between them. Each node is behind a proxy (benches/src/bin/delay.rs); clients connect directly."""
 
 import contextlib
+import functools
 import json
 import os
 import re
@@ -12,7 +13,8 @@ import urllib.request
 from collections.abc import Iterator
 
 from brokers import DATA, Build, Highwater
-from case import P50, P99, Case, Figures, Goal
+from case import MB_S, P50, P99, Case, Figures, Goal, relative
+from headline import REPLICATED
 from load import profiled, run, single_records
 
 # In each direction.
@@ -24,12 +26,12 @@ FLUSHES = 200
 
 
 @contextlib.contextmanager
-def proxies(broker: Highwater) -> Iterator[None]:
+def proxies(broker: Highwater, delay_us: int = DELAY_US) -> Iterator[None]:
     """Starts a proxy for each node, and one more to measure the round trip."""
     broker.has_proxies = True
     with contextlib.ExitStack() as running:
         for node in range(1, broker.nodes + 2):
-            command = [Build.program("delay"), "proxy", broker.proxy_address(node), broker.peer_address(node), "--microseconds", str(DELAY_US)]
+            command = [Build.program("delay"), "proxy", broker.proxy_address(node), broker.peer_address(node), "--microseconds", str(delay_us)]
             proxy = running.enter_context(subprocess.Popen(command, stdout=subprocess.PIPE))
             running.callback(proxy.kill)
             if not (proxy.stdout and proxy.stdout.readline()):
@@ -95,3 +97,12 @@ CASE = Case(
     nodes=3, has_rival=False, has_before=True, keeps_servers=True, surroundings=proxies,
     goals=(Goal(P50, f"≤ round trip + bare flush + {ALLOWANCE_MS}", limit),),
 )  # fmt: skip
+RATES = [
+    REPLICATED._replace(
+        name=f"three nodes, a round trip of {round_trip_ms} ms, 48 partitions",
+        surroundings=functools.partial(proxies, delay_us=round_trip_ms * 500),
+        has_ceiling=False,
+        goals=(relative(MB_S, 1, "before"),),
+    )
+    for round_trip_ms in (2, 50)
+]
