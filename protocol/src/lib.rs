@@ -14,6 +14,7 @@ pub mod frame;
 pub mod ids;
 pub mod message;
 pub mod mirror;
+pub mod node_fault;
 pub mod node_operation;
 mod planted;
 pub mod queue;

@@ -21,13 +21,16 @@ use crate::{calls, http, wait};
 const FEW_COORDINATORS: &[(&str, &str)] =
     &[("offsets.topic.num.partitions", "6"), ("transaction.state.log.num.partitions", "6")];
 
-/// What nodes may warn of in any test: a busy host holds up their heartbeats and their flushes, too.
+/// What nodes may warn of in any test: a busy host holds up their heartbeats, connections and flushes, too.
 const ON_A_BUSY_HOST: &[&str] = &[
     "node is silent",
     "fencing a silent node",
     "a majority of the replicas does not answer",
     "this node is stuck",
     "a flush is stuck",
+    "its disk is much slower",
+    "but entries do not",
+    "its links with other nodes are broken",
 ];
 
 /// Every node has its own address, so all can use the same ports.

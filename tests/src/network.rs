@@ -22,6 +22,7 @@ add table inet faults
 add set inet faults unheard { type ipv4_addr; }
 add set inet faults untold { type ipv4_addr; }
 add chain inet faults input { type filter hook input priority 0; }
+add chain inet faults matches { type filter hook input priority 0; }
 add chain inet faults output { type filter hook output priority 0; }
 add rule inet faults input ip saddr @unheard drop
 add rule inet faults output ip daddr @untold drop
@@ -106,6 +107,22 @@ impl Network {
         self.forbid(node, "untold", to);
     }
 
+    /// Drops the packets to a node that match a condition of nftables.
+    pub fn drop_if(&self, node: usize, condition: &str) {
+        self.filter(node, &format!("add rule inet faults matches {condition} drop"));
+    }
+
+    /// Has a node send packets as a network card does. Otherwise a virtual link carries many as one.
+    pub fn send_single_packets(&self, node: usize) {
+        run(&mut ip(&format!("-n {} link set eth0 gso_max_segs 1", self.namespace(&node.to_string()))));
+    }
+
+    /// Limits what a node sends to so many kbit/s.
+    pub fn limit(&self, node: usize, kbit: u32) {
+        let limit = format!("qdisc replace dev eth0 root tbf rate {kbit}kbit burst 64kb latency 100ms");
+        run(as_root("tc").args(["-n", &self.namespace(&node.to_string())]).args(limit.split(' ')));
+    }
+
     fn forbid(&self, node: usize, set: &str, addresses: &[IpAddr]) {
         for address in addresses {
             self.filter(node, &format!("add element inet faults {set} {{ {address} }}"));
@@ -114,7 +131,7 @@ impl Network {
 
     /// Drops no more packets.
     pub fn heal(&self) {
-        let all = "flush set inet faults unheard\nflush set inet faults untold";
+        let all = "flush set inet faults unheard\nflush set inet faults untold\nflush chain inet faults matches";
         (0..self.nodes).for_each(|node| self.filter(node, all));
     }
 

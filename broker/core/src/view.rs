@@ -13,6 +13,11 @@ pub trait ReaderView: Clone + Send + Sync {
         None
     }
 
+    /// Returns the offset after the last committed record, if the log has offsets.
+    fn high_watermark(&self) -> Option<Offset> {
+        None
+    }
+
     /// Asserts the invariant of the view, before it is published.
     fn assert_offsets_in_order(&self) {}
 }
@@ -35,6 +40,10 @@ pub struct View {
 impl ReaderView for View {
     fn unstable_from(&self) -> Option<Offset> {
         (self.last_stable_offset < self.high_watermark).then_some(self.last_stable_offset)
+    }
+
+    fn high_watermark(&self) -> Option<Offset> {
+        Some(self.high_watermark)
     }
 
     fn assert_offsets_in_order(&self) {

@@ -1,7 +1,7 @@
 //! What all replicas of a node share.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, OnceLock, Weak};
 
 use highwater_core::controller::image::LogEnd;
@@ -15,13 +15,15 @@ use uuid::Uuid;
 use crate::base::cold_reads::ColdReads;
 use crate::base::deadlines::Deadlines;
 use crate::base::flush::{FlushQueue, FlushTarget};
+use crate::base::ids::PartitionId;
 use crate::base::options::NodeOptions;
 use crate::cluster::events::ReplicaProblems;
 use crate::cluster::heartbeats::Heartbeats;
 use crate::cluster::leader_watchers::LeaderWatchers;
 use crate::cluster::leaders::Leaders;
 use crate::cluster::progress::Progress;
-use crate::limits::REPLICA_LAG_MS;
+use crate::cluster::reports::Reports;
+use crate::limits::{REPLICA_LAG_MS, START_POINT_FACTOR};
 use crate::peer::effects::PendingEffects;
 use crate::peer::queue::PeerQueues;
 use crate::peer::requests::PeerRequests;
@@ -53,11 +55,18 @@ pub(crate) struct NodeContext {
     pub(crate) cold_reads: ColdReads,
     /// Snapshots of applied rolls that are not yet saved to disk, and would be kept there.
     pub(crate) snapshots: Mutex<BTreeMap<LogId, Vec<Snapshot>>>,
+    /// The bytes by which partitions have grown since their start points.
+    pub(crate) growth: Mutex<BTreeMap<PartitionId, usize>>,
+    /// Partitions report that in steps of at least so many bytes.
+    pub(crate) growth_step_bytes: usize,
     /// Seed of the random election timeouts.
     pub(crate) election_seed: u64,
     pub(crate) peers: PeerQueues,
     pub(crate) leaders: Leaders,
     pub(crate) heartbeats: Heartbeats,
+    pub(crate) reports: Reports,
+    /// The node is about to stop: it transfers its leaderships, accepts none, and acknowledges only what is committed.
+    pub(crate) is_stopping: AtomicBool,
     pub(crate) progress: Progress,
     /// A follower that lacks entries committed this many ms ago is not in sync.
     pub(crate) lag_ms: u64,
@@ -89,10 +98,14 @@ impl NodeContext {
             deadlines: Deadlines::default(),
             cold_reads: ColdReads::default(),
             snapshots: Mutex::default(),
+            growth: Mutex::default(),
+            growth_step_bytes: START_POINT_FACTOR * options.least_segment_sync_bytes,
             election_seed,
             peers: PeerQueues::default(),
             leaders: Leaders::new(options.node_id),
             heartbeats: Heartbeats::new(incarnation),
+            reports: Reports::new(options.node_id),
+            is_stopping: AtomicBool::new(false),
             progress,
             lag_ms: lag_ms.unwrap_or(REPLICA_LAG_MS),
             requests: PeerRequests::default(),

@@ -36,11 +36,59 @@ pub const RAFT_MESSAGE_BYTES: u64 = 1024 * 1024;
 /// and each takes memory even without its data.
 pub const RAFT_COMMITTED_BYTES: u64 = 1024 * 1024;
 
-/// Largest number of unanswered Raft messages to one peer.
-pub const RAFT_INFLIGHT_MESSAGES: usize = 64;
+/// The bytes of entries that may always be on their way to a node.
+pub const LEAST_PEER_WINDOW_BYTES: u64 = 512 << 10;
 
-/// Largest number of bytes queued for one node. Raft messages beyond it are dropped, and Raft sends them again.
-pub const PEER_QUEUE_BYTES: usize = 64 * 1024 * 1024;
+/// The most of them. This fills a link of 10 Gbit/s with a round trip of 50 ms.
+pub const LARGEST_PEER_WINDOW_BYTES: u64 = 64 << 20;
+
+/// A window grows by what was confirmed in a round trip and so many ticks. An entry may wait for two long flushes of its follower.
+pub const PEER_WINDOW_TICKS: usize = 6;
+
+/// A longer round trip counts as this one.
+pub const LONGEST_ROUND_TRIP_TICKS: usize = 20;
+
+/// Most reads for one follower under a replica's lock. Their confirmations lead to the next ones.
+pub const READS_PER_STEP: usize = 2;
+
+/// A follower that has not responded for so many ticks loses its room in the window.
+pub const SILENT_FOLLOWER_TICKS: u32 = 30;
+
+/// Entries that are not confirmed or committed within so many ticks are late.
+pub const UNCONFIRMED_TICKS: u32 = 10;
+
+/// A node gets its leaderships back only so many ticks after it has caught up. Other leaders may still be sending to it.
+pub const CAUGHT_UP_TICKS: usize = 60;
+
+/// The size of a test of a link: more than a jumbo frame.
+pub const LINK_TEST_BYTES: usize = 10_000;
+
+/// Least ticks between two such tests.
+pub const LINK_TEST_TICKS: u32 = 10;
+
+/// The same while the link delivers other bytes.
+pub const BUSY_LINK_TEST_TICKS: u32 = 100;
+
+/// A link that delivers no byte for so many ticks of a test is stalled.
+pub const STALLED_LINK_TICKS: u32 = 60;
+
+/// A node acts on a broken link after so many ticks. By then the others have tested their own.
+pub const BROKEN_LINK_TICKS: u32 = 80;
+
+/// Disks are compared by their flushes of so many ticks.
+pub const DISK_WATCH_TICKS: usize = 30;
+
+/// A disk counts as slow for this long after the last comparison that showed it.
+pub const SLOW_DISK_NAMED_MS: u64 = 5000;
+
+/// A node that was set aside for the first time leads again after it has been well for this long.
+pub const FIRST_SET_ASIDE_MS: u64 = 15_000;
+
+/// The same after many repeats. They are forgotten once it has led for this long.
+pub const LONGEST_SET_ASIDE_MS: u64 = 960_000;
+
+/// Frames without entries are dropped while so many bytes wait for their connection.
+pub const PEER_QUEUE_BYTES: usize = 2 * LARGEST_PEER_WINDOW_BYTES as usize;
 
 /// Largest frame between nodes. One entry can be as large as a client's request.
 pub const PEER_FRAME_BYTES: usize = 256 * 1024 * 1024;
@@ -176,6 +224,12 @@ pub const COMPACTION_ROLL_PART: u64 = 10;
 
 /// Smallest number of bytes that one scrub verifies, unless the configured rate is lower.
 pub const SCRUB_BYTES: u64 = 256 * 1024;
+
+/// A partition gets a new start point only after it has grown by this many times [`LEAST_SEGMENT_SYNC_BYTES`]: 1 MiB.
+pub const START_POINT_FACTOR: usize = 128;
+
+/// It must also have grown by this many times the size of its last one.
+pub const BYTES_PER_START_POINT_BYTE: usize = 64;
 
 /// Snapshots kept per machine: the newest, and the one before it while the newest is being replaced.
 pub const SNAPSHOTS_KEPT: usize = 2;

@@ -86,6 +86,18 @@ fn write_nodes(page: &mut Page, shell: &Shell) {
     for peer in image.brokers.keys().filter(|node_id| **node_id != node.identity().node_id) {
         page.sample("highwater_peer_silent", &format!("peer=\"{peer}\""), u8::from(!node.is_alive(*peer)));
     }
+    let help = "1 if this node leaves its leaderships to others because of a slow disk or a broken link.";
+    page.gauge("highwater_node_set_aside", help, u8::from(node.is_set_aside(node.identity().node_id)));
+
+    let queues = image.brokers.keys().filter_map(|peer| Some((format!("peer=\"{peer}\""), node.peer_queue(*peer)?)));
+    page.family("highwater_peer_window_bytes", "gauge", "Bytes of entries that may be on their way to another node.");
+    for (label, queue) in queues.clone() {
+        page.sample("highwater_peer_window_bytes", &label, queue.window_bytes());
+    }
+    page.family("highwater_peer_in_flight_bytes", "gauge", "Bytes of entries that another node has not confirmed yet.");
+    for (label, queue) in queues {
+        page.sample("highwater_peer_in_flight_bytes", &label, queue.bytes_in_flight());
+    }
 }
 
 /// Writes metrics of partitions. Names beginning with `kafka_` are those of kafka_exporter.

@@ -50,7 +50,7 @@ impl Connections {
             }
             served.notifiers.links.close(to.node_id);
             let mut tasks = JoinSet::new();
-            for lane in [Lane::Control, Lane::Appends] {
+            for lane in Lane::ALL {
                 let link = served.notifiers.links.open(to.node_id, lane, queue.clone());
                 let hello = Hello::of(served.node.identity(), to.node_id, lane);
                 tasks.spawn(outgoing::maintain_connection(link, Arc::clone(&dialer), hello, served.clone()));

@@ -13,7 +13,7 @@ use tokio::io::AsyncWriteExt;
 use super::hello::{Hello, MAGIC, Welcome, read_message, write_message, wrong_node};
 use super::resolver::Resolver;
 use super::rpc;
-use super::tls::{self, PeerStream, PeerTls, Protocol};
+use super::tls::{self, Packets, PeerStream, PeerTls, Protocol};
 use crate::config::PeerAddress;
 
 /// Time limit for connecting to one address, with all handshakes.
@@ -57,7 +57,9 @@ impl Dialer {
 
     async fn connect_at(&self, address: SocketAddr, hello: Option<&Hello>) -> io::Result<PeerStream> {
         let protocol = if hello.is_some() { Protocol::Frames } else { Protocol::Grpc };
-        let mut stream = tls::connect(&self.to, address, protocol, self.tls.as_ref()).await?;
+        let is_without_records = hello.is_some_and(|hello| !hello.is_for_entries && hello.tunnel.is_none());
+        let packets = if is_without_records { Packets::Small } else { Packets::Any };
+        let mut stream = tls::connect(&self.to, address, protocol, packets, self.tls.as_ref()).await?;
         let named = match hello {
             Some(hello) => greet(&mut stream, hello).await?,
             None => None,
@@ -66,7 +68,10 @@ impl Dialer {
             Some(node_id) => node_id,
             // gRPC has no handshake, and older releases do not name themselves in theirs. A second connection reaches the same
             // process, or else the first one is dead.
-            None => rpc::ask_node_id(tls::connect(&self.to, address, Protocol::Grpc, self.tls.as_ref()).await?).await?,
+            None => {
+                rpc::ask_node_id(tls::connect(&self.to, address, Protocol::Grpc, packets, self.tls.as_ref()).await?)
+                    .await?
+            }
         };
         if reached != self.to.node_id {
             return Err(io::Error::new(ErrorKind::PermissionDenied, wrong_node(reached, self.to.node_id)));

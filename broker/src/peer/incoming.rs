@@ -19,8 +19,10 @@ use crate::base::actions::Actions;
 use crate::base::budget::{PortKind, Socket};
 use crate::tls::TLS_HANDSHAKE;
 
-/// Minimum buffer space for a read.
+/// The least size of a new buffer.
 const READ_BYTES: usize = 256 * 1024;
+/// A buffer serves further reads while it has this much room.
+const LEAST_READ_BYTES: usize = 64 * 1024;
 /// Backlog of connections for the gRPC server.
 const RPC_BACKLOG: usize = 16;
 /// How HTTP/2 begins.
@@ -163,13 +165,17 @@ async fn receive_frames(mut stream: PeerStream, stranger: Socket, port: &PeerPor
     let mut buffer = BytesMut::new();
     let mut actions = Actions::default();
     loop {
+        let count = stream.read_buf(&mut buffer).await?;
         // The other node may have been removed meanwhile.
-        if stream.read_buf(&mut buffer).await? == 0 || served.node.peer_queue(hello.node_id).is_none() {
-            return Ok(());
-        }
-        let wanted = receive_whole_frames(&mut buffer, hello.node_id, &served, &mut actions);
+        let Some(queue) = served.node.peer_queue(hello.node_id).filter(|_| count > 0) else { return Ok(()) };
+        let mut receive = || receive_whole_frames(&mut buffer, hello.node_id, &served, &mut actions);
+        let wanted = if hello.is_for_entries { queue.arrivals.handle(count, receive) } else { receive() };
         actions.run(&served.notifiers);
-        buffer.reserve(wanted?.saturating_sub(buffer.len()).max(READ_BYTES));
+
+        let missing = wanted?.saturating_sub(buffer.len());
+        if buffer.capacity() - buffer.len() < missing.max(LEAST_READ_BYTES) {
+            buffer.reserve(missing.max(READ_BYTES));
+        }
     }
 }
 

@@ -9,3 +9,5 @@ pub(super) const TUNNEL_CHECK: Duration = Duration::from_millis(250);
 pub(super) const HTTP_CONNECT_TIME: Duration = Duration::from_secs(6);
 /// How long a silent connection keeps its place when new ones need it.
 pub(crate) const SILENCE_GRACE: Duration = Duration::from_millis(50);
+/// The payload of a packet that fits into the 1,280 bytes which every tunnel carries.
+pub(super) const SMALL_PACKET_BYTES: u32 = 1200;

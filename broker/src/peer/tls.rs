@@ -11,7 +11,7 @@ use futures_util::task::AtomicWaker;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConnection, ServerConfig};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::TcpStream;
+use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::Notify;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 use tonic::transport::server::Connected;
@@ -176,21 +176,35 @@ pub(super) async fn connect(
     to: &PeerAddress,
     address: SocketAddr,
     protocol: Protocol,
+    packets: Packets,
     tls: Option<&PeerTls>,
 ) -> io::Result<PeerStream> {
-    let socket = open_socket(address).await?;
+    let socket = open_socket(address, packets).await?;
     let Some(tls) = tls else { return Ok(PeerStream::plain(socket)) };
     match tls.connect(to, socket, protocol).await {
         Err(error) if !tls.is_required => {
             tracing::debug!(node = %to, %error, "connecting to another node without TLS");
-            Ok(PeerStream::plain(open_socket(address).await?))
+            Ok(PeerStream::plain(open_socket(address, packets).await?))
         }
         connected => connected,
     }
 }
 
-async fn open_socket(address: SocketAddr) -> io::Result<TcpStream> {
-    let socket = TcpStream::connect(address).await?;
+/// How large the packets of a connection are.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Packets {
+    Any,
+    /// They pass a network with a wrong MTU, so that the nodes can tell each other about it.
+    Small,
+}
+
+async fn open_socket(address: SocketAddr, packets: Packets) -> io::Result<TcpStream> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
+    if packets == Packets::Small {
+        // Some sandboxes lack this option, and only a broken network needs it.
+        drop(socket2::SockRef::from(&socket).set_tcp_mss(super::limits::SMALL_PACKET_BYTES));
+    }
+    let socket = socket.connect(address).await?;
     super::set_socket_options(&socket)?;
     Ok(socket)
 }

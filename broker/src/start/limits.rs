@@ -23,3 +23,5 @@ pub(super) const REDIRECT_TIME: Duration = Duration::from_millis(500);
 /// Memory for indexes that were rebuilt and are not in their files yet. A segment of 1 GiB full of small batches has an
 /// index of 8 MiB.
 pub(super) const INDEX_BYTES: usize = 128 << 20;
+/// How much longer a stop takes at most for records that it has acknowledged. The whole stop then fits into the usual 30 s.
+pub(super) const COMMIT_GRACE: Duration = Duration::from_secs(15);

@@ -10,7 +10,7 @@ use tokio::sync::watch;
 
 use super::Tasks;
 use super::banner::Banner;
-use super::limits::{READY_CHECK, REDIRECT_TIME, REMOVAL_CHECK};
+use super::limits::{COMMIT_GRACE, READY_CHECK, REDIRECT_TIME, REMOVAL_CHECK};
 use super::threads::NodeThreads;
 use crate::base::actions::Actions;
 use crate::server::limits::STOP_GRACE;
@@ -84,11 +84,16 @@ impl Running {
     /// Transfers leadership to other nodes, as far as they accept it. Then keeps running for a moment, to redirect
     /// clients to the new leaders.
     async fn transfer_leadership(&self) {
-        let deadline = tokio::time::Instant::now() + STOP_GRACE;
+        let started = tokio::time::Instant::now();
+        let mut deadline = started + STOP_GRACE;
         let mut actions = Actions::default();
         let mut has_led = false;
         while self.shell.node.transfer_all_leaderships(&mut actions) && tokio::time::Instant::now() < deadline {
             has_led = true;
+            // The time for the transfers begins once all that was acknowledged is committed.
+            if started.elapsed() < COMMIT_GRACE && self.shell.node.has_records_at_risk() {
+                deadline = tokio::time::Instant::now() + STOP_GRACE;
+            }
             actions.run(&self.shell.notifiers);
             tokio::time::sleep(READY_CHECK).await;
         }

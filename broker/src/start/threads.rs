@@ -64,6 +64,9 @@ const TRIM_INTERVAL: Duration = Duration::from_secs(1);
 /// long).
 const TRUST_ROUND: Duration = Duration::from_secs(300);
 
+/// How often one partition gets a start point.
+const START_POINT_INTERVAL: Duration = Duration::from_millis(500);
+
 /// How often the journal overwrites its old entries, which may have been deleted from their logs.
 const JOURNAL_ERASURE: Duration = Duration::from_secs(600);
 
@@ -342,6 +345,7 @@ impl NodeThreads {
         let mut actions = Actions::default();
         let mut looked_for_idle = Instant::now();
         let mut trusted = Instant::now();
+        let mut saved_start_point = Instant::now();
         let mut erased = Instant::now();
         while !self.is_stopping() {
             self.notifiers.maintenance.wait(MAINTENANCE_INTERVAL);
@@ -354,6 +358,10 @@ impl NodeThreads {
                 looked_for_idle = Instant::now();
                 self.node.store().mark_idle_logs();
                 self.node.store().note_journal_progress();
+            }
+            if saved_start_point.elapsed() >= START_POINT_INTERVAL {
+                saved_start_point = Instant::now();
+                self.node.save_start_point();
             }
             if erased.elapsed() >= JOURNAL_ERASURE {
                 erased = Instant::now();

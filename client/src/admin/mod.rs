@@ -46,6 +46,7 @@ pub use cluster::{ClusterDescription, FORMATS, Feature, Quorum, QuorumMember, TR
 pub use configs::{ConfigChange, ConfigEntry, ConfigResource};
 pub use events::{Event, EventLevel, EventQuery, Events};
 pub use groups::{CommittedOffset, GroupDescription, GroupListing, MemberDescription, MemberTarget};
+pub use highwater_protocol::node_fault::NodeFault;
 pub use live_groups::LiveGroups;
 pub use log_dirs::{LogDir, ReplicaSize};
 pub use mirror_changes::{MirrorPlan, PartitionEnd, PlannedTopic, Promotion, PromotionOutcome};

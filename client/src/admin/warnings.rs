@@ -1,12 +1,15 @@
 //! What a node reports about itself. Only Highwater has this request.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_protocol::acl::Operation;
 use highwater_protocol::message::{DescribeNodesRequest, DescribeNodesResponse};
 
-use super::Admin;
+use super::{Admin, NodeFault};
+use crate::Broker;
 use crate::cluster::Needs;
+use crate::connection::Connection;
 use crate::error::{Result, check_code};
 
 impl Admin {
@@ -23,9 +26,25 @@ impl Admin {
         Ok(u64::try_from(waited_ms).ok().filter(|ms| *ms > 0).map(Duration::from_millis))
     }
 
+    /// Returns the slow disks and broken links that a node knows of, also those of other nodes. A node of an older release
+    /// returns none. The node may be a fenced one of [`Admin::describe_cluster`].
+    pub async fn node_faults(&self, node: &Broker) -> Result<Vec<NodeFault>> {
+        let connection = match self.client.connection(node.id).await {
+            Ok(connection) => connection,
+            // Metadata does not have the address of a fenced node.
+            Err(_) => Arc::new(self.client.new_connection_to(node).await?),
+        };
+        Ok(self.report_over(&connection, node.id).await?.faults.iter().filter_map(NodeFault::of).collect())
+    }
+
     async fn node_report(&self, node: i32) -> Result<DescribeNodesResponse> {
+        let connection = self.client.connection(node).await?;
+        self.report_over(&connection, node).await
+    }
+
+    async fn report_over(&self, connection: &Connection, node: i32) -> Result<DescribeNodesResponse> {
         let request = DescribeNodesRequest { only_warnings: true, ..Default::default() };
-        let response = self.client.call(node, &request).await?;
+        let response = connection.call(&request).await?;
         let action = || format!("asking node {node} for its warnings");
         let checked = check_code(response.error_code, action, response.error_message.as_deref());
         checked.needs(&self.client, Operation::Describe, "")?;

@@ -37,3 +37,7 @@ message DescribeNodesResponse key=32000 response versions=0-0 flexible=0+
     partition i32 0+
     node_id i32 0+
     state string 0+
+  faults []DescribedFault 0+ tag=6
+    kind string 0+
+    node_id i32 0+
+    receiver_id i32 0+ default=-1

@@ -132,6 +132,10 @@ pub struct Host {
     pub paused_until_us: u64,
     /// Longest duration of a flush.
     pub flush_us: u64,
+    /// The bytes that its disk flushes in a second, if there is a limit.
+    pub disk_rate: Option<u64>,
+    /// Until when the disk is busy with the last flush.
+    pub disk_busy_until_us: u64,
     /// The time in which no flush returns.
     pub disk_hangs_us: std::ops::Range<u64>,
     /// How much longer than usual a read for a follower takes.
@@ -175,6 +179,8 @@ impl Host {
             answers: Vec::new(),
             paused_until_us: 0,
             flush_us: 1000,
+            disk_rate: None,
+            disk_busy_until_us: 0,
             disk_hangs_us: 0..0,
             read_delay_us: 0,
             reads_lack_resources: false,
@@ -282,8 +288,10 @@ impl Host {
                 ..Options::default()
             },
             boot: Some(Boot { id: self.disk.boot_count().to_be_bytes(), device: 1 }),
-            // Records are small here, and flushes should take both ways.
-            least_segment_sync_bytes: 25,
+            // Records are small here, and flushes should take both ways. Node 1 also gets many start points by this.
+            least_segment_sync_bytes: if self.node_id == 1 { 5 } else { 25 },
+            // Some windows should often be full, and others have room for small appends.
+            least_peer_window_bytes: if self.node_id % 2 == 0 { 256 } else { 16 << 10 },
             scrub_bytes_per_second: 5_000,
             static_config: Arc::new(self.settings.clone()),
             registration: Registration {

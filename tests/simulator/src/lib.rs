@@ -13,6 +13,7 @@ pub mod host;
 #[cfg(feature = "planted")]
 pub mod hunt;
 pub mod ledger;
+pub mod link;
 pub mod lister;
 pub mod nemesis;
 pub mod network;

@@ -36,6 +36,16 @@ pub enum Fault {
     Late,
     /// A disk syncs slowly, or not at all for up to half a minute.
     SlowDisk,
+    /// A disk has a low rate, for up to a minute. The next four last as long.
+    SickDisk,
+    /// The links from or to a host have a low rate.
+    NarrowLinks,
+    /// They lose large packets.
+    LargeFramesLost,
+    /// They are blocked in one direction.
+    Firewall,
+    /// Two hosts do not reach each other.
+    CutLink,
     /// A sync fails, and its data is lost.
     FailedSync,
     /// The kernel fails to write back a segment.
@@ -98,7 +108,7 @@ pub const BUCKET_MENU: [Fault; 7] = [
 ];
 
 /// All other faults.
-pub const MENU: [Fault; 31] = [
+pub const MENU: [Fault; 36] = [
     Fault::Kill,
     Fault::PowerCut,
     Fault::Blackout,
@@ -130,6 +140,11 @@ pub const MENU: [Fault; 31] = [
     Fault::Remove,
     Fault::OldCopy,
     Fault::EmptyDirectory,
+    Fault::SickDisk,
+    Fault::NarrowLinks,
+    Fault::LargeFramesLost,
+    Fault::Firewall,
+    Fault::CutLink,
 ];
 
 /// Chooses the faults of a run.

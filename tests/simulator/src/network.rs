@@ -2,7 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use highwater_node::Lane;
+
 use crate::chance::Chance;
+use crate::link::{Link, LinkTrouble};
 
 /// Shortest and longest delay of a message without faults, in µs.
 const DELAY_US: (u64, u64) = (100, 1500);
@@ -28,19 +31,47 @@ pub struct Network {
     cut: BTreeSet<(i32, i32)>,
     /// Extra delay per direction, in µs.
     slow: BTreeMap<(i32, i32), u64>,
+    /// The links, by sender and receiver. [`Self::mend`] leaves them as they are.
+    pub links: BTreeMap<(i32, i32), Link>,
 }
 
 impl Network {
     /// Returns the delays of all copies of a message, in µs. Empty if it is lost.
     pub fn arrivals(&self, from: i32, to: i32, chance: &mut Chance) -> Vec<u64> {
+        let delay_us = chance.between(DELAY_US.0, DELAY_US.1);
+        self.copies(from, to, delay_us, chance)
+    }
+
+    /// The same for a frame of so many bytes, which waits for those before it.
+    pub fn frame_arrivals(
+        &mut self,
+        (from, to): (i32, i32),
+        lane: Lane,
+        bytes: usize,
+        now_us: u64,
+        chance: &mut Chance,
+    ) -> Vec<u64> {
+        let delay_us = chance.between(DELAY_US.0, DELAY_US.1);
+        match self.links.entry((from, to)).or_default().carry(lane, bytes, now_us, delay_us) {
+            Some(takes_us) => self.copies(from, to, takes_us, chance),
+            None => Vec::new(),
+        }
+    }
+
+    /// What is wrong with the link in this direction.
+    pub fn trouble(&self, from: i32, to: i32) -> Option<LinkTrouble> {
+        self.links.get(&(from, to))?.trouble
+    }
+
+    fn copies(&self, from: i32, to: i32, delay_us: u64, chance: &mut Chance) -> Vec<u64> {
         if self.cut.contains(&(from, to)) || chance.happens(self.weather.loss) {
             return Vec::new();
         }
         let copies = if chance.happens(self.weather.double) { 2 } else { 1 };
         let slow = self.slow.get(&(from, to)).copied().unwrap_or(0);
-        let delay = |_| {
+        let delay = |copy| {
             let late = if chance.happens(self.weather.late) { chance.below(self.weather.late_us) } else { 0 };
-            chance.between(DELAY_US.0, DELAY_US.1) + late + slow
+            delay_us + copy * chance.below(DELAY_US.1) + late + slow
         };
         (0..copies).map(delay).collect()
     }

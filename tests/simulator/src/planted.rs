@@ -169,14 +169,29 @@ const OF_DISKS: &[(Bug, &str)] = &[
     (Bug::Node(node::Bug::SlowFollowerIsSilent), "stuck_disks::slow_flushes"),
 ];
 
+/// The same for slow and half reachable nodes.
+const OF_SLOWNESS: &[(Bug, &str)] = &[
+    (Bug::Node(node::Bug::WindowIgnored), "slowness::a_returning"),
+    (Bug::Node(node::Bug::UnconfirmedSentAgain), "slowness::a_returning"),
+    (Bug::Node(node::Bug::SilentFollowerKeepsWindow), "slowness::an_offline"),
+    (Bug::Node(node::Bug::BacklogAcknowledged), "slowness::a_planned_stop"),
+    (Bug::Node(node::Bug::StalledLeaderStays), "slowness::a_leader_whose_large"),
+    (Bug::Node(node::Bug::SlowDiskLeads), "slowness::a_slow_disk"),
+    (Bug::Node(node::Bug::SetAsideNeverLonger), "slowness::a_slow_disk"),
+    (Bug::Node(node::Bug::AllSlowCountsAsOneSlow), "slowness::no_leadership"),
+    (Bug::Node(node::Bug::DeafNodeServes), "slowness::a_node_that_hears"),
+    (Bug::Node(node::Bug::CutLinkIgnored), "slowness::the_third_node"),
+];
+
 /// The mistakes that have a schedule, by subject.
-const SUBJECTS: [(&str, &[(Bug, &str)]); 6] = [
+const SUBJECTS: [(&str, &[(Bug, &str)]); 7] = [
     ("transactions", OF_TRANSACTIONS),
     ("queues", OF_QUEUES),
     ("schemas", OF_SCHEMAS),
     ("tiering", OF_TIERING),
     ("mirrors", OF_MIRRORS),
     ("disks", OF_DISKS),
+    ("slowness", OF_SLOWNESS),
 ];
 
 impl Bug {
@@ -192,7 +207,7 @@ impl Bug {
         SUBJECTS.iter().flat_map(|(_, list)| *list).find(|(bug, _)| *bug == self).map(|(_, schedule)| *schedule)
     }
 
-    /// Whether it is a mistake about `transactions`, `queues`, `schemas`, `tiering`, `mirrors` or `disks`.
+    /// Whether it is a mistake about `transactions`, `queues`, `schemas`, `tiering`, `mirrors`, `disks` or `slowness`.
     pub fn is_about(self, subject: &str) -> bool {
         SUBJECTS.iter().any(|(name, list)| *name == subject && list.iter().any(|(bug, _)| *bug == self))
     }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use highwater_client::admin::NewTopic;
 use highwater_client::{Client, Record, StartFrom, TopicPartition};
-use highwater_protocol::message::{DescribeClusterRequest, MetadataRequest, MetadataResponse};
+use highwater_protocol::message::{MetadataRequest, MetadataResponse};
 use highwater_tests::calls;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::process::{binary, segment_of};
@@ -140,40 +140,32 @@ fn most_retries(pid: u32) -> u32 {
     counts.max().expect("a node has sockets")
 }
 
-/// The controller fences a silent broker. Where only the link between the two was cut, the third node returned the fenced broker as
-/// leader of partitions, but not in its list of brokers.
+/// Where only the link between the controller and a broker was cut, the third node returned that broker as leader of partitions, but
+/// not in its list of brokers. The two ends of the link named no leader for the partitions of each other.
 #[test]
-fn metadata_lists_a_leader_that_is_fenced_because_of_one_cut_link() {
+fn metadata_of_each_node_lists_all_leaders_while_one_link_is_cut() {
     if skips(Size::Full, "root and network namespaces") {
         return;
     }
     let cluster = start_apart();
     let network = cluster.network();
-    let runtime = Runtime::new().expect("a runtime");
-    let client = runtime.block_on(Client::builder(cluster.bootstrap()).connect()).expect("connects");
+    // These leaders cannot move.
+    cluster.operate(&["topic", "create", "single", "--if-not-exists", "-p", "3", "-r", "1"]);
+    cluster.wait_until_healthy(WHOLE_WITHIN);
     let controller = controller(&cluster);
-    let leaders = cluster.leaders("t");
-    let (partition, fenced) = (0..).zip(leaders).find(|(_, leader)| *leader != controller).expect("each leads one");
-    let mut third = wire(&cluster, 3 - controller - fenced);
-    let _entered = runtime.enter();
-    let producer = client.producer().build();
-    let send = |value: &'static str| producer.send(Record::new("t").partition(partition).value(value));
-    runtime.block_on(send("before")).expect("acknowledged");
-    network.deafen(controller, &[network.address(fenced)]);
-    network.deafen(fenced, &[network.address(controller)]);
-    // Idle Raft groups hibernate, and would still consider the third node their leader.
-    assert_eq!(calls::set_config(&mut third, "t", "retention.ms", "1000000").expect("answers"), Ok(()));
-    runtime.block_on(send("after")).expect("acknowledged");
-    let request = DescribeClusterRequest { include_fenced_brokers: true, ..Default::default() };
-    wait::until("a silent node is fenced", WHOLE_WITHIN, || {
-        third.call(&request, 2).expect("answers").brokers.iter().any(|broker| broker.is_fenced)
-    });
-    let told = metadata(&mut third);
-    let topic = told.topics.iter().find(|topic| topic.name.as_deref() == Some("t")).expect("it is there");
-    let leaders: Vec<i32> = topic.partitions.iter().map(|one| one.leader_id).filter(|leader| *leader >= 0).collect();
-    assert!(leaders.contains(&i32::try_from(fenced + 1).expect("few nodes")), "it leads no more: {leaders:?}");
-    let brokers: Vec<i32> = told.brokers.iter().map(|broker| broker.node_id).collect();
-    assert!(leaders.iter().all(|leader| brokers.contains(leader)), "{leaders:?} lead, and the brokers are {brokers:?}");
+    let other = (controller + 1) % 3;
+    let third_id = i32::try_from(3 - controller - other + 1).expect("few nodes");
+    network.deafen(controller, &[network.address(other)]);
+    network.deafen(other, &[network.address(controller)]);
+
+    for node in 0..3 {
+        let mut wire = wire(&cluster, node);
+        wait::until("the node names and lists all leaders", WHOLE_WITHIN, || {
+            let told = metadata(&mut wire);
+            let mut partitions = told.topics.iter().flat_map(|topic| &topic.partitions);
+            told.controller_id == third_id && told.brokers.len() == 3 && partitions.all(|one| one.leader_id > 0)
+        });
+    }
     network.heal();
     cluster.wait_until_healthy(WHOLE_WITHIN);
     cluster.finish(EXPECTED);

@@ -1,5 +1,6 @@
 //! Clusters of several brokers: faults, operators, upgrades.
 
+mod bad_links;
 mod cluster;
 mod everything;
 mod http_in_a_cluster;

@@ -68,6 +68,28 @@ fn a_cluster_without_tiered_storage_is_upgraded() {
     upgrade("d35f0b7", 7);
 }
 
+/// Old leaders know no window, and old followers send no reports.
+#[test]
+fn a_cluster_without_windows_is_upgraded_while_a_node_lags() {
+    let Some(previous) = released::program("5c6356fd") else { return };
+    let mut cluster = Cluster::start_program(SETUP, &previous);
+    let workload = Workload::start(&cluster.bootstrap());
+
+    for node in 0..NODES {
+        // First the upgraded node catches up, and then one of the other release, while there is one.
+        cluster.set_program(node, &binary());
+        for lagging in [node, (node + 1) % NODES] {
+            cluster.stop(lagging);
+            workload.recorder().writes(10 * LOAD, WITHIN);
+            cluster.start_missing();
+            cluster.wait_until_healthy(WITHIN);
+        }
+    }
+    finish_upgrade(&cluster);
+    workload.recorder().writes(LOAD, WITHIN);
+    check_clients(workload);
+}
+
 #[test]
 fn a_cluster_that_overwrites_its_backups_is_upgraded() {
     let Some(previous) = released::program("d7336341") else { return };
@@ -123,7 +145,7 @@ fn the_level_of_old_data_is_raised_under_load() {
         workload.recorder().writes(LOAD / NODES, WITHIN);
     }
     let status = cluster.operate(&["cluster", "upgrade", "status", "--json"]);
-    assert!(status.contains(r#""highest":12,"level":2"#), "{status}");
+    assert!(status.contains(r#""highest":13,"level":2"#), "{status}");
     let error = commit_a_transaction(&cluster).expect_err("an old node could still return");
     assert!(error.to_string().contains("cluster upgrade finish"), "{error}");
 

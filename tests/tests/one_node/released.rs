@@ -556,6 +556,47 @@ fn write_archive_of_level_13() {
     pack(dir.path(), "level-13");
 }
 
+/// In the archive, producer 0 has written a record before the start point, and producer 1 one after it.
+#[test]
+fn the_start_point_of_level_13_is_used() {
+    if !archive("level-13-start-point").exists() && std::env::var_os("REWRITE").is_some() {
+        write_archive_with_start_point();
+    }
+    let dir = unpacked("level-13-start-point");
+    let data = dir.path().join("data");
+
+    // A start that read this part would take the partition offline.
+    let segment = start_point_in(&data).expect("has one").with_file_name("00000000000000000000.log");
+    let mut bytes = std::fs::read(&segment).expect("reads");
+    bytes[100_000..700_000].fill(0);
+    std::fs::write(&segment, bytes).expect("writes");
+
+    let (_process, mut wire) = start_and_connect(&data, &[]);
+    assert_eq!([0, 1, 2].map(|producer| produce_first_record(&mut wire, producer)), [0, 4, 5]);
+}
+
+fn write_archive_with_start_point() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let data = dir.path().join("data");
+    let (process, mut wire) = start_and_connect(&data, &[("log.journal.file.bytes", "1048576")]);
+    run(&process, &["topic", "create", "t", "-c", "retention.ms=-1"]);
+    produce_first_record(&mut wire, 0);
+    for _ in 0..3 {
+        let mut builder = BatchBuilder::new(Compression::None);
+        builder.push(&Record { value: Some(vec![b'x'; 400_000].into()), ..Record::default() });
+        calls::produce(&mut wire, "t", 0, -1, builder.build().expect("builds")).expect("answers");
+    }
+    wait::until("a start point is saved", Duration::from_secs(30), || start_point_in(&data).is_some());
+    produce_first_record(&mut wire, 1);
+    assert!(process.stop().success());
+    pack(dir.path(), "level-13-start-point");
+}
+
+fn start_point_in(data: &Path) -> Option<std::path::PathBuf> {
+    let logs = std::fs::read_dir(data.join("logs")).expect("lists");
+    logs.map(|log| log.expect("lists").path().join("start-point")).find(|path| path.exists())
+}
+
 /// Sends the first record of a producer to the topic `t`, and returns its offset.
 fn produce_first_record(wire: &mut Wire, producer: i64) -> i64 {
     let mut builder = BatchBuilder::new(Compression::None).producer(producer, 0, 0);

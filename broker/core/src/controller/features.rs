@@ -47,6 +47,8 @@ const QUEUE_RANGES_LEVEL: i16 = 12;
 /// The level from which on a partition with many producers writes time marks, and remembers more of them. Older releases would leave
 /// the marks out of their snapshots, and reject all new producers.
 const TIME_MARKS_LEVEL: i16 = 13;
+/// The level from which on partitions have start points. Older releases would not keep them up to date.
+const START_POINTS_LEVEL: i16 = 13;
 /// Share groups at level 1, with dead letters at level 2.
 const SHARE: &str = "share.version";
 
@@ -162,6 +164,11 @@ impl Image {
     /// Whether all brokers know the records of unfinished ranges.
     pub(crate) fn has_queue_ranges(&self) -> bool {
         self.has_formats(QUEUE_RANGES_LEVEL)
+    }
+
+    /// Whether all brokers know start points.
+    pub fn has_start_points(&self) -> bool {
+        self.has_formats(START_POINTS_LEVEL)
     }
 
     /// Whether all brokers know time marks.

@@ -24,6 +24,8 @@ pub struct NodeOptions {
     pub boot: Option<Boot>,
     /// Fewer bytes of a log are always journalled; usually [`LEAST_SEGMENT_SYNC_BYTES`](crate::limits::LEAST_SEGMENT_SYNC_BYTES).
     pub least_segment_sync_bytes: usize,
+    /// The least window to another node; usually [`LEAST_PEER_WINDOW_BYTES`](crate::limits::LEAST_PEER_WINDOW_BYTES).
+    pub least_peer_window_bytes: u64,
     /// Bytes of sealed segments to verify per second; 0 turns scrubbing off.
     pub scrub_bytes_per_second: u64,
     /// Kafka's static broker configuration, by setting name.

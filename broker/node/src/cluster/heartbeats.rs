@@ -125,7 +125,7 @@ impl Heartbeats {
     }
 
     /// Records a heartbeat and returns what it changes; `None` if the sender is no peer.
-    pub(crate) fn receive(&self, from: i32, heartbeat: Heartbeat, now: Monotonic) -> Option<HeartbeatNews> {
+    pub(crate) fn receive(&self, from: i32, heartbeat: &Heartbeat, now: Monotonic) -> Option<HeartbeatNews> {
         let mut state = self.state.lock();
         let peer = state.peers.get_mut(&from)?;
         let is_new_process = peer.incarnation != heartbeat.incarnation;

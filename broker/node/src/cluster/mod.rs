@@ -1,5 +1,6 @@
 //! What this node knows about the other nodes.
 
+pub(crate) mod disk_watch;
 pub(crate) mod events;
 pub(crate) mod formation;
 pub(crate) mod heartbeats;
@@ -9,3 +10,4 @@ pub(crate) mod leaders;
 pub(crate) mod node_events;
 pub(crate) mod progress;
 pub(crate) mod progress_file;
+pub(crate) mod reports;

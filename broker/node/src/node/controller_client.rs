@@ -199,7 +199,7 @@ impl Node {
 
     /// Registers this broker, until the image contains it.
     pub(crate) fn register(&self, clock: Clock, outbox: &mut dyn Outbox) {
-        if self.is_deposed() {
+        if self.is_deposed() && self.is_registered_in(&self.image()) {
             // The controller would fence it again at once.
             return;
         }

@@ -5,9 +5,11 @@ pub(crate) mod compaction;
 mod compaction_rolls;
 pub(crate) mod controller_client;
 pub(crate) mod copy_rates;
+mod deaf_nodes;
 pub(crate) mod deleted_topics;
 pub(crate) mod directory_check;
 pub(crate) mod effects;
+mod faults;
 pub(crate) mod full_disks;
 pub(crate) mod group_backup;
 pub(crate) mod hanging;
@@ -28,6 +30,8 @@ pub(crate) mod queues;
 pub(crate) mod quorum;
 pub(crate) mod recover_cluster;
 pub(crate) mod retention;
+mod self_check;
+mod start_points;
 mod stuck_disks;
 pub(crate) mod tiering_status;
 pub(crate) mod transfer;
@@ -66,6 +70,7 @@ use crate::context::NodeContext;
 use crate::error::{COPY_CONTROLLER_LOG, Fatal, NodeError, Rejection};
 use crate::limits::LEADER_BALANCE_MS;
 use crate::node::controller_client::RegistrationState;
+use crate::node::deaf_nodes::DeafNodes;
 use crate::node::deleted_topics::DeletedTopics;
 use crate::node::directory_check::ProgressSaves;
 use crate::node::hanging::HangingCheck;
@@ -77,6 +82,7 @@ use crate::node::producer_ids::ProducerIds;
 use crate::node::promotions::Promotions;
 use crate::node::queues::NodeQueues;
 use crate::node::recover_cluster::finish_rejoin;
+use crate::node::self_check::SelfCheck;
 use crate::node::stuck_disks::StuckDisks;
 use crate::node::tiering_status::RemoteStatuses;
 use crate::peer::queue::PeerQueue;
@@ -105,8 +111,6 @@ pub struct Node {
     pub(crate) pending_work: Mutex<PendingWork>,
     /// When leadership next moves back to preferred replicas.
     pub(crate) next_leader_balance: Mutex<Monotonic>,
-    /// The node is about to stop: it transfers its leaderships and accepts none.
-    is_stopping: AtomicBool,
     /// The log already says that the disk is nearly full.
     pub(crate) is_known_full: AtomicBool,
     producer_ids: ProducerIds,
@@ -117,6 +121,10 @@ pub struct Node {
     pub(crate) queues: NodeQueues,
     pub(crate) remote: RemoteStatuses,
     stuck_disks: StuckDisks,
+    deaf_nodes: DeafNodes,
+    /// See [`Node::has_handed_over`].
+    has_handed_over: AtomicBool,
+    self_check: Mutex<SelfCheck>,
 }
 
 /// Work that waits in the context holds replicas or the context itself. Nobody does it any more, and it would keep them alive.
@@ -182,7 +190,6 @@ impl Node {
             peer_list: Arc::default(),
             pending_work: Mutex::default(),
             next_leader_balance: Mutex::new(clock.now.after_ms(LEADER_BALANCE_MS)),
-            is_stopping: AtomicBool::new(false),
             is_known_full: AtomicBool::new(false),
             producer_ids: ProducerIds::default(),
             hanging: Mutex::default(),
@@ -192,6 +199,9 @@ impl Node {
             queues: NodeQueues::default(),
             remote: RemoteStatuses::default(),
             stuck_disks: StuckDisks::default(),
+            deaf_nodes: DeafNodes::default(),
+            has_handed_over: AtomicBool::new(false),
+            self_check: Mutex::default(),
         });
 
         node.start_controller(clock, outbox)?;
@@ -269,7 +279,7 @@ impl Node {
     }
 
     pub(crate) fn is_stopping(&self) -> bool {
-        self.is_stopping.load(Ordering::Acquire)
+        self.context.is_stopping.load(Ordering::Acquire)
     }
 
     /// Whether a node has been alive for so long that clients have connected to it. This node counts as stable.
@@ -373,6 +383,11 @@ impl Node {
         self.context.flush.is_congested() || self.store.above_unsynced_limit()
     }
 
+    /// Whether this node is unfit to lead, and has just found that it leads no partition.
+    pub fn has_handed_over(&self) -> bool {
+        self.has_handed_over.load(Ordering::Relaxed)
+    }
+
     /// Bytes appended and not yet flushed.
     pub fn unflushed_bytes(&self) -> usize {
         self.context.flush.bytes()
@@ -422,6 +437,7 @@ impl Node {
     pub fn tick(&self, clock: Clock, outbox: &mut dyn Outbox) {
         self.context.deadlines.expire(clock, outbox);
         self.check_peers(clock, outbox);
+        self.check_self(clock, outbox);
         self.begin_voting(clock, outbox);
         self.run_periodic_tasks(clock, outbox);
     }
@@ -439,7 +455,7 @@ impl Node {
     /// Transfers all leaderships to other nodes, preferably to those that have room and have been alive for a while.
     /// Returns whether some are left.
     pub fn transfer_all_leaderships(&self, outbox: &mut dyn Outbox) -> bool {
-        if !self.is_stopping.swap(true, Ordering::AcqRel) {
+        if !self.context.is_stopping.swap(true, Ordering::AcqRel) {
             // Tell the others first, so that they do not transfer leaderships back.
             for peer in self.context.peers.nodes() {
                 self.send_heartbeat_to(peer, self.heartbeat(), outbox);
@@ -449,17 +465,22 @@ impl Node {
         let liveness = &self.context.heartbeats;
         let image = self.image();
         let has_room = |node_id| liveness.can_lead(node_id) && !liveness.is_full(node_id);
-        let is_best = |node_id| {
-            has_room(node_id) && liveness.is_stable(node_id) && image.operations.mode(node_id) == Mode::Active
-        };
+        let is_well = |node_id| has_room(node_id) && !self.is_set_aside(node_id);
+        let is_best =
+            |node_id| is_well(node_id) && liveness.is_stable(node_id) && image.operations.mode(node_id) == Mode::Active;
         // If only full nodes are left, one of them would win the election.
-        let choices: [&dyn Fn(i32) -> bool; 3] = [&is_best, &has_room, &|node_id| liveness.can_lead(node_id)];
+        let choices: [&dyn Fn(i32) -> bool; 4] = [&is_best, &is_well, &has_room, &|node_id| liveness.can_lead(node_id)];
 
         let mut are_some_left = false;
         for replica in self.hosting.raft_replicas() {
             are_some_left |= choices.iter().any(|to| Arc::clone(&replica).transfer_leadership(to, outbox));
         }
         are_some_left
+    }
+
+    /// Whether a leader on this node has acknowledged records that no majority has yet.
+    pub fn has_records_at_risk(&self) -> bool {
+        self.hosting.raft_replicas().into_iter().any(|replica| replica.has_records_at_risk())
     }
 
     /// Whether this node has learned everything that the cluster decided before its start, and has all its replicas.

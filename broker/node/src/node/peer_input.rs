@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use highwater_storage::entry::{Frame, parse_trusted};
-use raft::eraftpb::{Entry, Message};
+use raft::eraftpb::{Entry, Message, MessageType};
 use uuid::Uuid;
 
 use crate::base::clock::Clock;
@@ -33,7 +33,17 @@ impl Node {
             PeerMessage::Raft { .. } | PeerMessage::Hibernate(_) if self.stuck_disks.ignores(from) => {}
             PeerMessage::Raft { topic_id, partition, held_by_all, message } => {
                 self.keep_room((topic_id, partition), &message, outbox);
+                let may_free_window = message.get_msg_type() == MessageType::MsgAppendResponse;
                 self.hosting.deliver((topic_id, partition), *message, held_by_all, outbox);
+                if may_free_window && let Some(queue) = self.peer_queue(from) {
+                    queue.window.serve(outbox);
+                }
+            }
+            PeerMessage::LinkTest(test) => {
+                if let Some(queue) = self.peer_queue(from) {
+                    queue.arrivals.record_test(&test);
+                    self.send_extra_heartbeat(from, self.heartbeat(), clock, outbox);
+                }
             }
             PeerMessage::Hibernate(message) => self.hosting.hibernate(&message, outbox),
             PeerMessage::TransferNeeded(behind) => {
@@ -44,7 +54,7 @@ impl Node {
                     self.start_transfer((topic_id, behind.partition), from, clock, outbox);
                 }
             }
-            PeerMessage::Heartbeat(heartbeat) => self.receive_heartbeat(from, heartbeat, clock, outbox),
+            PeerMessage::Heartbeat(heartbeat) => self.receive_heartbeat(from, &heartbeat, clock, outbox),
             PeerMessage::Leaders(announcements) => {
                 for partition_id in self.context.leaders.receive(from, &announcements) {
                     self.hosting.leader_lost(partition_id, from, clock, outbox);
@@ -99,12 +109,14 @@ impl Node {
     /// Sends any heartbeat. One without the report would tell its receiver that this node has seen nothing of its directory.
     pub(crate) fn send_heartbeat_to(&self, to: i32, heartbeat: Heartbeat, outbox: &mut dyn Outbox) {
         let directories = Some(self.context.progress.report(to, self.store.durable_sequence()));
-        self.context.peers.send(to, &PeerMessage::Heartbeat(Heartbeat { directories, ..heartbeat }), outbox);
+        let link = self.peer_queue(to).map(|queue| queue.arrivals.report());
+        self.context.peers.send(to, &PeerMessage::Heartbeat(Heartbeat { directories, link, ..heartbeat }), outbox);
     }
 
     /// Sends heartbeats and handles nodes that have fallen silent.
     pub(crate) fn check_peers(&self, clock: Clock, outbox: &mut dyn Outbox) {
         self.send_heartbeat(clock, outbox);
+        self.deaf_nodes.forget_silent(clock.now);
         for SilentNode { node_id, is_expected, is_news } in self.context.heartbeats.newly_silent(clock.now) {
             log_loss(node_id, is_expected);
             if is_news {
@@ -130,11 +142,12 @@ impl Node {
             announcements: self.context.leaders.announcements(),
             is_stopping: self.is_stopping(),
             has_stuck_disk: self.has_stuck_disk(self.identity.node_id),
+            report: self.context.reports.of(self.identity.node_id).map(Box::new),
             ..Heartbeat::default()
         }
     }
 
-    fn receive_heartbeat(&self, from: i32, heartbeat: Heartbeat, clock: Clock, outbox: &mut dyn Outbox) {
+    fn receive_heartbeat(&self, from: i32, heartbeat: &Heartbeat, clock: Clock, outbox: &mut dyn Outbox) {
         self.set_disk_stuck(from, heartbeat.has_stuck_disk);
         if self.stuck_disks.ignores(from) {
             if self.context.heartbeats.mark_lost(from).is_some() {
@@ -147,9 +160,20 @@ impl Node {
             return;
         }
 
+        let is_deaf = heartbeat.report.as_ref().is_some_and(|report| report.is_deaf);
+        self.deaf_nodes.set(from, is_deaf, clock.now);
+        if is_deaf {
+            if self.context.heartbeats.mark_lost(from).is_some() {
+                tracing::warn!(node_id = from, "another node receives no heartbeats; its partitions elect new leaders");
+                self.node_lost(from, clock, outbox);
+            }
+            return;
+        }
+
         let leaders = &self.context.leaders;
         let Some(news) = self.context.heartbeats.receive(from, heartbeat, clock.now) else { return };
         self.compare_directories(from, heartbeat.directories.unwrap_or_default(), clock, outbox);
+        self.receive_reports(from, heartbeat, news.is_back || news.has_restarted);
         if news.is_back {
             tracing::info!(node_id = from, "node is alive");
         }
@@ -174,9 +198,26 @@ impl Node {
         }
     }
 
+    fn receive_reports(&self, from: i32, heartbeat: &Heartbeat, is_new: bool) {
+        let Some(queue) = self.peer_queue(from) else { return };
+        queue.link.receive(heartbeat.link);
+        if is_new {
+            queue.link.suspect();
+        }
+
+        let Some(report) = heartbeat.report.as_deref() else {
+            return self.context.reports.retain(|node_id| node_id != from);
+        };
+        // The links of the other nodes show at which end the fault is.
+        for queue in report.stalled.iter().filter_map(|node_id| self.peer_queue(*node_id)) {
+            queue.link.suspect();
+        }
+        self.context.reports.set(from, report.clone());
+    }
+
     /// Tells all replicas that a node is lost. Followers of its leaders start elections, and leaders check whether they
     /// still have a majority.
-    fn node_lost(&self, node_id: i32, clock: Clock, outbox: &mut dyn Outbox) {
+    pub(super) fn node_lost(&self, node_id: i32, clock: Clock, outbox: &mut dyn Outbox) {
         for replica in self.hosting.raft_replicas() {
             replica.node_lost(node_id, clock, outbox);
         }

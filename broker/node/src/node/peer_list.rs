@@ -24,6 +24,8 @@ pub(crate) struct PeerList {
     /// The answer with the newest list that another node has given.
     newest: Introduction,
     next_request: Monotonic,
+    /// When the last request was sent that a node with a controller has answered.
+    controller_seen_at: Option<Monotonic>,
 }
 
 impl Node {
@@ -45,7 +47,17 @@ impl Node {
         // The index first, so that the list is at least as new as it says.
         let image_index = self.image_index();
         let nodes = self.image().operations.nodes.values().cloned().collect();
-        Introduction { nodes, image_index, ..Introduction::of(&self.identity) }
+        Introduction {
+            nodes,
+            image_index,
+            has_controller: self.controller_node().is_some(),
+            ..Introduction::of(&self.identity)
+        }
+    }
+
+    /// Whether other nodes have just answered that they have a controller. This node asks only while it has none.
+    pub(crate) fn others_have_controller(&self, now: Monotonic) -> bool {
+        self.peer_list.lock().controller_seen_at.is_some_and(|at| now < at.after_ms(5 * ASK_FOR_NODES_MS / 2))
     }
 
     /// Starts and stops talking to nodes as the newest list says.
@@ -63,7 +75,7 @@ impl Node {
         };
         if addresses != *list.addresses {
             let others: Vec<i32> = addresses.keys().copied().filter(|node_id| *node_id != own).collect();
-            self.context.peers.set_nodes(&others);
+            self.context.peers.set_nodes(&others, self.options.least_peer_window_bytes);
             self.context.heartbeats.set_peers(own, &others, now);
             list.addresses = Arc::new(addresses);
             outbox.notify_requests();
@@ -89,9 +101,13 @@ impl Node {
                 let mut list = list.lock();
                 if let Some(PeerResponse::Introduction(said)) = response
                     && said.cluster_id == cluster_id.as_bytes()
-                    && said.image_index > list.newest.image_index
                 {
-                    list.newest = said;
+                    if said.has_controller {
+                        list.controller_seen_at = list.controller_seen_at.max(Some(clock.now));
+                    }
+                    if said.image_index > list.newest.image_index {
+                        list.newest = said;
+                    }
                 }
             };
             self.context.requests.send(node_id, PeerRequest::Introduction(true), Box::new(handler), outbox);

@@ -1,7 +1,8 @@
 //! Periodic tasks for the cluster: register, fence silent brokers, change memberships, replace offline replicas,
-//! continue operations, and move leadership off drained and full nodes and back to preferred replicas.
+//! continue operations, and move leadership off nodes that are unfit for it and back to preferred replicas.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use highwater_core::controller::Request;
 use highwater_core::controller::image::{Image, Partition};
@@ -13,7 +14,8 @@ use crate::base::ids::{PartitionId, node_of};
 use crate::base::outbox::Outbox;
 use crate::context::OfflineReplica;
 use crate::limits::{
-    FENCE_MS, LEADER_BALANCE_MS, LEADERS_MOVED_AT_A_TIME, PERIODIC_TASKS_MS, REPLACE_AFTER_MS, REPORT_OFFLINE_MS,
+    CAUGHT_UP_TICKS, FENCE_MS, LEADER_BALANCE_MS, LEADERS_MOVED_AT_A_TIME, PERIODIC_TASKS_MS, REPLACE_AFTER_MS,
+    REPORT_OFFLINE_MS,
 };
 use crate::node::Node;
 use crate::node::copy_rates::NewReplicas;
@@ -30,6 +32,16 @@ pub(crate) struct PendingWork {
     /// With this, operations have no next step.
     idle_with: Option<Operation>,
     new_replicas: NewReplicas,
+}
+
+/// How well a node can lead, the best first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Fitness {
+    Well,
+    SetAside,
+    Full,
+    /// It is drained or leaving.
+    Inactive,
 }
 
 impl Node {
@@ -52,6 +64,8 @@ impl Node {
         self.check_hanging_transactions(clock, outbox);
         let image = self.image();
         self.finish_promotions(&image, clock, outbox);
+        let is_unfit = self.fitness(&image, self.identity.node_id) != Fitness::Well;
+        self.has_handed_over.store(is_unfit && self.led_partitions(&image).next().is_none(), Ordering::Relaxed);
         if self.is_only_node(&image) {
             return;
         }
@@ -69,9 +83,8 @@ impl Node {
         self.replace_offline_replicas(&image, clock, outbox);
 
         let mut next = self.next_leader_balance.lock();
-        let is_active = image.operations.mode(self.identity.node_id) == Mode::Active;
-        if !is_active || self.is_full(self.identity.node_id) {
-            self.shed_leaderships(&image, is_active, outbox);
+        if is_unfit {
+            self.shed_leaderships(&image, outbox);
         } else if *next <= clock.now {
             *next = clock.now.after_ms(LEADER_BALANCE_MS);
             self.balance_leaders(&image, outbox);
@@ -180,7 +193,7 @@ impl Node {
         }
     }
 
-    /// Transfers leadership to preferred replicas that are alive and stable, and have room.
+    /// Transfers leadership to preferred replicas that are stable and well, and whose nodes have caught up.
     fn balance_leaders(&self, image: &Image, outbox: &mut dyn Outbox) {
         let heartbeats = &self.context.heartbeats;
         let mut started = 0;
@@ -189,6 +202,9 @@ impl Node {
                 && takes_leaderships(image, preferred.node_id)
                 && heartbeats.is_stable(preferred.node_id)
                 && !heartbeats.was_full_lately(preferred.node_id)
+                && !self.is_set_aside(preferred.node_id)
+                && !self.is_catching_up(preferred.node_id)
+                && partition.nodes().all(|other| !self.is_alive(other) || self.has_link(preferred.node_id, other))
                 && led.transfer_leadership_to(preferred.raft_id, outbox)
             {
                 started += 1;
@@ -199,19 +215,41 @@ impl Node {
         }
     }
 
-    /// Transfers the leaderships of a node that is drained, leaving or full, each to the first replica that can take it. A full node
-    /// gets one only as the last choice, and only from a node that is not active.
-    fn shed_leaderships(&self, image: &Image, is_active: bool, outbox: &mut dyn Outbox) {
+    fn is_catching_up(&self, node_id: i32) -> bool {
+        self.peer_queue(node_id).is_some_and(|queue| queue.window.was_catching_up(CAUGHT_UP_TICKS))
+    }
+
+    fn has_link(&self, one: i32, other: i32) -> bool {
+        !self.context.reports.table().is_broken(one, other)
+    }
+
+    fn fitness(&self, image: &Image, node_id: i32) -> Fitness {
+        if image.operations.mode(node_id) != Mode::Active {
+            Fitness::Inactive
+        } else if self.is_full(node_id) {
+            Fitness::Full
+        } else if self.is_set_aside(node_id) {
+            Fitness::SetAside
+        } else {
+            Fitness::Well
+        }
+    }
+
+    /// Transfers the leaderships of this node, each to the fittest replica that is fitter than this one.
+    fn shed_leaderships(&self, image: &Image, outbox: &mut dyn Outbox) {
+        let own = self.identity.node_id;
         let is_able = |node_id| {
             takes_leaderships(image, node_id)
                 && self.context.heartbeats.can_lead(node_id)
-                && !(is_active && self.is_full(node_id))
+                && self.fitness(image, node_id) < self.fitness(image, own)
+                && self.has_link(own, node_id)
         };
         if !self.context.peers.nodes().into_iter().any(is_able) {
             return;
         }
         if self.controller().serving().is_some() {
-            let choices: [&dyn Fn(i32) -> bool; 2] = [&|node_id| is_able(node_id) && !self.is_full(node_id), &is_able];
+            let choices: [&dyn Fn(i32) -> bool; 2] =
+                [&|node_id| is_able(node_id) && self.fitness(image, node_id) == Fitness::Well, &is_able];
             for to in choices {
                 if Arc::clone(self.controller()).transfer_leadership(to, outbox) {
                     break;
@@ -228,7 +266,7 @@ impl Node {
                 let turn = usize::try_from(partition.index).unwrap_or(0) % able.len().max(1);
                 able.rotate_left(turn);
             }
-            able.sort_by_key(|replica| self.is_full(replica.node_id));
+            able.sort_by_key(|replica| self.fitness(image, replica.node_id));
 
             if able.into_iter().any(|next| Arc::clone(&led).transfer_leadership_to(next.raft_id, outbox)) {
                 started += 1;

@@ -13,6 +13,11 @@ impl ProducerIds {
         self.0.lock().next().filter(|id| *id >= lowest)
     }
 
+    /// Whether the next id needs the controller.
+    pub fn is_empty(&self) -> bool {
+        self.0.lock().is_empty()
+    }
+
     /// Adds a block from the controller. The rest of the previous block is dropped.
     pub fn refill(&self, first: i64, count: i64) {
         *self.0.lock() = first..first.saturating_add(count);

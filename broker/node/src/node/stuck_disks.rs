@@ -68,9 +68,10 @@ impl Node {
         self.stuck_disks.treatment(node_id).is_some()
     }
 
-    /// Whether the disk of this node is stuck, and others lead in its place.
+    /// Whether the disk of this node is stuck or it hears nobody, and others lead in its place.
     pub fn is_deposed(&self) -> bool {
-        self.stuck_disks.ignores(self.identity.node_id)
+        let own = self.identity.node_id;
+        self.stuck_disks.ignores(own) || self.context.reports.of(own).is_some_and(|report| report.is_deaf)
     }
 
     /// Whether the other nodes that work are most voters of the controller.

@@ -16,7 +16,7 @@ use uuid::Uuid;
 
 use crate::limits::PEER_FRAME_BYTES;
 use crate::peer::directories::DirectoryReport;
-use crate::peer::queue::Lane;
+use crate::peer::reports::{LinkReport, LinkTest, NodeReport};
 
 /// Size of the length field, which does not count itself.
 pub const LENGTH_BYTES: usize = 4;
@@ -29,6 +29,10 @@ impl Frame {
     /// The pieces, in order.
     pub fn pieces(&self) -> &[Bytes] {
         &self.0
+    }
+
+    pub(crate) fn has_entries(&self) -> bool {
+        self.0.len() > 1
     }
 
     /// The total number of bytes.
@@ -87,6 +91,8 @@ pub enum PeerMessage {
     Heartbeat(Heartbeat),
     /// The partitions that the sender leads.
     Leaders(LeaderAnnouncement),
+    /// Shows whether large frames arrive. Only nodes that send a [`NodeReport`] know it.
+    LinkTest(LinkTest),
 }
 
 /// The leader of an idle Raft group lets a follower hibernate. The follower has the whole log and knows that it is
@@ -131,7 +137,7 @@ pub struct TransferNeeded {
 }
 
 /// A node's heartbeat.
-#[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
+#[derive(Clone, PartialEq, Eq, prost::Message)]
 pub struct Heartbeat {
     /// Random number that identifies the sender's process.
     #[prost(uint64, tag = "1")]
@@ -166,6 +172,12 @@ pub struct Heartbeat {
     /// A disk of the sender does not respond. Older releases ignore this.
     #[prost(bool, tag = "11")]
     pub has_stuck_disk: bool,
+    /// How the sender is doing. Older releases neither send nor read this and the next field.
+    #[prost(message, optional, boxed, tag = "12")]
+    pub report: Option<Box<NodeReport>>,
+    /// What the sender has got from the receiver.
+    #[prost(message, optional, tag = "13")]
+    pub link: Option<LinkReport>,
 }
 
 /// How much room a node's disk has.
@@ -216,7 +228,7 @@ pub struct Leadership {
 
 #[derive(Clone, PartialEq, prost::Message)]
 struct Header {
-    #[prost(oneof = "Body", tags = "1, 2, 3, 4, 5")]
+    #[prost(oneof = "Body", tags = "1, 2, 3, 4, 5, 6")]
     body: Option<Body>,
 }
 
@@ -232,6 +244,8 @@ enum Body {
     Hibernate(Hibernate),
     #[prost(message, tag = "5")]
     TransferNeeded(TransferNeeded),
+    #[prost(message, tag = "6")]
+    LinkTest(LinkTest),
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
@@ -281,16 +295,6 @@ struct EntryHeader {
 }
 
 impl PeerMessage {
-    /// The connection to use. An append without entries carries the commit index and refers to the entries before it.
-    /// If it overtook them on another connection, the follower would reject it and the leader would send all of them
-    /// again.
-    pub fn lane(&self) -> Lane {
-        match self {
-            Self::Raft { message, .. } if message.get_msg_type() == MessageType::MsgAppend => Lane::Appends,
-            _ => Lane::Control,
-        }
-    }
-
     /// Encodes the message.
     pub fn encode(&self) -> Frame {
         let (body, entries) = match self {
@@ -301,7 +305,8 @@ impl PeerMessage {
             }
             Self::Hibernate(rest) => (Body::Hibernate(rest.clone()), &[][..]),
             Self::TransferNeeded(behind) => (Body::TransferNeeded(behind.clone()), &[][..]),
-            Self::Heartbeat(heartbeat) => (Body::Heartbeat(*heartbeat), &[][..]),
+            Self::Heartbeat(heartbeat) => (Body::Heartbeat(heartbeat.clone()), &[][..]),
+            Self::LinkTest(test) => (Body::LinkTest(test.clone()), &[][..]),
             Self::Leaders(leaders) => (Body::Leaders(leaders.clone()), &[][..]),
         };
         let header = Header { body: Some(body) };
@@ -327,6 +332,7 @@ impl PeerMessage {
             Body::Hibernate(rest) => Ok(Self::Hibernate(rest)),
             Body::TransferNeeded(behind) => Ok(Self::TransferNeeded(behind)),
             Body::Heartbeat(heartbeat) => Ok(Self::Heartbeat(heartbeat)),
+            Body::LinkTest(test) => Ok(Self::LinkTest(test)),
             Body::Leaders(leaders) => Ok(Self::Leaders(leaders)),
         }
     }
@@ -428,22 +434,4 @@ fn peer_message_type(kind: i32) -> Option<MessageType> {
     ]
     .into_iter()
     .find(|known| *known as i32 == kind)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Commit indexes used to travel on a connection of their own and overtook large entries. The follower rejected
-    /// them, and the leader read the entries from disk and sent them again.
-    #[test]
-    fn what_committed_goes_behind_the_entries_that_did() {
-        let lane = |kind: MessageType, entries: Vec<Entry>| {
-            let message = Box::new(Message { msg_type: kind, entries: entries.into(), ..Message::default() });
-            PeerMessage::Raft { topic_id: Uuid::nil(), partition: 0, held_by_all: Index(0), message }.lane()
-        };
-        assert_eq!(lane(MessageType::MsgAppend, vec![Entry::default()]), Lane::Appends);
-        assert_eq!(lane(MessageType::MsgAppend, Vec::new()), Lane::Appends);
-        assert_eq!(lane(MessageType::MsgHeartbeat, Vec::new()), Lane::Control);
-    }
 }

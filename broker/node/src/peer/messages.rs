@@ -236,6 +236,9 @@ pub struct Introduction {
     /// Index of the last controller entry in that image.
     #[prost(uint64, tag = "6")]
     pub image_index: u64,
+    /// It hears the controller's leader. Older releases do not say.
+    #[prost(bool, tag = "7")]
+    pub has_controller: bool,
 }
 
 /// Asks for a leadership transfer to a certain replica.

@@ -5,18 +5,38 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use parking_lot::{Mutex, RwLock};
+use raft::eraftpb::{Message, MessageType};
 
 use crate::base::outbox::Outbox;
 use crate::limits::PEER_QUEUE_BYTES;
 use crate::peer::frame::{Frame, PeerMessage};
+use crate::peer::link::{Arrivals, LinkWatch};
+use crate::peer::window::Window;
 
 /// The connection that a frame takes. Votes and heartbeats never wait behind records.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Lane {
     /// Votes, heartbeats and responses.
     Control,
-    /// Entries.
+    /// Entries of the controller and the coordinators.
+    Internal,
+    /// All other entries.
     Appends,
+}
+
+impl Lane {
+    /// Each has a connection to each node.
+    pub const ALL: [Self; 3] = [Self::Control, Self::Internal, Self::Appends];
+
+    /// An append without entries refers to the entries before it. If it overtook them on another connection, the follower would
+    /// reject it, and the leader would send all of them again.
+    pub(crate) fn of(message: &Message, is_internal: bool) -> Self {
+        match message.get_msg_type() {
+            MessageType::MsgAppend if is_internal => Self::Internal,
+            MessageType::MsgAppend => Self::Appends,
+            _ => Self::Control,
+        }
+    }
 }
 
 #[derive(Default)]
@@ -28,22 +48,32 @@ struct QueuedFrames {
 /// Frames that wait for one node.
 #[derive(Default)]
 pub struct PeerQueue {
-    control: Mutex<QueuedFrames>,
-    appends: Mutex<QueuedFrames>,
+    lanes: [Mutex<QueuedFrames>; Lane::ALL.len()],
+    pub(crate) window: Arc<Window>,
+    pub(crate) link: LinkWatch,
+    /// What has come from that node over its [`Lane::Appends`].
+    pub arrivals: Arrivals,
 }
 
 impl PeerQueue {
     fn lane(&self, lane: Lane) -> &Mutex<QueuedFrames> {
-        match lane {
-            Lane::Control => &self.control,
-            Lane::Appends => &self.appends,
-        }
+        &self.lanes[lane as usize]
     }
 
-    /// Drops the frame if the queue is full, because Raft sends lost messages again.
+    /// The bytes of entries that may be on their way to the node.
+    pub fn window_bytes(&self) -> u64 {
+        self.window.bytes()
+    }
+
+    /// The bytes of entries that it has not confirmed yet.
+    pub fn bytes_in_flight(&self) -> u64 {
+        self.window.bytes_in_flight()
+    }
+
+    /// Entries are never dropped, because the window limits them. Other frames are if the queue is full, and are repeated later.
     fn push(&self, lane: Lane, frame: Frame) {
         let mut waiting = self.lane(lane).lock();
-        if waiting.bytes <= PEER_QUEUE_BYTES {
+        if frame.has_entries() || waiting.bytes <= PEER_QUEUE_BYTES {
             waiting.bytes += frame.length();
             waiting.frames.push_back(frame);
         }
@@ -78,9 +108,15 @@ pub(crate) struct PeerQueues(RwLock<BTreeMap<i32, Arc<PeerQueue>>>);
 
 impl PeerQueues {
     /// Keeps a queue for each of these nodes, and no other.
-    pub(crate) fn set_nodes(&self, nodes: &[i32]) {
+    pub(crate) fn set_nodes(&self, nodes: &[i32], least_window_bytes: u64) {
         let mut queues = self.0.write();
-        *queues = nodes.iter().map(|node_id| (*node_id, queues.get(node_id).cloned().unwrap_or_default())).collect();
+        queues.retain(|node_id, _| nodes.contains(node_id));
+        for node_id in nodes {
+            queues.entry(*node_id).or_insert_with(|| {
+                let window = Arc::new(Window::new(least_window_bytes));
+                Arc::new(PeerQueue { window, ..PeerQueue::default() })
+            });
+        }
     }
 
     /// Returns the queue to a node, if it is a peer.
@@ -93,10 +129,15 @@ impl PeerQueues {
         self.0.read().keys().copied().collect()
     }
 
-    /// Sends a message to a node. It is dropped if that node is no peer, as if it was lost on the way.
+    /// Sends a message without entries to a node.
     pub(crate) fn send(&self, to: i32, message: &PeerMessage, outbox: &mut dyn Outbox) {
+        self.send_on(Lane::Control, to, message, outbox);
+    }
+
+    /// Sends any message. It is dropped if that node is no peer, as if it was lost on the way.
+    pub(crate) fn send_on(&self, lane: Lane, to: i32, message: &PeerMessage, outbox: &mut dyn Outbox) {
         if let Some(queue) = self.queue_to(to) {
-            queue.push(message.lane(), message.encode());
+            queue.push(lane, message.encode());
             outbox.notify_peer(to);
         }
     }
@@ -105,8 +146,23 @@ impl PeerQueues {
     pub(crate) fn broadcast(&self, message: &PeerMessage, outbox: &mut dyn Outbox) {
         let frame = message.encode();
         for (node_id, queue) in self.0.read().iter() {
-            queue.push(message.lane(), frame.clone());
+            queue.push(Lane::Control, frame.clone());
             outbox.notify_peer(*node_id);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Commit indexes travelled on a connection of their own and overtook large entries. The follower rejected them, and the
+    /// leader read the entries from disk and sent them again.
+    #[test]
+    fn an_empty_append_goes_behind_the_entries() {
+        let lane = |msg_type, is_internal| Lane::of(&Message { msg_type, ..Message::default() }, is_internal);
+        assert_eq!(lane(MessageType::MsgAppend, false), Lane::Appends);
+        assert_eq!(lane(MessageType::MsgAppend, true), Lane::Internal);
+        assert_eq!(lane(MessageType::MsgHeartbeat, true), Lane::Control);
     }
 }

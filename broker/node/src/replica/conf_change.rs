@@ -162,7 +162,7 @@ impl<M: Machine> Replica<M> {
         let last = inner.raw.raft.raft_log.last_index();
         self.responds(inner, id)
             && inner.has_entry(id, last.saturating_sub(NEARLY_CAUGHT_UP_ENTRIES))
-            && !inner.throttled.holds_back(id)
+            && !self.is_held_back(inner, id)
     }
 
     /// Chooses the next leader among the voters that respond: one with room on its disk, and then the longest log.

@@ -37,6 +37,7 @@ impl<M: Machine> Replica<M> {
 
         let mut changes = inner.raw.mut_store().log.take_changes();
         let bytes = changes.iter().map(appended_bytes).sum();
+        self.report_growth(inner, bytes);
 
         // The mode comes from the machine, so that all replicas change it at the same entry (safety rule 13).
         let to_page_cache = inner.machine.flush_mode() == FlushMode::Os;
@@ -79,6 +80,16 @@ impl<M: Machine> Replica<M> {
         let waiter = FlushWaiter::Ready(number);
         self.queue_flush(PendingChanges { changes, waiter, bytes, sync_segments, urgency }, outbox);
         true
+    }
+
+    /// Tells the node now and then how much the log has grown, so that it gets a start point.
+    fn report_growth(&self, inner: &mut Inner<M>, bytes: usize) {
+        inner.unreported_growth += bytes;
+        let step = self.context.growth_step_bytes.max(inner.least_reported_growth);
+        if inner.unreported_growth >= step && !self.is_internal {
+            let grown = std::mem::take(&mut inner.unreported_growth);
+            *self.context.growth.lock().entry(self.key.partition_id()).or_default() += grown;
+        }
     }
 
     /// Queues changes of the log and of the hard state for the flusher.

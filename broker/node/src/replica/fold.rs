@@ -12,7 +12,7 @@ use crate::replica::{Inner, PendingView};
 
 impl<M: Machine> Inner<M> {
     /// Appends entries to the log and folds them into the machine.
-    pub(super) fn append_entries(&mut self, entries: Vec<RaftEntry>) -> Result<(), StorageError> {
+    pub(super) fn append_entries(&mut self, entries: &[RaftEntry]) -> Result<(), StorageError> {
         // Batches are written together. The frame and the snapshot of an internal entry depend on the end of the log.
         let mut run = Vec::with_capacity(entries.len());
         for entry in entries {
@@ -31,13 +31,13 @@ impl<M: Machine> Inner<M> {
 
     /// Returns an entry as it is stored. Proposals already have the stored form; Raft's own two kinds of entries get a
     /// frame here.
-    fn log_entry(&mut self, entry: RaftEntry) -> LogEntry {
+    fn log_entry(&mut self, entry: &RaftEntry) -> LogEntry {
         let term = LeaderEpoch(i32::try_from(entry.term).expect("a term fits into a leader epoch"));
         let id = EntryId { index: Index(entry.index), term };
         let next_offset = self.raw.store().log.next_offset();
         let frame = match entry.get_entry_type() {
             EntryType::EntryNormal if entry.data.is_empty() => internal_frame(FrameKind::Noop, id, next_offset, &[]),
-            EntryType::EntryNormal => entry.data,
+            EntryType::EntryNormal => entry.data.clone(),
             EntryType::EntryConfChange | EntryType::EntryConfChangeV2 => {
                 self.raw.mut_store().keep_membership(id.index, entry.data.clone());
                 internal_frame(FrameKind::Membership, id, next_offset, &entry.data)

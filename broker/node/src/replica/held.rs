@@ -50,11 +50,8 @@ impl<M: Machine> Replica<M> {
     /// Sends the replies that waited for the write of the held batches.
     pub(crate) fn release_held(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) {
         inner.held.bytes = 0;
-        if !inner.held.replies.is_empty() {
-            self.note_acknowledged(inner);
-        }
-        for (token, reply) in inner.held.replies.drain(..) {
-            inner.replies.answer(token, reply, outbox);
+        for (token, reply) in std::mem::take(&mut inner.held.replies) {
+            self.acknowledge(inner, token, reply, outbox);
         }
     }
 }

@@ -55,6 +55,10 @@ impl Follower {
 }
 
 impl Followers {
+    pub(super) fn is_in_sync(&self, node_id: i32) -> bool {
+        !self.reported.contains(&node_id)
+    }
+
     /// Whether a follower lacks records that were committed `lag_ms` ago, or has not caught up since its node was away.
     fn is_behind(&mut self, status: &FollowerStatus, committed: u64, now: Monotonic, lag_ms: u64) -> bool {
         let newest = CommitTime { index: committed, at: now };

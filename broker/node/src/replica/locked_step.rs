@@ -6,15 +6,14 @@
 //! 2. take the flusher's results: tell Raft which entries are durable, and send the messages that waited for it
 //! 3. handle what Raft asks for: append entries to the log, fold them into the machine, send messages, apply committed
 //!    entries, queue a flush
-//! 4. limit what new replicas get, and run the caller's action, for example decide a request or step a peer's message
+//! 4. run the caller's action, for example decide a request or step a peer's message
 //! 5. handle what Raft asks for again
 //! 6. publish the committed view and send the replies that waited for it
-//! 7. queue reads of entries that followers lack and memory does not hold
-//! 8. release the lock; if the flusher came meanwhile, start again for its results
+//! 7. release the lock; if the flusher came meanwhile, start again for its results
 //!
 //! An entry can be read through `raft::Storage` before Raft learns of it. It counts as durable only once it is flushed
 //! or, with `flush.mode=os`, written to the page cache. A follower's messages confirm durable entries and therefore
-//! wait for the flush. A leader's entries are sent at once.
+//! wait for the flush. A leader's entries are sent at once, if the windows have room.
 //!
 //! Batches that arrive together may be held: they are proposed and folded, and steps 5 and 6 are left to the next step, which
 //! writes and sends them all at once. Only a further request can come in between.
@@ -29,15 +28,15 @@ use highwater_core::view::ReaderView;
 use highwater_protocol::ids::{Index, Monotonic, Offset};
 use highwater_storage::error::StorageError;
 use highwater_storage::log::Truncation;
-use raft::eraftpb::{Entry as RaftEntry, EntryType, Message};
+use raft::eraftpb::{Entry as RaftEntry, EntryType, Message, MessageType};
 use raft::{Ready, StateRole};
 
 use crate::base::deadlines::DeadlineTarget;
 use crate::base::flush::FlushWaiter;
-use crate::base::ids::node_of;
 use crate::base::outbox::Outbox;
 use crate::error::{NodeError, Rejection};
-use crate::peer::frame::{PeerMessage, TransferNeeded};
+use crate::peer::frame::PeerMessage;
+use crate::peer::queue::Lane;
 use crate::replica::flush_request::PendingChanges;
 use crate::replica::held::Hold;
 use crate::replica::membership::{self, Membership};
@@ -94,7 +93,6 @@ impl<M: Machine> Replica<M> {
                 // The action must see the current voters. After a start, committed membership changes are still to be
                 // applied, and a tick before that would campaign among the old voters (safety rule 2).
                 replica.handle_readys(inner, outbox);
-                replica.throttle_learners(inner);
             }
 
             let done = act(replica, inner, outbox);
@@ -105,7 +103,6 @@ impl<M: Machine> Replica<M> {
             }
             done
         });
-        self.queue_cold_reads(&mut inner, outbox);
         self.update_deadline(&mut inner);
 
         // Unlock first, then look. The flusher writes first, then tries the lock. So one of the two always handles a
@@ -138,13 +135,11 @@ impl<M: Machine> Replica<M> {
                 replica.handle_readys(inner, outbox);
                 replica.publish(inner, outbox);
                 for (message, held_by_all) in messages {
-                    replica.throttle_learners(inner);
                     replica.step_message(inner, message, held_by_all, outbox);
                     replica.handle_readys(inner, outbox);
                     replica.publish(inner, outbox);
                 }
             });
-            self.queue_cold_reads(&mut inner, outbox);
             self.update_deadline(&mut inner);
         }
     }
@@ -206,6 +201,9 @@ impl<M: Machine> Replica<M> {
             let ready = inner.raw.ready();
             let done = self.handle_ready(inner, ready, outbox);
             self.handle_failure(inner, done, outbox);
+        }
+        if inner.may_replicate() {
+            self.replicate(inner, &[], outbox);
         }
     }
 
@@ -276,8 +274,11 @@ impl<M: Machine> Replica<M> {
         let number = ready.number();
 
         // The entries come first: once Raft has the Ready back, it reads them from the log.
-        inner.append_entries(ready.take_entries())?;
-        self.release_held(inner, outbox);
+        let appended = ready.take_entries();
+        inner.append_entries(&appended)?;
+        if !appended.is_empty() {
+            inner.wake();
+        }
 
         // After a restart, the commit index decides which replicas vote. So the commit of a membership change is
         // flushed, or removed replicas would be asked for votes (safety rule 2).
@@ -302,6 +303,11 @@ impl<M: Machine> Replica<M> {
 
         let mut held = self.send_or_hold(inner, &mut ready, has_new_vote, outbox);
         inner.raw.advance_append_async(ready);
+        // Before the members change, so that a replica which is removed still learns of that commit.
+        if !has_new_vote && inner.may_replicate() {
+            self.replicate(inner, &appended, outbox);
+        }
+        self.release_held(inner, outbox);
         self.apply(inner, committed, outbox);
         inner.assert_indexes_in_order();
 
@@ -337,13 +343,16 @@ impl<M: Machine> Replica<M> {
         outbox: &mut dyn Outbox,
     ) -> Vec<Message> {
         let mut held = ready.take_persisted_messages();
-        let from_leader = ready.take_messages();
+        let mut from_leader = ready.take_messages();
+        // Raft's own probes know no window.
+        for messages in [&mut held, &mut from_leader] {
+            messages.retain(|message| message.get_msg_type() != MessageType::MsgAppend);
+        }
         if !(held.is_empty() && from_leader.is_empty()) {
             inner.wake();
         }
 
-        // A leader replicates while it flushes, but not before its term is durable. After a power loss, it could lead
-        // the same term again with other entries (safety rule 3).
+        // A leader says nothing before its term is durable (safety rule 3).
         if has_new_vote || inner.unpersisted.has_new_vote() {
             held.extend(from_leader);
         } else {
@@ -354,22 +363,23 @@ impl<M: Machine> Replica<M> {
     }
 
     /// Queues Raft messages for the nodes of their receivers.
-    pub(crate) fn send(&self, inner: &Inner<M>, messages: Vec<Message>, outbox: &mut dyn Outbox) {
+    pub(crate) fn send(&self, inner: &Inner<M>, messages: impl IntoIterator<Item = Message>, outbox: &mut dyn Outbox) {
+        let mut messages = messages.into_iter().peekable();
         // A node is silent until its peers have compared its directory (safety rule 21). To Raft, the messages are
         // lost on the way.
-        if messages.is_empty() || !self.context().progress.may_vote() {
+        if messages.peek().is_none() || !self.context().progress.may_vote() {
             return;
         }
 
         let held_by_all = inner.held_by_all(&self.context().heartbeats);
         for mut message in messages {
             inner.add_fingerprint(&mut message);
-            self.charge_throttle(inner, &message);
+            let lane = Lane::of(&message, self.is_internal);
             let to = ReplicaId::from_raft_id(message.to).node_id;
             let topic_id = self.key().topic_id;
             let partition = self.key().partition;
             let message = PeerMessage::Raft { topic_id, partition, held_by_all, message: Box::new(message) };
-            self.context().peers.send(to, &message, outbox);
+            self.context().peers.send_on(lane, to, &message, outbox);
         }
     }
 
@@ -422,10 +432,6 @@ impl<M: Machine> Replica<M> {
 
     /// Publishes the newest committed view and sends the replies that waited for it.
     pub(crate) fn publish(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) {
-        // A read error was hidden from Raft, which would panic. It takes effect here (safety rule 17).
-        if let Some(error) = inner.raw.mut_store().take_failure() {
-            self.entries_unreadable(inner, error, outbox);
-        }
         if inner.offline.is_some() {
             return;
         }
@@ -460,23 +466,8 @@ impl<M: Machine> Replica<M> {
             inner.release_replies(outbox);
             self.release_effects(inner, outbox);
         }
-        // A leader that does not serve yet may need just such a replica to commit its first entry.
-        if inner.raw.raft.state == StateRole::Leader {
-            self.announce_missing_entries(inner, outbox);
-        } else {
+        if inner.raw.raft.state != StateRole::Leader {
             self.step_down(inner, outbox);
-        }
-    }
-
-    /// Tells replicas that lack removed entries to request the segment files.
-    fn announce_missing_entries(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) {
-        for raft_id in inner.raw.mut_store().take_lagging() {
-            let topic_id = self.key().topic_id.as_bytes().to_vec();
-            let partition = self.key().partition;
-            let from = inner.raw.raft.id;
-            let base = inner.raw.store().base().index.0;
-            let behind = PeerMessage::TransferNeeded(TransferNeeded { topic_id, partition, from, base });
-            self.context().peers.send(node_of(raft_id), &behind, outbox);
         }
     }
 
@@ -484,11 +475,13 @@ impl<M: Machine> Replica<M> {
     fn step_down(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) {
         if let Some(term) = inner.elected_in.take() {
             if term == inner.raw.raft.term {
+                self.log_records_at_risk(inner);
                 // Without a majority there is no new leader that would tell the others.
                 self.context().leaders.announce_resignation(self.key(), inner.epoch(), &self.context().peers, outbox);
                 self.context().leader_watchers.wake(outbox);
             }
             inner.machine.deposed();
+            inner.acknowledged = None;
             self.set_acknowledged_end(Offset(0));
             if planted!(MachineForgottenWithLeadership) {
                 inner.machine = M::default();
@@ -538,6 +531,12 @@ impl<M: Machine> Inner<M> {
     /// Whether Raft may get input. It may not while a Ready waits for a truncation (safety rule 4).
     pub(crate) fn takes_input(&self) -> bool {
         self.offline.is_none() && self.stalled.is_none()
+    }
+
+    /// A leader replicates while it flushes, but not before its term is durable. After a power loss, it could lead the same
+    /// term again with other entries (safety rule 3). Any other replica only gives up its pipelines.
+    fn may_replicate(&self) -> bool {
+        self.raw.raft.state != StateRole::Leader || !self.unpersisted.has_new_vote()
     }
 
     /// Asserts the invariant of this module. It holds once the entries of a Ready are appended.

@@ -5,6 +5,7 @@
 //!
 //! Invariant: applied <= committed <= folded == the last entry of the log, or the last batch that is [`held`].
 
+mod backlog;
 pub(crate) mod catch_up;
 pub(crate) mod conf_change;
 pub(crate) mod conflict;
@@ -22,6 +23,7 @@ mod offline;
 pub(crate) mod open;
 pub(crate) mod page_cache_loss;
 pub(crate) mod partition;
+mod pipelines;
 pub(crate) mod propose;
 pub(crate) mod raft_logger;
 pub(crate) mod raft_step;
@@ -29,6 +31,7 @@ pub(crate) mod raft_storage;
 pub(crate) mod read_index;
 pub(crate) mod rebuild;
 pub(crate) mod release;
+mod replicate;
 pub(crate) mod replies;
 mod slow_disk;
 pub(crate) mod status;
@@ -38,11 +41,12 @@ pub(crate) mod unstable_bytes;
 pub(crate) mod view;
 
 use std::collections::VecDeque;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use std::sync::{Arc, Weak};
 
 use highwater_core::cluster::Cluster;
 use highwater_core::config::topic::TopicConfig;
+use highwater_core::controller::topics::is_internal;
 use highwater_core::effect::Effect;
 use highwater_core::machine::{Machine, Outcome};
 use highwater_core::manifest::Manifest;
@@ -63,15 +67,16 @@ use crate::base::ids::ReplicaKey;
 use crate::base::outbox::Outbox;
 use crate::context::NodeContext;
 use crate::error::Rejection;
+use crate::replica::backlog::EarlyAcknowledgement;
 use crate::replica::flush_mailbox::FlushMailbox;
 use crate::replica::flush_request::{PendingChanges, journal_hard_state};
 use crate::replica::held::HeldBatches;
 use crate::replica::in_sync::Followers;
-use crate::replica::learners::ThrottledLearners;
 use crate::replica::locked_step::{Ballot, StalledReady};
+use crate::replica::pipelines::Pipelines;
 use crate::replica::raft_storage::{RaftStorage, term_number};
 use crate::replica::read_index::ReadIndexes;
-use crate::replica::replies::Replies;
+use crate::replica::replies::{Replies, Sender};
 use crate::replica::unpersisted_readies::UnpersistedReadies;
 use crate::replica::unstable_bytes::UnstableBytes;
 use crate::replica::view::{PublishedView, Serving};
@@ -104,6 +109,7 @@ pub(crate) enum PageCache {
 
 /// A replica of a partition with the machine `M`.
 pub struct Replica<M: Machine> {
+    this: Weak<Self>,
     key: ReplicaKey,
     /// Its id in the Raft group.
     raft_id: u64,
@@ -116,6 +122,10 @@ pub struct Replica<M: Machine> {
     pub(crate) mailbox: FlushMailbox,
     /// This is the controller's replica. Its view is the image.
     pub(crate) is_controller: bool,
+    /// It belongs to the controller or to a coordinator.
+    is_internal: bool,
+    /// See [`Self::has_backlog`].
+    has_backlog: AtomicBool,
     /// Acknowledged records that were only in the page cache are lost, as the start found.
     has_lost: bool,
     pub(crate) published: PublishedView<M::View>,
@@ -149,7 +159,13 @@ pub(crate) struct Inner<M: Machine> {
     pub(crate) leader_held_by_all: Index,
     /// What this replica knows of its followers while it leads.
     pub(crate) followers: Followers,
-    pub(crate) throttled: ThrottledLearners,
+    /// Appended bytes that the node does not count for the next start point yet, and how many are worth one.
+    unreported_growth: usize,
+    pub(crate) least_reported_growth: usize,
+    pipelines: Pipelines,
+    /// The producers that wait for the end of the backlog.
+    waiting_producers: Vec<Sender<()>>,
+    acknowledged: Option<EarlyAcknowledgement>,
     /// Term and vote as of the last Ready.
     pub(crate) ballot: Ballot,
     /// Raft's hard state, if no queued journal record contains it yet.
@@ -224,7 +240,11 @@ impl<M: Machine> Replica<M> {
             read_indexes: ReadIndexes::default(),
             leader_held_by_all: Index(0),
             followers: Followers::default(),
-            throttled: ThrottledLearners::default(),
+            unreported_growth: 0,
+            least_reported_growth: 0,
+            pipelines: Pipelines::default(),
+            waiting_producers: Vec::new(),
+            acknowledged: None,
             ballot,
             unqueued_hard_state: None,
             unjournalled: false,
@@ -243,7 +263,10 @@ impl<M: Machine> Replica<M> {
             unstable: UnstableBytes::default(),
         };
         inner.wake();
-        Arc::new(Self {
+        Arc::new_cyclic(|this| Self {
+            this: Weak::clone(this),
+            is_internal: is_controller || is_internal(&key.topic),
+            has_backlog: AtomicBool::new(false),
             key,
             raft_id,
             log,
@@ -372,6 +395,8 @@ impl<M: Machine> Replica<M> {
             if inner.offline.is_some() {
                 return;
             }
+            replica.log_records_at_risk(inner);
+
             let mut changes = Vec::new();
             if let Some(state) = inner.unqueued_hard_state.take() {
                 changes.push(Change::HardState(journal_hard_state(&state)));

@@ -78,6 +78,8 @@ impl<M: Machine> Replica<M> {
 
         inner.offline = Some(rejection);
         inner.held = HeldBatches::default();
+        inner.update_pipelines();
+        self.update_backlog(inner, outbox);
         self.waiters.wake_all(outbox);
         self.context.deadlines.set(self.log.id(), None, Weak::<Self>::new());
     }

@@ -21,9 +21,7 @@ use crate::base::flush::FlushTarget;
 use crate::base::ids::{ReplicaKey, log_name};
 use crate::context::NodeContext;
 use crate::error::NodeError;
-use crate::limits::{
-    ELECTION_TICKS, HEARTBEAT_TICKS, RAFT_COMMITTED_BYTES, RAFT_INFLIGHT_MESSAGES, RAFT_MESSAGE_BYTES,
-};
+use crate::limits::{ELECTION_TICKS, HEARTBEAT_TICKS, RAFT_COMMITTED_BYTES};
 use crate::replica::membership::Membership;
 use crate::replica::raft_logger::logger;
 use crate::replica::raft_storage::RaftStorage;
@@ -174,10 +172,9 @@ fn raft_config(id: u64, applied: u64) -> Config {
         heartbeat_tick: HEARTBEAT_TICKS,
         pre_vote: true,
         check_quorum: true,
-        batch_append: true,
-        max_size_per_msg: RAFT_MESSAGE_BYTES,
         max_committed_size_per_ready: RAFT_COMMITTED_BYTES,
-        max_inflight_msgs: RAFT_INFLIGHT_MESSAGES,
+        // The least that Raft accepts. The windows to the nodes limit what is in flight.
+        max_inflight_msgs: 1,
         ..Config::default()
     };
     if planted!(QuorumNotChecked) {

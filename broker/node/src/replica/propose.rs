@@ -174,12 +174,8 @@ impl<M: Machine> Replica<M> {
                 Until::Appended(_) if !inner.held.is_empty() => {
                     inner.held.replies.push((token, reply));
                 }
-                Until::Appended(wait) => {
-                    if wait != Wait::LastFolded {
-                        self.note_acknowledged(inner);
-                    }
-                    inner.replies.answer(token, reply, outbox);
-                }
+                Until::Appended(Wait::LastFolded) => inner.replies.answer(token, reply, outbox),
+                Until::Appended(_) => self.acknowledge(inner, token, reply, outbox),
                 Until::Committed(wait) | Until::Replicated(wait, _) => {
                     let mut copies = match until {
                         Until::Replicated(_, copies) => copies,
@@ -207,13 +203,6 @@ impl<M: Machine> Replica<M> {
         self.end_hold(inner, outbox)?;
         let Some(append) = append else { return Ok(None) };
         self.append(inner, append, outbox).map(Some)
-    }
-
-    /// Notes that records up to the end of the log are acknowledged, though they may not be committed yet.
-    pub(crate) fn note_acknowledged(&self, inner: &Inner<M>) {
-        if inner.raw.raft.prs().is_singleton() {
-            self.set_acknowledged_end(inner.raw.store().log.next_offset());
-        }
     }
 
     /// Writes the held batches, if there are any.

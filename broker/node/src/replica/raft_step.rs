@@ -17,6 +17,7 @@ use crate::peer::directories::Refusal;
 use crate::peer::frame::{Hibernate, TransferNeeded};
 use crate::replica::conf_change::WantedMembers;
 use crate::replica::raft_storage::RaftStorage;
+use crate::replica::replies::Sender;
 use crate::replica::slow_disk::is_keep_alive;
 use crate::replica::status::RaftStatus;
 use crate::replica::{Inner, Replica};
@@ -27,6 +28,8 @@ pub(crate) trait RaftReplica: Send + Sync {
     fn receive(self: Arc<Self>, message: Message, held_by_all: Index, outbox: &mut dyn Outbox);
     /// The Raft status of this replica.
     fn raft_status(self: Arc<Self>) -> RaftStatus;
+    /// Whether it has acknowledged records that are not committed.
+    fn has_records_at_risk(self: Arc<Self>) -> bool;
     /// Starts hibernation, as the leader says.
     fn hibernate(self: Arc<Self>, message: &Hibernate, outbox: &mut dyn Outbox);
     /// Whether this replica lacks entries that its leader no longer has. If not, tells the leader which entries it has.
@@ -73,6 +76,9 @@ impl<M: Machine> Replica<M> {
             if inner.takes_input() && inner.next_tick.is_some_and(|at| at <= clock.now) {
                 // After a pause, tick only once, so that queued messages are handled before an election.
                 inner.next_tick = Some(clock.now.after_ms(RAFT_TICK_MS));
+                replica.give_way(inner);
+                replica.tick_pipelines(inner);
+                inner.waiting_producers.retain(Sender::is_awaited);
                 let next = inner.raw.raft.lead_transferee;
                 inner.raw.tick();
                 if planted!(HandoverNeverEnds) && inner.raw.raft.state == StateRole::Leader {
@@ -114,10 +120,12 @@ impl<M: Machine> Replica<M> {
         if inner.conflicts_with(&message) {
             return self.stop_for_conflict(inner, outbox);
         }
-        if inner.takes_back_entries(&message) || inner.throttled.ignores(&message) {
+        if inner.takes_back_entries(&message) {
             return;
         }
+        let response = inner.response_in(&message);
         if is_keep_alive(&message) {
+            response.iter().for_each(|response| inner.record_response(response));
             return inner.receive_keep_alive(&message);
         }
 
@@ -136,10 +144,35 @@ impl<M: Machine> Replica<M> {
         if let Err(error) = inner.raw.step(message) {
             tracing::debug!(replica = %self.key(), %error, "Raft rejected a message from a peer");
         }
+        if let Some(response) = &response {
+            inner.record_response(response);
+        }
         if is_append {
             inner.confirm_only(last_sent);
         }
         inner.randomize_election_timeout(self.context().election_seed);
+    }
+
+    /// Steps down if entries cannot reach a majority from here: a transfer of the leadership would need those entries. Such a
+    /// replica still votes, and campaigns after all others. So does one whose node is set aside.
+    fn give_way(&self, inner: &mut Inner<M>) {
+        let reports = &self.context().reports;
+        if !reports.has_own_trouble() {
+            return;
+        }
+
+        let voters: Vec<i32> = inner.raw.raft.prs().conf().voters().ids().iter().map(node_of).collect();
+        let mut is_cut_off = reports.needs_other_leader(&voters);
+        if planted!(StalledLeaderStays) {
+            is_cut_off = false;
+        }
+        if is_cut_off && inner.raw.raft.state == StateRole::Leader {
+            let term = inner.raw.raft.term;
+            inner.raw.raft.become_follower(term, raft::INVALID_ID);
+        }
+        if is_cut_off || reports.is_set_aside(node_of(self.raft_id())) {
+            inner.raw.raft.set_randomized_election_timeout(2 * ELECTION_TICKS - 1);
+        }
     }
 
     fn start_election(&self, inner: &mut Inner<M>) {
@@ -164,6 +197,10 @@ impl<M: Machine> RaftReplica for Replica<M> {
 
     fn raft_status(self: Arc<Self>) -> RaftStatus {
         Replica::raft_status(&self)
+    }
+
+    fn has_records_at_risk(self: Arc<Self>) -> bool {
+        self.with_lock(|inner| self.offsets_at_risk(inner).is_some())
     }
 
     fn needs_transfer(self: Arc<Self>, behind: &TransferNeeded, outbox: &mut dyn Outbox) -> bool {
@@ -232,6 +269,9 @@ impl<M: Machine> RaftReplica for Replica<M> {
     }
 
     fn transfer_leadership_to(self: Arc<Self>, raft_id: u64, outbox: &mut dyn Outbox) -> bool {
+        if self.is_blocked() {
+            return false;
+        }
         let gives = self.locked_step(outbox, |_, inner, _| {
             let raft = &inner.raw.raft;
             let last = raft.raft_log.last_index();

@@ -3,8 +3,7 @@
 //! Raft reads committed entries only to apply them, but machines have already folded them at append. So these entries
 //! come back without data, except membership changes, which are kept in memory until they are applied.
 
-use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use highwater_protocol::ids::{EntryId, Index, Offset};
@@ -16,14 +15,6 @@ use raft::{GetEntriesContext, RaftState, Storage, StorageError};
 
 use crate::limits::HELD_SEGMENTS;
 
-/// The entries from `low` to before `high`: at least one, more only within `max_bytes`.
-#[derive(Clone, Copy)]
-pub(crate) struct EntryRange {
-    pub(crate) low: Index,
-    pub(crate) high: Index,
-    pub(crate) max_bytes: u64,
-}
-
 /// The log of one replica, and what Raft needs besides.
 pub(crate) struct RaftStorage {
     pub(crate) log: Log,
@@ -34,16 +25,6 @@ pub(crate) struct RaftStorage {
     /// The last entry of the newest durable snapshot. A start needs no earlier entries.
     snapshot: EntryId,
     memberships: BTreeMap<Index, Bytes>,
-    /// Replicas that lack entries which Raft no longer has.
-    lagging: RefCell<BTreeSet<u64>>,
-    /// Why entries could not be read.
-    failure: RefCell<Option<error::StorageError>>,
-    /// Entries that Raft wants and memory does not hold, until their read is queued.
-    cold_ranges: RefCell<Vec<EntryRange>>,
-    /// The first index of each such read, until it has ended.
-    cold_reads: RefCell<BTreeSet<Index>>,
-    /// The result of such a read, during the step that sends it.
-    cold_entries: Vec<LogEntry>,
 }
 
 impl RaftStorage {
@@ -55,43 +36,7 @@ impl RaftStorage {
         memberships: BTreeMap<Index, Bytes>,
     ) -> Self {
         let base = entry_before_first(&log, saved);
-        Self {
-            log,
-            hard_state,
-            conf_state,
-            base,
-            snapshot: saved,
-            memberships,
-            lagging: RefCell::default(),
-            failure: RefCell::default(),
-            cold_ranges: RefCell::default(),
-            cold_reads: RefCell::default(),
-            cold_entries: Vec::new(),
-        }
-    }
-
-    /// Returns the replicas for which Raft has wanted a snapshot since the last call.
-    pub(crate) fn take_lagging(&mut self) -> BTreeSet<u64> {
-        std::mem::take(self.lagging.get_mut())
-    }
-
-    /// Returns why Raft could not read entries of the log, if that happened.
-    pub(crate) fn take_failure(&mut self) -> Option<error::StorageError> {
-        self.failure.get_mut().take()
-    }
-
-    /// Returns the ranges that have to be read from the disk. Each is returned once until [`Self::end_cold_read`].
-    pub(crate) fn take_cold_ranges(&mut self) -> Vec<EntryRange> {
-        std::mem::take(self.cold_ranges.get_mut())
-    }
-
-    pub(crate) fn end_cold_read(&mut self, low: Index) {
-        self.cold_reads.get_mut().remove(&low);
-    }
-
-    /// Sets the entries that Raft gets in place of those on the disk.
-    pub(crate) fn set_cold_entries(&mut self, entries: Vec<LogEntry>) {
-        self.cold_entries = entries;
+        Self { log, hard_state, conf_state, base, snapshot: saved, memberships }
     }
 
     /// The last entry of the log.
@@ -172,33 +117,13 @@ impl Storage for RaftStorage {
         if low <= self.base.index.0 {
             return Err(StorageError::Compacted.into());
         }
+        // Raft wants these for a follower, which gets them from `replicate.rs` instead.
+        if context.can_async() {
+            return Err(StorageError::LogTemporarilyUnavailable.into());
+        }
         let max_bytes = max_size.into().unwrap_or(u64::MAX);
-        if !context.can_async() {
-            let most = usize::try_from(max_bytes).unwrap_or(usize::MAX) / size_of::<Entry>();
-            return (low..high).take(most).map(|index| Ok(self.bare_entry(index, self.term(index)?))).collect();
-        }
-        let low = Index(low);
-        let high = Index(high);
-        if self.cold_entries.first().is_some_and(|first| first.id.index == low) {
-            return Ok(self.cold_entries.iter().take_while(|entry| entry.id.index < high).map(raft_entry).collect());
-        }
-        if self.cold_reads.borrow().contains(&low) {
-            return Err(StorageError::LogTemporarilyUnavailable.into());
-        }
-        let reader = self.log.reader();
-        if !reader.has_entries_in_memory(low, max_bytes) {
-            self.cold_reads.borrow_mut().insert(low);
-            self.cold_ranges.borrow_mut().push(EntryRange { low, high, max_bytes });
-            return Err(StorageError::LogTemporarilyUnavailable.into());
-        }
-        match reader.entries(low, high, max_bytes) {
-            Ok(entries) => Ok(entries.iter().map(raft_entry).collect()),
-            Err(error) => {
-                // Any other error would make Raft panic. The replica goes offline at the end of this step.
-                *self.failure.borrow_mut() = Some(error);
-                Err(StorageError::LogTemporarilyUnavailable.into())
-            }
-        }
+        let most = usize::try_from(max_bytes).unwrap_or(usize::MAX) / size_of::<Entry>();
+        (low..high).take(most).map(|index| Ok(self.bare_entry(index, self.term(index)?))).collect()
     }
 
     fn term(&self, index: u64) -> raft::Result<u64> {
@@ -223,8 +148,7 @@ impl Storage for RaftStorage {
     }
 
     /// Snapshots are not sent in messages. The replica gets the segment files and starts again with them.
-    fn snapshot(&self, _: u64, to: u64) -> raft::Result<Snapshot> {
-        self.lagging.borrow_mut().insert(to);
+    fn snapshot(&self, _: u64, _: u64) -> raft::Result<Snapshot> {
         Err(StorageError::SnapshotTemporarilyUnavailable.into())
     }
 }
@@ -250,7 +174,7 @@ pub(crate) fn term_number(id: EntryId) -> u64 {
 
 /// Converts a stored entry to Raft's form. Batches, commands and rolls stay whole frames; Raft's own two kinds lose
 /// their frame.
-fn raft_entry(stored: &LogEntry) -> Entry {
+pub(super) fn raft_entry(stored: &LogEntry) -> Entry {
     let mut entry = Entry { index: stored.id.index.0, term: term_number(stored.id), ..Entry::default() };
     match highwater_storage::entry::parse(&stored.frame) {
         Ok(Frame::Internal { kind: FrameKind::Noop, .. }) => {}

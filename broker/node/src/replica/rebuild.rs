@@ -42,7 +42,8 @@ pub(crate) fn rebuild<M: Machine>(log: &Log, committed: Index) -> Result<Rebuilt
 
     // Each part ends with a view, so that readers get the committed one without the rest (safety rule 9).
     let committed = committed.clamp(begin, last);
-    rebuilt.fold(log, begin.next(), committed)?;
+    let folded = rebuilt.skip_to_start_point(log, committed)?;
+    rebuilt.fold(log, folded.next(), committed)?;
     if planted!(TailNotFolded) {
         return Ok(rebuilt);
     }
@@ -58,6 +59,29 @@ pub(super) fn roll_snapshot(machine: &impl Machine, id: EntryId, next_offset: Of
 }
 
 impl<M: Machine> RebuiltState<M> {
+    /// Takes the machine of the log's start point, if that is committed and follows the snapshot. Returns the last folded entry.
+    fn skip_to_start_point(&mut self, log: &Log, committed: Index) -> Result<Index, NodeError> {
+        let begin = self.snapshot.id.index;
+        let Some(point) = log.start_point() else { return Ok(begin) };
+        let end = point.id.index;
+        // A roll in between still needs its snapshot.
+        let skips_roll =
+            log.segments().iter().any(|segment| begin.next() < segment.first_index && segment.first_index <= end);
+        if end <= begin || end > committed || skips_roll {
+            return Ok(begin);
+        }
+        let Ok(machine) = M::load(&point.machine) else { return Ok(begin) };
+
+        for (id, change) in log.memberships(begin.next())? {
+            if id.index <= end {
+                self.memberships.insert(id.index, change);
+            }
+        }
+        self.views.push((end, machine.view()));
+        self.machine = machine;
+        Ok(end)
+    }
+
     fn fold(&mut self, log: &Log, from: Index, to: Index) -> Result<(), NodeError> {
         if from > to {
             return Ok(());

@@ -53,6 +53,10 @@ impl<R: Send + 'static> Sender<R> {
     pub(crate) fn send(self, answer: Answer<R>, outbox: &mut dyn Outbox) {
         send_later(self.0, answer, outbox);
     }
+
+    pub(crate) fn is_awaited(&self) -> bool {
+        !self.0.is_canceled()
+    }
 }
 
 impl<R> Future for Reply<R> {

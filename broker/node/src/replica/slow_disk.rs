@@ -55,8 +55,7 @@ impl<M: Machine> Replica<M> {
 }
 
 impl<M: Machine> Inner<M> {
-    /// Counts the sender of a keep-alive for the leader's majority. Raft does not get the message, because it would answer by
-    /// sending entries again to a disk that is behind already.
+    /// Counts the sender of a keep-alive for the leader's majority. Raft does not get the message.
     pub(super) fn receive_keep_alive(&mut self, message: &Message) {
         let raft = &mut self.raw.raft;
         if raft.state == StateRole::Leader

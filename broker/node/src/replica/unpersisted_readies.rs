@@ -21,17 +21,22 @@ pub(crate) struct UnpersistedReadies {
     waiting: VecDeque<UnpersistedReady>,
     /// The newest Ready that the flusher reported.
     flushed: u64,
+    /// The newest Ready that has changed the term or the vote.
+    last_vote: u64,
 }
 
 impl UnpersistedReadies {
     pub(crate) fn push(&mut self, waiting: UnpersistedReady) {
         debug_assert!(self.waiting.back().is_none_or(|last| last.number < waiting.number), "Readys are out of order");
+        if waiting.has_new_vote {
+            self.last_vote = waiting.number;
+        }
         self.waiting.push_back(waiting);
     }
 
     /// Whether a new term or vote is not durable yet.
     pub(crate) fn has_new_vote(&self) -> bool {
-        self.waiting.iter().any(|waiting| waiting.has_new_vote)
+        !self.is_durable(self.last_vote)
     }
 
     /// The messages that wait.

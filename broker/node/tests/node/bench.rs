@@ -172,6 +172,7 @@ impl Bench {
             },
             boot: Some(Boot { id: disk.boot_count().to_be_bytes(), device: 1 }),
             least_segment_sync_bytes: highwater_node::limits::LEAST_SEGMENT_SYNC_BYTES,
+            least_peer_window_bytes: highwater_node::limits::LEAST_PEER_WINDOW_BYTES,
             scrub_bytes_per_second: SCRUBBED,
             static_config: Arc::default(),
             registration: Registration {

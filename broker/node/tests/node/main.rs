@@ -10,3 +10,4 @@ mod held;
 mod retention;
 mod same_seed;
 mod serving;
+mod start_points;

@@ -40,6 +40,13 @@ pub(crate) fn current(shell: &Shell) -> Vec<String> {
                 .to_owned(),
         );
     }
+    if shell.node.is_set_aside(config.node_id) {
+        warnings.push(
+            "leaves its leaderships to other nodes because of a slow disk or a broken link: it gets them back once it has \
+             been well for a while"
+                .to_owned(),
+        );
+    }
     warnings.extend(shell.metrics.disk_load.warning());
     warnings.extend(unwritten_dead_letters(shell));
     warnings.extend(waiting_producers(shell));

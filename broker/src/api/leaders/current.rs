@@ -26,7 +26,7 @@ impl ReplicaNodes {
     pub(crate) fn of(shell: &Shell, partition: &Partition, leader: &PartitionLeader) -> Self {
         let replicas = partition.assignment().replicas;
         let (mut in_sync, mut offline): (Vec<i32>, Vec<i32>) =
-            replicas.iter().partition(|node_id| shell.node.is_alive(**node_id));
+            replicas.iter().partition(|node_id| shell.node.is_reachable(**node_id));
         let joining =
             partition.joining.iter().map(|raft_id| ReplicaId::from_raft_id(*raft_id).node_id).collect::<Vec<i32>>();
         in_sync.retain(|node_id| !joining.contains(node_id) && !leader.behind.contains(node_id));
@@ -74,7 +74,7 @@ impl PartitionLeader {
 /// Whether the node that leads a partition serves it. Of another node, this one knows only whether it is alive.
 fn serves(shell: &Shell, node_id: i32, topic: &Topic, partition: i32) -> bool {
     if node_id != shell.node.identity().node_id {
-        return shell.node.is_alive(node_id);
+        return shell.node.is_reachable(node_id);
     }
     if shell.node.partition(topic.id, partition).is_some_and(|partition| partition.serving().is_some()) {
         return true;

@@ -110,12 +110,12 @@ fn record_bytes(request: &ProduceRequest) -> usize {
     partitions.flat_map(|partition| &partition.records).map(BytesMut::len).sum()
 }
 
-/// Whether any batch needs work that is too slow for a thread that serves sockets.
+/// Whether any batch needs work that is too slow for a thread that serves sockets, or has to wait for followers.
 fn has_slow_work(parts: &ByTopic<Result<PartitionAppend, ProduceError>>) -> bool {
     for (_, _, partitions) in parts {
         for (_, part) in partitions {
             if let Ok(append) = part
-                && (append.heavy_memory().is_some() || append.unvalidated.is_some())
+                && (append.heavy_memory().is_some() || append.unvalidated.is_some() || append.replica.has_backlog())
             {
                 return true;
             }
@@ -124,7 +124,7 @@ fn has_slow_work(parts: &ByTopic<Result<PartitionAppend, ProduceError>>) -> bool
     false
 }
 
-/// Finishes slow preparations on another thread, then submits all parts.
+/// Finishes slow preparations on another thread, waits for backlogs, and then submits all parts.
 async fn submit_heavy(
     context: RequestContext,
     mut parts: ByTopic<Result<PartitionAppend, ProduceError>>,
@@ -156,11 +156,42 @@ async fn submit_heavy(
         }
     }
 
+    let waits_since = Instant::now();
+    let deadline = waits_since + Duration::from_millis(submission.options.timeout_ms);
+    for (_, part) in parts.iter_mut().flat_map(|(_, _, partitions)| partitions) {
+        if let Ok(append) = part
+            && let Err(error) = wait_for_backlog(&context.shell, &append.replica, deadline).await
+        {
+            *part = Err(error);
+        }
+    }
+    submission.timeout = submission.timeout.saturating_sub(waits_since.elapsed());
+
     submission.options.clock = context.shell.clock();
     let mut actions = Actions::default();
     let answer = submit(&context, parts, &submission, &mut actions);
     actions.run(&context.shell.notifiers);
     answer
+}
+
+/// Waits until the earlier records of a partition have left for a majority of its replicas.
+async fn wait_for_backlog(
+    shell: &Shell,
+    replica: &Arc<Replica<DataMachine>>,
+    deadline: Instant,
+) -> Result<(), ProduceError> {
+    if !replica.has_backlog() {
+        return Ok(());
+    }
+    let mut actions = Actions::default();
+    let ended = replica.when_backlog_ends(&mut actions);
+    actions.run(&shell.notifiers);
+
+    if tokio::time::timeout_at(deadline, ended).await.is_err() {
+        let message = "the records are not written, because earlier ones still wait for most replicas".to_owned();
+        return Err(ProduceError::plain(ErrorCode::RequestTimedOut, message));
+    }
+    Ok(())
 }
 
 /// Submits each partition's records to its replica.

@@ -193,7 +193,7 @@ fn brokers(context: &RequestContext, image: &Image) -> Vec<MetadataResponseBroke
     let mut brokers = Vec::new();
     for broker in image.brokers.values() {
         // A fenced broker may still lead partitions, if only the controller's leader does not hear from it.
-        if broker.is_fenced && !context.shell.node.is_alive(broker.node_id) {
+        if broker.is_fenced && !context.shell.node.is_reachable(broker.node_id) {
             continue;
         }
         let Some(listener) = context.listener(broker) else { continue };

@@ -41,6 +41,12 @@ pub(crate) fn init(context: &RequestContext, request: InitProducerIdRequest, _: 
         // Clients learn this from FindCoordinator. This code is fatal for clients that come here first.
         return context.respond(&init_failed(ErrorCode::TransactionalIdAuthorizationFailed));
     }
+    // It has no ids and gets none. After an error, clients would ask this node again, and not one that may work.
+    let node = &context.shell.node;
+    if node.producer_ids().is_empty() && node.is_isolated() && node.controller_node() != Some(node.identity().node_id) {
+        return Answer::Reconnect;
+    }
+
     let owned_context = context.clone();
     context.respond_later(async move {
         match next_id(&owned_context).await {

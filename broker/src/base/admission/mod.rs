@@ -68,6 +68,11 @@ impl Admission {
 
     /// Whether a producer may append so many bytes now. If it does, it has to call [`Share::spend`].
     pub(crate) fn allows(&self, share: &mut Share, bytes: usize) -> bool {
+        // The request only learns the new leader, and should not wait for this disk for that.
+        if self.node.has_handed_over() {
+            return true;
+        }
+
         let round = self.round.load(Ordering::Acquire);
         if share.renew(round, self.share_bytes.load(Ordering::Relaxed)) {
             self.producers.fetch_add(1, Ordering::Relaxed);

@@ -81,7 +81,10 @@ impl Symptoms {
 
     fn advice_for_silent(&self, brokers: &[i32]) -> String {
         let faults = &self.faults;
-        if brokers.iter().all(|id| faults.refusals.contains_key(id) || faults.stuck.contains(id)) {
+        let is_explained = |id: &i32| {
+            faults.refusals.contains_key(id) || faults.stuck.contains(id) || faults.has_problem(Cause::Network, *id)
+        };
+        if brokers.iter().all(is_explained) {
             return "See above".to_owned();
         }
 
@@ -145,9 +148,13 @@ impl Symptoms {
             _ => format!("nodes {} are behind", wording::ranges(&brokers)),
         };
 
+        let is_explained =
+            |id: &i32| self.faults.has_problem(Cause::Network, *id) || self.faults.has_problem(Cause::DiskSlow, *id);
         let full = self.disks.iter().filter(|disk| disk.kind == Cause::DiskFull);
         let advice = if full.flat_map(|full| &full.brokers).any(|id| brokers.contains(id)) {
             "Replicas go offline on a full disk, and are copied again once it has room"
+        } else if brokers.iter().any(is_explained) {
+            "See above, and stop no other node while this lasts"
         } else if lags_beside_silent {
             "This passes after a start. After a move or a recovery, the new replicas of a partition wait for each other: start \
              the silent nodes, or name only running ones with `highwater partition move`"

@@ -18,6 +18,8 @@ pub(super) struct Faults {
     pub(super) unregistered: Vec<i32>,
     /// The brokers with a disk that does not respond.
     pub(super) stuck: BTreeSet<i32>,
+    /// Slow disks and broken links.
+    pub(super) of_progress: Vec<Problem>,
     /// The brokers with unusable replicas, by topic and partition.
     pub(super) replicas: BTreeMap<String, BTreeMap<i32, Vec<(i32, ReplicaFault)>>>,
 }
@@ -39,6 +41,11 @@ impl Faults {
             topic.entry(replica.partition.partition).or_default().push((replica.node, replica.fault));
         }
         faults
+    }
+
+    /// Whether a slow disk or a broken link of a broker is known.
+    pub(super) fn has_problem(&self, kind: Cause, broker: i32) -> bool {
+        self.of_progress.iter().any(|problem| problem.kind == kind && problem.brokers.contains(&broker))
     }
 
     /// The unusable replicas of a partition.
@@ -64,6 +71,7 @@ impl Symptoms {
         for fault in [ReplicaFault::Conflict, ReplicaFault::Replaced, ReplicaFault::Offline] {
             problems.extend(self.unusable_replicas(fault));
         }
+        problems.extend(self.faults.of_progress.iter().cloned());
         problems
     }
 

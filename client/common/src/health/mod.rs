@@ -7,6 +7,7 @@ mod bucket;
 mod causes;
 mod faults;
 mod mirrors;
+mod progress;
 mod subscriptions;
 mod two_replicas;
 
@@ -89,6 +90,10 @@ pub enum Cause {
     Restoring,
     /// A disk of a broker does not complete a flush.
     DiskStuck,
+    /// The disk of a broker is much slower than those of the others.
+    DiskSlow,
+    /// Brokers that run do not reach each other, or only with small packets.
+    Network,
 }
 
 impl Problem {
@@ -130,8 +135,9 @@ async fn examine(client: &Client) -> Result<Health, String> {
 
     let unfenced: Vec<i32> =
         cluster.brokers.iter().map(|broker| broker.id).filter(|id| !cluster.fenced.contains(id)).collect();
-    let (nodes, silent, quorum, details, subscription_warnings, mirror_warnings, mut remote) = tokio::join!(
+    let (nodes, node_faults, silent, quorum, details, subscription_warnings, mirror_warnings, mut remote) = tokio::join!(
         timeout(ANSWER_TIMEOUT, admin.describe_nodes()),
+        progress::ask(&admin, &cluster),
         silent_brokers(client, &cluster),
         first_answer(ANSWER_TIMEOUT, || async { Ok(admin.describe_quorum().await) }),
         join_all(unfenced.clone().into_iter().map(|id| timeout(ANSWER_TIMEOUT, details(client, id)))),
@@ -152,6 +158,8 @@ async fn examine(client: &Client) -> Result<Health, String> {
             warnings.extend(unusual_mode(node.id, node.mode));
         }
     }
+
+    faults.of_progress = progress::problems(&node_faults);
 
     let mut disks = Vec::new();
     for broker in details.into_iter().flatten() {

@@ -17,6 +17,7 @@ pub struct DescribeNodesResponse {
     pub nodes: Vec<DescribedNode>,
     pub moves: Vec<DescribedMove>,
     pub unusable_replicas: Vec<DescribedReplica>,
+    pub faults: Vec<DescribedFault>,
 }
 
 impl Default for DescribeNodesResponse {
@@ -33,6 +34,7 @@ impl Default for DescribeNodesResponse {
             nodes: Default::default(),
             moves: Default::default(),
             unusable_replicas: Default::default(),
+            faults: Default::default(),
         }
     }
 }
@@ -59,6 +61,7 @@ impl DescribeNodesResponse {
                         value.unusable_replicas =
                             inner.array(flexible, 10, |reader| DescribedReplica::read(reader, version))?
                     }
+                    6 => value.faults = inner.array(flexible, 9, |reader| DescribedFault::read(reader, version))?,
                     _ => inner.skip_rest(),
                 }
                 tags.done(reader, inner)?;
@@ -127,6 +130,15 @@ impl DescribeNodesResponse {
                     Ok(())
                 })?;
             }
+            if !(self.faults.is_empty()) {
+                tags.add(6, |inner| {
+                    inner.array_length(self.faults.len(), flexible)?;
+                    for element in &self.faults {
+                        element.write(inner, version)?;
+                    }
+                    Ok(())
+                })?;
+            }
             tags.write(writer);
         }
         if !flexible && !(self.warnings.is_empty()) {
@@ -143,6 +155,9 @@ impl DescribeNodesResponse {
         }
         if !flexible && !(self.unusable_replicas.is_empty()) {
             return Err(EncodeError::missing("unusable_replicas", version));
+        }
+        if !flexible && !(self.faults.is_empty()) {
+            return Err(EncodeError::missing("faults", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -164,6 +179,7 @@ impl DescribeNodesResponse {
         value.nodes = chance.array(|chance| DescribedNode::draw(chance, version));
         value.moves = chance.array(|chance| DescribedMove::draw(chance, version));
         value.unusable_replicas = chance.array(|chance| DescribedReplica::draw(chance, version));
+        value.faults = chance.array(|chance| DescribedFault::draw(chance, version));
         let _ = (&chance, version);
         value
     }
@@ -481,6 +497,65 @@ impl DescribedReplica {
         value.partition = chance.i32();
         value.node_id = chance.i32();
         value.state = chance.string();
+        let _ = (&chance, version);
+        value
+    }
+}
+
+/// `DescribedFault`, fields as in the spec.
+#[derive(Clone, PartialEq, Debug)]
+#[expect(missing_docs, reason = "the names are Kafka's")]
+pub struct DescribedFault {
+    pub kind: String,
+    pub node_id: i32,
+    pub receiver_id: i32,
+}
+
+impl Default for DescribedFault {
+    fn default() -> Self {
+        Self { kind: Default::default(), node_id: Default::default(), receiver_id: -1 }
+    }
+}
+
+impl DescribedFault {
+    pub(crate) fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let flexible = true;
+        let mut value = Self::default();
+        value.kind = reader.string(flexible)?;
+        value.node_id = reader.i32()?;
+        value.receiver_id = reader.i32()?;
+        if flexible {
+            let mut tags = reader.tags()?;
+            while let Some((tag, mut inner)) = tags.next(reader)? {
+                let _ = tag;
+                inner.skip_rest();
+                tags.done(reader, inner)?;
+            }
+        }
+        let _ = (flexible, version);
+        Ok(value)
+    }
+
+    pub(crate) fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = true;
+        writer.string(&self.kind, flexible)?;
+        writer.i32(self.node_id);
+        writer.i32(self.receiver_id);
+        if flexible {
+            writer.uvarint(0);
+        }
+        let _ = (flexible, version);
+        Ok(())
+    }
+}
+
+#[cfg(any(test, feature = "testing"))]
+impl DescribedFault {
+    pub(crate) fn draw(chance: &mut crate::testing::Chance, version: i16) -> Self {
+        let mut value = Self::default();
+        value.kind = chance.string();
+        value.node_id = chance.i32();
+        value.receiver_id = chance.i32();
         let _ = (&chance, version);
         value
     }

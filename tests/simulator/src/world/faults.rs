@@ -133,6 +133,9 @@ impl World {
             }
             Fault::SlowDisk if lasts > STUCK_US => self.hang_disk(host, 2 * lasts / 1000),
             Fault::SlowDisk => self.hosts[host].flush_us = lasts / 10,
+            Fault::SickDisk | Fault::NarrowLinks | Fault::LargeFramesLost | Fault::Firewall | Fault::CutLink => {
+                self.begin_slowness(fault, host, 4 * lasts)
+            }
             Fault::FailedSync => disk.fail_sync_of(""),
             Fault::LostWriteBack => disk.lose_writeback_of(".log"),
             Fault::Drift => {
@@ -142,7 +145,7 @@ impl World {
             Fault::Skew => {
                 self.hosts[host].skew_ms = i64::try_from(self.chance.below(20_000_000)).unwrap_or(0) - 10_000_000
             }
-            Fault::CleanStop => self.inside(0, host, ProcessEvent::HandOver(HAND_OVERS)),
+            Fault::CleanStop => self.stop_cleanly(host),
             Fault::Trim => self.trim(host),
             Fault::Absence => {
                 self.fall(host, true);
@@ -192,6 +195,11 @@ impl World {
         let disk = &self.hosts[host].disk;
         let used = disk.space(DATA.as_ref()).map_or(0, |space| space.total - space.free);
         self.hosts[host].limit(used + room);
+    }
+
+    /// Begins a planned stop. The node starts again within seconds.
+    pub fn stop_cleanly(&mut self, host: usize) {
+        self.inside(0, host, ProcessEvent::HandOver(HAND_OVERS));
     }
 
     /// Stops a node cleanly: first it transfers its leaderships, unless that takes too long.

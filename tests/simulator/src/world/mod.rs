@@ -5,6 +5,7 @@ mod bucket;
 mod clients;
 mod faults;
 mod held;
+mod liveness;
 mod lost_disk;
 mod nodes;
 mod old_directory;
@@ -21,6 +22,7 @@ mod schedule;
 mod script;
 mod security;
 mod settle;
+mod slowness;
 mod tiering;
 mod tiering_checks;
 mod tiering_script;
@@ -36,7 +38,7 @@ use highwater_core::controller;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::security::credentials::{Credential, ScramMechanism};
 use highwater_node::bucket::BucketError;
-use highwater_node::{Clock, Node, Reply};
+use highwater_node::{Clock, Lane, Node, Reply};
 use highwater_protocol::ids::Offset;
 use uuid::Uuid;
 
@@ -104,6 +106,8 @@ enum Event {
     Operate,
     Fault,
     Heal,
+    /// Slow disks and half broken links recover.
+    EndSlowness,
     /// An operator brings back an earlier directory, or tries this many more times.
     Restore(u32),
     /// A request reaches the bucket.
@@ -124,6 +128,7 @@ enum ProcessEvent {
     /// A frame from another node.
     Frame {
         from: i32,
+        lane: Lane,
         frame: Bytes,
         said: Option<RaftPromise>,
     },
@@ -192,6 +197,8 @@ pub struct World {
     readers: BTreeMap<PartitionId, Offset>,
     ledger: Ledger,
     watch: Watch,
+    /// The partitions with a healthy majority.
+    liveness: BTreeMap<PartitionId, liveness::Liveness>,
     /// Replicas with a flipped bit, by host and Raft id.
     rotten: BTreeMap<PartitionId, (usize, u64)>,
     /// All replicas that ever had a flipped bit.
@@ -300,6 +307,7 @@ impl World {
             readers: BTreeMap::new(),
             ledger: Ledger::default(),
             watch: Watch::default(),
+            liveness: BTreeMap::new(),
             rotten: BTreeMap::new(),
             rotted: BTreeSet::new(),
             lost_disk: None,
@@ -416,6 +424,7 @@ impl World {
                     self.note_given_up();
                     self.check_rows()?;
                 }
+                self.check_liveness()?;
                 self.compare()
             }
             Event::Operate => {
@@ -432,6 +441,10 @@ impl World {
             }
             Event::Heal => {
                 self.heal();
+                Ok(())
+            }
+            Event::EndSlowness => {
+                self.end_slowness();
                 Ok(())
             }
             Event::Restore(attempts) => {
@@ -462,6 +475,7 @@ impl World {
                 self.with(host, |node, clock, effects| {
                     node.continue_transfers(clock, effects);
                     node.write_back();
+                    node.save_start_point();
                     node.store().mark_idle_logs();
                     node.scrub(clock.now, effects);
                 });
@@ -488,6 +502,7 @@ impl World {
             }
             ProcessEvent::Flush => {
                 self.hosts[host].is_flushing = false;
+                self.occupy_disk(host);
                 // Four of five flushes count as long, so that logs change between the journal and syncs.
                 let took = std::time::Duration::from_millis(20 + self.now_us % 101);
                 let has_failed = self.with(host, |node, _, effects| {
@@ -504,10 +519,13 @@ impl World {
             ProcessEvent::Deliver(entries) => {
                 self.with(host, |_, _, effects| entries.deliver(effects));
             }
-            ProcessEvent::Frame { from, frame, said } => {
+            ProcessEvent::Frame { from, lane, frame, said } => {
                 // A node accepts no connection of a node that it does not list.
-                if self.hosts[host].node().is_some_and(|node| node.peer_queue(from).is_none()) {
-                    return Ok(());
+                if let Some(node) = self.hosts[host].node() {
+                    let Some(queue) = node.peer_queue(from) else { return Ok(()) };
+                    if lane == Lane::Appends {
+                        queue.arrivals.handle(frame.len(), || ());
+                    }
                 }
                 said.iter().for_each(|said| self.watch.arrives(said));
                 let taken = self.with(host, |node, clock, effects| node.receive(from, frame, clock, effects));

@@ -102,6 +102,7 @@ impl World {
     /// Starts the host on its copy, while a witness that has seen the newer directory can be reached.
     pub fn restore_copy(&mut self, witness: usize) {
         self.heal();
+        self.network.links.clear();
         self.swap_directories(Stage::Restored { witness });
     }
 
@@ -116,7 +117,7 @@ impl World {
     }
 
     /// Notes that a host has seen more of the copied directory than the copy has.
-    pub(super) fn note_witness(&mut self, from: usize, to: usize, heartbeat: Heartbeat) {
+    pub(super) fn note_witness(&mut self, from: usize, to: usize, heartbeat: &Heartbeat) {
         if let Some(OldDirectory { host, stage: Stage::Copied { sequence, witness }, .. }) = &mut self.old_directory
             && *host == to
             && let Some(node) = self.hosts[to].node()

@@ -106,6 +106,7 @@ impl World {
         self.is_disturbed = false;
         self.is_operated = true;
         self.heal();
+        self.end_slowness();
         self.bucket.trouble = None;
         for host in 0..self.hosts.len() {
             // Only a restart repairs a node's replica of the controller.

@@ -13,6 +13,7 @@ use prost::Message;
 use super::{Event, ProcessEvent, SECOND, World};
 use crate::host::{Answering, Life};
 use crate::ledger::Violation;
+use crate::link::LinkTrouble;
 use crate::watch::RaftPromise;
 
 /// Delay of a request or response, in µs.
@@ -27,7 +28,8 @@ impl World {
         if flush && !self.hosts[host].is_flushing {
             self.hosts[host].is_flushing = true;
             let takes = self.chance.between(100, self.hosts[host].flush_us.max(101));
-            self.inside(takes, host, ProcessEvent::Flush);
+            let waits = self.hosts[host].disk_busy_until_us.saturating_sub(self.now_us);
+            self.inside(waits + takes, host, ProcessEvent::Flush);
         }
         if std::mem::take(&mut self.hosts[host].effects.reads) {
             let waits = self.read_us(host);
@@ -35,7 +37,9 @@ impl World {
         }
         let Some(node) = self.hosts[host].node().cloned() else { return };
         for peer in peers {
-            self.send_to(host, &node, peer);
+            for lane in Lane::ALL {
+                self.send_to(host, &node, peer, lane);
+            }
         }
     }
 
@@ -54,11 +58,10 @@ impl World {
         self.chance.between(10, (self.hosts[host].flush_us / 2).max(11))
     }
 
-    fn send_to(&mut self, host: usize, node: &Arc<Node>, peer: i32) {
+    fn send_to(&mut self, host: usize, node: &Arc<Node>, peer: i32, lane: Lane) {
         let Some(queue) = node.peer_queue(peer) else { return };
         let mut frames = Vec::new();
-        queue.take(Lane::Control, usize::MAX, &mut frames);
-        queue.take(Lane::Appends, usize::MAX, &mut frames);
+        queue.take(lane, usize::MAX, &mut frames);
         let Some(to) = self.place_of(peer) else { return };
         let from = self.nodes[host];
         self.hosts[host].frames += frames.len() as u64;
@@ -71,7 +74,7 @@ impl World {
                     Some(RaftPromise::of((topic_id, partition), &message))
                 }
                 Ok(PeerMessage::Heartbeat(heartbeat)) => {
-                    self.note_witness(host, to, heartbeat);
+                    self.note_witness(host, to, &heartbeat);
                     None
                 }
                 _ => None,
@@ -83,8 +86,8 @@ impl World {
                 self.violation.get_or_insert(violation);
             }
             self.trace(frame.len() as u64);
-            for after in self.network.arrivals(from, peer, &mut self.chance) {
-                self.inside(after, to, ProcessEvent::Frame { from, frame: frame.clone(), said });
+            for after in self.network.frame_arrivals((from, peer), lane, frame.len(), self.now_us, &mut self.chance) {
+                self.inside(after, to, ProcessEvent::Frame { from, lane, frame: frame.clone(), said });
             }
         }
     }
@@ -100,7 +103,9 @@ impl World {
             self.transfers += u64::from(wanted.shipment == 0);
         }
         let own = self.nodes[from];
-        let is_open = self.network.is_open(own, node_id) && self.network.is_open(node_id, own);
+        let is_open = self.network.is_open(own, node_id)
+            && self.network.is_open(node_id, own)
+            && self.network.trouble(own, node_id) != Some(LinkTrouble::Blocked);
         // Requests about transactions and queues are repeated while earlier copies may still be under way.
         let arrivals = match decoded {
             Some(

@@ -20,9 +20,14 @@ fn a_lone_node_keeps_what_it_acknowledged() {
 }
 
 fn eight_power_cuts(world: &mut World, hosts: &[usize], flush_ms: u64) -> Result<(), Violation> {
-    for _ in 0..8 {
+    for round in 0..8 {
         world.slow_disks(flush_ms);
-        world.live(3000)?;
+        if round % 2 == 0 {
+            world.live(3000)?;
+        } else {
+            // In an election, one flush follows right after another.
+            world.led(world.first_place())?;
+        }
         world.fail(hosts, true, 100);
     }
     Ok(())

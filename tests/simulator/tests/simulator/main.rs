@@ -15,6 +15,7 @@ mod queues;
 mod recovery;
 mod registry;
 mod schedule;
+mod slowness;
 mod space;
 mod story;
 mod stuck_disks;

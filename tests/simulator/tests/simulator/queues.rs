@@ -424,7 +424,8 @@ fn s21_queues_wait_for_the_last_node_of_an_upgrade() {
         for host in 0..3 {
             world.install(host, Supported::default());
             restart(&mut world, &[host])?;
-            world.live(4000)?;
+            // By then the leaderships have returned to it.
+            world.live(17_000)?;
             world.control(Request::UpdateFeatures(finish.clone()))?;
             let leader = world.led(x)?;
             world.try_take(leader, queue, 1)?;

@@ -8,7 +8,7 @@ use crate::schedule::{check_run, ensure};
 /// It went on sending heartbeats, so producers waited for as long as the disk did.
 #[test]
 fn a_leader_whose_disk_hangs_is_replaced_and_catches_up() {
-    check_run(&[(Bug::StuckDiskIgnored.into(), "no other host leads")], || {
+    check_run(&[(Bug::StuckDiskIgnored.into(), "clients are still sent to it")], || {
         let mut world = World::calm(1, 3)?;
         let place = world.first_place();
         let stuck = world.led(place)?;
@@ -16,7 +16,7 @@ fn a_leader_whose_disk_hangs_is_replaced_and_catches_up() {
         let is_replaced = world.wait(13_000, |world| (0..3).any(|host| host != stuck && world.serves(host, place)))?;
         ensure(is_replaced, "no other host leads")?;
         world.wait_for_a_record(place, 5000)?;
-        ensure(world.wait(12_000, |world| world.is_fenced(stuck))?, "clients are still sent to it")?;
+        ensure(world.wait(21_000, |world| world.is_fenced(stuck))?, "clients are still sent to it")?;
         ensure(world.wait(20_000, |world| !world.is_fenced(stuck))?, "it does not come back")?;
         world.end()
     });

@@ -10,6 +10,7 @@ use highwater_node::{Node, NodeUsage};
 use highwater_protocol::acl::Operation::Describe;
 use highwater_protocol::message::describe_nodes_response::{DescribedMove, DescribedNode, DescribedReplica};
 use highwater_protocol::message::{DescribeNodesRequest, DescribeNodesResponse};
+use highwater_protocol::node_fault::NodeFault;
 
 use super::recover::{StopCause, stopped_replicas};
 use super::signed;
@@ -47,7 +48,8 @@ pub(crate) fn handle(context: &RequestContext, request: DescribeNodesRequest, _:
             warnings.extend(crate::backup::warnings(&shell).await);
             let waited = shell.metrics.stuck_flush().unwrap_or_default();
             let stuck_flush_ms = i64::try_from(waited.as_millis()).unwrap_or(i64::MAX);
-            DescribeNodesResponse { error_message: None, warnings, stuck_flush_ms, ..Default::default() }
+            let faults = shell.node.known_faults().into_iter().map(NodeFault::described).collect();
+            DescribeNodesResponse { error_message: None, warnings, stuck_flush_ms, faults, ..Default::default() }
         });
     }
     let shell = Arc::clone(&context.shell);

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use highwater_core::controller::image::Image;
 use highwater_core::view::View;
-use highwater_node::Partition;
+use highwater_node::{Partition, ReplicaKey};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::LeaderEpoch;
 
@@ -38,7 +38,7 @@ pub(super) fn readable_view(
     let key = partition.key();
     let leader = shell.node.leader(key.topic_id, key.partition).filter(|leader| shell.node.is_alive(leader.node_id));
     match (leader, partition.committed()) {
-        (Some(leader), Some(view)) if options.rack.is_some() => {
+        (Some(leader), Some(view)) if options.rack.is_some() && keeps_up(shell, key, shell.node.identity().node_id) => {
             Ok(ReadableView { view, epoch: leader.epoch, is_led: false })
         }
         _ if Arc::clone(partition).state().offline.is_some() => Err(ErrorCode::KafkaStorageError),
@@ -68,7 +68,12 @@ pub(super) fn preferred_replica(
     }
 
     let caught_up = Arc::clone(partition).nearly_caught_up_nodes();
-    nodes_in_rack.into_iter().find(|node_id| caught_up.contains(node_id))
+    nodes_in_rack.into_iter().find(|node_id| caught_up.contains(node_id) && keeps_up(shell, key, *node_id))
+}
+
+/// Whether a follower may serve consumers. They return to the leader from one that lags, or is about to.
+fn keeps_up(shell: &Shell, key: &ReplicaKey, node_id: i32) -> bool {
+    !shell.node.is_set_aside(node_id) && !shell.node.out_of_sync_nodes(key.topic_id, key.partition).contains(&node_id)
 }
 
 fn is_alive_in_rack(shell: &Shell, image: &Image, rack: &str, node_id: i32) -> bool {

@@ -1,0 +1,31 @@
+//! The nodes whose heartbeats say that they hear nobody. They count as lost, so the controller fences them.
+
+use std::collections::BTreeMap;
+
+use highwater_protocol::ids::Monotonic;
+use parking_lot::Mutex;
+
+use crate::limits::{SILENCE_MS, SLOWEST_HEARTBEAT_MS};
+
+/// When each has last said so.
+#[derive(Default)]
+pub(crate) struct DeafNodes(Mutex<BTreeMap<i32, Monotonic>>);
+
+impl DeafNodes {
+    pub(crate) fn set(&self, node_id: i32, is_deaf: bool, now: Monotonic) {
+        let mut nodes = self.0.lock();
+        if is_deaf {
+            nodes.insert(node_id, now);
+        } else {
+            nodes.remove(&node_id);
+        }
+    }
+
+    pub(crate) fn forget_silent(&self, now: Monotonic) {
+        self.0.lock().retain(|_, said_at| now < said_at.after_ms(SLOWEST_HEARTBEAT_MS + SILENCE_MS));
+    }
+
+    pub(crate) fn all(&self) -> Vec<i32> {
+        self.0.lock().keys().copied().collect()
+    }
+}

@@ -1,0 +1,73 @@
+//! What heartbeats say about the progress of disks and links.
+
+use bytes::Bytes;
+use prost::Message;
+
+/// How a node is doing.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct NodeReport {
+    #[prost(message, required, tag = "1")]
+    pub(crate) flushes: RecentFlushes,
+    /// The nodes whose heartbeats it does not get.
+    #[prost(int32, repeated, tag = "2")]
+    pub(crate) unheard: Vec<i32>,
+    /// The nodes that get its heartbeats, but not its entries.
+    #[prost(int32, repeated, tag = "3")]
+    pub(crate) stalled: Vec<i32>,
+    /// The nodes with which it has had no working link for seconds, while others have one.
+    #[prost(int32, repeated, tag = "4")]
+    pub(crate) cut_from: Vec<i32>,
+    /// Its disk is much slower than those of most nodes.
+    #[prost(bool, tag = "5")]
+    pub(crate) has_slow_disk: bool,
+    /// It should lead nothing that another node can lead.
+    #[prost(bool, tag = "6")]
+    pub(crate) is_set_aside: bool,
+    /// It hears no node, although they work.
+    #[prost(bool, tag = "7")]
+    pub(crate) is_deaf: bool,
+    /// It is above its limit of unsynced bytes.
+    #[prost(bool, tag = "8")]
+    pub(crate) is_congested: bool,
+}
+
+/// The flushes of the last [`DISK_WATCH_TICKS`](crate::limits::DISK_WATCH_TICKS).
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub(crate) struct RecentFlushes {
+    #[prost(uint64, tag = "1")]
+    pub(crate) count: u64,
+    #[prost(uint64, tag = "2")]
+    pub(crate) bytes: u64,
+    /// The ticks at which entries waited for a flush.
+    #[prost(uint64, tag = "3")]
+    pub(crate) busy_ticks: u64,
+}
+
+/// What a node has got over another node's connection for entries.
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct LinkReport {
+    /// Parts of frames count too, because one large entry may take long.
+    #[prost(uint64, tag = "1")]
+    pub(crate) received_bytes: u64,
+    /// It is still handling what it has read, perhaps behind a slow disk.
+    #[prost(bool, tag = "2")]
+    pub(crate) is_busy: bool,
+    #[prost(fixed64, tag = "3")]
+    pub(crate) last_test: u64,
+}
+
+/// A frame that is larger than any packet.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct LinkTest {
+    #[prost(fixed64, tag = "1")]
+    pub(crate) number: u64,
+    #[prost(bytes = "bytes", tag = "2")]
+    pub(crate) padding: Bytes,
+}
+
+impl NodeReport {
+    /// Whether this end finds its link with a node broken.
+    pub(crate) fn misses(&self, node_id: i32) -> bool {
+        self.unheard.contains(&node_id) || self.stalled.contains(&node_id)
+    }
+}

@@ -1,0 +1,305 @@
+//! The bytes of entries that may be on their way to one node. All partitions share them.
+//!
+//! Entries count from their read until the follower confirms them, which it does after its flush. So its disk limits the sender
+//! as the link does. The window is as large as what the node has confirmed lately: it doubles with each round trip until
+//! confirmations take that long.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Weak};
+
+use parking_lot::Mutex;
+
+use crate::base::outbox::Outbox;
+use crate::limits::{
+    LARGEST_PEER_WINDOW_BYTES, LEAST_PEER_WINDOW_BYTES, LONGEST_ROUND_TRIP_TICKS, PEER_WINDOW_TICKS, RAFT_MESSAGE_BYTES,
+};
+
+const PRIORITIES: usize = Priority::Move as usize + 1;
+/// Each priority may use this part of the window, whatever the earlier ones use.
+const LEAST_SHARE: u64 = 8;
+/// An append is small below this part of the least window: 4 KiB.
+const SMALL_SHARE: u64 = 128;
+
+/// Who goes first. Each gets the room that those before it leave.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Priority {
+    /// The controller and the coordinators.
+    Internal,
+    /// A partition that sends next to nothing.
+    Small,
+    /// A commit waits for the entries.
+    Commit,
+    /// The others have committed them, and this follower is still in sync.
+    InSync,
+    CatchUp,
+    /// The follower is a new replica.
+    Move,
+}
+
+/// A leader that waits for room.
+pub(crate) trait WindowUser: Send + Sync {
+    /// Sends a follower its next entries.
+    fn take_turn(self: Arc<Self>, follower: u64, credit: Credit, outbox: &mut dyn Outbox);
+}
+
+/// A place in a line. Its owner leaves the line by dropping it.
+pub(crate) struct Place {
+    pub(crate) leader: Weak<dyn WindowUser>,
+    pub(crate) follower: u64,
+    pub(crate) priority: Priority,
+}
+
+/// Bytes of a window. Dropping it gives them back, so none are lost with a leadership or a replica.
+pub(crate) struct Credit {
+    window: Arc<Window>,
+    priority: Priority,
+    bytes: u64,
+    taken_at_tick: usize,
+    /// Nothing else was on its way, so its time is that of a round trip.
+    was_alone: bool,
+    is_confirmed: bool,
+}
+
+/// The window to one node.
+pub(crate) struct Window {
+    least_bytes: u64,
+    state: Mutex<WindowState>,
+}
+
+struct WindowState {
+    in_flight: [u64; PRIORITIES],
+    lines: [VecDeque<Weak<Place>>; PRIORITIES],
+    /// Later priorities get no room.
+    last_admitted: Priority,
+    /// The confirmed bytes of the last ticks, the running one first.
+    confirmed: VecDeque<u64>,
+    round_trip_ticks: usize,
+    tick: usize,
+    caught_up_at_tick: Option<usize>,
+}
+
+impl Window {
+    pub(crate) fn new(least_bytes: u64) -> Self {
+        let state = WindowState {
+            in_flight: [0; PRIORITIES],
+            lines: Default::default(),
+            last_admitted: Priority::Move,
+            confirmed: VecDeque::from([0]),
+            round_trip_ticks: 0,
+            tick: 0,
+            caught_up_at_tick: None,
+        };
+        Self { least_bytes, state: Mutex::new(state) }
+    }
+
+    /// Takes room for entries that are at hand, if there is any and nobody waits for it.
+    pub(crate) fn take(self: &Arc<Self>, priority: Priority, bytes: u64) -> Option<Credit> {
+        let mut state = self.state.lock();
+        self.is_free(&mut state, priority).then(|| self.credit(&mut state, priority, bytes))
+    }
+
+    /// Takes room for a read of entries, or else puts a place into its line.
+    pub(crate) fn take_or_wait(self: &Arc<Self>, place: &Arc<Place>) -> Option<Credit> {
+        let mut state = self.state.lock();
+        if self.is_free(&mut state, place.priority) {
+            let bytes = self.read_bytes(&state);
+            return Some(self.credit(&mut state, place.priority, bytes));
+        }
+        state.lines[place.priority as usize].push_back(Arc::downgrade(place));
+        None
+    }
+
+    /// Lets those who wait use the room that there is. The caller must not hold the lock of a replica.
+    pub(crate) fn serve(self: &Arc<Self>, outbox: &mut dyn Outbox) {
+        while let Some((place, credit)) = self.next_turn() {
+            if let Some(leader) = place.leader.upgrade() {
+                leader.take_turn(place.follower, credit, outbox);
+            }
+        }
+    }
+
+    /// Forgets old confirmations, and sets which priorities get room.
+    pub(crate) fn tick(&self, last_admitted: Priority) {
+        let state = &mut *self.state.lock();
+        state.last_admitted = last_admitted;
+        state.tick += 1;
+        state.confirmed.push_front(0);
+        state.confirmed.truncate(PEER_WINDOW_TICKS + state.round_trip_ticks);
+        if state.in_flight[Priority::CatchUp as usize] > 0 {
+            state.caught_up_at_tick = Some(state.tick);
+        }
+    }
+
+    pub(crate) fn is_small(&self, bytes: u64) -> bool {
+        bytes <= self.least_bytes / SMALL_SHARE
+    }
+
+    /// Whether the node has been catching up within so many ticks.
+    pub(crate) fn was_catching_up(&self, ticks: usize) -> bool {
+        let state = self.state.lock();
+        state.caught_up_at_tick.is_some_and(|tick| state.tick <= tick + ticks)
+    }
+
+    pub(crate) fn bytes(&self) -> u64 {
+        self.size(&self.state.lock())
+    }
+
+    pub(crate) fn bytes_in_flight(&self) -> u64 {
+        self.state.lock().in_flight.iter().sum()
+    }
+
+    fn next_turn(self: &Arc<Self>) -> Option<(Arc<Place>, Credit)> {
+        let mut state = self.state.lock();
+        for line in 0..PRIORITIES {
+            if let Some(place) = state.first_in(line)
+                && self.has_room(&state, place.priority)
+            {
+                state.lines[line].pop_front();
+                let bytes = self.read_bytes(&state);
+                let credit = self.credit(&mut state, place.priority, bytes);
+                return Some((place, credit));
+            }
+        }
+        None
+    }
+
+    fn size(&self, state: &WindowState) -> u64 {
+        LARGEST_PEER_WINDOW_BYTES.min(self.least_bytes + state.confirmed.iter().sum::<u64>())
+    }
+
+    /// A read is large enough for the follower to sync it, which writes it only once.
+    fn read_bytes(&self, state: &WindowState) -> u64 {
+        RAFT_MESSAGE_BYTES.min((self.size(state) / 8).max(self.least_bytes * 3 / 4))
+    }
+
+    fn is_free(&self, state: &mut WindowState, priority: Priority) -> bool {
+        state.first_in(priority as usize).is_none() && self.has_room(state, priority)
+    }
+
+    /// Any room admits one message, however large it is.
+    fn has_room(&self, state: &WindowState, priority: Priority) -> bool {
+        if planted!(WindowIgnored) {
+            return true;
+        }
+        let size = self.size(state);
+        let own = state.in_flight[priority as usize];
+        let earlier: u64 = state.in_flight[..priority as usize].iter().sum();
+        priority <= state.last_admitted && (earlier + own < size || own < size / LEAST_SHARE)
+    }
+
+    fn credit(self: &Arc<Self>, state: &mut WindowState, priority: Priority, bytes: u64) -> Credit {
+        let was_alone = state.in_flight == [0; PRIORITIES];
+        state.in_flight[priority as usize] += bytes;
+        Credit { window: Arc::clone(self), priority, bytes, taken_at_tick: state.tick, was_alone, is_confirmed: false }
+    }
+}
+
+impl Default for Window {
+    fn default() -> Self {
+        Self::new(LEAST_PEER_WINDOW_BYTES)
+    }
+}
+
+impl WindowState {
+    fn first_in(&mut self, line: usize) -> Option<Arc<Place>> {
+        let line = &mut self.lines[line];
+        loop {
+            if let Some(place) = line.front()?.upgrade() {
+                return Some(place);
+            }
+            line.pop_front();
+        }
+    }
+}
+
+impl Place {
+    /// Whether it is in its line, or is having its turn.
+    pub(crate) fn is_waiting(self: &Arc<Self>) -> bool {
+        Arc::weak_count(self) > 0 || Arc::strong_count(self) > 1
+    }
+}
+
+impl Credit {
+    pub(crate) fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// Sets its size to that of the entries that were read.
+    pub(crate) fn resize(&mut self, bytes: u64) {
+        if bytes != self.bytes {
+            let in_flight = &mut self.window.state.lock().in_flight[self.priority as usize];
+            *in_flight = *in_flight - self.bytes + bytes;
+            self.bytes = bytes;
+        }
+    }
+
+    /// Gives the bytes back, and lets the window grow by them.
+    pub(crate) fn confirm(mut self) {
+        self.is_confirmed = true;
+    }
+}
+
+impl Drop for Credit {
+    fn drop(&mut self) {
+        let mut state = self.window.state.lock();
+        state.in_flight[self.priority as usize] -= self.bytes;
+        if self.is_confirmed {
+            state.confirmed[0] += self.bytes;
+            let longest = if self.was_alone { LONGEST_ROUND_TRIP_TICKS } else { state.round_trip_ticks };
+            state.round_trip_ticks = longest.min(state.tick - self.taken_at_tick);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn fill(window: &Arc<Window>, priority: Priority, bytes: u64) -> Vec<Credit> {
+        std::iter::from_fn(|| window.take(priority, bytes)).collect()
+    }
+
+    #[test]
+    fn earlier_priorities_never_wait_for_later_ones_and_leave_them_a_share() {
+        let window = Arc::new(Window::new(800));
+        let catching_up = fill(&window, Priority::CatchUp, 50);
+        let commits = fill(&window, Priority::Commit, 50);
+        assert_eq!((catching_up.len(), commits.len()), (16, 16));
+
+        drop(catching_up);
+        assert_eq!(fill(&window, Priority::CatchUp, 50).len(), 2);
+        assert_eq!(fill(&window, Priority::Move, 1_000_000).len(), 1);
+        assert_eq!(fill(&window, Priority::Internal, 50).len(), 16);
+    }
+
+    /// Returns the MB of the last of 20 s on a link, and the ms that its last message took.
+    fn on_link(mb_per_second: u64, round_trip_ms: u64) -> (u64, u64) {
+        let window = Arc::new(Window::default());
+        let mut on_the_way = VecDeque::new();
+        let (mut free_at_us, mut confirmed, mut took_ms) = (0, 0, 0);
+        for now_ms in 0..20_000 {
+            if now_ms % 50 == 0 {
+                window.tick(Priority::Move);
+            }
+            for credit in fill(&window, Priority::Commit, 250_000) {
+                free_at_us = u64::max(free_at_us, now_ms * 1000) + credit.bytes() / mb_per_second;
+                on_the_way.push_back((now_ms, free_at_us / 1000 + round_trip_ms, credit));
+            }
+            while let Some((sent_ms, _, credit)) = on_the_way.pop_front_if(|(_, due_ms, _)| *due_ms <= now_ms) {
+                confirmed += if now_ms >= 19_000 { credit.bytes() } else { 0 };
+                took_ms = now_ms - sent_ms;
+                credit.confirm();
+            }
+        }
+        (confirmed / 1_000_000, took_ms)
+    }
+
+    #[test]
+    fn a_window_fills_any_link_and_keeps_its_queue_short() {
+        for (mb_per_second, round_trip_ms) in [(1250, 2), (1250, 50), (5, 1), (25, 400)] {
+            let (rate, took_ms) = on_link(mb_per_second, round_trip_ms);
+            assert_eq!(rate, mb_per_second, "at {round_trip_ms} ms");
+            assert!(took_ms <= round_trip_ms + 500, "{took_ms} ms at {mb_per_second} MB/s");
+        }
+    }
+}

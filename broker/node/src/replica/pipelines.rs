@@ -1,0 +1,186 @@
+//! What a leader has sent to each follower, and what their responses change about that.
+//!
+//! Raft keeps track of where each follower's log ends. Entries are sent only while that is known. Otherwise the leader *asks*,
+//! with an empty append. It asks over the connection of the entries, so a rejection proves that they were lost.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+
+use highwater_core::machine::Machine;
+use raft::eraftpb::{Message, MessageType};
+use raft::{ProgressState, StateRole};
+
+use crate::base::ids::node_of;
+use crate::limits::{SILENT_FOLLOWER_TICKS, UNCONFIRMED_TICKS};
+use crate::peer::window::{Credit, Place};
+use crate::replica::{Inner, Replica};
+
+/// The pipelines of one term.
+#[derive(Default)]
+pub(crate) struct Pipelines {
+    term: u64,
+    pub(super) by_follower: BTreeMap<u64, Pipeline>,
+    /// The commit index at the last tick.
+    committed: u64,
+    /// For how long entries have waited for a commit, and none has come.
+    pub(super) ticks_without_commit: u32,
+}
+
+/// The entries on their way to one follower.
+#[derive(Default)]
+pub(super) struct Pipeline {
+    /// The unconfirmed messages, each with the index of its last entry.
+    pub(super) in_flight: VecDeque<(u64, Credit)>,
+    pub(super) place: Option<Arc<Place>>,
+    /// Its next entries are being read from the disk.
+    pub(super) is_reading: bool,
+    /// It gets no entries until it has confirmed or rejected all that it was sent.
+    pub(super) is_paused: bool,
+    pub(super) must_ask: bool,
+    /// It was asked since the last tick.
+    pub(super) has_asked: bool,
+    /// The commit index that it can know from its appends.
+    pub(super) sent_commit: u64,
+    /// It was sent all of the log at some time.
+    pub(super) was_sent_all: bool,
+    /// It has responded to an append since it last responded to a heartbeat.
+    has_responded: bool,
+    silent_ticks: u32,
+    unconfirmed_ticks: u32,
+}
+
+/// A follower's message, and where Raft had its log before it.
+pub(super) struct FollowerResponse {
+    follower: u64,
+    kind: ResponseKind,
+    state: ProgressState,
+    next_index: u64,
+}
+
+enum ResponseKind {
+    Heartbeat,
+    KeepAlive,
+    Confirmation(u64),
+    Rejection,
+}
+
+impl Pipeline {
+    /// Gives its room in the window to other partitions.
+    fn release(&mut self) {
+        self.in_flight.clear();
+        self.place = None;
+    }
+}
+
+impl<M: Machine> Inner<M> {
+    /// Keeps a pipeline for each follower while this replica leads, and none otherwise.
+    pub(super) fn update_pipelines(&mut self) {
+        let raft = &mut self.raw.raft;
+        let leads = raft.state == StateRole::Leader && self.offline.is_none();
+        if !leads || self.pipelines.term != raft.term {
+            self.pipelines = Pipelines { term: raft.term, ..Pipelines::default() };
+        }
+        if !leads {
+            return;
+        }
+
+        let own_id = raft.id;
+        let pipelines = &mut self.pipelines.by_follower;
+        for (follower, progress) in raft.mut_prs().iter_mut().filter(|(id, _)| **id != own_id) {
+            // Raft would send entries by itself otherwise.
+            progress.ins.set_cap(0);
+            pipelines.entry(*follower).or_insert_with(|| Pipeline { must_ask: true, ..Pipeline::default() });
+        }
+        if pipelines.len() >= raft.prs().iter().len() {
+            pipelines.retain(|follower, _| raft.prs().get(*follower).is_some());
+        }
+    }
+
+    /// Returns what [`Self::record_response`] needs of a message. Call it before Raft gets the message.
+    pub(super) fn response_in(&self, message: &Message) -> Option<FollowerResponse> {
+        let kind = match (message.get_msg_type(), message.reject) {
+            (MessageType::MsgHeartbeatResponse, false) => ResponseKind::Heartbeat,
+            (MessageType::MsgHeartbeatResponse, true) => ResponseKind::KeepAlive,
+            (MessageType::MsgAppendResponse, false) => ResponseKind::Confirmation(message.index),
+            (MessageType::MsgAppendResponse, true) => ResponseKind::Rejection,
+            _ => return None,
+        };
+        let raft = &self.raw.raft;
+        let progress = raft.prs().get(message.from).filter(|_| message.term == raft.term)?;
+        Some(FollowerResponse { follower: message.from, kind, state: progress.state, next_index: progress.next_idx })
+    }
+
+    /// Updates a pipeline after Raft has handled a response.
+    pub(super) fn record_response(&mut self, response: &FollowerResponse) {
+        let base = self.raw.store().base().index.0;
+        let Some(pipeline) = self.pipelines.by_follower.get_mut(&response.follower) else { return };
+        let Some(progress) = self.raw.raft.mut_prs().get_mut(response.follower) else { return };
+        let is_probed = progress.state == ProgressState::Probe;
+        pipeline.silent_ticks = 0;
+
+        match response.kind {
+            ResponseKind::KeepAlive => {}
+            ResponseKind::Heartbeat => {
+                let has_responded = std::mem::take(&mut pipeline.has_responded);
+                let may_be_lost = !has_responded && !pipeline.in_flight.is_empty();
+                pipeline.must_ask |= is_probed || pipeline.is_paused || may_be_lost || progress.next_idx <= base;
+                if planted!(UnconfirmedSentAgain) && may_be_lost {
+                    pipeline.release();
+                    progress.become_replicate();
+                }
+            }
+            ResponseKind::Confirmation(index) => {
+                // Raft ends a probe only when new entries are confirmed.
+                if is_probed && index.saturating_add(1) == progress.next_idx {
+                    progress.become_replicate();
+                }
+                while let Some((_, credit)) = pipeline.in_flight.pop_front_if(|(last, _)| *last <= progress.matched) {
+                    credit.confirm();
+                    pipeline.unconfirmed_ticks = 0;
+                }
+                pipeline.has_responded = true;
+                pipeline.is_paused &= progress.matched + 1 < progress.next_idx;
+            }
+            ResponseKind::Rejection => {
+                // Raft ignores the rejections of the appends that were on their way behind the first.
+                if progress.state != response.state || progress.next_idx != response.next_index {
+                    pipeline.release();
+                    pipeline.must_ask = true;
+                }
+            }
+        }
+    }
+}
+
+impl<M: Machine> Replica<M> {
+    /// Notices followers that are silent or confirm nothing.
+    pub(super) fn tick_pipelines(&self, inner: &mut Inner<M>) {
+        let log = &inner.raw.raft.raft_log;
+        let pipelines = &mut inner.pipelines;
+        let is_stalled = log.committed == pipelines.committed && log.committed < inner.folded.index.0;
+        pipelines.ticks_without_commit = if is_stalled { pipelines.ticks_without_commit.saturating_add(1) } else { 0 };
+        pipelines.committed = log.committed;
+
+        for (follower, pipeline) in &mut pipelines.by_follower {
+            pipeline.silent_ticks = pipeline.silent_ticks.saturating_add(1);
+            // Its replica may be offline or deleted, while the others on its node need the window.
+            let mut is_silent = pipeline.silent_ticks >= SILENT_FOLLOWER_TICKS;
+            if planted!(SilentFollowerKeepsWindow) {
+                is_silent = false;
+            }
+            if is_silent {
+                pipeline.release();
+                pipeline.is_paused = true;
+            }
+
+            let is_waiting = !pipeline.in_flight.is_empty() || std::mem::take(&mut pipeline.has_asked);
+            pipeline.unconfirmed_ticks += u32::from(is_waiting);
+            if pipeline.unconfirmed_ticks >= UNCONFIRMED_TICKS {
+                pipeline.unconfirmed_ticks = 0;
+                if let Some(queue) = self.context().peers.queue_to(node_of(*follower)) {
+                    queue.link.suspect();
+                }
+            }
+        }
+    }
+}

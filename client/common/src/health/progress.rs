@@ -1,0 +1,97 @@
+//! Problems of nodes that run, but make too little progress: slow disks and broken links.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use highwater_client::admin::{Admin, ClusterDescription, NodeFault};
+use tokio::time::timeout;
+
+use super::causes::examples;
+use super::{Cause, Problem};
+use crate::silence::ANSWER_TIMEOUT;
+
+/// A fenced node is most likely down. But if it is only cut off, no other node can say so.
+const FENCED_WITHIN: Duration = Duration::from_millis(300);
+
+/// Returns what the nodes know together.
+pub(super) async fn ask(admin: &Admin, cluster: &ClusterDescription) -> BTreeSet<NodeFault> {
+    let requests = cluster.brokers.iter().map(|broker| {
+        let within = if cluster.fenced.contains(&broker.id) { FENCED_WITHIN } else { ANSWER_TIMEOUT / 2 };
+        timeout(within, admin.node_faults(broker))
+    });
+    let answers: Vec<Vec<NodeFault>> = join_all(requests).await.into_iter().flatten().flatten().collect();
+
+    // The only node that runs hears nobody either.
+    let is_alone = answers.len() == 1;
+    answers.into_iter().flatten().filter(|fault| !(is_alone && matches!(fault, NodeFault::Isolated(_)))).collect()
+}
+
+/// Returns a problem for each node at fault, and one for each kind of broken links.
+pub(super) fn problems(faults: &BTreeSet<NodeFault>) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    let mut without_entries = Vec::new();
+    let mut without_heartbeats = Vec::new();
+    for fault in faults {
+        match *fault {
+            NodeFault::Deaf(node) => problems.push(deaf(node)),
+            NodeFault::Isolated(node) if !faults.contains(&NodeFault::Deaf(node)) => problems.push(isolated(node)),
+            NodeFault::SlowDisk(node) => problems.push(slow_disk(node)),
+            NodeFault::LostEntries { from, to } => without_entries.push((from, to)),
+            NodeFault::LostHeartbeats { from, to } => without_heartbeats.push((from, to)),
+            _ => {}
+        }
+    }
+
+    let advice = "The network probably loses large packets: check the MTU of the hosts, and of tunnels between them";
+    problems.extend(broken_links("heartbeats arrive, but records do not,", &without_entries, advice));
+    let advice = "These nodes run, so check the firewalls, routes and names between them";
+    problems.extend(broken_links("nothing arrives", &without_heartbeats, advice));
+    problems
+}
+
+fn deaf(node: i32) -> Problem {
+    Problem {
+        kind: Cause::Network,
+        brokers: vec![node],
+        cause: format!("no other node reaches node {node}, although it runs and reaches them"),
+        effects: vec!["it sends its clients away".to_owned()],
+        advice: "Check the firewall at its port for other nodes, and its address in `highwater cluster nodes`"
+            .to_owned(),
+    }
+}
+
+fn isolated(node: i32) -> Problem {
+    Problem {
+        kind: Cause::Network,
+        brokers: vec![node],
+        cause: format!("node {node} runs, but is cut off from the other nodes"),
+        effects: Vec::new(),
+        advice: "Check the firewalls, routes and names between them, and its log for rejected connections".to_owned(),
+    }
+}
+
+fn slow_disk(node: i32) -> Problem {
+    Problem {
+        kind: Cause::DiskSlow,
+        brokers: vec![node],
+        cause: format!("the disk of node {node} is much slower than those of the other nodes"),
+        effects: vec!["they lead its partitions where they can, and its replicas may fall behind".to_owned()],
+        advice: "Check the disk for errors, its limits and credits, and what else uses it".to_owned(),
+    }
+}
+
+fn broken_links(symptom: &str, links: &[(i32, i32)], advice: &str) -> Option<Problem> {
+    if links.is_empty() {
+        return None;
+    }
+    let brokers: BTreeSet<i32> = links.iter().flat_map(|(from, to)| [*from, *to]).collect();
+    let named = examples(links.iter().map(|(from, to)| format!("from node {from} at node {to}")), ", ");
+    Some(Problem {
+        kind: Cause::Network,
+        brokers: brokers.into_iter().collect(),
+        cause: format!("{symptom} {named}"),
+        effects: vec!["nodes with working links lead where they can".to_owned()],
+        advice: advice.to_owned(),
+    })
+}

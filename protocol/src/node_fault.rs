@@ -1,0 +1,56 @@
+//! The slow disks and broken links that DescribeNodes reports, with their names on the wire.
+
+use crate::message::describe_nodes_response::DescribedFault;
+
+/// Why a node that runs makes too little progress. The numbers are ids of nodes.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub enum NodeFault {
+    /// It reaches the other nodes, but they do not reach it.
+    Deaf(i32),
+    /// It exchanges heartbeats with no other node. They may all be down.
+    Isolated(i32),
+    /// Heartbeats arrive, but entries do not.
+    LostEntries {
+        /// The sender.
+        from: i32,
+        /// The receiver.
+        to: i32,
+    },
+    /// Heartbeats do not arrive, although a third node gets them.
+    LostHeartbeats {
+        /// The sender.
+        from: i32,
+        /// The receiver.
+        to: i32,
+    },
+    /// Its disk is much slower than those of most nodes.
+    SlowDisk(i32),
+}
+
+impl NodeFault {
+    /// Returns it as it is sent.
+    pub fn described(self) -> DescribedFault {
+        let (kind, node_id, receiver_id) = match self {
+            Self::Deaf(node_id) => ("deaf", node_id, -1),
+            Self::Isolated(node_id) => ("isolated", node_id, -1),
+            Self::LostEntries { from, to } => ("lost-entries", from, to),
+            Self::LostHeartbeats { from, to } => ("lost-heartbeats", from, to),
+            Self::SlowDisk(node_id) => ("slow-disk", node_id, -1),
+        };
+        DescribedFault { kind: kind.to_owned(), node_id, receiver_id }
+    }
+
+    /// Returns `None` for a kind of a later release.
+    pub fn of(described: &DescribedFault) -> Option<Self> {
+        let DescribedFault { node_id, receiver_id, .. } = *described;
+        match described.kind.as_str() {
+            "deaf" => Some(Self::Deaf(node_id)),
+            "isolated" => Some(Self::Isolated(node_id)),
+            "lost-entries" => Some(Self::LostEntries { from: node_id, to: receiver_id }),
+            "lost-heartbeats" => Some(Self::LostHeartbeats { from: node_id, to: receiver_id }),
+            "slow-disk" => Some(Self::SlowDisk(node_id)),
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,134 @@
+//! Links that are slow or half broken: clients are served, and health names the cause.
+
+use std::time::Duration;
+
+use highwater_client::{Acks, Client, Compression, Record};
+use highwater_protocol::records::builder::BatchBuilder;
+use highwater_tests::cluster::{Cluster, Setup};
+use highwater_tests::size::{Size, skips};
+use highwater_tests::wire::Wire;
+use highwater_tests::{calls, wait};
+use tokio::runtime::Runtime;
+
+const WITHIN: Duration = Duration::from_secs(60);
+
+/// Returns a cluster with the topic `t`, and the leader of its only partition.
+fn start() -> (Cluster, usize) {
+    let cluster = Cluster::start(Setup { nodes: 3, has_network: true, disk_bytes: None, settings: &[] });
+    cluster.operate(&["topic", "create", "t", "--if-not-exists", "-p", "1", "-r", "3"]);
+    cluster.wait_until_healthy(WITHIN);
+    let leader = cluster.leaders("t")[0];
+    (cluster, leader)
+}
+
+/// Has a new producer write records of 10 kB, one after the other.
+fn write(bootstrap: String, acks: Acks, records: usize) {
+    Runtime::new().expect("a runtime").block_on(async {
+        let client = Client::builder(bootstrap).connect().await.expect("connects");
+        let producer = client.producer().acks(acks).compression(Compression::None).linger(Duration::ZERO).build();
+        for _ in 0..records {
+            producer.send(Record::new("t").value("x".repeat(10_000))).await.expect("is acknowledged");
+        }
+    });
+}
+
+fn wait_for_problem(cluster: &Cluster, cause: &str) {
+    let problems = wait::until_ok(&format!("health says {cause:?}"), WITHIN, || {
+        match cluster.try_operate(&["cluster", "health"]) {
+            Err(problems) if problems.contains(cause) => Ok(problems),
+            Ok(text) | Err(text) => Err(text),
+        }
+    });
+    assert!(!problems.contains("This passes") && !problems.contains("Start it"), "{problems}");
+}
+
+/// With a wrong MTU, the leader's heartbeats arrived and its entries did not, so the partition stood still for good.
+#[test]
+fn a_partition_goes_on_if_its_leader_loses_large_packets() {
+    if skips(Size::Full, "root and network namespaces") {
+        return;
+    }
+    let (cluster, leader) = start();
+    // The heartbeats of many partitions filled large packets too, and health then blamed a firewall.
+    cluster.network().send_single_packets(leader);
+    let large = format!("ip saddr {} meta length gt 1400", cluster.network().address(leader));
+    (0..3).filter(|node| *node != leader).for_each(|node| cluster.network().drop_if(node, &large));
+
+    write(cluster.bootstrap(), Acks::All, 1);
+    cluster.operate(&["topic", "create", "many", "--if-not-exists", "-p", "100"]);
+    wait_for_problem(&cluster, &format!("but records do not, from node {}", leader + 1));
+    cluster.network().heal();
+    cluster.wait_until_healthy(WITHIN);
+}
+
+/// It knew no leader, and new producers that asked it waited for ever.
+#[test]
+fn a_node_behind_a_firewall_sends_clients_away() {
+    if skips(Size::Full, "root and network namespaces") {
+        return;
+    }
+    let (cluster, leader) = start();
+    cluster.network().drop_if(leader, &format!("tcp dport {}", cluster.peer(leader).port()));
+
+    wait_for_problem(&cluster, &format!("no other node reaches node {}", leader + 1));
+    write(format!("{},{}", cluster.kafka(leader), cluster.kafka((leader + 1) % 3)), Acks::All, 1);
+    cluster.network().heal();
+    cluster.wait_until_healthy(WITHIN);
+}
+
+/// It lost records without a word, held new producers for 10 s, and the other nodes advised to start it.
+#[test]
+fn a_node_that_is_cut_off_says_what_it_may_lose_and_holds_no_new_producer() {
+    if skips(Size::Full, "root and network namespaces") {
+        return;
+    }
+    let (cluster, leader) = start();
+    let mut wire = Wire::connect(cluster.kafka(leader)).expect("connects");
+    let mut batch = BatchBuilder::new(Compression::None);
+    batch.push(&Default::default());
+    let batch = batch.build().expect("builds");
+    std::thread::scope(|scope| {
+        scope.spawn(|| while calls::produce(&mut wire, "t", 0, 1, batch.clone()).expect("answers").error_code == 0 {});
+        cluster.network().deafen(leader, &cluster.others(leader));
+    });
+    let is_logged = || cluster.process(leader).log().iter().any(|line| line.contains("may be lost"));
+    wait::until("the offsets at risk are logged", WITHIN, is_logged);
+
+    let other = cluster.kafka((leader + 1) % 3).to_string();
+    wait::until("another node knows why it is fenced", WITHIN, || {
+        let health = cluster.try_operate(&["cluster", "health", "-b", &other]);
+        health.is_err_and(|text| {
+            text.contains("does not receive its heartbeats") && text.contains("runs, but is cut off")
+        })
+    });
+    assert!(calls::init_producer_id(&mut wire).is_err(), "the connection is closed");
+}
+
+#[test]
+fn each_node_serves_new_clients_while_one_link_is_cut() {
+    if skips(Size::Full, "root and network namespaces") {
+        return;
+    }
+    let (cluster, leader) = start();
+    let other = (leader + 1) % 3;
+    cluster.network().deafen(other, &[cluster.network().address(leader)]);
+
+    wait_for_problem(&cluster, &format!("from node {} at node {}", leader + 1, other + 1));
+    (0..3).for_each(|node| write(cluster.kafka(node).to_string(), Acks::All, 1));
+}
+
+/// The producer was faster than the links, and the leader stopped with half of the acknowledged records.
+#[test]
+fn a_planned_stop_behind_a_slow_link_loses_no_record_of_acks_1() {
+    if skips(Size::Full, "root and network namespaces") {
+        return;
+    }
+    let (mut cluster, leader) = start();
+    cluster.network().limit(leader, 16_000);
+    write(cluster.bootstrap(), Acks::Leader, 800);
+    cluster.stop(leader);
+
+    // A record may be written twice, because the producer is not idempotent.
+    let read = cluster.operate(&["consume", "t", "-e", "-f", "<%o>"]);
+    assert!(read.contains("<799>"), "{read}");
+}
