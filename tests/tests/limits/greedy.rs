@@ -156,7 +156,7 @@ fn a_huge_fetch_takes_little_memory() {
 fn the_number_of_producers_is_limited() {
     const MOST: i64 = 250_000;
     const MORE: i64 = 1000;
-    if test_size::skips(test_size::Size::Long, "a quarter of a million requests") {
+    if test_size::skips(test_size::Size::Full, "a quarter of a million requests") {
         return;
     }
     let node = TestNode::start(&[]);
