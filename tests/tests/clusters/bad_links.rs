@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use highwater_client::{Acks, Client, Compression, Record};
+use highwater_protocol::message::ProduceRequest;
 use highwater_protocol::records::builder::BatchBuilder;
+use highwater_protocol::records::record::Record as StoredRecord;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::size::{Size, skips};
 use highwater_tests::wire::Wire;
@@ -131,4 +133,34 @@ fn a_planned_stop_behind_a_slow_link_loses_no_record_of_acks_1() {
     // A record may be written twice, because the producer is not idempotent.
     let read = cluster.operate(&["consume", "t", "-e", "-f", "<%o>"]);
     assert!(read.contains("<799>"), "{read}");
+}
+
+/// The first batch of a producer timed out behind a backlog and was dropped. The second was written, so the first no longer could be.
+#[test]
+fn a_timeout_behind_a_backlog_leaves_no_gap_in_the_batches_of_a_producer() {
+    if skips(Size::Full, "root and network namespaces") {
+        return;
+    }
+    let (cluster, leader) = start();
+    cluster.network().limit(leader, 16_000);
+    let request = |producer, sequence, bytes| {
+        let mut batch = BatchBuilder::new(Compression::None).producer(producer, 0, sequence);
+        batch.push(&StoredRecord { value: Some(vec![0; bytes].into()), ..StoredRecord::default() });
+        calls::produce_request("t", 0, -1, batch.build().expect("builds"))
+    };
+    let mut requests: Vec<ProduceRequest> = (0..3).map(|sequence| request(1, sequence, 900_000)).collect();
+    requests.push(ProduceRequest { timeout_ms: 1, ..request(2, 0, 1) });
+    requests.extend([request(2, 1, 1), request(2, 0, 1)]);
+
+    let mut wire = Wire::connect(cluster.kafka(leader)).expect("connects");
+    for request in &requests {
+        wire.send(request, calls::PRODUCE).expect("sends");
+    }
+    let mut answers = Vec::new();
+    for _ in &requests {
+        let (_, response) = wire.receive::<ProduceRequest>(calls::PRODUCE).expect("answers");
+        let partition = &response.responses[0].partition_responses[0];
+        answers.push((partition.error_code, partition.base_offset));
+    }
+    assert_eq!(answers[4..], [(0, 4), (0, 3)], "{answers:?}");
 }

@@ -160,7 +160,7 @@ async fn submit_heavy(
     let deadline = waits_since + Duration::from_millis(submission.options.timeout_ms);
     for (_, part) in parts.iter_mut().flat_map(|(_, _, partitions)| partitions) {
         if let Ok(append) = part
-            && let Err(error) = wait_for_backlog(&context.shell, &append.replica, deadline).await
+            && let Err(error) = wait_for_backlog(&context.shell, append, deadline).await
         {
             *part = Err(error);
         }
@@ -175,11 +175,8 @@ async fn submit_heavy(
 }
 
 /// Waits until the earlier records of a partition have left for a majority of its replicas.
-async fn wait_for_backlog(
-    shell: &Shell,
-    replica: &Arc<Replica<DataMachine>>,
-    deadline: Instant,
-) -> Result<(), ProduceError> {
+async fn wait_for_backlog(shell: &Shell, append: &PartitionAppend, deadline: Instant) -> Result<(), ProduceError> {
+    let replica = &append.replica;
     if !replica.has_backlog() {
         return Ok(());
     }
@@ -187,7 +184,12 @@ async fn wait_for_backlog(
     let ended = replica.when_backlog_ends(&mut actions);
     actions.run(&shell.notifiers);
 
-    if tokio::time::timeout_at(deadline, ended).await.is_err() {
+    let is_late = tokio::time::timeout_at(deadline, ended).await.is_err();
+
+    // A late batch with sequence numbers is still appended, or the next one could overtake it. Its retries add nothing to the log.
+    let may_be_dropped =
+        matches!(&append.records, AppendRecords::Batch(PreparedBatch::Ready { header, .. }) if !header.is_idempotent());
+    if is_late && may_be_dropped {
         let message = "the records are not written, because earlier ones still wait for most replicas".to_owned();
         return Err(ProduceError::plain(ErrorCode::RequestTimedOut, message));
     }
