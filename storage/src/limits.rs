@@ -36,7 +36,7 @@ pub const OPERATION_BYTES: u64 = 32 << 10;
 pub const LEAST_COLD_READ_BYTES: usize = 128 << 10;
 /// Write-back begins above so many pieces of dirty bytes. The kernel may write those at any time, all at once.
 pub const DIRTY_PIECES: u64 = 4;
-/// With so many more, work that can wait gives way.
+/// With so many more, low-priority work is throttled.
 pub const LAGGING_PIECES: u64 = 8;
 /// With so many more, write-back is behind.
 pub const BEHIND_PIECES: u64 = 24;

@@ -166,8 +166,11 @@ async fn receive_frames(mut stream: PeerStream, stranger: Socket, port: &PeerPor
     let mut actions = Actions::default();
     loop {
         let count = stream.read_buf(&mut buffer).await?;
+        if count == 0 {
+            return Ok(());
+        }
         // The other node may have been removed meanwhile.
-        let Some(queue) = served.node.peer_queue(hello.node_id).filter(|_| count > 0) else { return Ok(()) };
+        let Some(queue) = served.node.peer_queue(hello.node_id) else { return Ok(()) };
         let mut receive = || receive_whole_frames(&mut buffer, hello.node_id, &served, &mut actions);
         let wanted = if hello.is_for_entries { queue.arrivals.handle(count, receive) } else { receive() };
         actions.run(&served.notifiers);

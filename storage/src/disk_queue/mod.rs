@@ -59,9 +59,9 @@ struct State {
     is_write_back_lagging: bool,
     /// Until when the flushes count as needing all of the disk.
     flushes_fill_until: Duration,
-    /// When the next piece of work that gives way may begin.
+    /// When the next piece of throttled work may start.
     next_yielding_turn: Duration,
-    /// Until when work counts as running that could give way, and does not.
+    /// Until when low-priority work counts as running unthrottled.
     has_spare_until: Duration,
     /// The threads that wait, by kind.
     lines: [VecDeque<Arc<Condvar>>; KINDS],
@@ -126,12 +126,12 @@ impl DiskQueue {
         FlushPriority(self)
     }
 
-    /// Says that the flushes need all of the disk, so that work which can wait gives way for a moment.
+    /// Says that the flushes need all of the disk, which throttles low-priority work for a moment.
     pub fn note_full_disk(&self) {
         self.state.lock().flushes_fill_until = self.scheduler.now() + DISK_MEMORY;
     }
 
-    /// Whether work that can wait has just run without giving way. Then a slow flush does not show a full disk.
+    /// Whether low-priority work has just run unthrottled. Then a slow flush does not show a full disk.
     pub fn has_work_to_spare(&self) -> bool {
         self.scheduler.now() < self.state.lock().has_spare_until
     }

@@ -90,7 +90,7 @@ fn one_window_begins_during_a_flush_unless_that_hangs() {
 }
 
 #[test]
-fn reads_give_way_only_while_producers_need_the_disk() {
+fn reads_are_throttled_only_while_producers_need_the_disk() {
     let queue = DiskQueue::new(Arc::new(PlainThreads), LEAST_WINDOW_BYTES);
     let piece_bytes = queue.piece_bytes();
     let pauses = |bytes, now| [(); 3].map(|()| queue.state.lock().pause_before(bytes, now).as_millis());

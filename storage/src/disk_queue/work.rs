@@ -46,7 +46,7 @@ impl DiskWork {
         job()
     }
 
-    /// Whether it should give way to the writes of producers. A commit may wait for replication, and the scrub has a low rate anyway.
+    /// Whether it has a lower priority than the writes of producers. A commit may wait for replication, and the scrub has a low rate anyway.
     pub(super) fn can_wait(self) -> bool {
         matches!(self, Self::Read | Self::ReadAhead | Self::Compaction | Self::Upload)
     }

@@ -163,7 +163,8 @@ fn metadata_of_each_node_lists_all_leaders_while_one_link_is_cut() {
         wait::until("the node names and lists all leaders", WHOLE_WITHIN, || {
             let told = metadata(&mut wire);
             let mut partitions = told.topics.iter().flat_map(|topic| &topic.partitions);
-            told.controller_id == third_id && told.brokers.len() == 3 && partitions.all(|one| one.leader_id > 0)
+            let all_have_leaders = partitions.all(|partition| partition.leader_id > 0);
+            told.controller_id == third_id && told.brokers.len() == 3 && all_have_leaders
         });
     }
     network.heal();

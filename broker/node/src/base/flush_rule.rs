@@ -31,7 +31,7 @@ pub(crate) struct FlushTiming {
     /// For how long next to nothing had been appended at its end.
     pub(crate) silence: Duration,
     pub(crate) is_write_back_behind: bool,
-    /// Reads ran beside it, and did not give way.
+    /// Unthrottled reads ran during the flush.
     pub(crate) has_work_to_spare: bool,
 }
 
@@ -58,7 +58,7 @@ impl FlushRule {
         // bear keeps arriving, while producers that it holds back fall silent.
         let wants_more = flush.silence >= flush.took / 3 || flush.is_write_back_behind;
         let seemed_full = (was_slow && wants_more) || (was_large && flush.took >= LONG_FLUSH);
-        // Syncs beside reads are slow enough to keep themselves going. The reads give way first, once write-back lags.
+        // Reads make syncs so slow that the disk would keep looking full. So reads are throttled first, once write-back lags.
         let was_full = seemed_full && !flush.has_work_to_spare;
         let points = if flush.took >= LONG_FLUSH / 4 { 2 } else { 1 };
         self.score = if was_full { HIGHEST_SCORE.min(self.score + points) } else { self.score * 3 / 4 };
@@ -145,7 +145,7 @@ mod tests {
 
     /// Beside a consumer of old records, flushes began to sync segments, and small writes then took half a second.
     #[test]
-    fn a_disk_is_not_the_limit_while_reads_could_give_way() {
+    fn a_disk_is_not_the_limit_while_reads_are_unthrottled() {
         let beside_reads = FlushTiming { has_work_to_spare: true, ..awaited(2000, 50_000) };
         assert_eq!(after(&[(99, beside_reads)], &[64]), (vec![], false));
     }

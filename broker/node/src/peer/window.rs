@@ -276,7 +276,9 @@ mod tests {
     fn on_link(mb_per_second: u64, round_trip_ms: u64) -> (u64, u64) {
         let window = Arc::new(Window::default());
         let mut on_the_way = VecDeque::new();
-        let (mut free_at_us, mut confirmed, mut took_ms) = (0, 0, 0);
+        let mut free_at_us = 0;
+        let mut confirmed = 0;
+        let mut took_ms = 0;
         for now_ms in 0..20_000 {
             if now_ms % 50 == 0 {
                 window.tick(Priority::Move);

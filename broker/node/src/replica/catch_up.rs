@@ -64,7 +64,10 @@ impl<M: Machine> Replica<M> {
         if planted!(OldReadSent) {
             is_same_term = true;
         }
-        let Some(pipeline) = inner.pipelines.by_follower.get_mut(&read.follower).filter(|_| is_same_term) else {
+        if !is_same_term {
+            return;
+        }
+        let Some(pipeline) = inner.pipelines.by_follower.get_mut(&read.follower) else {
             return;
         };
         pipeline.is_reading = false;

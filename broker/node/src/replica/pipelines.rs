@@ -106,7 +106,10 @@ impl<M: Machine> Inner<M> {
             _ => return None,
         };
         let raft = &self.raw.raft;
-        let progress = raft.prs().get(message.from).filter(|_| message.term == raft.term)?;
+        if message.term != raft.term {
+            return None;
+        }
+        let progress = raft.prs().get(message.from)?;
         Some(FollowerResponse { follower: message.from, kind, state: progress.state, next_index: progress.next_idx })
     }
 

@@ -76,7 +76,7 @@ impl<M: Machine> Replica<M> {
             if inner.takes_input() && inner.next_tick.is_some_and(|at| at <= clock.now) {
                 // After a pause, tick only once, so that queued messages are handled before an election.
                 inner.next_tick = Some(clock.now.after_ms(RAFT_TICK_MS));
-                replica.give_way(inner);
+                replica.avoid_leading_if_unfit(inner);
                 replica.tick_pipelines(inner);
                 inner.waiting_producers.retain(Sender::is_awaited);
                 let next = inner.raw.raft.lead_transferee;
@@ -155,7 +155,7 @@ impl<M: Machine> Replica<M> {
 
     /// Steps down if entries cannot reach a majority from here: a transfer of the leadership would need those entries. Such a
     /// replica still votes, and campaigns after all others. So does one whose node is set aside.
-    fn give_way(&self, inner: &mut Inner<M>) {
+    fn avoid_leading_if_unfit(&self, inner: &mut Inner<M>) {
         let reports = &self.context().reports;
         if !reports.has_own_trouble() {
             return;

@@ -39,8 +39,8 @@ impl World {
             let Some(majority) = self.healthy_majority(partition, &replicas) else { continue };
             let committed = majority.iter().map(|host| replicas[host].committed).max().unwrap_or_default();
             let term = majority.iter().map(|host| replicas[host].term).max().unwrap_or_default();
-            let is_idle =
-                replicas.values().any(|one| one.is_leader && one.term == term && one.committed == one.last.index);
+            let leader = replicas.values().find(|replica| replica.is_leader && replica.term == term);
+            let is_idle = leader.is_some_and(|leader| leader.committed == leader.last.index);
 
             let now_us = self.now_us;
             let known = before.remove(&place).filter(|known| known.majority == majority);
@@ -108,8 +108,9 @@ impl World {
     }
 
     fn has_good_link(&self, from: usize, to: usize) -> bool {
-        let (from, to) = (self.nodes[from], self.nodes[to]);
-        self.network.is_open(from, to) && self.network.trouble(from, to).is_none()
+        let sender = self.nodes[from];
+        let receiver = self.nodes[to];
+        self.network.is_open(sender, receiver) && self.network.trouble(sender, receiver).is_none()
     }
 }
 

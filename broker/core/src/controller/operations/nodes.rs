@@ -291,7 +291,7 @@ pub(super) fn remove(image: &Image, node_id: i32) -> Result<Vec<Change>, Rejecti
     Ok(entry.with_mode(Mode::Leaving).changes(image))
 }
 
-/// Rejects a removal that leaves too few nodes together with one that has begun. Its plan may be from before that one.
+/// Rejects a removal if another node is already leaving, and too few would remain. Its plan may not include that node.
 pub(super) fn check_other_removals(image: &Image, node_id: i32) -> Result<(), Rejection> {
     if !matches!(image.operations.mode(node_id), Mode::Active | Mode::Drained) || !image.brokers.contains_key(&node_id)
     {

@@ -301,7 +301,7 @@ impl Hosting {
         let partition_id = key.partition_id();
         let replica = build_replica(key, raft_id, opened.log, start, environment, &node.context)?;
         let is_preferred = partition.replicas.first().is_some_and(|first| first.raft_id == raft_id);
-        let gives_way = partition.replicas.len() > 1 && node.is_set_aside(node.identity.node_id);
+        let should_not_lead = partition.replicas.len() > 1 && node.is_set_aside(node.identity.node_id);
 
         let mut is_offline = true;
         if let Some(reason) = damage {
@@ -316,7 +316,7 @@ impl Hosting {
         match withdrawal {
             Some(reason) => replica.withdraw(reason, outbox),
             None if is_offline => {}
-            None if (is_preferred && !gives_way) || alone.is_some() => Replica::campaign(&replica, clock, outbox),
+            None if (is_preferred && !should_not_lead) || alone.is_some() => Replica::campaign(&replica, clock, outbox),
             None => Replica::tick(&replica, clock, outbox),
         }
 
