@@ -44,6 +44,34 @@ fn wait_for_problem(cluster: &Cluster, cause: &str) {
     assert!(!problems.contains("This passes") && !problems.contains("Start it"), "{problems}");
 }
 
+/// Writes with `acks=1` during a cut until the leader rejects a record, and waits for its warning.
+fn expect_records_at_risk(cluster: &Cluster, leader: usize, wire: &mut Wire, cut: impl FnOnce()) {
+    let mut batch = BatchBuilder::new(Compression::None);
+    batch.push(&Default::default());
+    let batch = batch.build().expect("builds");
+    std::thread::scope(|scope| {
+        scope.spawn(|| while calls::produce(wire, "t", 0, 1, batch.clone()).expect("answers").error_code == 0 {});
+        cut();
+    });
+    let is_logged = || cluster.process(leader).log().iter().any(|line| line.contains("may be lost"));
+    wait::until("the offsets at risk are logged", WITHIN, is_logged);
+}
+
+/// It learned of its successor before it missed its majority, and lost records without a warning.
+#[test]
+fn a_replaced_leader_says_what_it_may_lose() {
+    if skips(Size::Full, "root and network namespaces") {
+        return;
+    }
+    let (cluster, leader) = start();
+    let mut wire = Wire::connect(cluster.kafka(leader)).expect("connects");
+    let from_leader =
+        format!("ip saddr {} tcp dport {}", cluster.network().address(leader), cluster.peer(leader).port());
+    expect_records_at_risk(&cluster, leader, &mut wire, || {
+        (0..3).filter(|node| *node != leader).for_each(|node| cluster.network().drop_if(node, &from_leader));
+    });
+}
+
 /// With a wrong MTU, the leader's heartbeats arrived and its entries did not, so the partition stood still for good.
 #[test]
 fn a_partition_goes_on_if_its_leader_loses_large_packets() {
@@ -86,15 +114,7 @@ fn a_node_that_is_cut_off_says_what_it_may_lose_and_holds_no_new_producer() {
     }
     let (cluster, leader) = start();
     let mut wire = Wire::connect(cluster.kafka(leader)).expect("connects");
-    let mut batch = BatchBuilder::new(Compression::None);
-    batch.push(&Default::default());
-    let batch = batch.build().expect("builds");
-    std::thread::scope(|scope| {
-        scope.spawn(|| while calls::produce(&mut wire, "t", 0, 1, batch.clone()).expect("answers").error_code == 0 {});
-        cluster.network().deafen(leader, &cluster.others(leader));
-    });
-    let is_logged = || cluster.process(leader).log().iter().any(|line| line.contains("may be lost"));
-    wait::until("the offsets at risk are logged", WITHIN, is_logged);
+    expect_records_at_risk(&cluster, leader, &mut wire, || cluster.network().deafen(leader, &cluster.others(leader)));
 
     let other = cluster.kafka((leader + 1) % 3).to_string();
     wait::until("another node knows why it is fenced", WITHIN, || {

@@ -348,6 +348,10 @@ impl<M: Machine> Replica<M> {
         for messages in [&mut held, &mut from_leader] {
             messages.retain(|message| message.get_msg_type() != MessageType::MsgAppend);
         }
+        // The leadership goes to a follower that has the whole log, so no acknowledged record is at risk.
+        if from_leader.iter().any(|message| message.get_msg_type() == MessageType::MsgTimeoutNow) {
+            inner.acknowledged = None;
+        }
         if !(held.is_empty() && from_leader.is_empty()) {
             inner.wake();
         }
@@ -474,8 +478,8 @@ impl<M: Machine> Replica<M> {
     /// Drops what only a leader has: the machine's soft state, and the replies and effects that wait.
     fn step_down(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) {
         if let Some(term) = inner.elected_in.take() {
+            self.log_records_at_risk(inner);
             if term == inner.raw.raft.term {
-                self.log_records_at_risk(inner);
                 // Without a majority there is no new leader that would tell the others.
                 self.context().leaders.announce_resignation(self.key(), inner.epoch(), &self.context().peers, outbox);
                 self.context().leader_watchers.wake(outbox);
