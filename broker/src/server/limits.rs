@@ -53,3 +53,5 @@ pub(super) const TLS_WRITE_BYTES: usize = 64 * 1024;
 pub(super) const LISTEN_BACKLOG: u32 = 1024;
 /// How long a clean stop waits for pending requests.
 pub(crate) const STOP_GRACE: Duration = Duration::from_secs(5);
+/// A node that is cut off answers so many requests for leaders and coordinators in a row, and then closes the connection.
+pub(super) const ISOLATED_LOOKUPS: u32 = 4;

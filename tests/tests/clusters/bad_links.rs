@@ -124,6 +124,11 @@ fn a_node_that_is_cut_off_says_what_it_may_lose_and_holds_no_new_producer() {
         })
     });
     assert!(calls::init_producer_id(&mut wire).is_err(), "the connection is closed");
+
+    // Java's clients asked it for leaders and coordinators for ever.
+    let mut wire = Wire::connect(cluster.kafka(leader)).expect("connects");
+    let answers = (0..10).take_while(|_| calls::metadata(&mut wire, Some(&["t"])).is_ok());
+    assert_eq!(answers.count(), 4);
 }
 
 #[test]

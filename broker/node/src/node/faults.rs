@@ -31,8 +31,13 @@ impl Node {
     }
 
     /// Whether this node has exchanged heartbeats with no other one for seconds. They may all be down.
-    pub fn is_isolated(&self) -> bool {
+    fn is_isolated(&self) -> bool {
         self.self_check.lock().isolated_ticks >= BROKEN_LINK_TICKS
+    }
+
+    /// Whether it is isolated and has no controller, so that another node may know more.
+    pub fn is_cut_from_controller(&self) -> bool {
+        self.is_isolated() && self.controller_node() != Some(self.identity.node_id)
     }
 
     /// Whether clients may be sent to a node: this one hears it, or others have done so since this one lost it.

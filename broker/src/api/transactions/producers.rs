@@ -43,7 +43,7 @@ pub(crate) fn init(context: &RequestContext, request: InitProducerIdRequest, _: 
     }
     // It has no ids and gets none. After an error, clients would ask this node again, and not one that may work.
     let node = &context.shell.node;
-    if node.producer_ids().is_empty() && node.is_isolated() && node.controller_node() != Some(node.identity().node_id) {
+    if node.producer_ids().is_empty() && node.is_cut_from_controller() {
         return Answer::Reconnect;
     }
 

@@ -21,8 +21,8 @@ use tokio::time::{Instant, Sleep};
 
 use self::read_buffer::RequestProgress;
 use super::limits::{
-    FAILED_LOGIN_DELAY, IDLE_BUFFER, LOGIN_GRACE, MEMORY_WAIT, PENDING_REQUESTS, READ_STALL, READ_STALL_BYTES,
-    STOP_GRACE, UNSENT_RESPONSE_BYTES, WRITE_BATCH_BYTES,
+    FAILED_LOGIN_DELAY, IDLE_BUFFER, ISOLATED_LOOKUPS, LOGIN_GRACE, MEMORY_WAIT, PENDING_REQUESTS, READ_STALL,
+    READ_STALL_BYTES, STOP_GRACE, UNSENT_RESPONSE_BYTES, WRITE_BATCH_BYTES,
 };
 use super::login::{Reply, StartedLogin, report_success};
 use super::transport::Transport;
@@ -41,6 +41,8 @@ use crate::shell::{RemoteClient, Shell};
 const FETCHES: [ApiKey; 3] = [ApiKey::Fetch, ApiKey::ShareFetch, ApiKey::ReceiveRecords];
 /// The requests that act on the records before them. They take another way to a partition, and could overtake those.
 const AFTER_RECORDS: [ApiKey; 2] = [ApiKey::EndTxn, ApiKey::DeleteRecords];
+/// The requests that ask where to go.
+const LOOKUPS: [ApiKey; 2] = [ApiKey::Metadata, ApiKey::FindCoordinator];
 
 /// Why a connection was closed.
 #[derive(Debug, thiserror::Error)]
@@ -63,7 +65,7 @@ enum CloseReason {
     Tls,
     #[error("a produce with acks=0 failed: {0}")]
     Refused(ErrorCode),
-    #[error("a request of a transaction may be delayed; the client repeats it on a new connection")]
+    #[error("the client has to repeat its request on a new connection")]
     Outdated,
     #[error("the session has ended: {0}")]
     SessionEnded(SessionEnd),
@@ -105,6 +107,8 @@ struct Connection {
     lacks_memory: bool,
     /// What it may produce while the disk is behind.
     share: Share,
+    /// Its last requests in a row that asked where to go while this node was cut off.
+    isolated_lookups: u32,
     actions: Actions,
     /// Progress of the incomplete request in the buffer.
     progress: Option<RequestProgress>,
@@ -146,6 +150,7 @@ pub(crate) async fn serve(
         pending: VecDeque::new(),
         lacks_memory: false,
         share: Share::default(),
+        isolated_lookups: 0,
         actions: Actions::default(),
         progress: None,
         last_input: Instant::now(),
@@ -284,9 +289,24 @@ impl Connection {
         self.client.has_fetched |= is_fetch;
         self.actions.more_records_follow = self.next_is_produce();
 
-        let answer = api::handle(&self.shell, self.client, &self.session, &self.mute, frame, &mut self.actions)?;
+        self.count_isolated_lookup(&frame);
+        let answer = if self.isolated_lookups > ISOLATED_LOOKUPS {
+            // Java's client asks no other node while it has a connection to this one.
+            Answer::Reconnect
+        } else {
+            api::handle(&self.shell, self.client, &self.session, &self.mute, frame, &mut self.actions)?
+        };
         self.pending.push_back(PendingRequest { answer, is_fetch, is_produce, _memory: memory });
         Ok(())
+    }
+
+    fn count_isolated_lookup(&mut self, frame: &[u8]) {
+        let is_lookup = LOOKUPS.iter().any(|key| has_key(frame, *key));
+        if is_lookup && !self.client.is_delegated && self.shell.node.is_cut_from_controller() {
+            self.isolated_lookups += 1;
+        } else {
+            self.isolated_lookups = 0;
+        }
     }
 
     /// Whether the next request may start. A login waits for all requests before it.
