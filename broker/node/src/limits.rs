@@ -81,6 +81,9 @@ pub const DISK_WATCH_TICKS: usize = 30;
 /// A disk counts as slow for this long after the last comparison that showed it.
 pub const SLOW_DISK_NAMED_MS: u64 = 5000;
 
+/// A slow disk counts as stuck once it has blocked a leader at so many runs of the periodic tasks.
+pub const BLOCKED_HANDOVER_CHECKS: u32 = 3;
+
 /// A node that was set aside for the first time leads again after it has been well for this long.
 pub const FIRST_SET_ASIDE_MS: u64 = 15_000;
 

@@ -303,7 +303,9 @@ impl NodeThreads {
 
             let missed_ticks = self.missed_ticks.fetch_add(1, Ordering::Relaxed);
             stuck_flush_ticks = if self.metrics.stuck_flush().is_some() { stuck_flush_ticks + 1 } else { 0 };
-            let is_stuck = stuck_flush_ticks >= STUCK_FLUSH_TICKS || missed_ticks >= MAX_MISSED_TICKS;
+            let is_stuck = stuck_flush_ticks >= STUCK_FLUSH_TICKS
+                || missed_ticks >= MAX_MISSED_TICKS
+                || self.node.is_handover_blocked();
             self.node.set_disk_stuck(self.node.identity().node_id, is_stuck);
 
             if missed_ticks < MAX_MISSED_TICKS + LAST_HEARTBEAT_TICKS {

@@ -48,3 +48,42 @@ fn a_node_with_a_frozen_disk_sends_its_clients_to_the_others_and_comes_back() {
     send("after");
     assert!(cluster.operate(&["consume", "orders", "-e", "-f", "%v,"]).starts_with("before,during,after,"));
 }
+
+/// Its disk was known to be slow after 1.5 s, but a blocked write kept the leadership and the client there for 8 s.
+#[test]
+fn a_blocked_leader_is_replaced_once_the_other_disks_prove_faster() {
+    if skips(Size::Full, "root and loop devices") {
+        return;
+    }
+    let settings = &[("log.free.space.floor.bytes", "1048576")];
+    let cluster = Cluster::start(Setup { nodes: 3, has_network: false, disk_bytes: Some(1 << 30), settings });
+    cluster.operate(&["topic", "create", "orders", "-p", "3", "-r", "3", "--if-not-exists"]);
+    cluster.wait_until_healthy(WITHIN);
+    let runtime = Runtime::new().expect("a runtime");
+    let _entered = runtime.enter();
+    let client =
+        runtime.block_on(Client::builder(cluster.bootstrap()).request_timeout(WITHIN).connect()).expect("connects");
+    let written = [0, 1, 2].map(|partition| {
+        let producer = client.producer().build();
+        let (count, counted) = tokio::sync::watch::channel(0);
+        runtime.spawn(async move {
+            while producer.send(Record::new("orders").partition(partition).value("x")).await.is_ok() {
+                count.send_modify(|count| *count += 1);
+            }
+        });
+        counted
+    });
+    let wait_for_records = || {
+        for count in &written {
+            let before = *count.borrow();
+            wait::until("records are written", WITHIN, || *count.borrow() > before + 20);
+        }
+    };
+    wait_for_records();
+
+    let stuck = cluster.leaders("orders")[0];
+    let _frozen = cluster.disk(stuck).freeze();
+    wait_for_records();
+    let log = cluster.process(stuck).log();
+    assert!(log.iter().any(|line| line.contains("keeps this node from handing over")), "{log:?}");
+}

@@ -67,8 +67,10 @@ impl Node {
             // No other node could reach this one.
             return;
         }
+        // This may wait for the controller's disk, so it comes before the lock that each tick takes.
+        let image_index = self.image_index();
         let mut list = self.peer_list.lock();
-        let addresses = if list.newest.image_index > self.image_index() {
+        let addresses = if list.newest.image_index > image_index {
             peer_addresses(&list.newest.nodes, &self.options.nodes)
         } else {
             peer_addresses(self.image().operations.nodes.values(), &self.options.nodes)

@@ -57,15 +57,21 @@ impl Node {
 
         self.context.leaders.log_new(clock.now);
         self.context.problems.log_due(clock.now);
+        let image = self.image();
+        let is_unfit = self.fitness(&image, self.identity.node_id) != Fitness::Well;
+        self.has_handed_over.store(is_unfit && self.led_partitions(&image).next().is_none(), Ordering::Relaxed);
+        self.check_handover(&image);
+        // Several tasks below take the controller's lock. A node with a slow disk has to go on handing over meanwhile.
+        if self.is_set_aside(self.identity.node_id) && self.controller().is_blocked() {
+            return self.shed_leaderships(&image, outbox);
+        }
+
         self.update_peers(clock.now, outbox);
         self.schedule_progress_save(clock.now, outbox);
         self.ask_for_nodes(clock, outbox);
         self.register(clock, outbox);
         self.check_hanging_transactions(clock, outbox);
-        let image = self.image();
         self.finish_promotions(&image, clock, outbox);
-        let is_unfit = self.fitness(&image, self.identity.node_id) != Fitness::Well;
-        self.has_handed_over.store(is_unfit && self.led_partitions(&image).next().is_none(), Ordering::Relaxed);
         if self.is_only_node(&image) {
             return;
         }
@@ -247,7 +253,7 @@ impl Node {
         if !self.context.peers.nodes().into_iter().any(is_able) {
             return;
         }
-        if self.controller().serving().is_some() {
+        if self.controller().serving().is_some() && !self.controller().is_blocked() {
             let choices: [&dyn Fn(i32) -> bool; 2] =
                 [&|node_id| is_able(node_id) && self.fitness(image, node_id) == Fitness::Well, &is_able];
             for to in choices {
@@ -278,7 +284,10 @@ impl Node {
     }
 
     /// Returns the replicas that lead on this node, with their partitions.
-    fn led_partitions<'a>(&self, image: &'a Image) -> impl Iterator<Item = (Arc<dyn RaftReplica>, &'a Partition)> {
+    pub(super) fn led_partitions<'a>(
+        &self,
+        image: &'a Image,
+    ) -> impl Iterator<Item = (Arc<dyn RaftReplica>, &'a Partition)> {
         self.partitions().into_iter().filter(|replica| replica.serving().is_some()).filter_map(|replica| {
             let id = replica.key().partition_id();
             self.hosting.raft_replica(id).zip(image.partition(id.0, id.1))

@@ -106,7 +106,8 @@ impl Node {
     fn judge(&self, report: &mut NodeReport, peers: &[i32], now: Monotonic) {
         let mut check = self.self_check.lock();
         let (count, bytes) = self.context.flush.totals();
-        report.flushes = check.disk.tick(count, bytes, self.unflushed_bytes() > 0);
+        let waits_for_disk = self.unflushed_bytes() > 0 || self.missed_ticks() > 0;
+        report.flushes = check.disk.tick(count, bytes, waits_for_disk);
         if self.is_disk_slow(report.flushes, peers.len() + 1) {
             check.slow_disk_until = now.after_ms(SLOW_DISK_NAMED_MS);
         }

@@ -4,10 +4,12 @@
 //! They do so only if they can do without it. A node alone just waits, and so do nodes that share the stuck storage.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
+use highwater_core::controller::image::Image;
 use parking_lot::Mutex;
 
+use crate::limits::BLOCKED_HANDOVER_CHECKS;
 use crate::node::Node;
 
 /// The nodes whose disks are stuck.
@@ -16,6 +18,8 @@ pub(crate) struct StuckDisks {
     nodes: Mutex<BTreeMap<i32, Treatment>>,
     /// Whether there are any, so that a Raft message need not take the lock.
     has_any: AtomicBool,
+    /// At how many checks in a row a write to the slow disk of this node has blocked a leader.
+    blocked_checks: AtomicU32,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -61,6 +65,29 @@ impl Node {
         }
         let treatment = if self.has_majority_without(node_id) { Treatment::Ignored } else { Treatment::Awaited };
         self.stuck_disks.insert(node_id, treatment);
+    }
+
+    /// Whether this node has to give up its leaderships for a slow disk, and a write keeps it from that. The disk then counts
+    /// as stuck.
+    pub fn is_handover_blocked(&self) -> bool {
+        self.stuck_disks.blocked_checks.load(Ordering::Relaxed) >= BLOCKED_HANDOVER_CHECKS
+    }
+
+    /// Updates [`Self::is_handover_blocked`].
+    pub(super) fn check_handover(&self, image: &Image) {
+        let checks = &self.stuck_disks.blocked_checks;
+        let has_slow_disk = self.context.reports.of(self.identity.node_id).is_some_and(|report| report.has_slow_disk);
+        let has_blocked_leader = || {
+            self.led_partitions(image).any(|(led, partition)| partition.replicas.len() > 2 && led.is_still_blocked())
+        };
+        if !(has_slow_disk && has_blocked_leader()) {
+            return checks.store(0, Ordering::Relaxed);
+        }
+        if checks.fetch_add(1, Ordering::Relaxed) + 1 == BLOCKED_HANDOVER_CHECKS {
+            tracing::warn!(
+                "a blocked write keeps this node from handing over, so it sends its clients away; check its data disk"
+            );
+        }
     }
 
     /// Whether a node has last said that its disk does not respond.

@@ -30,6 +30,8 @@ pub(crate) trait RaftReplica: Send + Sync {
     fn raft_status(self: Arc<Self>) -> RaftStatus;
     /// Whether it has acknowledged records that are not committed.
     fn has_records_at_risk(self: Arc<Self>) -> bool;
+    /// Whether a write that has held up its last tick, message or transfer has not returned yet.
+    fn is_still_blocked(&self) -> bool;
     /// Starts hibernation, as the leader says.
     fn hibernate(self: Arc<Self>, message: &Hibernate, outbox: &mut dyn Outbox);
     /// Whether this replica lacks entries that its leader no longer has. If not, tells the leader which entries it has.
@@ -201,6 +203,10 @@ impl<M: Machine> RaftReplica for Replica<M> {
 
     fn has_records_at_risk(self: Arc<Self>) -> bool {
         self.with_lock(|inner| self.offsets_at_risk(inner).is_some())
+    }
+
+    fn is_still_blocked(&self) -> bool {
+        Replica::is_still_blocked(self)
     }
 
     fn needs_transfer(self: Arc<Self>, behind: &TransferNeeded, outbox: &mut dyn Outbox) -> bool {

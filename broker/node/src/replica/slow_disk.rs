@@ -28,12 +28,17 @@ impl<M: Machine> Replica<M> {
     }
 
     /// Whether another thread keeps the lock. If not, this may have held it, so a locked step has to follow (safety rule 15).
-    pub(super) fn is_blocked(&self) -> bool {
+    pub(crate) fn is_blocked(&self) -> bool {
         // Only the first caller waits, or many blocked replicas would hold up ticks and messages after all.
         let was_blocked = self.was_blocked.load(Ordering::Relaxed);
         let is_blocked = self.inner.is_locked() && (was_blocked || self.inner.try_lock_for(LOCK_WAIT).is_none());
         self.was_blocked.store(is_blocked, Ordering::Relaxed);
         is_blocked
+    }
+
+    /// Whether the holder that [`Self::is_blocked`] has found still keeps the lock. This does not try the lock.
+    pub(super) fn is_still_blocked(&self) -> bool {
+        self.was_blocked.load(Ordering::Relaxed) && self.inner.is_locked()
     }
 
     /// Sends a keep-alive if `held` has the response to a heartbeat, and that to an earlier one still waits. Term and vote must
