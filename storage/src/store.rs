@@ -68,6 +68,8 @@ pub struct Options {
     pub index_bytes: usize,
     /// The least bytes of background work that may be at the device at a time. Simulations have small logs, and lower it.
     pub least_window_bytes: u64,
+    /// How many threads each kind of background work may have.
+    pub parallelism: usize,
     /// The threads and the clock of the process.
     pub scheduler: Arc<dyn Scheduler>,
 }
@@ -89,6 +91,7 @@ impl Default for Options {
             open_files: 512,
             index_bytes: 128 << 20,
             least_window_bytes: LEAST_WINDOW_BYTES,
+            parallelism: 1,
             scheduler: Arc::new(PlainThreads),
         }
     }

@@ -153,7 +153,9 @@ impl Links {
     /// Writes the frames that are queued for a node.
     pub(crate) fn write(&self, node_id: i32) {
         for link in self.0.read().get(&node_id).into_iter().flatten() {
-            link.write();
+            if !link.queue.is_empty(link.lane) {
+                link.write();
+            }
         }
     }
 }
@@ -174,7 +176,7 @@ mod tests {
         let stream = TcpStream::connect(listener.local_addr()?).await?;
         stream.writable().await?;
         drop(listener.accept().await?);
-        let link = Links::default().open(1, Lane::Control, Arc::default());
+        let link = Links::default().open(1, Lane::Control, Arc::new(PeerQueue::new(1, 0)));
         link.connect(Arc::new(stream), None);
         // This loop never waits, so that the runtime cannot check the socket.
         let deadline = Instant::now() + Duration::from_secs(10);

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use highwater_storage::scheduler::{Blocking, Scheduler};
 use tokio::runtime::{Handle, RuntimeFlavor};
 
-use super::limits::{BLOCKED_WRITERS, SLOW_WRITE, SLOW_WRITE_MEMORY};
+use super::limits::{BLOCKED_WRITERS, MAX_PARALLELISM, SLOW_WRITE, SLOW_WRITE_MEMORY};
 
 /// The async threads of a node, as its store sees them.
 #[derive(Debug)]
@@ -34,6 +34,11 @@ impl Workers {
         let runtime = Handle::current();
         let count = runtime.metrics().num_workers();
         Self { runtime, count, started: Instant::now(), writers: AtomicUsize::new(0), slow_until_ms: AtomicU64::new(0) }
+    }
+
+    /// The value of [`highwater_node::Node::parallelism`]: one for two cores.
+    pub(crate) fn parallelism(&self) -> usize {
+        (self.count / 2).clamp(1, MAX_PARALLELISM)
     }
 
     /// Wakes an idle worker if another one may be blocked. Otherwise none of them might look at the sockets.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use highwater_node::{Lane, NodeAddresses};
+use highwater_node::NodeAddresses;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
@@ -50,7 +50,7 @@ impl Connections {
             }
             served.notifiers.links.close(to.node_id);
             let mut tasks = JoinSet::new();
-            for lane in Lane::ALL {
+            for lane in queue.lanes() {
                 let link = served.notifiers.links.open(to.node_id, lane, queue.clone());
                 let hello = Hello::of(served.node.identity(), to.node_id, lane);
                 tasks.spawn(outgoing::maintain_connection(link, Arc::clone(&dialer), hello, served.clone()));

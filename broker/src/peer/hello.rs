@@ -33,6 +33,9 @@ pub(super) struct Hello {
     /// The node that it wants. Older releases do not say.
     #[prost(int32, optional, tag = "5")]
     to: Option<i32>,
+    /// Its bytes are reported back, so that the connecting node notices a stalled link.
+    #[prost(bool, tag = "6")]
+    pub(super) is_tested: bool,
     #[prost(message, optional, tag = "15")]
     pub(super) tunnel: Option<TunnelRequest>,
 }
@@ -54,7 +57,8 @@ impl Hello {
             node_id: identity.node_id,
             directory_id: identity.directory_id.as_bytes().to_vec(),
             cluster_id: identity.cluster_id.as_bytes().to_vec(),
-            is_for_entries: lane == Lane::Appends,
+            is_for_entries: matches!(lane, Lane::Appends(_)),
+            is_tested: lane == Lane::TESTED,
             to: Some(to),
             tunnel: None,
         }

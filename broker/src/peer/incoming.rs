@@ -172,7 +172,7 @@ async fn receive_frames(mut stream: PeerStream, stranger: Socket, port: &PeerPor
         // The other node may have been removed meanwhile.
         let Some(queue) = served.node.peer_queue(hello.node_id) else { return Ok(()) };
         let mut receive = || receive_whole_frames(&mut buffer, hello.node_id, &served, &mut actions);
-        let wanted = if hello.is_for_entries { queue.arrivals.handle(count, receive) } else { receive() };
+        let wanted = if hello.is_tested { queue.arrivals.handle(count, receive) } else { receive() };
         actions.run(&served.notifiers);
 
         let missing = wanted?.saturating_sub(buffer.len());

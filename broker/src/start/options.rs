@@ -30,6 +30,7 @@ pub(super) fn node_options(config: &Config, kafka: &KafkaPorts, workers: Arc<Wor
             free_space_floor_bytes: config.free_space_floor_bytes,
             open_files: Descriptors::of_process().segment_files(0),
             index_bytes: scaled(INDEX_BYTES),
+            parallelism: workers.parallelism(),
             scheduler: workers,
             ..Options::default()
         },

@@ -285,6 +285,7 @@ impl Host {
                 least_window_bytes: 4096,
                 open_files: 64,
                 index_bytes: 64 << 10,
+                parallelism: if self.node_id % 3 == 0 { 3 } else { 1 },
                 ..Options::default()
             },
             boot: Some(Boot { id: self.disk.boot_count().to_be_bytes(), device: 1 }),

@@ -1,5 +1,7 @@
 //! One direction between two hosts, as TCP shows it: the frames of a connection keep their order, and wait for each other.
 
+use std::collections::BTreeMap;
+
 use highwater_node::Lane;
 
 use crate::world::SECOND;
@@ -31,7 +33,7 @@ pub struct Link {
     pub record_bytes: u64,
     /// The longest time that a frame has taken.
     pub longest_us: u64,
-    connections: [Connection; Lane::ALL.len()],
+    connections: BTreeMap<Lane, Connection>,
 }
 
 #[derive(Debug, Default)]
@@ -43,7 +45,7 @@ struct Connection {
 impl Link {
     /// Returns how long a frame takes, given the delay of an empty link. `None` if it is lost.
     pub(crate) fn carry(&mut self, lane: Lane, bytes: usize, now_us: u64, delay_us: u64) -> Option<u64> {
-        let connection = &mut self.connections[lane as usize];
+        let connection = self.connections.entry(lane).or_default();
         if now_us < connection.stuck_until_us {
             return None;
         }
@@ -62,7 +64,7 @@ impl Link {
 
         let takes_us = connection.last_arrival_us - now_us;
         self.longest_us = self.longest_us.max(takes_us);
-        if lane == Lane::Appends && bytes > small_bytes {
+        if matches!(lane, Lane::Appends(_)) && bytes > small_bytes {
             self.record_bytes += bytes as u64;
         }
         Some(takes_us)

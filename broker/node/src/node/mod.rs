@@ -226,6 +226,11 @@ impl Node {
         &self.options.static_config
     }
 
+    /// How many connections carry entries to each node, and how many threads each kind of background work has.
+    pub fn parallelism(&self) -> usize {
+        self.options.storage.parallelism
+    }
+
     /// The data directory.
     pub fn data_dir(&self) -> &std::path::Path {
         &self.options.data_dir

@@ -86,7 +86,7 @@ impl Node {
             if report.as_ref().is_some_and(|report| !report.unheard.contains(&own))
                 && let Some(test) = queue.link.tick(self.context.heartbeats.incarnation)
             {
-                self.context.peers.send_on(Lane::Appends, peer, &PeerMessage::LinkTest(test), outbox);
+                self.context.peers.send_on(Lane::TESTED, peer, &PeerMessage::LinkTest(test), outbox);
             }
 
             // With `flush.mode=os`, confirmations do not wait for the follower's disk.

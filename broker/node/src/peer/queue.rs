@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use parking_lot::{Mutex, RwLock};
-use raft::eraftpb::{Message, MessageType};
+use raft::eraftpb::MessageType;
 
+use crate::base::ids::PartitionId;
 use crate::base::outbox::Outbox;
 use crate::limits::PEER_QUEUE_BYTES;
 use crate::peer::frame::{Frame, PeerMessage};
@@ -20,23 +21,13 @@ pub enum Lane {
     Control,
     /// Entries of the controller and the coordinators.
     Internal,
-    /// All other entries.
-    Appends,
+    /// All other entries. A partition always takes the same of these.
+    Appends(usize),
 }
 
 impl Lane {
-    /// Each has a connection to each node.
-    pub const ALL: [Self; 3] = [Self::Control, Self::Internal, Self::Appends];
-
-    /// An append without entries refers to the entries before it. If it overtook them on another connection, the follower would
-    /// reject it, and the leader would send all of them again.
-    pub(crate) fn of(message: &Message, is_internal: bool) -> Self {
-        match message.get_msg_type() {
-            MessageType::MsgAppend if is_internal => Self::Internal,
-            MessageType::MsgAppend => Self::Appends,
-            _ => Self::Control,
-        }
-    }
+    /// The one that shows whether large packets arrive.
+    pub const TESTED: Self = Self::Appends(0);
 }
 
 #[derive(Default)]
@@ -46,18 +37,50 @@ struct QueuedFrames {
 }
 
 /// Frames that wait for one node.
-#[derive(Default)]
 pub struct PeerQueue {
-    lanes: [Mutex<QueuedFrames>; Lane::ALL.len()],
+    control: Mutex<QueuedFrames>,
+    internal: Mutex<QueuedFrames>,
+    appends: Vec<Mutex<QueuedFrames>>,
     pub(crate) window: Arc<Window>,
     pub(crate) link: LinkWatch,
-    /// What has come from that node over its [`Lane::Appends`].
+    /// What has come from that node over its [`Lane::TESTED`].
     pub arrivals: Arrivals,
 }
 
 impl PeerQueue {
+    /// Returns an empty queue with so many lanes for appends.
+    pub fn new(append_lanes: usize, least_window_bytes: u64) -> Self {
+        Self {
+            control: Mutex::default(),
+            internal: Mutex::default(),
+            appends: (0..append_lanes).map(|_| Mutex::default()).collect(),
+            window: Arc::new(Window::new(least_window_bytes)),
+            link: LinkWatch::default(),
+            arrivals: Arrivals::default(),
+        }
+    }
+
+    /// Each has a connection to the node.
+    pub fn lanes(&self) -> impl Iterator<Item = Lane> + use<> {
+        [Lane::Control, Lane::Internal].into_iter().chain((0..self.appends.len()).map(Lane::Appends))
+    }
+
+    /// An append without entries refers to the entries before it. If it overtook them on another connection, the follower would
+    /// reject it, and the leader would send all of them again.
+    pub(crate) fn lane_for(&self, kind: MessageType, partition_id: PartitionId, is_internal: bool) -> Lane {
+        match kind {
+            MessageType::MsgAppend if is_internal => Lane::Internal,
+            MessageType::MsgAppend => Lane::Appends(spread(partition_id, self.appends.len())),
+            _ => Lane::Control,
+        }
+    }
+
     fn lane(&self, lane: Lane) -> &Mutex<QueuedFrames> {
-        &self.lanes[lane as usize]
+        match lane {
+            Lane::Control => &self.control,
+            Lane::Internal => &self.internal,
+            Lane::Appends(number) => &self.appends[number],
+        }
     }
 
     /// The bytes of entries that may be on their way to the node.
@@ -71,7 +94,7 @@ impl PeerQueue {
     }
 
     /// Entries are never dropped, because the window limits them. Other frames are if the queue is full, and are repeated later.
-    fn push(&self, lane: Lane, frame: Frame) {
+    pub(crate) fn push(&self, lane: Lane, frame: Frame) {
         let mut waiting = self.lane(lane).lock();
         if frame.has_entries() || waiting.bytes <= PEER_QUEUE_BYTES {
             waiting.bytes += frame.length();
@@ -102,20 +125,25 @@ impl PeerQueue {
     }
 }
 
+/// Returns a number below `count` by Fibonacci hashing. A remainder would not do: one of three nodes leads every third partition.
+fn spread((topic_id, partition): PartitionId, count: usize) -> usize {
+    const GOLDEN_RATIO: u32 = 0x9e37_79b9;
+    let key = (topic_id.as_u128() as u32).wrapping_add(partition.cast_unsigned());
+    let fraction = key.wrapping_mul(GOLDEN_RATIO);
+    ((u64::from(fraction) * count as u64) >> u32::BITS) as usize
+}
+
 /// The queues to all other nodes.
 #[derive(Default)]
 pub(crate) struct PeerQueues(RwLock<BTreeMap<i32, Arc<PeerQueue>>>);
 
 impl PeerQueues {
     /// Keeps a queue for each of these nodes, and no other.
-    pub(crate) fn set_nodes(&self, nodes: &[i32], least_window_bytes: u64) {
+    pub(crate) fn set_nodes(&self, nodes: &[i32], append_lanes: usize, least_window_bytes: u64) {
         let mut queues = self.0.write();
         queues.retain(|node_id, _| nodes.contains(node_id));
         for node_id in nodes {
-            queues.entry(*node_id).or_insert_with(|| {
-                let window = Arc::new(Window::new(least_window_bytes));
-                Arc::new(PeerQueue { window, ..PeerQueue::default() })
-            });
+            queues.entry(*node_id).or_insert_with(|| Arc::new(PeerQueue::new(append_lanes, least_window_bytes)));
         }
     }
 
@@ -154,15 +182,26 @@ impl PeerQueues {
 
 #[cfg(test)]
 mod tests {
+    use uuid::Uuid;
+
     use super::*;
 
-    /// Commit indexes travelled on a connection of their own and overtook large entries. The follower rejected them, and the
-    /// leader read the entries from disk and sent them again.
     #[test]
-    fn an_empty_append_goes_behind_the_entries() {
-        let lane = |msg_type, is_internal| Lane::of(&Message { msg_type, ..Message::default() }, is_internal);
-        assert_eq!(lane(MessageType::MsgAppend, false), Lane::Appends);
+    fn heartbeats_and_internal_entries_have_their_own_lanes() {
+        let lane = |kind, is_internal| PeerQueue::new(1, 0).lane_for(kind, (Uuid::max(), 7), is_internal);
+        assert_eq!(lane(MessageType::MsgAppend, false), Lane::Appends(0));
         assert_eq!(lane(MessageType::MsgAppend, true), Lane::Internal);
         assert_eq!(lane(MessageType::MsgHeartbeat, true), Lane::Control);
+    }
+
+    #[test]
+    fn the_partitions_that_a_node_leads_use_all_lanes() {
+        for nodes in 1..=8 {
+            for lanes in 1..=8 {
+                let mut counts = vec![0; lanes];
+                (0..12 * lanes as i32).for_each(|led| counts[spread((Uuid::max(), led * nodes), lanes)] += 1);
+                assert!(counts.iter().all(|count| (8..=16).contains(count)), "{nodes} nodes: {counts:?}");
+            }
+        }
     }
 }

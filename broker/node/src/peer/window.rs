@@ -10,9 +10,7 @@ use std::sync::{Arc, Weak};
 use parking_lot::Mutex;
 
 use crate::base::outbox::Outbox;
-use crate::limits::{
-    LARGEST_PEER_WINDOW_BYTES, LEAST_PEER_WINDOW_BYTES, LONGEST_ROUND_TRIP_TICKS, PEER_WINDOW_TICKS, RAFT_MESSAGE_BYTES,
-};
+use crate::limits::{LARGEST_PEER_WINDOW_BYTES, LONGEST_ROUND_TRIP_TICKS, PEER_WINDOW_TICKS, RAFT_MESSAGE_BYTES};
 
 const PRIORITIES: usize = Priority::Move as usize + 1;
 /// Each priority may use this part of the window, whatever the earlier ones use.
@@ -194,12 +192,6 @@ impl Window {
     }
 }
 
-impl Default for Window {
-    fn default() -> Self {
-        Self::new(LEAST_PEER_WINDOW_BYTES)
-    }
-}
-
 impl WindowState {
     fn first_in(&mut self, line: usize) -> Option<Arc<Place>> {
         let line = &mut self.lines[line];
@@ -274,7 +266,7 @@ mod tests {
 
     /// Returns the MB of the last of 20 s on a link, and the ms that its last message took.
     fn on_link(mb_per_second: u64, round_trip_ms: u64) -> (u64, u64) {
-        let window = Arc::new(Window::default());
+        let window = Arc::new(Window::new(crate::limits::LEAST_PEER_WINDOW_BYTES));
         let mut on_the_way = VecDeque::new();
         let mut free_at_us = 0;
         let mut confirmed = 0;

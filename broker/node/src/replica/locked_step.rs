@@ -36,7 +36,6 @@ use crate::base::flush::FlushWaiter;
 use crate::base::outbox::Outbox;
 use crate::error::{NodeError, Rejection};
 use crate::peer::frame::PeerMessage;
-use crate::peer::queue::Lane;
 use crate::replica::flush_request::PendingChanges;
 use crate::replica::held::Hold;
 use crate::replica::membership::{self, Membership};
@@ -378,12 +377,14 @@ impl<M: Machine> Replica<M> {
         let held_by_all = inner.held_by_all(&self.context().heartbeats);
         for mut message in messages {
             inner.add_fingerprint(&mut message);
-            let lane = Lane::of(&message, self.is_internal);
             let to = ReplicaId::from_raft_id(message.to).node_id;
+            let Some(queue) = self.context().peers.queue_to(to) else { continue };
+            let lane = queue.lane_for(message.get_msg_type(), self.key().partition_id(), self.is_internal);
             let topic_id = self.key().topic_id;
             let partition = self.key().partition;
             let message = PeerMessage::Raft { topic_id, partition, held_by_all, message: Box::new(message) };
-            self.context().peers.send_on(lane, to, &message, outbox);
+            queue.push(lane, message.encode());
+            outbox.notify_peer(to);
         }
     }
 

@@ -523,7 +523,7 @@ impl World {
                 // A node accepts no connection of a node that it does not list.
                 if let Some(node) = self.hosts[host].node() {
                     let Some(queue) = node.peer_queue(from) else { return Ok(()) };
-                    if lane == Lane::Appends {
+                    if lane == Lane::TESTED {
                         queue.arrivals.handle(frame.len(), || ());
                     }
                 }

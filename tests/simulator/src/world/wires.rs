@@ -37,7 +37,7 @@ impl World {
         }
         let Some(node) = self.hosts[host].node().cloned() else { return };
         for peer in peers {
-            for lane in Lane::ALL {
+            for lane in node.peer_queue(peer).iter().flat_map(|queue| queue.lanes()) {
                 self.send_to(host, &node, peer, lane);
             }
         }
