@@ -91,6 +91,21 @@ fn a_partition_goes_on_if_its_leader_loses_large_packets() {
     cluster.wait_until_healthy(WITHIN);
 }
 
+/// No node was better than another, so all partitions stood still.
+#[test]
+fn records_take_small_packets_if_all_links_lose_large_ones() {
+    if skips(Size::Full, "root and network namespaces") {
+        return;
+    }
+    let (cluster, _) = start();
+    for node in 0..3 {
+        cluster.network().send_single_packets(node);
+        cluster.network().drop_if(node, &format!("tcp dport {} meta length gt 1400", cluster.peer(node).port()));
+    }
+    write(cluster.bootstrap(), Acks::All, 20);
+    wait_for_problem(&cluster, "MTU");
+}
+
 /// It knew no leader, and new producers that asked it waited for ever.
 #[test]
 fn a_node_behind_a_firewall_sends_clients_away() {

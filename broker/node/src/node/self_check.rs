@@ -91,10 +91,9 @@ impl Node {
 
             // With `flush.mode=os`, confirmations do not wait for the follower's disk.
             let is_congested = report.is_some_and(|report| report.is_congested);
-            let mut last_admitted = if is_congested { Priority::Small } else { Priority::Move };
+            let last_admitted = if is_congested { Priority::Small } else { Priority::Move };
             if queue.link.is_stalled() {
                 stalled.push(peer);
-                last_admitted = Priority::Internal;
             }
             queue.window.tick(last_admitted);
             queue.window.serve(outbox);

@@ -3,7 +3,7 @@
 //! In doubt, a large frame is sent as a test. The link is *stalled* if the node has then received nothing for seconds, and
 //! stays so until a test arrives. A slow link keeps delivering bytes, and behind a slow disk the test arrives at once.
 
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -23,12 +23,15 @@ pub struct Arrivals {
 
 /// The sending end.
 #[derive(Default)]
-pub(crate) struct LinkWatch(Mutex<WatchState>);
+pub(crate) struct LinkWatch {
+    state: Mutex<WatchState>,
+    /// Changes only under the lock. Each append reads it.
+    is_stalled: AtomicBool,
+}
 
 #[derive(Default)]
 struct WatchState {
     is_suspected: bool,
-    is_stalled: bool,
     tests: u64,
     /// The number of the test that has not arrived yet.
     running_test: Option<u64>,
@@ -65,19 +68,19 @@ impl Arrivals {
 impl LinkWatch {
     /// Has the link tested soon.
     pub(crate) fn suspect(&self) {
-        self.0.lock().is_suspected = true;
+        self.state.lock().is_suspected = true;
     }
 
     pub(crate) fn is_stalled(&self) -> bool {
-        self.0.lock().is_stalled
+        self.is_stalled.load(Ordering::Relaxed)
     }
 
     /// Takes what a heartbeat of the node says. An older release says nothing, and is trusted.
     pub(crate) fn receive(&self, report: Option<LinkReport>) {
-        let mut state = self.0.lock();
+        let mut state = self.state.lock();
         if report.is_none_or(|report| state.running_test == Some(report.last_test)) {
             state.running_test = None;
-            state.is_stalled = false;
+            self.is_stalled.store(false, Ordering::Relaxed);
         }
         if let Some(report) = report
             && (report.is_busy || report.received_bytes != state.received_bytes)
@@ -89,10 +92,12 @@ impl LinkWatch {
 
     /// Returns a test if one is due. Call it only while heartbeats pass in both directions.
     pub(crate) fn tick(&self, incarnation: u64) -> Option<LinkTest> {
-        let mut state = self.0.lock();
+        let mut state = self.state.lock();
         state.quiet_ticks = state.quiet_ticks.saturating_add(1);
         state.ticks_since_test = state.ticks_since_test.saturating_add(1);
-        state.is_stalled |= state.running_test.is_some() && state.quiet_ticks >= STALLED_LINK_TICKS;
+        if state.running_test.is_some() && state.quiet_ticks >= STALLED_LINK_TICKS {
+            self.is_stalled.store(true, Ordering::Relaxed);
+        }
 
         // A link that delivers bytes is most likely just slow, and tests would take from its rate.
         let pause = if state.quiet_ticks >= LINK_TEST_TICKS { LINK_TEST_TICKS } else { BUSY_LINK_TEST_TICKS };

@@ -70,6 +70,8 @@ impl PeerQueue {
     pub(crate) fn lane_for(&self, kind: MessageType, partition_id: PartitionId, is_internal: bool) -> Lane {
         match kind {
             MessageType::MsgAppend if is_internal => Lane::Internal,
+            // Its packets are small enough for a network with a wrong MTU.
+            MessageType::MsgAppend if self.link.is_stalled() => Lane::Internal,
             MessageType::MsgAppend => Lane::Appends(spread(partition_id, self.appends.len())),
             _ => Lane::Control,
         }
