@@ -60,6 +60,9 @@ pub const UNCONFIRMED_TICKS: u32 = 10;
 /// A node gets its leaderships back only so many ticks after it has caught up. Other leaders may still be sending to it.
 pub const CAUGHT_UP_TICKS: usize = 60;
 
+/// A follower learns of each commit at once for so many of its ticks after a fetch has waited there.
+pub const CONSUMER_TICKS: u32 = 100;
+
 /// The size of a test of a link: more than a jumbo frame.
 pub const LINK_TEST_BYTES: usize = 10_000;
 

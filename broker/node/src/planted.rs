@@ -59,6 +59,7 @@ highwater_protocol::plantable! {
     WindowIgnored: "a leader sends a follower all that it lacks at once",
     UnconfirmedSentAgain: "a leader sends entries again that are still on their way",
     SilentFollowerKeepsWindow: "the entries for a replica that does not respond fill the window to its node for good",
+    CommitWaitsDespiteConsumer: "a follower does not tell its leader that a consumer waits for commits",
     BacklogAcknowledged: "acks=1 is answered however far the majority is behind",
     StalledLeaderStays: "a leader stays although its entries reach no majority",
     SlowDiskLeads: "a node whose disk is much slower than the others keeps its leaderships",

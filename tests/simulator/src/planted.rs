@@ -174,6 +174,7 @@ const OF_SLOWNESS: &[(Bug, &str)] = &[
     (Bug::Node(node::Bug::WindowIgnored), "slowness::a_returning"),
     (Bug::Node(node::Bug::UnconfirmedSentAgain), "slowness::a_returning"),
     (Bug::Node(node::Bug::SilentFollowerKeepsWindow), "slowness::an_offline"),
+    (Bug::Node(node::Bug::CommitWaitsDespiteConsumer), "slowness::only_a_follower"),
     (Bug::Node(node::Bug::BacklogAcknowledged), "slowness::a_planned_stop"),
     (Bug::Node(node::Bug::StalledLeaderStays), "slowness::a_leader_whose_large"),
     (Bug::Node(node::Bug::SlowDiskLeads), "slowness::a_slow_disk"),

@@ -12,6 +12,7 @@ use futures_util::task::AtomicWaker;
 use parking_lot::Mutex;
 
 use crate::base::outbox::Outbox;
+use crate::limits::CONSUMER_TICKS;
 
 /// One waiting fetch. [`Self::arrived`] resolves when enough bytes have arrived or one of its partitions stopped
 /// serving.
@@ -72,6 +73,8 @@ struct WaiterList {
     waiters: Vec<Weak<FetchWaiter>>,
     /// Number of waiters left after dropped ones were last removed.
     live_after_pruning: usize,
+    /// For how many more ticks the last waiter counts as a consumer, which may fetch again.
+    consumer_ticks: u32,
 }
 
 /// Below this number of waiters, dropped ones are not removed.
@@ -87,6 +90,17 @@ impl FetchWaiters {
             waiting.live_after_pruning = waiting.waiters.len();
         }
         waiting.waiters.push(Arc::downgrade(waiter));
+        waiting.consumer_ticks = CONSUMER_TICKS;
+    }
+
+    /// Whether a fetch has begun to wait within the last ticks of the replica.
+    pub(crate) fn was_used_lately(&self) -> bool {
+        self.0.lock().consumer_ticks > 0
+    }
+
+    pub(crate) fn tick(&self) {
+        let mut waiting = self.0.lock();
+        waiting.consumer_ticks = waiting.consumer_ticks.saturating_sub(1);
     }
 
     /// Counts new readable bytes for every waiter, and removes those that have enough. `stable` bytes became readable for

@@ -377,6 +377,7 @@ impl<M: Machine> Replica<M> {
         let held_by_all = inner.held_by_all(&self.context().heartbeats);
         for mut message in messages {
             inner.add_fingerprint(&mut message);
+            self.report_consumers(&mut message);
             let to = ReplicaId::from_raft_id(message.to).node_id;
             let Some(queue) = self.context().peers.queue_to(to) else { continue };
             let lane = queue.lane_for(message.get_msg_type(), self.key().partition_id(), self.is_internal);

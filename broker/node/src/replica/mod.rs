@@ -7,6 +7,7 @@
 
 mod backlog;
 pub(crate) mod catch_up;
+mod commit_notices;
 pub(crate) mod conf_change;
 pub(crate) mod conflict;
 mod doubted;

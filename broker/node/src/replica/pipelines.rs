@@ -13,6 +13,7 @@ use raft::{ProgressState, StateRole};
 use crate::base::ids::node_of;
 use crate::limits::{SILENT_FOLLOWER_TICKS, UNCONFIRMED_TICKS};
 use crate::peer::window::{Credit, Place};
+use crate::replica::commit_notices::reports_consumers;
 use crate::replica::{Inner, Replica};
 
 /// The pipelines of one term.
@@ -41,6 +42,9 @@ pub(super) struct Pipeline {
     pub(super) has_asked: bool,
     /// The commit index that it can know from its appends.
     pub(super) sent_commit: u64,
+    /// Only those with entries count.
+    pub(super) appends_since_tick: u64,
+    pub(super) has_consumers: bool,
     /// It was sent all of the log at some time.
     pub(super) was_sent_all: bool,
     /// It has responded to an append since it last responded to a heartbeat.
@@ -60,7 +64,7 @@ pub(super) struct FollowerResponse {
 enum ResponseKind {
     Heartbeat,
     KeepAlive,
-    Confirmation(u64),
+    Confirmation { index: u64, has_consumers: bool },
     Rejection,
 }
 
@@ -101,7 +105,9 @@ impl<M: Machine> Inner<M> {
         let kind = match (message.get_msg_type(), message.reject) {
             (MessageType::MsgHeartbeatResponse, false) => ResponseKind::Heartbeat,
             (MessageType::MsgHeartbeatResponse, true) => ResponseKind::KeepAlive,
-            (MessageType::MsgAppendResponse, false) => ResponseKind::Confirmation(message.index),
+            (MessageType::MsgAppendResponse, false) => {
+                ResponseKind::Confirmation { index: message.index, has_consumers: reports_consumers(message) }
+            }
             (MessageType::MsgAppendResponse, true) => ResponseKind::Rejection,
             _ => return None,
         };
@@ -132,7 +138,8 @@ impl<M: Machine> Inner<M> {
                     progress.become_replicate();
                 }
             }
-            ResponseKind::Confirmation(index) => {
+            ResponseKind::Confirmation { index, has_consumers } => {
+                pipeline.has_consumers = has_consumers;
                 // Raft ends a probe only when new entries are confirmed.
                 if is_probed && index.saturating_add(1) == progress.next_idx {
                     progress.become_replicate();
@@ -165,6 +172,7 @@ impl<M: Machine> Replica<M> {
         pipelines.committed = log.committed;
 
         for (follower, pipeline) in &mut pipelines.by_follower {
+            pipeline.appends_since_tick = 0;
             pipeline.silent_ticks = pipeline.silent_ticks.saturating_add(1);
             // Its replica may be offline or deleted, while the others on its node need the window.
             let mut is_silent = pipeline.silent_ticks >= SILENT_FOLLOWER_TICKS;

@@ -80,6 +80,7 @@ impl<M: Machine> Replica<M> {
                 inner.next_tick = Some(clock.now.after_ms(RAFT_TICK_MS));
                 replica.avoid_leading_if_unfit(inner);
                 replica.tick_pipelines(inner);
+                replica.waiters().tick();
                 inner.waiting_producers.retain(Sender::is_awaited);
                 let next = inner.raw.raft.lead_transferee;
                 inner.raw.tick();

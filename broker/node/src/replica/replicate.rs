@@ -70,8 +70,7 @@ impl<M: Machine> Replica<M> {
         let pipeline = inner.pipeline(follower);
         pipeline.was_sent_all |= is_all;
 
-        // While entries are on their way, the commit index waits for the next ones, or for their confirmation.
-        let is_commit_due = pipeline.sent_commit < commit && (is_commit_urgent || pipeline.in_flight.is_empty());
+        let is_commit_due = pipeline.sent_commit < commit && (is_commit_urgent || !pipeline.commit_can_wait());
         if pipeline.must_ask || is_commit_due {
             self.send_append(inner, follower, Vec::new(), outbox);
         }
@@ -157,7 +156,9 @@ impl<M: Machine> Replica<M> {
         self.charge_throttle(inner, follower, bytes);
         self.send_append(inner, follower, entries, outbox);
 
-        inner.pipeline(follower).in_flight.push_back((last, credit));
+        let pipeline = inner.pipeline(follower);
+        pipeline.in_flight.push_back((last, credit));
+        pipeline.appends_since_tick += 1;
         if let Some(progress) = inner.raw.raft.mut_prs().get_mut(follower) {
             progress.optimistic_update(last);
         }

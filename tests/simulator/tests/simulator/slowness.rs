@@ -1,6 +1,7 @@
 //! Nodes that lag, are slow, or can be reached only halfway.
 
 use highwater_core::data::{Acks, Reply, Request};
+use highwater_node::FetchWaiter;
 use highwater_node::planted::Bug;
 use highwater_protocol::node_fault::NodeFault;
 use highwater_protocol::records::batch::validate;
@@ -211,5 +212,27 @@ fn the_third_node_leads_while_two_do_not_reach_each_other() {
         // This partition needs all three replicas.
         world.wait_for_a_record(world.last_place(), 5000)?;
         world.end()
+    });
+}
+
+/// Half of the messages of a busy partition only carried its commit index.
+#[test]
+fn only_a_follower_with_a_consumer_learns_of_each_commit_at_once() {
+    check_run(&[(Bug::CommitWaitsDespiteConsumer.into(), "the consumer waits")], || {
+        let (mut world, places) = cluster()?;
+        let (topic, partition) = places[0];
+        let replicas = [0, 1, 2].map(|host| world.node(host).data(topic, partition).expect("it has a replica"));
+        let end = |host: usize| replicas[host].committed().map(|view| view.high_watermark);
+        replicas[1].waiters().register(&FetchWaiter::new(1, false));
+
+        let mut saved_messages = 0;
+        for _ in 0..100 {
+            write(&mut world, places[0], 100, Acks::All)?;
+            world.live(15)?;
+            ensure(end(1) == end(0), "the consumer waits")?;
+            saved_messages += usize::from(end(2) < end(0));
+        }
+        ensure(saved_messages > 20, &format!("only {saved_messages} commits went with the next entries"))?;
+        ensure(world.wait(300, |_| end(2) == end(0))?, "the last commit never arrives")
     });
 }
