@@ -6,6 +6,7 @@
 //! Invariant: applied <= committed <= folded == the last entry of the log, or the last batch that is [`held`].
 
 mod backlog;
+mod busy_ticks;
 pub(crate) mod catch_up;
 mod commit_notices;
 pub(crate) mod conf_change;
@@ -153,6 +154,8 @@ pub(crate) struct Inner<M: Machine> {
     pub(crate) stalled: Option<StalledReady>,
     /// Time of the next Raft tick. `None` for a single replica and during hibernation.
     pub(crate) next_tick: Option<Monotonic>,
+    /// The index of the last entry when Raft last ticked.
+    end_at_last_tick: u64,
     /// When the node wakes this replica.
     pub(crate) registered_deadline: Option<Monotonic>,
     pub(crate) read_indexes: ReadIndexes,
@@ -237,6 +240,7 @@ impl<M: Machine> Replica<M> {
             unpersisted: UnpersistedReadies::default(),
             stalled: None,
             next_tick: None,
+            end_at_last_tick: folded.index.0,
             registered_deadline: None,
             read_indexes: ReadIndexes::default(),
             leader_held_by_all: Index(0),

@@ -12,7 +12,7 @@ use crate::base::ids::node_of;
 use crate::base::outbox::Outbox;
 use crate::cluster::heartbeats::Heartbeats;
 use crate::error::Rejection;
-use crate::limits::{ELECTION_TICKS, NEARLY_CAUGHT_UP_ENTRIES, RAFT_TICK_MS, RANDOM_TICKS};
+use crate::limits::{ELECTION_TICKS, NEARLY_CAUGHT_UP_ENTRIES, RANDOM_TICKS};
 use crate::peer::directories::Refusal;
 use crate::peer::frame::{Hibernate, TransferNeeded};
 use crate::replica::conf_change::WantedMembers;
@@ -77,7 +77,7 @@ impl<M: Machine> Replica<M> {
             inner.registered_deadline = None;
             if inner.takes_input() && inner.next_tick.is_some_and(|at| at <= clock.now) {
                 // After a pause, tick only once, so that queued messages are handled before an election.
-                inner.next_tick = Some(clock.now.after_ms(RAFT_TICK_MS));
+                inner.next_tick = Some(clock.now.after_ms(inner.next_tick_in_ms()));
                 replica.avoid_leading_if_unfit(inner);
                 replica.tick_pipelines(inner);
                 replica.waiters().tick();

@@ -236,3 +236,21 @@ fn only_a_follower_with_a_consumer_learns_of_each_commit_at_once() {
         ensure(world.wait(300, |_| end(2) == end(0))?, "the last commit never arrives")
     });
 }
+
+#[test]
+fn a_busy_partition_sends_little_besides_its_entries() {
+    check_run(&[], || {
+        let (mut world, places) = cluster()?;
+        world.be_quiet(true);
+        world.live(20_000)?;
+        let before = world.frames()[2];
+        for _ in 0..1000 {
+            write(&mut world, places[0], 100, Acks::All)?;
+            world.live(10)?;
+        }
+        // A follower confirms each batch, and its node sends 200 heartbeats. With a tick every 50 ms, it would also answer 100
+        // heartbeats of Raft and 200 commit indexes or more.
+        let frames = world.frames()[2] - before;
+        ensure(frames < 1450, &format!("a follower sends {frames} frames"))
+    });
+}
