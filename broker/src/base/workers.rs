@@ -16,7 +16,7 @@ use super::limits::{BLOCKED_WRITERS, MAX_PARALLELISM, SLOW_WRITE, SLOW_WRITE_MEM
 /// The async threads of a node, as its store sees them.
 #[derive(Debug)]
 pub(crate) struct Workers {
-    runtime: Handle,
+    pub(crate) runtime: Handle,
     count: usize,
     started: Instant,
     /// The tasks that use the page cache now, or wait for a replica's lock.

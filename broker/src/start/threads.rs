@@ -8,7 +8,7 @@ use std::task::Waker;
 use std::time::{Duration, Instant};
 
 use highwater_node::tiering::Tiering;
-use highwater_node::{Fatal, FlushReport, Node, Urgency};
+use highwater_node::{Fatal, FlushReport, FlushedReplicas, Node, Urgency};
 use highwater_storage::disk_queue::DiskWork;
 use highwater_storage::error::StorageError;
 
@@ -34,6 +34,10 @@ const MAX_MISSED_TICKS: u32 = 200;
 const LAST_HEARTBEAT_TICKS: u32 = 20;
 /// A flush must seem stuck at this many checks in a row. After a pause of the whole process, any flush does for a moment.
 const STUCK_FLUSH_TICKS: u32 = 5;
+/// After a flush of at most so many logs, the flusher runs their steps itself. Waking a worker would take longer.
+const SMALL_FLUSH_LOGS: usize = 6;
+/// Otherwise each task runs so many, which share their writes to the sockets.
+const STEPS_PER_TASK: usize = 64;
 /// How often to check for background work.
 const MAINTENANCE_INTERVAL: Duration = Duration::from_millis(50);
 /// How often the reader looks for work without being notified.
@@ -167,8 +171,14 @@ impl NodeThreads {
 
             let started = Instant::now();
             self.admission.begin_round();
-            let flushed = self.timed_flush(|| self.node.flush(&mut actions));
+            let mut replicas = FlushedReplicas::default();
+            let flushed = self.timed_flush(|| self.node.flush_without_steps(&mut replicas, &mut actions));
             let waiting_bytes = self.node.unflushed_bytes();
+            if flushed.is_some_and(|(report, _)| report.logs > SMALL_FLUSH_LOGS) {
+                self.step_on_workers(replicas);
+            } else {
+                replicas.step(&mut actions);
+            }
             actions.run(&self.notifiers);
 
             let Some((report, took)) = flushed else { continue };
@@ -178,6 +188,18 @@ impl NodeThreads {
                 let expected_bytes = (waiting_bytes + report.bytes).min(self.admission.limit_bytes() as usize);
                 let_flush_grow(took, expected_bytes, || self.node.unflushed_bytes());
             }
+        }
+    }
+
+    /// Leaves the steps of Raft and the writes to sockets to the workers, so that the next flush can begin.
+    fn step_on_workers(&self, mut replicas: FlushedReplicas) {
+        while let Some(group) = replicas.take(STEPS_PER_TASK) {
+            let notifiers = Arc::clone(&self.notifiers);
+            self.admission.workers.runtime.spawn(async move {
+                let mut actions = Actions::default();
+                group.step(&mut actions);
+                actions.run(&notifiers);
+            });
         }
     }
 

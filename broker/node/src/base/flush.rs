@@ -25,8 +25,11 @@ const SILENCE_BYTES: u64 = 32 << 10;
 
 /// A replica that requested a flush.
 pub(crate) trait FlushTarget: Send + Sync {
-    /// All Readys up to this number are durable. `has_truncation` says whether the record of a truncation is, too.
-    fn flushed(self: Arc<Self>, ready: u64, has_truncation: bool, outbox: &mut dyn Outbox);
+    /// Leaves in its mailbox that all Readys up to this number are durable. `has_truncation` says whether the record of a
+    /// truncation is, too.
+    fn flushed(&self, ready: u64, has_truncation: bool);
+    /// Acts on that.
+    fn step_after_flush(self: Arc<Self>, outbox: &mut dyn Outbox);
     /// Syncing the segments failed, so the log can no longer be trusted.
     fn log_failed(self: Arc<Self>, error: StorageError, outbox: &mut dyn Outbox);
 }
@@ -76,6 +79,26 @@ pub struct FlushReport {
     pub segments_synced: usize,
     journalled_bytes: usize,
     silence: Duration,
+}
+
+/// The replicas whose entries a flush has made durable, and which have yet to confirm or commit them. Any thread can do that,
+/// in any order, and also during the next flush.
+#[derive(Default)]
+pub struct FlushedReplicas(Vec<Arc<dyn FlushTarget>>);
+
+impl FlushedReplicas {
+    /// Takes up to so many of them, unless none is left.
+    pub fn take(&mut self, most: usize) -> Option<Self> {
+        let taken = self.0.split_off(self.0.len().saturating_sub(most));
+        (!taken.is_empty()).then_some(Self(taken))
+    }
+
+    /// Lets each of them take its step.
+    pub fn step(self, outbox: &mut dyn Outbox) {
+        for replica in self.0 {
+            replica.step_after_flush(outbox);
+        }
+    }
 }
 
 /// The queue in front of the flusher.
@@ -173,11 +196,25 @@ impl FlushQueue {
         drop(self.running.lock());
     }
 
-    /// Makes queued changes durable. Returns `None` if there were none.
+    /// Makes queued changes durable, and lets their replicas take a step. Returns `None` if there were none.
+    pub(crate) fn flush_and_step(
+        &self,
+        scope: FlushScope,
+        store: &Store,
+        outbox: &mut dyn Outbox,
+    ) -> Result<Option<FlushReport>, Fatal> {
+        let mut flushed = FlushedReplicas::default();
+        let report = self.flush(scope, store, &mut flushed, outbox)?;
+        flushed.step(outbox);
+        Ok(report)
+    }
+
+    /// Makes queued changes durable, and adds their replicas to `flushed`. Returns `None` if there were none.
     pub(crate) fn flush(
         &self,
         scope: FlushScope,
         store: &Store,
+        flushed: &mut FlushedReplicas,
         outbox: &mut dyn Outbox,
     ) -> Result<Option<FlushReport>, Fatal> {
         let _running = self.running.lock();
@@ -227,7 +264,10 @@ impl FlushQueue {
             match failed.remove(&log) {
                 // A segment's failure takes only its own replica offline.
                 Some(error) => target.log_failed(error, outbox),
-                None => target.flushed(ready, has_truncation, outbox),
+                None => {
+                    target.flushed(ready, has_truncation);
+                    flushed.0.push(target);
+                }
             }
         }
         Ok(Some(report))

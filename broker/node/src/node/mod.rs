@@ -58,7 +58,7 @@ use uuid::Uuid;
 
 use crate::base::clock::Clock;
 use crate::base::cold_reads::ColdEntries;
-use crate::base::flush::{FlushReport, FlushScope};
+use crate::base::flush::{FlushReport, FlushScope, FlushedReplicas};
 use crate::base::ids::is_log_name;
 use crate::base::options::NodeOptions;
 use crate::base::outbox::Outbox;
@@ -424,12 +424,21 @@ impl Node {
 
     /// Makes all appended entries durable. Returns `None` if there were none. Call it from one thread only.
     pub fn flush(&self, outbox: &mut dyn Outbox) -> Result<Option<FlushReport>, Fatal> {
-        self.context.flush.flush(FlushScope::All, &self.store, outbox)
+        self.context.flush.flush_and_step(FlushScope::All, &self.store, outbox)
+    }
+
+    /// Like [`Self::flush`], but leaves it to the caller to let the replicas take their steps.
+    pub fn flush_without_steps(
+        &self,
+        flushed: &mut FlushedReplicas,
+        outbox: &mut dyn Outbox,
+    ) -> Result<Option<FlushReport>, Fatal> {
+        self.context.flush.flush(FlushScope::All, &self.store, flushed, outbox)
     }
 
     /// Flushes the logs with few bytes, if [`Self::flush`] would make them wait for long syncs. Call it just before that.
     pub fn flush_small_logs(&self, outbox: &mut dyn Outbox) -> Result<Option<FlushReport>, Fatal> {
-        self.context.flush.flush(FlushScope::SmallLogs, &self.store, outbox)
+        self.context.flush.flush_and_step(FlushScope::SmallLogs, &self.store, outbox)
     }
 
     /// Tells the node how long a flush took, which decides whether the next ones sync segments. Returns whether the next one

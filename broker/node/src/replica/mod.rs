@@ -482,11 +482,14 @@ impl<M: Machine> Inner<M> {
 }
 
 impl<M: Machine> FlushTarget for Replica<M> {
-    fn flushed(self: Arc<Self>, ready: u64, has_truncation: bool, outbox: &mut dyn Outbox) {
+    fn flushed(&self, ready: u64, has_truncation: bool) {
         self.mailbox.put_flushed(ready);
         if has_truncation {
             self.mailbox.put_truncated();
         }
+    }
+
+    fn step_after_flush(self: Arc<Self>, outbox: &mut dyn Outbox) {
         self.handle_mailbox(outbox);
     }
 

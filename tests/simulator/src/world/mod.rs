@@ -38,7 +38,7 @@ use highwater_core::controller;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::security::credentials::{Credential, ScramMechanism};
 use highwater_node::bucket::BucketError;
-use highwater_node::{Clock, Lane, Node, Reply};
+use highwater_node::{Clock, FlushedReplicas, Lane, Node, Reply};
 use highwater_protocol::ids::Offset;
 use uuid::Uuid;
 
@@ -125,6 +125,8 @@ enum ProcessEvent {
     /// The disk is read for followers that lag.
     Read,
     Deliver(highwater_node::ColdEntries),
+    /// Replicas take their steps some time after their flush.
+    Step(FlushedReplicas),
     /// A frame from another node.
     Frame {
         from: i32,
@@ -505,15 +507,23 @@ impl World {
                 self.occupy_disk(host);
                 // Four of five flushes count as long, so that logs change between the journal and syncs.
                 let took = std::time::Duration::from_millis(20 + self.now_us % 101);
+                let mut flushed = FlushedReplicas::default();
                 let has_failed = self.with(host, |node, _, effects| {
                     node.flush_small_logs(effects)
-                        .and_then(|_| node.flush(effects))
+                        .and_then(|_| node.flush_without_steps(&mut flushed, effects))
                         .map(|report| report.as_ref().map(|report| node.record_flush_time(report, took)))
                         .is_err()
                 });
                 if has_failed == Some(true) {
                     self.crash(host, false);
+                } else if self.now_us.is_multiple_of(4) {
+                    self.inside(self.now_us % 1000, host, ProcessEvent::Step(flushed));
+                } else {
+                    self.with(host, |_, _, effects| flushed.step(effects));
                 }
+            }
+            ProcessEvent::Step(flushed) => {
+                self.with(host, |_, _, effects| flushed.step(effects));
             }
             ProcessEvent::Read => self.read_cold_entries(host),
             ProcessEvent::Deliver(entries) => {
