@@ -287,6 +287,7 @@ impl Log {
             next_offset,
             truncations,
             bytes: vec![entry.frame.clone()],
+            crc: None,
         }));
     }
 

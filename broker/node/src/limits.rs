@@ -14,6 +14,9 @@ pub const SEGMENT_SYNC_BYTES: usize = 256 * 1024;
 /// Fewer bytes of a log are always journalled. A sync would write more: the last page again, and the length of the file.
 pub const LEAST_SEGMENT_SYNC_BYTES: usize = 8 * 1024;
 
+/// The thread that appends so many bytes computes their checksum for the journal. For fewer, combining it costs the flusher as much.
+pub const EARLY_CRC_BYTES: usize = 2048;
+
 /// A replica whose lock is not free within this time counts as blocked.
 pub const LOCK_WAIT: Duration = Duration::from_millis(2);
 

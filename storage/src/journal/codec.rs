@@ -35,6 +35,7 @@
 use std::ops::Range;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
+use crc32fast::Hasher;
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Offset};
 
 use super::record::{Boot, Change, Checkpoint, HardState, LogChanges, LogId, Position, Run, SegmentPosition};
@@ -67,9 +68,31 @@ pub(crate) struct DecodedRecord {
     pub(crate) places: Vec<Range<usize>>,
 }
 
+/// The finished pieces of a body, and their checksum.
+#[derive(Default)]
+struct BodyPieces {
+    pieces: Vec<Bytes>,
+    crc: Hasher,
+}
+
+impl BodyPieces {
+    fn push(&mut self, piece: Bytes) {
+        self.crc.update(&piece);
+        self.pieces.push(piece);
+    }
+
+    fn push_frames(&mut self, run: &Run) {
+        match run.crc {
+            Some(crc) => self.crc.combine(&Hasher::new_with_initial_len(crc, run.length() as u64)),
+            None => run.bytes.iter().for_each(|frames| self.crc.update(frames)),
+        }
+        self.pieces.extend(run.bytes.iter().cloned());
+    }
+}
+
 /// Encodes a record into pieces. Shares the bytes of entries instead of copying them.
 pub(super) fn encode(header: Header, proven: &[(LogId, EntryId)], logs: &[LogChanges]) -> (Vec<Bytes>, u64) {
-    let mut pieces = Vec::new();
+    let mut pieces = BodyPieces::default();
     let mut body = BytesMut::with_capacity(BLOCK);
     put_count(&mut body, proven.len());
     for (log, id) in proven {
@@ -85,14 +108,16 @@ pub(super) fn encode(header: Header, proven: &[(LogId, EntryId)], logs: &[LogCha
         }
     }
     pieces.push(body.freeze());
+
+    let BodyPieces { mut pieces, crc } = pieces;
     let length: usize = pieces.iter().map(Bytes::len).sum();
     let padded = (HEADER + length).next_multiple_of(BLOCK);
     pieces.push(Bytes::from(vec![0; padded - HEADER - length]));
-    pieces.insert(0, encode_header(header, length, &pieces));
+    pieces.insert(0, encode_header(header, length, &crc));
     (pieces, padded as u64)
 }
 
-fn encode_header(header: Header, length: usize, body: &[Bytes]) -> Bytes {
+fn encode_header(header: Header, length: usize, body_crc: &Hasher) -> Bytes {
     let mut rest = BytesMut::with_capacity(HEADER);
     rest.put_u64(header.lap);
     rest.put_u64(header.sequence);
@@ -102,14 +127,9 @@ fn encode_header(header: Header, length: usize, body: &[Bytes]) -> Bytes {
     put_count(&mut rest, length);
     rest.put_u8(VERSION);
     rest.put_bytes(0, 3);
-    let mut crc = crc32fast::Hasher::new();
+    let mut crc = Hasher::new();
     crc.update(&rest);
-    let mut left = length;
-    for piece in body {
-        let counted = piece.get(..piece.len().min(left)).unwrap_or_default();
-        crc.update(counted);
-        left -= counted.len();
-    }
+    crc.combine(body_crc);
     let mut out = BytesMut::with_capacity(HEADER);
     out.put_slice(MAGIC);
     out.put_u32(crc.finalize());
@@ -207,7 +227,7 @@ pub(super) fn header_of_next_version() -> Vec<u8> {
     [MAGIC.as_slice(), &[0; 48], &[VERSION + 1, 0, 0, 0]].concat()
 }
 
-fn put_change(body: &mut BytesMut, change: &Change, pieces: &mut Vec<Bytes>) {
+fn put_change(body: &mut BytesMut, change: &Change, pieces: &mut BodyPieces) {
     match change {
         Change::Append(run) => {
             body.put_u8(1);
@@ -216,9 +236,9 @@ fn put_change(body: &mut BytesMut, change: &Change, pieces: &mut Vec<Bytes>) {
             put_id(body, run.last);
             body.put_i64(run.next_offset.0);
             body.put_u64(run.truncations);
-            put_count(body, run.bytes.iter().map(Bytes::len).sum());
+            put_count(body, run.length());
             pieces.push(body.split().freeze());
-            pieces.extend(run.bytes.iter().cloned());
+            pieces.push_frames(run);
         }
         Change::Truncate(end) => {
             body.put_u8(2);
@@ -260,7 +280,7 @@ fn get_change(body: &mut Bytes) -> Option<Change> {
             let truncations = get_number(body)?;
             let length = get_count(body)?;
             let bytes = (body.len() >= length).then(|| body.split_to(length))?;
-            Change::Append(Run { start, first, last, next_offset, truncations, bytes: vec![bytes] })
+            Change::Append(Run { start, first, last, next_offset, truncations, bytes: vec![bytes], crc: None })
         }
         2 => Change::Truncate(get_end(body)?),
         3 => Change::Checkpoint(get_end(body)?),
@@ -369,6 +389,22 @@ mod tests {
     }
 
     #[test]
+    fn checksums_that_were_computed_ahead_give_the_same_record() {
+        let header = Header { lap: 11, sequence: 12, needed_from: 10, next_lap: 13, newest_log: 3 };
+        let record = |runs: &[Run]| {
+            let changes = runs.iter().cloned().map(Change::Append).collect();
+            encode(header, &[], &[LogChanges { log: LogId(3), changes }]).0.concat()
+        };
+        let mut runs =
+            [0, 1, 5000, 70_001].map(|length| Run { bytes: vec![vec![7; length].into(); 2], ..Run::default() });
+        let expected = record(&runs);
+        for number in 0..runs.len() {
+            runs[number].compute_crc();
+            assert_eq!(record(&runs), expected);
+        }
+    }
+
+    #[test]
     fn record_round_trips_and_every_flipped_bit_is_found() {
         let place = SegmentPosition { segment: Index(7), base_offset: Offset(70), position: Position(700) };
         let id = EntryId { index: Index(9), term: LeaderEpoch(2) };
@@ -379,6 +415,7 @@ mod tests {
             next_offset: Offset(80),
             truncations: 3,
             bytes: vec![Bytes::from_static(b"frame")],
+            crc: None,
         };
         let changes = vec![
             Change::Append(run),

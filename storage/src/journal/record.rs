@@ -71,6 +71,22 @@ pub struct Run {
     pub truncations: u64,
     /// The frames; a slice holds one or more.
     pub bytes: Vec<Bytes>,
+    /// Their CRC-32, if [`Self::compute_crc`] has saved the journal that work. It is not stored.
+    pub crc: Option<u32>,
+}
+
+impl Run {
+    /// The length of the frames.
+    pub fn length(&self) -> usize {
+        self.bytes.iter().map(Bytes::len).sum()
+    }
+
+    /// Computes their part of the record's checksum. Call it while they are in the processor's cache, and add no frame afterwards.
+    pub fn compute_crc(&mut self) {
+        let mut crc = crc32fast::Hasher::new();
+        self.bytes.iter().for_each(|frames| crc.update(frames));
+        self.crc = Some(crc.finalize());
+    }
 }
 
 /// A change of a log.

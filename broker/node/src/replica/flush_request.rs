@@ -1,6 +1,5 @@
 //! What a replica hands to the flusher, and how its flush mode decides that.
 
-use bytes::Bytes;
 use highwater_core::config::topic::FlushMode;
 use highwater_core::machine::Machine;
 use highwater_storage::journal::record::{self, Change};
@@ -8,6 +7,7 @@ use raft::eraftpb::HardState;
 
 use crate::base::flush::{FlushRequest, FlushWaiter};
 use crate::base::outbox::{Outbox, Urgency};
+use crate::limits::{EARLY_CRC_BYTES, SEGMENT_SYNC_BYTES};
 use crate::replica::{Inner, Replica};
 
 /// Changes of a replica for the flusher.
@@ -44,6 +44,15 @@ impl<M: Machine> Replica<M> {
         if to_page_cache {
             inner.unjournalled |= !changes.is_empty();
             changes.retain(|change| !matches!(change, Change::Append(_)));
+        }
+
+        // Larger appends are usually synced in their segments, and need no such checksum.
+        if (EARLY_CRC_BYTES..SEGMENT_SYNC_BYTES).contains(&bytes) {
+            for change in &mut changes {
+                if let Change::Append(run) = change {
+                    run.compute_crc();
+                }
+            }
         }
 
         // The journal gets the boot id before the first acknowledgement from the page cache. Only so can a later start
@@ -109,7 +118,7 @@ impl<M: Machine> Replica<M> {
 
 fn appended_bytes(change: &Change) -> usize {
     match change {
-        Change::Append(run) => run.bytes.iter().map(Bytes::len).sum(),
+        Change::Append(run) => run.length(),
         _ => 0,
     }
 }
