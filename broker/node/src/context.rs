@@ -9,7 +9,7 @@ use highwater_protocol::ids::Monotonic;
 use highwater_storage::journal::record::{Boot, LogId};
 use highwater_storage::log::Snapshot;
 use highwater_storage::scheduler::Scheduler;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 use uuid::Uuid;
 
 use crate::base::cold_reads::ColdReads;
@@ -83,7 +83,7 @@ pub(crate) struct NodeContext {
     pub(crate) problems: Arc<ReplicaProblems>,
     /// Replicas whose log cannot be used.
     pub(crate) offline: Mutex<BTreeMap<LogId, OfflineReplica>>,
-    flush_targets: Mutex<BTreeMap<LogId, Weak<dyn FlushTarget>>>,
+    flush_targets: RwLock<BTreeMap<LogId, Weak<dyn FlushTarget>>>,
     /// Futures woken when a partition gets a leader, on any node.
     pub(crate) leader_watchers: LeaderWatchers,
 }
@@ -116,21 +116,21 @@ impl NodeContext {
             controller_failure: OnceLock::new(),
             problems: Arc::default(),
             offline: Mutex::default(),
-            flush_targets: Mutex::default(),
+            flush_targets: RwLock::default(),
             leader_watchers: LeaderWatchers::default(),
         })
     }
 
     pub(crate) fn register(&self, log: LogId, target: Weak<dyn FlushTarget>) {
-        self.flush_targets.lock().insert(log, target);
+        self.flush_targets.write().insert(log, target);
     }
 
     pub(crate) fn forget(&self, log: LogId) {
-        self.flush_targets.lock().remove(&log);
+        self.flush_targets.write().remove(&log);
         self.offline.lock().remove(&log);
     }
 
     pub(crate) fn target(&self, log: LogId) -> Option<Arc<dyn FlushTarget>> {
-        self.flush_targets.lock().get(&log).and_then(Weak::upgrade)
+        self.flush_targets.read().get(&log).and_then(Weak::upgrade)
     }
 }

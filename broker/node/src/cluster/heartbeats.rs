@@ -97,11 +97,18 @@ pub(crate) struct Heartbeats {
     state: Mutex<HeartbeatState>,
     /// Whether the disk of any peer is exhausted, so that a Produce need not take the lock to find out.
     is_any_exhausted: AtomicBool,
+    /// The same for abandoned peers and each Raft message.
+    is_any_abandoned: AtomicBool,
 }
 
 impl Heartbeats {
     pub(crate) fn new(incarnation: u64) -> Self {
-        Self { incarnation, state: Mutex::default(), is_any_exhausted: AtomicBool::new(false) }
+        Self {
+            incarnation,
+            state: Mutex::default(),
+            is_any_exhausted: AtomicBool::new(false),
+            is_any_abandoned: AtomicBool::new(false),
+        }
     }
 
     /// Sets the nodes whose heartbeats are expected from now on, in the order of their ids.
@@ -187,7 +194,8 @@ impl Heartbeats {
 
     /// Whether the node has been silent for so long that no segments are kept for it.
     pub(crate) fn is_abandoned(&self, node_id: i32) -> bool {
-        self.state.lock().peers.get(&node_id).is_some_and(|peer| peer.is_abandoned)
+        self.is_any_abandoned.load(Ordering::Relaxed)
+            && self.state.lock().peers.get(&node_id).is_some_and(|peer| peer.is_abandoned)
     }
 
     /// Whether the node is alive and not about to stop.
@@ -285,6 +293,7 @@ impl Heartbeats {
                 silent.push(SilentNode { node_id: *node_id, is_expected: peer.is_stopping, is_news });
             }
         }
+        self.is_any_abandoned.store(state.peers.values().any(|peer| peer.is_abandoned), Ordering::Relaxed);
         silent
     }
 }
