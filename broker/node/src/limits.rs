@@ -234,6 +234,9 @@ pub const COMPACTION_ROLL_BYTES: u64 = 256 << 10;
 /// While the partition still takes records, the segment must also be this fraction of its log, because each pass reads all of it.
 pub const COMPACTION_ROLL_PART: u64 = 10;
 
+/// Logs are compacted at the same time only if each gets so much of `log.cleaner.dedupe.buffer.size`.
+pub const LEAST_KEY_MAP_BYTES: usize = 28 << 20;
+
 /// Smallest number of bytes that one scrub verifies, unless the configured rate is lower.
 pub const SCRUB_BYTES: u64 = 256 * 1024;
 
@@ -276,7 +279,8 @@ pub const BUCKET_JOBS: usize = 16;
 pub const BUCKET_RETRY_MS: (u64, u64) = (1000, 300_000);
 /// Failed jobs are logged at most this often.
 pub const BUCKET_LOG_MS: u64 = 60_000;
-/// Most uploads and restores above [`SMALL_UPLOAD_BYTES`] that run at a time. Each holds a block and [`PARTS_IN_FLIGHT`] parts.
+/// Most uploads and restores above [`SMALL_UPLOAD_BYTES`] that run at a time, unless the node's parallelism is higher.
+/// Each holds a block and [`PARTS_IN_FLIGHT`] parts.
 pub const LARGE_UPLOADS: usize = 2;
 /// An upload of at most so many bytes does not wait for larger ones.
 pub const SMALL_UPLOAD_BYTES: usize = 1 << 20;

@@ -9,9 +9,10 @@ use highwater_node::bucket::{Bucket, BucketError, BucketReply, Listed, Upload};
 use tokio::runtime::{Builder, Runtime};
 
 use super::counts::{Counts, Operation};
-use super::limits::{BUCKET_FILE_THREADS, BUCKET_THREADS};
+use super::limits::{BUCKET_FILE_THREADS, LEAST_BUCKET_THREADS};
 use super::pacer::Pacer;
 use super::store::{Parts, Result, Store};
+use crate::base::limits::MAX_PARALLELISM;
 
 /// What outlives a change of the bucket. Dropping it ends the requests that still run.
 pub(super) struct Shared {
@@ -23,8 +24,9 @@ pub(super) struct Shared {
 
 impl Shared {
     pub(super) fn new(counts: Arc<Counts>) -> std::result::Result<Arc<Self>, String> {
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let runtime = Builder::new_multi_thread()
-            .worker_threads(BUCKET_THREADS)
+            .worker_threads((cores / 2).clamp(LEAST_BUCKET_THREADS, MAX_PARALLELISM))
             .max_blocking_threads(BUCKET_FILE_THREADS)
             .thread_name("bucket")
             .enable_all()

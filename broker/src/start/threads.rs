@@ -112,19 +112,22 @@ impl NodeThreads {
 
     /// Starts the threads of the node.
     pub(crate) fn start(&self) -> std::io::Result<Vec<std::thread::JoinHandle<()>>> {
-        Ok(vec![
+        let mut started = vec![
             self.spawn("flusher", Self::flusher)?,
             self.spawn("ticker", Self::ticker)?,
             self.spawn("reconciler", Self::reconciler)?,
             self.spawn("maintenance", Self::maintenance)?,
             self.spawn("write-back", Self::write_back)?,
-            self.spawn("reader", |threads| DiskWork::Replication.run(|| threads.reader()))?,
-            self.spawn("cleaner", |threads| DiskWork::Compaction.run(|| threads.cleaner()))?,
             self.spawn("heartbeats", Self::heartbeats)?,
             self.spawn("retention", Self::retention)?,
             self.spawn("tiering", |threads| DiskWork::Upload.run(|| threads.tiering()))?,
             self.spawn("timestamps", Self::timestamps)?,
-        ])
+        ];
+        for _ in 0..self.node.parallelism() {
+            started.push(self.spawn("reader", |threads| DiskWork::Replication.run(|| threads.reader()))?);
+            started.push(self.spawn("cleaner", |threads| DiskWork::Compaction.run(|| threads.cleaner()))?);
+        }
+        Ok(started)
     }
 
     fn spawn(&self, name: &str, run: fn(&Self)) -> std::io::Result<std::thread::JoinHandle<()>> {
@@ -256,12 +259,18 @@ impl NodeThreads {
     fn reader(&self) {
         let mut actions = Actions::default();
         while !self.is_stopping() {
+            // Several notifications wake only one of these threads.
+            if self.node.waiting_cold_reads() > 1 {
+                self.notifiers.reader.notify();
+            }
             match self.node.read_cold_entries() {
                 Some(entries) => entries.deliver(&mut actions),
                 None => self.notifiers.reader.wait(READER_INTERVAL),
             }
             actions.run(&self.notifiers);
         }
+        // The next of these threads has to stop, too.
+        self.notifiers.reader.notify();
     }
 
     /// Deletes expired records. This has a thread of its own, because their age may have to be read from the disk.
@@ -412,7 +421,7 @@ impl NodeThreads {
         exit()
     }
 
-    /// Compacts logs, one at a time, within the configured rate.
+    /// Compacts one log after the other, within its share of the configured rate.
     fn cleaner(&self) {
         let mut actions = Actions::default();
         let mut idle_since = Instant::now();
@@ -432,6 +441,8 @@ impl NodeThreads {
             }
             idle_since = Instant::now();
         }
+        // The next of these threads has to stop, too.
+        self.notifiers.cleaner.notify();
     }
 
     /// Returns a function that sleeps as long as so many bytes may take. A new rate applies to a running compaction, too.
@@ -440,7 +451,7 @@ impl NodeThreads {
         let mut step_bytes = self.cleaner_step_bytes();
         let mut read_at = Instant::now();
         move |bytes| {
-            owed_bytes += bytes as f64;
+            owed_bytes += bytes as f64 * self.node.running_compactions() as f64;
             while !self.is_stopping() {
                 if read_at.elapsed() >= CLEANER_SETTINGS_INTERVAL {
                     step_bytes = self.cleaner_step_bytes();

@@ -6,6 +6,7 @@ use highwater_protocol::ids::Timestamp;
 
 use super::LogHandle;
 use crate::error::StorageError;
+use crate::segment::Segment;
 use crate::shared_log::{SegmentInfo, info};
 
 impl LogHandle {
@@ -40,6 +41,10 @@ impl LogHandle {
 
     /// Reads timestamps of recent records that the append left out, up to about `left` bytes.
     pub(crate) fn compute_recent_timestamps(&self, left: &mut u64) -> Result<(), StorageError> {
+        self.segments_lacking_timestamps().iter().try_for_each(|segment| segment.compute_timestamps(i64::MAX, left))
+    }
+
+    pub(crate) fn segments_lacking_timestamps(&self) -> Vec<Arc<Segment>> {
         let mut due = Vec::new();
         for segment in &self.0.state.read().segments {
             let content = segment.content.read();
@@ -49,6 +54,6 @@ impl LogHandle {
                 due.push(Arc::clone(segment));
             }
         }
-        due.iter().try_for_each(|segment| segment.compute_timestamps(i64::MAX, left))
+        due
     }
 }

@@ -9,6 +9,7 @@ use crate::journal;
 use crate::journal::record::{Change, LogChanges, LogId};
 use crate::limits::{CROWDED_SYNCS, IDLE_SYNCS, SYNC_BYTES, TIMESTAMP_BYTES};
 use crate::log::LogHandle;
+use crate::parallel::map_in_parallel;
 use crate::scrub::ScrubResult;
 
 impl Store {
@@ -188,14 +189,14 @@ impl Store {
 
     /// Reads the timestamps of compressed records, which appends leave out.
     pub fn compute_timestamps(&self) {
-        let logs: Vec<LogHandle> = self.logs.read().values().filter(|log| !log.is_poisoned()).cloned().collect();
-        for log in logs {
-            // Reads that need these bytes report the error. The limit keeps one log from delaying the others.
-            drop(log.compute_recent_timestamps(&mut { TIMESTAMP_BYTES }));
-            if self.is_shutting_down.load(Ordering::Acquire) {
-                return;
+        let mut logs: Vec<LogHandle> = self.logs.read().values().filter(|log| !log.is_poisoned()).cloned().collect();
+        logs.retain(|log| !log.segments_lacking_timestamps().is_empty());
+        map_in_parallel(self.options.parallelism, &logs, |log| {
+            if !self.is_shutting_down.load(Ordering::Acquire) {
+                // Reads that need these bytes report the error. The limit keeps one log from delaying the others.
+                drop(log.compute_recent_timestamps(&mut { TIMESTAMP_BYTES }));
             }
-        }
+        });
     }
 
     /// Creates a spare journal file if that leaves the required free space. Without room for it the store reports too

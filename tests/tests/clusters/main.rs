@@ -6,6 +6,7 @@ mod everything;
 mod http_in_a_cluster;
 mod http_workers;
 mod joining;
+mod large_hosts;
 mod logins_in_a_cluster;
 mod migration;
 mod mirror;

@@ -194,7 +194,7 @@ pub const BROKER: &[ConfigDef] = &[
     ConfigDef { name: "log.cleaner.max.compaction.lag.ms", kind: Long, default: Some("9223372036854775807"), read_only: false, sensitive: false, doc: "Default for the topic setting max.compaction.lag.ms." },
     ConfigDef { name: "log.cleaner.min.cleanable.ratio", kind: Double, default: Some("0.5"), read_only: false, sensitive: false, doc: "Default for the topic setting min.cleanable.dirty.ratio." },
     ConfigDef { name: "log.cleaner.min.compaction.lag.ms", kind: Long, default: Some("0"), read_only: false, sensitive: false, doc: "Default for the topic setting min.compaction.lag.ms." },
-    ConfigDef { name: "log.cleaner.threads", kind: Int, default: Some("1"), read_only: false, sensitive: false, doc: "Has no effect: compaction uses one thread." },
+    ConfigDef { name: "log.cleaner.threads", kind: Int, default: Some("1"), read_only: false, sensitive: false, doc: "Has no effect: the threads of compaction follow the cores." },
     ConfigDef { name: "log.cleanup.policy", kind: List, default: Some("delete"), read_only: false, sensitive: false, doc: "Default for the topic setting cleanup.policy." },
     ConfigDef { name: "log.dir", kind: List, default: Some("/tmp/kafka-logs"), read_only: true, sensitive: false, doc: "The data directory. Same as log.dirs." },
     ConfigDef { name: "log.dir.failure.timeout.ms", kind: Long, default: Some("30000"), read_only: true, sensitive: false, doc: "Has no effect." },

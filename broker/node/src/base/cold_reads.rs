@@ -1,4 +1,4 @@
-//! Reads of entries that may have to wait for the disk. They run on a thread of their own, without a replica's lock.
+//! Reads of entries that may have to wait for the disk. They run on threads of their own, without a replica's lock.
 
 use std::collections::VecDeque;
 
@@ -34,6 +34,10 @@ impl ColdReads {
     /// Forgets all reads.
     pub(crate) fn abandon(&self) {
         let _waiting = std::mem::take(&mut *self.0.lock());
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.0.lock().len()
     }
 
     /// Runs the oldest read.

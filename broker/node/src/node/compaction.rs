@@ -10,6 +10,7 @@ use highwater_storage::error::StorageError;
 use highwater_storage::store::SpaceReport;
 
 use crate::base::outbox::Outbox;
+use crate::limits::LEAST_KEY_MAP_BYTES;
 use crate::node::Node;
 use crate::replica::partition::Partition;
 use crate::replica::release::KeptFor;
@@ -52,7 +53,7 @@ impl Node {
         CleanerConfig::of(&image.broker_settings(self.identity.node_id, &self.options.static_config))
     }
 
-    /// Compacts the log with the highest priority. Returns `None` if no log is due. Call it from one thread only.
+    /// Compacts the log with the highest priority. Returns `None` if no log is due. Several threads may call it.
     pub fn compact(&self, wall: Timestamp, throttle: Throttle<'_>, outbox: &mut dyn Outbox) -> Option<CompactionPass> {
         let cleaner = self.cleaner_config();
         let mut due: Vec<DirtyLog> =
@@ -71,7 +72,13 @@ impl Node {
         for next in due {
             let Some(handle) = self.store.handle(next.partition.log_id()) else { continue };
             let key = next.partition.key();
-            match handle.compact(&next.bounds, throttle) {
+            if !self.claim(&next, &cleaner) {
+                continue;
+            }
+            let compacted = handle.compact(&next.bounds, throttle);
+            self.compacting.lock().remove(&handle.id());
+
+            match compacted {
                 Ok(done) if done.is_stuck => {
                     tracing::warn!(replica = %key, "cannot compact: the keys of one batch do not fit into log.cleaner.dedupe.buffer.size; raise that setting");
                 }
@@ -89,6 +96,27 @@ impl Node {
             }
         }
         None
+    }
+
+    /// The number of logs that are being compacted.
+    pub fn running_compactions(&self) -> usize {
+        self.compacting.lock().len()
+    }
+
+    /// How many logs may be compacted at a time. They divide the memory for keys.
+    fn most_compactions(&self, cleaner: &CleanerConfig) -> usize {
+        (cleaner.map_bytes / LEAST_KEY_MAP_BYTES).clamp(1, self.parallelism())
+    }
+
+    /// Reserves a log for the caller, unless another thread has it, or memory or disk have no room for a further pass.
+    fn claim(&self, log: &DirtyLog, cleaner: &CleanerConfig) -> bool {
+        let most = self.most_compactions(cleaner);
+        let segment_bytes = Arc::clone(&log.partition).topic_config().segment_bytes;
+        let has_room_for_all = log.bounds.free_bytes / most as u64 >= segment_bytes;
+
+        let mut running = self.compacting.lock();
+        let may_begin = running.is_empty() || (running.len() < most && has_room_for_all);
+        may_begin && running.insert(log.partition.log_id())
     }
 
     fn candidate(&self, partition: Arc<dyn Partition>, cleaner: &CleanerConfig, wall: Timestamp) -> Option<DirtyLog> {
@@ -116,7 +144,7 @@ impl Node {
             now: wall,
             min_lag_ms: config.min_compaction_lag_ms,
             delete_retention_ms: config.delete_retention_ms,
-            map_bytes: cleaner.map_bytes,
+            map_bytes: cleaner.map_bytes / self.most_compactions(cleaner),
             inflated_bytes: config.max_decompressed_bytes,
             // Retention deletes whole segments, which are as old as their newest record. So where it applies, segments
             // are not merged.

@@ -52,6 +52,7 @@ use highwater_core::group::GroupMachine;
 use highwater_core::txn::TxnMachine;
 use highwater_protocol::ids::{LeaderEpoch, Monotonic};
 use highwater_storage::disk::Disk;
+use highwater_storage::journal::record::LogId;
 use highwater_storage::store::{Options, Store};
 use parking_lot::Mutex;
 use uuid::Uuid;
@@ -101,6 +102,8 @@ pub struct Node {
     pub(crate) random: Mutex<Box<dyn FnMut() -> u64 + Send>>,
     /// The partitions that have lately rejected a new producer.
     at_producer_limit: Mutex<BTreeSet<String>>,
+    /// The logs that are being compacted.
+    compacting: Mutex<BTreeSet<LogId>>,
     /// When sealed segments were last verified.
     pub(crate) last_scrub: Mutex<Monotonic>,
     /// When the periodic tasks run next.
@@ -184,6 +187,7 @@ impl Node {
             hosting,
             random: Mutex::new(random),
             at_producer_limit: Mutex::default(),
+            compacting: Mutex::default(),
             last_scrub: Mutex::new(clock.now),
             next_tasks: Mutex::new(clock.now),
             registration: Mutex::default(),
@@ -459,6 +463,11 @@ impl Node {
     /// Reads entries for a follower that lags, if one waits. May wait for the disk.
     pub fn read_cold_entries(&self) -> Option<ColdEntries> {
         self.context.cold_reads.read_next()
+    }
+
+    /// The number of such reads that wait.
+    pub fn waiting_cold_reads(&self) -> usize {
+        self.context.cold_reads.count()
     }
 
     /// Creates and removes replicas as the newest image says.

@@ -130,10 +130,11 @@ impl Job {
         }
     }
 
-    /// Waits until fewer than [`LARGE_UPLOADS`] run. All jobs are polled again after each step of one of them.
+    /// Waits until a further large upload may run. All jobs are polled again after each step of one of them.
     pub(super) async fn upload_slot(&self) -> UploadSlot<'_> {
         let running = &self.shared.large_uploads;
-        std::future::poll_fn(|_| if running.get() < LARGE_UPLOADS { Poll::Ready(()) } else { Poll::Pending }).await;
+        let most = LARGE_UPLOADS.max(self.node.parallelism());
+        std::future::poll_fn(|_| if running.get() < most { Poll::Ready(()) } else { Poll::Pending }).await;
         running.update(|count| count + 1);
         UploadSlot(&self.shared)
     }

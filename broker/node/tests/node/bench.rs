@@ -168,6 +168,7 @@ impl Bench {
                 free_space_floor_bytes: floor_bytes,
                 open_files: 64,
                 index_bytes: 64 << 10,
+                parallelism: 2,
                 ..Options::default()
             },
             boot: Some(Boot { id: disk.boot_count().to_be_bytes(), device: 1 }),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use highwater_storage::disk::sim::SimDisk;
 use uuid::Uuid;
 
-use crate::bench::{Bench, Sent, WALL, start_clock};
+use crate::bench::{Bench, Recorder, Sent, WALL, start_clock};
 
 /// Creates a compacted topic with a full segment. Its records have no keys, so compaction removes them all.
 fn dirty(bench: &mut Bench, name: &str, settings: &[(&str, &str)]) -> Uuid {
@@ -162,4 +162,23 @@ fn the_longest_lag_counts_from_the_first_record_also_after_a_restart() {
     bench.pass(2000);
     bench.produce(topic, &Sent::new("new").keyed("key"));
     assert!(is_compacted_after(&mut bench.after_kill(), 1001));
+}
+
+#[test]
+fn two_threads_compact_different_logs_and_a_third_none() {
+    let mut bench = Bench::new(1);
+    let topics = ["first", "second", "third"].map(|name| dirty(&mut bench, name, &[]));
+    let node = Arc::clone(&bench.node);
+    let wall = bench.clock.wall;
+
+    let second_pass = std::sync::Once::new();
+    let try_a_third = |_| {
+        assert!(node.compact(wall, &mut |_| Ok(()), &mut Recorder::default()).is_none());
+        Ok(())
+    };
+    assert!(clean_while(&mut bench, &|| {
+        second_pass.call_once(|| assert!(node.compact(wall, &mut { try_a_third }, &mut Recorder::default()).is_some()));
+    }));
+    assert_eq!(topics.iter().filter(|topic| is_clean(&bench, **topic)).count(), 2);
+    assert_eq!(node.running_compactions(), 0);
 }
