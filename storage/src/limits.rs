@@ -52,6 +52,8 @@ pub const LOGS_CREATED_TOGETHER: usize = 512;
 pub const IDLE_SYNCS: usize = 16;
 /// The same when most of the allowed segment files are open.
 pub const CROWDED_SYNCS: usize = 128;
+/// How many idle logs without new records are marked for a sync at a time.
+pub const IDLE_SYNCS_WITHOUT_RECORDS: usize = 128;
 /// After a restart, recovered bytes are rewritten in pieces of this size.
 pub const REWRITE_BYTES: usize = 1 << 20;
 /// The active segment gets a new index file after this many rows, internal frames and aborted transactions, which

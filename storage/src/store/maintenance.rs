@@ -7,7 +7,7 @@ use super::Store;
 use crate::error::{Context, StorageError};
 use crate::journal;
 use crate::journal::record::{Change, LogChanges, LogId};
-use crate::limits::{CROWDED_SYNCS, IDLE_SYNCS, SYNC_BYTES, TIMESTAMP_BYTES};
+use crate::limits::{CROWDED_SYNCS, IDLE_SYNCS, IDLE_SYNCS_WITHOUT_RECORDS, SYNC_BYTES, TIMESTAMP_BYTES};
 use crate::log::LogHandle;
 use crate::parallel::map_in_parallel;
 use crate::scrub::ScrubResult;
@@ -97,7 +97,19 @@ impl Store {
     pub fn mark_idle_logs(&self) {
         let mut idle = self.logs_with_unsynced(1);
         idle.retain(LogHandle::is_idle);
+        // New topics and elections leave thousands of logs with one small entry each, and their syncs are in no hurry.
+        if !self.files.is_crowded() {
+            let mut without_records: Vec<LogHandle> =
+                idle.extract_if(.., |log| !self.has_unsynced_records(log)).collect();
+            without_records.truncate(IDLE_SYNCS_WITHOUT_RECORDS);
+            idle.append(&mut without_records);
+        }
         *self.idle.lock() = idle;
+    }
+
+    fn has_unsynced_records(&self, log: &LogHandle) -> bool {
+        let synced_end = self.journal_state(log.id()).unwrap_or_default().checkpoint.next_offset;
+        log.0.state.read().next_offset != synced_end
     }
 
     /// Has one of the next rounds of [`Store::maintain`] sync a log and journal its checkpoint.

@@ -624,6 +624,26 @@ fn idle_log_is_synced_after_a_while() {
     assert_eq!(store.journal_state(log.id()).unwrap().checkpoint.last, log.last());
 }
 
+/// After 3,000 topics were created, a node spent five times its usual processor time on syncing their empty logs.
+#[test]
+fn idle_logs_without_records_are_synced_a_few_at_a_time() {
+    let store = Store::open(Arc::new(SimDisk::new()), Path::new("/data"), Options::default(), &mut || 1).unwrap().store;
+    let mut logs: Vec<_> =
+        (0..300).map(|number| store.create_log(&format!("log-{number}"), &Default::default()).unwrap()).collect();
+    for (number, log) in logs.iter_mut().enumerate() {
+        append_internal(log, FrameKind::Noop, 1);
+        if number >= 290 {
+            append_batch(log, 1, 1, 10, 0);
+        }
+    }
+    let synced_after_a_mark = || {
+        store.mark_idle_logs();
+        (0..20).for_each(|_| drop(store.maintain().unwrap()));
+        logs.iter().filter(|log| log.handle().unsynced_bytes() == 0).count()
+    };
+    assert_eq!([(); 4].map(|()| synced_after_a_mark()), [0, 138, 266, 300]);
+}
+
 #[test]
 fn membership_changes_are_found_without_reading_records() {
     let (disk, store, mut log) = fresh("one");
