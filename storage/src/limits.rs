@@ -32,6 +32,8 @@ pub const LEAST_WINDOW_BYTES: u64 = 256 << 10;
 pub const LARGEST_WINDOW_BYTES: u64 = 64 << 20;
 /// A shorter read or write costs as much as this. Write-back leaves logs with fewer dirty bytes to their next sync.
 pub const OPERATION_BYTES: u64 = 32 << 10;
+/// It also leaves those with less than this part of a piece. On a fast disk, short writes only cost processor time.
+pub const RANGES_PER_PIECE: u64 = 16;
 /// A read from the device fetches at least so many bytes, because the next ones are usually wanted too.
 pub const LEAST_COLD_READ_BYTES: usize = 128 << 10;
 /// Write-back begins above so many pieces of dirty bytes. The kernel may write those at any time, all at once.

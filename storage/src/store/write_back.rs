@@ -12,7 +12,8 @@ use crate::disk_queue::DiskWork;
 use crate::error::StorageError;
 use crate::journal::record::Checkpoint;
 use crate::limits::{
-    BEHIND_PIECES, DIRTY_PIECES, LAGGING_PIECES, OPERATION_BYTES, PARALLEL_SYNC_LOGS, URGENT_PIECES, WRITE_BACK_PASSES,
+    BEHIND_PIECES, DIRTY_PIECES, LAGGING_PIECES, OPERATION_BYTES, PARALLEL_SYNC_LOGS, RANGES_PER_PIECE, URGENT_PIECES,
+    WRITE_BACK_PASSES,
 };
 use crate::log::LogHandle;
 use crate::parallel::map_in_parallel;
@@ -36,7 +37,7 @@ impl Store {
         let allowed = unflushed_bytes + DIRTY_PIECES * piece_bytes;
         let mut logs = Vec::new();
         if self.unsynced_bytes() > allowed {
-            logs = self.dirty_logs(least_bytes.min(piece_bytes));
+            logs = self.dirty_logs(least_bytes.clamp(piece_bytes / RANGES_PER_PIECE, piece_bytes));
         }
         let dirty_bytes: u64 = logs.iter().map(|(bytes, _)| bytes).sum();
         self.is_write_back_behind.store(dirty_bytes > allowed + BEHIND_PIECES * piece_bytes, Ordering::Relaxed);
