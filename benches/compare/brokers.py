@@ -70,11 +70,14 @@ class Process(Broker):
     """A program of this project, which prints a line when it is ready."""
 
     processes: tuple[subprocess.Popen, ...] = ()
+    # Replaces the number that follows from the cores.
+    workers: int | None = None
 
     def launch(self, commands):
+        environment = os.environ | ({"TOKIO_WORKER_THREADS": str(self.workers)} if self.workers else {})
         path = DATA / f"{self.name}.log"
         with open(path, "ab") as log:
-            self.processes = tuple(subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log) for command in commands)
+            self.processes = tuple(subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log, env=environment) for command in commands)
         self.ready_lines = []
         for process in self.processes:
             assert process.stdout

@@ -26,12 +26,14 @@ FLUSHES = 200
 
 
 @contextlib.contextmanager
-def proxies(broker: Highwater, delay_us: int = DELAY_US) -> Iterator[None]:
+def proxies(broker: Highwater, delay_us: int = DELAY_US, mbit: int | None = None) -> Iterator[None]:
     """Starts a proxy for each node, and one more to measure the round trip."""
     broker.has_proxies = True
     with contextlib.ExitStack() as running:
         for node in range(1, broker.nodes + 2):
             command = [Build.program("delay"), "proxy", broker.proxy_address(node), broker.peer_address(node), "--microseconds", str(delay_us)]
+            if mbit:
+                command += ["--mbit", str(mbit)]
             proxy = running.enter_context(subprocess.Popen(command, stdout=subprocess.PIPE))
             running.callback(proxy.kill)
             if not (proxy.stdout and proxy.stdout.readline()):

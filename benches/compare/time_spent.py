@@ -26,16 +26,24 @@ KINDS = {
 
 
 @contextlib.contextmanager
-def printed(name: str, pids: list[int]) -> Iterator[None]:
-    """Prints the shares of the host's time, and then those of the broker's time by thread. `pids` are the broker's processes."""
+def sampled() -> Iterator[list[str]]:
+    """Yields a list that has the samples afterwards."""
+    samples: list[str] = []
     command = ["perf", "record", "--quiet", "--all-cpus", "-g", "-e", "cpu-clock", "-F", "500", "-o", str(SAMPLES)]
     with subprocess.Popen(command) as perf:
         try:
-            yield
+            yield samples
         finally:
             perf.send_signal(signal.SIGINT)
     command = ["perf", "script", "-i", str(SAMPLES), "--no-inline", "-F", "comm,pid,ip,sym"]
-    samples = subprocess.run(command, check=True, capture_output=True, text=True).stdout.strip().split("\n\n")
+    samples += subprocess.run(command, check=True, capture_output=True, text=True).stdout.strip().split("\n\n")
+
+
+@contextlib.contextmanager
+def printed(name: str, pids: list[int]) -> Iterator[None]:
+    """Prints the shares of the host's time, and then those of the broker's time by thread. `pids` are the broker's processes."""
+    with sampled() as samples:
+        yield
     kinds = [kind(sample, pids) for sample in samples]
     print(f"  {name}: {shares(kinds, len(samples))}", flush=True)
 

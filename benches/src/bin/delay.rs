@@ -5,6 +5,7 @@
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::num::NonZero;
 use std::process::ExitCode;
 use std::sync::mpsc::{Receiver, sync_channel};
 use std::thread;
@@ -30,6 +31,9 @@ enum Command {
         /// Delay each direction by this much.
         #[arg(long)]
         microseconds: u64,
+        /// Limit each connection to this many Mbit/s, as a cloud limits each flow.
+        #[arg(long)]
+        mbit: Option<NonZero<u64>>,
     },
     /// Send messages to a proxy and echo them at its target; print a JSON line with the median.
     RoundTrip {
@@ -40,14 +44,23 @@ enum Command {
     },
 }
 
+/// What the proxy does to each direction of a connection.
+#[derive(Clone, Copy)]
+struct Link {
+    delay: Duration,
+    mbit: Option<NonZero<u64>>,
+}
+
 fn main() -> ExitCode {
     report(match Command::parse() {
-        Command::Proxy { address, target, microseconds } => proxy(address, target, Duration::from_micros(microseconds)),
+        Command::Proxy { address, target, microseconds, mbit } => {
+            proxy(address, target, Link { delay: Duration::from_micros(microseconds), mbit })
+        }
         Command::RoundTrip { proxy, target, messages } => round_trip(proxy, target, messages),
     })
 }
 
-fn proxy(address: SocketAddr, target: SocketAddr, delay: Duration) -> Result<Value, Failure> {
+fn proxy(address: SocketAddr, target: SocketAddr, link: Link) -> Result<Value, Failure> {
     // By default, the kernel may end a sleep 50 µs late. New threads inherit this setting.
     std::fs::write("/proc/self/timerslack_ns", "1")?;
     let listener = TcpListener::bind(address)?;
@@ -58,8 +71,8 @@ fn proxy(address: SocketAddr, target: SocketAddr, delay: Duration) -> Result<Val
         // The target may not have started yet. The client sees a closed connection, and tries again.
         let Ok(server) = TcpStream::connect(target) else { continue };
         let server = tune(server)?;
-        forward(client.try_clone()?, server.try_clone()?, delay);
-        forward(server, client, delay);
+        forward(client.try_clone()?, server.try_clone()?, link);
+        forward(server, client, link);
     }
 }
 
@@ -71,13 +84,16 @@ fn tune(stream: TcpStream) -> Result<TcpStream, Failure> {
 }
 
 /// Starts the two threads of one direction.
-fn forward(mut from: TcpStream, to: TcpStream, delay: Duration) {
+fn forward(mut from: TcpStream, to: TcpStream, link: Link) {
     let (sender, receiver) = sync_channel(DELAYED_READS);
     thread::spawn(move || write_when_due(&receiver, to));
     thread::spawn(move || {
         let mut buffer = vec![0; READ_BYTES];
+        let mut sent_at = Instant::now();
         while let Ok(length @ 1..) = from.read(&mut buffer) {
-            if sender.send((Instant::now() + delay, buffer[..length].to_vec())).is_err() {
+            let sending_ns = link.mbit.map_or(0, |mbit| length as u64 * 8000 / mbit);
+            sent_at = sent_at.max(Instant::now()) + Duration::from_nanos(sending_ns);
+            if sender.send((sent_at + link.delay, buffer[..length].to_vec())).is_err() {
                 break;
             }
         }
