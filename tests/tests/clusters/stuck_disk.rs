@@ -49,7 +49,7 @@ fn a_node_with_a_frozen_disk_sends_its_clients_to_the_others_and_comes_back() {
     assert!(cluster.operate(&["consume", "orders", "-e", "-f", "%v,"]).starts_with("before,during,after,"));
 }
 
-/// Its disk was known to be slow after 1.5 s, but a blocked write kept the leadership and the client there for 8 s.
+/// Its disk was known to be slow after 1.5 s, but a blocked write kept the leadership there, or a request to the former leader.
 #[test]
 fn a_blocked_leader_is_replaced_once_the_other_disks_prove_faster() {
     if skips(Size::Full, "root and loop devices") {
@@ -85,5 +85,5 @@ fn a_blocked_leader_is_replaced_once_the_other_disks_prove_faster() {
     let _frozen = cluster.disk(stuck).freeze();
     wait_for_records();
     let log = cluster.process(stuck).log();
-    assert!(log.iter().any(|line| line.contains("keeps this node from handing over")), "{log:?}");
+    assert!(!log.iter().any(|line| line.contains(" is stuck")), "a client has waited for 10 s: {log:?}");
 }

@@ -126,6 +126,8 @@ pub struct Replica<M: Machine> {
     pub(crate) is_controller: bool,
     /// It belongs to the controller or to a coordinator.
     is_internal: bool,
+    /// See [`Self::is_offline`].
+    is_offline: AtomicBool,
     /// See [`Self::has_backlog`].
     has_backlog: AtomicBool,
     /// Acknowledged records that were only in the page cache are lost, as the start found.
@@ -271,6 +273,7 @@ impl<M: Machine> Replica<M> {
         Arc::new_cyclic(|this| Self {
             this: Weak::clone(this),
             is_internal: is_controller || is_internal(&key.topic),
+            is_offline: AtomicBool::new(false),
             has_backlog: AtomicBool::new(false),
             key,
             raft_id,

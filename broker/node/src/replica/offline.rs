@@ -2,6 +2,7 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Weak;
+use std::sync::atomic::Ordering;
 
 use highwater_core::machine::Machine;
 use highwater_storage::error::StorageError;
@@ -15,6 +16,11 @@ use crate::replica::held::HeldBatches;
 use crate::replica::{Inner, Replica, panic_text};
 
 impl<M: Machine> Replica<M> {
+    /// Whether it has stopped for good. This takes no lock, so that a follower that waits for its disk can send clients on.
+    pub fn is_offline(&self) -> bool {
+        self.is_offline.load(Ordering::Acquire)
+    }
+
     /// Runs `act`. A panic takes this replica offline.
     pub(super) fn catch_panic<T>(
         &self,
@@ -44,6 +50,7 @@ impl<M: Machine> Replica<M> {
 
     /// Stops this replica permanently, and rejects everything that waits for it.
     pub(crate) fn go_offline(&self, inner: &mut Inner<M>, rejection: Rejection, outbox: &mut dyn Outbox) {
+        self.is_offline.store(true, Ordering::Release);
         // The view goes first, so that the fetches which are woken below find that the replica no longer serves.
         if self.is_controller {
             // The image stays visible. Without it no topic would exist, and clients would give up theirs.

@@ -46,6 +46,8 @@ pub trait Partition: Send + Sync {
     fn manifest(&self) -> Option<Arc<Manifest>>;
     /// The fetches that wait at this replica.
     fn waiters(&self) -> &FetchWaiters;
+    /// See [`Replica::is_offline`].
+    fn is_offline(&self) -> bool;
     /// The state of this replica, for operators.
     fn state(self: Arc<Self>) -> ReplicaState;
     /// Handles a read error: see [`Replica::read_failed`].
@@ -82,7 +84,7 @@ impl<M: Machine<View = View>> Partition for Replica<M> {
     }
 
     fn takes_requests(self: Arc<Self>) -> bool {
-        self.with_lock(|inner| inner.why_not_deciding().is_none())
+        self.published.is_serving() && self.with_lock(|inner| inner.why_not_deciding().is_none())
     }
 
     fn committed(&self) -> Option<View> {
@@ -115,6 +117,10 @@ impl<M: Machine<View = View>> Partition for Replica<M> {
 
     fn waiters(&self) -> &FetchWaiters {
         self.waiters()
+    }
+
+    fn is_offline(&self) -> bool {
+        self.is_offline()
     }
 
     fn state(self: Arc<Self>) -> ReplicaState {

@@ -13,6 +13,7 @@ use raft::StateRole;
 use raft::eraftpb::{Entry as RaftEntry, Message, MessageType};
 
 use crate::base::clock::Clock;
+use crate::base::ids::node_of;
 use crate::base::outbox::Outbox;
 use crate::error::Rejection;
 use crate::peer::effects::PendingEffect;
@@ -46,6 +47,13 @@ impl<M: Machine> Replica<M> {
         clock: Clock,
         outbox: &mut dyn Outbox,
     ) -> Reply<M::Reply> {
+        // A follower may wait for its disk for seconds, and would only reject the request then.
+        if !self.published.is_serving() && self.is_blocked() {
+            let leader = self.context().leaders.of(self.key().topic_id, self.key().partition);
+            if let Some(leader) = leader.filter(|leader| leader.node_id != node_of(self.raft_id())) {
+                return Reply::rejected(Rejection::NotLeader { epoch: leader.epoch });
+            }
+        }
         self.step(hold, outbox, |replica, inner, outbox| {
             let (token, reply) = inner.replies.register();
             replica.begin_term_if_elected(inner, clock, outbox);

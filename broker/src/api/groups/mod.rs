@@ -54,16 +54,14 @@ pub(super) fn submit_to<M: Machine>(
         let topic = coordinator.key().topic_id;
         let partition = coordinator.key().partition;
         let leader = context.shell.node.leader(topic, partition).map(|leader| leader.node_id);
-        return Err(match coordinator.state().offline {
-            Some(_) => ErrorCode::CoordinatorNotAvailable,
-            None if leader.is_some_and(|leader| leader != context.shell.node.identity().node_id) => {
-                ErrorCode::NotCoordinator
-            }
+        return Err(match leader {
+            _ if coordinator.is_offline() => ErrorCode::CoordinatorNotAvailable,
+            Some(leader) if leader != context.shell.node.identity().node_id => ErrorCode::NotCoordinator,
             // Without a majority, the coordinator cannot load, and clients should not wait for it.
-            None if !has_majority(&context.shell, &context.shell.image(), topic, partition) => {
+            _ if !has_majority(&context.shell, &context.shell.image(), topic, partition) => {
                 ErrorCode::CoordinatorNotAvailable
             }
-            None => ErrorCode::CoordinatorLoadInProgress,
+            _ => ErrorCode::CoordinatorLoadInProgress,
         });
     }
     Ok(coordinator.submit(request, context.shell.clock(), actions))

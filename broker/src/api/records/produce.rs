@@ -429,7 +429,15 @@ fn prepare_partition(
         .map_err(|code| ProduceError::plain(code, unavailable_message(target, code)))?;
     options.acks.clone().map_err(ProduceError::from)?;
 
-    let log_start = replica.serving().map_or(-1, |serving| serving.view.log_start.0);
+    let log_start = match replica.serving() {
+        Some(serving) => serving.view.log_start.0,
+        // The replica says why.
+        None if replica.is_offline() => -1,
+        // The steps below take its lock, which a follower holds while it waits for the disk.
+        None => {
+            return Err(ProduceError::plain(ErrorCode::NotLeaderOrFollower, "this replica does not lead".to_owned()));
+        }
+    };
     if let Some(reason) = shell.node.why_no_room(replica.key()) {
         let records = AppendRecords::DiskFull(reason);
         return Ok(PartitionAppend {

@@ -41,7 +41,7 @@ pub(super) fn readable_view(
         (Some(leader), Some(view)) if options.rack.is_some() && keeps_up(shell, key, shell.node.identity().node_id) => {
             Ok(ReadableView { view, epoch: leader.epoch, is_led: false })
         }
-        _ if Arc::clone(partition).state().offline.is_some() => Err(ErrorCode::KafkaStorageError),
+        _ if partition.is_offline() => Err(ErrorCode::KafkaStorageError),
         _ => Err(ErrorCode::NotLeaderOrFollower),
     }
 }
