@@ -42,7 +42,8 @@ pub(crate) fn current(shell: &Shell) -> Vec<String> {
     }
     if shell.node.is_set_aside(config.node_id) {
         warnings.push(
-            "leaves its leaderships to other nodes because of a slow disk or a broken link: it gets them back once it has \
+            "leaves its leaderships to other nodes because of a slow disk or a broken link, as far as it has working links with \
+             them: it gets them back once it has \
              been well for a while"
                 .to_owned(),
         );
