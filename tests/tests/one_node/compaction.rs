@@ -187,3 +187,30 @@ fn a_merged_segment_that_comes_back_is_no_part_of_the_log() {
     while after.read(&mut wire) > 0 {}
     assert_eq!(after.newest, expected);
 }
+
+/// Once the last tombstone of a quiet topic was gone, consumers waited below the end for ever.
+#[test]
+fn a_consumer_reaches_the_end_after_the_last_records_are_removed() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let process = Process::start(&Start { dir: dir.path(), settings: SETTINGS, kafka: any_port() });
+    let mut wire = Wire::connect(process.kafka()).expect("connects");
+    let configs = [("cleanup.policy", "compact"), ("max.compaction.lag.ms", "1"), ("delete.retention.ms", "1")];
+    calls::create_topic(&mut wire, "t", 1, &configs).expect("answers").expect("creates");
+    let write = |wire: &mut Wire, key, value| {
+        let mut batch = BatchBuilder::new(Compression::None);
+        batch.push(&Record::new(Some(key), value, 1_000));
+        assert_eq!(calls::produce(wire, "t", 0, -1, batch.build().expect("a batch")).expect("answers").error_code, 0);
+    };
+    let counts_and_ends = |wire: &mut Wire| -> Vec<(i32, i64)> {
+        let batches = calls::batches(wire, "t", 0, 0).expect("reads");
+        batches.iter().map(|batch| (batch.header.count, batch.header.next_offset().0)).collect()
+    };
+
+    write(&mut wire, "kept", Some("value"));
+    write(&mut wire, "deleted", Some("value"));
+    write(&mut wire, "deleted", None);
+    wait::until("an empty batch leads to the end", DEADLINE, || counts_and_ends(&mut wire) == [(1, 1), (0, 3)]);
+
+    write(&mut wire, "later", Some("value"));
+    assert_eq!(counts_and_ends(&mut wire), [(1, 1), (1, 4)]);
+}

@@ -3,6 +3,7 @@
 //! Version 7 added fetch sessions (KIP-227), version 11 reading from followers (KIP-392), version 13 topic ids. The
 //! first batch is always returned whole, however large, so that a consumer never gets stuck.
 
+mod compacted_end;
 mod follower;
 
 use std::pin::pin;
@@ -454,6 +455,11 @@ fn find_records(
     }
     let party = rights.context.party(&partition.key().topic);
     let Some(records) = shell.reads.find(party, partition, from..below, max_bytes, is_first, options.isolation)? else {
+        // Behind other records, the next batch is usually just too large. The empty one does not end the wait of the fetch, so a
+        // client that cannot skip it does not spin.
+        if is_first && let Some(batch) = compacted_end::empty_last_batch(partition.reader(), from..below) {
+            data.records = Some(Payload::Bytes(batch));
+        }
         return Ok(None);
     };
     if options.isolation == Isolation::ReadCommitted {
