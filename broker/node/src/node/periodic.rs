@@ -14,8 +14,7 @@ use crate::base::ids::{PartitionId, node_of};
 use crate::base::outbox::Outbox;
 use crate::context::OfflineReplica;
 use crate::limits::{
-    CAUGHT_UP_TICKS, FENCE_MS, LEADER_BALANCE_MS, LEADERS_MOVED_AT_A_TIME, PERIODIC_TASKS_MS, REPLACE_AFTER_MS,
-    REPORT_OFFLINE_MS,
+    FENCE_MS, LEADER_BALANCE_MS, LEADERS_MOVED_AT_A_TIME, PERIODIC_TASKS_MS, REPLACE_AFTER_MS, REPORT_OFFLINE_MS,
 };
 use crate::node::Node;
 use crate::node::copy_rates::NewReplicas;
@@ -209,7 +208,7 @@ impl Node {
                 && heartbeats.is_stable(preferred.node_id)
                 && !heartbeats.was_full_lately(preferred.node_id)
                 && !self.is_set_aside(preferred.node_id)
-                && !self.is_catching_up(preferred.node_id)
+                && !self.context.peers.is_catching_up(preferred.node_id)
                 && partition.nodes().all(|other| !self.is_alive(other) || self.has_link(preferred.node_id, other))
                 && led.transfer_leadership_to(preferred.raft_id, outbox)
             {
@@ -219,10 +218,6 @@ impl Node {
                 break;
             }
         }
-    }
-
-    fn is_catching_up(&self, node_id: i32) -> bool {
-        self.peer_queue(node_id).is_some_and(|queue| queue.window.was_catching_up(CAUGHT_UP_TICKS))
     }
 
     fn has_link(&self, one: i32, other: i32) -> bool {

@@ -9,7 +9,7 @@ use raft::eraftpb::MessageType;
 
 use crate::base::ids::PartitionId;
 use crate::base::outbox::Outbox;
-use crate::limits::PEER_QUEUE_BYTES;
+use crate::limits::{CAUGHT_UP_TICKS, PEER_QUEUE_BYTES};
 use crate::peer::frame::{Frame, PeerMessage};
 use crate::peer::link::{Arrivals, LinkWatch};
 use crate::peer::window::Window;
@@ -152,6 +152,11 @@ impl PeerQueues {
     /// Returns the queue to a node, if it is a peer.
     pub(crate) fn queue_to(&self, node_id: i32) -> Option<Arc<PeerQueue>> {
         self.0.read().get(&node_id).cloned()
+    }
+
+    /// Whether a node has lately been sent old entries. They keep its disk busy, so it would lead slowly.
+    pub(crate) fn is_catching_up(&self, node_id: i32) -> bool {
+        self.queue_to(node_id).is_some_and(|queue| queue.window.was_catching_up(CAUGHT_UP_TICKS))
     }
 
     /// The nodes that have a queue.

@@ -123,7 +123,7 @@ impl Window {
         state.tick += 1;
         state.confirmed.push_front(0);
         state.confirmed.truncate(PEER_WINDOW_TICKS + state.round_trip_ticks);
-        if state.in_flight[Priority::CatchUp as usize] > 0 {
+        if state.in_flight[Priority::CatchUp as usize..].iter().any(|bytes| *bytes > 0) {
             state.caught_up_at_tick = Some(state.tick);
         }
     }
@@ -132,7 +132,7 @@ impl Window {
         bytes <= self.least_bytes / SMALL_SHARE
     }
 
-    /// Whether the node has been catching up within so many ticks.
+    /// Whether the node has been catching up, or filling new replicas, within so many ticks.
     pub(crate) fn was_catching_up(&self, ticks: usize) -> bool {
         let state = self.state.lock();
         state.caught_up_at_tick.is_some_and(|tick| state.tick <= tick + ticks)
@@ -262,6 +262,17 @@ mod tests {
         assert_eq!(fill(&window, Priority::CatchUp, 50).len(), 2);
         assert_eq!(fill(&window, Priority::Move, 1_000_000).len(), 1);
         assert_eq!(fill(&window, Priority::Internal, 50).len(), 16);
+    }
+
+    /// A new node got leaderships while moves still kept its disk busy, and small writes then waited for a second.
+    #[test]
+    fn a_node_that_fills_new_replicas_counts_as_catching_up() {
+        for (priority, expected) in [(Priority::InSync, false), (Priority::CatchUp, true), (Priority::Move, true)] {
+            let window = Arc::new(Window::new(800));
+            let _credit = window.take(priority, 50);
+            window.tick(Priority::Move);
+            assert_eq!(window.was_catching_up(1), expected);
+        }
     }
 
     /// Returns the MB of the last of 20 s on a link, and the ms that its last message took.
