@@ -135,6 +135,8 @@ pub struct Replica<M: Machine> {
     pub(crate) published: PublishedView<M::View>,
     /// The machine's manifest, for readers without the lock.
     manifest: RwLock<Option<Arc<Manifest>>>,
+    /// The topic's configuration, for requests that do not hold the lock yet.
+    config: RwLock<Arc<TopicConfig>>,
     /// See [`Self::acknowledged_end`].
     acknowledged_end: AtomicI64,
     waiters: FetchWaiters,
@@ -279,6 +281,7 @@ impl<M: Machine> Replica<M> {
             raft_id,
             log,
             reader,
+            config: RwLock::new(Arc::clone(&inner.config)),
             inner: Mutex::new(inner),
             was_blocked: AtomicBool::new(false),
             mailbox: FlushMailbox::default(),
@@ -385,6 +388,7 @@ impl<M: Machine> Replica<M> {
     /// Sets the topic's configuration and the cluster's state. Returns whether the machine needs a command for that.
     pub(crate) fn configure(self: &Arc<Self>, config: Arc<TopicConfig>, cluster: Arc<Cluster>) -> bool {
         self.with_lock(|inner| {
+            *self.config.write() = Arc::clone(&config);
             inner.config = config;
             inner.cluster = cluster;
             inner.machine.needs_update(&inner.config)
@@ -393,7 +397,7 @@ impl<M: Machine> Replica<M> {
 
     /// The topic's configuration.
     pub fn config(self: &Arc<Self>) -> Arc<TopicConfig> {
-        self.with_lock(|inner| Arc::clone(&inner.config))
+        Arc::clone(&self.config.read())
     }
 
     /// Queues everything that is not durable yet, for a clean stop: the commit index, which otherwise goes along with

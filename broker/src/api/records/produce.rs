@@ -433,7 +433,7 @@ fn prepare_partition(
         Some(serving) => serving.view.log_start.0,
         // The replica says why.
         None if replica.is_offline() => -1,
-        // The steps below take its lock, which a follower holds while it waits for the disk.
+        // A follower may hold its lock for seconds while it waits for the disk.
         None => {
             return Err(ProduceError::plain(ErrorCode::NotLeaderOrFollower, "this replica does not lead".to_owned()));
         }
