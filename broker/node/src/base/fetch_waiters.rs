@@ -93,7 +93,7 @@ impl FetchWaiters {
         waiting.consumer_ticks = CONSUMER_TICKS;
     }
 
-    /// Whether a fetch has begun to wait within the last ticks of the replica.
+    /// Whether a fetch has waited here recently.
     pub(crate) fn was_used_lately(&self) -> bool {
         self.0.lock().consumer_ticks > 0
     }
