@@ -4,15 +4,21 @@ import contextlib
 import os
 import subprocess
 import sys
+import time
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 import memory
+import threads
 from brokers import FLUSHED_KAFKA, Before, Ceiling, Highwater, Kafka
 from case import Case, Figures, Results
 
 # The default heap of Kafka. The page cache has the same size with any number of its nodes.
 KAFKA_GIB = 1
+# A JVM is warm once its compilers take less than this share of a core.
+WARM_COMPILER_SHARE = 0.05
+# How long a JVM that is not warm after its first run gets further ones, as a multiple of `--seconds`.
+LONGEST_WARM_UP = 20
 
 
 class Options(NamedTuple):
@@ -97,7 +103,20 @@ class Rounds:
         broker.seconds = self.options.seconds * (self.case.kafka_warm_up if broker.name == Kafka.name else self.case.warm_up)
         broker.is_profiled = False
         self.case.run(broker)
-        broker.seconds, broker.is_profiled = self.options.seconds, self.options.is_profiled
+        broker.seconds = self.options.seconds
+        if broker.name == Kafka.name:
+            self.run_until_compiled(broker)
+        broker.is_profiled = self.options.is_profiled
+
+    def run_until_compiled(self, broker: Kafka) -> None:
+        deadline = time.monotonic() + self.options.seconds * LONGEST_WARM_UP
+        share = 1.0
+        while share >= WARM_COMPILER_SHARE and time.monotonic() < deadline:
+            begun = time.monotonic()
+            with threads.timed(broker.pids) as used:
+                self.case.run(broker)
+            share = sum(seconds for name, seconds in used.items() if "Compiler" in name) / (time.monotonic() - begun)
+        print(f"  {self.case.title} {broker.name}: its compilers took {share:.1%} of a core at the end of the warm-up", file=sys.stderr)
 
     def fill_cache(self) -> None:
         if self.case.fills_cache and not self.case.starts_itself:
