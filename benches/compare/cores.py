@@ -1,15 +1,14 @@
 """Cases that show on a small host which parts of a node would keep it from using a large one. Two of them need `perf` and root."""
 
-import collections
 import contextlib
 import functools
 import json
-import pathlib
 import signal
 import subprocess
 from collections.abc import Iterator
 
 import delay
+import threads
 import time_spent
 from brokers import DATA, Highwater
 from case import CPU, MB_S, P50, P99, Case, Figures, fixed, relative
@@ -17,6 +16,8 @@ from load import measured, producers, run, single_records, topic
 
 PARTITIONS = 48
 FLOW_MBIT = 100
+# A node with eight workers has this many connections from producers, from leaders, and to followers. Those of a kind share its work.
+CONNECTIONS_OF_A_KIND = 8
 COUNTS = DATA / "perf.csv"
 # Parts of the names of the functions in which a thread waits for a lock, or wakes one that does.
 LOCK_WAITS = ("lock_slow", "lock_shared_slow", "lock_exclusive_slow", "lock_contended")
@@ -24,6 +25,9 @@ LOCK_WAITS = ("lock_slow", "lock_shared_slow", "lock_exclusive_slow", "lock_cont
 FLUSHER = ("flusher_percent", "flusher, % of the nodes' time", 1, False)
 TICKER = ("ticker_percent", "ticker, %", 1, False)
 WORKERS = ("workers_percent", "all workers, %", 1, True)
+CONNECTION = ("connection_percent", "one connection, at most %", 1, False)
+USABLE_CORES = ("usable_cores", "cores that keep the busiest of these busy", 1, True)
+HIGHEST_RATE = ("highest_gb_per_second", "GB/s with that many cores", 1, True)
 CALLS = ("system_calls", "system calls for a batch", 1, False)
 WAKEUPS = ("wakeups", "wake-ups for a batch", 1, False)
 LOCKS = ("locks_percent", "waits for all locks, % of the nodes' samples", 2, False)
@@ -42,28 +46,17 @@ def narrow_flows(broker: Highwater) -> Iterator[None]:
         yield
 
 
-def thread_seconds(broker: Highwater) -> dict[tuple[str, str], float]:
-    """Returns the processor time of each thread so far, by its name and its id."""
-    seconds = {}
-    for pid in broker.pids:
-        for thread in pathlib.Path(f"/proc/{pid}/task").iterdir():
-            # The thread may just have ended.
-            with contextlib.suppress(OSError):
-                name = (thread / "comm").read_text().strip()
-                seconds[name, thread.name] = int((thread / "schedstat").read_text().split()[0]) / 1e9
-    return seconds
-
-
 def thread_shares(broker: Highwater, partitions: int) -> Figures:
     topic(broker, partitions)
-    before = thread_seconds(broker)
-    found: Figures = measured(broker, lambda: producers(broker, partitions, broker.seconds))
+    with threads.timed(broker.pids) as used:
+        found: Figures = measured(broker, lambda: producers(broker, partitions, broker.seconds))
 
-    used: dict[str, float] = collections.defaultdict(float)
-    for (name, thread), seconds in thread_seconds(broker).items():
-        used[name] += seconds - before.get((name, thread), 0)
     total = found[CPU[0]] * found["bytes"] / 1e9
-    return found | {row[0]: 100 * used[name] / total for row, name in THREAD_NAMES.items()}
+    found |= {row[0]: 100 * used[name] / total for row, name in THREAD_NAMES.items()}
+    found[CONNECTION[0]] = found[WORKERS[0]] / CONNECTIONS_OF_A_KIND
+    found[USABLE_CORES[0]] = 100 / max(found[row[0]] for row in (FLUSHER, TICKER, CONNECTION))
+    found[HIGHEST_RATE[0]] = found[USABLE_CORES[0]] * broker.nodes / found[CPU[0]]
+    return found
 
 
 def calls_for_a_batch(broker: Highwater) -> Figures:
@@ -104,11 +97,15 @@ def lock_waits(broker: Highwater) -> Figures:
 
 three_nodes = functools.partial(Case, nodes=3, has_rival=False, has_before=True, keeps_servers=True, warm_up=1)
 eight_workers = functools.partial(workers, count=8)
-CASES = [
+SHARES = [MB_S, CPU, *THREAD_NAMES, CONNECTION, USABLE_CORES, HIGHEST_RATE]
+# The figures of "Beyond two cores" in docs/operate/sizing.md.
+SIZING = [
     three_nodes("cores: 48 partitions, 8 workers", "defaults", functools.partial(thread_shares, partitions=PARTITIONS),
-                [MB_S, CPU, *THREAD_NAMES], surroundings=eight_workers, goals=(fixed(FLUSHER, 10), relative(CPU, 0.8, "before"))),
+                SHARES, surroundings=eight_workers, goals=(fixed(FLUSHER, 10), relative(CPU, 0.8, "before"))),
     three_nodes("cores: 2,000 partitions, 8 workers", "defaults", functools.partial(thread_shares, partitions=2000),
-                [MB_S, CPU, *THREAD_NAMES], surroundings=eight_workers, goals=(fixed(TICKER, 10),)),
+                SHARES, surroundings=eight_workers, goals=(fixed(TICKER, 10),)),
+]  # fmt: skip
+CASES = [
     three_nodes("cores: 32 workers", "defaults", lock_waits,
                 [MB_S, LOCKS], surroundings=functools.partial(workers, count=32), goals=(fixed(LOCKS, 2),)),
     three_nodes(f"cores: one leader, flows of {FLOW_MBIT} Mbit/s, 8 workers", "defaults", one_leader,

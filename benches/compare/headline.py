@@ -1,8 +1,9 @@
-"""The cases that run by default: those of docs/reference/benchmarks.md."""
+"""The cases of docs/reference/benchmarks.md."""
 
 import functools
 import statistics
 
+import bad_days
 import java_clients
 import many_clients
 import one_node
@@ -74,6 +75,7 @@ REPLICATED = Case(
 CASES = [
     # Before memory gets scarce: the disk of a virtual machine stalls while it gives freed pages back to its host.
     many_clients.PARTITIONS,
+    *bad_days.CASES,
     *java_clients.CASES,
     *slow_disk.CASES,
     REPLICATED,
