@@ -5,7 +5,7 @@ use highwater_core::controller::backup::SavedTopic;
 use highwater_core::controller::bucket::DeletedTopic;
 use highwater_core::controller::topics::is_internal;
 use highwater_node::bucket::BucketError;
-use highwater_node::tiering::{Contents, RestorePoint, read_owner};
+use highwater_node::tiering::{Contents, Folder, RestorePoint, read_owner};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::restore_backup_response::BackedUpCluster;
 use uuid::Uuid;
@@ -18,6 +18,8 @@ use super::{Rejection, Restore, bucket_failed};
 
 /// How many backups a listing has in memory at a time.
 const READ_AT_ONCE: usize = 4;
+/// How many partitions of each deleted topic it looks at.
+const SAMPLED_PARTITIONS: usize = 8;
 
 /// What a listing says about a cluster.
 #[derive(Clone, Copy)]
@@ -85,7 +87,7 @@ impl Restore {
 
     /// Returns the clusters in the bucket, the newest backup first, and the deleted topics of this cluster that have objects.
     pub(crate) async fn list(&self) -> Result<(Vec<BackedUpCluster>, Report), Rejection> {
-        let folders = self.bucket.list_folders().await.map_err(bucket_failed)?;
+        let folders = self.bucket.list_folders("").await.map_err(bucket_failed)?;
         let mut ids: Vec<Uuid> = folders.iter().filter_map(|name| Uuid::try_parse(name).ok()).collect();
         let mut report = Report::default();
         let unread = ids.split_off(ids.len().min(LISTED_BACKUPS));
@@ -170,13 +172,23 @@ impl Restore {
         Ok(())
     }
 
-    /// Returns the time from which on each partition of a topic that has a dated manifest has a backup. That is 0 if none has one,
-    /// and `None` if the topic has no objects.
+    /// Returns the time from which on the first partitions of a topic have a backup. That is 0 if no manifest has a time, and `None`
+    /// if there is nothing to restore.
     async fn first_backup(&self, source: TopicSource) -> Result<Option<i64>, BucketError> {
         for cluster_id in source.cluster_ids {
-            let partitions = Contents::list_topic(&*self.bucket, cluster_id, source.topic_id).await?;
-            let firsts = partitions.iter().map(|contents| contents.manifests.first().map_or(0, |name| name.time_ms));
-            if let Some(time_ms) = firsts.max() {
+            let mut times = Vec::new();
+            for folder in Folder::of_topic(&*self.bucket, cluster_id, source.topic_id).await? {
+                let contents = Contents::list(&*self.bucket, folder).await?;
+                match contents.manifests.first() {
+                    Some(first) => times.push(first.time_ms),
+                    None if contents.keys.contains(&folder.plan_key()) => times.push(0),
+                    None => {}
+                }
+                if times.len() == SAMPLED_PARTITIONS {
+                    break;
+                }
+            }
+            if let Some(time_ms) = times.into_iter().max() {
                 return Ok(Some(time_ms));
             }
         }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use highwater_node::bucket::BucketError;
-use highwater_node::tiering::{BackupName, Contents, Holder, Marker, SavedManifest};
+use highwater_node::tiering::{BackupName, Contents, Folder, Holder, Marker, SavedManifest};
 use uuid::Uuid;
 
 use super::kept::owned_clusters;
@@ -14,10 +14,8 @@ use super::{Rejection, Restore, bucket_failed};
 /// What becomes of the manifests of a topic.
 #[derive(Default)]
 struct Erasure {
-    keys: Vec<String>,
-    /// The holds on them.
-    holds: Vec<String>,
-    /// The markers of the holds on those keys, and of all other holds.
+    deleted: usize,
+    /// The markers of the holds on the deleted ones, and of all other holds.
     ended: BTreeSet<Marker>,
     remaining: BTreeSet<Marker>,
     /// Why some stay although they are old enough.
@@ -36,8 +34,8 @@ impl Restore {
 
         let mut erasure = Erasure::default();
         for cluster_id in owned_clusters(&self.shell) {
-            for contents in Contents::list_topic(&*self.bucket, cluster_id, topic_id).await.map_err(bucket_failed)? {
-                self.plan_erasure(&contents, before_ms, &mut erasure).await.map_err(bucket_failed)?;
+            for folder in Folder::of_topic(&*self.bucket, cluster_id, topic_id).await.map_err(bucket_failed)? {
+                self.erase_in(folder, before_ms, &mut erasure).await.map_err(bucket_failed)?;
             }
         }
         for origin in self.shell.node.bucket_status().foreign_origins {
@@ -50,7 +48,7 @@ impl Restore {
             format!(
                 "{} backups of its partitions are from before {}, and are deleted. Their records leave the bucket after \
                  remote.delete.delay.ms, unless a later backup has the same objects",
-                erasure.keys.len(),
+                erasure.deleted,
                 time(before_ms)
             ),
         );
@@ -61,20 +59,16 @@ impl Restore {
         let message = "These left histories lose the topic. They have the only copy of some of its records";
         report.warn_about("histories", message, histories.collect::<BTreeSet<_>>());
         report.warn_about("not_deleted", "These backups stay", erasure.exceptions);
-        if !self.is_dry_run && !erasure.keys.is_empty() {
-            self.bucket.delete([erasure.holds, erasure.keys].concat()).await.map_err(bucket_failed)?;
+        if !self.is_dry_run {
             self.delete_markers(&Vec::from_iter(&erasure.ended - &erasure.remaining)).await?;
         }
         Ok(report)
     }
 
-    async fn plan_erasure(
-        &self,
-        contents: &Contents,
-        before_ms: i64,
-        erasure: &mut Erasure,
-    ) -> Result<(), BucketError> {
-        let folder = contents.folder;
+    async fn erase_in(&self, folder: Folder, before_ms: i64, erasure: &mut Erasure) -> Result<(), BucketError> {
+        let contents = &Contents::list(&*self.bucket, folder).await?;
+        let mut keys = Vec::new();
+        let mut holds = Vec::new();
         for &name in &contents.manifests {
             let mut is_deleted = self.time_of(contents, name).await? < before_ms;
             if is_deleted && let Some(exception) = self.exception(contents, name).await? {
@@ -82,19 +76,24 @@ impl Restore {
                 is_deleted = false;
             }
             if is_deleted {
-                erasure.keys.push(folder.manifest_key(name));
+                keys.push(folder.manifest_key(name));
             }
             for &(_, holder) in contents.holds.iter().filter(|(held, _)| *held == name) {
                 let marker = Marker { cluster_id: folder.cluster_id, holder, topic_id: folder.topic_id };
                 if is_deleted {
-                    erasure.holds.push(holder.key(folder, name));
+                    holds.push(holder.key(folder, name));
                     erasure.ended.insert(marker);
                 } else {
                     erasure.remaining.insert(marker);
                 }
             }
         }
-        Ok(())
+
+        erasure.deleted += keys.len();
+        if self.is_dry_run {
+            return Ok(());
+        }
+        self.bucket.delete([holds, keys].concat()).await
     }
 
     async fn time_of(&self, contents: &Contents, name: BackupName) -> Result<i64, BucketError> {

@@ -9,7 +9,7 @@ use highwater_core::controller::backup::SavedState;
 use highwater_core::controller::bucket::{BucketEdit, History};
 use highwater_core::controller::restore::Step;
 use highwater_node::bucket::{Bucket, BucketError};
-use highwater_node::tiering::{BackupName, Contents, Holder, Marker};
+use highwater_node::tiering::{BackupName, Contents, Folder, Holder, Marker};
 use highwater_protocol::ids::LeaderEpoch;
 use tokio::time::Instant;
 use uuid::Uuid;
@@ -176,11 +176,11 @@ async fn hold_differences(
         if known >= topic.partitions as usize {
             continue;
         }
-        for contents in Contents::list_topic(bucket, cluster_id, topic.uuid()).await? {
-            if image.partition(topic.uuid(), contents.folder.partition).is_none()
-                && let Some(last) = contents.manifests.last()
+        for folder in Folder::of_topic(bucket, cluster_id, topic.uuid()).await? {
+            if image.partition(topic.uuid(), folder.partition).is_none()
+                && let Some(last) = Contents::list(bucket, folder).await?.manifests.pop_last()
             {
-                holder.hold(bucket, contents.folder, *last).await?;
+                holder.hold(bucket, folder, last).await?;
             }
         }
     }

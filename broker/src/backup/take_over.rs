@@ -142,8 +142,8 @@ impl Restore {
     async fn newer_in(&self, source: Uuid, topic: SavedTopic) -> Result<Vec<NewerBackup>, BucketError> {
         let image = self.shell.image();
         let mut newer = Vec::new();
-        for Contents { folder, manifests, .. } in Contents::list_topic(&*self.bucket, source, topic.uuid()).await? {
-            let Some(&name) = manifests.last() else { continue };
+        for folder in Folder::of_topic(&*self.bucket, source, topic.uuid()).await? {
+            let Some(name) = Contents::list(&*self.bucket, folder).await?.manifests.pop_last() else { continue };
             let Some(saved) = SavedManifest::read(&*self.bucket, folder, name).await? else { continue };
             let own = Folder { cluster_id: image.cluster_id, ..folder };
             let has_more = match RestorePlan::load_if_any(&*self.bucket, own).await? {

@@ -28,7 +28,7 @@ impl Restore {
         }
 
         let family = [vec![source], state.origins()].concat();
-        let folders = self.bucket.list_folders().await?;
+        let folders = self.bucket.list_folders("").await?;
         let ids: Vec<Uuid> =
             folders.iter().filter_map(|name| Uuid::try_parse(name).ok()).take(LISTED_BACKUPS).collect();
         for other in ids.into_iter().filter(|other| *other != source) {

@@ -94,8 +94,14 @@ impl Store for Folder {
         self.run(BUCKET_SLOW_TIME, list).await
     }
 
-    async fn list_folders(&self) -> Result<Vec<String>> {
-        self.run(BUCKET_FILE_TIME, ObjectFolder::list_folders).await
+    async fn list_folders(&self, folder: &str) -> Result<Vec<String>> {
+        let path = self.path_of(folder)?;
+        let list = move |objects: &ObjectFolder| {
+            let names = objects.list_folders(&path)?;
+            check(objects)?;
+            Ok(names)
+        };
+        self.run(BUCKET_FILE_TIME, list).await
     }
 
     async fn delete(&self, keys: Vec<String>) -> Result<()> {

@@ -156,9 +156,10 @@ impl Bucket for OpenBucket {
         self.start(Operation::List, folder, async move { store.list(&name).await })
     }
 
-    fn list_folders(&self) -> BucketReply<Vec<String>> {
+    fn list_folders(&self, folder: &str) -> BucketReply<Vec<String>> {
         let store = Arc::clone(&self.store);
-        self.start(Operation::List, "", async move { store.list_folders().await })
+        let name = folder.to_owned();
+        self.start(Operation::List, folder, async move { store.list_folders(&name).await })
     }
 
     fn delete(&self, keys: Vec<String>) -> BucketReply<()> {

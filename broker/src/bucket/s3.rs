@@ -63,8 +63,8 @@ impl Store for S3 {
         Ok(objects.into_iter().map(|(key, bytes)| Listed { key, bytes }).collect())
     }
 
-    async fn list_folders(&self) -> Result<Vec<String>> {
-        self.0.list_folders().await.map_err(cause)
+    async fn list_folders(&self, folder: &str) -> Result<Vec<String>> {
+        self.0.list_folders(folder).await.map_err(cause)
     }
 
     async fn delete(&self, keys: Vec<String>) -> Result<()> {

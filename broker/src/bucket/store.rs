@@ -18,7 +18,7 @@ pub(super) trait Store: Send + Sync {
     async fn begin_upload(&self, key: &str) -> Result<Box<dyn Parts>>;
     async fn copy(&self, from: &str, to: &str) -> Result<()>;
     async fn list(&self, folder: &str) -> Result<Vec<Listed>>;
-    async fn list_folders(&self) -> Result<Vec<String>>;
+    async fn list_folders(&self, folder: &str) -> Result<Vec<String>>;
     async fn delete(&self, keys: Vec<String>) -> Result<()>;
 }
 

@@ -75,7 +75,7 @@ async fn check_duties(bucket: &OpenBucket) {
 
     assert_eq!((keys(bucket, "a").await, keys(bucket, "e").await), (many.clone(), Vec::new()));
     bucket.delete([many, vec!["e/missing".to_owned()]].concat()).await.expect("deletes");
-    let mut folders = bucket.list_folders().await.expect("lists");
+    let mut folders = bucket.list_folders("").await.expect("lists");
     folders.sort();
     assert_eq!(folders, ["ab", "c"]);
 }

@@ -9,6 +9,8 @@ pub(crate) const BUCKET_TIME_PER_MIB: Duration = Duration::from_secs(2);
 pub(crate) const BUCKET_RETRY_PAUSES: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(1)];
 /// How long the bucket may take for work on a whole object or folder, such as a copy.
 pub const BUCKET_SLOW_TIME: Duration = Duration::from_secs(300);
+/// Most objects of one listing. A server that repeats its pages would never end it.
+pub(crate) const BUCKET_LISTED_OBJECTS: usize = 10_000_000;
 /// Most bytes of one read from the bucket.
 pub const BUCKET_OBJECT_BYTES: usize = 1 << 30;
 /// Most bytes of an answer to the read of a smaller range, which may be an error.

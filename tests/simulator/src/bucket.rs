@@ -147,9 +147,13 @@ impl Bucket for BucketClient {
         self.ask(Operation::List(folder.to_owned()), |answer| answer.listed)
     }
 
-    fn list_folders(&self) -> BucketReply<Vec<String>> {
-        self.ask(Operation::List(String::new()), |answer| {
-            let folders = answer.listed.iter().filter_map(|object| Some(object.key.split_once('/')?.0.to_owned()));
+    fn list_folders(&self, folder: &str) -> BucketReply<Vec<String>> {
+        let prefix_bytes = if folder.is_empty() { 0 } else { folder.len() + 1 };
+        self.ask(Operation::List(folder.to_owned()), move |answer| {
+            let folders = answer
+                .listed
+                .iter()
+                .filter_map(|object| Some(object.key[prefix_bytes..].split_once('/')?.0.to_owned()));
             let mut folders: Vec<String> = folders.collect();
             folders.dedup();
             folders

@@ -53,8 +53,8 @@ pub trait Bucket: Send + Sync {
     fn copy(&self, from: &str, to: &str) -> BucketReply<()>;
     /// Lists the objects below a folder, at any depth, in any order. `folder` has no `/` at its end; an empty one is the whole bucket.
     fn list(&self, folder: &str) -> BucketReply<Vec<Listed>>;
-    /// Lists the names of the folders directly below the prefix.
-    fn list_folders(&self) -> BucketReply<Vec<String>>;
+    /// Lists the names of the folders directly below one.
+    fn list_folders(&self, folder: &str) -> BucketReply<Vec<String>>;
     /// Deletes objects. One that is missing counts as deleted.
     fn delete(&self, keys: Vec<String>) -> BucketReply<()>;
 }

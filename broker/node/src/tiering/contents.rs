@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use uuid::Uuid;
 
-use super::files::{Folder, MANIFEST, SavedManifest, cluster_key};
+use super::files::{Folder, MANIFEST, SavedManifest};
 use super::holds::Holder;
 use super::names::{BackupName, RestorePoint};
 use crate::base::bucket::{Bucket, BucketError};
@@ -28,21 +28,6 @@ impl Contents {
     pub async fn list(bucket: &dyn Bucket, folder: Folder) -> Result<Self, BucketError> {
         let listed = bucket.list(&folder.key()).await?;
         Ok(Self::of(folder, listed.into_iter().map(|object| object.key).collect()))
-    }
-
-    /// Lists the folders of all partitions of a topic.
-    pub async fn list_topic(bucket: &dyn Bucket, cluster_id: Uuid, topic_id: Uuid) -> Result<Vec<Self>, BucketError> {
-        let mut keys: BTreeMap<i32, Vec<String>> = BTreeMap::new();
-        for object in bucket.list(&cluster_key(cluster_id, &topic_id.to_string())).await? {
-            // A key begins with CLUSTER/TOPIC/PARTITION.
-            if let Some(partition) = object.key.split('/').nth(2).and_then(|number| number.parse().ok()) {
-                keys.entry(partition).or_default().push(object.key);
-            }
-        }
-        Ok(keys
-            .into_iter()
-            .map(|(partition, keys)| Self::of(Folder { cluster_id, topic_id, partition }, keys))
-            .collect())
     }
 
     /// Sorts the keys of a folder.
@@ -113,6 +98,32 @@ impl Contents {
             keys.extend(saved.objects().map(|row| self.folder.key_of(row)));
         }
         Ok(keys)
+    }
+}
+
+/// The objects of a partition that no longer exists, except those that are held.
+pub struct Leftovers {
+    keys: Vec<String>,
+    pub(super) has_held: bool,
+}
+
+impl Leftovers {
+    /// Lists the folders of the partition in several clusters. A manifest in one may name objects in another.
+    pub async fn list(bucket: &dyn Bucket, folders: &[Folder]) -> Result<Self, BucketError> {
+        let mut keys = Vec::new();
+        let mut held = BTreeSet::new();
+        for &folder in folders {
+            let contents = Contents::list(bucket, folder).await?;
+            held.extend(contents.needed_keys(bucket, BTreeSet::new()).await?);
+            keys.extend(contents.keys);
+        }
+        keys.retain(|key| !held.contains(key));
+        Ok(Self { keys, has_held: !held.is_empty() })
+    }
+
+    /// Deletes them.
+    pub async fn delete(self, bucket: &dyn Bucket) -> Result<(), BucketError> {
+        delete_in_order(bucket, self.keys).await
     }
 }
 

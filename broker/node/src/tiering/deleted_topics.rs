@@ -1,12 +1,13 @@
 //! Empties the folders of deleted topics after the delay, on the controller's leader (tiering rule 7).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use highwater_core::controller::bucket::BucketEdit;
 use highwater_protocol::ids::Monotonic;
 use uuid::Uuid;
 
-use super::contents::{Contents, delete_in_order};
+use super::contents::Leftovers;
+use super::files::Folder;
 use super::job::{Job, JobError, back_off_ms};
 use super::owner::owned_clusters;
 use crate::base::bucket::BucketError;
@@ -83,23 +84,23 @@ impl TopicDeletions {
 async fn empty(job: &Job, topic_id: Uuid, revision: u32) -> Result<(), JobError> {
     let bucket = job.bucket.as_ref();
     let clusters = owned_clusters(job).await?;
-    let mut keys = Vec::new();
-    let mut held = BTreeSet::new();
+    let mut partitions: BTreeMap<i32, Vec<Folder>> = BTreeMap::new();
     for &cluster_id in &clusters {
-        for contents in Contents::list_topic(bucket, cluster_id, topic_id).await? {
-            held.extend(contents.needed_keys(bucket, BTreeSet::new()).await?);
-            keys.extend(contents.keys);
+        for folder in Folder::of_topic(bucket, cluster_id, topic_id).await? {
+            partitions.entry(folder.partition).or_default().push(folder);
         }
     }
-    keys.retain(|key| !held.contains(key));
 
-    // A restore of the topic may have started the delay again.
-    job.call(|node, _, outbox| node.controller().confirm_leadership(outbox)).await.await?;
-    if job.node.image().bucket.deleted.get(&topic_id).is_none_or(|topic| topic.revision != revision) {
-        return Ok(());
+    let mut has_held = false;
+    for folders in partitions.values() {
+        let leftovers = Leftovers::list(bucket, folders).await?;
+        has_held |= leftovers.has_held;
+        confirm_deletion(job, topic_id, revision).await?;
+        leftovers.delete(bucket).await?;
     }
-    delete_in_order(bucket, keys).await?;
-    if !held.is_empty() {
+
+    confirm_deletion(job, topic_id, revision).await?;
+    if has_held {
         return job.edit_bucket(BucketEdit::Keep(topic_id.as_bytes().to_vec())).await;
     }
     // The topic may have objects in the folder of a cluster that is yet to be taken over.
@@ -107,4 +108,13 @@ async fn empty(job: &Job, topic_id: Uuid, revision: u32) -> Result<(), JobError>
         return Ok(());
     }
     job.edit_bucket(BucketEdit::Emptied(topic_id.as_bytes().to_vec())).await
+}
+
+/// Checks that no restore of the topic has started the delay again.
+async fn confirm_deletion(job: &Job, topic_id: Uuid, revision: u32) -> Result<(), JobError> {
+    job.call(|node, _, outbox| node.controller().confirm_leadership(outbox)).await.await?;
+    match job.node.image().bucket.deleted.get(&topic_id) {
+        Some(topic) if topic.revision == revision => Ok(()),
+        _ => Err(JobError::Interrupted),
+    }
 }

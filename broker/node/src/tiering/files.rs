@@ -70,6 +70,14 @@ pub struct Backup {
 }
 
 impl Folder {
+    /// Finds the folders of a topic. They are listed one by one, because together they may have millions of objects.
+    pub async fn of_topic(bucket: &dyn Bucket, cluster_id: Uuid, topic_id: Uuid) -> Result<Vec<Self>, BucketError> {
+        let names = bucket.list_folders(&cluster_key(cluster_id, &topic_id.to_string())).await?;
+        let mut partitions: Vec<i32> = names.iter().filter_map(|name| name.parse().ok()).collect();
+        partitions.sort_unstable();
+        Ok(partitions.into_iter().map(|partition| Self { cluster_id, topic_id, partition }).collect())
+    }
+
     /// Its key, without a `/` at the end.
     pub fn key(&self) -> String {
         format!("{}/{}/{}", self.cluster_id, self.topic_id, self.partition)
@@ -90,7 +98,8 @@ impl Folder {
         format!("{}/{MANIFEST}{name}", self.key())
     }
 
-    pub(super) fn plan_key(&self) -> String {
+    /// Returns the key of the plan from which the partition was restored.
+    pub fn plan_key(&self) -> String {
         format!("{}/restore", self.key())
     }
 }

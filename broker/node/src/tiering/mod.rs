@@ -29,7 +29,7 @@ use std::task::{Context, Poll, Waker};
 
 use highwater_protocol::ids::Monotonic;
 
-pub use self::contents::Contents;
+pub use self::contents::{Contents, Leftovers};
 use self::deleted_topics::TopicDeletions;
 pub use self::files::{Folder, SavedManifest, cluster_key, seal, unseal};
 pub use self::holds::{Holder, Marker};

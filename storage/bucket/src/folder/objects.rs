@@ -117,10 +117,11 @@ impl ObjectFolder {
         Ok(objects)
     }
 
-    /// Returns the folders directly below the root.
-    pub fn list_folders(&self) -> io::Result<Vec<String>> {
-        let folders = entries(&self.root)?.into_iter().filter(|(_, metadata)| metadata.is_dir());
-        Ok(folders.filter_map(|(path, _)| self.key_of(&path)).collect())
+    /// Returns the names of the folders directly below one.
+    pub fn list_folders(&self, folder: &Path) -> io::Result<Vec<String>> {
+        let folders = entries(folder)?.into_iter().filter(|(_, metadata)| metadata.is_dir());
+        let keys = folders.filter_map(|(path, _)| self.key_of(&path));
+        Ok(keys.filter_map(|key| key.rsplit('/').next().map(str::to_owned)).collect())
     }
 
     /// A missing object counts as deleted.

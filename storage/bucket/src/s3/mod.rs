@@ -9,7 +9,6 @@ mod signer;
 mod transport;
 mod user;
 
-use std::future::ready;
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -26,7 +25,7 @@ pub use self::signer::Signer;
 use self::transport::Transport;
 pub use self::user::User;
 use self::user::Words;
-use crate::limits::BUCKET_SLOW_TIME;
+use crate::limits::{BUCKET_LISTED_OBJECTS, BUCKET_SLOW_TIME};
 use crate::url::{NAME_IN_ENDPOINT, parse_endpoint, parse_region_setting};
 
 /// Where the objects are, and who asks for them.
@@ -155,19 +154,19 @@ impl S3 {
     pub async fn list(&self, folder: &str) -> Result<Vec<(String, u64)>, Failure> {
         let listed = |object: ObjectMeta| self.key_of(&object.location).map(|key| (key, object.size));
         let objects = self.client.list(Some(&self.path_of(folder)?));
-        all_pages(objects.try_filter_map(|object| ready(Ok(listed(object)))).try_collect()).await
+        all_pages(objects, listed).await
     }
 
     /// Returns the keys below a folder that sort after `key`.
     pub async fn list_after(&self, folder: &str, key: &str) -> Result<Vec<String>, Failure> {
         let objects = self.client.list_with_offset(Some(&self.path_of(folder)?), &self.path_of(key)?);
-        all_pages(objects.try_filter_map(|object| ready(Ok(self.key_of(&object.location)))).try_collect()).await
+        all_pages(objects, |object| self.key_of(&object.location)).await
     }
 
-    /// Returns the folders directly below the prefix.
-    pub async fn list_folders(&self) -> Result<Vec<String>, Failure> {
-        let listing = all_pages(self.client.list_with_delimiter(Some(&self.path_of("")?))).await?;
-        Ok(listing.common_prefixes.iter().filter_map(|folder| self.key_of(folder)).collect())
+    /// Returns the names of the folders directly below one.
+    pub async fn list_folders(&self, folder: &str) -> Result<Vec<String>, Failure> {
+        let listing = in_time(self.client.list_with_delimiter(Some(&self.path_of(folder)?))).await?;
+        Ok(listing.common_prefixes.iter().filter_map(Path::filename).map(str::to_owned).collect())
     }
 
     /// A missing object counts as deleted.
@@ -231,10 +230,22 @@ fn url_of(name: &str, region: &str, endpoint: Option<&str>) -> String {
     }
 }
 
-/// Waits for a listing, whose pages might never end.
-async fn all_pages<T>(listing: impl Future<Output = object_store::Result<T>>) -> Result<T, Failure> {
+/// Reads a listing. Each page has its own deadline.
+async fn all_pages<T>(
+    mut objects: stream::BoxStream<'_, object_store::Result<ObjectMeta>>,
+    describe: impl Fn(ObjectMeta) -> Option<T>,
+) -> Result<Vec<T>, Failure> {
+    let mut listed = Vec::new();
+    for _ in 0..=BUCKET_LISTED_OBJECTS {
+        let Some(object) = in_time(objects.try_next()).await? else { return Ok(listed) };
+        listed.extend(describe(object));
+    }
+    Err(Failure::unanswered(format!("the folder has more than {BUCKET_LISTED_OBJECTS} objects, which is the limit")))
+}
+
+async fn in_time<T>(listing: impl Future<Output = object_store::Result<T>>) -> Result<T, Failure> {
     let Ok(listed) = tokio::time::timeout(BUCKET_SLOW_TIME, listing).await else {
-        return Err(Failure::unanswered(format!("the listing has not ended after {BUCKET_SLOW_TIME:?}")));
+        return Err(Failure::unanswered(format!("the listing has not gone on for {BUCKET_SLOW_TIME:?}")));
     };
     Ok(listed?)
 }
