@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::ops::Range;
 
 use highwater_protocol::ids::{Index, LeaderEpoch, Offset, Timestamp};
+use highwater_protocol::records::batch::BatchHeader;
 use prost::Message;
 use uuid::Uuid;
 
@@ -66,6 +67,20 @@ pub struct Row {
     /// The entry that added the row.
     #[prost(uint64, tag = "12")]
     pub index: u64,
+    /// After a restore: the transactions in it that count as aborted, whatever its blocks say.
+    #[prost(message, repeated, tag = "13")]
+    pub cut: Vec<CutTransaction>,
+}
+
+/// A transaction of which a backup has only a part, or which had not committed.
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct CutTransaction {
+    /// Its producer.
+    #[prost(int64, tag = "1")]
+    pub producer_id: i64,
+    /// All batches of that producer from here to the end of the backup belong to it.
+    #[prost(int64, tag = "2")]
+    pub first_offset: i64,
 }
 
 /// The first offset of a term.
@@ -97,6 +112,12 @@ impl Row {
     /// Its offsets.
     pub fn offsets(&self) -> Range<Offset> {
         Offset(self.base_offset)..Offset(self.next_offset)
+    }
+
+    /// Whether a batch of the object belongs to a cut transaction.
+    pub fn is_cut(&self, batch: &BatchHeader) -> bool {
+        batch.is_transactional()
+            && self.cut.iter().any(|cut| cut.producer_id == batch.producer_id && cut.first_offset <= batch.base_offset)
     }
 
     /// The length of the object.

@@ -41,6 +41,7 @@ struct PartitionBackup {
     completeness: Completeness,
     /// Whether it could not be pinned.
     lacks_pin: bool,
+    cuts_transaction: bool,
 }
 
 /// How much of a partition a plan has.
@@ -120,6 +121,7 @@ impl Restore {
             missing: plan.missing(),
             completeness,
             lacks_pin,
+            cuts_transaction: plan.cuts_transaction(),
             expires: config.cleanup_policy.contains("delete") && (is_too_old || is_too_large),
         }))
     }
@@ -195,6 +197,13 @@ impl Survey {
         let message =
             "No backup of these had finished. They come back with their tiered records, or as they were last restored";
         report.warn_until_dismissed("unfinished_backup", message, partly);
+
+        let cut = self.names(topics, |backup| backup.is_some_and(|backup| backup.cuts_transaction));
+        report.warn_about(
+            "transactions",
+            "The backups of these end inside a transaction, which counts as aborted",
+            cut,
+        );
 
         let unpinned = self.names(topics, |backup| backup.is_some_and(|backup| backup.lacks_pin));
         let message =

@@ -49,12 +49,15 @@ const QUEUE_RANGES_LEVEL: i16 = 12;
 const TIME_MARKS_LEVEL: i16 = 13;
 /// The level from which on partitions have start points. Older releases would not keep them up to date.
 const START_POINTS_LEVEL: i16 = 13;
+/// The level from which on a deleted topic comes back with its groups, rows name cut transactions, and a restored standby knows which
+/// rights were copied. Older releases would drop all three.
+const WHOLE_RESTORES_LEVEL: i16 = 14;
 /// Share groups at level 1, with dead letters at level 2.
 const SHARE: &str = "share.version";
 
 /// The features of this release, with the levels that it supports.
 pub const FEATURES: &[(&str, RangeInclusive<i16>)] =
-    &[("group.version", 0..=1), (FORMATS, 1..=TIME_MARKS_LEVEL), (SHARE, 0..=2), ("transaction.version", 0..=2)];
+    &[("group.version", 0..=1), (FORMATS, 1..=WHOLE_RESTORES_LEVEL), (SHARE, 0..=2), ("transaction.version", 0..=2)];
 
 const UPGRADE: i8 = 1;
 const SAFE_DOWNGRADE: i8 = 2;
@@ -164,6 +167,18 @@ impl Image {
     /// Whether all brokers know the records of unfinished ranges.
     pub(crate) fn has_queue_ranges(&self) -> bool {
         self.has_formats(QUEUE_RANGES_LEVEL)
+    }
+
+    /// Whether all brokers restore groups with their topic, and know cut transactions and the copied rights of a restored standby.
+    pub fn has_whole_restores(&self) -> bool {
+        self.has_formats(WHOLE_RESTORES_LEVEL)
+    }
+
+    /// Whether all brokers make and verify a backup when they are asked to. That needs no finished upgrade.
+    pub fn has_backup_tasks(&self) -> bool {
+        self.brokers
+            .values()
+            .all(|broker| broker.supported.0.get(FORMATS).is_some_and(|levels| *levels.end() >= WHOLE_RESTORES_LEVEL))
     }
 
     /// Whether all brokers know start points.

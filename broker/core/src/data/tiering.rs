@@ -31,6 +31,11 @@ pub enum TieringRequest {
 }
 
 impl DataMachine {
+    /// Returns the offset after the newest marker of a transaction, or 0 if none is known.
+    pub fn markers_end(&self) -> Offset {
+        self.transactions.last_marker().map_or(Offset(0), |marker| Offset(marker.0 + 1))
+    }
+
     /// Decides a request of a job that began in `term`.
     pub(super) fn decide_tiering(
         &self,

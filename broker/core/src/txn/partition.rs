@@ -199,6 +199,11 @@ impl Transactions {
         self.get(producer.id).is_some_and(|known| known.first_offset.is_some() && known.epoch == producer.epoch)
     }
 
+    /// Returns the offset of the newest marker of the producers that are remembered.
+    pub(crate) fn last_marker(&self) -> Option<Offset> {
+        self.producers.values().map(|known| known.marker_offset).max()
+    }
+
     /// Returns the last decision about a producer.
     pub(crate) fn decision(&self, producer: i64) -> DecisionNumber {
         self.get(producer).map_or_else(DecisionNumber::default, |known| known.decision)

@@ -9,6 +9,7 @@ use highwater_core::manifest::Row;
 use highwater_core::queue::Wanted;
 use highwater_protocol::ids::{LeaderEpoch, Offset};
 use highwater_storage::error::StorageError;
+use highwater_storage::index::aborted::AbortedTransaction;
 use highwater_storage::object::{Block, BlockSlice};
 use highwater_storage::reader::{Isolation, Slice};
 
@@ -43,10 +44,27 @@ pub struct RemoteRange {
 impl RemoteRange {
     /// Takes the batches out of the first block that the trailer of the first row lists for the offsets.
     pub fn slice(&self, block: &Block) -> Option<BlockSlice> {
-        let slice = block.slice(self.offsets.clone(), self.max_bytes, self.isolation)?;
+        let mut slice = block.slice(self.offsets.clone(), self.max_bytes, self.isolation)?;
+        if self.isolation == Isolation::ReadCommitted {
+            abort_cut_transactions(&self.rows[0], &mut slice);
+        }
         let fits = self.at_least_one || slice.bytes.len() <= self.max_bytes;
         (slice.first < self.readable_end && fits).then_some(slice)
     }
+}
+
+/// Has readers skip the transactions of which a restore has brought only a part (tiering rule 17).
+fn abort_cut_transactions(row: &Row, slice: &mut BlockSlice) {
+    let end = row.offsets().end;
+    for cut in &row.cut {
+        let producer_id = cut.producer_id;
+        let first_offset = Offset(cut.first_offset);
+        let is_listed = slice.aborted.iter().any(|aborted| aborted.first_offset == first_offset);
+        if first_offset < slice.next && !is_listed {
+            slice.aborted.push(AbortedTransaction { producer_id, first_offset, marker: end, last_stable_offset: end });
+        }
+    }
+    slice.aborted.sort_by_key(|aborted| aborted.first_offset);
 }
 
 impl dyn Partition {

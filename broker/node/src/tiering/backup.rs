@@ -9,6 +9,7 @@ use highwater_core::view::View;
 use highwater_protocol::ids::{Monotonic, Offset, Timestamp};
 
 use super::continuation::last_crc;
+use super::cut_transactions::CutSearch;
 use super::files::{Backup, SavedManifest, seal};
 use super::job::{Job, JobError};
 use super::led::LeadingReplica;
@@ -45,6 +46,7 @@ pub(super) struct Backups {
     pub(super) written: Vec<BackupName>,
     /// Before `highwater.version` 11: the manifests of higher terms, which a restore would prefer to this leader's.
     usurpers: Vec<String>,
+    cut_search: CutSearch,
 }
 
 #[derive(Clone, Copy)]
@@ -236,6 +238,7 @@ impl Backups {
         if !backup.cut_below(&manifest) {
             backup = Backup { from, to: from, complete_at: backup.complete_at, ..Backup::default() };
         }
+        let cut = self.cut_search.run(job, leader, Offset(backup.to)).await?;
         let saved = SavedManifest {
             log_start: manifest.log_start.0,
             next_offset: backup.to,
@@ -244,6 +247,7 @@ impl Backups {
             rows: manifest.rows().iter().cloned().collect(),
             backup,
             settled: self.lineage.settled_keys(job),
+            cut,
         };
         self.is_unused = false;
         let name = self.lineage.next_name(job, leader);

@@ -1,7 +1,7 @@
 //! The keys of objects, and the small objects that list others. Fields may be added, but never changed or removed.
 
 use bytes::{BufMut, Bytes};
-use highwater_core::manifest::Row;
+use highwater_core::manifest::{CutTransaction, Row};
 use prost::Message;
 use uuid::Uuid;
 
@@ -47,6 +47,9 @@ pub struct SavedManifest {
     /// The keys of other writers' last manifests that this one has replaced, or that are held.
     #[prost(string, repeated, tag = "7")]
     pub settled: Vec<String>,
+    /// The transactions that a restore leaves out (tiering rule 17).
+    #[prost(message, repeated, tag = "8")]
+    pub cut: Vec<CutTransaction>,
 }
 
 /// The pieces of a backup: objects without a row in the partition's machine.

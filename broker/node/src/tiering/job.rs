@@ -115,6 +115,11 @@ impl Job {
         result.await.expect("calls are dropped only together with their jobs")
     }
 
+    /// Lets the other jobs take a step.
+    pub(super) async fn let_others_run(&self) {
+        self.call(|_, _, _| ()).await;
+    }
+
     pub(super) fn run_calls(&self, clock: Clock, outbox: &mut dyn Outbox) {
         for call in self.shared.calls.take() {
             call(&self.node, clock, outbox);

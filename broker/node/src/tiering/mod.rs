@@ -8,6 +8,7 @@
 mod backup;
 mod contents;
 mod continuation;
+mod cut_transactions;
 mod deleted_topics;
 mod files;
 mod holds;

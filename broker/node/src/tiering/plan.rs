@@ -79,6 +79,11 @@ impl RestorePlan {
         }
 
         manifest.rows.append(&mut manifest.backup.pieces);
+        for cut in &manifest.cut {
+            for object in manifest.rows.iter_mut().rev().take_while(|object| cut.first_offset < object.next_offset) {
+                object.cut.push(*cut);
+            }
+        }
         for object in manifest.rows.iter_mut().filter(|object| object.origin.is_empty()) {
             object.origin = source.cluster_id.as_bytes().to_vec();
         }
@@ -167,6 +172,11 @@ impl RestorePlan {
             keys.push(self.manifest_key.clone());
         }
         keys
+    }
+
+    /// Whether it leaves out a transaction at its end.
+    pub fn cuts_transaction(&self) -> bool {
+        !self.manifest.cut.is_empty()
     }
 
     /// The first offset that comes back.

@@ -88,7 +88,7 @@ async fn copy_records(job: &Job, leader: &LeadingReplica, plan: &RestorePlan) ->
         for info in trailer.blocks_from(from) {
             let bytes = job.bucket.get(&key, Some(info.range())).await?;
             let block = Block::decode(bytes, info).map_err(|error| damaged(&key, &error))?;
-            for batch in block.committed_batches(from) {
+            for batch in block.committed_batches(from).filter(|batch| !row.is_cut(&batch.header)) {
                 copies.push(Offset(batch.header.base_offset), BytesMut::from(&batch.bytes[..]));
                 if copies.ready.len() >= COPIED_BATCHES {
                     append(job, leader, std::mem::take(&mut copies.ready)).await?;

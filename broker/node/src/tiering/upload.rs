@@ -136,8 +136,7 @@ async fn send(
         for bytes in block {
             sink.write(bytes).await?;
         }
-        // This lets the other jobs take a step.
-        job.call(|_, _, _| ()).await;
+        job.let_others_run().await;
         leader.view()?;
     }
     let object = writer.finish().ok_or(JobError::Interrupted)?;
