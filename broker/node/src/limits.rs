@@ -275,6 +275,16 @@ pub const DROPPED_COUNTS: usize = 10_000;
 pub const BUCKET_SCAN_MS: u64 = 900;
 /// Most jobs of the bucket that run at a time.
 pub const BUCKET_JOBS: usize = 16;
+/// Most jobs beside those that look for the objects of local files.
+pub const CHECK_JOBS: usize = 8;
+/// Most objects that one of them asks for at a time.
+pub const CHECKED_OBJECTS: usize = 8;
+/// A tiered file is deleted only if its object was seen this long ago at most.
+pub const OBJECT_CHECK_MS: u64 = 5000;
+/// How long a disk that is short of room waits for that check, before an older one counts.
+pub const URGENT_CHECK_MS: u64 = 3000;
+/// How long a follower leaves it to the leader to upload a missing object again.
+pub const FOLLOWER_UPLOAD_MS: u64 = 5000;
 /// The shortest and the longest pause after a job has failed.
 pub const BUCKET_RETRY_MS: (u64, u64) = (1000, 300_000);
 /// Failed jobs are logged at most this often.

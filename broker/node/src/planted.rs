@@ -82,6 +82,7 @@ highwater_protocol::plantable! {
     ManifestNotReadBack: "a leader deletes garbage without looking whether the bucket has its last manifest",
     LeftHistoryReplaced: "a leader replaces a backup that its log does not continue",
     OnlyEndsCompared: "a log counts as continuing every backup that is not longer",
+    TrimmedUnchecked: "a replica deletes a tiered file without looking for its object",
     HoldsIgnored: "a sweep deletes manifests that are held",
     UnfinishedBackupCounts: "a leader writes a manifest before its pieces are uploaded",
     MissedTombstoneIgnored: "the backup of a compacted partition continues although compaction has passed its end",

@@ -216,6 +216,11 @@ impl Beginning {
 }
 
 impl BucketState {
+    /// Returns [`Owner::intrusions`].
+    pub fn intrusions(&self) -> u32 {
+        self.owner.as_ref().map_or(0, |owner| owner.intrusions)
+    }
+
     /// Returns where a partition begins.
     pub fn beginning(&self, topic_id: Uuid, partition: i32) -> Beginning {
         let Some(partitions) = self.beginnings.get(&topic_id) else { return Beginning::default() };

@@ -11,6 +11,7 @@ use crate::base::ids::ReplicaKey;
 use crate::base::outbox::Outbox;
 use crate::limits::{EARLY_ROLL_BYTES, NEW_SEGMENT_BYTES, ROLL_FREE_BYTES, SPARE_DISK_BYTES};
 use crate::node::Node;
+use crate::node::local_copies::Presence;
 use crate::node::tiering_status::Ownership;
 use crate::replica::Replica;
 
@@ -41,7 +42,13 @@ impl Node {
         let is_short = missing > 0;
         let mut files = Vec::new();
         for (number, replica) in replicas.iter().enumerate() {
-            files.extend(tiered_segments(replica, clock.wall).into_iter().map(|segment| (number, segment)));
+            let mut segments = tiered_segments(replica, clock.wall);
+            let Some(last) = segments.last() else { continue };
+            // Files that have to stay make no room.
+            let seen_to =
+                self.checked_end(replica, last.next_offset, |presence| matches!(presence, Presence::Seen { .. }));
+            segments.retain(|segment| segment.next_offset <= seen_to);
+            files.extend(segments.into_iter().map(|segment| (number, segment)));
         }
         files.sort_by_key(|(_, segment)| (!segment.is_expired, segment.age, segment.next_offset));
 
@@ -55,7 +62,11 @@ impl Node {
 
         for (replica, below) in replicas.iter().zip(below) {
             if let Some(below) = below {
-                self.trim_tiered(replica, below, is_short, outbox);
+                let checked = self.checked_end(replica, below, |presence| presence.ask_to_delete(clock.now, is_short));
+                if checked < below {
+                    self.remote.wake_jobs();
+                }
+                self.trim_tiered(replica, checked, is_short, outbox);
             }
         }
         self.roll_for_room(&replicas, missing > 0, outbox);
@@ -74,6 +85,30 @@ impl Node {
         image
             .partition(key.topic_id, key.partition)
             .is_some_and(|partition| partition.nodes().any(|node_id| self.is_full(node_id)))
+    }
+
+    /// Tests the objects of all files below an offset, and returns where the first one begins that fails (tiering rule 16).
+    fn checked_end(
+        &self,
+        replica: &Arc<Replica<DataMachine>>,
+        below: Offset,
+        passes: impl Fn(&mut Presence) -> bool,
+    ) -> Offset {
+        if planted!(TrimmedUnchecked) {
+            return below;
+        }
+
+        let manifest = replica.manifest().unwrap_or_default();
+        let rows = manifest.rows_from(replica.reader().first_offset()).take_while(|row| row.base_offset < below.0);
+        self.with_presences(replica.key().partition_id(), |presences| {
+            let mut end = below;
+            for row in rows {
+                if !presences.get_mut(&row.name).is_some_and(&passes) {
+                    end = end.min(row.offsets().start);
+                }
+            }
+            end
+        })
     }
 
     /// A row counts once it is committed and this replica cannot lose it with its page cache (tiering rule 3).

@@ -18,6 +18,7 @@ mod journal_place;
 pub(crate) mod kept_logs;
 pub(crate) mod lag;
 pub(crate) mod leader_transfer;
+pub(crate) mod local_copies;
 pub(crate) mod local_retention;
 pub(crate) mod maintenance;
 pub(crate) mod peer_input;

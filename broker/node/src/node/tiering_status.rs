@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::task::Waker;
 
 use highwater_core::config::tiering::RemoteConfig;
 use highwater_core::data::DataMachine;
@@ -11,6 +12,7 @@ use uuid::Uuid;
 
 use crate::base::ids::PartitionId;
 use crate::node::Node;
+use crate::node::local_copies::{LocalCopies, Presences};
 use crate::replica::Replica;
 
 /// Whose the cluster's folder in the bucket is, by its object `owner`.
@@ -83,12 +85,31 @@ pub(crate) struct JobStatus {
 pub(crate) struct RemoteStatuses {
     pub(crate) bucket: Mutex<BucketStatus>,
     pub(crate) led: Mutex<BTreeMap<PartitionId, JobStatus>>,
+    pub(crate) copies: Mutex<LocalCopies>,
+    /// Wakes the thread of the jobs. It is `None` from then until they have looked for work.
+    pub(crate) waker: Mutex<Option<Waker>>,
+}
+
+impl RemoteStatuses {
+    /// Has the jobs look for work at once.
+    pub(crate) fn wake_jobs(&self) {
+        let waker = self.waker.lock().take();
+        if let Some(waker) = waker {
+            waker.wake();
+        }
+    }
 }
 
 impl Node {
     /// Returns the settings in force for the bucket.
     pub fn remote_config(&self) -> RemoteConfig {
         RemoteConfig::of(&self.image().broker_settings(self.identity.node_id, self.static_config()))
+    }
+
+    /// Uses what this node knows about the objects of a partition's local files.
+    pub(crate) fn with_presences<T>(&self, id: PartitionId, act: impl FnOnce(&mut Presences) -> T) -> T {
+        let mut copies = self.remote.copies.lock();
+        act(copies.as_of(self.image().bucket.intrusions()).entry(id).or_default())
     }
 
     /// Returns what this node last saw of the bucket.

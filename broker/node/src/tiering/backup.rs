@@ -348,7 +348,7 @@ impl Circumstances {
     fn of(job: &Job) -> Self {
         let image = job.node.image();
         Self {
-            intrusions: image.bucket.owner.as_ref().map_or(0, |owner| owner.intrusions),
+            intrusions: image.bucket.intrusions(),
             history: image.bucket.history.number,
             foreign_origins: job.node.remote.bucket.lock().foreign_origins.len(),
         }

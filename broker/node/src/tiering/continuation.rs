@@ -81,7 +81,7 @@ fn may_have_gone_back(job: &Job, leader: &LeadingReplica, name: BackupName) -> b
 pub(super) async fn last_crc(job: &Job, leader: &LeadingReplica, end: Offset) -> Result<Option<u32>, JobError> {
     let found = leader.replica.reader().read(Offset(end.0 - 1), end, 0, true, Isolation::ReadUncommitted);
     let read = found.and_then(|slice| slice.map(|slice| slice.read_verified()).transpose());
-    let Some(batch) = unless_unreadable(job, leader, read).await? else { return Ok(None) };
+    let Some(batch) = unless_unreadable(job, &leader.replica, read).await? else { return Ok(None) };
     match BatchHeader::decode(&batch) {
         Ok(header) if header.next_offset() == end => Ok(Some(header.crc)),
         _ => Ok(None),

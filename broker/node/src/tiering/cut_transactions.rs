@@ -66,7 +66,7 @@ impl CutSearch {
             let found =
                 leader.replica.reader().read(next, rest.end, SMALL_UPLOAD_BYTES, true, Isolation::ReadUncommitted);
             let read = found.and_then(|slice| slice.map(|slice| slice.read_verified()).transpose());
-            let Some(mut batches) = unless_unreadable(job, leader, read).await? else { return Ok(cut) };
+            let Some(mut batches) = unless_unreadable(job, &leader.replica, read).await? else { return Ok(cut) };
 
             while let Ok(Batch { header, bytes }) = Batch::split_off(&mut batches) {
                 if self.plain.end == next && !header.is_transactional() {

@@ -1,7 +1,8 @@
 //! The jobs that fill the bucket and keep it in order: uploads, backups, restores, and the deletion of garbage.
 //!
 //! A job is a future that waits only for the bucket and for replicas, and one thread polls them all. A partition has at most one
-//! job at a time, on its leader. Readers never come here. `docs/internals/tiering.md` has the rules that comments cite.
+//! job at a time on its leader, and one for the tiered files of each replica.
+//! Readers never come here. `docs/internals/tiering.md` has the rules that comments cite.
 //!
 //! Invariant: no failure of the bucket reaches a replica.
 
@@ -15,7 +16,9 @@ mod holds;
 mod job;
 mod led;
 mod lineage;
+mod local_files;
 mod names;
+mod object_check;
 mod owner;
 mod plan;
 mod restore;
@@ -36,6 +39,7 @@ pub use self::files::{Folder, SavedManifest, cluster_key, seal, unseal};
 pub use self::holds::{Holder, Marker};
 use self::job::{Job, Shared};
 use self::led::LedPartition;
+use self::local_files::FileJob;
 pub use self::names::{BackupName, RestorePoint};
 use self::owner::OwnerChecks;
 pub use self::owner::{OwnerFile, read_owner};
@@ -44,8 +48,9 @@ use crate::base::bucket::Bucket;
 use crate::base::clock::Clock;
 use crate::base::ids::PartitionId;
 use crate::base::outbox::Outbox;
-use crate::limits::{BUCKET_JOBS, BUCKET_SCAN_MS};
+use crate::limits::{BUCKET_JOBS, BUCKET_SCAN_MS, CHECK_JOBS};
 use crate::node::Node;
+use crate::node::local_copies::LocalCopies;
 pub use crate::node::tiering_status::{BucketStatus, Ownership, RemoteStatus};
 
 /// All jobs of a node. It stays on one thread.
@@ -64,6 +69,9 @@ struct Jobs {
     led: BTreeMap<PartitionId, Option<LedPartition>>,
     /// The partitions that have work, in turn.
     due: VecDeque<PartitionId>,
+    /// The replicas whose tiered files may need a job, in turn, and those that have one.
+    files_due: VecDeque<PartitionId>,
+    files_running: BTreeSet<PartitionId>,
     next_scan: Monotonic,
 }
 
@@ -72,6 +80,7 @@ enum Finished {
     Owner(OwnerChecks),
     Deleted(TopicDeletions),
     Partition(Box<LedPartition>),
+    Files { id: PartitionId, has_succeeded: bool },
 }
 
 impl Tiering {
@@ -97,15 +106,18 @@ impl Tiering {
             self.jobs = None;
             *node.remote.bucket.lock() = BucketStatus::default();
             node.remote.led.lock().clear();
+            *node.remote.copies.lock() = LocalCopies::default();
         }
         let Some(bucket) = bucket else { return };
         let jobs = self.jobs.get_or_insert_with(|| Jobs::new(node, bucket));
 
         jobs.job.shared.clock.set(clock);
-        if jobs.next_scan <= clock.now {
+        let was_woken = node.remote.waker.lock().replace(waker.clone()).is_none();
+        if was_woken || jobs.next_scan <= clock.now {
             jobs.next_scan = clock.now.after_ms(BUCKET_SCAN_MS);
             jobs.job.shared.config.set(node.remote_config());
             jobs.scan();
+            jobs.scan_files();
         }
         jobs.start_due();
         if jobs.poll(waker) {
@@ -125,6 +137,8 @@ impl Jobs {
             deleted: Some(TopicDeletions::default()),
             led: BTreeMap::new(),
             due: VecDeque::new(),
+            files_due: VecDeque::new(),
+            files_running: BTreeSet::new(),
             next_scan: Monotonic(0),
         }
     }
@@ -149,6 +163,25 @@ impl Jobs {
         }
     }
 
+    /// Queues the replicas that have rows.
+    fn scan_files(&mut self) {
+        let node = &self.job.node;
+        let mut tiered = BTreeSet::new();
+        for replica in node.hosting.all_data() {
+            if replica.config().tiering.is_enabled
+                && replica.manifest().is_some_and(|manifest| !manifest.rows().is_empty())
+            {
+                tiered.insert(replica.key().partition_id());
+            }
+        }
+        node.remote.copies.lock().as_of(node.image().bucket.intrusions()).retain(|id, _| tiered.contains(id));
+
+        for id in self.files_due.iter().chain(&self.files_running) {
+            tiered.remove(id);
+        }
+        self.files_due.extend(tiered);
+    }
+
     fn start_due(&mut self) {
         let job = &self.job;
         if let Some(checks) = self.owner.take_if(|checks| checks.is_due(job)) {
@@ -165,7 +198,15 @@ impl Jobs {
             let job = job.clone();
             self.running.push(Box::pin(async move { Finished::Deleted(deleted.run(&job).await) }));
         }
-        while self.running.len() < BUCKET_JOBS
+        while self.files_running.len() < CHECK_JOBS
+            && let Some(id) = self.files_due.pop_front()
+        {
+            let Some(files) = FileJob::find(job, id) else { continue };
+            let job = job.clone();
+            self.files_running.insert(id);
+            self.running.push(Box::pin(async move { Finished::Files { id, has_succeeded: files.run(&job).await } }));
+        }
+        while self.running.len() < BUCKET_JOBS + self.files_running.len()
             && let Some(id) = self.due.pop_front()
         {
             let Some(led) = self.led.get_mut(&id).and_then(Option::take) else { continue };
@@ -191,6 +232,12 @@ impl Jobs {
             match state {
                 Finished::Owner(checks) => self.owner = Some(checks),
                 Finished::Deleted(deleted) => self.deleted = Some(deleted),
+                Finished::Files { id, has_succeeded } => {
+                    self.files_running.remove(&id);
+                    if has_succeeded {
+                        self.files_due.push_back(id);
+                    }
+                }
                 Finished::Partition(mut led) => {
                     if led.look(&self.job) {
                         self.due.push_back(led.id());

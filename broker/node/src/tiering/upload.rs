@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use highwater_core::config::tiering::TieringConfig;
-use highwater_core::data::TieringRequest;
+use highwater_core::data::{DataMachine, TieringRequest};
 use highwater_core::manifest::{MAX_ROWS, Row, TermStart, Tier};
 use highwater_core::view::View;
 use highwater_protocol::ids::{Offset, Timestamp};
@@ -20,6 +20,7 @@ use super::led::LeadingReplica;
 use super::owner::confirm_owner;
 use crate::base::bucket::{BucketError, BucketReply, Upload};
 use crate::limits::{PART_BYTES, PARTS_IN_FLIGHT, SMALL_UPLOAD_BYTES};
+use crate::replica::Replica;
 
 /// Returns the untiered offsets of the oldest segment, if it may be uploaded now.
 pub(super) fn ready_offsets(job: &Job, leader: &LeadingReplica, view: &View) -> Option<Range<Offset>> {
@@ -100,7 +101,7 @@ pub(super) async fn upload(
 ) -> Result<Option<Row>, JobError> {
     let reader = leader.replica.reader();
     let first = reader.read(offsets.start, offsets.end, SMALL_UPLOAD_BYTES, true, Isolation::ReadUncommitted);
-    let Some(first) = unless_unreadable(job, leader, first).await? else { return Ok(None) };
+    let Some(first) = unless_unreadable(job, &leader.replica, first).await? else { return Ok(None) };
     let base_offset = first.first;
     let is_small = first.next >= offsets.end && first.length <= SMALL_UPLOAD_BYTES;
     drop(first);
@@ -110,34 +111,73 @@ pub(super) async fn upload(
     let terms = terms.into_iter().map(|(term, offset)| TermStart { term: term.0, offset: offset.0 }).collect();
     let row = Row { base_offset: base_offset.0, name: job.random(), terms, ..Row::default() };
     let key = leader.folder.key_of(&row);
-    let mut sink = Sink { job, key: &key, part: BytesMut::new(), upload: None, in_flight: VecDeque::new() };
-    let sent = send(leader, ObjectWriter::new(reader.clone(), offsets), row, &mut sink).await;
+    let writer = ObjectWriter::new(reader.clone(), offsets);
+    store(job, &leader.replica, Some(leader), writer, &key, row).await.map(Some)
+}
+
+/// Writes the object of a row once more, if the replica's file gives the same bytes. The caller has an upload slot.
+pub(super) async fn upload_again(
+    job: &Job,
+    replica: &Arc<Replica<DataMachine>>,
+    key: &str,
+    row: &Row,
+) -> Result<(), JobError> {
+    let new_writer = || ObjectWriter::new(replica.reader().clone(), row.offsets());
+
+    // Other bytes under this key would replace a good copy that another replica uploads meanwhile.
+    let mut trial = new_writer();
+    while unless_unreadable(job, replica, trial.next_block()).await?.is_some() {
+        job.let_others_run().await;
+    }
+    if trial.finish().is_none_or(|object| object.crc != row.crc) {
+        return Err(JobError::Stuck(format!(
+            "the bucket lacks {key}, and this replica's file differs from it: see `highwater backup verify`"
+        )));
+    }
+
+    store(job, replica, None, new_writer(), key, row.clone()).await.map(drop)
+}
+
+/// Uploads an object, and reads its trailer back. The upload of a leader ends with its term.
+async fn store(
+    job: &Job,
+    replica: &Arc<Replica<DataMachine>>,
+    leader: Option<&LeadingReplica>,
+    writer: ObjectWriter,
+    key: &str,
+    row: Row,
+) -> Result<Row, JobError> {
+    let mut sink = Sink { job, key, part: BytesMut::new(), upload: None, in_flight: VecDeque::new() };
+    let sent = send(replica, leader, writer, row, &mut sink).await;
     if let Some(unfinished) = sink.upload {
         // If this fails, too, the bucket's lifecycle rule frees the parts.
         drop(unfinished.abort().await);
     }
     let row = sent?;
 
-    let trailer = job.bucket.get(&key, Some(row.trailer())).await?;
+    let trailer = job.bucket.get(key, Some(row.trailer())).await?;
     Trailer::decode(&trailer, row.crc)
         .map_err(|error| BucketError::Damaged(format!("the object {key} is not what was uploaded: {error}")))?;
-    Ok(Some(row))
+    Ok(row)
 }
 
 /// Sends all blocks and the trailer. Returns the row with what they have shown.
 async fn send(
-    leader: &LeadingReplica,
+    replica: &Arc<Replica<DataMachine>>,
+    leader: Option<&LeadingReplica>,
     mut writer: ObjectWriter,
     row: Row,
     sink: &mut Sink<'_>,
 ) -> Result<Row, JobError> {
     let job = sink.job;
-    while let Some(block) = unless_unreadable(job, leader, writer.next_block()).await? {
+    while let Some(block) = unless_unreadable(job, replica, writer.next_block()).await? {
         for bytes in block {
             sink.write(bytes).await?;
         }
         job.let_others_run().await;
-        leader.view()?;
+        if let Some(leader) = leader {
+            leader.view()?;
+        }
     }
     let object = writer.finish().ok_or(JobError::Interrupted)?;
     sink.write(object.trailer.clone()).await?;
@@ -157,14 +197,14 @@ async fn send(
 /// Reports a failure of the disk to the replica, which goes offline. Damaged bytes are never uploaded.
 pub(super) async fn unless_unreadable<T>(
     job: &Job,
-    leader: &LeadingReplica,
+    replica: &Arc<Replica<DataMachine>>,
     read: Result<T, StorageError>,
 ) -> Result<T, JobError> {
     match read {
         Ok(read) => Ok(read),
         Err(StorageError::Interrupted) => Err(JobError::Interrupted),
         Err(error) => {
-            let replica = Arc::clone(&leader.replica);
+            let replica = Arc::clone(replica);
             let message = error.to_string();
             job.call(move |_, _, outbox| replica.read_failed(error, outbox)).await;
             Err(JobError::Stuck(message))
