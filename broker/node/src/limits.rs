@@ -283,6 +283,8 @@ pub const CHECKED_OBJECTS: usize = 8;
 pub const OBJECT_CHECK_MS: u64 = 5000;
 /// How long a disk that is short of room waits for that check, before an older one counts.
 pub const URGENT_CHECK_MS: u64 = 3000;
+/// The longest pause between two verifications of a partition that lacks objects.
+pub const LOSS_CHECK_MS: u64 = 30_000;
 /// How long a follower leaves it to the leader to upload a missing object again.
 pub const FOLLOWER_UPLOAD_MS: u64 = 5000;
 /// The shortest and the longest pause after a job has failed.

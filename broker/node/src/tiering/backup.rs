@@ -2,8 +2,6 @@
 //!
 //! Invariant: a manifest in the bucket names only objects that were uploaded before it, and pieces only of a finished round.
 
-use std::collections::BTreeSet;
-
 use highwater_core::manifest::{Manifest, Row};
 use highwater_core::view::View;
 use highwater_protocol::ids::{Monotonic, Offset, Timestamp};
@@ -31,6 +29,8 @@ pub(super) struct Backups {
     backup: Backup,
     /// The next round must not continue them: the disk has other batches, or one is gone.
     is_broken: bool,
+    /// A listing has lacked the object of a row, and no verification has begun since.
+    pub(super) doubts_rows: bool,
     round: Option<Round>,
     next_round: Option<Monotonic>,
     /// The time that the last finished round has reached, until a manifest has it.
@@ -125,7 +125,8 @@ impl Backups {
             self.backup = continued.map(|saved| saved.backup).unwrap_or_default();
             self.is_broken = last_crc(job, leader, Offset(self.backup.to)).await? != self.backup.last_crc;
         }
-        self.check_pieces(leader, &listing.keys());
+        self.check_listing(leader, &listing);
+        self.saved.take_if(|saved| !listing.own().manifests.contains(&saved.name));
 
         if !job.node.image().has_histories() {
             let later = listing.own().manifests.iter().filter(|name| name.is_reused() && name.term > leader.term.0);
@@ -136,14 +137,23 @@ impl Backups {
         Ok(())
     }
 
-    /// Has the next round start again if the folder lacks a piece.
-    pub(super) fn check_pieces(&mut self, leader: &LeadingReplica, keys: &BTreeSet<&str>) {
-        let lacks_piece = self.pieces().any(|piece| !keys.contains(leader.folder.key_of(piece).as_str()));
-        if lacks_piece {
-            self.is_broken = true;
-            self.round = None;
-            self.next_round = None;
+    /// Has the next round start again if a listing lacks a piece, and asks for a verification if it lacks the object of a row.
+    pub(super) fn check_listing(&mut self, leader: &LeadingReplica, listing: &Listing) {
+        let gone: Vec<Row> = self.pieces().filter(|piece| !listing.has(piece)).cloned().collect();
+        for piece in &gone {
+            self.note_bad_piece(piece);
         }
+        self.doubts_rows |= leader.manifest().rows().iter().any(|row| !listing.has(row));
+    }
+
+    /// Has all pieces uploaded again at once. Until then, the partition counts as having no backup.
+    pub(super) fn note_bad_piece(&mut self, bad: &Row) {
+        self.is_broken = true;
+        // A round that has already started again goes on, or repeated checks would never let it end.
+        self.round.take_if(|round| round.backup.pieces.contains(bad));
+        self.next_round = None;
+        self.finished_at = None;
+        self.backed_up_at = None;
     }
 
     /// Returns the pieces that a manifest names, or will name.
@@ -152,7 +162,7 @@ impl Backups {
     }
 
     /// Whether this leader's last manifest is as new as a committed one, and has replaced all others.
-    fn has_saved(&self, job: &Job, manifest: &Manifest) -> bool {
+    pub(super) fn has_saved(&self, job: &Job, manifest: &Manifest) -> bool {
         self.saved.is_some_and(|saved| {
             saved.log_start == manifest.log_start
                 && saved.tiered_to == manifest.tiered_to
@@ -376,7 +386,7 @@ impl Backup {
 }
 
 /// Returns `remote.backup.ms`, if the partition is backed up.
-fn interval_ms(job: &Job, leader: &LeadingReplica) -> Option<u64> {
+pub(super) fn interval_ms(job: &Job, leader: &LeadingReplica) -> Option<u64> {
     let interval_ms = job.config().backup_ms?;
     if leader.replica.config().tiering.is_copy_disabled {
         return None;

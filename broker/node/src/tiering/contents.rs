@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use highwater_core::manifest::Row;
 use uuid::Uuid;
 
 use super::files::{Folder, MANIFEST, SavedManifest};
@@ -21,13 +22,40 @@ pub struct Contents {
     orphans: Vec<(BackupName, Holder)>,
     /// The keys of all its objects.
     pub keys: Vec<String>,
+    /// The lengths of those with records, by [`Row::name`].
+    lengths: BTreeMap<u64, u64>,
 }
 
 impl Contents {
     /// Lists a folder.
     pub async fn list(bucket: &dyn Bucket, folder: Folder) -> Result<Self, BucketError> {
         let listed = bucket.list(&folder.key()).await?;
-        Ok(Self::of(folder, listed.into_iter().map(|object| object.key).collect()))
+        let mut lengths = BTreeMap::new();
+        for object in listed.iter().filter(|object| !object.key.contains(MANIFEST)) {
+            let name = object.key.rsplit('-').next().and_then(|name| u64::from_str_radix(name, 16).ok());
+            lengths.extend(name.map(|name| (name, object.bytes)));
+        }
+        let keys = listed.into_iter().map(|object| object.key).collect();
+        Ok(Self { lengths, ..Self::of(folder, keys) })
+    }
+
+    /// Lists the folders that should have these objects of a partition.
+    pub(super) async fn of_objects(
+        bucket: &dyn Bucket,
+        folder: Folder,
+        objects: &[Row],
+    ) -> Result<Vec<Self>, BucketError> {
+        let clusters: BTreeSet<Uuid> = objects.iter().map(|row| row.origin().unwrap_or(folder.cluster_id)).collect();
+        let mut folders = Vec::new();
+        for cluster_id in clusters {
+            folders.push(Self::list(bucket, folder.of_cluster(cluster_id)).await?);
+        }
+        Ok(folders)
+    }
+
+    /// Whether the listing has the object of a row, with its length.
+    pub(super) fn has(&self, row: &Row) -> bool {
+        self.lengths.get(&row.name) == Some(&row.bytes())
     }
 
     /// Sorts the keys of a folder.
@@ -41,7 +69,7 @@ impl Contents {
             }
         }
         let (holds, orphans) = holds.into_iter().partition(|(name, _)| manifests.contains(name));
-        Self { folder, manifests, holds, orphans, keys }
+        Self { folder, manifests, holds, orphans, keys, lengths: BTreeMap::new() }
     }
 
     /// Chooses the manifest for a restore.

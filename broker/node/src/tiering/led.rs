@@ -12,6 +12,7 @@ use super::backup::Backups;
 use super::files::Folder;
 use super::job::{Job, JobError, back_off_ms};
 use super::sweep::Sweeps;
+use super::verification::{Losses, Reading, Verification};
 use super::{restore, upload};
 use crate::base::ids::PartitionId;
 use crate::limits::MANIFEST_PAUSE_MS;
@@ -30,6 +31,7 @@ pub(super) struct LedPartition {
     leader: LeadingReplica,
     backups: Backups,
     sweeps: Sweeps,
+    losses: Losses,
     status: JobStatus,
     next_manifest: Monotonic,
     /// The jobs in a row that have failed.
@@ -102,6 +104,7 @@ impl LedPartition {
             },
             backups: Backups::default(),
             sweeps: Sweeps::new(job),
+            losses: Losses::default(),
             status: JobStatus { led_since: Some(job.clock().wall), ..JobStatus::default() },
             next_manifest: Monotonic(0),
             failures: 0,
@@ -128,14 +131,17 @@ impl LedPartition {
 
         self.status.waiting_since = has_segment.then(|| self.status.waiting_since.unwrap_or(clock.wall));
         self.status.backed_up_at = self.backups.backed_up_at;
-        let failure = self.status.failure.clone().or_else(|| self.sweeps.failure.clone());
-        let missing_objects = if self.sweeps.lacks_objects { self.sweeps.failure.clone() } else { None };
+        self.losses.keep_those_of(&leader.manifest());
+        let missing_objects = self.losses.describe(leader);
+        let failure =
+            self.status.failure.as_ref().or(missing_objects.as_ref()).or(self.sweeps.failure.as_ref()).cloned();
         job.node.remote.led.lock().insert(self.id(), JobStatus { failure, missing_objects, ..self.status.clone() });
 
         let has_work = view.is_restoring
             || has_segment
             || has_backup
             || must_untier(leader)
+            || self.is_verification_due(job)
             || self.sweeps.is_due(job, &self.backups)
             || self.status.failure.is_some();
         has_work && (self.retry_at <= clock.now || self.recoveries != job.shared.recoveries.get())
@@ -162,6 +168,10 @@ impl LedPartition {
         self
     }
 
+    fn is_verification_due(&self, job: &Job) -> bool {
+        self.backups.doubts_rows || self.losses.is_check_due(job)
+    }
+
     /// Uploads at most one object, so that partitions take turns.
     async fn work(&mut self, job: &Job) -> Result<(), JobError> {
         let leader = &self.leader;
@@ -175,6 +185,9 @@ impl LedPartition {
 
         // The manifests of other writers are settled before this leader writes one (tiering rule 13).
         self.backups.load(job, leader).await?;
+        if self.is_verification_due(job) {
+            Verification::begin(job, leader, &mut self.backups, &mut self.losses, Reading::None).await?;
+        }
         if let Some(offsets) = upload::ready_offsets(job, leader, &view) {
             upload::tier(job, leader, offsets).await?;
             self.status.waiting_since = None;

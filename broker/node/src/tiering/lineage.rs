@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_core::controller::bucket::BucketEdit;
 use highwater_core::controller::{Reply, Request};
+use highwater_core::manifest::Row;
 use highwater_protocol::ids::Offset;
 
 use super::contents::Contents;
@@ -72,6 +73,10 @@ impl Listing {
 
     pub(super) fn own(&self) -> &Contents {
         &self.folders[0]
+    }
+
+    pub(super) fn has(&self, row: &Row) -> bool {
+        self.folders.iter().any(|contents| contents.has(row))
     }
 
     pub(super) fn keys(&self) -> BTreeSet<&str> {

@@ -24,6 +24,7 @@ mod plan;
 mod restore;
 mod sweep;
 mod upload;
+mod verification;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::pin::Pin;

@@ -1,6 +1,6 @@
 //! The plan of a partition's restore: what the bucket had of it at one moment. The source may go on changing.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use highwater_core::controller::bucket::Beginning;
@@ -102,12 +102,8 @@ impl RestorePlan {
     /// Looks which of its objects exist. That comes after the pin, because any of them may go until then.
     pub async fn check_objects(&mut self, bucket: &dyn Bucket, target: Folder) -> Result<(), BucketError> {
         let source = self.source(target);
-        let mut lengths = BTreeMap::new();
-        for origin in self.objects().iter().filter_map(Row::origin).collect::<BTreeSet<_>>() {
-            let listed = bucket.list(&source.of_cluster(origin).key()).await?;
-            lengths.extend(listed.into_iter().map(|object| (object.key, object.bytes)));
-        }
-        let gone = self.manifest.rows.extract_if(.., |row| lengths.get(&source.key_of(row)) != Some(&row.bytes()));
+        let folders = Contents::of_objects(bucket, source, self.objects()).await?;
+        let gone = self.manifest.rows.extract_if(.., |row| !folders.iter().any(|contents| contents.has(row)));
         self.missing.extend(gone);
         self.missing.sort_by_key(|row| row.base_offset);
         Ok(())

@@ -6,7 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use highwater_core::manifest::{Manifest, Row};
 use highwater_protocol::ids::Monotonic;
 
 use super::backup::Backups;
@@ -17,7 +16,6 @@ use super::led::LeadingReplica;
 use super::lineage::Listing;
 use super::names::BackupName;
 use super::owner::confirm_owner;
-use crate::base::bucket::BucketError;
 use crate::limits::SWEEP_MS;
 
 /// The state of a partition's sweeps.
@@ -31,8 +29,6 @@ pub(super) struct Sweeps {
     /// The manifests that the last sweep has seen, and those that this leader has written since.
     known: BTreeMap<Folder, BTreeSet<BackupName>>,
     pub(super) failure: Option<String>,
-    /// Whether that failure is that objects with rows are gone.
-    pub(super) lacks_objects: bool,
 }
 
 impl Sweeps {
@@ -44,7 +40,6 @@ impl Sweeps {
             garbage: BTreeMap::new(),
             known: BTreeMap::new(),
             failure: None,
-            lacks_objects: false,
         }
     }
 
@@ -64,7 +59,6 @@ impl Sweeps {
                 self.has_run = true;
                 self.failures = 0;
                 self.failure = None;
-                self.lacks_objects = false;
             }
             Err(JobError::Interrupted) => self.failures += 1,
             Err(error) => {
@@ -92,12 +86,11 @@ impl Sweeps {
         if let Some(damage) = backups.lineage.settle(job, leader, &listing).await?.damage {
             return Err(damage.into());
         }
+        backups.check_listing(leader, &listing);
         backups.check_manifest(job, leader, &manifest).await?;
 
         let mut needed = self.needed_by_backups(job, &listing, backups).await?;
         needed.extend(manifest.rows().iter().map(|row| folder.key_of(row)));
-        backups.check_pieces(leader, &keys);
-        let lost = lost_rows(&manifest, &listing, &keys);
 
         for key in &needed {
             keys.remove(key.as_str());
@@ -107,26 +100,7 @@ impl Sweeps {
             "an object with a committed row counts as garbage (tiering rule 6)"
         );
         self.known = listing.folders.iter().map(|contents| (contents.folder, contents.manifests.clone())).collect();
-        self.delete_due(job, keys).await?;
-        let Some((first, last)) = lost.first().zip(lost.last()) else { return Ok(()) };
-        // The advice gives up records, so a listing alone is not enough for it.
-        match job.bucket.get(&folder.key_of(first), Some(first.trailer())).await {
-            Err(BucketError::NotFound(_)) => {}
-            Err(error) => return Err(error.into()),
-            Ok(_) => {
-                return Err(JobError::Stuck(format!("the bucket has {}, and does not list it", folder.key_of(first))));
-            }
-        }
-        self.lacks_objects = true;
-        Err(JobError::Stuck(format!(
-            "the bucket lacks objects with offsets from {} to {}, {} in all, such as {}: put them back, and check its lifecycle rules. \
-             Trimming the partition to offset {} gives up all records before that",
-            first.base_offset,
-            last.next_offset - 1,
-            lost.len(),
-            folder.key_of(first),
-            last.next_offset
-        )))
+        self.delete_due(job, keys).await
     }
 
     /// Returns the keys of the backups that are being made, are not replaced yet, or are held.
@@ -187,18 +161,4 @@ impl Sweeps {
         }
         Ok(())
     }
-}
-
-/// Returns the rows whose objects should be among the keys of a listing, and are not.
-fn lost_rows<'a>(manifest: &'a Manifest, listing: &Listing, keys: &BTreeSet<&str>) -> Vec<&'a Row> {
-    let folder = listing.own().folder;
-    let mut lost = Vec::new();
-    for row in manifest.rows() {
-        let cluster_id = row.origin().unwrap_or(folder.cluster_id);
-        let is_folder_listed = listing.folders.iter().any(|contents| contents.folder.cluster_id == cluster_id);
-        if is_folder_listed && !keys.contains(folder.key_of(row).as_str()) {
-            lost.push(row);
-        }
-    }
-    lost
 }
