@@ -12,6 +12,7 @@ use super::files::{Backup, SavedManifest, seal};
 use super::job::{Job, JobError};
 use super::led::LeadingReplica;
 use super::lineage::{Lineage, Listing};
+use super::log_ends::LogEnds;
 use super::names::BackupName;
 use super::owner::confirm_owner;
 use super::upload::upload;
@@ -33,10 +34,9 @@ pub(super) struct Backups {
     pub(super) doubts_rows: bool,
     round: Option<Round>,
     next_round: Option<Monotonic>,
-    /// The time that the last finished round has reached, until a manifest has it.
+    /// The time that the uploads have reached, until a manifest has it.
     finished_at: Option<Timestamp>,
-    /// The oldest end of the log that an open transaction has kept the backup from reaching.
-    unreached: Option<LogEnd>,
+    log_ends: LogEnds,
     has_finished_round: bool,
     /// This leader's last manifest. `None` if the pieces have changed since.
     saved: Option<LastManifest>,
@@ -69,14 +69,8 @@ struct Round {
     backup: Backup,
     /// The last stable offset when it began.
     until: Offset,
-    began_at: LogEnd,
-}
-
-/// The high watermark at some time.
-#[derive(Clone, Copy)]
-struct LogEnd {
-    offset: Offset,
-    at: Timestamp,
+    /// When it began, unless a transaction was open.
+    complete_at: Option<Timestamp>,
 }
 
 impl Backups {
@@ -92,12 +86,14 @@ impl Backups {
             return self.needs_manifest(job, leader, &manifest);
         }
 
+        if let Some(interval_ms) = interval_ms(job, leader) {
+            self.log_ends.note(view.high_watermark, job.clock().wall, interval_ms);
+        }
         let is_complete = self.continuable(leader, &manifest).is_some_and(|to| to >= view.last_stable_offset);
         if self.round.is_some() || !is_complete || !self.has_saved(job, &manifest) {
             return true;
         }
-        let end = LogEnd { offset: view.high_watermark, at: job.clock().wall };
-        self.backed_up_at = self.time_reached(view.last_stable_offset, end).or(self.backed_up_at);
+        self.backed_up_at = self.log_ends.take_reached(view.last_stable_offset).or(self.backed_up_at);
         self.next_round = interval_ms(job, leader).map(|ms| job.clock().now.after_ms(ms));
         false
     }
@@ -221,10 +217,9 @@ impl Backups {
         }
         if round.backup.to >= round.until.0 {
             round.backup.last_crc = last_crc(job, leader, Offset(round.backup.to)).await?;
-            let Round { mut backup, until, began_at } = self.round.take().expect("it has begun");
-            self.finished_at = self.time_reached(until, began_at).or(self.finished_at);
-            backup.complete_at = self.finished_at.map_or(self.backup.complete_at, |time| time.0);
-            self.backup = backup;
+            let Round { backup, complete_at, .. } = self.round.take().expect("it has begun");
+            self.finished_at = complete_at.or(self.finished_at);
+            self.backup = Backup { complete_at: self.backup.complete_at, ..backup };
             self.is_broken = false;
             self.saved = None;
             self.has_finished_round = true;
@@ -248,6 +243,11 @@ impl Backups {
         if !backup.cut_below(&manifest) {
             backup = Backup { from, to: from, complete_at: backup.complete_at, ..Backup::default() };
         }
+        if !self.is_broken {
+            self.finished_at = self.finished_at.max(self.log_ends.take_reached(Offset(backup.to)));
+            backup.complete_at = self.finished_at.map_or(backup.complete_at, |time| time.0);
+        }
+
         let cut = self.cut_search.run(job, leader, Offset(backup.to)).await?;
         let saved = SavedManifest {
             log_start: manifest.log_start.0,
@@ -314,19 +314,8 @@ impl Backups {
         if self.continuable(leader, manifest).is_none() || !backup.cut_below(manifest) {
             backup = Backup { from, to: from, ..Backup::default() };
         }
-        let began_at = LogEnd { offset: view.high_watermark, at: job.clock().wall };
-        Round { backup, until: view.last_stable_offset, began_at }
-    }
-
-    /// Returns the latest time at which the log ended below an offset, if that is news. An open transaction holds back the records
-    /// of all producers, so its partition's backup grows old.
-    fn time_reached(&mut self, offset: Offset, end: LogEnd) -> Option<Timestamp> {
-        let earlier = self.unreached.take_if(|unreached| unreached.offset <= offset);
-        if end.offset <= offset {
-            return Some(end.at);
-        }
-        self.unreached.get_or_insert(end);
-        earlier.map(|earlier| earlier.at)
+        let until = view.last_stable_offset;
+        Round { backup, until, complete_at: (view.high_watermark <= until).then(|| job.clock().wall) }
     }
 
     /// Returns the offset from which new pieces can continue the backup. `None` if all has to be uploaded again.

@@ -17,6 +17,7 @@ mod job;
 mod led;
 mod lineage;
 mod local_files;
+mod log_ends;
 mod names;
 mod object_check;
 mod owner;
