@@ -125,7 +125,7 @@ impl Restore {
         let topics = backup.as_ref().map_or(0, |backup| backup.state.topics.len());
         let groups: usize = groups.coordinators.iter().map(|coordinator| coordinator.groups.len()).sum();
         let mut cluster = BackedUpCluster {
-            earliest_ms: backup.as_ref().map_or(-1, |backup| index.earliest_ms(backup)),
+            earliest_ms: backup.as_ref().map_or(-1, |backup| self.earliest_ms(&index, backup, successor).unwrap_or(-1)),
             saved_at_ms: backup.as_ref().map_or(-1, |backup| backup.saved_at),
             taken_over_by: successor.unwrap_or_default(),
             topics: i32::try_from(topics).unwrap_or(i32::MAX),
@@ -222,8 +222,14 @@ impl Restore {
     }
 
     /// Warns if backups of the time that is asked for may have been deleted.
-    pub(super) fn check_time(&self, index: &Index, newest: &StateObject, report: &mut Report) {
-        let earliest_ms = index.earliest_ms(newest);
+    pub(super) async fn check_time(
+        &self,
+        index: &Index,
+        newest: &StateObject,
+        report: &mut Report,
+    ) -> Result<(), Rejection> {
+        let successor = self.successor(index.cluster_id).await.map_err(bucket_failed)?;
+        let earliest_ms = self.earliest_ms(index, newest, successor).unwrap_or(newest.saved_at);
         if !self.point.includes(earliest_ms) {
             let message = format!(
                 "The bucket has all backups only from {} on. For an earlier time, partitions and groups may come back older, or empty",
@@ -231,6 +237,14 @@ impl Restore {
             );
             report.warn("too_early", message);
         }
+        Ok(())
+    }
+
+    /// Returns the earliest time of which all backups are left, if there is one. A cluster that has taken over goes on deleting them.
+    fn earliest_ms(&self, index: &Index, newest: &StateObject, successor: Option<Uuid>) -> Option<i64> {
+        let swept_at = if successor.is_some() { self.shell.clock().wall.0 } else { newest.saved_at };
+        let earliest_ms = index.earliest_ms(newest, swept_at);
+        (earliest_ms <= next_second(newest.saved_at) || successor.is_none()).then_some(earliest_ms)
     }
 
     /// Returns the cluster that has taken over from this one, if any.

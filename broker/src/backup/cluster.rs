@@ -189,7 +189,7 @@ impl Restore {
             return Err(invalid(format!("cluster {source} is only half restored: run `highwater restore {origin}`")));
         }
         report.warn("time", self.describe_time(&backup, newest));
-        self.check_time(index, newest, report);
+        self.check_time(index, newest, report).await?;
         self.check_history(source, None, report).await?;
 
         let revoked = backup.state.take_rights_of(&newest.state);

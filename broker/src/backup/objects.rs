@@ -93,7 +93,7 @@ pub(super) struct Script {
 
 /// One listing of the backups of a cluster's state and groups.
 pub(super) struct Index {
-    cluster_id: Uuid,
+    pub(super) cluster_id: Uuid,
     pub(super) states: BTreeSet<BackupName>,
     pub(super) groups: BTreeSet<BackupName>,
 }
@@ -142,11 +142,11 @@ impl Index {
         read(bucket, groups_key(self.cluster_id, name)).await.map(Some)
     }
 
-    /// Returns the first whole second from which on no backup has been deleted.
-    pub(super) fn earliest_ms(&self, newest: &StateObject) -> i64 {
+    /// Returns the first whole second from which on no backup has been deleted, by a cluster that ran until `swept_at`.
+    pub(super) fn earliest_ms(&self, newest: &StateObject, swept_at: i64) -> i64 {
         let times = self.states.iter().filter(|name| !name.is_reused()).map(|name| name.time_ms);
         let first = times.min().unwrap_or(newest.saved_at);
-        next_second(first.max(newest.saved_at.saturating_sub(newest.delete_delay_ms)))
+        next_second(first.max(swept_at.saturating_sub(newest.delete_delay_ms)))
     }
 
     /// Returns the keys of the backups that a later one of the same history has replaced.

@@ -150,7 +150,7 @@ impl Restore {
         if self.point.at_ms.is_some()
             && let Some(newest) = index.state(&*self.bucket, RestorePoint::default()).await.map_err(bucket_failed)?
         {
-            self.check_time(&index, &newest, report);
+            self.check_time(&index, &newest, report).await?;
         }
         match self.state_of(cluster_id, &index, self.point).await {
             Err((ErrorCode::ResourceNotFound, _)) if is_own => Ok(None),

@@ -119,6 +119,12 @@ impl Backups {
         let continued = self.lineage.settle(job, leader, &listing).await?.continued;
         if self.loaded.is_none() {
             self.backup = continued.map(|saved| saved.backup).unwrap_or_default();
+            if self.lineage.needs_plan
+                && let Some(plan) = listing.plan.as_ref().filter(|plan| !plan.is_unfinished())
+            {
+                // With backups off, no round will come that gives the restored rows a time.
+                self.backup.complete_at = plan.saved_at().0;
+            }
             self.is_broken = last_crc(job, leader, Offset(self.backup.to)).await? != self.backup.last_crc;
         }
         self.check_listing(leader, &listing);
