@@ -285,6 +285,14 @@ pub const OBJECT_CHECK_MS: u64 = 5000;
 pub const URGENT_CHECK_MS: u64 = 3000;
 /// The longest pause between two verifications of a partition that lacks objects.
 pub const LOSS_CHECK_MS: u64 = 30_000;
+/// A task of backups ends once it has not been asked for during this time.
+pub const TASK_MS: u64 = 30_000;
+/// Most ranges of lost offsets that it reports for a partition.
+pub const LOST_RANGES: usize = 20;
+/// How long a partition rejects records before its deletion. If that fails, it takes them again afterwards.
+pub const CLOSED_MS: u64 = 30_000;
+/// A restore leaves a twentieth of each disk free above its floor, but at least and at most this.
+pub const RESTORE_MARGIN_BYTES: (u64, u64) = (32 << 20, 1 << 30);
 /// How long a follower leaves it to the leader to upload a missing object again.
 pub const FOLLOWER_UPLOAD_MS: u64 = 5000;
 /// The shortest and the longest pause after a job has failed.

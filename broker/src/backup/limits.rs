@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use crate::base::backoff::Backoff;
+
 /// How often the controller's leader looks whether a backup is due, and the longest pause after one has failed.
 pub(super) const BACKUP_CHECK: Duration = Duration::from_millis(500);
 pub(super) const BACKUP_RETRY: Duration = Duration::from_secs(10);
@@ -23,3 +25,9 @@ pub(super) const OWNER_WAIT: Duration = Duration::from_secs(15);
 pub(super) const RESTORE_SUBJECTS: usize = 10_000;
 pub(super) const LISTED_BACKUPS: usize = 1000;
 pub(super) const LISTED_DELETED_TOPICS: usize = 1000;
+/// The pauses between two looks at a task, and the partitions in one request.
+pub(super) const TASK_CHECKS: Backoff =
+    Backoff { first: Duration::from_millis(10), longest: Duration::from_millis(250) };
+pub(super) const TASK_PARTITIONS: usize = 1000;
+/// How long a task waits for a partition that makes no progress.
+pub(super) const TASK_PATIENCE: Duration = Duration::from_secs(20);

@@ -17,12 +17,15 @@ mod objects;
 mod partitions;
 mod report;
 mod take_over;
+mod tasks;
 mod topic;
 mod used_ids;
+mod verification;
 mod writer;
 
 use std::sync::Arc;
 
+use highwater_core::controller::image::Image;
 use highwater_core::controller::restore::Step;
 use highwater_core::controller::{Reply, Request};
 use highwater_node::bucket::{Bucket, BucketError};
@@ -40,7 +43,7 @@ use crate::base::actions::Actions;
 use crate::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
 use crate::shell::Shell;
 
-/// One request of `highwater restore`.
+/// One request of `highwater restore` or `highwater backup`.
 pub(crate) struct Restore {
     shell: Arc<Shell>,
     bucket: Arc<dyn Bucket>,
@@ -113,6 +116,11 @@ async fn ask_controller(shell: &Arc<Shell>, request: Request) -> Result<Reply, R
         Ok(reply) => Ok(reply),
         Err(_) => Err(silent("the controller")),
     }
+}
+
+/// Whether a topic has `remote.log.copy.disable=true`.
+fn is_copy_disabled(shell: &Shell, image: &Image, topic: &str) -> bool {
+    image.topic_config(topic, shell.config.node_id, shell.node.static_config()).tiering.is_copy_disabled
 }
 
 fn invalid(message: String) -> Rejection {

@@ -11,6 +11,7 @@ use highwater_core::controller::image::Image;
 use highwater_core::controller::topics::is_internal;
 use highwater_core::internal_topics::OFFSETS_TOPIC;
 use highwater_node::bucket::{Bucket, BucketError};
+use highwater_node::peer::backups::{CLUSTER_STATE, TaskKind};
 use highwater_node::tiering::{BackupName, Ownership, RestorePoint};
 use highwater_protocol::ids::LeaderEpoch;
 use tokio::time::{Instant, sleep, timeout};
@@ -87,7 +88,7 @@ pub(crate) async fn back_up(shell: Arc<Shell>) {
 
         writer.take_if(|writer| writer.lineage.term != term || writer.url != bucket.url());
         let writer = writer.get_or_insert_with(|| BackupWriter::new(term, bucket.url()));
-        if let Err((_, why)) = writer.write_if_due(&shell, &*bucket, interval).await {
+        if let Err((_, why)) = writer.serve_tasks(&shell, &*bucket, interval).await {
             let is_news = shell.backups.status.lock().failure.replace(why.clone()).is_none();
             if is_news && duty(&shell).is_some_and(|(now, _)| now == term) {
                 tracing::warn!(reason = why, "failed to back up the cluster's state and groups; trying again");
@@ -158,6 +159,33 @@ impl BackupWriter {
             overdue: Vec::new(),
             effort: Duration::ZERO,
         }
+    }
+
+    /// Writes what is due. If an operator waits for a backup, all is.
+    async fn serve_tasks(
+        &mut self,
+        shell: &Arc<Shell>,
+        bucket: &dyn Bucket,
+        interval: Duration,
+    ) -> Result<(), Rejection> {
+        let tasks = shell.node.open_tasks(CLUSTER_STATE, self.lineage.term);
+        if !tasks.is_empty() {
+            self.completed_at = None;
+        }
+        // Writing them again costs no more than reading them back.
+        if tasks.values().any(|kind| *kind == TaskKind::VerifyBytes) {
+            self.state = None;
+            self.groups = None;
+        }
+
+        let written = self.write_if_due(shell, bucket, interval).await;
+        for task_id in tasks.into_keys() {
+            shell.node.report_task(CLUSTER_STATE, task_id, |report| {
+                report.is_done = self.completed_at.is_some();
+                report.obstacle = written.as_ref().err().map(|(_, why)| why.clone());
+            });
+        }
+        written
     }
 
     async fn write_if_due(

@@ -16,8 +16,8 @@ use crate::error::{Error, Kind, Result, check_code};
 use crate::read_options::StartFrom;
 use crate::topic_partition::TopicPartition;
 
-/// How long a node may take for one request. It reads the bucket a few times for each partition.
-const RESTORE_TIMEOUT: Duration = Duration::from_secs(3600);
+/// How long a node may take for one request. A verification may read the whole bucket.
+const RESTORE_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 
 /// What to restore. The bucket is always the cluster's own.
 ///
@@ -88,6 +88,13 @@ pub struct BackupReport {
     pub topics: Vec<TopicBackup>,
     /// What does not come back, and what else an operator should know.
     pub warnings: Vec<RestoreWarning>,
+}
+
+impl BackupReport {
+    /// Whether a backup or a verification has finished everywhere, and no object is missing.
+    pub fn is_complete(&self) -> bool {
+        !self.warnings.iter().any(|warning| ["unfinished", "missing_objects"].contains(&warning.kind.as_str()))
+    }
 }
 
 /// A cluster in the bucket.
@@ -179,6 +186,18 @@ impl Admin {
     /// Returns the backups in the cluster's bucket, and the deleted topics that can be restored.
     pub async fn list_backups(&self) -> Result<BackupReport> {
         self.call_restore(request(RestoreOperation::List, None)?, "listing backups").await.map(report)
+    }
+
+    /// Backs up all that was acknowledged before this call, and waits for it. [`BackupReport::is_complete`] tells whether that worked.
+    pub async fn back_up_now(&self) -> Result<BackupReport> {
+        self.call_restore(request(RestoreOperation::BackUpNow, None)?, "backing up").await.map(report)
+    }
+
+    /// Compares the bucket with what the cluster believes it has, and uploads again what the disks still have. With `reads_bytes`, the
+    /// nodes download all objects and check their CRCs. [`BackupReport::is_complete`] tells whether nothing is missing afterwards.
+    pub async fn verify_backups(&self, reads_bytes: bool) -> Result<BackupReport> {
+        let operation = if reads_bytes { RestoreOperation::VerifyBytes } else { RestoreOperation::Verify };
+        self.call_restore(request(operation, None)?, "verifying backups").await.map(report)
     }
 
     /// Starts a restore, or with `dry_run` only reports what it would do. It can be repeated after any failure. Afterwards the

@@ -28,6 +28,12 @@ pub enum RestoreOperation {
     Ends = 10,
     /// Remove the findings of restores and promotions from health. It needs no bucket.
     Dismiss = 11,
+    /// Back up all that is acknowledged.
+    BackUpNow = 12,
+    /// Compare the bucket with what the cluster believes it has.
+    Verify = 13,
+    /// The same, and read all bytes.
+    VerifyBytes = 14,
 }
 
 impl RestoreOperation {
@@ -46,6 +52,9 @@ impl RestoreOperation {
             Self::DeleteBackups,
             Self::Ends,
             Self::Dismiss,
+            Self::BackUpNow,
+            Self::Verify,
+            Self::VerifyBytes,
         ];
         all.into_iter().find(|operation| *operation as i8 == number)
     }

@@ -201,6 +201,8 @@ pub struct DataMachine {
     producer_rejected_at: Option<Monotonic>,
     /// When a batch was last rejected temporarily, by this leader or, as of its election, by the previous one.
     rejected_at: Option<Monotonic>,
+    /// Until then this leader rejects records, because they would miss the last backup of a topic that is being deleted.
+    closed_until: Monotonic,
 }
 
 impl Machine for DataMachine {
@@ -221,6 +223,12 @@ impl Machine for DataMachine {
             }
             Request::Produce { .. } | Request::DeleteRecords { .. } if takes_only_copies => {
                 out.replies.push((token, Until::Appended(Wait::LastFolded), mirror::read_only(at.config)));
+            }
+            Request::Produce { .. } if at.now < self.closed_until => {
+                self.rejected_at = Some(at.now);
+                let message = "the topic is being deleted".to_owned();
+                let reply = Reply::Rejected { code: ErrorCode::NotLeaderOrFollower, message, records: Vec::new() };
+                out.replies.push((token, Until::Appended(Wait::LastFolded), reply));
             }
             // The transaction has no records here, and a marker would take the offset of a copied one.
             Request::WriteMarker(_) if takes_only_copies => {
@@ -399,6 +407,7 @@ impl Machine for DataMachine {
             next_expiry: None,
             marked_at: None,
             producer_rejected_at: None,
+            closed_until: Monotonic(0),
             rejected_at: None,
         })
     }

@@ -1,7 +1,7 @@
 //! The requests of the jobs that fill the bucket, and of those that restore a partition from it.
 
 use bytes::BytesMut;
-use highwater_protocol::ids::{LeaderEpoch, Offset};
+use highwater_protocol::ids::{LeaderEpoch, Monotonic, Offset};
 
 use super::command::Command;
 use super::job::{self, JobDecision};
@@ -31,6 +31,11 @@ pub enum TieringRequest {
 }
 
 impl DataMachine {
+    /// Rejects records until then, with an error after which producers try again.
+    pub fn close_until(&mut self, time: Monotonic) {
+        self.closed_until = time;
+    }
+
     /// Returns the offset after the newest marker of a transaction, or 0 if none is known.
     pub fn markers_end(&self) -> Offset {
         self.transactions.last_marker().map_or(Offset(0), |marker| Offset(marker.0 + 1))

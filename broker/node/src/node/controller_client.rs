@@ -175,6 +175,9 @@ impl Node {
             }
             Some(PeerRequest::QueuesReplaced(messages)) => self.queues_replaced(messages, clock, outbox),
             Some(PeerRequest::DeadLettersWait(messages)) => self.load_queues(messages, clock, outbox),
+            Some(PeerRequest::BackupTask(request)) => {
+                response = Some(PeerResponse::BackupTask(self.answer_task(request, clock.now)))
+            }
             Some(PeerRequest::Groups(request)) => {
                 pending = Some(self.answer_about_groups(std::mem::take(request), clock, outbox))
             }

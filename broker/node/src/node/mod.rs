@@ -1,5 +1,6 @@
 //! The node: its identity, its store, the controller's replica, and the replicas that the image assigns to it.
 
+pub(crate) mod backup_tasks;
 pub(crate) mod changed_topics;
 pub(crate) mod compaction;
 mod compaction_rolls;

@@ -12,7 +12,9 @@ use uuid::Uuid;
 
 use crate::base::ids::PartitionId;
 use crate::node::Node;
+use crate::node::backup_tasks::Tasks;
 use crate::node::local_copies::{LocalCopies, Presences};
+use crate::peer::backups::Reach;
 use crate::replica::Replica;
 
 /// Whose the cluster's folder in the bucket is, by its object `owner`.
@@ -74,7 +76,7 @@ pub struct RemoteStatus {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct JobStatus {
     pub(crate) waiting_since: Option<Timestamp>,
-    pub(crate) backed_up_at: Option<Timestamp>,
+    pub(crate) reach: Option<Reach>,
     pub(crate) led_since: Option<Timestamp>,
     pub(crate) failure: Option<String>,
     pub(crate) missing_objects: Option<String>,
@@ -85,6 +87,7 @@ pub(crate) struct JobStatus {
 pub(crate) struct RemoteStatuses {
     pub(crate) bucket: Mutex<BucketStatus>,
     pub(crate) led: Mutex<BTreeMap<PartitionId, JobStatus>>,
+    pub(crate) tasks: Mutex<Tasks>,
     pub(crate) copies: Mutex<LocalCopies>,
     /// Wakes the thread of the jobs. It is `None` from then until they have looked for work.
     pub(crate) waker: Mutex<Option<Waker>>,
@@ -130,7 +133,7 @@ impl Node {
         let waiting = segments
             .iter()
             .filter(|segment| is_tiered && segment.sealed && segment.next_offset > manifest.untiered_from());
-        let JobStatus { waiting_since, backed_up_at, led_since, failure, .. } =
+        let JobStatus { waiting_since, reach, led_since, failure, .. } =
             self.remote.led.lock().get(&replica.key().partition_id()).cloned().unwrap_or_default();
         RemoteStatus {
             local_bytes: segments.iter().map(|segment| segment.bytes).sum(),
@@ -140,7 +143,7 @@ impl Node {
             tiered_to: (!manifest.rows().is_empty()).then_some(manifest.tiered_to),
             waiting_bytes: waiting.map(|segment| segment.bytes).sum(),
             waiting_since,
-            backed_up_at,
+            backed_up_at: reach.map(|reach| Timestamp(reach.complete_at)),
             led_since,
             failure,
             is_restoring: replica.committed().is_some_and(|view| view.is_restoring),

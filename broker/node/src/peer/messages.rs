@@ -7,6 +7,7 @@ use highwater_storage::log::Snapshot;
 use highwater_storage::transfer::{Manifest, TransferFile};
 use prost::{Message, Oneof};
 
+use super::backups::{TaskRequest, TaskResponse};
 pub use super::groups::{GroupsRequest, GroupsResponse};
 pub use super::queues::{QueueMessage, QueueMessages, StoreAnswers};
 pub use super::transactions::{
@@ -17,7 +18,7 @@ pub use super::transactions::{
 #[derive(Clone, PartialEq, Message)]
 pub struct RequestEnvelope {
     /// The request.
-    #[prost(oneof = "PeerRequest", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14")]
+    #[prost(oneof = "PeerRequest", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15")]
     pub request: Option<PeerRequest>,
 }
 
@@ -66,6 +67,9 @@ pub enum PeerRequest {
     /// Back up or restore the groups of a coordinator.
     #[prost(message, tag = "14")]
     Groups(GroupsRequest),
+    /// Make or verify backups now.
+    #[prost(message, tag = "15")]
+    BackupTask(TaskRequest),
 }
 
 /// Asks for a piece of a segment transfer.
@@ -106,7 +110,7 @@ pub struct Piece {
 #[derive(Clone, PartialEq, Message)]
 pub struct ResponseEnvelope {
     /// The response; `None` if the receiver does not know the request or cannot answer it.
-    #[prost(oneof = "PeerResponse", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12")]
+    #[prost(oneof = "PeerResponse", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13")]
     pub response: Option<PeerResponse>,
 }
 
@@ -149,6 +153,9 @@ pub enum PeerResponse {
     /// The coordinator's groups, or what it has restored.
     #[prost(message, tag = "12")]
     Groups(GroupsResponse),
+    /// How far a task of backups is.
+    #[prost(message, tag = "13")]
+    BackupTask(TaskResponse),
 }
 
 /// A node's release, and what is on its disk.

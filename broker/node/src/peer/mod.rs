@@ -1,5 +1,6 @@
 //! What nodes send each other.
 
+pub mod backups;
 pub mod directories;
 pub(crate) mod effects;
 pub mod frame;

@@ -18,6 +18,7 @@ use super::owner::confirm_owner;
 use super::upload::upload;
 use crate::base::bucket::BucketError;
 use crate::limits::{MERGED_PIECE_BYTES, STALE_BACKUP_BYTES};
+use crate::peer::backups::Reach;
 
 /// What a leader knows about the backup of its partition.
 #[derive(Default)]
@@ -40,7 +41,12 @@ pub(super) struct Backups {
     has_finished_round: bool,
     /// This leader's last manifest. `None` if the pieces have changed since.
     saved: Option<LastManifest>,
-    pub(super) backed_up_at: Option<Timestamp>,
+    /// The end of its last manifest, and the time up to which that has everything.
+    pub(super) saved_to: Offset,
+    backed_up_at: Option<Timestamp>,
+    closing: Option<Closing>,
+    /// The pieces pass an open transaction, and do not say how it ends. So no round may continue them.
+    is_final: bool,
     pub(super) lineage: Lineage,
     /// The manifests that this leader has written since the last sweep.
     pub(super) written: Vec<BackupName>,
@@ -56,6 +62,13 @@ struct LastManifest {
     tiered_to: Offset,
 }
 
+/// The end of a partition that is about to be deleted, and until when it rejects records.
+#[derive(Clone, Copy)]
+struct Closing {
+    end: Offset,
+    until: Monotonic,
+}
+
 /// When any of these changes, the folders may have manifests that the leader does not know.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Circumstances {
@@ -67,8 +80,9 @@ struct Circumstances {
 /// A backup that is being made.
 struct Round {
     backup: Backup,
-    /// The last stable offset when it began.
+    /// The last stable offset when it began, or the end of a closed partition.
     until: Offset,
+    passes_open_transaction: bool,
     /// When it began, unless a transaction was open.
     complete_at: Option<Timestamp>,
 }
@@ -89,13 +103,38 @@ impl Backups {
         if let Some(interval_ms) = interval_ms(job, leader) {
             self.log_ends.note(view.high_watermark, job.clock().wall, interval_ms);
         }
-        let is_complete = self.continuable(leader, &manifest).is_some_and(|to| to >= view.last_stable_offset);
+        let is_complete = self.continuable(leader, &manifest).is_some_and(|to| to >= self.round_end(job, view));
         if self.round.is_some() || !is_complete || !self.has_saved(job, &manifest) {
             return true;
         }
         self.backed_up_at = self.log_ends.take_reached(view.last_stable_offset).or(self.backed_up_at);
         self.next_round = interval_ms(job, leader).map(|ms| job.clock().now.after_ms(ms));
         false
+    }
+
+    /// Makes the next round due.
+    pub(super) fn hurry(&mut self) {
+        self.next_round = None;
+    }
+
+    /// The same for a closed partition, whose open transactions may never end. They count as aborted (tiering rule 17).
+    pub(super) fn hurry_to_end(&mut self, end: Offset, closed_until: Monotonic) {
+        self.closing = Some(Closing { end, until: closed_until });
+        self.hurry();
+    }
+
+    /// Whether the bucket has a current manifest that reaches an offset, as far as the partition gets backups at all.
+    pub(super) fn has_reached(&self, job: &Job, leader: &LeadingReplica, offset: Offset) -> bool {
+        let manifest = leader.manifest();
+        if interval_ms(job, leader).is_none() {
+            return !self.needs_manifest(job, leader, &manifest);
+        }
+        !self.is_broken && self.has_saved(job, &manifest) && self.saved_to >= offset
+    }
+
+    /// Returns how far the last manifest is known to have everything.
+    pub(super) fn reach(&self) -> Option<Reach> {
+        self.backed_up_at.map(|time| Reach { next_offset: self.saved_to.0, complete_at: time.0 })
     }
 
     /// Finds what other writers have backed up.
@@ -215,14 +254,17 @@ impl Backups {
 
         if let Some((kept, offsets)) = next_piece(leader, &round.backup, round.until) {
             self.is_unused = false;
-            debug_assert!(offsets.end <= round.until, "a piece passes the last stable offset (tiering rule 4)");
+            debug_assert!(offsets.end <= round.until, "a piece passes the end of its round (tiering rule 4)");
             let piece = upload(job, leader, offsets.clone()).await?;
             round.backup.pieces.truncate(kept);
             round.backup.pieces.extend(piece);
             round.backup.to = offsets.end.0;
         }
         if round.backup.to >= round.until.0 {
-            round.backup.last_crc = last_crc(job, leader, Offset(round.backup.to)).await?;
+            let crc = last_crc(job, leader, Offset(round.backup.to)).await?;
+            self.is_final = round.passes_open_transaction;
+            // Without the CRC, no later leader continues the pieces either.
+            round.backup.last_crc = if self.is_final { None } else { crc };
             let Round { backup, complete_at, .. } = self.round.take().expect("it has begun");
             self.finished_at = complete_at.or(self.finished_at);
             self.backup = Backup { complete_at: self.backup.complete_at, ..backup };
@@ -280,6 +322,7 @@ impl Backups {
         // Only now may earlier manifests become garbage, and the pieces that only they name.
         self.lineage.note_written(leader.folder, name, Offset(saved.next_offset));
         self.written.push(name);
+        self.saved_to = Offset(saved.next_offset);
         self.backup = saved.backup;
         self.saved = Some(LastManifest { name, log_start: manifest.log_start, tiered_to: manifest.tiered_to });
         self.backed_up_at = self.finished_at.take().or(self.backed_up_at);
@@ -305,8 +348,22 @@ impl Backups {
         reaches_far_enough && (self.has_finished_round || self.backup.complete_at > 0 || !manifest.rows().is_empty())
     }
 
+    fn closed_end(&self, job: &Job) -> Option<Offset> {
+        self.closing.filter(|closing| job.clock().now < closing.until).map(|closing| closing.end)
+    }
+
+    fn round_end(&self, job: &Job, view: &View) -> Offset {
+        self.closed_end(job).map_or(view.last_stable_offset, |end| end.max(view.last_stable_offset))
+    }
+
     fn is_round_due(&self, job: &Job, leader: &LeadingReplica) -> bool {
         let Some(interval_ms) = interval_ms(job, leader) else { return false };
+        match self.closed_end(job) {
+            Some(end) if self.backup.to < end.0 || self.is_broken => return true,
+            Some(_) if self.is_final => return false,
+            _ => {}
+        }
+
         // The interval may have been shortened.
         let now = job.clock().now;
         let is_due = self.next_round.is_none_or(|due| due <= now || due > now.after_ms(interval_ms));
@@ -320,8 +377,13 @@ impl Backups {
         if self.continuable(leader, manifest).is_none() || !backup.cut_below(manifest) {
             backup = Backup { from, to: from, ..Backup::default() };
         }
-        let until = view.last_stable_offset;
-        Round { backup, until, complete_at: (view.high_watermark <= until).then(|| job.clock().wall) }
+        let until = self.round_end(job, view);
+        Round {
+            backup,
+            until,
+            passes_open_transaction: until > view.last_stable_offset,
+            complete_at: (view.high_watermark <= until).then(|| job.clock().wall),
+        }
     }
 
     /// Returns the offset from which new pieces can continue the backup. `None` if all has to be uploaded again.
@@ -331,7 +393,7 @@ impl Backups {
         if !self.is_broken && self.backup.to <= from.0 {
             return Some(from);
         }
-        if self.is_broken || !self.backup.follows(manifest) {
+        if self.is_broken || self.is_final || !self.backup.follows(manifest) {
             return None;
         }
         if leader.replica.config().compacts() {

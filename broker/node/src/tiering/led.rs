@@ -12,6 +12,7 @@ use super::backup::Backups;
 use super::files::Folder;
 use super::job::{Job, JobError, back_off_ms};
 use super::sweep::Sweeps;
+use super::tasks::{Need, RunningTasks};
 use super::verification::{Losses, Reading, Verification};
 use super::{restore, upload};
 use crate::base::ids::PartitionId;
@@ -32,6 +33,7 @@ pub(super) struct LedPartition {
     backups: Backups,
     sweeps: Sweeps,
     losses: Losses,
+    tasks: RunningTasks,
     status: JobStatus,
     next_manifest: Monotonic,
     /// The jobs in a row that have failed.
@@ -105,6 +107,7 @@ impl LedPartition {
             backups: Backups::default(),
             sweeps: Sweeps::new(job),
             losses: Losses::default(),
+            tasks: RunningTasks::default(),
             status: JobStatus { led_since: Some(job.clock().wall), ..JobStatus::default() },
             next_manifest: Monotonic(0),
             failures: 0,
@@ -127,17 +130,25 @@ impl LedPartition {
         let clock = job.clock();
         let Ok(view) = leader.view() else { return false };
         let has_segment = !view.is_restoring && upload::ready_offsets(job, leader, &view).is_some();
+        self.tasks.hurry(&mut self.backups, &view);
         let has_backup = !view.is_restoring && self.backups.look(job, leader, &view);
 
         self.status.waiting_since = has_segment.then(|| self.status.waiting_since.unwrap_or(clock.wall));
-        self.status.backed_up_at = self.backups.backed_up_at;
+        self.status.reach = self.backups.reach();
         self.losses.keep_those_of(&leader.manifest());
         let missing_objects = self.losses.describe(leader);
         let failure =
             self.status.failure.as_ref().or(missing_objects.as_ref()).or(self.sweeps.failure.as_ref()).cloned();
         job.node.remote.led.lock().insert(self.id(), JobStatus { failure, missing_objects, ..self.status.clone() });
 
+        let need = self.tasks.look(job, leader, &self.backups, &self.losses, self.status.failure.as_ref());
+        if need != Need::Nothing {
+            // An operator waits, and may just have removed the cause of a long back-off.
+            self.retry_at = self.retry_at.min(clock.now.after_ms(back_off_ms(1)));
+        }
+
         let has_work = view.is_restoring
+            || need == Need::Job
             || has_segment
             || has_backup
             || must_untier(leader)
@@ -188,6 +199,8 @@ impl LedPartition {
         if self.is_verification_due(job) {
             Verification::begin(job, leader, &mut self.backups, &mut self.losses, Reading::None).await?;
         }
+        self.tasks.work(job, leader, &mut self.backups, &mut self.losses).await?;
+
         if let Some(offsets) = upload::ready_offsets(job, leader, &view) {
             upload::tier(job, leader, offsets).await?;
             self.status.waiting_since = None;

@@ -24,6 +24,7 @@ mod owner;
 mod plan;
 mod restore;
 mod sweep;
+mod tasks;
 mod upload;
 mod verification;
 
@@ -118,6 +119,7 @@ impl Tiering {
         if was_woken || jobs.next_scan <= clock.now {
             jobs.next_scan = clock.now.after_ms(BUCKET_SCAN_MS);
             jobs.job.shared.config.set(node.remote_config());
+            node.expire_tasks(clock.now);
             jobs.scan();
             jobs.scan_files();
         }

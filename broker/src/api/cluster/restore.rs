@@ -1,8 +1,9 @@
 //! RestoreBackup (key 32009, only Highwater has it), version 0: lists the backups in the cluster's bucket, restores a cluster or a
-//! topic, cancels a restore, takes the bucket over, or deletes backups.
+//! topic, cancels a restore, takes the bucket over, or makes, verifies or deletes backups.
 
 use highwater_client::embedded::{RestoreOperation, explain_denial};
 use highwater_core::controller::restore::Step;
+use highwater_node::peer::backups::TaskKind;
 use highwater_node::tiering::RestorePoint;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -58,6 +59,9 @@ async fn operate(context: &RequestContext, request: &RestoreBackupRequest) -> Re
         RestoreOperation::Topic | RestoreOperation::EarlierTopic => {
             restore.topic(request.cluster_id, (&request.topic, request.topic_id), &request.new_name).await?
         }
+        RestoreOperation::BackUpNow => restore.verify(TaskKind::BackUp).await?,
+        RestoreOperation::Verify => restore.verify(TaskKind::Verify).await?,
+        RestoreOperation::VerifyBytes => restore.verify(TaskKind::VerifyBytes).await?,
         RestoreOperation::TakeOver => restore.take_over().await?,
         RestoreOperation::Cancel => restore.cancel().await?,
         RestoreOperation::Dismiss => unreachable!("it was answered above"),
@@ -110,6 +114,10 @@ impl ChangeRequest for RestoreBackupRequest {
                 (topic_resource(&self.topic), format!("delete the backups before {} ms", self.time_ms))
             }
             Some(RestoreOperation::Dismiss) => ("cluster".to_owned(), "dismiss the findings".to_owned()),
+            Some(RestoreOperation::BackUpNow) => ("cluster".to_owned(), "back up".to_owned()),
+            Some(RestoreOperation::Verify | RestoreOperation::VerifyBytes) => {
+                ("cluster".to_owned(), "verify the backups".to_owned())
+            }
             Some(RestoreOperation::List | RestoreOperation::Ends) | None => return Vec::new(),
         };
         vec![change(resource, detail, response.map(|response| response.error_code))]

@@ -1,0 +1,120 @@
+//! Messages by which one node has the others make or verify backups now. It repeats its request until the task is done.
+
+use prost::{Enumeration, Message};
+use uuid::Uuid;
+
+use crate::base::ids::PartitionId;
+
+/// Stands for the cluster's state and groups, which the controller's leader backs up.
+pub const CLUSTER_STATE: PartitionId = (Uuid::nil(), -1);
+
+/// What to do for a partition. Its leader does it, unless a kind says otherwise.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Enumeration)]
+pub enum TaskKind {
+    /// Only tell how far its backup is.
+    Report = 0,
+    /// Look for its objects, and replace bad pieces.
+    Verify = 1,
+    /// The same, and read all their bytes.
+    VerifyBytes = 2,
+    /// Verify it, and back up all that is acknowledged.
+    BackUp = 3,
+    /// Reject records for a while, because the topic is about to be deleted.
+    Close = 4,
+    /// Close it and back it up, without waiting for open transactions.
+    BackUpLast = 5,
+    /// Each replica uploads the lost objects whose files it has.
+    UploadAgain = 6,
+}
+
+/// Begins a task, or asks how far it is.
+#[derive(Clone, PartialEq, Message)]
+pub struct TaskRequest {
+    /// A random number, which repetitions have, too.
+    #[prost(fixed64, tag = "1")]
+    pub id: u64,
+    /// What to do.
+    #[prost(enumeration = "TaskKind", tag = "2")]
+    pub kind: i32,
+    /// Only their ids count, and what they have lost.
+    #[prost(message, repeated, tag = "3")]
+    pub partitions: Vec<TaskReport>,
+}
+
+/// The answer.
+#[derive(Clone, PartialEq, Message)]
+pub struct TaskResponse {
+    /// One for each partition of the request.
+    #[prost(message, repeated, tag = "1")]
+    pub partitions: Vec<TaskReport>,
+    /// The bytes that restores may still write to the node's disk.
+    #[prost(uint64, tag = "2")]
+    pub room_bytes: u64,
+}
+
+/// How far a task is in one partition.
+#[derive(Clone, PartialEq, Message)]
+pub struct TaskReport {
+    #[prost(bytes = "vec", tag = "1")]
+    topic_id: Vec<u8>,
+    #[prost(int32, tag = "2")]
+    partition: i32,
+    /// Whether it has finished.
+    #[prost(bool, tag = "3")]
+    pub is_done: bool,
+    /// Why it makes no progress.
+    #[prost(string, optional, tag = "4")]
+    pub obstacle: Option<String>,
+    /// How far the backup is.
+    #[prost(message, optional, tag = "5")]
+    pub reach: Option<Reach>,
+    /// The number of objects that were checked.
+    #[prost(uint64, tag = "6")]
+    pub objects: u64,
+    /// Their length.
+    #[prost(uint64, tag = "7")]
+    pub bytes: u64,
+    /// The number of those that were bad, and are replaced.
+    #[prost(uint64, tag = "8")]
+    pub replaced: u64,
+    /// The number of those that are still bad.
+    #[prost(uint64, tag = "9")]
+    pub lost_objects: u64,
+    /// Their offsets, in order. If there are many ranges, the last one spans all that are left.
+    #[prost(message, repeated, tag = "10")]
+    pub lost: Vec<LostRange>,
+}
+
+/// Says that a partition had no records beyond an offset at some time. It is stored in the bucket, so its fields never change.
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct Reach {
+    /// The end of its backup.
+    #[prost(int64, tag = "1")]
+    pub next_offset: i64,
+    /// The time.
+    #[prost(int64, tag = "2")]
+    pub complete_at: i64,
+}
+
+/// Offsets whose objects are gone or damaged.
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct LostRange {
+    /// The first.
+    #[prost(int64, tag = "1")]
+    pub first: i64,
+    /// The one after the last.
+    #[prost(int64, tag = "2")]
+    pub next: i64,
+}
+
+impl TaskReport {
+    /// Returns the report of a task that has not begun.
+    pub fn new((topic_id, partition): PartitionId) -> Self {
+        Self { topic_id: topic_id.as_bytes().to_vec(), partition, ..Self::default() }
+    }
+
+    /// Returns its partition.
+    pub fn id(&self) -> PartitionId {
+        (Uuid::from_slice(&self.topic_id).unwrap_or_default(), self.partition)
+    }
+}

@@ -1,0 +1,150 @@
+//! Carries out the tasks of a partition on its leader: a verification, and then a backup that need not wait for its interval.
+
+use std::collections::BTreeMap;
+
+use highwater_core::view::View;
+use highwater_protocol::ids::Offset;
+
+use super::backup::Backups;
+use super::job::{Job, JobError};
+use super::led::LeadingReplica;
+use super::verification::{Losses, Reading, Verification, known_objects};
+use crate::limits::{CLOSED_MS, LOST_RANGES};
+use crate::peer::backups::{LostRange, TaskKind, TaskReport};
+
+/// The tasks that have begun, by id.
+#[derive(Default)]
+pub(super) struct RunningTasks(BTreeMap<u64, RunningTask>);
+
+struct RunningTask {
+    verification: Verification,
+    /// The offset that the backup must reach.
+    until: Offset,
+}
+
+/// What the tasks of a partition need next. A later one is more urgent.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Need {
+    Nothing,
+    /// They wait for the backup, which asks for its own jobs.
+    Backup,
+    Job,
+}
+
+impl RunningTasks {
+    /// Lets the next round begin at once if a task waits for records that it would upload.
+    pub(super) fn hurry(&self, backups: &mut Backups, view: &View) {
+        if self.0.values().any(|task| backups.saved_to < task.until.min(view.last_stable_offset)) {
+            backups.hurry();
+        }
+    }
+
+    /// Reports on each task. `failure` is that of the last job.
+    pub(super) fn look(
+        &mut self,
+        job: &Job,
+        leader: &LeadingReplica,
+        backups: &Backups,
+        losses: &Losses,
+        failure: Option<&String>,
+    ) -> Need {
+        let id = leader.replica.key().partition_id();
+        let open = job.node.open_tasks(id, leader.term);
+        self.0.retain(|task_id, _| open.contains_key(task_id));
+
+        let mut need = Need::Nothing;
+        for (task_id, kind) in open {
+            let mut report = TaskReport::new(id);
+            report.obstacle = failure.map(|why| format!("{why:.500}"));
+            match self.0.get(&task_id).filter(|task| task.verification.is_finished()) {
+                None => need = Need::Job,
+                Some(task) if kind == TaskKind::Close || backups.has_reached(job, leader, task.until) => {
+                    report.reach = backups.reach();
+                    for row in known_objects(job, leader, &leader.manifest(), backups) {
+                        report.objects += 1;
+                        report.bytes += row.bytes();
+                    }
+                    task.finish(losses, leader.manifest().log_start, &mut report);
+                }
+                Some(task) => {
+                    need = need.max(Need::Backup);
+                    let is_held_back = leader.view().is_ok_and(|view| view.last_stable_offset < task.until);
+                    if is_held_back && kind == TaskKind::BackUp {
+                        report.obstacle = Some(
+                            "an open transaction holds back its newest records: see `highwater txn list`".to_owned(),
+                        );
+                    }
+                }
+            }
+            job.node.report_task(id, task_id, |stored| *stored = report);
+        }
+        need
+    }
+
+    /// Lets each task take a step.
+    pub(super) async fn work(
+        &mut self,
+        job: &Job,
+        leader: &LeadingReplica,
+        backups: &mut Backups,
+        losses: &mut Losses,
+    ) -> Result<(), JobError> {
+        for (task_id, kind) in job.node.open_tasks(leader.replica.key().partition_id(), leader.term) {
+            match self.0.get_mut(&task_id) {
+                Some(task) => task.verification.read_next(job, leader, backups, losses).await?,
+                None => {
+                    let task = RunningTask::begin(job, leader, backups, losses, kind).await?;
+                    self.0.insert(task_id, task);
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+impl RunningTask {
+    async fn begin(
+        job: &Job,
+        leader: &LeadingReplica,
+        backups: &mut Backups,
+        losses: &mut Losses,
+        kind: TaskKind,
+    ) -> Result<Self, JobError> {
+        let closed_until = job.clock().now.after_ms(CLOSED_MS);
+        if matches!(kind, TaskKind::Close | TaskKind::BackUpLast) {
+            leader.replica.with_lock(|inner| inner.machine.close_until(closed_until));
+        }
+
+        let reading = match kind {
+            TaskKind::VerifyBytes => Reading::All,
+            TaskKind::Verify => Reading::Damaged,
+            _ => Reading::None,
+        };
+        // This also confirms the leadership, and waits for the commit of all that is appended. Only then is the end the true one.
+        let verification = Verification::begin(job, leader, backups, losses, reading).await?;
+        let end = leader.view()?.high_watermark;
+
+        match kind {
+            TaskKind::BackUp => backups.hurry(),
+            TaskKind::BackUpLast => backups.hurry_to_end(end, closed_until),
+            _ => return Ok(Self { verification, until: Offset(0) }),
+        }
+        Ok(Self { verification, until: end })
+    }
+
+    fn finish(&self, losses: &Losses, log_start: Offset, report: &mut TaskReport) {
+        report.is_done = true;
+        report.obstacle = None;
+
+        report.replaced = self.verification.replaced;
+
+        for row in losses.rows() {
+            report.lost_objects += 1;
+            let is_full = report.lost.len() == LOST_RANGES;
+            match report.lost.last_mut() {
+                Some(last) if is_full || last.next == row.base_offset => last.next = row.next_offset,
+                _ => report.lost.push(LostRange { first: row.base_offset.max(log_start.0), next: row.next_offset }),
+            }
+        }
+    }
+}

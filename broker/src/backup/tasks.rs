@@ -1,0 +1,147 @@
+//! Has the leaders of partitions carry out a task, wherever they are, and waits for them.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use highwater_core::controller::image::{Image, Topic};
+use highwater_core::controller::operations::PartitionId;
+use highwater_core::controller::topics::is_internal;
+use highwater_node::peer::backups::{CLUSTER_STATE, TaskKind, TaskReport, TaskRequest, TaskResponse};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::limits::{TASK_CHECKS, TASK_PARTITIONS, TASK_PATIENCE};
+use crate::base::actions::Actions;
+use crate::base::limits::USAGE_WAIT;
+use crate::base::random;
+use crate::shell::Shell;
+
+/// By partition. One that is not done has an obstacle.
+pub(super) type Reports = BTreeMap<PartitionId, TaskReport>;
+
+/// A task, and how long to wait for it.
+pub(super) struct Task {
+    pub(super) kind: TaskKind,
+    /// How long a partition may make no progress.
+    pub(super) patience: Duration,
+    pub(super) deadline: Option<Instant>,
+    /// The node to ask in place of the leaders.
+    pub(super) node_id: Option<i32>,
+}
+
+impl Task {
+    pub(super) fn new(kind: TaskKind) -> Self {
+        Self { kind, patience: TASK_PATIENCE, deadline: None, node_id: None }
+    }
+
+    /// Returns once each partition is done, or has run out of time. Those that are deleted meanwhile are left out.
+    pub(super) async fn run(self, shell: &Shell, partitions: Vec<TaskReport>) -> Reports {
+        let id = random();
+        let mut reports = Reports::new();
+        let mut stuck_since: BTreeMap<PartitionId, Instant> = BTreeMap::new();
+        let mut asked = partitions;
+        for attempt in 0.. {
+            let image = shell.image();
+            let exists = |id: PartitionId| id == CLUSTER_STATE || image.partition(id.0, id.1).is_some();
+            asked.retain(|partition| exists(partition.id()));
+            reports.retain(|id, _| exists(*id));
+
+            let mut is_waiting = false;
+            for report in self.ask_all(shell, id, &asked).await {
+                if report.obstacle.is_some() {
+                    is_waiting |= stuck_since.entry(report.id()).or_insert_with(Instant::now).elapsed() < self.patience;
+                } else {
+                    stuck_since.remove(&report.id());
+                    is_waiting |= !report.is_done;
+                }
+                reports.insert(report.id(), report);
+            }
+            if !is_waiting || self.deadline.is_some_and(|deadline| deadline <= Instant::now()) {
+                break;
+            }
+
+            // A new leader takes records again, so the last backup of its partition has to be repeated.
+            if self.kind != TaskKind::BackUpLast {
+                asked.retain(|partition| reports.get(&partition.id()).is_none_or(|report| !report.is_done));
+            }
+            sleep(TASK_CHECKS.pause(attempt)).await;
+        }
+
+        for report in reports.values_mut().filter(|report| !report.is_done) {
+            report.obstacle.get_or_insert_with(|| "its uploads have not finished in time".to_owned());
+        }
+        reports
+    }
+
+    async fn ask_all(&self, shell: &Shell, id: u64, partitions: &[TaskReport]) -> Vec<TaskReport> {
+        let mut reports = Vec::new();
+        let mut by_node: BTreeMap<i32, Vec<TaskReport>> = BTreeMap::new();
+        for partition in partitions {
+            match self.node_id.or_else(|| leader_of(shell, partition.id())) {
+                Some(node_id) => by_node.entry(node_id).or_default().push(partition.clone()),
+                None => reports.push(stuck(partition, "it has no leader")),
+            }
+        }
+
+        let mut calls = Vec::new();
+        for (&node_id, partitions) in &by_node {
+            for chunk in partitions.chunks(TASK_PARTITIONS) {
+                let request = TaskRequest { id, kind: self.kind.into(), partitions: chunk.to_vec() };
+                calls.push(async move {
+                    match ask(shell, node_id, request).await {
+                        Some(response) => response.partitions,
+                        None => chunk
+                            .iter()
+                            .map(|partition| stuck(partition, &format!("node {node_id} does not answer")))
+                            .collect(),
+                    }
+                });
+            }
+        }
+        reports.extend(join_all(calls).await.into_iter().flatten());
+        reports
+    }
+}
+
+pub(super) async fn ask(shell: &Shell, node_id: i32, request: TaskRequest) -> Option<TaskResponse> {
+    let mut actions = Actions::default();
+    let reply = shell.node.ask_for_task(node_id, request, &mut actions);
+    actions.run(&shell.notifiers);
+    timeout(USAGE_WAIT, reply).await.ok()?.ok()
+}
+
+/// Returns the partitions of a topic, as a task takes them.
+pub(super) fn partitions_of(topic: &Topic) -> Vec<TaskReport> {
+    topic.partitions.iter().map(|partition| TaskReport::new((topic.id, partition.index))).collect()
+}
+
+/// The same for all topics of users.
+pub(super) fn all_partitions(image: &Image) -> Vec<TaskReport> {
+    let mut partitions = Vec::new();
+    for topic in image.topics().filter(|topic| !is_internal(&topic.name)) {
+        partitions.extend(partitions_of(topic));
+    }
+    partitions
+}
+
+pub(super) fn name_of(image: &Image, id: PartitionId) -> String {
+    let (topic_id, partition) = id;
+    match image.topic_by_id(topic_id) {
+        _ if id == CLUSTER_STATE => "settings, schemas and groups".to_owned(),
+        Some(topic) => format!("{}-{partition}", topic.name),
+        None => format!("{topic_id}-{partition}"),
+    }
+}
+
+fn leader_of(shell: &Shell, id: PartitionId) -> Option<i32> {
+    if id == CLUSTER_STATE {
+        return shell.node.controller_node();
+    }
+    shell.node.leader(id.0, id.1).map(|leader| leader.node_id)
+}
+
+fn stuck(partition: &TaskReport, why: &str) -> TaskReport {
+    let mut report = TaskReport::new(partition.id());
+    report.obstacle = Some(why.to_owned());
+    report
+}
