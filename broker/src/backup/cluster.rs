@@ -94,6 +94,7 @@ impl Restore {
             topics.push((TopicSource { cluster_ids: cluster_ids.clone(), topic_id: topic.uuid() }, topic));
         }
         let survey = self.survey(&topics, &after).await?;
+        self.check_room(&survey, &after).await?;
 
         survey.report(source, &backup.state.topics, &mut report);
         survey.report_old(&backup, &topics, &mut report);

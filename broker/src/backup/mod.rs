@@ -16,6 +16,7 @@ mod lost_partitions;
 mod objects;
 mod partitions;
 mod report;
+mod room;
 mod take_over;
 mod tasks;
 mod topic;

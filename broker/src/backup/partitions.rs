@@ -9,6 +9,7 @@ use highwater_core::config::topic::TopicConfig;
 use highwater_core::controller::backup::SavedTopic;
 use highwater_core::controller::bucket::Beginning;
 use highwater_core::controller::image::Image;
+use highwater_core::controller::operations::PartitionId;
 use highwater_node::bucket::BucketError;
 use highwater_node::tiering::{Contents, Folder, Holder, RestorePlan, RestorePoint};
 use highwater_protocol::ids::Offset;
@@ -156,6 +157,21 @@ impl Survey {
     /// Whether the bucket has no partition at all.
     pub(super) fn is_empty(&self) -> bool {
         self.0.values().flatten().all(Option::is_none)
+    }
+
+    /// Returns the partitions whose records go onto the disks, each with their length.
+    pub(super) fn downloads(&self) -> Vec<(PartitionId, u64)> {
+        let mut downloads = Vec::new();
+        for (topic_id, partitions) in &self.0 {
+            for (index, backup) in (0..).zip(partitions) {
+                if let Some(backup) = backup
+                    && backup.beginning.next_offset < backup.offsets.end
+                {
+                    downloads.push(((*topic_id, index), backup.bytes));
+                }
+            }
+        }
+        downloads
     }
 
     /// Returns where the partitions of a topic begin.

@@ -77,6 +77,7 @@ impl Restore {
             return Err((ErrorCode::ResourceNotFound, format!("the bucket has no backup of topic {name:.255}: {why}")));
         }
 
+        self.check_room(&survey, &after).await?;
         let topics = std::slice::from_ref(&topic);
         survey.report(cluster_id, topics, &mut report);
         let index = Index::list(&*self.bucket, cluster_id).await.map_err(bucket_failed)?;

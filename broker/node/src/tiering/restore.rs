@@ -13,6 +13,7 @@ use super::led::LeadingReplica;
 use super::plan::RestorePlan;
 use crate::base::bucket::BucketError;
 use crate::limits::{COPIED_BATCHES, OBJECTS_COPIED_AT_A_TIME, ROWS_PER_COMMAND, SMALL_UPLOAD_BYTES};
+use crate::peer::backups::TaskRequest;
 
 pub(super) async fn carry_out(job: &Job, leader: &LeadingReplica) -> Result<(), JobError> {
     let folder = leader.folder;
@@ -105,7 +106,23 @@ async fn append(job: &Job, leader: &LeadingReplica, batches: Vec<BytesMut>) -> R
     if let Some(reason) = job.node.why_no_room(leader.replica.key()) {
         return Err(JobError::Stuck(reason));
     }
+    check_room(job, leader, batches.iter().map(|batch| batch.len() as u64).sum()).await?;
     leader.submit(job, batches.into_iter().map(TieringRequest::Copy).collect()).await.map(drop)
+}
+
+/// Stops the restore while any replica's disk is near its floor. That of a follower may be the smallest.
+async fn check_room(job: &Job, leader: &LeadingReplica, bytes: u64) -> Result<(), JobError> {
+    let image = job.node.image();
+    let partition = image.partition(leader.folder.topic_id, leader.folder.partition).ok_or(JobError::Interrupted)?;
+    for node_id in partition.nodes().filter(|node_id| job.node.is_alive(*node_id)) {
+        let reply = job.call(move |node, _, outbox| node.ask_for_task(node_id, TaskRequest::default(), outbox)).await;
+        if reply.await.is_ok_and(|answer| answer.room_bytes < bytes) {
+            return Err(JobError::Stuck(format!(
+                "the disk of node {node_id} is nearly full, and the rest is left to producers: free space there"
+            )));
+        }
+    }
+    Ok(())
 }
 
 async fn trailer(job: &Job, key: &str, row: &Row) -> Result<Trailer, BucketError> {

@@ -1,0 +1,46 @@
+//! Checks that a restore fits the disks before it begins. Its leaders check again with each block.
+
+use std::collections::BTreeMap;
+
+use futures_util::future::join_all;
+use highwater_common::units::human_size;
+use highwater_core::controller::image::Image;
+use highwater_node::peer::backups::TaskRequest;
+use highwater_protocol::error_code::ErrorCode;
+
+use super::partitions::Survey;
+use super::{Rejection, Restore, tasks};
+
+impl Restore {
+    /// `after` has the topics where they will be.
+    pub(super) async fn check_room(&self, survey: &Survey, after: &Image) -> Result<(), Rejection> {
+        let mut needed: BTreeMap<i32, u64> = BTreeMap::new();
+        for ((topic_id, index), bytes) in survey.downloads() {
+            for node_id in after.partition(topic_id, index).into_iter().flat_map(|partition| partition.nodes()) {
+                *needed.entry(node_id).or_default() += bytes;
+            }
+        }
+
+        let questions: Vec<_> =
+            needed.keys().map(|node_id| tasks::ask(&self.shell, *node_id, TaskRequest::default())).collect();
+        let answers = join_all(questions).await;
+        let mut short = Vec::new();
+        for ((node_id, bytes), answer) in needed.into_iter().zip(answers) {
+            if let Some(room) = answer.map(|answer| answer.room_bytes)
+                && room < bytes
+            {
+                short.push(format!(
+                    "node {node_id} needs {} and can spare {}",
+                    human_size(bytes.cast_signed()),
+                    human_size(room.cast_signed())
+                ));
+            }
+        }
+
+        if short.is_empty() {
+            return Ok(());
+        }
+        let advice = "Free or add disk space, or restore into another cluster with the same bucket";
+        Err((ErrorCode::PolicyViolation, format!("the records do not fit: {}. {advice}", short.join(", "))))
+    }
+}
