@@ -297,6 +297,8 @@ pub const RESTORE_MARGIN_BYTES: (u64, u64) = (32 << 20, 1 << 30);
 pub const FOLLOWER_UPLOAD_MS: u64 = 5000;
 /// The shortest and the longest pause after a job has failed.
 pub const BUCKET_RETRY_MS: (u64, u64) = (1000, 300_000);
+/// The longest such pause of a restore, which has to renew its pin, and for which an operator waits.
+pub const RESTORE_RETRY_MS: u64 = 30_000;
 /// Failed jobs are logged at most this often.
 pub const BUCKET_LOG_MS: u64 = 60_000;
 /// Most uploads and restores above [`SMALL_UPLOAD_BYTES`] that run at a time, unless the node's parallelism is higher.

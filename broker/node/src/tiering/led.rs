@@ -16,7 +16,7 @@ use super::tasks::{Need, RunningTasks};
 use super::verification::{Losses, Reading, Verification};
 use super::{restore, upload};
 use crate::base::ids::PartitionId;
-use crate::limits::MANIFEST_PAUSE_MS;
+use crate::limits::{MANIFEST_PAUSE_MS, RESTORE_RETRY_MS};
 use crate::node::tiering_status::JobStatus;
 use crate::replica::Replica;
 
@@ -33,6 +33,7 @@ pub(super) struct LedPartition {
     backups: Backups,
     sweeps: Sweeps,
     losses: Losses,
+    pinning: restore::Pinning,
     tasks: RunningTasks,
     status: JobStatus,
     next_manifest: Monotonic,
@@ -107,6 +108,7 @@ impl LedPartition {
             backups: Backups::default(),
             sweeps: Sweeps::new(job),
             losses: Losses::default(),
+            pinning: restore::Pinning::default(),
             tasks: RunningTasks::default(),
             status: JobStatus { led_since: Some(job.clock().wall), ..JobStatus::default() },
             next_manifest: Monotonic(0),
@@ -142,6 +144,10 @@ impl LedPartition {
         job.node.remote.led.lock().insert(self.id(), JobStatus { failure, missing_objects, ..self.status.clone() });
 
         let need = self.tasks.look(job, leader, &self.backups, &self.losses, self.status.failure.as_ref());
+        if view.is_restoring {
+            let longest_ms = RESTORE_RETRY_MS.min(job.config().delete_delay_ms / 4);
+            self.retry_at = self.retry_at.min(clock.now.after_ms(longest_ms));
+        }
         if need != Need::Nothing {
             // An operator waits, and may just have removed the cause of a long back-off.
             self.retry_at = self.retry_at.min(clock.now.after_ms(back_off_ms(1)));
@@ -188,7 +194,7 @@ impl LedPartition {
         let leader = &self.leader;
         let view = self.leader.view()?;
         if view.is_restoring {
-            return restore::carry_out(job, leader).await;
+            return restore::carry_out(job, leader, &mut self.pinning).await;
         }
         if must_untier(leader) {
             untier(job, leader).await?;

@@ -4,10 +4,12 @@ use bytes::BytesMut;
 use futures_util::future::try_join_all;
 use highwater_core::data::{Copies, TieringRequest};
 use highwater_core::manifest::{Row, Tier};
-use highwater_protocol::ids::Offset;
+use highwater_protocol::ids::{Monotonic, Offset};
 use highwater_storage::object::{Block, ObjectError, Trailer};
+use uuid::Uuid;
 
 use super::files::Folder;
+use super::holds::Holder;
 use super::job::{Job, JobError};
 use super::led::LeadingReplica;
 use super::plan::RestorePlan;
@@ -15,16 +17,39 @@ use crate::base::bucket::BucketError;
 use crate::limits::{COPIED_BATCHES, OBJECTS_COPIED_AT_A_TIME, ROWS_PER_COMMAND, SMALL_UPLOAD_BYTES};
 use crate::peer::backups::TaskRequest;
 
-pub(super) async fn carry_out(job: &Job, leader: &LeadingReplica) -> Result<(), JobError> {
+/// When the restore of a topic pins its backup again. Such a pin is deleted like garbage, so a long restore needs new ones.
+#[derive(Default)]
+pub(super) struct Pinning {
+    due: Monotonic,
+}
+
+impl Pinning {
+    async fn renew(&mut self, job: &Job, leader: &LeadingReplica, plan: &RestorePlan) -> Result<(), BucketError> {
+        let now = job.clock().now;
+        if now < self.due || plan.source(leader.folder) == leader.folder {
+            return Ok(());
+        }
+
+        let holder = Holder::Topic(Uuid::from_u64_pair(job.random(), job.random()));
+        match plan.pin(job.bucket.as_ref(), holder).await {
+            // The report of the restore has said that these keys may only read.
+            Ok(_) | Err(BucketError::Denied(_)) => self.due = now.after_ms(job.config().delete_delay_ms / 4),
+            Err(error) => return Err(error),
+        }
+        Ok(())
+    }
+}
+
+pub(super) async fn carry_out(job: &Job, leader: &LeadingReplica, pinning: &mut Pinning) -> Result<(), JobError> {
     let folder = leader.folder;
     let plan = RestorePlan::load(job.bucket.as_ref(), folder).await?;
 
     // A tiered partition begins at the end of its plan, and any other before the plan's records.
     let begins_at = job.node.image().bucket.beginning(folder.topic_id, folder.partition).next_offset;
     if begins_at < plan.next_offset().0 {
-        copy_records(job, leader, &plan).await?;
+        copy_records(job, leader, &plan, pinning).await?;
     } else {
-        add_rows(job, leader, &plan).await?;
+        add_rows(job, leader, &plan, pinning).await?;
     }
     leader.submit(job, vec![TieringRequest::EndRestore { log_start: plan.log_start() }]).await?;
     let log_start = plan.log_start().0;
@@ -34,7 +59,12 @@ pub(super) async fn carry_out(job: &Job, leader: &LeadingReplica) -> Result<(), 
 }
 
 /// Gives a tiered partition its rows. Two topics never share an object, or the retention of one would delete from the other.
-async fn add_rows(job: &Job, leader: &LeadingReplica, plan: &RestorePlan) -> Result<(), JobError> {
+async fn add_rows(
+    job: &Job,
+    leader: &LeadingReplica,
+    plan: &RestorePlan,
+    pinning: &mut Pinning,
+) -> Result<(), JobError> {
     let source = plan.source(leader.folder);
     let end = plan.next_offset().0;
     let copies = source.topic_id != leader.folder.topic_id;
@@ -43,6 +73,7 @@ async fn add_rows(job: &Job, leader: &LeadingReplica, plan: &RestorePlan) -> Res
     let at_a_time = if copies { OBJECTS_COPIED_AT_A_TIME } else { ROWS_PER_COMMAND };
 
     while from < end {
+        pinning.renew(job, leader, plan).await?;
         let (objects, rest) = left.split_at(left.len().min(at_a_time));
         let rows = if copies {
             try_join_all(objects.iter().map(|row| copy_object(job, source, leader.folder, row))).await?
@@ -71,11 +102,17 @@ async fn copy_object(job: &Job, source: Folder, target: Folder, row: &Row) -> Re
 }
 
 /// Appends the committed records at their old offsets.
-async fn copy_records(job: &Job, leader: &LeadingReplica, plan: &RestorePlan) -> Result<(), JobError> {
+async fn copy_records(
+    job: &Job,
+    leader: &LeadingReplica,
+    plan: &RestorePlan,
+    pinning: &mut Pinning,
+) -> Result<(), JobError> {
     let _slot = if plan.bytes() <= SMALL_UPLOAD_BYTES as u64 { None } else { Some(job.upload_slot().await) };
     let from = leader.view()?.high_watermark;
     let mut copies = Copies::starting_at(from);
     for row in objects_from(plan, from.0) {
+        pinning.renew(job, leader, plan).await?;
         let key = plan.source(leader.folder).key_of(row);
         let trailer = match trailer(job, &key, row).await {
             // Such a restore cannot be given up without the other partitions of its topic.

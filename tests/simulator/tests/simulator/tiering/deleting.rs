@@ -41,7 +41,8 @@ fn only_the_folder_of_the_deleted_topic_goes() {
         let new = create_tiered(world, "again", "new")?;
         ensure(objects(world, old).len() == 1, "the folder is gone early")?;
         let restored = restore(world, old, TIERED)?;
-        world.live(2 * DELAY_MS)?;
+        // The pin of the restore starts the delay a second time.
+        world.live(3 * DELAY_MS)?;
         ensure(world.objects_of(old).is_empty() && world.image().bucket.deleted.is_empty(), "the folder is left")?;
         world.ends_with(restored, &["old"])?;
         ends_with(world, new, &["new"])
