@@ -11,6 +11,7 @@ use highwater_core::controller::image::Image;
 use highwater_core::controller::restore::{Phase, Step};
 use highwater_core::controller::topics::is_internal;
 use highwater_core::group::{SavedGroup, SavedOffset};
+use highwater_node::peer::backups::TaskKind;
 use highwater_node::tiering::RestorePoint;
 use highwater_protocol::acl::{Acl, CLUSTER, Operation, ResourceType};
 use highwater_protocol::error_code::ErrorCode;
@@ -19,6 +20,7 @@ use uuid::Uuid;
 use super::objects::{self, GroupsObject, Index, Script, StateObject, newest_state, script_key};
 use super::partitions::{Survey, TopicSource};
 use super::report::{Report, time};
+use super::tasks::{Task, partitions_of};
 use super::{Rejection, Restore, ask_controller, bucket_failed, compute, invalid, make_step};
 use crate::base::random;
 use crate::security::{Access, Session};
@@ -123,6 +125,7 @@ impl Restore {
         let key = script_key(after.cluster_id, run);
         let script = objects::write(&*self.bucket, &key, script).await.map_err(bucket_failed)?;
 
+        self.close_replaced_topics(&backup.state).await;
         // Clients may have written since the first look.
         let first = self.first_step(run, source, &backup.state).await?;
         make_step(&self.shell, first).await?;
@@ -271,6 +274,18 @@ impl Restore {
             }
         }
         Ok(Step::begin(run, source, state, &kept, &replaced))
+    }
+
+    /// Keeps records from reaching an empty topic between the last look at it and its deletion.
+    async fn close_replaced_topics(&self, state: &SavedState) {
+        let image = self.shell.image();
+        let mut partitions = Vec::new();
+        for topic in state.topics.iter().filter_map(|topic| image.topic(&topic.name)) {
+            partitions.extend(partitions_of(topic));
+        }
+        if image.has_backup_tasks() {
+            Task::new(TaskKind::Close).run(&self.shell, partitions).await;
+        }
     }
 
     async fn topics_with_records(&self, image: &Image) -> Result<BTreeSet<String>, Rejection> {
