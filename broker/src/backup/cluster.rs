@@ -21,6 +21,7 @@ use super::objects::{self, GroupsObject, Index, Script, StateObject, newest_stat
 use super::partitions::{Survey, TopicSource};
 use super::report::{Report, time};
 use super::tasks::{Task, partitions_of};
+use super::times::Evidence;
 use super::{Rejection, Restore, ask_controller, bucket_failed, compute, invalid, make_step};
 use crate::base::random;
 use crate::security::{Access, Session};
@@ -99,7 +100,10 @@ impl Restore {
         self.check_room(&survey, &after).await?;
 
         survey.report(source, &backup.state.topics, &mut report);
-        survey.report_old(&backup, &topics, &mut report);
+        let last = if self.point.history.is_some() { &backup } else { &newest };
+        let reaches = index.reaches(&*self.bucket).await.map_err(bucket_failed)?;
+        let at_ms = self.point.at_ms.unwrap_or(i64::MAX).min(last.saved_at);
+        Evidence { reaches, state: Some(last), at_ms }.report(&survey, &topics, &mut report);
         let groups = fit_groups(groups, &survey, backup.old_ms(), &mut report);
         self.report_state(&backup.state, &after, skipped, session, &mut report);
         if self.is_dry_run {
@@ -192,7 +196,9 @@ impl Restore {
         {
             return Err(invalid(format!("cluster {source} is only half restored: run `highwater restore {origin}`")));
         }
-        report.warn("time", self.describe_time(&backup, newest));
+        if let Some(history) = self.point.history {
+            report.warn("time", format!("The backup is of history {history}. Partitions that lost nothing when it was left may have later records, too"));
+        }
         self.check_time(index, newest, report).await?;
         self.check_history(source, None, report).await?;
 
@@ -201,18 +207,6 @@ impl Restore {
             "The newest backup lacks these rights, so they do not come back. `highwater acl allow` grants them again";
         report.warn_until_dismissed("revoked", message, revoked.iter().map(describe_right));
         Ok(backup)
-    }
-
-    fn describe_time(&self, backup: &StateObject, newest: &StateObject) -> String {
-        if let Some(history) = self.point.history {
-            return format!(
-                "The backup is of history {history}. Partitions that lost nothing when it was left may have later records, too"
-            );
-        }
-        let at_ms = self.point.at_ms.unwrap_or(i64::MAX).min(newest.saved_at);
-        // Each partition has a rhythm of its own.
-        let earliest_ms = at_ms.saturating_sub(backup.interval_ms);
-        format!("The backup is of {}. Records from {} on may be missing", time(at_ms), time(earliest_ms))
     }
 
     /// Returns the cluster that has taken over from the source. Fails if that is the right one to restore.

@@ -31,3 +31,5 @@ pub(super) const TASK_CHECKS: Backoff =
 pub(super) const TASK_PARTITIONS: usize = 1000;
 /// How long a task waits for a partition that makes no progress.
 pub(super) const TASK_PATIENCE: Duration = Duration::from_secs(20);
+/// How long the restore of a topic waits for the leaders of its source to check their backups.
+pub(super) const SOURCE_CHECK_TIME: Duration = Duration::from_secs(5);

@@ -19,6 +19,7 @@ mod report;
 mod room;
 mod take_over;
 mod tasks;
+mod times;
 mod topic;
 mod used_ids;
 mod verification;

@@ -3,7 +3,7 @@
 //! ```text
 //! <cluster id>/backup/state-<name>      topics, settings, ACLs, quotas, schemas, subscriptions
 //! <cluster id>/backup/groups-<name>     the offsets of groups and queues
-//! <cluster id>/backup/heartbeat         when both were last found unchanged
+//! <cluster id>/backup/heartbeat         when both were last found unchanged, and how far each partition was
 //! <cluster id>/restore-<run>            what a restore into this cluster has decided to do
 //! ```
 
@@ -17,6 +17,7 @@ use highwater_node::tiering::{BackupName, RestorePoint, cluster_key, seal, unsea
 use prost::Message;
 use uuid::Uuid;
 
+use super::times::{Reaches, SavedReach};
 use super::{Report, compute};
 
 /// The state of a cluster.
@@ -45,6 +46,8 @@ pub(super) struct Heartbeat {
     /// The name of that state.
     #[prost(string, tag = "2")]
     pub(super) state: String,
+    #[prost(message, repeated, tag = "3")]
+    pub(super) reaches: Vec<SavedReach>,
 }
 
 /// The groups of a cluster.
@@ -123,14 +126,25 @@ impl Index {
             return Ok(point.includes(state.saved_at).then_some(state));
         }
 
-        let heartbeat = match read::<Heartbeat>(bucket, heartbeat_key(self.cluster_id)).await {
-            Err(BucketError::NotFound(_) | BucketError::Damaged(_)) => Heartbeat::default(),
-            heartbeat => heartbeat?,
-        };
+        let heartbeat = self.heartbeat(bucket).await?;
         if heartbeat.state == name.to_string() {
             state.saved_at = state.saved_at.max(heartbeat.saved_at.min(point.at_ms.unwrap_or(i64::MAX)));
         }
         Ok(Some(state))
+    }
+
+    /// Returns how far each partition was at the last backup.
+    pub(super) async fn reaches(&self, bucket: &dyn Bucket) -> Result<Reaches, BucketError> {
+        let mut reaches = Reaches::default();
+        reaches.add_saved(&self.heartbeat(bucket).await?.reaches);
+        Ok(reaches)
+    }
+
+    async fn heartbeat(&self, bucket: &dyn Bucket) -> Result<Heartbeat, BucketError> {
+        match read(bucket, heartbeat_key(self.cluster_id)).await {
+            Err(BucketError::NotFound(_) | BucketError::Damaged(_)) => Ok(Heartbeat::default()),
+            heartbeat => heartbeat,
+        }
     }
 
     pub(super) async fn groups(

@@ -1,6 +1,6 @@
 //! Finds what the bucket has of each partition, and leaves the plans for the leaders that will restore them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
@@ -16,8 +16,7 @@ use highwater_protocol::ids::Offset;
 use uuid::Uuid;
 
 use super::limits::RESTORE_REQUESTS;
-use super::objects::StateObject;
-use super::report::{Report, ReportedTopic, time};
+use super::report::{Report, ReportedTopic};
 use super::{Rejection, Restore, bucket_failed};
 
 /// Where the records of a topic are.
@@ -31,10 +30,12 @@ pub(super) struct TopicSource {
 pub(super) struct Survey(BTreeMap<Uuid, Vec<Option<PartitionBackup>>>);
 
 /// What the bucket has of a partition. Its plan is not kept, because all plans together may be large.
-struct PartitionBackup {
+pub(super) struct PartitionBackup {
     beginning: Beginning,
-    offsets: Range<i64>,
-    saved_at: i64,
+    pub(super) offsets: Range<i64>,
+    pub(super) saved_at: i64,
+    /// [`RestorePlan::confirmed_until`].
+    pub(super) confirmed_until: Option<i64>,
     bytes: u64,
     missing: Vec<Range<Offset>>,
     /// Whether retention deletes some of its records right after the restore.
@@ -92,7 +93,11 @@ impl Restore {
     ) -> Result<Option<PartitionBackup>, BucketError> {
         debug_assert_eq!(target.cluster_id, self.shell.image().cluster_id, "other clusters' folders get only pins");
 
-        let Some((folder, mut plan)) = self.plan(source, target.partition).await? else { return Ok(None) };
+        let Some((contents, mut plan)) = self.plan(source, target.partition).await? else { return Ok(None) };
+        let folder = contents.folder;
+        let confirmed_until = plan.confirmed_until(&*self.bucket, &contents).await;
+        drop(contents);
+
         let mut lacks_pin = false;
         if !self.is_dry_run {
             lacks_pin = !self.pin(&plan, source, target).await?;
@@ -118,6 +123,7 @@ impl Restore {
             beginning: plan.beginning(config.tiering.is_enabled),
             offsets: plan.log_start().0..plan.next_offset().0,
             saved_at: plan.saved_at().0,
+            confirmed_until,
             bytes: plan.bytes(),
             missing: plan.missing(),
             completeness,
@@ -128,13 +134,13 @@ impl Restore {
     }
 
     /// Returns the plan of a partition, and the folder in which it was found.
-    async fn plan(&self, source: &TopicSource, partition: i32) -> Result<Option<(Folder, RestorePlan)>, BucketError> {
+    async fn plan(&self, source: &TopicSource, partition: i32) -> Result<Option<(Contents, RestorePlan)>, BucketError> {
         let mut point = self.point;
         for &cluster_id in &source.cluster_ids {
             let folder = Folder { cluster_id, topic_id: source.topic_id, partition };
             let contents = Contents::list(&*self.bucket, folder).await?;
             if let Some(plan) = RestorePlan::find(&*self.bucket, &contents, point).await? {
-                return Ok(Some((folder, plan)));
+                return Ok(Some((contents, plan)));
             }
             // Each cluster counts its own histories.
             point = RestorePoint { history: None, ..point };
@@ -239,24 +245,11 @@ impl Survey {
         report.warn_about("retention", message, expiring);
     }
 
-    /// Warns of the partitions whose backups were overdue when the state was saved.
-    pub(super) fn report_old(&self, state: &StateObject, topics: &[(TopicSource, &SavedTopic)], report: &mut Report) {
-        let overdue: BTreeSet<Uuid> = state.overdue.iter().filter_map(|id| Uuid::from_slice(id).ok()).collect();
-        let mut old = Vec::new();
-        for (source, topic) in topics {
-            if overdue.contains(&source.topic_id)
-                && let Some(name) =
-                    self.name(topic, |backup| backup.is_some_and(|backup| backup.saved_at < state.old_ms()))
-                && let Some(oldest_ms) = self.backups(topic).map(|backup| backup.saved_at).min()
-            {
-                old.push(format!("{name} ({})", time(oldest_ms)));
-            }
-        }
-        report.warn_until_dismissed(
-            "old_backup",
-            "The backups of these were overdue, and lack the records since that time",
-            old,
-        );
+    /// Returns the partitions of a topic whose backups have finished. [`Self::report`] names the others.
+    pub(super) fn finished(&self, topic: &SavedTopic) -> Vec<(i32, &PartitionBackup)> {
+        let backups =
+            (0..).zip(&self.0[&topic.uuid()]).filter_map(|(partition, backup)| Some((partition, backup.as_ref()?)));
+        backups.filter(|(_, backup)| backup.completeness == Completeness::Whole).collect()
     }
 
     fn backups(&self, topic: &SavedTopic) -> impl Iterator<Item = &PartitionBackup> {

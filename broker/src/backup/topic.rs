@@ -1,18 +1,25 @@
 //! Restores one topic into a running cluster, under a new id.
 
+use std::time::Duration;
+
 use highwater_core::controller::Request;
 use highwater_core::controller::backup::{SavedState, SavedTopic, UsedIds};
 use highwater_core::controller::bucket::{Beginning, BucketEdit};
 use highwater_core::controller::image::Image;
 use highwater_core::controller::restore::Step;
+use highwater_node::peer::backups::TaskKind;
 use highwater_node::tiering::RestorePoint;
 use highwater_protocol::error_code::ErrorCode;
+use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::catalog::TopicCandidate;
+use super::limits::SOURCE_CHECK_TIME;
 use super::objects::Index;
-use super::partitions::TopicSource;
+use super::partitions::{Survey, TopicSource};
 use super::report::{Report, ReportedTopic, time};
+use super::tasks::{Task, partitions_of};
+use super::times::{Evidence, Reaches};
 use super::{Rejection, Restore, ask_controller, bucket_failed, compute, invalid, make_step};
 use crate::base::random;
 
@@ -67,6 +74,7 @@ impl Restore {
             }
         }
 
+        let reaches = self.verify_source(&source).await;
         let surveyed = [(source, &topic)];
         let survey = self.survey(&surveyed, &after).await?;
         if survey.is_empty() {
@@ -80,20 +88,7 @@ impl Restore {
         self.check_room(&survey, &after).await?;
         let topics = std::slice::from_ref(&topic);
         survey.report(cluster_id, topics, &mut report);
-        let index = Index::list(&*self.bucket, cluster_id).await.map_err(bucket_failed)?;
-        // A topic of this cluster comes back even if the state is damaged.
-        if let Ok(Some(backup)) = index.state(&*self.bucket, self.point).await {
-            survey.report_old(&backup, &surveyed, &mut report);
-        }
-        if let Some(saved_at) = report.topics[0].saved_at {
-            report.warn(
-                "time",
-                format!(
-                    "The backup of the topic is of {}. Later records are missing; other partitions may end an interval earlier",
-                    time(saved_at)
-                ),
-            );
-        }
+        self.report_time(&survey, &surveyed, reaches, deleted_at, &mut report).await?;
         report_replicas(topics, &after, &mut report);
         super::left_out::of_topic(&mut report);
         if !self.is_dry_run {
@@ -105,6 +100,46 @@ impl Restore {
             }
         }
         Ok(report)
+    }
+
+    /// Has the leaders of a topic that still exists check its backup. A manifest that is gone would let an older one pass for the newest.
+    async fn verify_source(&self, source: &TopicSource) -> Reaches {
+        let image = self.shell.image();
+        let mut reaches = Reaches::default();
+        let is_own = source.cluster_ids[0] == image.cluster_id && self.point.history.is_none();
+        if is_own
+            && image.has_backup_tasks()
+            && let Some(topic) = image.topic_by_id(source.topic_id)
+        {
+            let task = Task {
+                patience: Duration::ZERO,
+                deadline: Some(Instant::now() + SOURCE_CHECK_TIME),
+                ..Task::new(TaskKind::Verify)
+            };
+            reaches.add_reported(&task.run(&self.shell, partitions_of(topic)).await);
+        }
+        reaches
+    }
+
+    /// `newer` has what is known about the topic beyond the heartbeat of its cluster.
+    async fn report_time(
+        &self,
+        survey: &Survey,
+        surveyed: &[(TopicSource, &SavedTopic); 1],
+        newer: Reaches,
+        deleted_at: Option<i64>,
+        report: &mut Report,
+    ) -> Result<(), Rejection> {
+        let [(source, _)] = surveyed;
+        let index = Index::list(&*self.bucket, source.cluster_ids[0]).await.map_err(bucket_failed)?;
+        let mut reaches = index.reaches(&*self.bucket).await.map_err(bucket_failed)?;
+        reaches.0.extend(newer.0);
+
+        // A topic of this cluster comes back even if the state is damaged.
+        let state = index.state(&*self.bucket, RestorePoint { at_ms: None, ..self.point }).await.ok().flatten();
+        let at_ms = self.point.at_ms.into_iter().chain(deleted_at).fold(self.shell.clock().wall.0, i64::min);
+        Evidence { reaches, state: state.as_ref(), at_ms }.report(survey, surveyed, report);
+        Ok(())
     }
 
     /// Returns the steps that bring the schemas of a topic along. Fails if its records would be decoded with other schemas.

@@ -125,12 +125,12 @@ fn findings(image: &Image, reports: &Reports) -> Report {
     for (id, partition) in reports {
         let name = name_of(image, *id);
         if partition.replaced > 0 {
-            repaired.push(format!("{name}: {}", count(partition.replaced as usize, "object")));
+            repaired.push(format!("{name}: {}", count(partition.replaced, "object")));
         }
         match &partition.obstacle {
             Some(why) if partition.lost.is_empty() => unfinished.push(format!("{name}: {why}")),
             Some(why) => {
-                unfinished.push(format!("{name} lacks {}, and {why}", count(partition.lost_objects as usize, "object")))
+                unfinished.push(format!("{name} lacks {}, and {why}", count(partition.lost_objects, "object")))
             }
             None => {
                 lost.extend(partition.lost.iter().map(|range| format!("{name}: {} to {}", range.first, range.next - 1)))
@@ -139,12 +139,13 @@ fn findings(image: &Image, reports: &Reports) -> Report {
     }
 
     repaired.sort();
-unfinished.sort();
+    unfinished.sort();
 
-let mut report = Report::default();
+    let mut report = Report::default();
     report.warn_about("repaired", "These were gone or damaged, and were uploaded again from the disks", repaired);
     let message = "Neither the bucket nor a disk has these offsets. Put their objects back from a copy of the bucket. Otherwise save the \
-                   records before them, and give them up with `highwater topic trim`";
+                   records before them, and run `highwater topic trim TOPIC --partitions NUMBER --offset FIRST_GOOD_OFFSET`. \
+                   `highwater cluster health` names such an object";
     report.warn_about("missing_objects", message, lost);
     report.warn_about("unfinished", "These could not be finished. Remove the cause, and run this again", unfinished);
     report

@@ -23,6 +23,8 @@ use super::objects::{
     overdue_ms, state_key,
 };
 use super::report::time;
+use super::tasks::{Task, all_partitions};
+use super::times::Reaches;
 use super::{Rejection, bucket_failed, compute, groups, invalid};
 use crate::base::limits::USAGE_WAIT;
 use crate::feature_state::backups::BackupStatus;
@@ -46,6 +48,8 @@ struct BackupWriter {
     image: Option<Arc<Image>>,
     /// [`StateObject::overdue`], as of the last interval.
     overdue: Vec<Vec<u8>>,
+    /// The last word of each partition's leader.
+    reaches: Reaches,
     /// How long the last state took to gather.
     effort: Duration,
 }
@@ -157,6 +161,7 @@ impl BackupWriter {
             groups: None,
             image: None,
             overdue: Vec::new(),
+            reaches: Reaches::default(),
             effort: Duration::ZERO,
         }
     }
@@ -230,12 +235,14 @@ impl BackupWriter {
         let silent = self.write_groups(shell, bucket, &image, &index).await.map_err(bucket_failed)?;
         self.overdue = overdue_topics(shell, &image, interval).await;
 
+        self.update_reaches(shell, &image).await;
         let newer_image = shell.image();
         let image = if newer_image.restore == image.restore { newer_image } else { image };
         let key = heartbeat_key(image.cluster_id);
         let name = self.write_state(shell, bucket, image, interval).await?;
         if !name.is_reused() {
-            let heartbeat = Heartbeat { saved_at: started_at.0, state: name.to_string() };
+            let heartbeat =
+                Heartbeat { saved_at: started_at.0, state: name.to_string(), reaches: self.reaches.to_saved() };
             objects::write(bucket, &key, heartbeat).await.map_err(bucket_failed)?;
         }
 
@@ -250,6 +257,15 @@ impl BackupWriter {
         status.saved_at = Some(started_at);
         status.failure = None;
         Ok(())
+    }
+
+    async fn update_reaches(&mut self, shell: &Shell, image: &Image) {
+        if !image.has_backup_tasks() {
+            return;
+        }
+        let task = Task { patience: Duration::ZERO, ..Task::new(TaskKind::Report) };
+        self.reaches.add_reported(&task.run(shell, all_partitions(image)).await);
+        self.reaches.0.retain(|(topic_id, _), _| image.topic_by_id(*topic_id).is_some());
     }
 
     /// Writes the groups if they have changed. Returns how many coordinators have not answered: their groups stay as they were.

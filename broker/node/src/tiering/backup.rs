@@ -305,6 +305,7 @@ impl Backups {
             rows: manifest.rows().iter().cloned().collect(),
             backup,
             settled: self.lineage.settled_keys(job),
+            previous: self.reach(),
             cut,
         };
         self.is_unused = false;

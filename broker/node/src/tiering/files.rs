@@ -7,6 +7,7 @@ use uuid::Uuid;
 
 use super::names::BackupName;
 use crate::base::bucket::{Bucket, BucketError};
+use crate::peer::backups::Reach;
 
 const VERSION: u8 = 1;
 pub(super) const MANIFEST: &str = "manifest-";
@@ -50,6 +51,9 @@ pub struct SavedManifest {
     /// The transactions that a restore leaves out (tiering rule 17).
     #[prost(message, repeated, tag = "8")]
     pub cut: Vec<CutTransaction>,
+    /// Until when the writer's previous manifest had everything. An idle partition writes no manifest that would say so.
+    #[prost(message, optional, tag = "9")]
+    pub previous: Option<Reach>,
 }
 
 /// The pieces of a backup: objects without a row in the partition's machine.

@@ -14,6 +14,7 @@ use super::files::{Folder, SavedManifest, parse_manifest_key, seal, unseal};
 use super::holds::Holder;
 use super::names::RestorePoint;
 use crate::base::bucket::{Bucket, BucketError};
+use crate::peer::backups::Reach;
 
 /// How many terms a restored partition skips. The lost cluster may have had more elections after its last manifest, and
 /// clients ignore a leader whose epoch is below one that they have seen.
@@ -190,6 +191,22 @@ impl RestorePlan {
         let last = self.objects().last().map(|row| row.age().0.min(row.uploaded_at));
         let complete_at = Some(self.manifest.backup.complete_at).filter(|time| *time > 0);
         Timestamp(complete_at.or(last).unwrap_or(self.manifest.saved_at))
+    }
+
+    /// Returns the time up to which the next manifest shows this one to be complete, or 0. `None` if there is no next one.
+    pub async fn confirmed_until(&self, bucket: &dyn Bucket, contents: &Contents) -> Option<i64> {
+        let (folder, name) = parse_manifest_key(&self.manifest_key)?;
+        let next = *contents.manifests.iter().find(|later| **later > name)?;
+        if folder != contents.folder || next.history != name.history {
+            return Some(0);
+        }
+
+        // One that cannot be read must not keep anybody from this one.
+        let Ok(Some(saved)) = SavedManifest::read(bucket, folder, next).await else { return Some(0) };
+        let own = Reach { next_offset: saved.next_offset, complete_at: saved.backup.complete_at };
+        let same_end =
+            saved.previous.into_iter().chain([own]).filter(|reach| reach.next_offset == self.manifest.next_offset);
+        Some(same_end.map(|reach| reach.complete_at).fold(0, i64::max))
     }
 
     /// The objects that exist, in order.
