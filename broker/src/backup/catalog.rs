@@ -95,13 +95,23 @@ impl Restore {
 
         let described =
             stream::iter(ids).map(|id| self.describe(id)).buffered(READ_AT_ONCE).try_collect::<Vec<_>>().await;
-        let mut clusters = described.map_err(bucket_failed)?;
+        let mut clusters = Vec::new();
+        let mut rehearsals = Vec::new();
+        for (cluster, origins) in described.map_err(bucket_failed)? {
+            if self.is_rehearsal(cluster.cluster_id, &origins).await.map_err(bucket_failed)? {
+                rehearsals.push(cluster.cluster_id.to_string());
+            }
+            clusters.push(cluster);
+        }
+        let message = "These are rehearsals: each was restored from another cluster, has not taken over, and lacks what that one got since";
+        report.warn_about("rehearsal", message, rehearsals);
         clusters.sort_by_key(|cluster| std::cmp::Reverse(cluster.saved_at_ms));
         self.list_deleted(&mut report).await.map_err(bucket_failed)?;
         Ok((clusters, report))
     }
 
-    async fn describe(&self, cluster_id: Uuid) -> Result<BackedUpCluster, BucketError> {
+    /// Returns the row of a cluster, and its origins.
+    async fn describe(&self, cluster_id: Uuid) -> Result<(BackedUpCluster, Vec<Uuid>), BucketError> {
         let index = Index::list(&*self.bucket, cluster_id).await?;
         let read = async {
             let backup = index.state(&*self.bucket, RestorePoint::default()).await?;
@@ -110,7 +120,7 @@ impl Restore {
         };
         let (backup, groups, successor) = match read.await {
             // A listing also shows the clusters that cannot be read.
-            Err(BucketError::Damaged(_)) => return Ok(ClusterState::Damaged.row(cluster_id)),
+            Err(BucketError::Damaged(_)) => return Ok((ClusterState::Damaged.row(cluster_id), Vec::new())),
             read => read?,
         };
 
@@ -133,7 +143,7 @@ impl Restore {
             ..state.row(cluster_id)
         };
         self.describe_kept(&index, &mut cluster).await?;
-        Ok(cluster)
+        Ok((cluster, backup.map(|backup| backup.state.origins()).unwrap_or_default()))
     }
 
     async fn list_deleted(&self, report: &mut Report) -> Result<(), BucketError> {

@@ -83,6 +83,7 @@ impl Restore {
         let newest = self.state_of(source, &index, RestorePoint::default()).await?;
         let mut backup = self.read_backup(source, &index, &newest, &mut report).await?;
         let successor = self.check_successor(source, &newest, &mut report).await?;
+        self.report_ancestors(source, &newest.state.origins(), None, &mut report).await;
         let used_ids = self.used_ids(source, &index, &backup.state).await.map_err(bucket_failed)?;
         backup.state.raise_ids(used_ids);
         let groups = index.groups(&*self.bucket, self.point).await.map_err(bucket_failed)?;

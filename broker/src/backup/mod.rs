@@ -3,6 +3,7 @@
 //!
 //! Invariant: a restore adds nothing but pins to the folders of other clusters, and a backup has no secret.
 
+mod ancestors;
 mod catalog;
 mod cluster;
 mod erasure;

@@ -4,28 +4,21 @@ use std::collections::BTreeSet;
 
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use highwater_core::controller::Request;
-use highwater_core::controller::backup::SavedTopic;
 use highwater_core::controller::bucket::BucketEdit;
 use highwater_core::controller::image::Image;
 use highwater_node::bucket::BucketError;
-use highwater_node::tiering::{BackupName, Contents, Folder, Holder, Marker, Ownership, RestorePlan, SavedManifest};
+use highwater_node::tiering::{Holder, Marker, Ownership};
 use highwater_protocol::error_code::ErrorCode;
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
+use super::ancestors::NewerBackup;
 use super::limits::{RESTORE_REQUESTS, RESTORE_RETRY_TIME};
 use super::objects::{Index, Script, newest_state, read, script_key};
 use super::report::{Report, time};
 use super::{Rejection, Restore, ask_controller, bucket_failed, invalid};
 use crate::base::limits::CONTROLLER_CHECK;
 use crate::base::random;
-
-/// A backup of the old cluster with records that this one was restored without, or has deleted since.
-struct NewerBackup {
-    topic: String,
-    folder: Folder,
-    name: BackupName,
-}
 
 impl Restore {
     /// Completes once this node has seen the new owners in the bucket.
@@ -40,12 +33,12 @@ impl Restore {
         }
         self.check_successor_has_stopped(image.cluster_id).await?;
         let mut report = self.consequences().await?;
-        let newer = self.newer_backups(image.restore.source()).await.map_err(bucket_failed)?;
+        let newer = self.newer_backups(image.cluster_id, &image.bucket.origins, None).await.map_err(bucket_failed)?;
         if let Some(first) = newer.first() {
             let what = format!("The old cluster has a backup of {} with records that this one lacks", first.topic);
             image.check_histories().map_err(|(code, why)| (code, format!("{what}. To keep it, {why}")))?;
         }
-        let message = "The old cluster has backed up records of these that this one lacks. They are kept as a history, which \
+        let message = "A cluster that this one descends from has newer records of these. They are kept as a history, which \
                        `highwater restore` lists. To have them in place, restore its newest backup on empty directories instead";
         let topics: BTreeSet<String> = newer.iter().map(|backup| backup.topic.clone()).collect();
         report.warn_about("newer_backup", message, topics);
@@ -131,44 +124,6 @@ impl Restore {
         ask_controller(&self.shell, Request::EditBucket(edit)).await.map(drop)
     }
 
-    async fn newer_backups(&self, source: Uuid) -> Result<Vec<NewerBackup>, BucketError> {
-        if source.is_nil() || self.successor(source).await? == Some(self.shell.image().cluster_id) {
-            return Ok(Vec::new());
-        }
-        let topics = newest_state(&*self.bucket, source).await?.unwrap_or_default().state.topics;
-        stream::iter(topics).map(|topic| self.newer_in(source, topic)).buffered(RESTORE_REQUESTS).try_concat().await
-    }
-
-    async fn newer_in(&self, source: Uuid, topic: SavedTopic) -> Result<Vec<NewerBackup>, BucketError> {
-        let image = self.shell.image();
-        let mut newer = Vec::new();
-        for folder in Folder::of_topic(&*self.bucket, source, topic.uuid()).await? {
-            let Some(name) = Contents::list(&*self.bucket, folder).await?.manifests.pop_last() else { continue };
-            let Some(saved) = SavedManifest::read(&*self.bucket, folder, name).await? else { continue };
-            let own = Folder { cluster_id: image.cluster_id, ..folder };
-            let has_more = match RestorePlan::load_if_any(&*self.bucket, own).await? {
-                // A restore that was cancelled leaves plans of topics that never came back.
-                _ if !image.knows_topic(folder.topic_id) => saved.objects().next().is_some(),
-                Some(plan) => !plan.has_all_of(&saved),
-                // An earlier release has deleted the plan, so only the leader can tell.
-                None if image.bucket.beginning(folder.topic_id, folder.partition).is_restored() => false,
-                None => saved.objects().next().is_some(),
-            };
-            if has_more || (image.has_histories() && self.begins_later(own, &saved).await?) {
-                newer.push(NewerBackup { topic: topic.name.clone(), folder, name });
-            }
-        }
-        Ok(newer)
-    }
-
-    /// Whether a trim or retention here has deleted records that the old cluster still had, as a rehearsal may.
-    async fn begins_later(&self, own: Folder, old: &SavedManifest) -> Result<bool, BucketError> {
-        let Some(first) = old.objects().next() else { return Ok(false) };
-        let Some(name) = Contents::list(&*self.bucket, own).await?.manifests.pop_last() else { return Ok(false) };
-        let newest = SavedManifest::read(&*self.bucket, own, name).await?;
-        Ok(newest.is_some_and(|newest| newest.log_start > old.log_start.max(first.base_offset)))
-    }
-
     /// Returns the time of the old cluster's newest backup when this one was restored.
     async fn restored_at(&self, image: &Image) -> Option<i64> {
         let script = read::<Script>(&*self.bucket, script_key(image.cluster_id, image.restore.run)).await;
@@ -197,8 +152,7 @@ impl Restore {
             }
 
             let saved_at = time(backup.saved_at);
-            if origin == image.restore.source()
-                && let Some(restored_at) = self.restored_at(&image).await
+            if let Some(restored_at) = self.restored_at(&image).await
                 && restored_at < backup.saved_at
             {
                 return Err(invalid(format!(

@@ -119,6 +119,8 @@ pub struct ClusterBackup {
     pub histories: Vec<LeftHistory>,
     /// The clusters that were restored from it, and for which it keeps a backup.
     pub pinned_by: Vec<String>,
+    /// Whether it was restored from another cluster, and has not taken over.
+    pub is_rehearsal: bool,
 }
 
 impl ClusterBackup {
@@ -328,8 +330,15 @@ fn left_history(KeptHistory { number, saved_at_ms, topics }: KeptHistory) -> Opt
 }
 
 fn report(response: RestoreBackupResponse) -> BackupReport {
+    let rehearsals = response
+        .warnings
+        .iter()
+        .find(|warning| warning.kind == "rehearsal")
+        .map(|warning| warning.subjects.clone())
+        .unwrap_or_default();
     let clusters = response.backups.into_iter().map(|cluster| ClusterBackup {
         cluster_id: cluster.cluster_id.to_string(),
+        is_rehearsal: rehearsals.contains(&cluster.cluster_id.to_string()),
         state: cluster.state,
         saved_at_ms: known(cluster.saved_at_ms),
         taken_over_by: (!cluster.taken_over_by.is_nil()).then(|| cluster.taken_over_by.to_string()),

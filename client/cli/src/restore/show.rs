@@ -36,15 +36,18 @@ pub(super) fn listing(report: &BackupReport, is_json: bool) -> Result<(), Failur
     }
 
     eprintln!("backups in {}:", output::escaped(&report.bucket));
+    // Somebody who has lost a cluster takes the first one.
+    let mut clusters: Vec<&ClusterBackup> = report.clusters.iter().collect();
+    clusters.sort_by_key(|cluster| cluster.is_rehearsal);
     let mut rows = Vec::new();
-    for cluster in &report.clusters {
+    for cluster in clusters {
         rows.push(vec![
             cluster.cluster_id.clone(),
             time(cluster.saved_at_ms),
             cluster.topics.to_string(),
             cluster.groups.to_string(),
             time(cluster.earliest_ms),
-            state(cluster),
+            if cluster.is_rehearsal { format!("rehearsal, {}", state(cluster)) } else { state(cluster) },
         ]);
     }
     output::table(&["CLUSTER", "BACKUP", "TOPICS", "GROUPS", "EARLIEST", "STATE"], &rows)?;

@@ -1,0 +1,156 @@
+//! Compares a cluster with those that it descends from. Until a take-over, each of them may have gone on after its backup was restored.
+
+use std::collections::BTreeSet;
+
+use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
+use highwater_node::bucket::BucketError;
+use highwater_node::tiering::{BackupName, Contents, Folder, Holder, Marker, RestorePlan, SavedManifest};
+use uuid::Uuid;
+
+use super::Restore;
+use super::limits::RESTORE_REQUESTS;
+use super::objects::newest_state;
+use super::report::Report;
+
+/// A backup of an ancestor with records that its descendant was restored without, or has deleted since.
+pub(super) struct NewerBackup {
+    pub(super) topic: String,
+    pub(super) folder: Folder,
+    pub(super) name: BackupName,
+}
+
+impl Restore {
+    /// Whether a cluster was restored, and neither it nor a successor owns the folder that it came from.
+    pub(super) async fn is_rehearsal(&self, cluster_id: Uuid, origins: &[Uuid]) -> Result<bool, BucketError> {
+        let Some(&origin) = origins.first() else { return Ok(false) };
+        let owner = self.successor(cluster_id).await?.unwrap_or(cluster_id);
+        Ok(self.successor(origin).await? != Some(owner))
+    }
+
+    /// Warns if the cluster that is to be restored is a rehearsal, or if its ancestors have more of all topics or of one.
+    pub(super) async fn report_ancestors(
+        &self,
+        cluster_id: Uuid,
+        origins: &[Uuid],
+        topic_id: Option<Uuid>,
+        report: &mut Report,
+    ) {
+        // A folder that cannot be read must not keep anybody from a good backup.
+        if let Err(error) = self.compare_ancestors(cluster_id, origins, topic_id, report).await {
+            report.warn(
+                "newer_backup",
+                format!("The clusters that this backup descends from may have newer ones, but {error}"),
+            );
+        }
+    }
+
+    async fn compare_ancestors(
+        &self,
+        cluster_id: Uuid,
+        origins: &[Uuid],
+        topic_id: Option<Uuid>,
+        report: &mut Report,
+    ) -> Result<(), BucketError> {
+        if self.is_rehearsal(cluster_id, origins).await? {
+            report.warn(
+                "rehearsal",
+                format!(
+                    "Cluster {cluster_id} is a rehearsal: it was restored from cluster {}, and has not taken over",
+                    origins[0]
+                ),
+            );
+        }
+
+        let mut newer = BTreeSet::new();
+        for backup in self.newer_backups(cluster_id, origins, topic_id).await? {
+            newer.insert(format!("cluster {}: {}", backup.folder.cluster_id, backup.topic));
+        }
+        for &origin in origins {
+            if let Some(other) = self.successor(origin).await?
+                && other != cluster_id
+                && !origins.contains(&other)
+            {
+                newer.insert(format!("cluster {other}, which has taken over from {origin}"));
+            }
+            for marker in Marker::list(&*self.bucket, origin).await? {
+                if let Holder::History(number) = marker.holder
+                    && topic_id.is_none_or(|id| id == marker.topic_id)
+                {
+                    newer.insert(format!("cluster {origin}: history {number}"));
+                }
+            }
+        }
+        report.warn_about(
+            "newer_backup",
+            "These backups have newer records than this one. You may want one of them instead",
+            newer,
+        );
+        Ok(())
+    }
+
+    /// Compares each origin with the cluster that was restored from it, unless a take-over has done that. The newest origin is first.
+    pub(super) async fn newer_backups(
+        &self,
+        cluster_id: Uuid,
+        origins: &[Uuid],
+        topic_id: Option<Uuid>,
+    ) -> Result<Vec<NewerBackup>, BucketError> {
+        let mut newer = Vec::new();
+        let mut child = cluster_id;
+        for &origin in origins {
+            let is_taken_over =
+                self.successor(origin).await?.is_some_and(|owner| owner == cluster_id || origins.contains(&owner));
+            if !is_taken_over {
+                newer.extend(self.newer_in_cluster(origin, child, topic_id).await?);
+            }
+            child = origin;
+        }
+        Ok(newer)
+    }
+
+    async fn newer_in_cluster(
+        &self,
+        origin: Uuid,
+        child: Uuid,
+        topic_id: Option<Uuid>,
+    ) -> Result<Vec<NewerBackup>, BucketError> {
+        let topics = newest_state(&*self.bucket, origin).await?.unwrap_or_default().state.topics;
+        let mut partitions = Vec::new();
+        for topic in topics.iter().filter(|topic| topic_id.is_none_or(|id| id == topic.uuid())) {
+            for partition in 0..topic.partitions.cast_signed() {
+                partitions.push((topic.name.clone(), Folder { cluster_id: origin, topic_id: topic.uuid(), partition }));
+            }
+        }
+
+        let comparisons = stream::iter(partitions).map(|(topic, folder)| self.newer_in(topic, folder, child));
+        let newer: Vec<_> = comparisons.buffered(RESTORE_REQUESTS).try_collect().await?;
+        Ok(newer.into_iter().flatten().collect())
+    }
+
+    async fn newer_in(&self, topic: String, folder: Folder, child: Uuid) -> Result<Option<NewerBackup>, BucketError> {
+        let Some(name) = Contents::list(&*self.bucket, folder).await?.manifests.pop_last() else { return Ok(None) };
+        let Some(saved) = SavedManifest::read(&*self.bucket, folder, name).await? else { return Ok(None) };
+
+        let image = self.shell.image();
+        let is_own = child == image.cluster_id;
+        let restored = Folder { cluster_id: child, ..folder };
+        let has_more = match RestorePlan::load_if_any(&*self.bucket, restored).await? {
+            // A restore that was cancelled leaves plans of topics that never came back.
+            _ if is_own && !image.knows_topic(folder.topic_id) => saved.objects().next().is_some(),
+            Some(plan) => !plan.has_all_of(&saved),
+            // An earlier release has deleted the plan, so only the leader can tell.
+            None if is_own && image.bucket.beginning(folder.topic_id, folder.partition).is_restored() => false,
+            None => saved.objects().next().is_some(),
+        };
+        let has_more = has_more || (image.has_histories() && self.begins_later(restored, &saved).await?);
+        Ok(has_more.then_some(NewerBackup { topic, folder, name }))
+    }
+
+    /// Whether a trim or retention has deleted records that the old cluster still had, as a rehearsal may.
+    async fn begins_later(&self, own: Folder, old: &SavedManifest) -> Result<bool, BucketError> {
+        let Some(first) = old.objects().next() else { return Ok(false) };
+        let Some(name) = Contents::list(&*self.bucket, own).await?.manifests.pop_last() else { return Ok(false) };
+        let newest = SavedManifest::read(&*self.bucket, own, name).await?;
+        Ok(newest.is_some_and(|newest| newest.log_start > old.log_start.max(first.base_offset)))
+    }
+}
