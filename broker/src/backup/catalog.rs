@@ -142,7 +142,7 @@ impl Restore {
             groups: i32::try_from(groups).unwrap_or(i32::MAX),
             ..state.row(cluster_id)
         };
-        self.describe_kept(&index, &mut cluster).await?;
+        self.describe_kept(&mut cluster).await?;
         Ok((cluster, backup.map(|backup| backup.state.origins()).unwrap_or_default()))
     }
 

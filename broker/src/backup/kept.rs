@@ -49,7 +49,10 @@ async fn read_warnings(shell: &Shell, bucket: &dyn Bucket) -> Result<Vec<String>
     for cluster_id in owned_clusters(shell) {
         for (holder, markers) in holders(bucket, cluster_id).await? {
             match holder {
-                Holder::History(number) => warnings.push(history_warning(&image, cluster_id, number, &markers)),
+                Holder::History(number) => {
+let names = topic_names(&image, bucket, number, &markers).await;
+warnings.push(history_warning(cluster_id, number, &names, &markers));
+}
                 Holder::Cluster(other) if other != image.cluster_id => warnings.push(format!(
                     "cluster {other} was restored from cluster {cluster_id}, whose objects are therefore kept. Once you need neither it \
                      nor its backup, as after a rehearsal, run `highwater restore --unpin {other}`"
@@ -58,19 +61,50 @@ async fn read_warnings(shell: &Shell, bucket: &dyn Bucket) -> Result<Vec<String>
             }
         }
     }
+    for origin in shell.node.bucket_status().foreign_origins {
+        if origin == image.restore.source() {
+            warnings.extend(origin_warning(bucket, origin, image.cluster_id).await?);
+        }
+    }
     Ok(warnings)
 }
 
-fn history_warning(image: &Image, cluster_id: Uuid, number: u32, markers: &[Marker]) -> String {
+/// Tells a restored cluster if its origin has ended its pins, or if it has lost that folder again.
+async fn origin_warning(bucket: &dyn Bucket, origin: Uuid, own_id: Uuid) -> Result<Option<String>, BucketError> {
+    let mut pins = Marker::list(bucket, origin).await?;
+    pins.retain(|marker| marker.holder == Holder::Cluster(own_id));
+    let news = if pins.is_empty() {
+        "keeps no backup pinned for this cluster, so it may delete the old records of tiered topics here"
+    } else if pins.iter().any(|marker| marker.topic_id.is_nil()) {
+        "was taken over by this cluster, and another take-over has undone that"
+    } else {
+        return Ok(None);
+    };
+    Ok(Some(format!(
+        "cluster {origin} {news}. If this is a rehearsal, stop it; `highwater backup list` shows the others"
+    )))
+}
+
+/// Returns the topics of which a history has more. One whose name cannot be read goes by its id.
+async fn topic_names(image: &Image, bucket: &dyn Bucket, number: u32, markers: &[Marker]) -> Vec<String> {
     let topic_ids: Vec<Uuid> = markers.iter().map(|marker| marker.topic_id).filter(|id| !id.is_nil()).collect();
-    let names: Vec<&str> =
-        topic_ids.iter().filter_map(|id| Some(image.topic_by_id(*id)?.name.as_str())).take(EXAMPLES).collect();
-    let mut what = Vec::new();
-    if !topic_ids.is_empty() {
-        let examples = if names.is_empty() { String::new() } else { format!(" ({})", names.join(", ")) };
-        what.push(format!("records of {}{examples}", count(topic_ids.len(), "topic")));
+    let mut names: BTreeMap<Uuid, String> = image.topics().map(|topic| (topic.id, topic.name.clone())).collect();
+    if topic_ids.iter().any(|id| !names.contains_key(id))
+        && let Ok(index) = Index::list(bucket, markers[0].cluster_id).await
+        && let Ok(Some(left)) = index.state(bucket, RestorePoint { history: Some(number), at_ms: None }).await
+    {
+        names.extend(left.state.topics.into_iter().map(|topic| (topic.uuid(), topic.name)));
     }
-    if topic_ids.len() < markers.len() {
+    topic_ids.into_iter().map(|id| names.remove(&id).unwrap_or_else(|| id.to_string())).collect()
+}
+
+fn history_warning(cluster_id: Uuid, number: u32, topics: &[String], markers: &[Marker]) -> String {
+    let mut what = Vec::new();
+    if !topics.is_empty() {
+        let examples = topics[..topics.len().min(EXAMPLES)].join(", ");
+        what.push(format!("records of {} ({examples})", count(topics.len(), "topic")));
+    }
+    if topics.len() < markers.len() {
         what.push(STATE.to_owned());
     }
     format!(
@@ -103,10 +137,10 @@ async fn holders(bucket: &dyn Bucket, cluster_id: Uuid) -> Result<BTreeMap<Holde
 
 impl Restore {
     /// Adds the left histories and the pins of a cluster to its row in a listing.
-    pub(super) async fn describe_kept(&self, index: &Index, cluster: &mut BackedUpCluster) -> Result<(), BucketError> {
+    pub(super) async fn describe_kept(&self, cluster: &mut BackedUpCluster) -> Result<(), BucketError> {
         for (holder, markers) in holders(&*self.bucket, cluster.cluster_id).await? {
             match holder {
-                Holder::History(number) => cluster.histories.push(self.describe_history(index, number, markers).await),
+                Holder::History(number) => cluster.histories.push(self.describe_history(number, markers).await),
                 Holder::Cluster(other) => cluster.pinned_by.push(other),
                 Holder::Topic(_) => {}
             }
@@ -115,15 +149,8 @@ impl Restore {
     }
 
     /// A name or a time that cannot be read is left out.
-    async fn describe_history(&self, index: &Index, number: u32, markers: Vec<Marker>) -> KeptHistory {
-        let point = RestorePoint { history: Some(number), at_ms: None };
-        let state = index.state(&*self.bucket, point).await.ok().flatten().unwrap_or_default().state;
-        let mut names: BTreeMap<Uuid, String> =
-            state.topics.into_iter().map(|topic| (topic.uuid(), topic.name)).collect();
-        names.extend(self.shell.image().topics().map(|topic| (topic.id, topic.name.clone())));
-        let topic_ids = markers.iter().map(|marker| marker.topic_id).filter(|id| !id.is_nil());
-        let topics = topic_ids.map(|id| names.remove(&id).unwrap_or_else(|| id.to_string())).collect();
-
+    async fn describe_history(&self, number: u32, markers: Vec<Marker>) -> KeptHistory {
+        let topics = topic_names(&self.shell.image(), &*self.bucket, number, &markers).await;
         let times = stream::iter(markers).map(|marker| marker.time_ms(&*self.bucket)).buffered(RESTORE_REQUESTS);
         let times: Vec<_> = times.collect().await;
         let last = times.into_iter().flatten().filter(|time| *time > 0).max();
@@ -174,8 +201,7 @@ impl Restore {
             return Err(no_history(cluster_id, number));
         }
 
-        let index = Index::list(&*self.bucket, cluster_id).await.map_err(bucket_failed)?;
-        let topics = self.describe_history(&index, number, markers.clone()).await.topics;
+        let topics = topic_names(&image, &*self.bucket, number, &markers).await;
         let mut report = Report::default();
         report.warn_about("deleted", "The records of these topics that only this history has are deleted", topics);
         if self.is_dry_run {
