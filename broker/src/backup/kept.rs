@@ -8,7 +8,7 @@ use highwater_core::controller::Request;
 use highwater_core::controller::bucket::BucketEdit;
 use highwater_core::controller::image::Image;
 use highwater_node::bucket::{Bucket, BucketError};
-use highwater_node::tiering::{Holder, Marker, Ownership, RestorePoint};
+use highwater_node::tiering::{Folder, Holder, Leftovers, Marker, Ownership, RestorePoint};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::restore_backup_response::{BackedUpCluster, KeptHistory};
 use tokio::time::{Instant, timeout};
@@ -214,7 +214,38 @@ impl Restore {
             }
         }
         self.delete_markers(&markers).await?;
+        for marker in &markers {
+            self.delete_surplus_partitions(marker).await.map_err(bucket_failed)?;
+        }
         Ok(report)
+    }
+
+    /// Empties the folders of the partitions that only a deleted history had. They have no leader that would do it.
+    async fn delete_surplus_partitions(&self, marker: &Marker) -> Result<(), BucketError> {
+        let bucket = &*self.bucket;
+        let is_surplus = |folder: Folder| {
+            let image = self.shell.image();
+            image.topic_by_id(folder.topic_id).is_some() && image.partition(folder.topic_id, folder.partition).is_none()
+        };
+        for folder in Folder::of_topic(bucket, marker.cluster_id, marker.topic_id).await? {
+            if !is_surplus(folder) {
+                continue;
+            }
+
+            let mut folders = Vec::new();
+            for cluster_id in owned_clusters(&self.shell) {
+                if Marker::is_whole_folder_pinned(bucket, cluster_id).await? {
+                    return Ok(());
+                }
+                folders.push(Folder { cluster_id, ..folder });
+            }
+            let leftovers = Leftovers::list(bucket, &folders).await?;
+            // The topic may have got this partition during the listing.
+            if ask_controller(&self.shell, Request::no_change()).await.is_ok() && is_surplus(folder) {
+                leftovers.delete(bucket).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Ends the pins of a cluster that was restored from this one.

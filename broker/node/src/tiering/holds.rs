@@ -99,7 +99,7 @@ impl Marker {
     }
 
     /// Whether a cluster that once owned a folder may need any object in it. Its manifests are in its own folder.
-    pub(super) async fn is_whole_folder_pinned(bucket: &dyn Bucket, cluster_id: Uuid) -> Result<bool, BucketError> {
+    pub async fn is_whole_folder_pinned(bucket: &dyn Bucket, cluster_id: Uuid) -> Result<bool, BucketError> {
         for Self { holder, topic_id, .. } in Self::list(bucket, cluster_id).await? {
             if topic_id.is_nil() && matches!(holder, Holder::Cluster(_)) && !holder.is_gone(bucket).await? {
                 return Ok(true);
