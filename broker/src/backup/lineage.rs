@@ -170,22 +170,25 @@ async fn hold_differences(
     let image = shell.image();
     let cluster_id = image.cluster_id;
     let holder = Holder::History(name.history);
-    // These partitions have no leader that would do it.
+    let shared = Arc::clone(&image);
+    let present = compute(move || SavedState::of(&shared)).await;
+    let with_other_retention = left.topics_with_other_retention(&present);
+
     for topic in &left.topics {
+        // Leaders hold the backups that their logs lack. But a partition may not exist here, or be about to lose records to an older retention.
         let known = image.topic_by_id(topic.uuid()).map_or(0, |known| known.partitions.len());
-        if known >= topic.partitions as usize {
-            continue;
-        }
-        for folder in Folder::of_topic(bucket, cluster_id, topic.uuid()).await? {
-            if image.partition(topic.uuid(), folder.partition).is_none()
-                && let Some(last) = Contents::list(bucket, folder).await?.manifests.pop_last()
-            {
-                holder.hold(bucket, folder, last).await?;
+        let first = if with_other_retention.contains(&topic.uuid()) { 0 } else { known as i32 };
+        for partition in first..topic.partitions.cast_signed() {
+            let folder = Folder { cluster_id, topic_id: topic.uuid(), partition };
+            let manifests = Contents::list(bucket, folder).await?.manifests;
+            let of_history = manifests.iter().rfind(|manifest| manifest.history <= name.history);
+            if let Some(last) = of_history.or(manifests.last()) {
+                holder.hold(bucket, folder, *last).await?;
             }
         }
     }
 
-    if compute(move || left.has_more_than(&SavedState::of(&image))).await {
+    if compute(move || left.has_more_than(&present)).await {
         Marker { cluster_id, holder, topic_id: Uuid::nil() }.create(bucket, name.time_ms).await?;
     }
     Ok(())

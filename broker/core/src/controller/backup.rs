@@ -151,6 +151,26 @@ impl SavedState {
         !self.items().is_subset(&other.items()) || self.acls() != other.acls() || self.users != other.users
     }
 
+    /// Returns the ids of the topics that may keep their records for another time in another state.
+    pub fn topics_with_other_retention(&self, other: &Self) -> BTreeSet<Uuid> {
+        let has_other_defaults = !self.retention_defaults().eq(other.retention_defaults());
+        let of_other: BTreeSet<_> = other.topics.iter().map(|topic| (topic.uuid(), topic.retention())).collect();
+        let differing = self
+            .topics
+            .iter()
+            .filter(|topic| has_other_defaults || !of_other.contains(&(topic.uuid(), topic.retention())));
+        differing.map(SavedTopic::uuid).collect()
+    }
+
+    fn retention_defaults(&self) -> impl Iterator<Item = &Change> {
+        self.changes.iter().filter(|change| match &change.kind {
+            Some(Kind::Config(config)) => {
+                config.name.starts_with("log.retention.") || config.name == "log.cleanup.policy"
+            }
+            _ => false,
+        })
+    }
+
     fn items(&self) -> BTreeSet<Vec<u8>> {
         let mut items: BTreeSet<Vec<u8>> = self.topics.iter().map(Message::encode_to_vec).collect();
         for change in &self.changes {
@@ -252,6 +272,10 @@ impl SavedTopic {
     /// Returns its id.
     pub fn uuid(&self) -> Uuid {
         uuid_of(&self.id)
+    }
+
+    fn retention(&self) -> [Option<&String>; 3] {
+        ["retention.ms", "retention.bytes", "cleanup.policy"].map(|name| self.settings.get(name))
     }
 
     /// Whether it has `remote.storage.enable=true`.
