@@ -25,6 +25,12 @@ pub(super) fn of_cluster(state: &SavedState, after: &Image, report: &mut Report)
                 report.warn_until_back("subscriptions", message, holding, subjects);
             }
             Holding::Mirrors => {
+                if state.may_hide_copied_rights() {
+                    let message = "The backup does not say which ACLs and quotas these mirrors had copied, so a new mirror never revokes them. \
+                                   Remove them with `highwater acl remove` before you create it";
+                    report.warn_until_dismissed("copied_rights", message, state.mirrors.iter().cloned());
+                }
+
                 let message = "These mirrors do not come back. Their topics do, as ordinary ones that no longer follow their source";
                 report.warn_until_back(
                     "mirrors",

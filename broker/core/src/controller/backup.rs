@@ -47,6 +47,9 @@ pub struct SavedState {
     /// The names of the mirrors that are not promoted. Their settings have secrets.
     #[prost(string, repeated, tag = "9")]
     pub mirrors: Vec<String>,
+    /// Which of the ACLs and quotas they have copied. Older releases would reject these among the other changes.
+    #[prost(message, repeated, tag = "10")]
+    pub(super) copied_access: Vec<Change>,
 }
 
 /// A topic.
@@ -106,6 +109,11 @@ impl SavedState {
         self.origins.iter().map(|id| uuid_of(id)).collect()
     }
 
+    /// Whether it has ACLs and a mirror, and does not say that the mirror has copied any. Earlier releases never did.
+    pub fn may_hide_copied_rights(&self) -> bool {
+        !self.mirrors.is_empty() && self.copied_access.is_empty() && !self.acls().is_empty()
+    }
+
     /// Returns its schemas.
     pub fn registry(&self) -> Registry {
         let mut registry = Registry::default();
@@ -143,6 +151,10 @@ impl SavedState {
         self.changes.retain(|change| acl_of(change).is_none());
         self.changes.splice(..0, kept.iter().map(|acl| Kind::Acl(acls::change(acl)).into()));
         self.users.clone_from(&later.users);
+        if self.copied_access != later.copied_access {
+            // Its own come last, because it keeps its own quotas.
+            self.copied_access.splice(..0, later.copied_access.iter().cloned());
+        }
         revoked
     }
 
@@ -213,6 +225,7 @@ impl SavedState {
             // The coordinators have them, and they have a backup of their own.
             Holding::Offsets => {}
             Holding::Mirrors => {
+                self.copied_access = image.mirrors.added_by_source();
                 let running = image.mirrors.iter().filter(|mirror| !mirror.is_promoted);
                 self.mirrors = running.map(|mirror| mirror.name.clone()).collect();
             }

@@ -8,7 +8,7 @@ use prost::Message;
 use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 
 use super::stored::AddedChange;
-use super::{Action, Mirror};
+use super::{Action, Mirror, Mirrors};
 use crate::controller::change::{AclChange, Change, Kind, QuotaChange};
 use crate::controller::image::Image;
 use crate::controller::security::acls;
@@ -104,6 +104,45 @@ impl Added {
         });
         acls.chain(quotas).map(Change::from).collect()
     }
+}
+
+impl Mirrors {
+    /// Returns what the mirrors have added, for a backup. A mirror does not come back, so its source stands in for it.
+    pub(in crate::controller) fn added_by_source(&self) -> Vec<Change> {
+        let mut changes = Vec::new();
+        for (name, added) in &self.added {
+            match self.get(name) {
+                Some(mirror) if mirror.is_promoted => {}
+                Some(mirror) => changes.extend(added.as_changes(&source_key(mirror))),
+                None => changes.extend(added.as_changes(name)),
+            }
+        }
+        changes
+    }
+
+    /// Gives a new mirror what a restore has brought of its source's rights, so that it revokes them when the source does.
+    pub(super) fn adopt_restored(&mut self, mirror: &Mirror) {
+        let key = source_key(mirror);
+        if self.get(&mirror.name).is_none()
+            && let Some(added) = self.added.get(&key).cloned()
+        {
+            self.added.remove_mut(&key);
+            self.added.insert_mut(mirror.name.clone(), added);
+        }
+    }
+
+    /// Returns the change that restores one of [`Self::added_by_source`]. The mirror may have been created before the restore.
+    pub(in crate::controller) fn restore_added(&self, mut change: AddedChange) -> Change {
+        if let Some(mirror) = self.iter().find(|mirror| !mirror.is_promoted && source_key(mirror) == change.mirror) {
+            change.mirror.clone_from(&mirror.name);
+        }
+        change.into()
+    }
+}
+
+/// No mirror has such a name.
+fn source_key(mirror: &Mirror) -> String {
+    format!("source/{}", mirror.source_cluster_id)
 }
 
 /// Checks that the controller would accept a quota. [`Acl::check`] does that for a rule.

@@ -42,7 +42,7 @@ pub struct Mirrors {
     topics: TrackedMap<String, Arc<MirroredTopic>>,
     /// The names of the topics in the phase `Promoting`.
     promoting: RedBlackTreeSetSync<String>,
-    /// By the name of the mirror.
+    /// By the name of the mirror or, from a restore until there is one again, by its source.
     added: RedBlackTreeMapSync<String, Added>,
     /// Lower producer ids may be those of a source.
     first_producer_id: i64,
@@ -97,7 +97,10 @@ impl Mirrors {
 
     pub(super) fn fold(&mut self, stored: StoredMirrorChange) {
         match stored.change {
-            Some(MirrorChange::Mirror(mirror)) => self.mirrors.insert_mut(mirror.name.clone(), Arc::new(*mirror)),
+            Some(MirrorChange::Mirror(mirror)) => {
+                self.adopt_restored(&mirror);
+                self.mirrors.insert_mut(mirror.name.clone(), Arc::new(*mirror));
+            }
             Some(MirrorChange::Deleted(name)) => self.remove(&name),
             Some(MirrorChange::Topic(topic)) => self.put_topic(*topic),
             Some(MirrorChange::Added(change)) => {

@@ -15,6 +15,7 @@ use crate::controller::bucket::{Beginnings, BucketChange, Origins, remember_dele
 use crate::controller::change::{Change, ConfigChange, Kind};
 use crate::controller::findings::KeptFindings;
 use crate::controller::image::{Image, ResourceType, Topic, uuid_of};
+use crate::controller::mirrors::{MirrorChange, StoredMirrorChange};
 use crate::controller::placement::Placement;
 use crate::controller::security::{acls, quotas};
 use crate::controller::subscriptions::{self, Subscription};
@@ -137,6 +138,12 @@ impl<'a> RestoreDraft<'a> {
             }
             Kind::Registry(change) if image.registry.may_restore(&change) => {
                 (String::new(), Ok(vec![Kind::Registry(change).into()]))
+            }
+            Kind::Mirror(StoredMirrorChange { change: Some(MirrorChange::Added(added)) }) => {
+                if !image.has_whole_restores() {
+                    return Err(newer_release());
+                }
+                (String::new(), Ok(vec![image.mirrors.restore_added(*added)]))
             }
             Kind::Bucket(change) if matches!(change.change, Some(BucketChange::Deleted(_))) => {
                 (String::new(), Ok(vec![Kind::Bucket(change).into()]))

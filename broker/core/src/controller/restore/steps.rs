@@ -129,6 +129,7 @@ impl Step {
                 _ => changes.push(change),
             }
         }
+        changes.extend(state.copied_access);
         for topic in state.deleted {
             changes.push(BucketChange::Deleted(topic).into());
         }
