@@ -21,6 +21,7 @@ use highwater_core::config::describe::broker_value;
 use highwater_core::controller::image::Image;
 use highwater_node::Node;
 use highwater_node::bucket::Bucket;
+use highwater_node::tiering::read_owner;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
@@ -102,6 +103,18 @@ impl Buckets {
             state.tested = Some(tested.clone());
         }
         tested
+    }
+
+    /// Whether a bucket has this cluster's object `owner`.
+    pub(crate) async fn has_owner(&self, choice: &Choice) -> Result<bool, String> {
+        let bucket = self.open(choice)?.bucket.unpaced();
+        let owner = read_owner(&bucket, self.node.image().cluster_id).await.map_err(|error| error.to_string())?;
+        Ok(owner.is_some())
+    }
+
+    /// Returns `remote.bucket` of the node's own configuration, over which a setting of the cluster wins.
+    pub(crate) fn own_url(&self) -> &str {
+        self.node.static_config().get("remote.bucket").map_or("", |url| url.trim())
     }
 
     /// Tests the bucket after the start, after each change of its settings, and again for as long as the test fails.

@@ -112,16 +112,13 @@ pub(super) fn check_nodes(
         ));
     }
 
-    let old_url = now.get(BUCKET).or(fixed.get(BUCKET));
-    let new_url = after.get(BUCKET).or(fixed.get(BUCKET));
-    // A cluster that has lost its setting may get it back.
-    let is_back = image.bucket.owner.as_ref().is_some_and(|owner| new_url == Some(&owner.url));
-    if is_back || old_url.is_none() || old_url == new_url {
+    // Whether another bucket has the records is for the node that takes the request to find out.
+    if after.get(BUCKET).or(fixed.get(BUCKET)).is_some_and(|url| !url.trim().is_empty()) {
         return Ok(());
     }
     match image.tiered_topics().next() {
         Some(topic) => {
-            invalid(format!("{BUCKET} cannot change, because topic {topic} has records there ({ENABLE}=true)"))
+            invalid(format!("{BUCKET} cannot be unset, because topic {topic} has records there ({ENABLE}=true)"))
         }
         None => Ok(()),
     }

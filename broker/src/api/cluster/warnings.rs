@@ -48,10 +48,23 @@ pub(crate) fn current(shell: &Shell) -> Vec<String> {
                 .to_owned(),
         );
     }
+    warnings.extend(overridden_bucket(shell));
     warnings.extend(shell.metrics.disk_load.warning());
     warnings.extend(unwritten_dead_letters(shell));
     warnings.extend(waiting_producers(shell));
     warnings.iter().map(|warning| format!("node {} {warning}", config.node_id)).chain(findings(shell)).collect()
+}
+
+fn overridden_bucket(shell: &Shell) -> Option<String> {
+    let own = shell.buckets.own_url();
+    let in_force = shell.buckets.choice().url;
+    if own.is_empty() || own.trim_end_matches('/') == in_force.trim_end_matches('/') {
+        return None;
+    }
+    Some(format!(
+        "was started with the bucket {own}, but the cluster's setting {in_force} wins: give the node that one, or switch to its own \
+         with `highwater cluster config --unset remote.bucket`"
+    ))
 }
 
 /// Returns what a restore or a promotion has left behind, if this node leads the controller.

@@ -30,6 +30,9 @@ pub(crate) fn handle(context: &RequestContext, mut request: AlterConfigsRequest,
 
     let mut test = BucketTest::default();
     for (position, resource) in request.resources.iter().enumerate() {
+        if !resource.configs.iter().any(|config| config.name == "remote.bucket" && config.value.is_some()) {
+            test.add_unset(&shell.buckets, position, resource.resource_type, &resource.resource_name);
+        }
         for config in &resource.configs {
             if let Some(value) = &config.value {
                 let setting = NewSetting {

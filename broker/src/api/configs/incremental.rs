@@ -19,6 +19,7 @@ use crate::base::actions::Actions;
 
 /// The operation that gives a setting a value.
 const SET: i8 = 0;
+const DELETE: i8 = 1;
 
 pub(crate) fn handle(
     context: &RequestContext,
@@ -45,6 +46,9 @@ pub(crate) fn handle(
     let mut test = BucketTest::default();
     for (position, resource) in request.resources.iter().enumerate() {
         for config in &resource.configs {
+            if config.config_operation == DELETE && config.name == "remote.bucket" {
+                test.add_unset(&shell.buckets, position, resource.resource_type, &resource.resource_name);
+            }
             if config.config_operation == SET
                 && let Some(value) = &config.value
             {

@@ -7,6 +7,7 @@ use super::{Answer, RequestContext};
 use crate::api::limits::BUCKET_TEST_WAIT;
 use crate::base::actions::Actions;
 use crate::bucket::{Buckets, Choice};
+use crate::shell::Shell;
 
 /// A setting that a request gives a value.
 pub(crate) struct NewSetting<'a> {
@@ -56,6 +57,16 @@ impl BucketTest {
         self.resources.push(position);
     }
 
+    /// Adds a resource whose `remote.bucket` is removed, so that the node's own may come into force.
+    pub(crate) fn add_unset(&mut self, buckets: &Buckets, position: usize, resource_type: i8, resource: &str) {
+        let is_cluster = ResourceType::from_number(resource_type) == Some(ResourceType::Broker) && resource.is_empty();
+        let url = buckets.own_url();
+        if is_cluster && !url.is_empty() && url != buckets.choice().url {
+            self.choice = Some(Choice { url: url.to_owned(), ..self.choice_so_far(buckets) });
+            self.resources.push(position);
+        }
+    }
+
     /// Returns the node's bucket, as the settings that were added so far would change it.
     fn choice_so_far(&self, buckets: &Buckets) -> Choice {
         self.choice.clone().unwrap_or_else(|| buckets.choice())
@@ -71,13 +82,10 @@ impl BucketTest {
         let Some(choice) = self.choice else { return handle(context, Rejected::default(), actions) };
         let context = context.clone();
         Answer::Preparing(Box::pin(async move {
-            let rejected = match test_in_time(&context.shell.buckets, &choice).await {
+            let rejected = match check(&context.shell, &choice).await {
                 Ok(()) => Rejected::default(),
-                Err(cause) => {
-                    Rejected { resources: self.resources, cause: format!("the bucket does not work: {cause}") }
-                }
+                Err(cause) => Rejected { resources: self.resources, cause },
             };
-
             let mut actions = Actions::default();
             let answer = handle(&context, rejected, &mut actions);
             actions.run(&context.shell.notifiers);
@@ -95,6 +103,27 @@ impl Rejected {
         });
         rejected.collect()
     }
+}
+
+async fn check(shell: &Shell, choice: &Choice) -> Result<(), String> {
+    let buckets = &shell.buckets;
+    test_in_time(buckets, choice).await.map_err(|cause| format!("the bucket does not work: {cause}"))?;
+
+    let present = buckets.choice();
+    let image = shell.image();
+    let Some(topic) = image.tiered_topics().next() else { return Ok(()) };
+    // Any bucket may take the place of one that is lost. The nodes use it only after a take-over, unless it is a copy.
+    if choice.url == present.url || has_owner(buckets, choice).await || !has_owner(buckets, &present).await {
+        return Ok(());
+    }
+    Err(format!(
+        "remote.bucket cannot change, because topic {topic} has records in {}, and {} lacks {}/owner: copy all objects there first",
+        present.url, choice.url, image.cluster_id
+    ))
+}
+
+async fn has_owner(buckets: &Buckets, choice: &Choice) -> bool {
+    tokio::time::timeout(BUCKET_TEST_WAIT, buckets.has_owner(choice)).await == Ok(Ok(true))
 }
 
 async fn test_in_time(buckets: &Buckets, choice: &Choice) -> Result<(), String> {
