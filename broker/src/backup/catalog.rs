@@ -76,7 +76,7 @@ impl TopicSource {
         if may_be_older {
             cluster_ids.extend(origins);
         }
-        Self { cluster_ids, topic_id }
+        Self { cluster_ids, topic_id, queues: Vec::new() }
     }
 }
 

@@ -10,19 +10,19 @@ use highwater_core::controller::bucket::Beginning;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::restore::{Phase, Step};
 use highwater_core::controller::topics::is_internal;
-use highwater_core::group::{SavedGroup, SavedOffset};
 use highwater_node::peer::backups::TaskKind;
 use highwater_node::tiering::RestorePoint;
 use highwater_protocol::acl::{Acl, CLUSTER, Operation, ResourceType};
 use highwater_protocol::error_code::ErrorCode;
 use uuid::Uuid;
 
+use super::groups::Occasion;
 use super::objects::{self, GroupsObject, Index, Script, StateObject, newest_state, script_key};
-use super::partitions::{Survey, TopicSource};
+use super::partitions::TopicSource;
 use super::report::{Report, time};
 use super::tasks::{Task, partitions_of};
 use super::times::Evidence;
-use super::{Rejection, Restore, ask_controller, bucket_failed, compute, invalid, make_step};
+use super::{Rejection, Restore, ask_controller, bucket_failed, compute, groups, invalid, make_step};
 use crate::base::random;
 use crate::security::{Access, Session};
 
@@ -95,7 +95,10 @@ impl Restore {
         let cluster_ids: Vec<Uuid> = [source].into_iter().chain(successor).collect();
         let mut topics = Vec::new();
         for topic in &backup.state.topics {
-            topics.push((TopicSource { cluster_ids: cluster_ids.clone(), topic_id: topic.uuid() }, topic));
+            topics.push((
+                TopicSource { cluster_ids: cluster_ids.clone(), topic_id: topic.uuid(), queues: Vec::new() },
+                topic,
+            ));
         }
         let survey = self.survey(&topics, &after).await?;
         self.check_room(&survey, &after).await?;
@@ -105,7 +108,8 @@ impl Restore {
         let reaches = index.reaches(&*self.bucket).await.map_err(bucket_failed)?;
         let at_ms = self.point.at_ms.unwrap_or(i64::MAX).min(last.saved_at);
         Evidence { reaches, state: Some(last), at_ms }.report(&survey, &topics, &mut report);
-        let groups = fit_groups(groups, &survey, backup.old_ms(), &mut report);
+        report_old_groups(groups.as_ref(), backup.old_ms(), &mut report);
+        let groups = groups::fit(groups.unwrap_or_default().into_groups(), &survey, &mut report);
         self.report_state(&backup.state, &after, skipped, session, &mut report);
         if self.is_dry_run {
             return Ok(report);
@@ -163,11 +167,11 @@ impl Restore {
 
         // Offsets come before their topics. So not even a coordinator whose image is behind, and which has not closed its groups,
         // tells a consumer that it has none. Queues need their topics, and no coordinator loads one whose topic it lacks.
-        let mut taken = self.set_groups(consumers).await?;
+        let mut taken = self.set_groups(consumers, Occasion::Cluster).await?;
         for step in steps {
             make_step(&self.shell, step).await?;
         }
-        taken.extend(self.set_groups(shares).await?);
+        taken.extend(self.set_groups(shares, Occasion::Cluster).await?);
         let message =
             "These groups did not get their offsets, because this cluster has a group of another type with that id";
         report.warn_until_dismissed("groups_taken", message, taken);
@@ -369,31 +373,4 @@ fn report_old_groups(saved: Option<&GroupsObject>, old_ms: i64, report: &mut Rep
     } else if oldest_ms < old_ms {
         report.warn("old_groups", format!("The offsets of some groups are of {}", time(oldest_ms)));
     }
-}
-
-/// Returns the groups with offsets that the restored partitions have.
-fn fit_groups(saved: Option<GroupsObject>, survey: &Survey, old_ms: i64, report: &mut Report) -> Vec<SavedGroup> {
-    report_old_groups(saved.as_ref(), old_ms, report);
-
-    let mut groups: Vec<SavedGroup> =
-        saved.into_iter().flat_map(|saved| saved.coordinators).flat_map(|coordinator| coordinator.groups).collect();
-    let mut ahead = BTreeSet::new();
-    for group in &mut groups {
-        group.offsets.retain_mut(|saved: &mut SavedOffset| {
-            let Some(offset) = survey.clamp(saved.topic_uuid(), saved.partition, saved.offset) else { return false };
-            if offset < saved.offset {
-                ahead.insert(format!("{} in {}", group.id, saved.topic));
-            }
-            // A negative offset stands for none.
-            if saved.offset >= 0 && offset != saved.offset {
-                saved.offset = offset;
-                saved.leader_epoch = -1;
-            }
-            true
-        });
-    }
-    let message = "These groups had read records that the backup lacks, and continue at its end";
-    report.warn_about("groups_ahead", message, ahead);
-    groups.retain(|group| !group.offsets.is_empty());
-    groups
 }

@@ -7,6 +7,7 @@ use highwater_node::tiering::{BackupName, Contents, Folder, Holder, Marker, Save
 use uuid::Uuid;
 
 use super::kept::owned_clusters;
+use super::last_backup::last_backup_key;
 use super::report::{Report, time};
 use super::topic::choose;
 use super::{Rejection, Restore, bucket_failed};
@@ -29,7 +30,7 @@ impl Restore {
         self.wait_for_own_folder().await?;
         let image = self.shell.image();
         image.check_histories()?;
-        let candidate = choose(self.own_topics(), image.cluster_id, name, id, "--delete-backups")?;
+        let candidate = choose(self.own_topics(), image.cluster_id, name, id, "the id")?;
         let topic_id = candidate.topic.uuid();
 
         let mut erasure = Erasure::default();
@@ -49,7 +50,7 @@ impl Restore {
                 "{} backups of its partitions are from before {}, and are deleted. Their records leave the bucket after \
                  remote.delete.delay.ms, unless a later backup has the same objects",
                 erasure.deleted,
-                time(before_ms)
+                time(before_ms.min(self.shell.clock().wall.0))
             ),
         );
         let histories = erasure.ended.iter().filter_map(|marker| match marker.holder {
@@ -90,6 +91,11 @@ impl Restore {
         }
 
         erasure.deleted += keys.len();
+        if keys.len() == contents.manifests.len() && self.shell.image().topic_by_id(folder.topic_id).is_none() {
+            // A deleted topic could also come back by the plan from which it was restored.
+            keys.push(folder.plan_key());
+            keys.extend((folder.partition == 0).then(|| last_backup_key(folder.cluster_id, folder.topic_id)));
+        }
         if self.is_dry_run {
             return Ok(());
         }

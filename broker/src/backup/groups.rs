@@ -1,49 +1,71 @@
 //! Gathers the offsets of groups from their coordinators, and gives them to those of a new cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use futures_util::stream::{self, StreamExt as _};
 use highwater_core::controller::image::Image;
 use highwater_core::controller::{Reply, Request};
-use highwater_core::group::SavedGroup;
+use highwater_core::group::{SavedGroup, SavedOffset};
 use highwater_core::internal_topics::OFFSETS_TOPIC;
 use highwater_node::{GroupsRequest, GroupsResponse, coordinator_partition};
 use highwater_protocol::error_code::ErrorCode;
 use prost::Message as _;
 use tokio::time::{Instant, sleep, timeout};
+use uuid::Uuid;
 
 use super::limits::{
     COORDINATOR_REQUESTS, COORDINATOR_WAIT, RESTORE_GROUP_BYTES, RESTORE_RETRY_TIME, SAVED_GROUP_OFFSETS,
 };
+use super::partitions::Survey;
+use super::report::Report;
 use super::{Rejection, Restore, ask_controller, silent};
 use crate::base::actions::Actions;
 use crate::base::limits::CONTROLLER_CHECK;
 use crate::shell::Shell;
 
-/// Returns the groups of each coordinator, or nothing for one that does not answer.
-pub(crate) async fn gather(shell: &Shell, image: &Image) -> Vec<Option<Vec<SavedGroup>>> {
-    let partitions = image.topic(OFFSETS_TOPIC).into_iter().flat_map(|topic| &topic.partitions);
-    let partitions: Vec<i32> = partitions.map(|partition| partition.index).collect();
-    stream::iter(partitions).map(|partition| groups_of(shell, partition)).buffered(COORDINATOR_REQUESTS).collect().await
+/// With what groups come back.
+#[derive(Clone, Copy)]
+pub(super) enum Occasion {
+    Cluster,
+    DeletedTopic,
 }
 
-async fn groups_of(shell: &Shell, partition: i32) -> Option<Vec<SavedGroup>> {
-    let response = ask(shell, GroupsRequest { partition, ..GroupsRequest::default() }).await?;
+/// Returns the groups of each coordinator, or nothing for one that does not answer. With `topic_ids`, they have only these topics.
+pub(crate) async fn gather(shell: &Shell, image: &Image, topic_ids: &[Uuid]) -> Vec<Option<Vec<SavedGroup>>> {
+    let partitions = image.topic(OFFSETS_TOPIC).into_iter().flat_map(|topic| &topic.partitions);
+    let partitions: Vec<i32> = partitions.map(|partition| partition.index).collect();
+    stream::iter(partitions)
+        .map(|partition| groups_of(shell, partition, topic_ids))
+        .buffered(COORDINATOR_REQUESTS)
+        .collect()
+        .await
+}
+
+async fn groups_of(shell: &Shell, partition: i32, topic_ids: &[Uuid]) -> Option<Vec<SavedGroup>> {
+    let topic_ids = topic_ids.iter().map(|id| id.as_bytes().to_vec()).collect();
+    let response = ask(shell, GroupsRequest { partition, topic_ids, ..GroupsRequest::default() }).await?;
     Some(response.groups)
 }
 
 impl Restore {
     /// Sets the offsets of groups. Returns the ids of those that cannot get them, because this cluster has another type of group
     /// under that id.
-    pub(super) async fn set_groups(&self, groups: Vec<SavedGroup>) -> Result<Vec<String>, Rejection> {
+    pub(super) async fn set_groups(
+        &self,
+        groups: Vec<SavedGroup>,
+        occasion: Occasion,
+    ) -> Result<Vec<String>, Rejection> {
         if groups.is_empty() {
             return Ok(Vec::new());
         }
 
         let mut requests = Vec::new();
-        for (partition, restored) in batches(&self.shell, groups).await? {
-            requests.push(GroupsRequest { partition, restored, copied: Vec::new() });
+        for (partition, batch) in batches(&self.shell, groups).await? {
+            requests.push(match occasion {
+                Occasion::Cluster => GroupsRequest { partition, restored: batch, ..GroupsRequest::default() },
+                Occasion::DeletedTopic => GroupsRequest { partition, resumed: batch, ..GroupsRequest::default() },
+            });
         }
 
         let mut answers =
@@ -98,7 +120,7 @@ pub(crate) async fn ask(shell: &Shell, request: GroupsRequest) -> Option<GroupsR
     timeout(COORDINATOR_WAIT, response).await.ok()?
 }
 
-async fn with_offsets_topic(shell: &Arc<Shell>) -> Result<Arc<Image>, Rejection> {
+pub(super) async fn with_offsets_topic(shell: &Arc<Shell>) -> Result<Arc<Image>, Rejection> {
     if shell.image().topic(OFFSETS_TOPIC).is_some() {
         return Ok(shell.image());
     }
@@ -114,6 +136,29 @@ async fn with_offsets_topic(shell: &Arc<Shell>) -> Result<Arc<Image>, Rejection>
         }
         _ => Ok(image),
     }
+}
+
+/// Returns the groups with offsets that the restored partitions have.
+pub(super) fn fit(mut groups: Vec<SavedGroup>, survey: &Survey, report: &mut Report) -> Vec<SavedGroup> {
+    let mut ahead = BTreeSet::new();
+    for group in &mut groups {
+        group.offsets.retain_mut(|saved: &mut SavedOffset| {
+            let Some(offset) = survey.clamp(saved.topic_uuid(), saved.partition, saved.offset) else { return false };
+            if offset < saved.offset {
+                ahead.insert(format!("{} in {}", group.id, saved.topic));
+            }
+            // A negative offset stands for none.
+            if saved.offset >= 0 && offset != saved.offset {
+                saved.offset = offset;
+                saved.leader_epoch = -1;
+            }
+            true
+        });
+    }
+    let message = "These groups had read records that the backup lacks, and continue at its end";
+    report.warn_about("groups_ahead", message, ahead);
+    groups.retain(|group| !group.offsets.is_empty());
+    groups
 }
 
 /// Packs groups into batches of a limited size. A large group is spread over several.
@@ -143,8 +188,6 @@ fn pack(groups: Vec<SavedGroup>) -> Vec<Vec<SavedGroup>> {
 
 #[cfg(test)]
 mod tests {
-    use highwater_core::group::SavedOffset;
-
     use super::*;
 
     #[test]

@@ -33,3 +33,6 @@ pub(super) const TASK_PARTITIONS: usize = 1000;
 pub(super) const TASK_PATIENCE: Duration = Duration::from_secs(20);
 /// How long the restore of a topic waits for the leaders of its source to check their backups.
 pub(super) const SOURCE_CHECK_TIME: Duration = Duration::from_secs(5);
+/// How long the last backup may hold up a deletion, and how long if it makes no progress.
+pub(super) const LAST_BACKUP_TIME: Duration = Duration::from_secs(15);
+pub(super) const LAST_BACKUP_PATIENCE: Duration = Duration::from_secs(3);

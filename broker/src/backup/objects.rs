@@ -182,6 +182,12 @@ impl Index {
     }
 }
 
+impl GroupsObject {
+    pub(super) fn into_groups(self) -> Vec<SavedGroup> {
+        self.coordinators.into_iter().flat_map(|coordinator| coordinator.groups).collect()
+    }
+}
+
 impl StateObject {
     /// Returns the time before which a part of the backup counts as older than the rest.
     pub(super) fn old_ms(&self) -> i64 {

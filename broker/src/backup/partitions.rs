@@ -10,6 +10,7 @@ use highwater_core::controller::backup::SavedTopic;
 use highwater_core::controller::bucket::Beginning;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::operations::PartitionId;
+use highwater_core::group::SavedGroup;
 use highwater_node::bucket::BucketError;
 use highwater_node::tiering::{Contents, Folder, Holder, RestorePlan, RestorePoint};
 use highwater_protocol::ids::Offset;
@@ -24,6 +25,27 @@ pub(super) struct TopicSource {
     /// The clusters whose folders may have them. The first one that does counts.
     pub(super) cluster_ids: Vec<Uuid>,
     pub(super) topic_id: Uuid,
+    /// The share groups that come back with it. Their offsets are sorted by partition.
+    pub(super) queues: Vec<SavedGroup>,
+}
+
+impl TopicSource {
+    /// Returns the queues of a partition that comes back with the offsets below `end`.
+    fn queues_of(&self, partition: i32, end: i64) -> Vec<SavedGroup> {
+        let mut queues = Vec::new();
+        for group in &self.queues {
+            let Ok(position) = group.offsets.binary_search_by_key(&partition, |saved| saved.partition) else {
+                continue;
+            };
+            let mut saved = group.offsets[position].clone();
+            saved.offset = saved.offset.min(end);
+            if let Some(queue) = &mut saved.queue {
+                queue.end_at(end);
+            }
+            queues.push(SavedGroup { id: group.id.clone(), share_origin: group.share_origin, offsets: vec![saved] });
+        }
+        queues
+    }
 }
 
 /// What the bucket has of each partition of some topics, by the ids that they get.
@@ -112,6 +134,7 @@ impl Restore {
             Completeness::Whole
         };
         if !self.is_dry_run {
+            plan.queues = source.queues_of(target.partition, plan.next_offset().0);
             plan.save(&*self.bucket, target).await?;
         }
 
@@ -240,8 +263,8 @@ impl Survey {
         );
 
         let expiring = self.names(topics, |backup| backup.is_some_and(|backup| backup.expires));
-        let message = "Retention deletes the oldest records of these at once. If that is the default of the new nodes, raise it first. \
-             Otherwise get those records back with --topic, after this restore and before --take-over";
+        let message = "Retention deletes the oldest records of these at once. A topic that is restored under another name keeps all; \
+                       do that before a take-over. If the retention is the default of new nodes, raise it first";
         report.warn_about("retention", message, expiring);
     }
 

@@ -17,6 +17,7 @@ use super::catalog::TopicCandidate;
 use super::limits::SOURCE_CHECK_TIME;
 use super::objects::Index;
 use super::partitions::{Survey, TopicSource};
+use super::positions::Positions;
 use super::report::{Report, ReportedTopic, time};
 use super::tasks::{Task, partitions_of};
 use super::times::{Evidence, Reaches};
@@ -26,8 +27,19 @@ use crate::base::random;
 /// Most topics of the same name that an error lists.
 const LISTED_CANDIDATES: usize = 10;
 
+/// The topic that a restore has decided to create.
+struct NewTopic {
+    topic: SavedTopic,
+    source: TopicSource,
+    schemas: Vec<Step>,
+    deleted_at: Option<i64>,
+    /// Whether it takes the place of a topic that this cluster has deleted.
+    undoes_deletion: bool,
+}
+
 impl Restore {
-    /// Restores the topic that has a name, or else an id. When this returns, its partitions are still at work.
+    /// Restores the topic that has a name, or else an id. An empty new name is the old one. When this returns, its partitions are still at
+    /// work.
     pub(crate) async fn topic(
         &self,
         cluster_id: Uuid,
@@ -38,38 +50,63 @@ impl Restore {
         let image = self.shell.image();
         let cluster_id = if cluster_id.is_nil() { image.cluster_id } else { cluster_id };
         let mut report = Report::default();
+
         let state = self.state_for_topic(cluster_id, &mut report).await?;
-        let candidates = self.candidates(cluster_id, state.as_ref(), name);
+        let mut candidates = self.candidates(cluster_id, state.as_ref(), name);
+        let has_deleted =
+            candidates.iter().any(|candidate| candidate.topic.name == name && candidate.deleted_at.is_some());
+        if has_deleted && cluster_id == image.cluster_id && ["", name].contains(&new_name) {
+            // The topic that has the name now cannot be meant.
+            candidates.retain(|candidate| image.topic_by_id(candidate.topic.uuid()).is_none());
+        }
         let TopicCandidate { mut topic, deleted_at } = choose(candidates, cluster_id, name, id, "--topic")?;
+        let new_name = if new_name.is_empty() { topic.name.clone() } else { new_name.to_owned() };
 
         let origins = state.as_ref().map_or_else(|| image.bucket.origins.clone(), SavedState::origins);
         let may_be_older = deleted_at.is_some() || self.point.at_ms.is_some();
         let source = TopicSource::of(cluster_id, topic.uuid(), may_be_older, &origins);
         self.check_history(cluster_id, Some(source.topic_id), &mut report).await?;
-
         if cluster_id != image.cluster_id {
             self.report_ancestors(cluster_id, &origins, Some(source.topic_id), &mut report).await;
         }
 
         let mark = mark_of(source.topic_id, self.point);
-        if let Some(report) = restored_before(&image, cluster_id, mark, new_name) {
+        if let Some(report) = restored_before(&image, cluster_id, mark, &new_name) {
             return Ok(report);
         }
+        if image.topic(&new_name).is_some() {
+            let advice = "choose another name with --as. If a client has created it again after a deletion, stop that client, and delete it first";
+            return Err((ErrorCode::TopicAlreadyExists, format!("topic {new_name} already exists: {advice}")));
+        }
 
-        let has_other_registry = cluster_id != image.cluster_id || self.point.history.is_some();
-        let mut steps = match state {
-            Some(state) if has_other_registry => self.schema_steps(state, &topic.name, new_name, &mut report).await?,
+        let is_foreign = cluster_id != image.cluster_id || self.point.history.is_some();
+        let schemas = match state {
+            Some(state) if is_foreign => self.schema_steps(state, &topic.name, &new_name, &mut report).await?,
             _ => Vec::new(),
         };
+        // An earlier state does not know of the deletion.
+        let deleted_here = if is_foreign { None } else { image.bucket.deleted.get(&source.topic_id) };
+        let deleted_at = deleted_here.map(|deleted| deleted.deleted_at).or(deleted_at);
+        let undoes_deletion = deleted_here.is_some() && topic.name == new_name;
+        if !undoes_deletion || self.point.at_ms.is_some() {
+            for name in ["retention.ms", "retention.bytes"] {
+                topic.settings.insert(name.to_owned(), "-1".to_owned());
+            }
+            report.warn("keeps_all", "The topic keeps all records until you set its retention.ms");
+        }
 
         topic.id = Uuid::from_u64_pair(random(), mark).as_bytes().to_vec();
-        new_name.clone_into(&mut topic.name);
-        for name in ["retention.ms", "retention.bytes"] {
-            topic.settings.insert(name.to_owned(), "-1".to_owned());
-        }
+        topic.name = new_name;
         topic.beginnings = vec![Beginning::default(); topic.partitions as usize];
-        let (after, _) = image.rehearse([&Step::topic(topic.clone())], self.shell.node.static_config())?;
+        self.bring_back(NewTopic { topic, source, schemas, deleted_at, undoes_deletion }, name, &mut report).await?;
+        Ok(report)
+    }
 
+    /// Plans the partitions of a topic, and creates it unless this is a dry run. `old_name` is what the operator has called it.
+    async fn bring_back(&self, new: NewTopic, old_name: &str, report: &mut Report) -> Result<(), Rejection> {
+        let NewTopic { mut topic, mut source, schemas, deleted_at, undoes_deletion } = new;
+        let image = self.shell.image();
+        let (after, _) = image.rehearse([&Step::topic(topic.clone())], self.shell.node.static_config())?;
         if !self.is_dry_run {
             self.wait_for_own_folder().await?;
             if image.bucket.deleted.contains_key(&source.topic_id) {
@@ -78,32 +115,43 @@ impl Restore {
             }
         }
 
-        let reaches = self.verify_source(&source).await;
+        let last = self.last_backup(&source, deleted_at).await.map_err(bucket_failed)?;
+        let mut reaches = self.verify_source(&source).await;
+        reaches.add_saved(&last.reaches);
+        let mut positions = Positions::default();
+        match deleted_at {
+            Some(deleted_at) if undoes_deletion && image.has_whole_restores() => {
+                positions = self.positions(&source, last, deleted_at, &topic, report).await.map_err(bucket_failed)?;
+                source.queues.clone_from(&positions.queues);
+            }
+            _ if undoes_deletion => report
+                .warn("not_applied", "The offsets of groups come along only after `highwater cluster upgrade finish`"),
+            _ => super::left_out::of_topic(report),
+        }
+
+        let cluster_id = source.cluster_ids[0];
         let surveyed = [(source, &topic)];
         let survey = self.survey(&surveyed, &after).await?;
         if survey.is_empty() {
-            let why = match self.point.at_ms {
-                Some(at_ms) => format!("none is from {} or before; `highwater restore` lists the times", time(at_ms)),
-                None => "it has records only of tiered topics, and of all others once a backup with remote.backup.ms has finished".to_owned(),
-            };
-            return Err((ErrorCode::ResourceNotFound, format!("the bucket has no backup of topic {name:.255}: {why}")));
+            return Err(no_backup(old_name, self.point));
+        }
+        self.check_room(&survey, &after).await?;
+
+        let topics = std::slice::from_ref(&topic);
+        survey.report(cluster_id, topics, report);
+        self.report_time(&survey, &surveyed, reaches, deleted_at, report).await?;
+        report_replicas(topics, &after, report);
+        self.prepare_readers(positions, &survey, &topic.name, report).await?;
+        if self.is_dry_run {
+            return Ok(());
         }
 
-        self.check_room(&survey, &after).await?;
-        let topics = std::slice::from_ref(&topic);
-        survey.report(cluster_id, topics, &mut report);
-        self.report_time(&survey, &surveyed, reaches, deleted_at, &mut report).await?;
-        report_replicas(topics, &after, &mut report);
-        super::left_out::of_topic(&mut report);
-        if !self.is_dry_run {
-            topic.beginnings = survey.beginnings(topic.uuid());
-            // Schemas come before the records that name them.
-            steps.push(Step::topic(topic));
-            for step in steps {
-                make_step(&self.shell, step).await?;
-            }
+        // Schemas come before the records that name them.
+        for step in schemas {
+            make_step(&self.shell, step).await?;
         }
-        Ok(report)
+        topic.beginnings = survey.beginnings(topic.uuid());
+        make_step(&self.shell, Step::topic(topic)).await
     }
 
     /// Has the leaders of a topic that still exists check its backup. A manifest that is gone would let an older one pass for the newest.
@@ -213,6 +261,17 @@ impl Restore {
         }
         candidates
     }
+}
+
+fn no_backup(name: &str, point: RestorePoint) -> Rejection {
+    let why = match point.at_ms {
+        Some(at_ms) => format!("none is from {} or before; `highwater restore` lists the times", time(at_ms)),
+        None => {
+            "it has records only of tiered topics, and of all others once a backup with remote.backup.ms has finished"
+                .to_owned()
+        }
+    };
+    (ErrorCode::ResourceNotFound, format!("the bucket has no backup of topic {name:.255}: {why}"))
 }
 
 /// Warns of topics that get fewer replicas than they had.

@@ -278,7 +278,7 @@ impl BackupWriter {
     ) -> Result<usize, BucketError> {
         let saved_at = shell.clock().wall.0;
         let run = image.restore.run;
-        let answers = groups::gather(shell, image).await;
+        let answers = groups::gather(shell, image, &[]).await;
         let silent = answers.iter().filter(|answer| answer.is_none()).count();
         let before = match &self.groups {
             _ if silent == 0 => None,

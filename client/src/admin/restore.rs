@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
+use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::restore_backup_response::KeptHistory;
 use highwater_protocol::message::{RestoreBackupRequest, RestoreBackupResponse};
 use uuid::Uuid;
@@ -39,7 +40,7 @@ pub enum Restore {
         cluster: Option<String>,
         /// Its name, or its id if several topics had that name.
         topic: String,
-        /// The name that it gets.
+        /// The name that it gets. An empty one is its old name.
         new_name: String,
     },
     /// Own the cluster's folder in the bucket, and those of the clusters that it was restored from. They can no longer upload.
@@ -249,6 +250,27 @@ impl Admin {
             }
         };
         self.call_restore(RestoreBackupRequest { validate_only: dry_run, ..request }, what).await.map(report)
+    }
+
+    /// Deletes a topic without a last backup. Its earlier ones stay.
+    pub async fn delete_topic_without_backup(&self, name: &str) -> Result<()> {
+        let connection = self.client.controller_connection().await?;
+        // Apache Kafka and older releases never make one.
+        if connection.version(ApiKey::RestoreBackup).is_err() {
+            return self.delete_topic(name).await;
+        }
+        let response =
+            connection.call(&with_topic(request(RestoreOperation::DeleteTopic, None)?, name.to_owned())).await?;
+        let is_unknown = [ErrorCode::InvalidRequest, ErrorCode::ClusterAuthorizationFailed]
+            .map(ErrorCode::number)
+            .contains(&response.error_code);
+        if is_unknown {
+            return self.delete_topic(name).await;
+        }
+
+        let result =
+            check_code(response.error_code, || format!("deleting topic {name}"), response.error_message.as_deref());
+        result.needs(&self.client, Operation::Delete, name)
     }
 
     /// Returns the partitions of a topic that could be recovered from the bucket.

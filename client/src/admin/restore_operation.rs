@@ -34,6 +34,8 @@ pub enum RestoreOperation {
     Verify = 13,
     /// The same, and read all bytes.
     VerifyBytes = 14,
+    /// Delete a topic without its last backup. DeleteTopics has no field for that.
+    DeleteTopic = 15,
 }
 
 impl RestoreOperation {
@@ -55,6 +57,7 @@ impl RestoreOperation {
             Self::BackUpNow,
             Self::Verify,
             Self::VerifyBytes,
+            Self::DeleteTopic,
         ];
         all.into_iter().find(|operation| *operation as i8 == number)
     }

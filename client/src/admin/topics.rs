@@ -120,6 +120,21 @@ impl Admin {
 
     /// Deletes several topics with one request, and returns the result of each.
     pub async fn delete_topics(&self, names: &[String]) -> Result<Vec<Result<()>>> {
+        let results = self.call_delete_topics(names).await?;
+        Ok(self.topic_results(names, results, "deleting topic", Operation::Delete))
+    }
+
+    /// Deletes a topic. If backups are on and its last one has failed, the topic is deleted all the same, and this returns why.
+    pub async fn delete_topic_with_warning(&self, name: &str) -> Result<Option<String>> {
+        let names = [name.to_owned()];
+        let results = self.call_delete_topics(&names).await?;
+        let warning = results.iter().find_map(|(_, _, message)| message.clone()).filter(|message| !message.is_empty());
+        only(self.topic_results(&names, results, "deleting topic", Operation::Delete))?;
+        Ok(warning)
+    }
+
+    /// Returns the name, the error code and the message of each topic.
+    async fn call_delete_topics(&self, names: &[String]) -> Result<Vec<(String, i16, Option<String>)>> {
         let quota = QuotaWait::start();
         let response = loop {
             let response = self.client.call_controller_versioned(|version| delete_request(names, version)).await?;
@@ -130,8 +145,7 @@ impl Admin {
         };
 
         let results = response.responses.into_iter();
-        let results = results.map(|result| (result.name.unwrap_or_default(), result.error_code, result.error_message));
-        Ok(self.topic_results(names, results.collect(), "deleting topic", Operation::Delete))
+        Ok(results.map(|result| (result.name.unwrap_or_default(), result.error_code, result.error_message)).collect())
     }
 
     /// Returns all topics, ordered by name.

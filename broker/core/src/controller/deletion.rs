@@ -82,6 +82,13 @@ pub(super) fn delete(image: &Image, request: &DeleteTopicsRequest, now: Timestam
     (changes, Reply::DeleteTopics(DeleteTopicsResponse { responses, ..DeleteTopicsResponse::default() }))
 }
 
+impl Image {
+    /// Whether a topic exists, and may be deleted.
+    pub fn is_deletable(&self, name: &str) -> bool {
+        find_topic(self, Some(name), Uuid::nil()).is_ok()
+    }
+}
+
 /// Finds the topic that a request names by name or id.
 fn find_topic<'a>(image: &'a Image, name: Option<&str>, id: Uuid) -> Result<&'a Topic, Rejection> {
     let missing = "the topic does not exist";

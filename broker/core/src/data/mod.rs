@@ -42,7 +42,7 @@ use crate::effect::{VerificationId, WriteMarker};
 use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
 use crate::manifest::Manifest;
 use crate::producer::{OpenTransaction, ProducerIdAndEpoch};
-use crate::queue::{QueueReply, QueueRequest};
+use crate::queue::{QueueError, QueueReply, QueueRequest};
 use crate::txn::partition::Transactions;
 use crate::txn::verification::Verifications;
 use crate::view::View;
@@ -270,6 +270,12 @@ impl Machine for DataMachine {
                 self.update_config(at, out);
                 let wait = if out.append.is_some() { Wait::NewEntry } else { Wait::LastFolded };
                 out.replies.push((token, Until::Committed(wait), Reply::ConfigUpdated));
+            }
+            // A queue that began now would not get its state from the backup.
+            Request::Queue(_) if self.is_restoring => {
+                let error =
+                    QueueError::new(ErrorCode::NotLeaderOrFollower, "the partition is being restored from a backup");
+                out.replies.push((token, Until::Appended(Wait::LastFolded), Reply::Queue(QueueReply::Failed(error))));
             }
             Request::Queue(request) => self.queues.decide(at, self.view(), request, token, out),
             Request::Tiering(term, request) => job::answer(self.decide_tiering(at, term, request), token, out),

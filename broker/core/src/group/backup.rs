@@ -1,5 +1,7 @@
 //! What a backup has of groups, and how a coordinator takes it back. Fields may be added, but never changed or removed.
 
+use std::collections::BTreeSet;
+
 use highwater_protocol::coordinator_record::OffsetCommitValue;
 use highwater_protocol::message::LeaveGroupRequest;
 use highwater_protocol::message::leave_group_request::MemberIdentity;
@@ -11,6 +13,7 @@ use super::share::NO_FENCE;
 use super::{Decision, Group, GroupMachine, offsets};
 use crate::controller::image::Image;
 use crate::machine::LeaderContext;
+use crate::queue::{DelayedRecord, StoredQueue};
 use crate::record::Change;
 
 /// Where a group continues.
@@ -48,6 +51,32 @@ pub struct SavedOffset {
     /// The text that was committed with it.
     #[prost(string, tag = "6")]
     pub metadata: String,
+    /// In the last backup of a deleted topic: the whole queue, unless that is too large.
+    #[prost(message, optional, boxed, tag = "7")]
+    pub queue: Option<Box<SavedQueue>>,
+}
+
+/// A queue that also knows which records after its first unfinished one are done.
+#[derive(Clone, PartialEq, Message)]
+pub struct SavedQueue {
+    /// Its end, and its unfinished records.
+    #[prost(message, required, tag = "1")]
+    pub state: StoredQueue,
+    /// Its delayed records.
+    #[prost(message, repeated, tag = "2")]
+    pub delayed: Vec<DelayedRecord>,
+}
+
+impl SavedQueue {
+    /// Forgets the records from an offset on, because others will get their offsets.
+    pub fn end_at(&mut self, end: i64) {
+        self.state.end = self.state.end.min(end);
+        self.state.unfinished.retain(|range| range.first < end);
+        if let Some(range) = self.state.unfinished.last_mut() {
+            range.last = range.last.min(end - 1);
+        }
+        self.delayed.retain(|record| record.offset < end);
+    }
 }
 
 /// What became of a group that a coordinator was to restore or copy.
@@ -80,6 +109,19 @@ impl GroupMachine {
         });
         let shares = self.groups.keys().filter_map(|id| self.back_up_queues(id, image));
         consumers.chain(shares).filter(|group| !group.offsets.is_empty()).collect()
+    }
+
+    /// Returns the offsets and the whole queues in some topics.
+    pub(super) fn back_up_topics(&self, image: &Image, topic_ids: &BTreeSet<Uuid>) -> Vec<SavedGroup> {
+        let mut groups = self.back_up(image);
+        for group in &mut groups {
+            group.offsets.retain(|offset| topic_ids.contains(&offset.topic_uuid()));
+            if group.share_origin.is_some() {
+                self.add_whole_queues(group);
+            }
+        }
+        groups.retain(|group| !group.offsets.is_empty());
+        groups
     }
 
     /// Sets offsets of a group, only while groups are closed: a late request must not move a group that runs again.

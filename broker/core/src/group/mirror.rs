@@ -1,4 +1,5 @@
-//! The offsets that a mirror copies from the groups of its source. They never replace what a client has done here.
+//! The offsets that a mirror copies from the groups of its source, or that come back with a deleted topic.
+//! They never replace what a client has done here.
 
 use highwater_protocol::coordinator_record::OffsetCommitValue;
 
@@ -14,8 +15,13 @@ pub(super) const COPIED: i64 = -1;
 impl GroupMachine {
     /// Sets the offsets of a group that differ from earlier copies.
     pub(super) fn copy(&mut self, source: SavedGroup, at: &LeaderContext<'_>, out: &mut Decision) -> Restored {
+        let Some(source) = capped(source, &at.cluster.image) else { return Restored::Later };
+        self.set_unused(source, at, out)
+    }
+
+    /// Sets the offsets and queues that no client has used yet.
+    pub(super) fn set_unused(&mut self, source: SavedGroup, at: &LeaderContext<'_>, out: &mut Decision) -> Restored {
         let image = &at.cluster.image;
-        let Some(source) = capped(source, image) else { return Restored::Later };
         if let Some(origin) = source.share_origin {
             return self.copy_queues(source, origin, at, out);
         }

@@ -40,7 +40,7 @@ use highwater_protocol::records::marker::TransactionMarker;
 use prost::Message;
 use uuid::Uuid;
 
-pub use self::backup::{Restored, SavedGroup, SavedOffset};
+pub use self::backup::{Restored, SavedGroup, SavedOffset, SavedQueue};
 use self::classic::ClassicGroup;
 pub use self::classic::Join;
 use self::consumer::{ConsumerGroup, ConsumerSoftState};
@@ -253,6 +253,13 @@ impl Machine for GroupMachine {
                 decision.reply(token, Reply::DeleteOffsets(response));
             }
             Request::BackUp => decision.reply(token, Reply::BackedUp(self.back_up(&at.cluster.image))),
+            Request::BackUpTopics(topic_ids) => {
+                decision.reply(token, Reply::BackedUp(self.back_up_topics(&at.cluster.image, &topic_ids)));
+            }
+            Request::Resume(saved) => {
+                let resumed = self.set_unused(saved, at, &mut decision);
+                decision.reply(token, Reply::Restored(resumed));
+            }
             Request::Restore(saved) => {
                 let restored = self.restore(&saved, at, &mut decision);
                 decision.reply(token, Reply::Restored(restored));

@@ -100,6 +100,7 @@ impl Offsets {
                 offset: value.offset,
                 leader_epoch: value.leader_epoch,
                 metadata: value.metadata.clone(),
+                queue: None,
             });
         }
         saved

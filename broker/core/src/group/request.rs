@@ -1,6 +1,7 @@
 //! Requests to a coordinator, and its replies.
 
 use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::DecisionNumber;
@@ -95,6 +96,10 @@ pub enum Request {
     DeleteOffsets(OffsetDeleteRequest),
     /// Where all groups continue, for a backup.
     BackUp,
+    /// The same for the topics with these ids, which are about to be deleted.
+    BackUpTopics(BTreeSet<Uuid>),
+    /// Sets offsets in such a topic when it comes back. They must fit into one entry.
+    Resume(SavedGroup),
     /// Sets offsets from a backup. They must fit into one entry.
     Restore(SavedGroup),
     /// Sets offsets from the source of a mirror. They must fit into one entry.

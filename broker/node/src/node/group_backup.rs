@@ -2,6 +2,7 @@
 
 use highwater_core::group::{self, Restored};
 use highwater_core::internal_topics::OFFSETS_TOPIC;
+use uuid::Uuid;
 
 use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
@@ -35,7 +36,7 @@ impl Node {
     /// Hands a request to a coordinator on this node.
     pub(crate) fn answer_about_groups(
         &self,
-        GroupsRequest { partition, restored, copied }: GroupsRequest,
+        GroupsRequest { partition, restored, copied, resumed, topic_ids }: GroupsRequest,
         clock: Clock,
         outbox: &mut dyn Outbox,
     ) -> PendingResponse {
@@ -45,11 +46,18 @@ impl Node {
         };
 
         let mut replies = Vec::new();
-        if restored.is_empty() && copied.is_empty() {
+        if !topic_ids.is_empty() {
+            let request =
+                group::Request::BackUpTopics(topic_ids.iter().filter_map(|id| Uuid::from_slice(id).ok()).collect());
+            replies.push((String::new(), coordinator.submit(request, clock, outbox)));
+        } else if restored.is_empty() && copied.is_empty() && resumed.is_empty() {
             replies.push((String::new(), coordinator.submit(group::Request::BackUp, clock, outbox)));
         }
         for group in restored {
             replies.push((group.id.clone(), coordinator.submit(group::Request::Restore(group), clock, outbox)));
+        }
+        for group in resumed {
+            replies.push((group.id.clone(), coordinator.submit(group::Request::Resume(group), clock, outbox)));
         }
         for group in copied {
             replies.push((group.id.clone(), coordinator.submit(group::Request::Copy(group), clock, outbox)));

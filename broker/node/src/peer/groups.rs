@@ -9,12 +9,18 @@ pub struct GroupsRequest {
     /// The partition of `__consumer_offsets`.
     #[prost(int32, tag = "1")]
     pub partition: i32,
-    /// The groups to restore. Without any to restore or copy, the response has all groups.
+    /// The groups to restore. Without any to restore, copy or resume, the response has all groups.
     #[prost(message, repeated, tag = "2")]
     pub restored: Vec<SavedGroup>,
     /// The groups of a mirror's source. They need `highwater.version` 9.
     #[prost(message, repeated, tag = "3")]
     pub copied: Vec<SavedGroup>,
+    /// The groups of a deleted topic that comes back. They need `highwater.version` 14.
+    #[prost(message, repeated, tag = "4")]
+    pub resumed: Vec<SavedGroup>,
+    /// If there are any, the response has only the offsets in the topics with these ids, and their whole queues.
+    #[prost(bytes = "vec", repeated, tag = "5")]
+    pub topic_ids: Vec<Vec<u8>>,
 }
 
 /// The coordinator's answer.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use highwater_core::controller::bucket::Beginning;
+use highwater_core::group::SavedGroup;
 use highwater_core::manifest::Row;
 use highwater_protocol::ids::{Offset, Timestamp};
 use prost::Message;
@@ -21,7 +22,7 @@ use crate::peer::backups::Reach;
 const SKIPPED_TERMS: u64 = 1000;
 
 /// The plan. Fields may be added, but never changed or removed.
-#[derive(Clone, PartialEq, Eq, Message)]
+#[derive(Clone, PartialEq, Message)]
 pub struct RestorePlan {
     /// Its rows are all objects that exist, pieces too, each with its origin.
     #[prost(message, required, tag = "1")]
@@ -35,6 +36,9 @@ pub struct RestorePlan {
     /// The key of the manifest.
     #[prost(string, tag = "4")]
     manifest_key: String,
+    /// The queues that a deleted topic had in this partition. The leader sets them before it serves.
+    #[prost(message, repeated, tag = "5")]
+    pub queues: Vec<SavedGroup>,
 }
 
 impl RestorePlan {
@@ -51,7 +55,7 @@ impl RestorePlan {
             let end = plan.as_ref().map(Self::next_offset);
             let restored_from = Self::load(bucket, contents.folder).await?;
             if point.includes(restored_from.manifest.saved_at) && Some(restored_from.next_offset()) > end {
-                plan = Some(restored_from);
+                plan = Some(Self { queues: Vec::new(), ..restored_from });
             }
         }
 
@@ -88,7 +92,13 @@ impl RestorePlan {
         for object in manifest.rows.iter_mut().filter(|object| object.origin.is_empty()) {
             object.origin = source.cluster_id.as_bytes().to_vec();
         }
-        Ok(Some(Self { manifest, topic_id: source.topic_id.as_bytes().to_vec(), missing: Vec::new(), manifest_key }))
+        Ok(Some(Self {
+            manifest,
+            topic_id: source.topic_id.as_bytes().to_vec(),
+            missing: Vec::new(),
+            manifest_key,
+            queues: Vec::new(),
+        }))
     }
 
     /// Keeps its objects from being deleted. Returns false if that is impossible, because its manifest may be overwritten.

@@ -3,6 +3,8 @@
 use bytes::BytesMut;
 use futures_util::future::try_join_all;
 use highwater_core::data::{Copies, TieringRequest};
+use highwater_core::group::SavedGroup;
+use highwater_core::internal_topics::OFFSETS_TOPIC;
 use highwater_core::manifest::{Row, Tier};
 use highwater_protocol::ids::{Monotonic, Offset};
 use highwater_storage::object::{Block, ObjectError, Trailer};
@@ -15,7 +17,9 @@ use super::led::LeadingReplica;
 use super::plan::RestorePlan;
 use crate::base::bucket::BucketError;
 use crate::limits::{COPIED_BATCHES, OBJECTS_COPIED_AT_A_TIME, ROWS_PER_COMMAND, SMALL_UPLOAD_BYTES};
+use crate::node::effects::coordinator_partition;
 use crate::peer::backups::TaskRequest;
+use crate::peer::groups::GroupsRequest;
 
 /// When the restore of a topic pins its backup again. Such a pin is deleted like garbage, so a long restore needs new ones.
 #[derive(Default)]
@@ -51,11 +55,24 @@ pub(super) async fn carry_out(job: &Job, leader: &LeadingReplica, pinning: &mut 
     } else {
         add_rows(job, leader, &plan, pinning).await?;
     }
+    for group in &plan.queues {
+        resume_queue(job, group.clone()).await?;
+    }
     leader.submit(job, vec![TieringRequest::EndRestore { log_start: plan.log_start() }]).await?;
     let log_start = plan.log_start().0;
     let next_offset = plan.next_offset().0;
     tracing::debug!(replica = %leader.replica.key(), log_start, next_offset, "partition is restored");
     Ok(())
+}
+
+/// Gives a queue the state that it had when its topic was deleted.
+async fn resume_queue(job: &Job, group: SavedGroup) -> Result<(), JobError> {
+    let image = job.node.image();
+    let partition = coordinator_partition(image.topic(OFFSETS_TOPIC).ok_or(JobError::Interrupted)?, &group.id);
+    let request = GroupsRequest { partition, resumed: vec![group], ..GroupsRequest::default() };
+    let answer = job.call(|node, clock, outbox| node.ask_about_groups(request, clock, outbox)).await;
+    // The coordinator may not know the topic yet. Health reports one without a leader.
+    answer.await.map(drop).ok_or(JobError::Interrupted)
 }
 
 /// Gives a tiered partition its rows. Two topics never share an object, or the retention of one would delete from the other.

@@ -7,16 +7,23 @@ use highwater_node::peer::backups::TaskKind;
 use highwater_node::tiering::RestorePoint;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::message::{RestoreBackupRequest, RestoreBackupResponse};
+use highwater_protocol::message::delete_topics_request::DeleteTopicState;
+use highwater_protocol::message::{DeleteTopicsRequest, RestoreBackupRequest, RestoreBackupResponse};
 
 use crate::api::request::changes::{Change, ChangeRequest, change, topic_resource};
+use crate::api::request::deletion::{self, Deletion, LastBackup};
 use crate::api::request::{Answer, RequestContext};
 use crate::backup::{Restore, make_step};
 use crate::base::Rejection;
 use crate::base::actions::Actions;
+use crate::base::limits::CONTROLLER_WAIT;
 use crate::security::access::Resource;
 
-pub(crate) fn handle(context: &RequestContext, request: RestoreBackupRequest, _: &mut Actions) -> Answer {
+pub(crate) fn handle(context: &RequestContext, request: RestoreBackupRequest, actions: &mut Actions) -> Answer {
+    if request.operation == RestoreOperation::DeleteTopic as i8 && !request.validate_only {
+        return delete_topic(context, request.topic, actions);
+    }
+
     // Even one topic needs this right: under its new name, other ACLs protect its records.
     let cluster = Resource::Cluster;
     if let Err(code) = context.require(Operation::Alter, cluster) {
@@ -25,6 +32,25 @@ pub(crate) fn handle(context: &RequestContext, request: RestoreBackupRequest, _:
     }
     let own_context = context.clone();
     context.respond_exclusively(async move { operate(&own_context, &request).await.unwrap_or_else(failed) })
+}
+
+/// It needs the same rights as DeleteTopics.
+fn delete_topic(context: &RequestContext, name: String, actions: &mut Actions) -> Answer {
+    let topics = vec![DeleteTopicState { name: Some(name), ..Default::default() }];
+    let request = DeleteTopicsRequest { topics, timeout_ms: CONTROLLER_WAIT.as_millis() as i32, ..Default::default() };
+    let deletion = deletion::begin(context, request, LastBackup::Skip, actions);
+    context.respond_later(async move {
+        let mut response = match deletion {
+            Deletion::Rejected(response) => response,
+            Deletion::Submitted(response) | Deletion::BackingUp(response) => response.await,
+        };
+        let result = response.responses.pop().expect("each topic gets a result");
+        RestoreBackupResponse {
+            error_code: result.error_code,
+            error_message: result.error_message,
+            ..Default::default()
+        }
+    })
 }
 
 fn failed((code, message): Rejection) -> RestoreBackupResponse {
@@ -65,6 +91,9 @@ async fn operate(context: &RequestContext, request: &RestoreBackupRequest) -> Re
         RestoreOperation::TakeOver => restore.take_over().await?,
         RestoreOperation::Cancel => restore.cancel().await?,
         RestoreOperation::Dismiss => unreachable!("it was answered above"),
+        RestoreOperation::DeleteTopic => {
+            return Err((ErrorCode::InvalidRequest, "a deletion has no dry run".to_owned()));
+        }
         RestoreOperation::Ends => {
             response.ends = restore.ends(&request.topic).await?;
             return Ok(response);
@@ -102,7 +131,9 @@ impl ChangeRequest for RestoreBackupRequest {
                 ("cluster".to_owned(), format!("restore {source}"))
             }
             Some(RestoreOperation::Topic | RestoreOperation::EarlierTopic) => {
-                (topic_resource(&self.new_name), format!("restore topic {} of {source}", self.topic))
+                let restored = response.and_then(|response| response.topics.first()).map(|topic| &topic.name);
+                let asked = if self.new_name.is_empty() { &self.topic } else { &self.new_name };
+                (topic_resource(restored.unwrap_or(asked)), format!("restore topic {} of {source}", self.topic))
             }
             Some(RestoreOperation::TakeOver) => ("cluster".to_owned(), "take over the bucket".to_owned()),
             Some(RestoreOperation::Cancel) => ("cluster".to_owned(), "cancel the restore".to_owned()),
@@ -117,6 +148,9 @@ impl ChangeRequest for RestoreBackupRequest {
             Some(RestoreOperation::BackUpNow) => ("cluster".to_owned(), "back up".to_owned()),
             Some(RestoreOperation::Verify | RestoreOperation::VerifyBytes) => {
                 ("cluster".to_owned(), "verify the backups".to_owned())
+            }
+            Some(RestoreOperation::DeleteTopic) => {
+                (topic_resource(&self.topic), "delete without a last backup".to_owned())
             }
             Some(RestoreOperation::List | RestoreOperation::Ends) | None => return Vec::new(),
         };

@@ -3,6 +3,7 @@
 pub(crate) mod bucket;
 pub(crate) mod changes;
 mod context;
+pub(crate) mod deletion;
 pub(crate) mod errors;
 pub(crate) mod mute;
 pub(crate) mod response;

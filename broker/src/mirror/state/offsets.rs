@@ -66,7 +66,7 @@ impl Pass<'_> {
     pub(super) async fn check_deleted_offsets(&self, client: &Client) -> Result<(), String> {
         // These are read first, so that an offset that is copied in between does not seem deleted.
         let image = self.shell.image();
-        let own: Vec<SavedGroup> = gather(self.shell, &image).await.into_iter().flatten().flatten().collect();
+        let own: Vec<SavedGroup> = gather(self.shell, &image, &[]).await.into_iter().flatten().flatten().collect();
         if own.is_empty() {
             return Ok(());
         }
@@ -211,7 +211,7 @@ fn in_local_topic(image: &Image, source_topic: &Topic, source_offset: SourceOffs
     if !is_same_topic(own, source_topic.id) || offset < 0 || image.partition(own.uuid(), partition).is_none() {
         return None;
     }
-    Some(SavedOffset { topic_id: own.id.clone(), topic, partition, offset, leader_epoch: -1, metadata })
+    Some(SavedOffset { topic_id: own.id.clone(), topic, partition, offset, leader_epoch: -1, metadata, queue: None })
 }
 
 fn key(saved: &SavedOffset) -> (Uuid, i32) {

@@ -37,9 +37,9 @@ pub struct RestoreArguments {
     #[arg(value_name = "CLUSTER")]
     source: Option<String>,
     /// Restore only the topic with this name or id, also a deleted one; without CLUSTER, one of this cluster.
-    #[arg(short = 't', long = "topic", value_name = "OLD", requires = "new")]
+    #[arg(short = 't', long = "topic", value_name = "OLD")]
     old: Option<String>,
-    /// Give the restored topic this name.
+    /// Give the restored topic this name (default: its old one, with which a deleted topic also gets its groups back).
     #[arg(long = "as", value_name = "NEW", requires = "old")]
     new: Option<String>,
     /// Restore the newest backup at or before this time, such as 2h or 2026-11-24T12:00:00Z (default: the newest).
@@ -135,11 +135,11 @@ impl RestoreArguments {
         if let Some((topic, before_ms)) = self.delete_backups.as_ref().zip(self.before) {
             return Some(Restore::DeleteBackups { topic: topic.trim().to_owned(), before_ms });
         }
-        if let Some((old, new)) = self.old.as_ref().zip(self.new.as_ref()) {
+        if let Some(old) = &self.old {
             return Some(Restore::Topic {
                 cluster: self.source.clone(),
                 topic: old.trim().to_owned(),
-                new_name: new.trim().to_owned(),
+                new_name: self.new.as_deref().unwrap_or_default().trim().to_owned(),
             });
         }
         if self.take_over {
@@ -164,9 +164,13 @@ fn time(text: &str) -> Result<i64, String> {
     Ok(time_ms)
 }
 
+fn new_name(report: &BackupReport) -> &str {
+    report.topics.first().map_or("", |topic| &topic.name)
+}
+
 fn question(restore: &Restore, plan: &BackupReport) -> String {
     match restore {
-        Restore::Topic { topic, new_name, .. } => format!("restore the topic {topic} as {new_name}"),
+        Restore::Topic { topic, .. } => format!("restore the topic {topic} as {}", new_name(plan)),
         Restore::TakeOver => format!("take over the folders in {}", plan.bucket),
         Restore::Cancel => "give up the restore".to_owned(),
         Restore::DeleteHistory { history, .. } => format!("delete history {history}"),
@@ -189,9 +193,7 @@ fn outcome(restore: &Restore, report: &BackupReport, is_unfinished: bool) -> (&'
         _ if is_unfinished => {
             ("begun", "the partitions are fetching their records; the same command waits for them".to_owned())
         }
-        Restore::Topic { new_name, .. } => {
-            ("restored", format!("restored topic {new_name}; it keeps all records until you set its retention.ms"))
-        }
+        Restore::Topic { .. } => ("restored", format!("restored topic {}", new_name(report))),
         _ => {
             let next = "Unless this is a rehearsal, run `highwater restore --take-over` next";
             ("restored", format!("restored {}, and their groups. {next}", count(report.topics.len(), "topic")))

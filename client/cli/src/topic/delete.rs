@@ -14,6 +14,9 @@ pub struct DeleteArguments {
     pub(crate) connect: Connect,
     #[command(flatten)]
     pub(crate) topics: TopicNames,
+    /// Skip the last backup, which a cluster with backups makes first.
+    #[arg(long)]
+    no_backup: bool,
     /// Skip the confirmation prompt.
     #[arg(short, long)]
     yes: bool,
@@ -29,10 +32,17 @@ pub(super) async fn run(arguments: DeleteArguments) -> Result<(), Failure> {
     confirm::destruction(&format!("delete the {noun} {list} with all records"), arguments.yes)?;
     let client = arguments.connect.client().await?;
     for name in &arguments.topics.all() {
-        client.admin().delete_topic(name).await?;
-        let object = json!({ "topic": name, "result": "deleted" });
-        output::changed(arguments.json, &object, &format!("deleted topic {name}"))?;
+        let mut object = json!({ "topic": name, "result": "deleted" });
+        let mut sentence = format!("deleted topic {name}");
+        if arguments.no_backup {
+            client.admin().delete_topic_without_backup(name).await?;
+        } else if let Some(warning) = client.admin().delete_topic_with_warning(name).await? {
+            sentence += &format!(", but {}", output::escaped(&warning));
+            object["warning"] = warning.into();
+        }
+        output::changed(arguments.json, &object, &sentence)?;
     }
+
     super::remote::say_what_remains(&client.admin()).await;
     Ok(())
 }

@@ -1,15 +1,21 @@
-//! The queues of a share group in a backup or a mirror: only the first unfinished offset of each.
+//! The queues of a share group in a backup or a mirror: the first unfinished offset of each, and more for a deleted topic.
 
 use std::collections::BTreeSet;
+
+use highwater_protocol::coordinator_record::DelayedRecordValue;
+use prost::Message;
 
 use super::queues::{COPIED, GroupQueues, Queue, topic_record};
 use super::records::PartitionId;
 use super::{ShareGroup, check_id};
 use crate::controller::image::Image;
-use crate::group::{Decision, GroupMachine, Restored, SavedGroup, SavedOffset};
+use crate::group::{Decision, GroupMachine, Restored, SavedGroup, SavedOffset, SavedQueue};
 use crate::machine::LeaderContext;
-use crate::queue::{Fence, Origin, QueueId, StoredQueue};
+use crate::queue::{DelayedRecord, Fence, Origin, QueueId, StoredQueue};
 use crate::record::Change;
+
+/// A whole queue has to fit into one entry when it comes back.
+const SAVED_QUEUE_BYTES: usize = 64 * 1024;
 
 impl GroupMachine {
     /// Returns nothing if the group is no share group, or that of a deleted subscription.
@@ -25,9 +31,26 @@ impl GroupMachine {
                 offset: first_unfinished(queues, (topic.id, partition.index)),
                 leader_epoch: -1,
                 metadata: String::new(),
+                queue: None,
             }));
         }
         Some(SavedGroup { id: id.to_owned(), share_origin: Some(group.value.origin), offsets })
+    }
+
+    /// Adds the state of each queue to what [`Self::back_up_queues`] has returned.
+    pub(in crate::group) fn add_whole_queues(&self, group: &mut SavedGroup) {
+        let queues = self.queues_of(&group.id);
+        for saved in &mut group.offsets {
+            let partition = (saved.topic_uuid(), saved.partition);
+            let mut delayed = Vec::new();
+            for (&offset, value) in queues.delayed(partition).into_iter().flatten() {
+                delayed.push(DelayedRecord { offset, attempts: value.attempts, not_before: value.not_before });
+            }
+
+            // The restored partition has other terms.
+            let queue = SavedQueue { state: StoredQueue { epoch: -1, ..queues.state(partition) }, delayed };
+            saved.queue = (queue.encoded_len() <= SAVED_QUEUE_BYTES).then(|| Box::new(queue));
+        }
     }
 
     /// Gives queues a new generation, as a reset does. Members may stay: they have no positions of their own.
@@ -61,8 +84,14 @@ impl GroupMachine {
         for offset in &saved.offsets {
             let topic_id = offset.topic_uuid();
             let partition = offset.partition;
-            let queue = Queue { generation, fence, state: StoredQueue::at(offset.offset) };
+            let state =
+                offset.queue.as_ref().map_or_else(|| StoredQueue::at(offset.offset), |whole| whole.state.clone());
+            let queue = Queue { generation, fence, state };
             out.changes.push(Change::queue(id, (topic_id, partition), Some(&queue.value())));
+            for record in offset.queue.iter().flat_map(|whole| &whole.delayed) {
+                let value = DelayedRecordValue { attempts: record.attempts, not_before: record.not_before };
+                out.changes.push(Change::delayed(id, ((topic_id, partition), generation), record.offset, Some(&value)));
+            }
             if queues.queue((topic_id, partition)).is_some_and(|old| old.fence != COPIED) {
                 out.replaced.push(QueueId { group: id.clone(), topic_id, partition });
             }

@@ -1,0 +1,178 @@
+//! The deletion of topics, for DeleteTopics and RestoreBackup: rights, quotas, the last backup, and then the controller.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use highwater_core::controller::{Reply, Request};
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::delete_topics_response::DeletableTopicResult;
+use highwater_protocol::message::{DeleteTopicsRequest, DeleteTopicsResponse};
+use uuid::Uuid;
+
+use super::RequestContext;
+use super::errors::controller_code;
+use super::rights::{Rights, missing_right};
+use super::timeouts::{has_time, request_timeout};
+use crate::backup::{back_up_last, gets_last_backup};
+use crate::base::actions::Actions;
+use crate::base::limits::CONTROLLER_WAIT;
+use crate::security::access::Resource;
+use crate::shell::Shell;
+
+/// First version whose clients know the error for too many changes of partitions.
+const DELETE_TOPICS_WITH_QUOTA: i16 = 5;
+
+/// Whether a deletion begins with a backup, where backups are on.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum LastBackup {
+    Make,
+    Skip,
+}
+
+/// A deletion that is answered at once, or later.
+pub(crate) enum Deletion {
+    Rejected(DeleteTopicsResponse),
+    Submitted(BoxFuture<'static, DeleteTopicsResponse>),
+    /// It has not reached the controller yet, so the next request of the connection has to wait.
+    BackingUp(BoxFuture<'static, DeleteTopicsResponse>),
+}
+
+pub(crate) fn begin(
+    context: &RequestContext,
+    mut request: DeleteTopicsRequest,
+    last_backup: LastBackup,
+    actions: &mut Actions,
+) -> Deletion {
+    let shell = &context.shell;
+    let denied = take_undeletable(context, &mut request);
+    let named = request.topic_names.iter().map(|name| (Some(name.clone()), Uuid::nil()));
+    let all: Vec<_> = named.chain(request.topics.iter().map(|topic| (topic.name.clone(), topic.topic_id))).collect();
+    if shell.setting("delete.topic.enable") == "false" {
+        return Deletion::Rejected(all_rejected(all, ErrorCode::TopicDeletionDisabled, denied));
+    }
+    if !has_time(request.timeout_ms) {
+        return Deletion::Rejected(all_rejected(all, ErrorCode::RequestTimedOut, denied));
+    }
+    let image = shell.image();
+    let deleted = all.iter().filter_map(|(name, id)| match name {
+        Some(name) => image.topic(name),
+        None => image.topic_by_id(*id),
+    });
+    let partitions = deleted.clone().map(|topic| topic.partitions.len()).sum();
+    if let Some(throttle_time_ms) = context.reject_mutations(partitions, DELETE_TOPICS_WITH_QUOTA) {
+        let response = all_rejected(all, ErrorCode::ThrottlingQuotaExceeded, denied);
+        return Deletion::Rejected(DeleteTopicsResponse { throttle_time_ms, ..response });
+    }
+    let backed_up = deleted.filter(|topic| last_backup == LastBackup::Make && gets_last_backup(shell, &topic.name));
+    let backed_up: BTreeSet<Uuid> = backed_up.map(|topic| topic.id).collect();
+    let within = request_timeout(request.timeout_ms);
+    if backed_up.is_empty() {
+        return Deletion::Submitted(submit(shell, request, within, all, denied, actions));
+    }
+
+    let shell = Arc::clone(shell);
+    // A cause may name the bucket, its server or a path.
+    let sees_causes = context.rights(&image).may(Operation::Describe, Resource::Cluster);
+    Deletion::BackingUp(Box::pin(async move {
+        let failures = back_up_last(&shell, backed_up, within / 2).await;
+        let mut actions = Actions::default();
+        // Later, the topics would take records again.
+        let response = submit(&shell, request, (within / 2).min(CONTROLLER_WAIT), all, denied, &mut actions);
+        actions.run(&shell.notifiers);
+
+        let mut response = response.await;
+        for result in response.responses.iter_mut().filter(|result| result.error_code == 0) {
+            let Some(reason) = failures.get(&result.topic_id) else { continue };
+            tracing::warn!(topic = result.name, reason, "deleted a topic without a complete last backup");
+            let reason = if sees_causes { reason.as_str() } else { "the cluster's events have the cause" };
+            result.error_message =
+                Some(format!("its last backup is incomplete, so a restore may lack records and offsets ({reason})"));
+        }
+        response
+    }))
+}
+
+fn submit(
+    shell: &Arc<Shell>,
+    request: DeleteTopicsRequest,
+    within: Duration,
+    all: Vec<(Option<String>, Uuid)>,
+    denied: Vec<DeletableTopicResult>,
+    actions: &mut Actions,
+) -> BoxFuture<'static, DeleteTopicsResponse> {
+    let reply = shell.ask_controller(Request::DeleteTopics(request), within, actions);
+    let shell = Arc::clone(shell);
+    Box::pin(async move {
+        let mut response = match reply.await {
+            Ok(Reply::DeleteTopics(response)) => response,
+            other => delete_topics_failed(all, controller_code(other)),
+        };
+        shell.notifiers.reconciler.notify();
+        response.responses.extend(denied);
+        response
+    })
+}
+
+/// Removes the topics that the client may not delete, and returns the responses for them. They reveal neither whether a
+/// name exists nor which name an id has, unless the client may see the topic.
+fn take_undeletable(context: &RequestContext, request: &mut DeleteTopicsRequest) -> Vec<DeletableTopicResult> {
+    let image = context.shell.image();
+    let rights = context.rights(&image);
+    if rights.may(Operation::Delete, Resource::Cluster) {
+        return Vec::new();
+    }
+
+    let mut denied = Vec::new();
+    for name in request.topic_names.extract_if(.., |name| is_name_denied(&rights, name)) {
+        denied.push((Some(name), Uuid::nil()));
+    }
+    request.topics.retain(|topic| match (&topic.name, image.topic_by_id(topic.topic_id)) {
+        (Some(name), _) if is_name_denied(&rights, name) => {
+            denied.push((Some(name.clone()), Uuid::nil()));
+            false
+        }
+        (None, Some(known)) if !may_delete(&rights, &known.name) => {
+            let may_see = rights.may(Operation::Describe, Resource::Topic(&known.name));
+            denied.push((may_see.then(|| known.name.clone()), known.id));
+            false
+        }
+        _ => true,
+    });
+    let mut denied = delete_topics_failed(denied, ErrorCode::TopicAuthorizationFailed).responses;
+    denied.iter_mut().for_each(|topic| topic.error_message = Some(missing_right(Operation::Delete)));
+    denied
+}
+
+/// Whether to deny the deletion of a name. A client that may see the name learns instead that no topic has it.
+fn is_name_denied(rights: &Rights<'_>, name: &str) -> bool {
+    if rights.may(Operation::Describe, Resource::Topic(name)) {
+        return rights.image.topic(name).is_some() && !may_delete(rights, name);
+    }
+    // This only reports the denial.
+    may_delete(rights, name);
+    true
+}
+
+fn may_delete(rights: &Rights<'_>, name: &str) -> bool {
+    rights.require(Operation::Delete, Resource::Topic(name)).is_ok()
+}
+
+/// Returns the response to a request that does not reach the controller.
+fn all_rejected(
+    allowed: Vec<(Option<String>, Uuid)>,
+    code: ErrorCode,
+    denied: Vec<DeletableTopicResult>,
+) -> DeleteTopicsResponse {
+    let mut response = delete_topics_failed(allowed, code);
+    response.responses.extend(denied);
+    response
+}
+
+fn delete_topics_failed(all: Vec<(Option<String>, Uuid)>, code: ErrorCode) -> DeleteTopicsResponse {
+    let result =
+        |(name, topic_id)| DeletableTopicResult { name, topic_id, error_code: code.number(), error_message: None };
+    DeleteTopicsResponse { responses: all.into_iter().map(result).collect(), ..DeleteTopicsResponse::default() }
+}

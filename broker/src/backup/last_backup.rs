@@ -1,0 +1,134 @@
+//! The last backup of topics that are about to be deleted: their newest records, and where their groups are.
+//!
+//! A deletion goes on without it, and says so. It may be what has to free a full disk while the bucket is down.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::stream::{self, StreamExt as _};
+use highwater_core::controller::Request;
+use highwater_core::group::SavedGroup;
+use highwater_node::peer::backups::TaskKind;
+use highwater_node::tiering::{Folder, Ownership};
+use prost::Message;
+use tokio::time::{Instant, timeout_at};
+use uuid::Uuid;
+
+use super::limits::{LAST_BACKUP_PATIENCE, LAST_BACKUP_TIME, RESTORE_REQUESTS};
+use super::tasks::{Reports, Task, partitions_of};
+use super::times::{Reaches, SavedReach};
+use super::{ask_controller, groups, is_copy_disabled, objects};
+use crate::shell::Shell;
+
+/// What the last backup has beside records. Fields may be added, but never changed or removed.
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct LastBackupObject {
+    #[prost(int64, tag = "1")]
+    pub(super) saved_at: i64,
+    #[prost(message, repeated, tag = "2")]
+    pub(super) reaches: Vec<SavedReach>,
+    #[prost(message, repeated, tag = "3")]
+    pub(super) groups: Vec<SavedGroup>,
+    /// Whether all coordinators have answered.
+    #[prost(bool, tag = "4")]
+    pub(super) has_all_groups: bool,
+}
+
+/// It is in the folder of the first partition, and is deleted together with that.
+pub(super) fn last_backup_key(cluster_id: Uuid, topic_id: Uuid) -> String {
+    format!("{}/last-backup", Folder { cluster_id, topic_id, partition: 0 }.key())
+}
+
+/// Whether the deletion of a topic begins with a backup.
+pub(crate) fn gets_last_backup(shell: &Shell, topic: &str) -> bool {
+    let image = shell.image();
+    shell.node.remote_config().backup_ms.is_some()
+        && image.is_deletable(topic)
+        && !is_copy_disabled(shell, &image, topic)
+}
+
+/// Closes topics and backs them up, in at most `within`. Returns those whose backups are incomplete, each with the reason.
+pub(crate) async fn back_up_last(
+    shell: &Arc<Shell>,
+    topic_ids: BTreeSet<Uuid>,
+    within: Duration,
+) -> BTreeMap<Uuid, String> {
+    let within = within.min(LAST_BACKUP_TIME);
+    let deadline = Instant::now() + within;
+    let all_failed = |why: &str| topic_ids.iter().map(|id| (*id, why.to_owned())).collect();
+    // A deletion that cannot happen must not keep producers waiting.
+    if !matches!(timeout_at(deadline, ask_controller(shell, Request::no_change())).await, Ok(Ok(_))) {
+        return all_failed("the controller did not answer");
+    }
+    let image = shell.image();
+    if !image.has_backup_tasks() {
+        return all_failed("some nodes have an older release");
+    }
+
+    let mut partitions = Vec::new();
+    for topic in topic_ids.iter().filter_map(|id| image.topic_by_id(*id)) {
+        partitions.extend(partitions_of(topic));
+    }
+    // The rest of the time is for the groups. They come last, because their consumers go on meanwhile.
+    let task = Task {
+        patience: LAST_BACKUP_PATIENCE,
+        deadline: Some(deadline - within / 4),
+        ..Task::new(TaskKind::BackUpLast)
+    };
+    let reports = task.run(shell, partitions).await;
+
+    let mut failures = match timeout_at(deadline, save_groups(shell, Vec::from_iter(topic_ids.clone()), &reports)).await
+    {
+        Ok(failures) => failures,
+        Err(_) => all_failed("the offsets of its groups were not saved in time"),
+    };
+    for ((topic_id, partition), report) in reports.into_iter().rev() {
+        let loss = (report.lost_objects > 0).then(|| "the bucket lacks some of its old records".to_owned());
+        if let Some(why) = report.obstacle.or(loss) {
+            failures.insert(topic_id, format!("partition {partition}: {why}"));
+        }
+    }
+    failures
+}
+
+async fn save_groups(shell: &Shell, topic_ids: Vec<Uuid>, reports: &Reports) -> BTreeMap<Uuid, String> {
+    let answers = groups::gather(shell, &shell.image(), &topic_ids).await;
+    let blank = LastBackupObject {
+        saved_at: shell.clock().wall.0,
+        has_all_groups: answers.iter().all(Option::is_some),
+        ..LastBackupObject::default()
+    };
+    let mut objects: BTreeMap<Uuid, LastBackupObject> = topic_ids.into_iter().map(|id| (id, blank.clone())).collect();
+
+    for group in answers.into_iter().flatten().flatten() {
+        for offsets in group.offsets.chunk_by(|offset, next| offset.topic_id == next.topic_id) {
+            if let Some(object) = objects.get_mut(&offsets[0].topic_uuid()) {
+                object.groups.push(SavedGroup {
+                    id: group.id.clone(),
+                    share_origin: group.share_origin,
+                    offsets: offsets.to_vec(),
+                });
+            }
+        }
+    }
+    for (&topic_id, object) in &mut objects {
+        let of_topic = reports.range((topic_id, 0)..=(topic_id, i32::MAX));
+        object.reaches = Reaches(of_topic.filter_map(|(id, report)| Some((*id, report.reach?))).collect()).to_saved();
+    }
+
+    let writes = stream::iter(objects)
+        .map(|(topic_id, object)| async move { write(shell, topic_id, object).await.err().map(|why| (topic_id, why)) });
+    writes.buffered(RESTORE_REQUESTS).filter_map(std::future::ready).collect().await
+}
+
+async fn write(shell: &Shell, topic_id: Uuid, object: LastBackupObject) -> Result<(), String> {
+    let status = shell.node.bucket_status();
+    let bucket = match shell.buckets.current() {
+        Some(bucket) if status.ownership == Ownership::Ours && status.failure.is_none() => bucket,
+        _ => return Err("the bucket cannot be used".to_owned()),
+    };
+    let key = last_backup_key(shell.image().cluster_id, topic_id);
+    let object = objects::write(&*bucket, &key, object).await.map_err(|error| error.to_string())?;
+    if object.has_all_groups { Ok(()) } else { Err("the coordinators of some groups do not answer".to_owned()) }
+}

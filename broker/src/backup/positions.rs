@@ -1,0 +1,174 @@
+//! Gives a deleted topic its groups back when it is restored under its old name, and keeps subscriptions from pushing records again.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use highwater_core::controller::Request;
+use highwater_core::controller::backup::SavedTopic;
+use highwater_core::controller::image::Image;
+use highwater_core::controller::subscriptions::Subscription;
+use highwater_core::group::{SavedGroup, SavedOffset};
+use highwater_core::queue::Origin;
+use highwater_node::bucket::BucketError;
+use highwater_node::tiering::RestorePoint;
+use uuid::Uuid;
+
+use super::groups::{self, Occasion};
+use super::last_backup::{LastBackupObject, last_backup_key};
+use super::objects::{Index, read};
+use super::partitions::{Survey, TopicSource};
+use super::report::Report;
+use super::{Rejection, Restore, ask_controller};
+
+/// A last backup that is further from the deletion than this is from an earlier attempt.
+const LAST_BACKUP_AGE_MS: u64 = 120_000;
+
+/// Where the groups of a restored topic continue. The default is that of a topic without groups.
+#[derive(Default)]
+pub(super) struct Positions {
+    consumers: Vec<SavedGroup>,
+    pub(super) queues: Vec<SavedGroup>,
+    /// The subscriptions that know each record that they have pushed.
+    exact_subscriptions: BTreeSet<String>,
+}
+
+impl Restore {
+    /// Reads the last backup of a deleted topic, if it has got one.
+    pub(super) async fn last_backup(
+        &self,
+        source: &TopicSource,
+        deleted_at: Option<i64>,
+    ) -> Result<LastBackupObject, BucketError> {
+        let Some(deleted_at) = deleted_at else { return Ok(LastBackupObject::default()) };
+        for &cluster_id in &source.cluster_ids {
+            match read::<LastBackupObject>(&*self.bucket, last_backup_key(cluster_id, source.topic_id)).await {
+                Ok(last) if last.saved_at.abs_diff(deleted_at) <= LAST_BACKUP_AGE_MS => return Ok(last),
+                Ok(_) | Err(BucketError::NotFound(_) | BucketError::Damaged(_)) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(LastBackupObject::default())
+    }
+
+    /// Returns the positions at the deletion of a topic, or else those of the backup before it. `new` takes its place.
+    pub(super) async fn positions(
+        &self,
+        source: &TopicSource,
+        last: LastBackupObject,
+        deleted_at: i64,
+        new: &SavedTopic,
+        report: &mut Report,
+    ) -> Result<Positions, BucketError> {
+        let mut saved = Vec::new();
+        if !last.has_all_groups {
+            let message = "The deletion had no complete last backup, so the newest records may be missing. Groups get the offsets \
+                           of the backup before it, if any, and may read records again";
+            report.warn("old_groups", message);
+            saved = self.groups_before(source, deleted_at).await?;
+        }
+        let by_id = saved.into_iter().chain(last.groups).map(|group| (group.id.clone(), group));
+        let mut by_id: BTreeMap<String, SavedGroup> = by_id.collect();
+        for group in by_id.values_mut() {
+            group.offsets.retain(|saved| saved.topic_uuid() == source.topic_id && saved.offset >= 0);
+        }
+
+        let mut positions = Positions::default();
+        for subscription in subscriptions_of(&self.shell.image(), &new.name) {
+            let offsets = by_id.remove(&subscription.name).map(|group| group.offsets).unwrap_or_default();
+            if last.has_all_groups && offsets.iter().all(|saved| saved.queue.is_some()) {
+                positions.exact_subscriptions.insert(subscription.name.clone());
+            }
+            positions.queues.push(with_starts(&subscription, offsets, source.topic_id, new));
+        }
+        for group in by_id.into_values().filter(|group| !group.offsets.is_empty()) {
+            match group.share_origin {
+                None => positions.consumers.push(group),
+                // It is deleted, or no longer has the topic.
+                Some(origin) if origin == i32::from(Origin::Subscription) => {}
+                Some(_) => positions.queues.push(group),
+            }
+        }
+
+        for saved in positions.consumers.iter_mut().chain(&mut positions.queues).flat_map(|group| &mut group.offsets) {
+            saved.topic_id.clone_from(&new.id);
+        }
+        Ok(positions)
+    }
+
+    async fn groups_before(&self, source: &TopicSource, deleted_at: i64) -> Result<Vec<SavedGroup>, BucketError> {
+        let point = RestorePoint { at_ms: Some(deleted_at), history: None };
+        for &cluster_id in &source.cluster_ids {
+            match Index::list(&*self.bucket, cluster_id).await?.groups(&*self.bucket, point).await {
+                Ok(Some(saved)) => return Ok(saved.into_groups()),
+                Ok(None) | Err(BucketError::Damaged(_)) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(Vec::new())
+    }
+
+    /// Sets the offsets of consumers, and pauses the subscriptions that might repeat records. Both come before the topic exists, or a
+    /// consumer would learn that it has no offset. Queues need their topic, so the leaders of its partitions set them.
+    pub(super) async fn prepare_readers(
+        &self,
+        positions: Positions,
+        survey: &Survey,
+        topic: &str,
+        report: &mut Report,
+    ) -> Result<(), Rejection> {
+        let consumers = groups::fit(positions.consumers, survey, report);
+        let resumed = consumers.iter().chain(&positions.queues).map(|group| group.id.clone());
+        report.warn_about("groups", "These groups and subscriptions get their positions back", resumed);
+
+        let mut unsure = subscriptions_of(&self.shell.image(), topic);
+        unsure.retain(|subscription| !positions.exact_subscriptions.contains(&subscription.name));
+        let message = "These subscriptions might push records again, and are paused. `highwater subscription replay` chooses where one \
+                       continues, and `highwater subscription resume` starts it";
+        report.warn_about("subscriptions", message, unsure.iter().map(|subscription| subscription.name.clone()));
+        if self.is_dry_run {
+            return Ok(());
+        }
+
+        if !positions.queues.is_empty() {
+            groups::with_offsets_topic(&self.shell).await?;
+        }
+        let taken = self.set_groups(consumers, Occasion::DeletedTopic).await?;
+        report.warn_about(
+            "groups_taken",
+            "These did not get their offsets, because a group of another type has their id",
+            taken,
+        );
+        for mut subscription in unsure {
+            if subscription.is_paused {
+                continue;
+            }
+            subscription.is_paused = true;
+            subscription.revision += 1;
+            ask_controller(&self.shell, Request::PutSubscription(Box::new(subscription))).await?;
+        }
+        Ok(())
+    }
+}
+
+fn subscriptions_of(image: &Image, topic: &str) -> Vec<Subscription> {
+    image
+        .subscriptions()
+        .filter(|subscription| subscription.topics.iter().any(|name| name == topic))
+        .map(|subscription| Subscription::clone(subscription))
+        .collect()
+}
+
+/// Returns the queues of a subscription in all partitions. One that has not begun knows its start only by the old id of the topic.
+fn with_starts(subscription: &Subscription, begun: Vec<SavedOffset>, old_id: Uuid, new: &SavedTopic) -> SavedGroup {
+    let mut begun: BTreeMap<i32, SavedOffset> = begun.into_iter().map(|saved| (saved.partition, saved)).collect();
+    let mut offsets = Vec::new();
+    for partition in 0..new.partitions.cast_signed() {
+        let start = SavedOffset {
+            topic: new.name.clone(),
+            partition,
+            offset: subscription.start(old_id, partition),
+            ..SavedOffset::default()
+        };
+        offsets.push(begun.remove(&partition).unwrap_or(start));
+    }
+    SavedGroup { id: subscription.name.clone(), share_origin: Some(Origin::Subscription.into()), offsets }
+}
