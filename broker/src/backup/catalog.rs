@@ -227,7 +227,7 @@ impl Restore {
         let when = point.at_ms.map(|at_ms| format!(" from {} or before", time(at_ms))).unwrap_or_default();
         let url = self.url();
         let message =
-            format!("{url} has no backup of cluster {cluster_id}{when}: `highwater restore` lists those it has");
+            format!("{url} has no backup of cluster {cluster_id}{when}: `highwater backup list` shows those it has");
         Err((ErrorCode::ResourceNotFound, message))
     }
 

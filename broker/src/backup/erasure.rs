@@ -123,7 +123,7 @@ impl Restore {
                 && holder.counts(&*self.bucket, folder).await?
             {
                 return Ok(Some(format!(
-                    "those that cluster {other} has pinned: see `highwater restore --unpin {other} --dry-run`"
+                    "those that cluster {other} has pinned: see `highwater backup unpin {other} --dry-run`"
                 )));
             }
         }

@@ -55,7 +55,7 @@ warnings.push(history_warning(cluster_id, number, &names, &markers));
 }
                 Holder::Cluster(other) if other != image.cluster_id => warnings.push(format!(
                     "cluster {other} was restored from cluster {cluster_id}, whose objects are therefore kept. Once you need neither it \
-                     nor its backup, as after a rehearsal, run `highwater restore --unpin {other}`"
+                     nor its backup, as after a rehearsal, run `highwater backup unpin {other}`"
                 )),
                 Holder::Cluster(_) | Holder::Topic(_) => {}
             }
@@ -109,8 +109,8 @@ fn history_warning(cluster_id: Uuid, number: u32, topics: &[String], markers: &[
     }
     format!(
         "history {number} in the bucket has what this cluster lacks: {}. `highwater restore {cluster_id} --history {number}` brings \
-         it back, into a new cluster or with --topic OLD --as NEW. Once you need none of it, run `highwater restore {cluster_id} \
-         --delete-history {number}`",
+         it back, into a new cluster or with --topic OLD --as NEW. Once you need none of it, run `highwater backup delete \
+         --cluster {cluster_id} --history {number}`",
         what.join("; ")
     )
 }
@@ -255,7 +255,7 @@ impl Restore {
         let markers = self.pins_of(other).await?;
         if markers.is_empty() {
             let message =
-                format!("cluster {other} has pinned no backup of this cluster: `highwater restore` lists the pins");
+                format!("cluster {other} has pinned no backup of this cluster: `highwater backup list` shows the pins");
             return Err((ErrorCode::ResourceNotFound, message));
         }
         let mut report = Report::default();
@@ -296,7 +296,8 @@ impl Restore {
 }
 
 fn no_history(cluster_id: Uuid, number: u32) -> Rejection {
-    let message =
-        format!("the bucket keeps no history {number} of cluster {cluster_id}: `highwater restore` lists those it has");
+    let message = format!(
+        "the bucket keeps no history {number} of cluster {cluster_id}: `highwater backup list` shows those it has"
+    );
     (ErrorCode::ResourceNotFound, message)
 }

@@ -39,7 +39,7 @@ impl Restore {
             image.check_histories().map_err(|(code, why)| (code, format!("{what}. To keep it, {why}")))?;
         }
         let message = "A cluster that this one descends from has newer records of these. They are kept as a history, which \
-                       `highwater restore` lists. To have them in place, restore its newest backup on empty directories instead";
+                       `highwater backup list` shows. To have them in place, restore its newest backup on empty directories instead";
         let topics: BTreeSet<String> = newer.iter().map(|backup| backup.topic.clone()).collect();
         report.warn_about("newer_backup", message, topics);
         if self.is_dry_run {
@@ -94,7 +94,7 @@ impl Restore {
         match newest_state(&*self.bucket, successor).await.map_err(bucket_failed)? {
             Some(backup) if backup.is_recent(self.shell.clock().wall.0) => Err(invalid(format!(
                 "cluster {successor} has taken over from this one, and may be running: it has written a backup at {}. If the \
-                 clients use it, stop this cluster. Otherwise stop that one, and run this again once `highwater restore` shows \
+                 clients use it, stop this cluster. Otherwise stop that one, and run this again once `highwater backup list` shows \
                  it as stopped",
                 time(backup.saved_at)
             ))),
@@ -158,7 +158,7 @@ impl Restore {
                 return Err(invalid(format!(
                     "cluster {owner} is running: it has written a backup at {saved_at}, after the one that was restored. A take-over would \
                      end its backups. In a rehearsal, do not take over. Otherwise stop that cluster, and run this again \
-                     once `highwater restore` shows it as stopped"
+                     once `highwater backup list` shows it as stopped"
                 )));
             }
             running.push(format!("{owner} (backup of {saved_at})"));
@@ -170,7 +170,8 @@ impl Restore {
         {
             let message = format!(
                 "{} has no owner of this cluster, so it is probably another bucket than before. Then it lacks the old records of \
-                 tiered topics such as {topic}, and new ones would go to the wrong place: correct remote.bucket instead",
+                 tiered topics such as {topic}, and new ones would go to the wrong place: correct remote.bucket instead, \
+                 unless the old bucket is lost",
                 self.bucket.url()
             );
             report.warn("missing_objects", message);
@@ -178,7 +179,7 @@ impl Restore {
         if ownership != Ownership::Ours {
             let fate = if image.has_histories() { "kept as a history" } else { "deleted" };
             let message = format!(
-                "This cluster does not own its own folder. Whichever cluster does stops uploading, and what it has written there \
+                "This cluster does not own its own folder. If another one does, that stops uploading, and what it has written there \
                  that these disks lack is {fate}. If the bucket is a folder, first make sure that all nodes have mounted it"
             );
             report.warn("own_folder", message);

@@ -265,7 +265,7 @@ impl Restore {
 
 fn no_backup(name: &str, point: RestorePoint) -> Rejection {
     let why = match point.at_ms {
-        Some(at_ms) => format!("none is from {} or before; `highwater restore` lists the times", time(at_ms)),
+        Some(at_ms) => format!("none is from {} or before; `highwater backup list` shows the times", time(at_ms)),
         None => {
             "it has records only of tiered topics, and of all others once a backup with remote.backup.ms has finished"
                 .to_owned()
@@ -315,7 +315,7 @@ pub(super) fn choose(
         )));
     }
     candidates.pop().ok_or_else(|| {
-        let advice = "`highwater restore` lists the deleted topics that are left, and the ids of other clusters";
+        let advice = "`highwater backup list` shows the deleted topics that are left, and the ids of other clusters";
         (ErrorCode::UnknownTopicOrPartition, format!("cluster {cluster_id} has no topic {name:.255}: {advice}"))
     })
 }

@@ -15,6 +15,7 @@ mod any_record;
 mod apply;
 #[cfg(feature = "archive")]
 mod archive;
+mod backup;
 mod bench;
 mod change;
 mod client_properties;
@@ -123,7 +124,10 @@ pub enum Verb {
     Apply(apply::ApplyArguments),
     /// Print the topics, settings, users, ACLs, quotas, subscriptions and schemas of a cluster, as a file for `apply`.
     Export(apply::ExportArguments),
-    /// List the backups in the cluster's bucket, and restore a whole cluster or one topic.
+    /// Make, list, verify and delete the backups in the cluster's bucket.
+    #[command(subcommand)]
+    Backup(backup::Backup),
+    /// Restore a whole cluster or one topic from its backup.
     Restore(restore::RestoreArguments),
     /// Copy a running Kafka or Highwater cluster into this one with the same offsets, to move in or to keep a standby.
     #[command(subcommand, alias = "mirrors")]
@@ -184,6 +188,7 @@ impl Verb {
             Self::Quota(quota) => block_on(quota::run(quota)),
             Self::Apply(arguments) => block_on(apply::run(arguments)),
             Self::Export(arguments) => block_on(apply::export(arguments)),
+            Self::Backup(command) => block_on(backup::run(command)),
             Self::Restore(arguments) => block_on(restore::run(arguments)),
             Self::Mirror(command) => block_on(mirror::run(*command)),
             Self::Doctor(arguments) => block_on(doctor::run(arguments)),

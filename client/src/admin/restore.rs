@@ -322,7 +322,7 @@ fn request(operation: RestoreOperation, source: Option<&str>) -> Result<RestoreB
         let (bucket, id) = source.rsplit_once('/').unwrap_or(("", source));
         request.bucket = bucket.to_owned();
         request.cluster_id = Uuid::try_parse(id).ok().filter(|id| !id.is_nil()).ok_or_else(|| {
-            let advice = "write CLUSTER_ID or s3://NAME/PREFIX/CLUSTER_ID; `highwater restore` lists the ids";
+            let advice = "write CLUSTER_ID or s3://NAME/PREFIX/CLUSTER_ID; `highwater backup list` shows the ids";
             Error::new(Kind::Config, format!("{source} does not end with the id of a cluster: {advice}"))
         })?;
     }

@@ -167,7 +167,7 @@ fn a_second_take_over_deletes_nothing_that_the_first_successor_needs() {
     run(&second, "topic delete orders --yes", "");
     wait::until("the topic's folder goes", DEADLINE, || bucket.files(&own_folder).is_empty());
     assert_eq!(records(&first, "orders"), "0:a,");
-    wait_for_warning(&second, &format!("--unpin {first_id}"));
+    wait_for_warning(&second, &format!("backup unpin {first_id}"));
 }
 
 #[test]
@@ -189,7 +189,7 @@ fn a_take_over_that_is_undone_waits_for_the_successor_and_pins_its_records() {
     fails(&old, ERROR, "restore --take-over --yes", "may be running");
     new.process.kill();
     take_over(&old, &new_id);
-    wait_for_warning(&old, &format!("--unpin {new_id}"));
+    wait_for_warning(&old, &format!("backup unpin {new_id}"));
 }
 
 /// A restore gave no record, and spoke of the last second.

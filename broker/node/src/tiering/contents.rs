@@ -101,7 +101,7 @@ impl Contents {
             {
                 return Err(BucketError::Damaged(format!(
                     "{}, the last manifest of history {number}, is gone, so nothing in its folder is deleted. Put it back, or restore \
-                     what is left of that history and then delete it: see `highwater restore --help`",
+                     what is left of that history and then delete it: see `highwater backup list`",
                     self.folder.manifest_key(name)
                 )));
             }

@@ -211,7 +211,7 @@ impl Lineage {
         }
         tracing::info!(
             replica = %leader.replica.key(), history = name.history, next_offset = saved.next_offset,
-            "keeping a backup that the partition does not continue; see `highwater restore`"
+            "keeping a backup that the partition does not continue; see `highwater backup list`"
         );
         Ok(())
     }

@@ -113,7 +113,7 @@ fn point_of(request: &RestoreBackupRequest) -> Result<RestorePoint, Rejection> {
 
 fn history_of(request: &RestoreBackupRequest) -> Result<u32, Rejection> {
     u32::try_from(request.history).map_err(|_| {
-        let message = format!("there is no history {}: `highwater restore` lists them", request.history);
+        let message = format!("there is no history {}: `highwater backup list` shows them", request.history);
         (ErrorCode::InvalidRequest, message)
     })
 }

@@ -1,24 +1,24 @@
-//! `restore`: lists the backups in the cluster's bucket, and brings back a cluster or a topic.
+//! `restore`: brings back a cluster or a topic from the cluster's bucket.
 
-mod show;
+pub(crate) mod change;
+pub(crate) mod show;
 mod waiting;
 
-use highwater_client::admin::{BackupReport, Restore, RestoreOptions};
+use highwater_client::admin::{Restore, RestoreOptions};
 use highwater_common::position::instant;
 use highwater_common::units;
-use highwater_common::wording::count;
 
+use self::change::ChangeFlags;
 use crate::connect::Connect;
 use crate::failure::Failure;
-use crate::{confirm, output};
+use crate::output;
 
 const EXAMPLES: &str = "Examples:
-  highwater restore                                 list the backups and the deleted topics
+  highwater restore --topic orders                  undo the deletion of a topic
+  highwater restore -t orders --as before --at 2h   restore a topic as it was two hours ago
   highwater restore CLUSTER_ID                      restore a whole cluster into this empty one
-  highwater restore --take-over                     after that, unless it was a rehearsal
-  highwater restore --topic orders --as orders-2    restore one topic, also a deleted one
-  highwater restore -t orders --as before --at 2h   restore it as it was two hours ago";
-
+  highwater backup list                             list the clusters and the deleted topics";
+const OLDER: &str = "Older flags";
 /// A time may be this far ahead, because clocks differ.
 const CLOCK_SKEW_MS: i64 = 60_000;
 /// Earlier times, before 2001, are numbers that were meant as something else.
@@ -51,24 +51,30 @@ pub struct RestoreArguments {
     /// Restore the topic without its schemas, even if their ids mean other schemas here.
     #[arg(long, requires = "old")]
     no_schemas: bool,
-    /// Own the bucket's objects from now on: the cluster that had them can no longer upload, and those not needed are deleted.
+    /// Do the same as `backup take-over`.
     #[arg(long, conflicts_with = "source")]
+    #[arg(help_heading = OLDER)]
     take_over: bool,
-    /// Cancel the restore of a cluster that cannot be finished, and keep what has come back so far.
+    /// Do the same as `backup cancel-restore`.
     #[arg(long, conflicts_with = "source")]
+    #[arg(help_heading = OLDER)]
     cancel: bool,
-    /// Delete this left history of this cluster, or of CLUSTER.
+    /// Do the same as `backup delete --history`.
     #[arg(long, value_name = "N", value_parser = units::number::<u32>(0))]
+    #[arg(help_heading = OLDER)]
     delete_history: Option<u32>,
-    /// Stop keeping the backup from which the cluster with this id was restored, as after a rehearsal.
+    /// Do the same as `backup unpin`.
     #[arg(long, value_name = "ID", conflicts_with = "source")]
+    #[arg(help_heading = OLDER)]
     unpin: Option<String>,
-    /// Delete the earlier backups of the topic with this name or id, in all histories.
+    /// Do the same as `backup delete`.
     #[arg(long, value_name = "TOPIC", conflicts_with = "source", requires = "before")]
+    #[arg(help_heading = OLDER)]
     delete_backups: Option<String>,
-    /// Delete the backups from before this time, such as 0s or 2026-11-24T12:00:00Z.
+    /// Do the same as `backup delete --before`.
     #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true, requires = "delete_backups")]
     #[arg(conflicts_with_all = ["restored", "take_over", "cancel", "delete_history", "unpin"])]
+    #[arg(help_heading = OLDER)]
     before: Option<i64>,
     /// Print what would come back and what would be missing, and change nothing.
     #[arg(long, requires = "change")]
@@ -97,31 +103,8 @@ pub(crate) async fn run(arguments: RestoreArguments) -> Result<(), Failure> {
     options.history = arguments.history;
     options.skips_schemas = arguments.no_schemas;
 
-    let plan = admin.restore_with(restore.clone(), options, true).await?;
-    if arguments.dry_run {
-        return if arguments.json { show::object(&plan, "planned") } else { show::plan(&plan, false) };
-    }
-    show::plan(&plan, true)?;
-    confirm::destruction(&question(&restore, &plan), arguments.yes || show::is_done(&plan))?;
-
-    let report = match admin.restore_with(restore.clone(), options, false).await {
-        Ok(report) => report,
-        Err(error) if error.is_retriable() => {
-            return Err(Failure::from(error).about("the restore may be half done, and the same command continues it"));
-        }
-        Err(error) => return Err(error.into()),
-    };
-    show::further_warnings(&plan, &report);
-    if !arguments.no_wait {
-        waiting::until_served(&client, &report.topics).await?;
-    }
-
-    let (result, sentence) = outcome(&restore, &report, arguments.no_wait);
-    if arguments.json {
-        return show::object(&report, result);
-    }
-    eprintln!("{sentence}");
-    Ok(())
+    let RestoreArguments { dry_run, no_wait, yes, json, .. } = arguments;
+    change::run(&client, restore, options, ChangeFlags { dry_run, no_wait, yes, json }).await
 }
 
 impl RestoreArguments {
@@ -153,7 +136,7 @@ impl RestoreArguments {
 }
 
 /// Parses a time in the past: a date, or how long ago.
-fn time(text: &str) -> Result<i64, String> {
+pub(crate) fn time(text: &str) -> Result<i64, String> {
     let text = text.trim();
     let now_ms = crate::now_ms();
     let time_ms = instant(&format!("-{text}"), now_ms).or_else(|_| instant(text, now_ms))?;
@@ -162,41 +145,4 @@ fn time(text: &str) -> Result<i64, String> {
         return Err(format!("that is {}, and it is {} now: {advice}", output::time(time_ms), output::time(now_ms)));
     }
     Ok(time_ms)
-}
-
-fn new_name(report: &BackupReport) -> &str {
-    report.topics.first().map_or("", |topic| &topic.name)
-}
-
-fn question(restore: &Restore, plan: &BackupReport) -> String {
-    match restore {
-        Restore::Topic { topic, .. } => format!("restore the topic {topic} as {}", new_name(plan)),
-        Restore::TakeOver => format!("take over the folders in {}", plan.bucket),
-        Restore::Cancel => "give up the restore".to_owned(),
-        Restore::DeleteHistory { history, .. } => format!("delete history {history}"),
-        Restore::Unpin(cluster) => format!("end the pins of cluster {cluster}"),
-        Restore::DeleteBackups { topic, .. } => format!("delete these backups of topic {topic}"),
-        _ => format!("restore {} into this cluster", count(plan.topics.len(), "topic")),
-    }
-}
-
-/// Returns the result as a word for JSON, and as a sentence.
-fn outcome(restore: &Restore, report: &BackupReport, is_unfinished: bool) -> (&'static str, String) {
-    match restore {
-        Restore::TakeOver => ("taken_over", format!("this cluster owns its folders in {}", report.bucket)),
-        Restore::Cancel => ("cancelled", "cancelled the restore".to_owned()),
-        Restore::DeleteHistory { history, .. } => {
-            ("deleted", format!("deleted history {history}; its objects go after remote.delete.delay.ms"))
-        }
-        Restore::Unpin(cluster) => ("unpinned", format!("ended the pins of cluster {cluster}")),
-        Restore::DeleteBackups { topic, .. } => ("deleted", format!("deleted these backups of topic {topic}")),
-        _ if is_unfinished => {
-            ("begun", "the partitions are fetching their records; the same command waits for them".to_owned())
-        }
-        Restore::Topic { .. } => ("restored", format!("restored topic {}", new_name(report))),
-        _ => {
-            let next = "Unless this is a rehearsal, run `highwater restore --take-over` next";
-            ("restored", format!("restored {}, and their groups. {next}", count(report.topics.len(), "topic")))
-        }
-    }
 }

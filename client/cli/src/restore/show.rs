@@ -3,6 +3,7 @@
 use highwater_client::admin::{
     BackupReport, ClusterBackup, ClusterBackupState, LeftHistory, RestoreWarning, TopicBackup,
 };
+use highwater_common::json::backups;
 use highwater_common::units::human_size;
 use serde_json::{Value, json};
 
@@ -15,24 +16,9 @@ const SHOWN_SUBJECTS: usize = 20;
 /// The same for the topics of a history.
 const SHOWN_CHARACTERS: usize = 200;
 
-pub(super) fn listing(report: &BackupReport, is_json: bool) -> Result<(), Failure> {
+pub(crate) fn listing(report: &BackupReport, is_json: bool) -> Result<(), Failure> {
     if is_json {
-        let clusters = report.clusters.iter().map(|cluster| {
-            let ClusterBackup { cluster_id, state, saved_at_ms, taken_over_by, topics, groups, .. } = cluster;
-            json!({ "cluster_id": cluster_id, "state": state, "saved_at_ms": saved_at_ms, "taken_over_by": taken_over_by,
-                    "topics": topics, "groups": groups, "earliest_ms": cluster.earliest_ms,
-                    "pinned_by": cluster.pinned_by,
-                    "histories": cluster.histories.iter().map(history_object).collect::<Value>() })
-        });
-        let deleted = report.topics.iter().map(|TopicBackup { name, id, partitions, saved_at_ms, earliest_ms, .. }| {
-            json!({ "topic": name, "id": id, "partitions": partitions, "deleted_at_ms": saved_at_ms, "earliest_ms": earliest_ms })
-        });
-        let clusters: Value = clusters.collect();
-        let deleted: Value = deleted.collect();
-        let warnings = warning_objects(report);
-        return output::object(
-            &json!({ "bucket": report.bucket, "clusters": clusters, "deleted_topics": deleted, "warnings": warnings }),
-        );
+        return output::object(&backups::listing(report));
     }
 
     eprintln!("backups in {}:", output::escaped(&report.bucket));
@@ -93,12 +79,8 @@ fn kept_backups(report: &BackupReport) -> Result<(), Failure> {
     Ok(())
 }
 
-fn history_object(history: &LeftHistory) -> Value {
-    json!({ "history": history.number, "saved_at_ms": history.saved_at_ms, "topics": history.topics })
-}
-
 /// Prints the topics and the warnings. Before a change, they go where the prompt goes.
-pub(super) fn plan(plan: &BackupReport, precedes_change: bool) -> Result<(), Failure> {
+pub(crate) fn plan(plan: &BackupReport, precedes_change: bool) -> Result<(), Failure> {
     let mut rows = Vec::new();
     for topic in &plan.topics {
         let size = topic.bytes.map_or_else(|| "-".to_owned(), human_size);
@@ -132,21 +114,13 @@ pub(super) fn is_done(plan: &BackupReport) -> bool {
     plan.warnings.iter().any(|warning| RestoreWarningKind::of(warning) == RestoreWarningKind::Done)
 }
 
-pub(super) fn object(report: &BackupReport, result: &str) -> Result<(), Failure> {
+pub(crate) fn object(report: &BackupReport, result: &str) -> Result<(), Failure> {
     let topics = report.topics.iter().map(|TopicBackup { name, partitions, bytes, saved_at_ms, .. }| {
         json!({ "topic": name, "partitions": partitions, "bytes": bytes, "saved_at_ms": saved_at_ms })
     });
     let topics: Value = topics.collect();
-    let warnings = warning_objects(report);
+    let warnings = backups::warnings(report);
     output::object(&json!({ "result": result, "bucket": report.bucket, "topics": topics, "warnings": warnings }))
-}
-
-fn warning_objects(report: &BackupReport) -> Value {
-    let mut objects = Vec::new();
-    for RestoreWarning { kind, message, subjects, .. } in &report.warnings {
-        objects.push(json!({ "kind": kind, "message": message, "subjects": subjects }));
-    }
-    Value::Array(objects)
 }
 
 fn sentence(RestoreWarning { message, subjects, .. }: &RestoreWarning) -> String {
@@ -155,7 +129,7 @@ fn sentence(RestoreWarning { message, subjects, .. }: &RestoreWarning) -> String
         text += &format!("\n    {}", output::escaped(subject));
     }
     if subjects.len() > SHOWN_SUBJECTS {
-        text += "\n    and more, which --dry-run --json lists";
+        text += "\n    and more, which --json lists";
     }
     text
 }

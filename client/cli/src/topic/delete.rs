@@ -43,6 +43,7 @@ pub(super) async fn run(arguments: DeleteArguments) -> Result<(), Failure> {
         output::changed(arguments.json, &object, &sentence)?;
     }
 
-    super::remote::say_what_remains(&client.admin()).await;
+    let name = if arguments.topics.all().len() == 1 { &list } else { "NAME" };
+    super::remote::say_what_remains(&client.admin(), &format!("--topic {name}")).await;
     Ok(())
 }

@@ -53,7 +53,7 @@ pub(super) fn print(partitions: &[&RemotePartition]) -> Result<(), Failure> {
 }
 
 /// Says that deleted records can still be restored, if the cluster uses a bucket and this client may know that.
-pub(super) async fn say_what_remains(admin: &Admin) {
+pub(super) async fn say_what_remains(admin: &Admin, restore_flags: &str) {
     let asking = async {
         let controller = admin.describe_cluster().await?.controller;
         admin.describe_remote_storage(controller, Some(&[]), true).await
@@ -62,8 +62,8 @@ pub(super) async fn say_what_remains(admin: &Admin) {
         && storage.bucket.is_some_and(|bucket| bucket.url.is_some())
     {
         eprintln!(
-            "what the bucket has of these records can be restored for remote.delete.delay.ms, and longer from a left history or a \
-             pinned backup: see --at and --delete-backups in `highwater restore --help`"
+            "what the bucket has of these records can be restored for remote.delete.delay.ms (a day by default): `highwater restore \
+             {restore_flags}`. It may stay there longer: see `highwater backup delete`"
         );
     }
 }

@@ -64,7 +64,7 @@ pub(super) async fn run(arguments: TrimArguments) -> Result<(), Failure> {
         }
         rows.push(vec![partition.to_string(), output::or_dash(start)]);
     }
-    super::remote::say_what_remains(&client.admin()).await;
+    super::remote::say_what_remains(&client.admin(), &format!("--topic {name} --as NEW_NAME --at TIME")).await;
     if !arguments.json {
         output::table(&["PARTITION", "LOG-START"], &rows)?;
     }

@@ -3,8 +3,9 @@
 //! The forms have the same names for most fields, but another meaning for `value`, other headers, and other rules for
 //! what they accept. So each has its own parser. Neither may change, because scripts depend on both.
 //!
-//! [`status`] has no records: it describes mirrors, subscriptions and the bucket.
+//! [`status`] and [`backups`] have no records: they describe mirrors, subscriptions and the bucket.
 
+pub mod backups;
 pub mod command_line;
 pub mod http;
 pub mod status;

@@ -91,7 +91,7 @@ impl Image {
         let source = self.restore.source();
         let message = format!(
             "the cluster is being restored. If that has stopped, run `highwater restore {source}` again, or give it up with \
-             `highwater restore --cancel`"
+             `highwater backup cancel-restore`"
         );
         Err((ErrorCode::LeaderNotAvailable, message))
     }

@@ -15,7 +15,7 @@ use crate::units::human_duration;
 
 /// How long a failed read counts. A consumer that still needs the records fails again within this time.
 const READ_FAILURE_COUNTS: Duration = Duration::from_secs(60);
-const TAKE_OVER: &str = "`highwater restore --take-over` ends the uploads and backups of the other cluster: run it only on the cluster that is to go on";
+const TAKE_OVER: &str = "`highwater backup take-over` ends the uploads and backups of the other cluster: run it only on the cluster that is to go on";
 
 /// Why a node changes nothing in the bucket.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -69,18 +69,16 @@ fn describe(remote: &Remote, cluster_id: &str, fault: Fault, nodes: Vec<i32>) ->
         ),
         Fault::Unusable => (
             format!("{who} cannot use the bucket {url} ({})", first.problem.as_deref().unwrap_or_default()),
-            "Remove that cause; the nodes try again by themselves".to_owned(),
+            "Remove that cause; the nodes try again by themselves. If the bucket is lost, set remote.bucket to its copy or to a new one".to_owned(),
         ),
         Fault::NoOwner => (
             format!("{who} cannot find {cluster_id}/owner in the bucket {url}"),
             format!(
-                "Check that the folder is mounted and shared by all nodes, and that remote.bucket does not name another bucket than before. If the object was deleted, or the old bucket is lost, a take-over writes it again. {TAKE_OVER}"
-            ),
-        ),
-        Fault::CopiedDisks => (
+                "Check that the folder is mounted and shared by all nodes, and that remote.bucket does not name another bucket than before. If the object was deleted, or the old bucket is lost, a take-over writes it again, and the nodes upload what their disks have. {TAKE_OVER}"
+), ), Fault::CopiedDisks => (
             format!("for {who}, another cluster with the same id owns the bucket {url}"),
             format!(
-                "One of the two was started from a copy of the other's disks or by recover-cluster, or this bucket is an old copy. If two are running, stop one. The backup may be newer than these disks: `highwater restore` on new nodes shows its time. {TAKE_OVER}"
+                "One of the two was started from a copy of the other's disks or by recover-cluster, or this bucket is an old copy. If two are running, stop one. The backup may be newer than these disks: `highwater backup list` on new nodes shows its time. {TAKE_OVER}"
             ),
         ),
         Fault::DamagedOwner => (
@@ -156,7 +154,7 @@ pub(super) fn failed_reads(remote: &Remote, at_fault: &[i32]) -> Option<Problem>
 
     let cause = format!("reads from the bucket fail on {} ({})", named(&nodes), reasons.first()?);
     let effects = vec!["consumers of these old records wait".to_owned()];
-    let advice = "Remove that cause, or put the object back. If it is lost, first save what `highwater consume` can still read; then `highwater topic trim` deletes the records up to its end. This problem ends a minute after the last failure";
+    let advice = "Remove that cause, or run `highwater backup verify --read-data`. If that says that an object is lost and you have no copy, first save what `highwater consume` can still read; then `highwater topic trim` deletes the records up to its end. This problem ends a minute after the last failure";
     Some(problem(nodes, cause, effects, advice))
 }
 

@@ -47,7 +47,7 @@ pub(super) fn restoring(remote: &Remote) -> Option<Problem> {
         ),
         None if is_unfinished => (
             "a restore is running".to_owned(),
-            "Wait for `highwater restore`. If it was interrupted, run it again; `highwater restore --cancel` gives it up",
+            "Wait for `highwater restore`. If it was interrupted, run it again; `highwater backup cancel-restore` gives it up",
         ),
         None => (
             "a restore is running".to_owned(),
