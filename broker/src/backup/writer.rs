@@ -13,7 +13,7 @@ use highwater_core::internal_topics::OFFSETS_TOPIC;
 use highwater_node::bucket::{Bucket, BucketError};
 use highwater_node::peer::backups::{CLUSTER_STATE, TaskKind};
 use highwater_node::tiering::{BackupName, Ownership, RestorePoint};
-use highwater_protocol::ids::LeaderEpoch;
+use highwater_protocol::ids::{LeaderEpoch, Timestamp};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::limits::{BACKUP_CHECK, BACKUP_RETRY};
@@ -78,13 +78,29 @@ pub(crate) async fn back_up(shell: Arc<Shell>) {
         pause = BACKUP_CHECK;
 
         let Some((term, interval)) = duty(&shell) else {
-            let failure = forgotten_backups(&shell, &mut last_backup).await;
+            let is_forgotten = are_backups_forgotten(&shell);
+            let last_ms = if is_forgotten || lacks_controller(&shell) {
+                last_backup.time(&shell).await
+            } else {
+                last_backup = LastBackup::NotRead;
+                None
+            };
             writer = None;
-            *shell.backups.status.lock() = BackupStatus { failure, ..BackupStatus::default() };
+
+            *shell.backups.status.lock() = match last_ms {
+                Some(ms) if is_forgotten => BackupStatus {
+                    failure: Some(format!("the last backup is of {}", time(ms))),
+                    ..BackupStatus::default()
+                },
+                _ => BackupStatus { saved_at: last_ms.map(Timestamp), ..BackupStatus::default() },
+            };
             continue;
         };
         last_backup = LastBackup::NotRead;
-        shell.backups.status.lock().led_since.get_or_insert(shell.clock().wall);
+        if shell.backups.status().led_since.is_none() {
+            *shell.backups.status.lock() =
+                BackupStatus { led_since: Some(shell.clock().wall), ..BackupStatus::default() };
+        }
         let Some(bucket) = owned_bucket(&shell) else {
             writer = None;
             continue;
@@ -110,27 +126,30 @@ fn pause_after(effort: Duration, interval: Duration) -> Duration {
     interval.min(effort * PAUSE_FACTOR)
 }
 
-/// Says so if the cluster has had backups, and `remote.backup.ms` is no longer given. `last` remembers the time of the last one.
-async fn forgotten_backups(shell: &Shell, last: &mut LastBackup) -> Option<String> {
+/// Whether this node leads the controller, and `remote.backup.ms` is not given. That is a mistake if the cluster has had backups.
+fn are_backups_forgotten(shell: &Shell) -> bool {
     let node = &shell.node;
-    let image = shell.image();
     let is_unset =
-        image.broker_settings(node.identity().node_id, node.static_config()).get("remote.backup.ms").is_none();
-    let is_forgotten = is_unset && node.controller().serving().is_some();
-    let bucket = if is_forgotten { owned_bucket(shell) } else { None };
-    let Some(bucket) = bucket else {
-        *last = LastBackup::NotRead;
-        return None;
-    };
+        shell.image().broker_settings(node.identity().node_id, node.static_config()).get("remote.backup.ms").is_none();
+    is_unset && node.controller().serving().is_some() && owned_bucket(shell).is_some()
+}
 
-    if matches!(last, LastBackup::NotRead) {
-        *last = match newest_state(&*bucket, image.cluster_id).await {
-            Ok(Some(state)) => LastBackup::SavedAt(state.saved_at),
-            Ok(None) | Err(_) => LastBackup::Missing,
-        };
+/// Whether backups are on, and no node makes them. An operator then needs their time most.
+fn lacks_controller(shell: &Shell) -> bool {
+    let node = &shell.node;
+    node.remote_config().backup_ms.is_some() && node.controller_node().is_none_or(|node_id| !node.is_alive(node_id))
+}
+
+impl LastBackup {
+    async fn time(&mut self, shell: &Shell) -> Option<i64> {
+        if matches!(self, Self::NotRead) {
+            *self = match newest_state(&*shell.buckets.current()?, shell.image().cluster_id).await {
+                Ok(Some(state)) => Self::SavedAt(state.saved_at),
+                Ok(None) | Err(_) => Self::Missing,
+            };
+        }
+        if let Self::SavedAt(saved_at) = self { Some(*saved_at) } else { None }
     }
-    let LastBackup::SavedAt(saved_at) = *last else { return None };
-    Some(format!("the last backup is of {}", time(saved_at)))
 }
 
 /// Returns the bucket, if this cluster owns its folder there. Only then may a node change objects (tiering rule 8).

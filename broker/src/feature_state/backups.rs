@@ -13,10 +13,10 @@ pub(crate) struct Backups {
     pub(crate) kept: tokio::sync::Mutex<KeptWarnings>,
 }
 
-/// How the backups of state and groups go. All is `None` unless this node leads the controller.
+/// How the backups of state and groups go. All is `None` while another node leads the controller.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct BackupStatus {
-    /// When the last complete backup by this node began.
+    /// When the last complete backup by this node began. Without a controller, the last one in the bucket.
     pub(crate) saved_at: Option<Timestamp>,
     /// Since when backups are this node's job.
     pub(crate) led_since: Option<Timestamp>,

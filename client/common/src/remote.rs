@@ -31,7 +31,8 @@ pub struct BucketSummary {
     pub remote_bytes: i64,
     /// The time between backups, if they are on.
     pub backup_interval_ms: Option<u128>,
-    /// The age of the oldest part of the backup. It is unknown while a leader has not made its first.
+    /// The age of the oldest part of the backup. It is unknown while a leader has not made its first. Without a
+    /// controller, it is that of the cluster's state.
     pub backup_age_ms: Option<u128>,
 }
 
@@ -106,14 +107,22 @@ impl Remote {
         urls.dedup();
 
         let states: Vec<Backup> = self.buckets.values().filter_map(|bucket| bucket.backup).collect();
-        let is_complete = !states.is_empty() && self.unanswered.is_empty();
+        let is_complete = self.unanswered.is_empty();
+        let lacks_controller = states.is_empty();
         let backups = states.into_iter().chain(self.partitions.values().filter_map(|partition| partition.backup));
+        let age = if lacks_controller {
+            self.buckets.values().filter_map(|bucket| bucket.backup_age).min()
+        } else if is_complete {
+            oldest(backups)
+        } else {
+            None
+        };
         let interval = self.buckets.values().filter_map(|bucket| bucket.backup_interval).max();
         Some(BucketSummary {
             urls,
             remote_bytes: self.partitions.values().map(|partition| partition.remote_bytes).fold(0, i64::saturating_add),
             backup_interval_ms: interval.map(|interval| interval.as_millis()),
-            backup_age_ms: if is_complete { oldest(backups).map(|age| age.as_millis()) } else { None },
+            backup_age_ms: age.map(|age| age.as_millis()),
         })
     }
 }

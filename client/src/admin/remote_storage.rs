@@ -44,6 +44,8 @@ pub struct NodeBucket {
     pub backup_interval: Option<Duration>,
     /// The backup of the cluster's state, if this node is the controller and backups are on.
     pub backup: Option<Backup>,
+    /// Its age. While there is no controller, each node reads that from the bucket.
+    pub backup_age: Option<Duration>,
     /// Why the last attempt at that backup failed.
     pub backup_failure: Option<String>,
     /// How long ago a read of old records last failed, and why.
@@ -170,6 +172,7 @@ fn bucket_of(bucket: DescribedBucket) -> NodeBucket {
         is_restoring: bucket.is_restoring,
         backup_interval: duration(bucket.backup_interval_ms),
         backup: backup_of(bucket.backup_interval_ms, bucket.backup_age_ms, bucket.led_ms),
+        backup_age: duration(bucket.backup_age_ms),
         backup_failure: bucket.backup_failure,
         read_failure: duration(bucket.read_failure_age_ms).zip(bucket.read_failure),
     }
