@@ -2,6 +2,7 @@
 
 import { after, describe } from "node:test";
 import { testAccess } from "./access.js";
+import { testBackups } from "./backups.js";
 import { testFiles } from "./files.js";
 import { testGroups } from "./groups.js";
 import { testMessages } from "./messages.js";
@@ -22,6 +23,7 @@ describe("the console", { concurrency: true }, () => {
   after(() => browser.close().then(killAll));
   describe("of a node with logins", { concurrency: false }, () => testAccess(secure));
   describe("of a node with a mirror", testMirrors);
+  describe("of a node with backups", testBackups);
   describe("of a cluster", { concurrency: false }, () => {
     testFiles(cluster[0]);
     testTopics(cluster[0]);

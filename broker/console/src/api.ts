@@ -5,17 +5,28 @@ import type { KafkaRecord } from "./messages/record";
 export type Incomplete = { missing: string[] };
 /** Kafka's names of the operations that ACLs allow the user on something. */
 export type Operations = ("READ" | "WRITE" | "DELETE" | "ALTER" | "DESCRIBE" | "DESCRIBE_CONFIGS" | "ALTER_CONFIGS")[];
-/** `groups`, `mirrors` and `transactions`: whether the user may see any. */
+/** `backups`, `groups`, `mirrors` and `transactions`: whether the user may see any. */
 export type Allowed = {
   cluster: Operations;
   create_topics: boolean;
   create_subscriptions: boolean;
   register_schemas: boolean;
+  backups: boolean;
   groups: boolean;
   mirrors: boolean;
   transactions: boolean;
 };
 export type Problem = { kind: string; cause: string; effects: string[]; advice: string };
+export type ClusterBackup = {
+  cluster_id: string;
+  state: string;
+  is_rehearsal: boolean;
+  saved_at_ms: number | null;
+  earliest_ms: number | null;
+  topics: number;
+  groups: number;
+};
+export type DeletedTopic = { topic: string; id: string; partitions: number; deleted_at_ms: number | null };
 export type Bucket = {
   urls: string[];
   remote_bytes: number;
@@ -262,6 +273,12 @@ export type Answers = {
     | (Incomplete & { topic: string; letters: Letter[]; has_more: boolean; allowed_on_progress: Operations });
   subscriptions: Incomplete & { subscriptions: Subscription[] };
   subscription: Incomplete & SubscriptionDetails;
+  backups: {
+    bucket: string;
+    clusters: ClusterBackup[];
+    deleted_topics: DeletedTopic[];
+    warnings: { message: string; subjects: string[] }[];
+  };
   mirrors: Incomplete & { mirrors: Mirror[] };
   mirror: Incomplete & MirrorDetails;
   nodes: { nodes: ClusterNode[]; moves: Move[] };

@@ -5,6 +5,7 @@ import { type Allowed, type Health, LOGGED_OUT, messageOf, SESSION, send } from 
 import { count } from "./format";
 import { type Loaded, useLoad } from "./load";
 import { AccessPage } from "./pages/access";
+import { BackupsPage } from "./pages/backups";
 import { EventsPage } from "./pages/events";
 import { GroupPage } from "./pages/group";
 import { GroupsPage } from "./pages/groups";
@@ -36,6 +37,7 @@ const PAGES: [string, string, (allowed: Allowed) => boolean][] = [
   ["Subscriptions", "s", ({ groups }) => groups],
   ["Transactions", "x", ({ transactions }) => transactions],
   ["Mirrors", "m", ({ mirrors }) => mirrors],
+  ["Backups", "b", ({ backups }) => backups],
   ["Nodes", "n", ({ cluster }) => cluster.includes("DESCRIBE")],
   ["Events", "e", ({ cluster }) => cluster.includes("DESCRIBE")],
   ["Access", "a", ({ cluster }) => cluster.includes("DESCRIBE") || cluster.includes("DESCRIBE_CONFIGS")],
@@ -89,6 +91,8 @@ function Page({ path: [page, name, tab], health }: { path: string[]; health: Loa
       return name ? <SubscriptionPage name={name} tab={tab} /> : <SubscriptionsPage />;
     case "transactions":
       return name ? <TransactionPage id={name} /> : <TransactionsPage />;
+    case "backups":
+      return <BackupsPage />;
     case "mirrors":
       return name ? <MirrorPage name={name} tab={tab} /> : <MirrorsPage />;
     case "nodes":

@@ -15,6 +15,7 @@ export const NOTHING: Allowed = {
   create_subscriptions: false,
   register_schemas: false,
   groups: false,
+  backups: false,
   mirrors: false,
   transactions: false,
 };

@@ -7,6 +7,7 @@
 
 mod access;
 mod allowed;
+mod backups;
 mod cluster;
 mod dead_letters;
 mod files;
@@ -71,6 +72,7 @@ pub(super) fn router(port: &Port) -> Router<Port> {
         .route("/subscription", get(subscriptions::describe).post(subscriptions::alter).delete(subscriptions::delete))
         .route("/pause", post(subscriptions::pause).delete(subscriptions::resume))
         .route("/replay", get(subscriptions::preview_replay).post(subscriptions::replay))
+        .route("/backups", get(backups::list))
         .route("/mirrors", get(mirrors::list))
         .route("/mirror", get(mirrors::describe))
         .route("/transactions", get(transactions::list))

@@ -1,0 +1,75 @@
+// What the bucket has: the backups of clusters, and the deleted topics that can be restored.
+
+import type { ClusterBackup, DeletedTopic } from "../api";
+import { time, UNKNOWN, words } from "../format";
+import { useLoad } from "../load";
+import { Answer, Card, Heading, Notice, Sentence } from "../ui/parts";
+import { type Column, numbers, Table } from "../ui/table";
+
+/** In ms. Each listing costs requests to the bucket. */
+const REFRESH = 60_000;
+const STATES: Record<string, string> = { own: "this cluster", recent: "may be running" };
+
+function times<T>(title: string, value: (row: T) => number | null): Column<T> {
+  const cell = (row: T) => {
+    const ms = value(row);
+    return ms === null ? UNKNOWN : time(ms);
+  };
+  return { title, sort: (row) => value(row) ?? 0, cell };
+}
+
+function stateOf({ state, is_rehearsal }: ClusterBackup): string {
+  return (is_rehearsal ? "rehearsal, " : "") + (STATES[state] ?? words(state));
+}
+
+const CLUSTERS: Column<ClusterBackup>[] = [
+  { title: "Cluster", kind: "long", cell: ({ cluster_id }) => cluster_id },
+  times("Last backup", ({ saved_at_ms }) => saved_at_ms),
+  times("Earliest", ({ earliest_ms }) => earliest_ms),
+  numbers("Topics", ({ topics }) => topics),
+  numbers("Groups", ({ groups }) => groups),
+  { title: "State", cell: stateOf },
+];
+
+const DELETED: Column<DeletedTopic>[] = [
+  { title: "Topic", kind: "long", sort: ({ topic }) => topic, cell: ({ topic }) => topic },
+  { title: "Id", kind: "long", cell: ({ id }) => id },
+  numbers("Partitions", ({ partitions }) => partitions),
+  times("Deleted", ({ deleted_at_ms }) => deleted_at_ms),
+];
+
+export function BackupsPage() {
+  const backups = useLoad("backups", {}, REFRESH);
+  return (
+    <>
+      <Heading title="Backups" about={backups.data?.bucket} />
+      <Answer of={backups}>
+        {({ clusters, deleted_topics, warnings }) => (
+          <>
+            {warnings.map(({ message, subjects }) => (
+              <Notice key={message} tone="warning">
+                <Sentence text={`${message}: ${subjects.join(", ")}`} />
+              </Notice>
+            ))}
+            <Card title="Clusters">
+              <Table
+                rows={clusters}
+                columns={CLUSTERS}
+                id={({ cluster_id }) => cluster_id}
+                empty="There are no backups."
+              />
+            </Card>
+            <Card title="Deleted topics" aside={<code>highwater restore --topic NAME</code>}>
+              <Table
+                rows={deleted_topics}
+                columns={DELETED}
+                id={({ id }) => id}
+                empty="The bucket has no deleted topic."
+              />
+            </Card>
+          </>
+        )}
+      </Answer>
+    </>
+  );
+}
