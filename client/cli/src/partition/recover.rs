@@ -9,13 +9,14 @@ use highwater_common::silence::ANSWER_TIMEOUT;
 use highwater_common::units;
 
 use super::recovery_plan::{LogEnd, RecoveryAction, RecoveryPlan, Remains, Replica};
-use super::rewind::{Ends, rewind_groups};
+use super::rewind::{Ends, Rewind};
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::{confirm, output};
 
 /// Number of partitions in one request.
 const AT_A_TIME: usize = 100;
+const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
 /// What is wrong with replicas, by partition and broker.
 type Faults = BTreeMap<(TopicPartition, i32), ReplicaFault>;
@@ -77,7 +78,11 @@ pub(super) async fn run(arguments: RecoverArguments) -> Result<(), Failure> {
     };
     if plans.is_empty() {
         if result.is_ok() {
-            eprintln!("nothing to recover: every partition has a leader");
+            match (&arguments.topic, arguments.partition) {
+                (Some(topic), Some(partition)) => eprintln!("nothing to recover: {topic}-{partition} has a leader"),
+                (Some(topic), None) => eprintln!("nothing to recover: every partition of {topic} has a leader"),
+                (None, _) => eprintln!("nothing to recover: every partition has a leader"),
+            }
         }
         return result;
     }
@@ -96,33 +101,40 @@ pub(super) async fn run(arguments: RecoverArguments) -> Result<(), Failure> {
     }
     confirm::destruction("recover these partitions as described", arguments.yes)?;
 
-    let mut ends = Ends::new();
-    let recovered = carry_out_all(&admin, plans, arguments.json, &mut ends).await;
-    // Groups come last, since their coordinators may be among the partitions. A second run would not know of the recovered ones.
-    rewind_groups(&admin, &ends).await;
-    recovered.and(result)
-}
-
-/// Carries out the plans, and notes in `ends` where each recovered partition continues.
-async fn carry_out_all(
-    admin: &Admin,
-    mut plans: Vec<RecoveryPlan>,
-    json: bool,
-    ends: &mut Ends,
-) -> Result<(), Failure> {
     plans.sort_by_key(batch_key);
 
-    let groups = plans.chunk_by(|plan, next| batch_key(plan) == batch_key(next));
-    for batch in groups.flat_map(|alike| alike.chunks(AT_A_TIME)) {
+    // Coordinators come first, because groups cannot move without them.
+    let (coordinators, others): (Vec<_>, Vec<_>) =
+        plans.into_iter().partition(|plan| plan.remains.partition.topic == OFFSETS_TOPIC);
+    carry_out_all(&admin, &coordinators, arguments.json).await?;
+
+    // Groups move before their partitions are back: after an interruption, a second run would not know of those partitions.
+    for batch in batches(&others) {
+        check(&admin, batch).await?;
+    }
+    let ends: Ends = others.iter().filter_map(|plan| Some((plan.remains.partition.clone(), plan.end()?))).collect();
+    let mut rewind = Rewind::to(ends);
+    rewind.move_groups(&admin).await;
+    carry_out_all(&admin, &others, arguments.json).await?;
+    // A consumer may have committed meanwhile, and a coordinator may answer only now.
+    rewind.move_groups(&admin).await;
+    result
+}
+
+async fn carry_out_all(admin: &Admin, plans: &[RecoveryPlan], json: bool) -> Result<(), Failure> {
+    for batch in batches(plans) {
         carry_out(admin, batch).await?;
         for plan in batch {
-            if let Some(end) = plan.end() {
-                ends.insert(plan.remains.partition.clone(), end);
-            }
             output::changed(json, &plan.object("recovered"), &plan.result())?;
         }
     }
     Ok(())
+}
+
+/// Cuts sorted plans into those of one request.
+fn batches(plans: &[RecoveryPlan]) -> Vec<&[RecoveryPlan]> {
+    let groups = plans.chunk_by(|plan, next| batch_key(plan) == batch_key(next));
+    groups.flat_map(|alike| alike.chunks(AT_A_TIME)).collect()
 }
 
 /// Plans with the same key can share their requests.
@@ -130,11 +142,11 @@ fn batch_key(plan: &RecoveryPlan) -> (RecoveryAction, i32, Vec<i32>) {
     (plan.action, plan.chosen, plan.remains.conflicting())
 }
 
-/// Carries out plans that differ only in their partitions.
-async fn carry_out(admin: &Admin, plans: &[RecoveryPlan]) -> Result<(), Failure> {
-    let [first, ..] = plans else { return Ok(()) };
+/// Returns the requests for plans that differ only in their partitions.
+fn changes(plans: &[RecoveryPlan]) -> Vec<NodeChange> {
+    let first = &plans[0];
     let partitions = plans.iter().map(|plan| plan.remains.partition.clone()).collect();
-    let changes = match first.action {
+    match first.action {
         RecoveryAction::Continue => vec![NodeChange::Recover(first.chosen, partitions)],
         RecoveryAction::StartEmpty => vec![NodeChange::RecoverEmpty(first.chosen, partitions)],
         RecoveryAction::Restore => vec![NodeChange::RecoverFromBucket(first.chosen, partitions)],
@@ -145,12 +157,26 @@ async fn carry_out(admin: &Admin, plans: &[RecoveryPlan]) -> Result<(), Failure>
             }
             changes
         }
-    };
+    }
+}
 
-    for change in changes {
+/// Fails if the cluster would reject the plans.
+async fn check(admin: &Admin, plans: &[RecoveryPlan]) -> Result<(), Failure> {
+    for change in changes(plans) {
+        if let Err(error) = admin.alter_nodes(change, true).await
+            && !is_unknown_request(&error)
+        {
+            return Err(error.into());
+        }
+    }
+    Ok(())
+}
+
+async fn carry_out(admin: &Admin, plans: &[RecoveryPlan]) -> Result<(), Failure> {
+    for change in changes(plans) {
         match admin.alter_nodes(change, false).await {
             Ok(_) => {}
-            Err(error) if first.action == RecoveryAction::Continue && is_unknown_request(&error) => {
+            Err(error) if plans[0].action == RecoveryAction::Continue && is_unknown_request(&error) => {
                 return elect_unclean(admin, plans).await;
             }
             Err(error) => return Err(error.into()),

@@ -1,6 +1,6 @@
 //! Moves groups back whose offsets lie beyond the end of a recovered partition. They would skip the records that get these offsets next.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_client::admin::{Admin, LiveGroups};
 use highwater_client::{Result, TopicPartition};
@@ -9,21 +9,40 @@ use highwater_common::silence::ANSWER_TIMEOUT;
 /// The offsets at which recovered partitions continue.
 pub(super) type Ends = BTreeMap<TopicPartition, i64>;
 
-/// Moves all consumer groups back that are ahead. The partitions are recovered by now, so a failure only says what is left to do.
-pub(super) async fn rewind_groups(admin: &Admin, ends: &Ends) {
-    if ends.is_empty() {
-        return;
+/// The ends, and the failures that were printed, so that a second look does not repeat them.
+pub(super) struct Rewind {
+    ends: Ends,
+    printed: BTreeSet<String>,
+}
+
+impl Rewind {
+    pub(super) fn to(ends: Ends) -> Self {
+        Self { ends, printed: BTreeSet::new() }
     }
-    let advice = "A group that had read lost records skips new ones: see `highwater group lag`, and move it back to the \
+
+    /// Moves all consumer groups back that are ahead. A failure must not hold up the recovery, so it only says what is left to do.
+    pub(super) async fn move_groups(&mut self, admin: &Admin) {
+        if self.ends.is_empty() {
+            return;
+        }
+
+        let advice = "A group that had read lost records skips new ones: see `highwater group lag`, and move it back to the \
                   offset of the plan with `highwater group reset`";
-    let listed = admin.list_live_groups(ANSWER_TIMEOUT).await;
-    let listed = listed.unwrap_or_else(|error| LiveGroups { groups: Vec::new(), missing: vec![error] });
-    if let Some(error) = listed.missing.first() {
-        eprintln!("Some groups are not checked ({error}). {advice}");
+        let listed = admin.list_live_groups(ANSWER_TIMEOUT).await;
+        let listed = listed.unwrap_or_else(|error| LiveGroups { groups: Vec::new(), missing: vec![error] });
+        if let Some(error) = listed.missing.first() {
+            self.print_once(format!("Some groups are not checked ({error}). {advice}"));
+        }
+        for group in listed.groups.iter().filter(|group| !group.is_share_group()) {
+            if let Err(error) = rewind(admin, &group.group, &self.ends).await {
+                self.print_once(format!("Group {:?} is not moved back ({error}). {advice}", group.group));
+            }
+        }
     }
-    for group in listed.groups.iter().filter(|group| !group.is_share_group()) {
-        if let Err(error) = rewind(admin, &group.group, ends).await {
-            eprintln!("Group {:?} is not moved back ({error}). {advice}", group.group);
+
+    fn print_once(&mut self, text: String) {
+        if self.printed.insert(text.clone()) {
+            eprintln!("{text}");
         }
     }
 }
