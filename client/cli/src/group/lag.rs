@@ -19,6 +19,8 @@ use crate::output;
 const CONCURRENT_REQUESTS: usize = 16;
 /// A cluster without this topic has never had a transaction.
 const TRANSACTIONS_TOPIC: &str = "__transaction_state";
+/// The field `fault` of an offset that the log has not reached.
+const BEYOND_END: &str = "beyond_end";
 
 /// Arguments of `group lag`.
 #[derive(clap::Args, Clone, Debug)]
@@ -75,28 +77,39 @@ async fn show(client: &Client, group: &str, is_json: bool) -> Result<(), Failure
             None => offset.and_then(|offset| logs.lag(partition, offset)),
         };
         let later = (!delayed.is_empty()).then(|| delayed.get(partition).copied().unwrap_or(0));
+        let is_beyond_end = offset.is_some_and(|offset| logs.is_beyond_end(partition, offset));
         let (topic, partition) = partition;
         if is_json {
             let mut object = json!({
                 "group": group, "topic": topic, "partition": partition, "offset": offset, "end_offset": end, "lag": lag,
             });
+            if is_beyond_end {
+                object["fault"] = BEYOND_END.into();
+            }
             if described.is_share_group() {
                 object["delayed"] = later.unwrap_or(0).into();
             }
             output::object(&object)?;
         }
         let numbers = [*offset, end, lag].into_iter().chain(later.map(Some)).map(output::or_dash);
-        rows.push([topic.clone(), partition.to_string()].into_iter().chain(numbers).collect());
+        let mut cells: Vec<String> = numbers.collect();
+        if is_beyond_end {
+            cells[2] = "beyond the end".to_owned();
+        }
+        rows.push([topic.clone(), partition.to_string()].into_iter().chain(cells).collect());
     }
+    let TotalLag { records, unknown, beyond_end } = offsets.total(&logs);
+    warn_of_skipping(group, beyond_end);
     if is_json {
         return Ok(());
     }
     let mut columns = vec!["TOPIC", "PARTITION", "OFFSET", "END", "LAG"];
     columns.extend((!delayed.is_empty()).then_some("DELAYED"));
     output::table(&columns, &rows)?;
-    let TotalLag { records, unknown } = offsets.total(&logs);
+
     let uncommitted = partitions.len().saturating_sub(offsets.len());
-    let details = [(unknown, "with unknown lag"), (uncommitted, "without a committed offset")];
+    let details =
+        [(beyond_end, "beyond the end"), (unknown, "with unknown lag"), (uncommitted, "without a committed offset")];
     let details = details
         .iter()
         .filter(|(count, _)| *count > 0)
@@ -128,12 +141,19 @@ async fn show_all(client: &Client, is_json: bool) -> Result<(), Failure> {
         }
     }
     found.sort_by_key(|(_, _, sum)| Reverse(sum.records));
+    for (group, _, sum) in &found {
+        warn_of_skipping(&group.group, sum.beyond_end);
+    }
     if is_json {
         return found.iter().try_for_each(|(group, partitions, sum)| {
-            output::object(&json!({
+            let mut object = json!({
                 "group": group.group, "state": group.state, "partitions": partitions, "lag": sum.records,
                 "unknown_partitions": sum.unknown,
-            }))
+            });
+            if sum.beyond_end > 0 {
+                object["fault"] = BEYOND_END.into();
+            }
+            output::object(&object)
         });
     }
     let mut rows = Vec::new();
@@ -142,10 +162,20 @@ async fn show_all(client: &Client, is_json: bool) -> Result<(), Failure> {
             0 => String::new(),
             count => format!(" (unknown in {})", wording::count(count, "partition")),
         };
-        let lag = format!("{}{unknown}", sum.records);
+        let fault = if sum.beyond_end > 0 { " (beyond the end)" } else { "" };
+        let lag = format!("{}{unknown}{fault}", sum.records);
         rows.push(vec![group.group.clone(), group.state.clone(), partitions.to_string(), lag]);
     }
     output::table(&["GROUP", "STATE", "PARTITIONS", "LAG"], &rows)
+}
+
+fn warn_of_skipping(group: &str, beyond_end: usize) {
+    if beyond_end > 0 {
+        let partitions = wording::count(beyond_end, "partition");
+        eprintln!(
+            "highwater: group {group:?} is beyond the end of {partitions}, and may skip new records: see `highwater group reset --help`"
+        );
+    }
 }
 
 /// The offsets of a group. It has only one of the two kinds.
@@ -185,6 +215,8 @@ struct TotalLag {
     records: i64,
     /// Partitions whose lag is unknown.
     unknown: usize,
+    /// Partitions in which its offset is above the end of the log.
+    beyond_end: usize,
 }
 
 /// The first and the last offset of partitions. Partitions that have no leader or were deleted are missing.
@@ -251,6 +283,11 @@ impl LogOffsets {
         self.ranges.get(partition).map(|(_, end)| *end)
     }
 
+    /// The ends were read after the offsets, so only a log that has lost records, or a wrong commit, leads to this.
+    fn is_beyond_end(&self, partition: &(String, i32), offset: i64) -> bool {
+        self.end(partition).is_some_and(|end| offset > end)
+    }
+
     /// Counts the records that the group has yet to read, without those that retention has removed.
     fn lag(&self, partition: &(String, i32), committed: i64) -> Option<i64> {
         if let Some(lag) = self.measured.get(&(partition.clone(), committed)) {
@@ -265,7 +302,9 @@ impl LogOffsets {
         let lags: Vec<Option<i64>> =
             offsets.iter().map(|commit| self.lag(&partition_of(commit), commit.offset)).collect();
         let unknown = lags.iter().filter(|lag| lag.is_none()).count();
-        TotalLag { records: lags.into_iter().flatten().sum(), unknown }
+        let beyond_end =
+            offsets.iter().filter(|commit| self.is_beyond_end(&partition_of(commit), commit.offset)).count();
+        TotalLag { records: lags.into_iter().flatten().sum(), unknown, beyond_end }
     }
 }
 
@@ -286,5 +325,6 @@ mod tests {
         }
         let sum = logs.sum(&[committed(0, 8), committed(1, 0)]);
         assert_eq!((sum.records, sum.unknown), (2, 1));
+        assert_eq!([10, 11].map(|offset| logs.sum(&[committed(0, offset)]).beyond_end), [0, 1]);
     }
 }
