@@ -1,6 +1,8 @@
 //! Incoming connections of other nodes. The task that reads a frame also passes it to its replica.
 
 use std::io;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::{Buf, BytesMut};
@@ -13,10 +15,10 @@ use tonic::transport::server::Connected;
 
 use super::hello::{Hello, MAGIC, Welcome, read_message, write_message, wrong_node};
 use super::limits::SILENCE_GRACE;
+use super::strangers::{Stranger, Strangers};
 use super::tls::{PeerStream, Protocol};
 use super::{PeerPort, ServingNode, rpc};
 use crate::base::actions::Actions;
-use crate::base::budget::{PortKind, Socket};
 use crate::tls::TLS_HANDSHAKE;
 
 /// The least size of a new buffer.
@@ -39,10 +41,11 @@ pub(super) async fn listen(socket: TcpListener, port: PeerPort) {
     let serving = tokio::spawn(rpc::serve(accepted, port.clone()));
     // The connections end with this task, so that a stopping node receives nothing more.
     let mut connections = JoinSet::new();
+    let mut strangers = Strangers::default();
     loop {
         match socket.accept().await {
-            Ok((stream, _)) => {
-                let stranger = port.budget.socket(PortKind::Peers).await;
+            Ok((stream, from)) => {
+                let stranger = strangers.admit(&port.budget, from.ip()).await;
                 connections.spawn(serve_connection(stream, stranger, port.clone(), requests.clone()));
                 while connections.try_join_next().is_some() {}
             }
@@ -62,12 +65,11 @@ pub(super) async fn listen(socket: TcpListener, port: PeerPort) {
 /// new connection may take, until its handshake has arrived.
 async fn serve_connection(
     stream: TcpStream,
-    stranger: Socket,
+    stranger: Arc<Stranger>,
     port: PeerPort,
     requests: mpsc::Sender<io::Result<PeerStream>>,
 ) {
     let from = stream.peer_addr().map(|address| address.to_string()).unwrap_or_default();
-    stranger.yield_after(SILENCE_GRACE);
     let ended = match handshake_step(&stranger, accept(stream, &stranger, &port)).await {
         Ok((stream, Protocol::Frames)) => receive_frames(stream, stranger, &port).await,
         Ok((stream, Protocol::Grpc)) => pass_to_grpc(stream, stranger, &requests).await,
@@ -85,7 +87,7 @@ async fn serve_connection(
 /// Gives a connection to the gRPC server. Without a certificate, only its first request shows that it comes from a node.
 async fn pass_to_grpc(
     stream: PeerStream,
-    stranger: Socket,
+    stranger: Arc<Stranger>,
     requests: &mpsc::Sender<io::Result<PeerStream>>,
 ) -> io::Result<()> {
     let connection = stream.connect_info();
@@ -95,25 +97,26 @@ async fn pass_to_grpc(
         return Ok(());
     }
 
-    stranger.yield_after(SILENCE_GRACE);
+    stranger.socket.yield_after(SILENCE_GRACE);
     handshake_step(&stranger, connection.first_request()).await.inspect_err(|_| connection.end_now())
 }
 
 /// Runs a step of the handshake, unless it takes too long or a new connection needs the place of this one.
-async fn handshake_step<T>(stranger: &Socket, step: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+async fn handshake_step<T>(stranger: &Stranger, step: impl Future<Output = io::Result<T>>) -> io::Result<T> {
     tokio::select! {
         biased;
         done = tokio::time::timeout(HELLO_TIMEOUT, step) => done?,
-        () = stranger.displaced() => Err(io::Error::other("a new connection needs its place")),
+        () = stranger.socket.displaced() => Err(io::Error::other("a new connection needs its place")),
     }
 }
 
 /// Checks the first bytes of a connection, and makes the TLS handshake if the other node starts one.
-async fn accept(stream: TcpStream, stranger: &Socket, port: &PeerPort) -> io::Result<(PeerStream, Protocol)> {
+async fn accept(stream: TcpStream, stranger: &Stranger, port: &PeerPort) -> io::Result<(PeerStream, Protocol)> {
     super::set_socket_options(&stream)?;
     let first = first_bytes::<{ MAGIC.len() }>(&stream).await?;
+    stranger.has_spoken.store(true, Ordering::Relaxed);
     if first[0] == TLS_HANDSHAKE {
-        stranger.yield_after(TLS_GRACE);
+        stranger.socket.yield_after(TLS_GRACE);
     }
     let protocol = if first == *MAGIC { Protocol::Frames } else { Protocol::Grpc };
     match &port.tls {
@@ -147,7 +150,7 @@ async fn first_bytes<const COUNT: usize>(stream: &TcpStream) -> io::Result<[u8; 
     }
 }
 
-async fn receive_frames(mut stream: PeerStream, stranger: Socket, port: &PeerPort) -> io::Result<()> {
+async fn receive_frames(mut stream: PeerStream, stranger: Arc<Stranger>, port: &PeerPort) -> io::Result<()> {
     handshake_step(&stranger, stream.read_exact(&mut [0; MAGIC.len()])).await?;
     let hello: Hello = handshake_step(&stranger, read_message(&mut stream)).await?;
     drop(stranger);

@@ -11,6 +11,7 @@ pub(crate) mod limits;
 mod outgoing;
 mod resolver;
 mod rpc;
+mod strangers;
 pub(crate) mod tls;
 mod tunnel;
 
