@@ -55,3 +55,5 @@ pub(super) const PROMOTION_WAIT: Duration = Duration::from_secs(20);
 pub(super) const PROMOTION_CHECK_TIME: Duration = Duration::from_secs(110);
 /// How long a promotion waits for the report of a node.
 pub(super) const PROMOTION_REPORT_WAIT: Duration = Duration::from_secs(3);
+/// How long an attempt waits for the pass over the registry, which goes on afterwards.
+pub(super) const PROMOTION_REGISTRY_WAIT: Duration = Duration::from_secs(60);

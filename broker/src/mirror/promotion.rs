@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use highwater_common::mirror::READS_REGISTRY;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::mirrors::{Action, Edit, Mirror, MirroredTopic, Phase, Promotion, own_topic};
 use highwater_protocol::error_code::ErrorCode;
@@ -15,10 +16,11 @@ use highwater_protocol::mirror::CopyState;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::ends::{ByPartition, check_findings, local_reports, source_ends, uncopied_topics};
-use super::limits::{PROMOTION_CHECK_TIME, PROMOTION_QUIET, PROMOTION_WAIT};
+use super::limits::{PROMOTION_CHECK_TIME, PROMOTION_QUIET, PROMOTION_REGISTRY_WAIT, PROMOTION_WAIT};
 use super::{Rejection, Source, edit, state};
 use crate::base::limits::CONTROLLER_CHECK;
 use crate::feature_state::limits::MIRROR_ERROR_CHARACTERS;
+use crate::feature_state::mirrors::last_passes::{PassState, Standstill};
 use crate::shell::Shell;
 
 /// The error that says that a later attempt may succeed.
@@ -44,11 +46,11 @@ impl Attempt<'_> {
         if !has_started {
             // Nothing may be promoted once the client has given up.
             let Ok(checked) = timeout(PROMOTION_CHECK_TIME, self.wait_for_standstill(&source)).await else {
-                let advice =
-                    "if its registry is large, run `mirror alter --unset registry` once the producers have stopped";
                 return Err((
                     NOT_YET,
-                    format!("the source has not been read within {PROMOTION_CHECK_TIME:?}: {advice}"),
+                    format!(
+                        "the source has not been read within {PROMOTION_CHECK_TIME:?}: see `highwater mirror status`"
+                    ),
                 ));
             };
             self.begin(checked?).await?;
@@ -111,6 +113,7 @@ impl Attempt<'_> {
 
         sleep(PROMOTION_QUIET).await;
         if !self.is_dry_run {
+            self.copy_schemas(&before).await?;
             state::copy_now(self.shell, self.mirror, source, self.topics).await.map_err(|why| (NOT_YET, why))?;
         }
 
@@ -118,6 +121,19 @@ impl Attempt<'_> {
         let image = self.shell.image();
         self.check_complete(source, &image, Some(&before)).await?;
         self.promotion(&image)
+    }
+
+    async fn copy_schemas(&self, ends: &ByPartition<PartitionEnd>) -> Result<(), Rejection> {
+        let standstill = Standstill {
+            revision: self.mirror.revision,
+            source_ends: ends.values().map(|end| end.source_end).collect(),
+        };
+        let pass = state::copy_schemas(Arc::clone(self.shell), self.mirror.clone());
+        match self.shell.mirrors.last_passes.wait(self.mirror.uuid(), standstill, PROMOTION_REGISTRY_WAIT, pass).await {
+            PassState::Done => Ok(()),
+            PassState::Running => Err((NOT_YET, READS_REGISTRY.to_owned())),
+            PassState::Failed(why) => Err((NOT_YET, why)),
+        }
     }
 
     /// Checks that each partition has the source's end, and that this is still the one of `before`. Returns the ends.

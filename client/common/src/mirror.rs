@@ -9,6 +9,9 @@ use highwater_client::admin::{
 
 use crate::{units, wording};
 
+/// The reason of a promotion that waits only for its last pass over the registry.
+pub const READS_REGISTRY: &str = "the registry of the source is still being read";
+
 /// A partition with less lag has caught up. While producers write, it is never 0 everywhere at once.
 const CAUGHT_UP_MS: i64 = 1000;
 /// A source that has said nothing for this long may have got records since.

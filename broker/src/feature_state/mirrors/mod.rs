@@ -1,6 +1,7 @@
 //! What a node keeps in memory for all mirrors: the progress of partitions, and what the passes over each source have found.
 
 pub(crate) mod findings;
+pub(crate) mod last_passes;
 pub(crate) mod progress;
 
 use std::collections::{BTreeMap, HashSet};
@@ -15,6 +16,7 @@ use tokio::sync::Semaphore;
 use uuid::Uuid;
 
 use self::findings::Finding;
+use self::last_passes::LastPasses;
 use self::progress::ProgressTable;
 use crate::feature_state::limits::{MIRROR_REGISTRY_INTERVAL, MIRROR_STATE_REQUESTS};
 use crate::outgoing::Guard;
@@ -27,6 +29,7 @@ pub(crate) const REGISTRY: &str = "registry";
 pub(crate) struct Mirrors {
     pub(crate) guard: Arc<Guard>,
     pub(crate) progress: ProgressTable,
+    pub(crate) last_passes: LastPasses,
     /// Each connection that gets records holds this, so it counts them.
     pub(crate) links: Arc<()>,
     /// The pace of each registry, by its URLs. Passes, commands and readers of unknown schemas share it.
@@ -61,6 +64,7 @@ impl Mirrors {
         Self {
             guard: Arc::new(guard),
             progress: ProgressTable::default(),
+            last_passes: LastPasses::default(),
             links: Arc::new(()),
             paces: Mutex::default(),
             findings: Mutex::default(),

@@ -41,7 +41,15 @@ pub(crate) async fn copy_topics(
     pass.check_complete(topics)
 }
 
-/// Copies everything once. Fails unless all that a promotion of `topics` needs is here afterwards.
+/// Copies the schemas once. Fails unless all are here afterwards.
+pub(crate) async fn copy_schemas(shell: Arc<Shell>, mirror: Mirror) -> Result<(), String> {
+    let source = Source::new(&shell, &mirror)?;
+    let pass = Pass::new(&shell, &mirror, &source);
+    pass.copy_schemas(&shell.mirrors.compared(&shell.image(), &mirror)).await?;
+    pass.check_complete(&[])
+}
+
+/// Copies everything else once. Fails unless all that a promotion of `topics` needs is here afterwards.
 pub(crate) async fn copy_now(
     shell: &Arc<Shell>,
     mirror: &Mirror,
@@ -52,7 +60,6 @@ pub(crate) async fn copy_now(
     pass.copy_topics().await?;
     pass.copy_settings().await?;
     pass.copy_quotas().await?;
-    pass.copy_schemas(&shell.mirrors.compared(&shell.image(), mirror)).await?;
     pass.copy_offsets(&mut offsets::LocalRanges::default()).await?;
     pass.check_complete(topics)
 }

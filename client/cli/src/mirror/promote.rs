@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use highwater_client::admin::{Admin, MirroredTopic, MirroredTopicState, PartitionEnd, Promotion, PromotionOutcome};
+use highwater_common::mirror::READS_REGISTRY;
 use highwater_common::mirror::{Progress, lag_time};
 use highwater_common::{units, wording};
 use serde_json::{Value, json};
@@ -128,6 +129,8 @@ async fn attempt_until_timeout(admin: &Admin, arguments: &PromoteArguments) -> R
         let attempt = admin.promote_mirror(&target.name, topics, *force, *dry_run).await;
         let has_time = !dry_run && started.elapsed() < *timeout;
         let reason = match attempt {
+            // The time limit is for producers and records. A large registry takes as long as its own limits make it.
+            Ok(promotion) if promotion.reason.as_deref() == Some(READS_REGISTRY) => reason(&promotion),
             Ok(promotion) if has_time && promotion.outcome == PromotionOutcome::Waiting => reason(&promotion),
             Err(error) if has_time && error.is_retriable() => wording::client_error(&error),
             Err(error) if error.is_retriable() => {
