@@ -44,6 +44,10 @@ impl World {
 
     /// Checks the backups of a partition after a deletion in its folder.
     pub(super) fn check_backups(&mut self, place: PartitionId, deleted: &[String]) -> Result<(), Violation> {
+        if !self.bucket_watch.lost.is_empty() {
+            return Ok(());
+        }
+
         let keys = BTreeSet::from_iter(self.objects_of(place));
         let mut remaining = Vec::new();
         for key in keys.iter().filter(|key| is_manifest(key)) {

@@ -32,6 +32,8 @@ pub(super) struct BucketWatch {
     /// The partitions that have lost committed entries. The bucket may have objects of the earlier history.
     pub(super) rewritten: BTreeSet<PartitionId>,
     pub(super) arrivals: Arrivals,
+    /// The objects that were deleted from outside. They may be missing.
+    pub(super) lost: BTreeSet<String>,
 }
 
 impl World {
@@ -142,7 +144,11 @@ impl World {
             let key = self.folder(place).key_of(row);
             let wrong = |what: &str| Violation(format!("{named_by} names {key}, which {what}"));
             if !self.bucket.objects.borrow().0.contains_key(&key) {
-                return Err(wrong("is missing"));
+                if !self.bucket_watch.lost.contains(&key) {
+                    return Err(wrong("is missing"));
+                }
+                end = Some(row.offsets().end);
+                continue;
             }
             if end.is_some_and(|end| end > row.offsets().start) {
                 return Err(wrong("overlaps the object before it"));
@@ -167,7 +173,7 @@ impl World {
     }
 
     /// Returns the values from an offset on that a restore would get out of objects.
-    pub(super) fn values_of<'a>(
+    pub fn values_of<'a>(
         &self,
         place: PartitionId,
         rows: impl Iterator<Item = &'a Row>,

@@ -7,6 +7,7 @@ use std::task::{Context, Poll, Waker};
 use highwater_core::controller::Reply;
 use highwater_core::manifest::Manifest;
 use highwater_node::bucket::Bucket;
+use highwater_node::peer::backups::{TaskKind, TaskReport, TaskRequest};
 use highwater_protocol::ids::Offset;
 use highwater_protocol::records::record::Record;
 
@@ -47,6 +48,21 @@ impl World {
     /// Lets the bucket fail all requests, or work again.
     pub fn fail_bucket(&mut self, fails: bool) {
         self.bucket.trouble = fails.then_some(Trouble { fault: Fault::BucketDown, host: None, share: 1_000_000 });
+    }
+
+    /// Deletes objects from outside the cluster.
+    pub fn lose_objects(&mut self, is_lost: impl Fn(&str) -> bool) {
+        let mut objects = self.bucket.objects.borrow_mut();
+        self.bucket_watch.lost.extend(objects.0.extract_if(.., |key, _| is_lost(key)).map(|(key, _)| key));
+    }
+
+    /// Gives the leader of a partition a task of backups, and does not wait for it.
+    pub fn begin_task(&mut self, place: PartitionId, kind: TaskKind) -> Result<(), Violation> {
+        let leader = self.led(place)?;
+        let request =
+            TaskRequest { id: self.bucket.chance.draw(), kind: kind.into(), partitions: vec![TaskReport::new(place)] };
+        self.with(leader, |node, _, effects| drop(node.ask_for_task(node.identity().node_id, request, effects)));
+        Ok(())
     }
 
     /// Gives a host an empty folder of its own in place of the shared one.

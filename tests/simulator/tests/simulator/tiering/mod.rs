@@ -3,6 +3,7 @@
 mod backups;
 mod deleting;
 mod histories;
+mod losses;
 mod operator;
 mod owners;
 mod reading;
