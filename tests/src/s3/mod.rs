@@ -62,6 +62,8 @@ pub struct Call {
     pub key: String,
     /// The bytes that a read asks for.
     pub range: Option<Range<u64>>,
+    /// Whether a listing asks only for the next level of folders.
+    pub has_delimiter: bool,
     /// The length of the body.
     pub bytes: usize,
 }

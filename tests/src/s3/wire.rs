@@ -29,7 +29,13 @@ impl S3Request {
         let range = http.headers.get("range").and_then(|range| range.strip_prefix("bytes=")?.split_once('-'));
         let number = |text: &str| text.parse::<u64>().expect("a position");
         let range = range.map(|(first, last)| number(first)..number(last) + 1);
-        let call = Call { operation, key: key.trim_start_matches(PREFIX).to_owned(), range, bytes: http.body.len() };
+        let call = Call {
+            operation,
+            key: key.trim_start_matches(PREFIX).to_owned(),
+            range,
+            has_delimiter: query.contains_key("delimiter"),
+            bytes: http.body.len(),
+        };
         let bucket = bucket.to_owned();
         Self { http, call, bucket, query }
     }

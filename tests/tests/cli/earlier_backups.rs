@@ -235,9 +235,10 @@ fn a_rehearsal_pins_its_backup_until_it_is_over() {
     wait_for_manifests(&bucket, &folder, 2);
     assert_eq!(records(&rehearsal, "orders"), "0:a,");
 
-    let unpin = format!("restore --unpin {}", id_of(&rehearsal));
+    let unpin = format!("backup unpin {}", id_of(&rehearsal));
     wait_for_warning(&live, &unpin);
     run(&live, &format!("{unpin} --yes"), "");
+    wait_for_warning(&rehearsal, "keeps no backup pinned for this cluster");
     wait_for_manifests(&bucket, &folder, 1);
 }
 
@@ -257,7 +258,7 @@ fn a_copy_of_the_directory_keeps_the_topics_and_schemas_that_it_lacks() {
     let copy = bucket.cluster_in(dir, &[]);
     let registry = Caller::new(copy.process.http());
     run(&copy, "restore --take-over --yes", "");
-    wait_for_warning(&copy, "history 0 in the bucket");
+    wait_for_warning(&copy, "records of 1 topic (refunds)");
     assert!(registry.register("people-value", &order("age")).0 > 1_000_000);
     run(&copy, "restore --topic refunds --as refunds --history 0 --yes", "");
     assert_eq!(records(&copy, "refunds"), "0:r,");
@@ -323,4 +324,55 @@ fn an_idle_cluster_adds_no_object() {
         wait_for_backup(&broker);
         bucket.files(&id).len() == before
     });
+}
+
+#[test]
+fn older_disks_keep_what_their_older_settings_would_lose_until_that_history_is_deleted() {
+    let bucket = Bucket::new();
+    let mut original = bucket.cluster(&[]);
+    run(&original, "topic create orders -p 1 -c retention.ms=1d", "");
+    run(&original, "produce orders", "a\n");
+    run(&original, "backup now", "");
+    original.process.pause();
+    let dir = copy_of(original.dir.path());
+    original.process.resume();
+    run(&original, "topic alter orders --set retention.ms=-1", "");
+    run(&original, "topic add-partitions orders --to 2", "");
+    run(&original, "backup now", "");
+    let folder = folder_of(&original, "orders");
+    original.process.kill();
+
+    let copy = bucket.cluster_in(dir, &[]);
+    run(&copy, "backup take-over --yes", "");
+    run(&copy, "backup now", "");
+    let first = bucket.files(&format!("{folder}/0"));
+    assert!(first.iter().any(|file| file.extension().is_some_and(|holder| holder == "history-0")), "{first:?}");
+
+    assert!(!bucket.files(&format!("{folder}/1")).is_empty());
+    run(&copy, "backup delete --history 0 --yes", "");
+    assert!(bucket.files(&format!("{folder}/1")).is_empty());
+}
+
+#[test]
+fn the_restore_of_a_forgotten_rehearsal_points_to_the_newer_backup() {
+    let bucket = Bucket::new();
+    let [mut production, mut rehearsal, new] = [(); 3].map(|()| bucket.cluster(&[]));
+    let (production_id, rehearsal_id) = (id_of(&production), id_of(&rehearsal));
+    run(&production, "produce orders --create", "a\n");
+    run(&production, "backup now", "");
+    run(&rehearsal, &format!("restore {production_id} --yes"), "");
+    run(&production, "produce orders", "b\n");
+    run(&production, "backup now", "");
+    production.process.kill();
+    run(&rehearsal, "backup now", "");
+    rehearsal.process.kill();
+
+    assert_eq!(subjects(&object(&new, "backup list"), "rehearsal"), json!([rehearsal_id]));
+    let report = object(&new, &format!("restore {rehearsal_id} --yes"));
+    assert_eq!(subjects(&report, "rehearsal"), json!([]));
+    assert_eq!(subjects(&report, "newer_backup"), json!([format!("cluster {production_id}: orders")]));
+
+    assert_eq!(subjects(&object(&new, "backup take-over --yes"), "newer_backup"), json!(["orders"]));
+    run(&new, &format!("restore {production_id} --topic orders --as all --history 0 --yes"), "");
+    assert_eq!(records(&new, "all"), "0:a,1:b,");
 }

@@ -2,9 +2,11 @@
 
 mod apply;
 mod archive;
+mod backup;
 mod bucket_health;
 mod control_characters;
 mod data_files;
+mod deleted_topics;
 mod doctor;
 mod earlier_backups;
 mod generate;
@@ -17,6 +19,7 @@ mod queues;
 mod quotas;
 mod records;
 mod restore;
+mod restored_state;
 mod schemas;
 mod security;
 mod sql;

@@ -17,12 +17,19 @@ use crate::test_broker::{CommandOutput, DEADLINE, ERROR, KillOnDrop, NOT_FOUND, 
 
 pub(crate) const TIERED: &str = "-c remote.storage.enable=true -c local.retention.ms=100";
 
+/// Only the first backup comes by itself.
+pub(crate) const RARE_BACKUPS: (&str, &str) = ("remote.backup.ms", "3600000");
+
 /// A folder that is the bucket of several clusters.
 pub(crate) struct Bucket(TempDir);
 
 impl Bucket {
     pub(crate) fn new() -> Self {
         Self(tempfile::tempdir().expect("a directory"))
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        self.0.path()
     }
 
     fn url(&self) -> String {
@@ -114,6 +121,24 @@ pub(crate) fn copy_of(dir: &Path) -> TempDir {
     let copied = std::process::Command::new("cp").arg("-a").arg(dir.join(".")).arg(copy.path()).status();
     assert!(copied.expect("cp runs").success());
     copy
+}
+
+/// Commits "debit" and "credit" around a record of a transaction that stays open.
+pub(crate) fn overlap_transactions(broker: &TestBroker, topic: &str) {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+    runtime.block_on(async {
+        let client = Client::builder(broker.process.kafka().to_string()).connect().await.expect("connects");
+        let mut first = client.producer().transactional(format!("{topic}-first")).build().await.expect("builds");
+        let mut second = client.producer().transactional(format!("{topic}-second")).build().await.expect("builds");
+        let transfer = first.begin().await.expect("begins");
+        let other = second.begin().await.expect("begins");
+        for (transaction, value) in [(&transfer, "debit"), (&other, "open"), (&transfer, "credit")] {
+            transaction.send(Record::new(topic).value(value)).await.expect("is written");
+        }
+        transfer.commit().await.expect("commits");
+        std::mem::forget(other);
+    });
+    wait::until("the marker is written", DEADLINE, || records(broker, topic).contains("debit"));
 }
 
 /// Writes a committed and an aborted transaction, and then a record outside of any.

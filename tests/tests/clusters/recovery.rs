@@ -155,3 +155,30 @@ fn a_node_answers_probes_while_it_waits_for_the_others() {
         assert!(ready.1.contains("waiting for"), "{}", ready.1);
     });
 }
+
+/// After an interruption between both steps, a second run found nothing to do, and the group skipped new records.
+#[test]
+fn groups_move_back_before_their_partition_is_recovered() {
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
+    let mut cluster = start(3);
+    Runtime::new().expect("a runtime").block_on(async {
+        let client = Client::builder(cluster.bootstrap()).connect().await.expect("connects");
+        client.admin().create_topic(NewTopic::new("t").partitions(1).replication(1), false).await.expect("creates");
+        let offset = CommittedOffset { topic: "t".to_owned(), partition: 0, offset: 7 };
+        client.admin().alter_group_offsets("g", &[offset]).await.expect("commits");
+    });
+    assert!(cluster.operate(&["group", "lag", "g"]).contains("beyond the end"));
+    let node = cluster.leaders("t")[0];
+    cluster.kill(&[node]);
+    cluster.lose_disk(node);
+    cluster.start_missing();
+
+    let mut command = Command::new(binary());
+    command.args(["partition", "recover", "t", "0", "--empty", "--yes", "-b", &cluster.bootstrap()]);
+    let output = command.output().expect("runs");
+    let said = String::from_utf8_lossy(&output.stderr);
+    let (_, afterwards) = said.split_once("had read lost records of t-0").expect(&said);
+    assert!(output.status.success() && afterwards.contains("t-0"), "{said}");
+}

@@ -259,3 +259,24 @@ fn a_take_over_keeps_the_topics_of_a_cancelled_restore() {
     let kept = warnings.find(|warning| warning["kind"] == "newer_backup").map(Value::to_string).unwrap_or_default();
     assert!(TOPICS.iter().all(|topic| topics.contains(topic) || kept.contains(topic)), "{topics}{report}");
 }
+
+#[test]
+fn all_leaders_make_the_last_backup_and_the_last_node_knows_its_time() {
+    let bucket = tempfile::tempdir().expect("a directory");
+    let mut cluster =
+        start_with(bucket.path(), &[("remote.backup.ms", "3600000"), ("group.initial.rebalance.delay.ms", "0")]);
+    tokio::runtime::Runtime::new().expect("a runtime").block_on(fill(&cluster.bootstrap(), 3));
+    for topic in ["plain-1", "tiered-1"] {
+        cluster.operate(&["topic", "delete", topic, "--yes"]);
+        cluster.operate(&["restore", "--topic", topic, "--yes"]);
+    }
+    check_groups(&cluster, 3);
+    cluster.operate(&["backup", "now"]);
+
+    cluster.kill(&[0, 1]);
+    let mut wire = Wire::connect(cluster.process(2).kafka()).expect("connects");
+    wait::until("it has read the time from the bucket", WITHIN, || {
+        let response = wire.call(&DescribeRemoteStorageRequest { topics: None, include_bucket: true }, 0);
+        response.expect("answers").bucket.is_some_and(|bucket| bucket.led_ms < 0 && bucket.backup_age_ms >= 0)
+    });
+}

@@ -592,6 +592,46 @@ fn write_archive_with_start_point() {
     pack(dir.path(), "level-13-start-point");
 }
 
+/// In the archive, `ledger` was restored with a cut transaction in its row, and `orders` is deleted.
+#[test]
+fn the_cut_transaction_and_the_last_backup_of_level_14_count() {
+    if !archive("level-14").exists() && std::env::var_os("REWRITE").is_some() {
+        write_archive_of_level_14();
+    }
+    let dir = unpacked("level-14");
+    let process = start_with_bucket(dir.path(), "data");
+    assert_eq!(values(&process, "ledger"), "1 plain");
+
+    run(&process, &["restore", "--topic", "orders", "--yes"]);
+    assert_eq!(values(&process, "orders"), "0 a, 1 b");
+    assert!(table(&run(&process, &["group", "lag", "billing"])).contains("orders 0 1 2 1"));
+}
+
+fn write_archive_of_level_14() {
+    let dir = tempfile::tempdir().expect("a directory");
+    std::fs::create_dir(dir.path().join("bucket")).expect("creates");
+    let mut process = start_with_bucket(dir.path(), "data");
+    run(
+        &process,
+        &["topic", "create", "ledger", "orders", "-c", "retention.ms=-1", "-c", "remote.storage.enable=true"],
+    );
+    tokio::runtime::Runtime::new().expect("a runtime").block_on(async {
+        let client = highwater_client::Client::builder(process.kafka().to_string()).connect().await.expect("connects");
+        let mut producer = client.producer().transactional("shop").build().await.expect("builds");
+        let transaction = producer.begin().await.expect("begins");
+        transaction.send(highwater_client::Record::new("ledger").value("open")).await.expect("is written");
+        std::mem::forget(transaction);
+    });
+    produce_lines(&process, "ledger", "plain\n");
+    produce_lines(&process, "orders", "a\nb\n");
+    run(&process, &["group", "reset", "billing", "-t", "orders", "--to", "1", "--yes"]);
+
+    run(&process, &["topic", "delete", "ledger", "orders", "--yes"]);
+    run(&process, &["restore", "--topic", "ledger", "--yes"]);
+    process.kill();
+    pack(dir.path(), "level-14");
+}
+
 fn start_point_in(data: &Path) -> Option<std::path::PathBuf> {
     let logs = std::fs::read_dir(data.join("logs")).expect("lists");
     logs.map(|log| log.expect("lists").path().join("start-point")).find(|path| path.exists())
