@@ -136,7 +136,7 @@ fn an_old_copy_is_refused_at_every_start_until_it_rejoins() {
     cluster.finish(EXPECTED);
 }
 
-/// Nobody who runs has seen the newer directory, so two histories come about. The node with the first one lost it, and health said
+/// Nobody who runs has seen the newer directory, so diverged logs come about. The node with the first one lost it, and health said
 /// `healthy`.
 #[test]
 fn a_node_with_records_that_the_cluster_has_lost_keeps_them() {
@@ -166,7 +166,7 @@ fn a_node_with_records_that_the_cluster_has_lost_keeps_them() {
     cluster.take_in(0);
     cluster.start_missing();
     wait_until_health_says(&cluster, "replicas on node 1 have committed records that differ from the others");
-    wait_until_health_says(&cluster, "have two histories (t 0-");
+    wait_until_health_says(&cluster, "have diverged logs (t 0-");
     let undecided = cluster.try_operate(&["partition", "recover", "--yes"]).expect_err("only an operator may choose");
     assert!(undecided.contains("Choose whose records count with --from"), "{undecided}");
 

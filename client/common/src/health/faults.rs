@@ -100,7 +100,7 @@ impl Symptoms {
             ReplicaFault::Conflict => (
                 Cause::Conflict,
                 format!("replicas on {named} have committed records that differ from the others"),
-                "two histories",
+                "diverged logs",
                 "Their files are kept. Choose whose records count: see `highwater partition recover --dry-run`",
             ),
             ReplicaFault::Replaced => (
