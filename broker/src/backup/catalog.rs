@@ -184,7 +184,7 @@ impl Restore {
 
     /// Returns the time from which on the first partitions of a topic have a backup. That is 0 if no manifest has a time, and `None`
     /// if there is nothing to restore.
-    async fn first_backup(&self, source: TopicSource) -> Result<Option<i64>, BucketError> {
+    pub(super) async fn first_backup(&self, source: TopicSource) -> Result<Option<i64>, BucketError> {
         for cluster_id in source.cluster_ids {
             let mut times = Vec::new();
             for folder in Folder::of_topic(&*self.bucket, cluster_id, source.topic_id).await? {

@@ -1,5 +1,6 @@
 //! Restores one topic into a running cluster, under a new id.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use highwater_core::controller::Request;
@@ -58,6 +59,9 @@ impl Restore {
         if has_deleted && cluster_id == image.cluster_id && ["", name].contains(&new_name) {
             // The topic that has the name now cannot be meant.
             candidates.retain(|candidate| image.topic_by_id(candidate.topic.uuid()).is_none());
+            if self.point.is_newest() {
+                candidates = self.without_outdated(candidates, name).await?;
+            }
         }
         let TopicCandidate { mut topic, deleted_at } = choose(candidates, cluster_id, name, id, "--topic")?;
         let new_name = if new_name.is_empty() { topic.name.clone() } else { new_name.to_owned() };
@@ -246,6 +250,30 @@ impl Restore {
         }
     }
 
+    /// Returns the deleted topics of a name, without the earlier ones that were restored already, or have nothing in the bucket.
+    async fn without_outdated(
+        &self,
+        mut deleted: Vec<TopicCandidate>,
+        name: &str,
+    ) -> Result<Vec<TopicCandidate>, Rejection> {
+        let image = self.shell.image();
+        deleted.retain(|candidate| candidate.topic.name == name);
+        deleted.sort_by_key(|candidate| candidate.deleted_at);
+        let marks: BTreeSet<u64> = deleted.iter().map(|candidate| candidate.topic.uuid().as_u64_pair().1).collect();
+
+        // The last one stays even without a backup, or an earlier one would pass for it.
+        let mut left = Vec::from_iter(deleted.pop());
+        for candidate in deleted {
+            let id = candidate.topic.uuid();
+            let was_restored = marks.contains(&mark_of(id, RestorePoint::default()));
+            let source = TopicSource::of(image.cluster_id, id, true, &image.bucket.origins);
+            if !was_restored && self.first_backup(source).await.map_err(bucket_failed)?.is_some() {
+                left.push(candidate);
+            }
+        }
+        Ok(left)
+    }
+
     /// Returns the topics that a name or an id may mean. At an earlier time, a name means the topic that had it then.
     fn candidates(&self, cluster_id: Uuid, state: Option<&SavedState>, name: &str) -> Vec<TopicCandidate> {
         let Some(state) = state else { return self.own_topics() };
@@ -267,7 +295,7 @@ fn no_backup(name: &str, point: RestorePoint) -> Rejection {
     let why = match point.at_ms {
         Some(at_ms) => format!("none is from {} or before; `highwater backup list` shows the times", time(at_ms)),
         None => {
-            "it has records only of tiered topics, and of all others once a backup with remote.backup.ms has finished"
+            "either it was deleted or lost, or none has finished yet. Only tiered topics have one without remote.backup.ms"
                 .to_owned()
         }
     };

@@ -116,3 +116,18 @@ fn a_last_backup_can_be_skipped_or_deleted_and_holds_up_no_deletion() {
     let said = run(&broker, "topic delete unlucky --yes", "").stderr;
     assert!(said.contains("deleted topic unlucky, but its last backup is incomplete"), "{said}");
 }
+
+#[test]
+fn a_second_deletion_is_undone_by_name_too() {
+    let bucket = Bucket::new();
+    let broker = bucket.cluster(&[]);
+    run(&broker, "topic create orders -c remote.log.copy.disable=true", "");
+    run(&broker, "topic delete orders --yes", "");
+    for record in ["a\n", "b\n"] {
+        run(&broker, "produce orders --create", record);
+        let deleted = broker.run(&["topic", "delete", "orders", "--yes"], "");
+        assert!(deleted.stderr.contains("`highwater restore --topic orders`"), "{}", deleted.stderr);
+        run(&broker, "restore --topic orders --yes", "");
+    }
+    assert_eq!(records(&broker, "orders"), "0:a,1:b,");
+}
