@@ -6,6 +6,8 @@
 //!
 //! [`ConsumerBuilder::work`] and [`ShareConsumerBuilder::work`] handle many records at once. The cargo features `json`,
 //! `protobuf` and `registry` add values of your own types, and `opentelemetry` passes traces through records.
+//!
+//! By default, keys get other partitions than from librdkafka: see [`Partitioner`].
 
 #![forbid(unsafe_code)]
 
@@ -68,8 +70,8 @@ pub use hooks::Hooks;
 #[doc(hidden)]
 pub use probe::{Probe, Prober};
 pub use producer::{
-    Acks, Delivery, Producer, ProducerBuilder, Transaction, TransactionalProducer, TransactionalProducerBuilder,
-    TryEnqueue,
+    Acks, Delivery, Partitioner, Producer, ProducerBuilder, Transaction, TransactionalProducer,
+    TransactionalProducerBuilder, TryEnqueue,
 };
 pub use record::{ConsumerRecord, Record, RecordMeta, RecordRef};
 pub use sasl::{Mechanism, Sasl, ScramMechanism};

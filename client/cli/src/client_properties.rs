@@ -29,14 +29,8 @@ const REGISTRY_LOGIN: [&str; 3] = ["basic.auth.credentials.source", "basic.auth.
 const REVOCATION_LIST: &str = "ssl.crl.location";
 
 /// Properties without effect here, whose writer would expect other records or another connection.
-const NOTABLE: [&str; 6] = [
-    "interceptor.classes",
-    "partitioner",
-    "partitioner.class",
-    "ssl.cipher.suites",
-    "ssl.enabled.protocols",
-    "transactional.id",
-];
+const NOTABLE: [&str; 5] =
+    ["interceptor.classes", "partitioner.class", "ssl.cipher.suites", "ssl.enabled.protocols", "transactional.id"];
 
 /// Properties that the client knows, by Java's names and with their placeholders replaced. Later ones win.
 #[derive(Clone, Default)]

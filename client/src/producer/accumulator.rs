@@ -31,7 +31,7 @@ use super::batch::{Batch, Failures, FinishedBatch, Ledger, State};
 use super::delivery::Delivery;
 use super::encoder::Contents;
 use super::losses::Losses;
-use super::partitioner::{Sticky, partition_for_key};
+use super::partitioner::{Partitioner, Sticky};
 use crate::buffers::Buffers;
 use crate::error::{Error, Kind, Result, no_partition};
 use crate::record::RecordRef;
@@ -42,6 +42,7 @@ pub(crate) type PartitionId = (String, i32);
 /// The producer's settings for batches and retries.
 #[derive(Clone, Debug)]
 pub(crate) struct BatchSettings {
+    pub(crate) partitioner: Partitioner,
     pub(crate) compression: Compression,
     pub(crate) level: Option<i32>,
     pub(crate) batch_bytes: usize,
@@ -56,6 +57,7 @@ pub(crate) struct BatchSettings {
 impl Default for BatchSettings {
     fn default() -> Self {
         Self {
+            partitioner: Partitioner::default(),
             compression: Compression::Lz4,
             level: None,
             batch_bytes: 256 << 10,
@@ -186,6 +188,7 @@ impl Accumulator {
     /// ready batches. Unless this fails, the batch takes over the record's size from the buffer's room.
     ///
     /// `now` is only called for a new batch. `now_ms` is the timestamp of a record without one.
+    #[inline]
     pub(crate) fn push(
         &mut self,
         record: &RecordRef<'_>,
@@ -203,7 +206,8 @@ impl Accumulator {
             Some(topic) => topic,
             None => self.queues.0.entry(record.topic.to_owned()).or_insert_with(TopicQueues::new),
         };
-        let partition = topic.choose_partition(record, partitions, has_leader)?;
+        let fixed = fixed_partition(record, partitions, self.settings.partitioner)?;
+        let partition = fixed.unwrap_or_else(|| topic.sticky_partition(partitions, has_leader));
         let queue = topic.queue(record.topic, partition);
         let size = record.size();
         let batch_bytes = self.settings.batch_bytes;
@@ -222,7 +226,7 @@ impl Accumulator {
         let delivery = batch.push(record, record.timestamp.unwrap_or(now_ms), size);
         let wrote = batch.bytes - before;
         queue.batch_bytes = before + size;
-        if record.partition.is_none() && record.key.is_none() {
+        if fixed.is_none() {
             topic.sticky.add_bytes(wrote, batch_bytes);
         }
         Ok((delivery, must_wake))
@@ -533,6 +537,16 @@ impl Accumulator {
     }
 }
 
+/// Returns the partition that a record names or that its key decides; `None` if any will do.
+#[inline]
+fn fixed_partition(record: &RecordRef<'_>, partitions: i32, partitioner: Partitioner) -> Result<Option<i32>> {
+    match record.partition {
+        Some(partition) if (0..partitions).contains(&partition) => Ok(Some(partition)),
+        Some(partition) => Err(no_partition(record.topic, usize::try_from(partitions).unwrap_or_default(), partition)),
+        None => Ok(partitioner.partition(record.key, partitions)),
+    }
+}
+
 /// Returns whether a record may be in the log despite this error.
 ///
 /// Only some error codes mean that the broker rejected the batch before the append. A leader that is replaced, times
@@ -606,23 +620,9 @@ impl TopicQueues {
         Self { partitions: None, sticky: Sticky::random(), queues: Vec::new() }
     }
 
-    fn choose_partition(
-        &mut self,
-        record: &RecordRef<'_>,
-        partitions: i32,
-        has_leader: impl Fn(i32) -> bool,
-    ) -> Result<i32> {
-        match (record.partition, record.key) {
-            (Some(partition), _) if (0..partitions).contains(&partition) => Ok(partition),
-            (Some(partition), _) => {
-                Err(no_partition(record.topic, usize::try_from(partitions).unwrap_or_default(), partition))
-            }
-            (None, Some(key)) => Ok(partition_for_key(key, partitions)),
-            (None, None) => {
-                self.sticky.skip_leaderless(partitions, has_leader);
-                Ok(self.sticky.partition(partitions))
-            }
-        }
+    fn sticky_partition(&mut self, partitions: i32, has_leader: impl Fn(i32) -> bool) -> i32 {
+        self.sticky.skip_leaderless(partitions, has_leader);
+        self.sticky.partition(partitions)
     }
 
     /// Returns the queue of a partition, and creates it if necessary.

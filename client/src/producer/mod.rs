@@ -30,6 +30,7 @@ use crate::property;
 use crate::record::{Record, RecordMeta, RecordRef};
 use accumulator::{Accumulator, BatchSettings};
 pub use delivery::Delivery;
+pub use partitioner::Partitioner;
 use sender::{ProducerShared, RequestSettings, Sender};
 use session::Session;
 pub use transaction::{Transaction, TransactionalProducer, TransactionalProducerBuilder};
@@ -47,6 +48,7 @@ const KEYS: &[&str] = &[
     "max.in.flight.requests.per.connection",
     "max.request.size",
     "metadata.max.age.ms",
+    "partitioner",
     "retry.backoff.ms",
 ];
 /// Brokers remember the last five batches of a producer. With more in flight, they could not recognise a retry.
@@ -133,6 +135,13 @@ impl ProducerBuilder {
         if idempotent {
             self.acks = Acks::All;
         }
+        self
+    }
+
+    /// Sets how a key chooses its partition. The default is that of the Java client. Beside producers that are built on
+    /// librdkafka and have its default, use [`Partitioner::ConsistentRandom`].
+    pub fn partitioner(mut self, partitioner: Partitioner) -> Self {
+        self.batch_settings.partitioner = partitioner;
         self
     }
 
@@ -250,6 +259,7 @@ impl ProducerBuilder {
             "max.in.flight.requests.per.connection" => self.max_in_flight(property::number(key, value)?),
             "max.request.size" => self.max_request_bytes(property::number(key, value)?),
             "metadata.max.age.ms" => self.metadata_max_age(property::milliseconds(key, value)?),
+            "partitioner" => self.partitioner(value.parse()?),
             "retry.backoff.ms" => {
                 let mut builder = self;
                 builder.batch_settings.retry_backoff = property::milliseconds(key, value)?;

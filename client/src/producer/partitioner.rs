@@ -1,7 +1,69 @@
-//! Chooses the partition of a record: by its key, like the Java client, or one partition at a time for records without
-//! a key.
+//! Chooses the partition of a record: by a hash of its key, or one partition at a time for records without a key.
 
 use std::hash::{BuildHasher, RandomState};
+use std::str::FromStr;
+
+use crate::error::{Error, Result};
+use crate::property;
+
+/// How a key chooses its partition, by librdkafka's names. All producers of a topic need the same hash, or the records
+/// of one key end up in different partitions.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub enum Partitioner {
+    /// Murmur2, as in the Java client. Records without a key are spread.
+    #[default]
+    Murmur2Random,
+    /// Murmur2. A missing key counts as an empty one.
+    Murmur2,
+    /// CRC-32, the default of librdkafka. Records with a missing or empty key are spread.
+    ConsistentRandom,
+    /// CRC-32. A missing key counts as an empty one.
+    Consistent,
+    /// FNV-1a, as in Sarama. Records without a key are spread.
+    Fnv1aRandom,
+    /// FNV-1a. A missing key counts as an empty one.
+    Fnv1a,
+    /// All records are spread, whatever their keys.
+    Random,
+}
+
+impl Partitioner {
+    /// Returns the partition of a key in a topic with this many partitions; `None` if the producer may choose any.
+    #[inline]
+    pub fn partition(self, key: Option<&[u8]>, partitions: i32) -> Option<i32> {
+        let key = match self {
+            Self::Murmur2 | Self::Consistent | Self::Fnv1a => key.unwrap_or_default(),
+            Self::ConsistentRandom => key.filter(|key| !key.is_empty())?,
+            Self::Murmur2Random | Self::Fnv1aRandom | Self::Random => key?,
+        };
+        let hash = match self {
+            Self::Murmur2 | Self::Murmur2Random => return Some(partition_for_key(key, partitions)),
+            Self::Consistent | Self::ConsistentRandom => crc32fast::hash(key),
+            Self::Fnv1a | Self::Fnv1aRandom => fnv1a(key).unsigned_abs(),
+            Self::Random => RandomState::new().hash_one(()) as u32,
+        };
+        hash.checked_rem(partitions.unsigned_abs()).map(u32::cast_signed)
+    }
+}
+
+impl FromStr for Partitioner {
+    type Err = Error;
+
+    fn from_str(name: &str) -> Result<Self> {
+        const NAMES: &str = "murmur2_random, murmur2, consistent_random, consistent, fnv1a_random, fnv1a or random";
+        match name.to_ascii_lowercase().as_str() {
+            "murmur2_random" => Ok(Self::Murmur2Random),
+            "murmur2" => Ok(Self::Murmur2),
+            "consistent_random" => Ok(Self::ConsistentRandom),
+            "consistent" => Ok(Self::Consistent),
+            "fnv1a_random" => Ok(Self::Fnv1aRandom),
+            "fnv1a" => Ok(Self::Fnv1a),
+            "random" => Ok(Self::Random),
+            _ => Err(property::invalid_value("partitioner", name, NAMES)),
+        }
+    }
+}
 
 /// Returns the murmur2 hash of a key, as the Java client computes it.
 pub fn murmur2(bytes: &[u8]) -> i32 {
@@ -40,6 +102,13 @@ pub fn partition_for_key(key: &[u8], partitions: i32) -> i32 {
 #[deprecated(note = "use `partition_for_key`")]
 pub fn of_key(key: &[u8], partitions: i32) -> i32 {
     partition_for_key(key, partitions)
+}
+
+fn fnv1a(bytes: &[u8]) -> i32 {
+    const BASIS: u32 = 0x811c_9dc5;
+    const PRIME: u32 = 0x0100_0193;
+    let hash = bytes.iter().fold(BASIS, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(PRIME));
+    hash.cast_signed()
 }
 
 /// Chooses partitions for records without a key: one partition until it got as many bytes as a batch holds, then the
@@ -109,6 +178,30 @@ mod tests {
         ];
         for (key, hash) in vectors {
             assert_eq!(murmur2(key), *hash, "{}", String::from_utf8_lossy(key));
+        }
+    }
+
+    /// librdkafka 2.16 gave these partitions out of 13, or spread the records.
+    #[test]
+    fn empty_and_missing_keys_are_treated_as_by_librdkafka() {
+        for (name, of_empty, of_missing) in [
+            ("consistent", Some(0), Some(0)),
+            ("consistent_random", None, None),
+            ("murmur2", Some(11), Some(11)),
+            ("murmur2_random", Some(11), None),
+            ("fnv1a", Some(6), Some(6)),
+            ("fnv1a_random", Some(6), None),
+        ] {
+            let partitioner: Partitioner = name.parse().expect("is known");
+            assert_eq!(partitioner.partition(Some(b""), 13), of_empty, "{name}");
+            assert_eq!(partitioner.partition(None, 13), of_missing, "{name}");
+        }
+    }
+
+    #[test]
+    fn the_random_partitioner_spreads_one_key() {
+        for partition in 0..3 {
+            assert!((0..1000).any(|_| Partitioner::Random.partition(Some(b"a"), 3) == Some(partition)));
         }
     }
 

@@ -12,6 +12,7 @@ fn empty(settings: BatchSettings) -> Accumulator {
 
 fn accumulator(idempotent: bool) -> Accumulator {
     let mut accumulator = empty(BatchSettings {
+        partitioner: Partitioner::default(),
         transactional: false,
         compression: Compression::None,
         level: None,

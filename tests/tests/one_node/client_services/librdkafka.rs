@@ -1,0 +1,33 @@
+//! What a service brings along from librdkafka.
+
+use highwater_client::Record;
+
+use super::Stand;
+
+/// With the defaults of both clients, 49 of 60 keys changed their partition. The checksums are those of the partitions
+/// that librdkafka 2.16 reported for the same keys.
+#[tokio::test]
+async fn ten_thousand_keys_get_the_partitions_of_librdkafka() {
+    let stand = Stand::with_partitions(13).await;
+    for (name, checksum) in [
+        ("consistent", 0xc0f7_c52c),
+        ("consistent_random", 0xc0f7_c52c),
+        ("murmur2", 0x4928_df10),
+        ("murmur2_random", 0x4928_df10),
+        ("fnv1a", 0x9435_b247),
+        ("fnv1a_random", 0x9435_b247),
+    ] {
+        let producer = stand.client.producer().set("partitioner", name).expect("is known").build();
+        let mut deliveries = Vec::new();
+        for number in 0..10_000 {
+            let key = format!("{}{number}", "é".repeat(number % 5));
+            deliveries.push(producer.enqueue(Record::new(&stand.name).key(key)).await.expect("there is room"));
+        }
+
+        let mut partitions = Vec::new();
+        for delivery in deliveries {
+            partitions.push(delivery.await.expect("is written").partition as u8);
+        }
+        assert_eq!(crc32fast::hash(&partitions), checksum, "{name}");
+    }
+}
