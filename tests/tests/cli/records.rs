@@ -41,6 +41,18 @@ fn lines_with_key_and_headers_are_printed_in_each_form() {
 }
 
 #[test]
+fn the_partitioner_decides_where_a_key_goes() {
+    let broker = TestBroker::new();
+    broker.ok(&["topic", "create", "t", "-p", "13"], "");
+    broker.ok(&["produce", "t", "-k", "0"], "default");
+    broker.ok(&["produce", "t", "-k", "0", "--partitioner", "consistent_random"], "flag");
+    broker.ok(&["produce", "t", "-k", "0", "-X", "partitioner=fnv1a"], "property");
+    for (partition, value) in [("1", "default"), ("3", "flag"), ("8", "property")] {
+        assert_eq!(broker.consumed(&["t", "-p", partition, "--output", "raw"]), value);
+    }
+}
+
+#[test]
 fn ranges_select_offsets_and_times() {
     let broker = TestBroker::new();
     broker.ok(&["topic", "create", "t"], "");

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use delay::{Delay, DelayingTopics};
 use encoding::{Encoders, Schemas};
 use highwater_client::admin::{Admin, Operation};
-use highwater_client::{Acks, Client, Compression, Delivery, Error, ErrorCode, Header, Producer};
+use highwater_client::{Acks, Client, Compression, Delivery, Error, ErrorCode, Header, Partitioner, Producer};
 use highwater_common::record::CliRecord;
 use highwater_common::{units, wording};
 use serde_json::json;
@@ -86,6 +86,9 @@ pub struct ProduceArguments {
     /// Write every record to this partition; -1 chooses by key, even if a record names a partition.
     #[arg(short, long, value_name = "N", allow_negative_numbers = true, value_parser = units::number::<i32>(-1))]
     partition: Option<i32>,
+    /// Hash keys with this partitioner of librdkafka, whose default is consistent_random (default: murmur2_random, as in Java).
+    #[arg(long, value_name = "NAME")]
+    partitioner: Option<Partitioner>,
     /// Wait until no replica (0), the leader (1) or a majority of the replicas (all) have stored a record.
     #[arg(long, value_parser = acks)]
     acks: Option<Acks>,
@@ -228,6 +231,9 @@ fn build_producer(arguments: &ProduceArguments, client: &Client) -> Result<Produ
     let mut builder = arguments.connect.producer(client.producer())?.create_topics(false);
     if let Some(compression) = arguments.compression {
         builder = builder.compression(compression);
+    }
+    if let Some(partitioner) = arguments.partitioner {
+        builder = builder.partitioner(partitioner);
     }
     if let Some(acks) = arguments.acks {
         builder = builder.acks(acks);
