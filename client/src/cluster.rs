@@ -26,6 +26,7 @@ use crate::connection::route::Connector;
 use crate::connection::{Connection, Settings};
 use crate::error::{Error, Kind, Result, check_code, no_partition};
 use crate::hooks::HookList;
+use crate::property::keys;
 
 /// How long a new client waits for further brokers once one has answered.
 const SILENT_BROKER: Duration = Duration::from_secs(1);
@@ -222,7 +223,7 @@ impl Client {
 
     /// Returns the property names that [`ClientBuilder::set`] accepts.
     pub fn properties() -> &'static [&'static str] {
-        builder::KEYS
+        keys::CLIENT
     }
 
     /// Fetches the metadata of these topics, or of all topics with `None`.

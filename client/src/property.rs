@@ -1,5 +1,7 @@
 //! Client properties under Kafka's names.
 
+pub(crate) mod keys;
+
 use std::time::Duration;
 
 use crate::error::{Error, Kind, Result};

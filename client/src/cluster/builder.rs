@@ -13,41 +13,9 @@ use crate::connection::{Connection, Settings};
 use crate::error::Result;
 use crate::hooks::{HookList, Hooks};
 use crate::probe::Prober;
-use crate::property;
+use crate::property::{self, keys};
 use crate::sasl::Sasl;
 use crate::tls::Tls;
-
-/// The properties that [`ClientBuilder::set`] accepts.
-pub(super) const KEYS: &[&str] = &[
-    "allow.auto.create.topics",
-    "bootstrap.servers",
-    "client.id",
-    "request.timeout.ms",
-    "socket.connection.setup.timeout.ms",
-    "sasl.jaas.config",
-    "sasl.mechanism",
-    "sasl.mechanisms",
-    "sasl.password",
-    "sasl.username",
-    "security.protocol",
-    "ssl.ca.location",
-    "ssl.ca.pem",
-    "ssl.certificate.location",
-    "ssl.certificate.pem",
-    "ssl.endpoint.identification.algorithm",
-    "ssl.key.location",
-    "ssl.key.password",
-    "ssl.key.pem",
-    "ssl.keystore.certificate.chain",
-    "ssl.keystore.key",
-    "ssl.keystore.location",
-    "ssl.keystore.password",
-    "ssl.keystore.type",
-    "ssl.truststore.certificates",
-    "ssl.truststore.location",
-    "ssl.truststore.password",
-    "ssl.truststore.type",
-];
 
 /// Configures a [`Client`].
 ///
@@ -174,11 +142,11 @@ impl ClientBuilder {
                 Arc::make_mut(&mut self.settings.tls).enable(protocol.has_tls());
                 self.add_protocol(Some(protocol));
             }
-            _ if key.starts_with("sasl.") && KEYS.contains(&key) => {
+            _ if key.starts_with("sasl.") && keys::CLIENT.contains(&key) => {
                 Arc::make_mut(&mut self.settings.sasl).set(key, value)?;
             }
-            _ if KEYS.contains(&key) => Arc::make_mut(&mut self.settings.tls).set(key, value)?,
-            _ => return Err(property::unknown_property(key, KEYS)),
+            _ if keys::CLIENT.contains(&key) => Arc::make_mut(&mut self.settings.tls).set(key, value)?,
+            _ => return Err(property::unknown_property(key, keys::CLIENT)),
         }
         Ok(self)
     }

@@ -13,29 +13,8 @@ use crate::cluster::Client;
 use crate::error::{Error, Kind, Result};
 use crate::fetched::partitions::{PartitionState, Shared};
 use crate::group::{Assignor, Commit, GroupProtocol, GroupSettings, RebalanceListener};
-use crate::property;
+use crate::property::{self, keys};
 
-const KEYS: &[&str] = &[
-    "auto.commit.interval.ms",
-    "auto.offset.reset",
-    "client.rack",
-    "enable.auto.commit",
-    "fetch.max.bytes",
-    "fetch.max.wait.ms",
-    "fetch.min.bytes",
-    "group.id",
-    "group.instance.id",
-    "group.protocol",
-    "group.remote.assignor",
-    "heartbeat.interval.ms",
-    "isolation.level",
-    "max.partition.fetch.bytes",
-    "max.poll.interval.ms",
-    "metadata.max.age.ms",
-    "partition.assignment.strategy",
-    "queued.max.bytes",
-    "session.timeout.ms",
-];
 /// Time limit for looking up a topic.
 const TOPIC_TIMEOUT: Duration = Duration::from_secs(10);
 /// Default of `auto.commit.interval.ms`.
@@ -235,7 +214,7 @@ impl ConsumerBuilder {
 
     /// Returns the property names that [`ConsumerBuilder::set`] accepts.
     pub fn properties() -> &'static [&'static str] {
-        KEYS
+        keys::CONSUMER
     }
 
     /// Sets a property by Kafka's name.
@@ -278,7 +257,7 @@ impl ConsumerBuilder {
             }
             "queued.max.bytes" => self.fetch.max_buffered_bytes = property::number(key, value)?,
             "session.timeout.ms" => self.settings.session_timeout = property::milliseconds(key, value)?,
-            _ => return Err(property::unknown_property(key, KEYS)),
+            _ => return Err(property::unknown_property(key, keys::CONSUMER)),
         }
         Ok(self)
     }

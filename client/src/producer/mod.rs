@@ -26,7 +26,7 @@ use tokio::time::Instant;
 
 use crate::cluster::Client;
 use crate::error::{Error, Kind, Result, no_partition};
-use crate::property;
+use crate::property::{self, keys};
 use crate::record::{Record, RecordMeta, RecordRef};
 use accumulator::{Accumulator, BatchSettings};
 pub use delivery::Delivery;
@@ -35,22 +35,6 @@ use sender::{ProducerShared, RequestSettings, Sender};
 use session::Session;
 pub use transaction::{Transaction, TransactionalProducer, TransactionalProducerBuilder};
 
-const KEYS: &[&str] = &[
-    "acks",
-    "allow.auto.create.topics",
-    "batch.size",
-    "buffer.memory",
-    "compression.type",
-    "delivery.timeout.ms",
-    "enable.idempotence",
-    "linger.ms",
-    "max.block.ms",
-    "max.in.flight.requests.per.connection",
-    "max.request.size",
-    "metadata.max.age.ms",
-    "partitioner",
-    "retry.backoff.ms",
-];
 /// Brokers remember the last five batches of a producer. With more in flight, they could not recognise a retry.
 const MAX_IN_FLIGHT: usize = 5;
 
@@ -220,7 +204,7 @@ impl ProducerBuilder {
 
     /// Returns the property names that [`ProducerBuilder::set`] accepts.
     pub fn properties() -> &'static [&'static str] {
-        KEYS
+        keys::PRODUCER
     }
 
     /// Sets a property by Kafka's name.
@@ -265,7 +249,7 @@ impl ProducerBuilder {
                 builder.batch_settings.retry_backoff = property::milliseconds(key, value)?;
                 builder
             }
-            _ => return Err(property::unknown_property(key, KEYS)),
+            _ => return Err(property::unknown_property(key, keys::PRODUCER)),
         })
     }
 

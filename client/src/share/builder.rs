@@ -11,16 +11,8 @@ use super::membership::ShareMembership;
 use crate::cluster::Client;
 use crate::consumer::Fetch;
 use crate::error::{Error, Kind, Result};
-use crate::property;
+use crate::property::{self, keys};
 
-const KEYS: &[&str] = &[
-    "client.rack",
-    "fetch.max.bytes",
-    "fetch.max.wait.ms",
-    "fetch.min.bytes",
-    "max.poll.interval.ms",
-    "share.acquire.mode",
-];
 /// Default of `max.poll.interval.ms`.
 const MAX_POLL_INTERVAL: Duration = Duration::from_secs(300);
 
@@ -99,7 +91,7 @@ impl ShareConsumerBuilder {
 
     /// Returns the property names that [`ShareConsumerBuilder::set`] accepts.
     pub fn properties() -> &'static [&'static str] {
-        KEYS
+        keys::SHARE_CONSUMER
     }
 
     /// Sets a property by Kafka's name.
@@ -118,7 +110,7 @@ impl ShareConsumerBuilder {
                     _ => return Err(property::invalid_value(key, value, "batch_optimized or record_limit")),
                 }
             }
-            _ => return Err(property::unknown_property(key, KEYS)),
+            _ => return Err(property::unknown_property(key, keys::SHARE_CONSUMER)),
         }
         Ok(self)
     }
