@@ -73,6 +73,8 @@ pub use producer::{
     Acks, Delivery, Partitioner, Producer, ProducerBuilder, Transaction, TransactionalProducer,
     TransactionalProducerBuilder, TryEnqueue,
 };
+#[doc(hidden)]
+pub use property::javas_name;
 pub use record::{ConsumerRecord, Record, RecordMeta, RecordRef};
 pub use sasl::{Mechanism, Sasl, ScramMechanism};
 pub use share::{AcquireMode, ShareConsumer, ShareConsumerBuilder, ShareRecord};

@@ -1,14 +1,33 @@
 //! Client properties under Kafka's names.
 
 pub(crate) mod keys;
+mod librdkafka;
 
 use std::time::Duration;
 
+pub use self::librdkafka::javas_name;
 use crate::error::{Error, Kind, Result};
 use crate::suggestion;
 
 /// Kafka's longest duration: milliseconds in 32 bits.
 pub(crate) const MAX_DURATION: Duration = Duration::from_millis(0x7fff_ffff);
+
+/// Checks a property that is not among the `known` ones of a builder. It passes only if it changes nothing.
+pub(crate) fn check_other(key: &str, value: &str, known: &[&str]) -> Result<()> {
+    if boolean(key, value).is_ok_and(|is_on| librdkafka::is_always(key, is_on)) {
+        return Ok(());
+    }
+    if let Some(advice) = librdkafka::advice(key) {
+        return Err(Error::new(Kind::Config, format!("property {key} is not supported: {advice}")));
+    }
+    if let Some(builder) = keys::builder_of(javas_name(key)) {
+        return Err(Error::new(
+            Kind::Config,
+            format!("property {key} belongs to another builder: set it on {builder}"),
+        ));
+    }
+    Err(unknown_property(key, known))
+}
 
 /// Returns the error for an unknown property, with the most similar known name.
 pub(crate) fn unknown_property(key: &str, known: &[&str]) -> Error {
@@ -26,6 +45,16 @@ pub(crate) fn invalid_value(key: &str, value: &str, wanted: &str) -> Error {
 
 pub(crate) fn number<T: std::str::FromStr>(key: &str, value: &str) -> Result<T> {
     value.parse().map_err(|_| invalid_value(key, value, "a number"))
+}
+
+/// Reads a number of KiB, and returns it in bytes.
+pub(crate) fn kibibytes(key: &str, value: &str) -> Result<usize> {
+    Ok(number::<usize>(key, value)?.saturating_mul(1024))
+}
+
+/// Reads librdkafka's interval between refreshes, in which -1 and 0 mean never.
+pub(crate) fn refresh_interval(key: &str, value: &str) -> Result<Duration> {
+    if matches!(value, "-1" | "0") { Ok(MAX_DURATION) } else { milliseconds(key, value) }
 }
 
 pub(crate) fn milliseconds(key: &str, value: &str) -> Result<Duration> {

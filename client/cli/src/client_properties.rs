@@ -2,25 +2,12 @@
 
 use std::path::Path;
 
-use highwater_client::{Client, ConsumerBuilder, ProducerBuilder, suggestion};
+use highwater_client::{Client, ConsumerBuilder, ProducerBuilder, javas_name, suggestion};
 use highwater_text::properties::{self, Property};
 use highwater_text::providers::{self, Providers};
 
 use crate::failure::Failure;
 use crate::input;
-
-/// Names that only librdkafka has, with those of Java.
-const OF_LIBRDKAFKA: [(&str, &str); 9] = [
-    ("compression.codec", "compression.type"),
-    ("fetch.message.max.bytes", "max.partition.fetch.bytes"),
-    ("fetch.wait.max.ms", "fetch.max.wait.ms"),
-    ("max.in.flight", "max.in.flight.requests.per.connection"),
-    ("message.timeout.ms", "delivery.timeout.ms"),
-    ("metadata.broker.list", "bootstrap.servers"),
-    ("queue.buffering.max.ms", "linger.ms"),
-    ("request.required.acks", "acks"),
-    ("socket.timeout.ms", "request.timeout.ms"),
-];
 
 /// Java writes these as they are here, other clients with `schema.registry.` before them.
 const REGISTRY_LOGIN: [&str; 3] = ["basic.auth.credentials.source", "basic.auth.user.info", "bearer.auth.token"];
@@ -139,10 +126,6 @@ fn name_for_registry(key: &str) -> Option<&str> {
         Some(name) if name == "url" || name.starts_with("ssl.") && is_known(name) => Some(name),
         name => Some(name.unwrap_or(key)).filter(|name| REGISTRY_LOGIN.contains(name)),
     }
-}
-
-fn javas_name(key: &str) -> &str {
-    OF_LIBRDKAFKA.iter().find(|(name, _)| *name == key).map_or(key, |(_, javas)| *javas)
 }
 
 fn is_slip(key: &str, name: &str) -> bool {

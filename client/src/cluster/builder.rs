@@ -119,7 +119,7 @@ impl ClientBuilder {
         self
     }
 
-    /// Sets a property by Kafka's name.
+    /// Sets a property by its name in Java or librdkafka.
     ///
     /// ```no_run
     /// # use highwater_client::*;
@@ -128,7 +128,7 @@ impl ClientBuilder {
     /// # Ok(()) }
     /// ```
     pub fn set(mut self, key: &str, value: &str) -> Result<Self> {
-        match key {
+        match property::javas_name(key) {
             "allow.auto.create.topics" => self.creates_topics = property::boolean(key, value)?,
             "bootstrap.servers" => value.clone_into(&mut self.bootstrap),
             "client.id" => value.clone_into(&mut self.settings.client_id),
@@ -146,7 +146,7 @@ impl ClientBuilder {
                 Arc::make_mut(&mut self.settings.sasl).set(key, value)?;
             }
             _ if keys::CLIENT.contains(&key) => Arc::make_mut(&mut self.settings.tls).set(key, value)?,
-            _ => return Err(property::unknown_property(key, keys::CLIENT)),
+            _ => property::check_other(key, value, keys::CLIENT)?,
         }
         Ok(self)
     }

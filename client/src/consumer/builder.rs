@@ -217,9 +217,9 @@ impl ConsumerBuilder {
         keys::CONSUMER
     }
 
-    /// Sets a property by Kafka's name.
+    /// Sets a property by its name in Java or librdkafka.
     pub fn set(mut self, key: &str, value: &str) -> Result<Self> {
-        match key {
+        match property::javas_name(key) {
             "auto.commit.interval.ms" => {
                 self.commit_interval = property::milliseconds(key, value)?;
                 if let Commit::Auto(interval) = &mut self.settings.commit {
@@ -256,8 +256,12 @@ impl ConsumerBuilder {
                 self.settings.assignors = names.map(str::parse).collect::<Result<_>>()?;
             }
             "queued.max.bytes" => self.fetch.max_buffered_bytes = property::number(key, value)?,
+            "queued.max.messages.kbytes" => self.fetch.max_buffered_bytes = property::kibibytes(key, value)?,
+            "topic.metadata.refresh.interval.ms" => {
+                self.settings.metadata_max_age = property::refresh_interval(key, value)?
+            }
             "session.timeout.ms" => self.settings.session_timeout = property::milliseconds(key, value)?,
-            _ => return Err(property::unknown_property(key, keys::CONSUMER)),
+            _ => property::check_other(key, value, keys::CONSUMER)?,
         }
         Ok(self)
     }

@@ -207,7 +207,7 @@ impl ProducerBuilder {
         keys::PRODUCER
     }
 
-    /// Sets a property by Kafka's name.
+    /// Sets a property by its name in Java or librdkafka.
     ///
     /// ```no_run
     /// # use highwater_client::*;
@@ -216,7 +216,7 @@ impl ProducerBuilder {
     /// # Ok(()) }
     /// ```
     pub fn set(self, key: &str, value: &str) -> Result<Self> {
-        Ok(match key {
+        Ok(match property::javas_name(key) {
             "acks" => match value.to_ascii_lowercase().as_str() {
                 "0" => self.acks(Acks::None),
                 "1" => self.acks(Acks::Leader),
@@ -236,20 +236,29 @@ impl ProducerBuilder {
                 };
                 self.compression(codec)
             }
+            "compression.level" if value == "-1" => self,
+            "compression.level" => self.compression_level(property::number(key, value)?),
+            // In librdkafka, 0 means no limit.
+            "delivery.timeout.ms" if value == "0" => self.delivery_timeout(property::MAX_DURATION),
             "delivery.timeout.ms" => self.delivery_timeout(property::milliseconds(key, value)?),
             "enable.idempotence" => self.idempotent(property::boolean(key, value)?),
             "linger.ms" => self.linger(property::milliseconds(key, value)?),
             "max.block.ms" => self.max_block(property::milliseconds(key, value)?),
             "max.in.flight.requests.per.connection" => self.max_in_flight(property::number(key, value)?),
-            "max.request.size" => self.max_request_bytes(property::number(key, value)?),
+            "max.request.size" | "message.max.bytes" => self.max_request_bytes(property::number(key, value)?),
             "metadata.max.age.ms" => self.metadata_max_age(property::milliseconds(key, value)?),
             "partitioner" => self.partitioner(value.parse()?),
+            "queue.buffering.max.kbytes" => self.max_buffered_bytes(property::kibibytes(key, value)?),
+            "topic.metadata.refresh.interval.ms" => self.metadata_max_age(property::refresh_interval(key, value)?),
             "retry.backoff.ms" => {
                 let mut builder = self;
                 builder.batch_settings.retry_backoff = property::milliseconds(key, value)?;
                 builder
             }
-            _ => return Err(property::unknown_property(key, keys::PRODUCER)),
+            _ => {
+                property::check_other(key, value, keys::PRODUCER)?;
+                self
+            }
         })
     }
 

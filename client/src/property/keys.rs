@@ -78,3 +78,19 @@ pub(crate) const SHARE_CONSUMER: &[&str] = &[
     "max.poll.interval.ms",
     "share.acquire.mode",
 ];
+
+/// Returns the call that creates the builder for a property.
+pub(super) fn builder_of(key: &str) -> Option<&'static str> {
+    match key {
+        "compression.level" | "message.max.bytes" | "queue.buffering.max.kbytes" => Some("`client.producer()`"),
+        "queued.max.messages.kbytes" => Some("`client.consumer()`"),
+        "metadata.max.age.ms" | "topic.metadata.refresh.interval.ms" => {
+            Some("`client.producer()` or `client.consumer()`")
+        }
+        _ if CLIENT.contains(&key) => Some("`Client::builder`"),
+        _ if PRODUCER.contains(&key) => Some("`client.producer()`"),
+        _ if CONSUMER.contains(&key) => Some("`client.consumer()`"),
+        _ if SHARE_CONSUMER.contains(&key) => Some("`client.share_consumer`"),
+        _ => None,
+    }
+}

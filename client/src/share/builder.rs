@@ -94,10 +94,10 @@ impl ShareConsumerBuilder {
         keys::SHARE_CONSUMER
     }
 
-    /// Sets a property by Kafka's name.
+    /// Sets a property by its name in Java or librdkafka.
     pub fn set(mut self, key: &str, value: &str) -> Result<Self> {
         let settings = &mut self.settings;
-        match key {
+        match property::javas_name(key) {
             "client.rack" => settings.rack = Some(value.to_owned()).filter(|rack| !rack.is_empty()),
             "fetch.max.bytes" => settings.max_bytes = property::number(key, value)?,
             "fetch.max.wait.ms" => settings.fetch_wait = property::milliseconds(key, value)?,
@@ -110,7 +110,7 @@ impl ShareConsumerBuilder {
                     _ => return Err(property::invalid_value(key, value, "batch_optimized or record_limit")),
                 }
             }
-            _ => return Err(property::unknown_property(key, keys::SHARE_CONSUMER)),
+            _ => property::check_other(key, value, keys::SHARE_CONSUMER)?,
         }
         Ok(self)
     }

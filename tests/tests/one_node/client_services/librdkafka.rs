@@ -31,3 +31,27 @@ async fn ten_thousand_keys_get_the_partitions_of_librdkafka() {
         assert_eq!(crc32fast::hash(&partitions), checksum, "{name}");
     }
 }
+
+/// These names were unknown, and the most similar ones that the errors suggested meant something else.
+#[tokio::test]
+async fn properties_of_librdkafka_take_effect_or_name_ours() -> highwater_client::Result<()> {
+    let stand = Stand::new().await;
+    let producer = stand.client.producer().set("message.timeout.ms", "0")?.set("queue.buffering.max.kbytes", "1")?;
+    let producer = producer.set("request.required.acks", "0")?.build();
+    assert_eq!(producer.send(stand.record()).await?.offset, -1);
+    let error = producer.send(stand.record().value(vec![0; 2000])).await.expect_err("is too large");
+    assert!(error.to_string().contains("allows 1024"), "{error}");
+
+    let consumer = stand.client.consumer().set("enable.partition.eof", "false")?.set("fetch.wait.max.ms", "10")?;
+    for (key, value, ours) in [
+        ("enable.partition.eof", "true", "Consumer::lag"),
+        ("queued.min.messages", "1000", "queued.max.bytes"),
+        ("retries", "3", "delivery.timeout.ms"),
+        ("metadata.broker.list", "localhost", "Client::builder"),
+        ("queue.buffering.max.ms", "5", "client.producer()"),
+    ] {
+        let error = consumer.clone().set(key, value).expect_err(key).to_string();
+        assert!(error.contains(key) && error.contains(ours), "{error}");
+    }
+    Ok(())
+}
