@@ -32,8 +32,6 @@ const OPEN: i32 = 0;
 const END: i32 = -1;
 /// The first version with renewals.
 const RENEW_VERSION: i16 = 2;
-/// A broker names this setting if the group may not renew locks. They then last as long as before.
-const RENEW_SETTING: &str = "share.renew.acknowledge.enable";
 /// How late a response may be before the other leaders get its part of the limit.
 const OVERDUE: Duration = Duration::from_secs(2);
 /// The shortest time from one fetch without records to the next. Apache Kafka does not wait while it loads a queue.
@@ -284,11 +282,21 @@ impl ShareSession {
                 Some(data) => (data.acknowledge_error_code, data.acknowledge_error_message.as_deref()),
                 None => (ErrorCode::InvalidRecordState.number(), Some("the response lacks the partition")),
             };
-            for (offset, _) in acknowledgements.iter().filter(|(_, (_, kind))| *kind == AcknowledgeType::Renew) {
-                if code == 0 {
-                    self.locks.entry((partition, *offset)).and_modify(|lock| lock.end = answer.lock_end());
-                } else if !message.is_some_and(|message| message.contains(RENEW_SETTING)) {
-                    self.forget_lock(partition, *offset);
+            let has_renewals = acknowledgements.values().any(|(_, kind)| *kind == AcknowledgeType::Renew);
+            let are_renewals_forbidden = has_renewals && forbids_renewals(code, message);
+            for (offset, (last, kind)) in acknowledgements {
+                match kind {
+                    AcknowledgeType::Renew if code == 0 => {
+                        self.locks.entry((partition, offset)).and_modify(|lock| lock.end = answer.lock_end());
+                    }
+                    // The lock lasts as long as before.
+                    AcknowledgeType::Renew if are_renewals_forbidden => {}
+                    AcknowledgeType::Renew => self.forget_lock(partition, offset),
+                    // The broker has rejected the others of the partition only because of the renewal.
+                    _ if are_renewals_forbidden => {
+                        self.unsent.entry(partition).or_default().insert(offset, (last, kind));
+                    }
+                    _ => {}
                 }
             }
             results.push((partition, code, message));
@@ -348,6 +356,12 @@ impl Answer {
     pub(super) fn lock_end(&self) -> Instant {
         self.arrived_at + Duration::from_millis(self.response.acquisition_lock_timeout_ms.unsigned_abs().into())
     }
+}
+
+/// Returns whether an error says that the group may not renew locks. A lost lock has the same code, but neither
+/// Highwater nor Apache Kafka speaks of renewing then.
+fn forbids_renewals(code: i16, message: Option<&str>) -> bool {
+    code == ErrorCode::InvalidRecordState.number() && message.is_some_and(|text| text.to_lowercase().contains("renew"))
 }
 
 fn as_fetch_response(response: ShareAcknowledgeResponse) -> ShareFetchResponse {

@@ -114,6 +114,25 @@ async fn a_queue_worker_keeps_the_lock_of_a_long_call() {
     worker.stop_during(long).await;
 }
 
+/// On Apache Kafka, the lock counted as lost. On both brokers, the records that were accepted beside it came again.
+#[tokio::test]
+async fn a_forbidden_renewal_costs_neither_its_lock_nor_other_acknowledgements() {
+    let stand = Stand::with_partitions(1).await;
+    stand.set("share.renew.acknowledge.enable", "false").await;
+    stand.write(vec![stand.record(); 3]).await;
+    let mut consumer = stand.queue().build().await.expect("joins");
+    let done = in_time(consumer.poll(1, Duration::MAX)).await.expect("reads").remove(0);
+    let slow = in_time(consumer.poll(1, Duration::MAX)).await.expect("reads").remove(0);
+    consumer.accept(&done);
+    consumer.renew(&slow);
+    consumer.commit_checked().await.expect_err("may not renew");
+    consumer.accept(&slow);
+    consumer.close().await.expect("still has the lock");
+
+    let mut next = stand.queue().build().await.expect("joins");
+    assert_eq!(in_time(next.poll(3, Duration::MAX)).await.expect("reads")[0].record.offset, 2);
+}
+
 #[tokio::test]
 async fn a_group_worker_keeps_the_order_of_keys_and_commits_only_what_is_done() {
     let stand = Stand::new().await;
