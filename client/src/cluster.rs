@@ -2,6 +2,7 @@
 
 mod builder;
 mod needs;
+mod silence;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -28,8 +29,8 @@ use crate::error::{Error, Kind, Result, check_code, no_partition};
 use crate::hooks::HookList;
 use crate::property::keys;
 
-/// How long a new client waits for further brokers once one has answered.
-const SILENT_BROKER: Duration = Duration::from_secs(1);
+/// How long the client waits for a broker before it also turns to the others.
+pub(crate) const SILENT_BROKER: Duration = Duration::from_secs(1);
 /// How long it then asks a silent broker after the others. Not longer: the others may have lost the cluster.
 const ASK_LAST: Duration = Duration::from_secs(10);
 /// How many brokers must deny that a partition exists. More than one, because a broker may be behind the others.
@@ -166,7 +167,7 @@ struct ClientState {
     connections: Mutex<HashMap<i32, Arc<Connection>>>,
     /// When a broker last sent the client back to its bootstrap addresses. Older connections are not used again.
     rebootstrapped_at: Mutex<Option<Instant>>,
-    /// Brokers that were silent when the client started, and until when to ask them last.
+    /// Brokers that were silent, and until when to ask them last.
     silent: Mutex<HashMap<i32, Instant>>,
     /// For each broker, locked while a connection is opened, so that it gets only one.
     connecting: Mutex<HashMap<i32, Arc<tokio::sync::Mutex<()>>>>,
@@ -479,16 +480,10 @@ impl Client {
     /// Like [`Client::call_any`], for a request whose fields depend on the version.
     pub(crate) async fn call_any_versioned<R: Request>(&self, request: impl Fn(i16) -> R) -> Result<R::Response> {
         let mut failures = Vec::new();
-        for id in self.brokers_round_robin() {
-            let result = match self.connection(id).await {
-                Ok(connection) => connection.call_versioned(&request).await,
-                Err(error) => Err(error),
-            };
-            match result {
-                Err(error) if error.is_unanswered() => failures.push(error.to_string()),
-                result => return result,
-            }
+        if let Some(answer) = self.call_known_brokers(&request, &mut failures).await {
+            return answer;
         }
+
         let mut left = self.shared.bootstrap.iter();
         let mut connecting = JoinSet::new();
         while left.len() > 0 || !connecting.is_empty() {

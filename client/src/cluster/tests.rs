@@ -99,6 +99,25 @@ async fn a_broker_can_send_the_client_back_to_its_bootstrap_addresses() {
     assert!(!client.is_current(&own), "consumers and groups connect again, too");
 }
 
+/// Each third lookup of a leader waited 30 s for the frozen node itself.
+#[tokio::test]
+async fn a_silent_broker_does_not_hold_up_a_request_that_another_can_answer() {
+    let address = start_broker(&[1], &[], |_| None).await.to_string();
+    let builder = Client::builder(address).connect_timeout(Duration::MAX).request_timeout(Duration::MAX);
+    let client = builder.connect().await.expect("connects");
+    let listener = tokio::net::TcpListener::bind((std::net::Ipv4Addr::LOCALHOST, 0)).await.expect("a port");
+    let port = listener.local_addr().expect("an address").port().into();
+    client.shared.metadata.lock().brokers.push(Broker { id: 2, host: "127.0.0.1".to_owned(), port, rack: None });
+
+    let request = MetadataRequest::default();
+    for _ in 0..2 {
+        tokio::time::timeout(Duration::from_secs(20), client.call_any(&request))
+            .await
+            .expect("in time")
+            .expect("answers");
+    }
+}
+
 /// Collects log messages of level INFO and above.
 struct Log(Arc<Mutex<Vec<String>>>);
 
