@@ -169,6 +169,8 @@ struct ClientState {
     rebootstrapped_at: Mutex<Option<Instant>>,
     /// Brokers that were silent, and until when to ask them last.
     silent: Mutex<HashMap<i32, Instant>>,
+    /// When each topic was last looked up because of a silent leader.
+    leader_lookups: Mutex<HashMap<String, Instant>>,
     /// For each broker, locked while a connection is opened, so that it gets only one.
     connecting: Mutex<HashMap<i32, Arc<tokio::sync::Mutex<()>>>>,
     /// Addresses that were unreachable at the last attempt, so that the loss of a broker is logged once.
@@ -315,6 +317,12 @@ impl Client {
     /// Returns the id of a topic from the last metadata; nil if it is not known.
     pub(crate) fn cached_topic_id(&self, topic: &str) -> Uuid {
         self.shared.metadata.lock().topics.get(topic).map(|topic| topic.id).unwrap_or_default()
+    }
+
+    /// Returns the name of a topic from the last metadata.
+    pub(crate) fn cached_topic_name(&self, id: Uuid) -> Option<String> {
+        let metadata = self.shared.metadata.lock();
+        metadata.topics.values().find(|topic| topic.id == id).map(|topic| topic.name.clone())
     }
 
     pub(crate) fn creates_topics(&self) -> bool {

@@ -268,7 +268,12 @@ impl Connection {
 
     /// Returns whether the connection accepts no more requests.
     pub(crate) fn is_closed(&self) -> bool {
-        self.outgoing.is_closed()
+        self.outgoing.is_closed() || *self.close.borrow()
+    }
+
+    /// Closes the connection, which fails its unanswered requests.
+    pub(crate) fn close(&self) {
+        self.close.send_replace(true);
     }
 
     /// Returns the highest version of a request that both sides support.

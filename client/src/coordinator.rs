@@ -9,9 +9,9 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::{FindCoordinatorRequest, Request};
 use parking_lot::Mutex;
 
-use crate::cluster::{Broker, Client, Needs};
+use crate::cluster::{Broker, Client, Needs, SILENT_BROKER};
 use crate::connection::Connection;
-use crate::error::{Error, Result, check_code};
+use crate::error::{Error, Kind, Result, check_code};
 
 /// What a coordinator is responsible for. The numbers are those of FindCoordinator.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -32,7 +32,8 @@ pub(crate) struct Coordinator {
     client: Client,
     key_type: KeyType,
     key: String,
-    connection: Mutex<Option<Arc<Connection>>>,
+    /// With the id of its broker.
+    connection: Mutex<Option<(i32, Arc<Connection>)>>,
 }
 
 impl Coordinator {
@@ -60,9 +61,10 @@ impl Coordinator {
         within: Option<Duration>,
         code: impl Fn(&R::Response) -> Option<i16>,
     ) -> Result<R::Response> {
-        let connection = self.connection().await?;
+        let (broker, connection) = self.connection().await?;
         let version = connection.version(R::KEY)?.min(highest);
-        let response = connection.send_with_timeout(&request(version), version, within)?.await;
+        let response = connection.send_with_timeout(&request(version), version, within)?;
+        let response = self.unless_replaced(broker, response).await;
         let code = response.as_ref().ok().and_then(code).map_or(ErrorCode::None, ErrorCode::from_number);
         let has_moved_away = matches!(code, ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable);
         if response.is_err() || has_moved_away {
@@ -83,16 +85,43 @@ impl Coordinator {
         self.connection.lock().take();
     }
 
-    async fn connection(&self) -> Result<Arc<Connection>> {
-        if let Some(open) = self.connection.lock().as_ref().filter(|connection| self.client.is_current(connection)) {
-            return Ok(Arc::clone(open));
+    /// Waits for a coordinator's response. Fails if that is late, and the cluster names another coordinator.
+    async fn unless_replaced<T>(&self, broker: i32, response: impl Future<Output = Result<T>>) -> Result<T> {
+        tokio::select! {
+            biased;
+            response = response => response,
+            error = self.wait_for_successor(broker) => Err(error),
+        }
+    }
+
+    async fn wait_for_successor(&self, silent: i32) -> Error {
+        let Self { client, key_type, key, .. } = self;
+        loop {
+            tokio::time::sleep(SILENT_BROKER).await;
+            client.note_silence(silent);
+            // In a box, so that the future of each request stays small.
+            if let Ok(Broker { id, .. }) = Box::pin(client.coordinator(*key_type, key)).await
+                && id != silent
+            {
+                let message =
+                    format!("broker {silent} does not respond, and broker {id} now coordinates {key_type} {key}");
+                return Error::new(Kind::TimedOut, message);
+            }
+        }
+    }
+
+    async fn connection(&self) -> Result<(i32, Arc<Connection>)> {
+        if let Some(open) = self.connection.lock().as_ref().filter(|(_, connection)| self.client.is_current(connection))
+        {
+            return Ok(open.clone());
         }
         let found = self.client.coordinator(self.key_type, &self.key).await;
         let needed = if self.key_type == KeyType::Group { Operation::Read } else { Operation::Write };
         let broker = found.map_err(|error| error.needing(needed))?;
-        let opened = Arc::new(self.client.new_connection_to(&broker).await?);
-        *self.connection.lock() = Some(Arc::clone(&opened));
-        Ok(opened)
+        let opening = Box::pin(self.client.new_connection_to(&broker));
+        let opened = Arc::new(self.unless_replaced(broker.id, opening).await?);
+        *self.connection.lock() = Some((broker.id, Arc::clone(&opened)));
+        Ok((broker.id, opened))
     }
 }
 

@@ -201,7 +201,9 @@ impl Admin {
             topics,
             timeout_ms: TIMEOUT_MS,
         };
-        let response = self.client.call(leader, &request).await?;
+        let call = Box::pin(self.client.call(leader, &request));
+        let response =
+            self.client.unless_leader_changes(leader, Duration::ZERO, || partitions_of(lookups), call).await?;
 
         for topic in response.topics {
             for answer in topic.partitions {
@@ -244,6 +246,14 @@ impl Admin {
         }
         Ok(listed.into_iter().map(|listed| listed.offset).collect())
     }
+}
+
+fn partitions_of(lookups: &OffsetLookups) -> Vec<(String, i32)> {
+    let mut all = Vec::new();
+    for (topic, partitions) in lookups {
+        all.extend(partitions.keys().map(|partition| (topic.clone(), *partition)));
+    }
+    all
 }
 
 fn set_result(results: &mut [Result<ListedOffset>], slot: usize, result: Result<ListedOffset>) {

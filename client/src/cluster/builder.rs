@@ -256,6 +256,7 @@ impl ClientBuilder {
                 connections: Mutex::default(),
                 rebootstrapped_at: Mutex::default(),
                 silent: Mutex::default(),
+                leader_lookups: Mutex::default(),
                 connecting: Mutex::default(),
                 unreachable: Mutex::default(),
                 creates_topics: self.creates_topics,

@@ -7,12 +7,76 @@ use std::task::Poll;
 use std::time::Duration;
 
 use highwater_protocol::message::Request;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::{ASK_LAST, Client, SILENT_BROKER};
-use crate::error::Result;
+use crate::error::{Error, Kind, Result};
+
+/// How often the leaders of a topic are looked up while one of them is silent.
+const LOOKUP_INTERVAL: Duration = Duration::from_millis(500);
 
 impl Client {
+    /// Waits for the response of a leader, which may hold it back for `wait`. Once it is overdue, other brokers are
+    /// asked who leads the request's `partitions`, and the wait fails when one of them has a new leader.
+    ///
+    /// After that failure the request is still unanswered, so later ones on its connection would wait behind it.
+    pub(crate) async fn unless_leader_changes<T>(
+        &self,
+        leader: i32,
+        wait: Duration,
+        partitions: impl FnOnce() -> Vec<(String, i32)>,
+        response: impl Future<Output = Result<T>>,
+    ) -> Result<T> {
+        let change = async {
+            sleep(wait.saturating_add(SILENT_BROKER)).await;
+            // In a box, so that the future of each request stays small.
+            Box::pin(self.wait_for_new_leader(leader, partitions())).await
+        };
+        tokio::select! {
+            biased;
+            response = response => response,
+            error = change => Err(error),
+        }
+    }
+
+    async fn wait_for_new_leader(&self, silent: i32, partitions: Vec<(String, i32)>) -> Error {
+        loop {
+            self.note_silence(silent);
+            let topics = self.take_due_lookups(&partitions);
+            if !topics.is_empty()
+                && let Err(error) = self.refresh_metadata(Some(&topics), false).await
+            {
+                tracing::debug!(%error, "failed to refresh the metadata");
+            }
+
+            for (topic, partition) in &partitions {
+                if let Some((leader, _)) = self.leader(topic, *partition)
+                    && leader != silent
+                {
+                    let message =
+                        format!("broker {silent} does not respond, and broker {leader} now leads {topic}-{partition}");
+                    return Error::new(Kind::TimedOut, message);
+                }
+            }
+            sleep(LOOKUP_INTERVAL).await;
+        }
+    }
+
+    /// Returns the topics that no other overdue request has just looked up.
+    fn take_due_lookups<'a>(&self, partitions: &'a [(String, i32)]) -> Vec<&'a str> {
+        let mut lookups = self.shared.leader_lookups.lock();
+        lookups.retain(|_, started| started.elapsed() < LOOKUP_INTERVAL);
+
+        let mut topics = Vec::new();
+        for (topic, _) in partitions {
+            if !lookups.contains_key(topic) {
+                lookups.insert(topic.clone(), Instant::now());
+                topics.push(topic.as_str());
+            }
+        }
+        topics
+    }
+
     /// Makes requests that any broker can handle go to the others first.
     pub(crate) fn note_silence(&self, broker: i32) {
         self.shared.silent.lock().insert(broker, Instant::now() + ASK_LAST);

@@ -245,17 +245,21 @@ impl Fetcher {
         let isolation = self.isolation;
         let open = self.connections.remove(&leader).filter(|connection| client.is_current(connection));
         self.tasks.spawn(async move {
-            let connection = match open {
-                Some(open) => Ok(open),
-                None => client.new_connection(leader).await,
+            let exchange = async {
+                let connection = match open {
+                    Some(open) => open,
+                    None => client.new_connection(leader).await?,
+                };
+                let response = send_fetch(&client, &connection, &requested, &fetch, isolation).await?;
+                Ok((Box::new(connection), response))
             };
-            match connection {
-                Ok(connection) => {
-                    let response = send_fetch(&client, &connection, &requested, &fetch, isolation).await;
-                    FetcherEvent::Fetched { leader, connection: Some(Box::new(connection)), requested, response }
-                }
-                Err(error) => FetcherEvent::Fetched { leader, connection: None, requested, response: Err(error) },
-            }
+            let partitions = || requested.iter().map(|part| (part.topic.to_string(), part.partition)).collect();
+            let (connection, response) =
+                match client.unless_leader_changes(leader, fetch.max_wait, partitions, Box::pin(exchange)).await {
+                    Ok((connection, response)) => (Some(connection), Ok(response)),
+                    Err(error) => (None, Err(error)),
+                };
+            FetcherEvent::Fetched { leader, connection, requested, response }
         });
     }
 

@@ -33,6 +33,7 @@ use super::encoder::Contents;
 use super::losses::Losses;
 use super::partitioner::{Partitioner, Sticky};
 use crate::buffers::Buffers;
+use crate::cluster::SILENT_BROKER;
 use crate::error::{Error, Kind, Result, no_partition};
 use crate::record::RecordRef;
 
@@ -122,6 +123,8 @@ struct PartitionQueue {
     retry_at: Option<Instant>,
     /// Why the last attempt to send failed before a request was written.
     obstacle: Option<Error>,
+    /// A batch has failed while it waited to be sent, and the leader was not looked up since.
+    has_expired: bool,
     /// The size of the newest batch. The next one begins with a buffer of this size.
     batch_bytes: usize,
 }
@@ -287,6 +290,19 @@ impl Accumulator {
     /// Returns the topics that this producer has written to.
     pub(crate) fn topics(&self) -> impl Iterator<Item = String> {
         self.queues.0.keys().cloned()
+    }
+
+    /// Returns the topics with a batch that is overdue, or that has expired since the last call.
+    pub(crate) fn take_late_topics(&mut self, now: Instant) -> Vec<String> {
+        let usual_time = self.settings.linger + SILENT_BROKER;
+        let mut topics = Vec::new();
+        for ((topic, _), queue) in self.queues.iter_mut() {
+            let has_expired = std::mem::take(&mut queue.has_expired);
+            if has_expired || queue.batches.front().is_some_and(|batch| batch.created + usual_time <= now) {
+                topics.push(topic.clone());
+            }
+        }
+        topics
     }
 
     /// Returns whether a partition waits for a producer id.
@@ -491,6 +507,7 @@ impl Accumulator {
                 let error = error(target, cause(batch, obstacle)).with_possibly_written(batch.possibly_written);
                 batch.finish(target, Outcome::Failed(error), &mut self.ledger);
                 queue.has_gap |= batch.sequence.is_some();
+                queue.has_expired = true;
                 changed.push(target.clone());
             }
         }

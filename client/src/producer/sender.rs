@@ -23,7 +23,7 @@ use super::accumulator::{Accumulator, BatchSettings, Outcome, OutgoingBatch, Par
 use super::request::{LinkedProduceRequest, TOPIC_ID_VERSION, TopicBatches};
 use super::session::Session;
 use crate::buffers::Buffers;
-use crate::cluster::{Broker, Client, Needs, RETRY_BACKOFF};
+use crate::cluster::{Broker, Client, Needs, RETRY_BACKOFF, SILENT_BROKER};
 use crate::connection::{Connection, decode};
 use crate::error::{Error, Kind, Result, check_code};
 
@@ -110,6 +110,27 @@ impl SealedBatch {
     }
 }
 
+/// The batches of one request, and where they went.
+struct SentBatches {
+    client: Client,
+    connection: Arc<Connection>,
+    leader: i32,
+    ids: Vec<(PartitionId, u64)>,
+}
+
+impl SentBatches {
+    /// Waits for the end of the request, unless the leader is silent and gets replaced.
+    async fn wait_for<T>(&self, end: impl Future<Output = Result<T>>) -> Result<T> {
+        let partitions = || self.ids.iter().map(|(partition, _)| partition.clone()).collect();
+        let result = self.client.unless_leader_changes(self.leader, Duration::ZERO, partitions, end).await;
+        if result.as_ref().is_err_and(Error::is_unanswered) {
+            // A batch is sent again only after those behind it have ended.
+            self.connection.close();
+        }
+        result
+    }
+}
+
 pub(crate) struct Sender {
     pub(crate) client: Client,
     pub(crate) shared: Arc<ProducerShared>,
@@ -131,6 +152,8 @@ pub(crate) struct Sender {
     id_retry_at: Option<Instant>,
     /// When to look for added partitions.
     next_refresh: Instant,
+    /// When to look for batches that are late.
+    next_check: Instant,
 }
 
 impl Sender {
@@ -145,6 +168,7 @@ impl Sender {
             batch_settings,
             buffers: Buffers::default(),
             next_refresh: Instant::now() + requests.metadata_max_age,
+            next_check: Instant::now() + SILENT_BROKER,
             client,
             shared,
             requests,
@@ -168,7 +192,7 @@ impl Sender {
             let has_ended = self.send_ready(now);
             let (deadline, finished) = {
                 let mut accumulator = self.shared.accumulator.lock();
-                // This loop runs at least once a second, or a batch waits.
+                // This loop runs at least once a second.
                 accumulator.buffers.expire(now);
                 (accumulator.deadline(now), accumulator.take_finished())
             };
@@ -178,8 +202,7 @@ impl Sender {
                 break;
             }
             // Wake up after the shortest pause between retries.
-            let deadline =
-                deadline.unwrap_or(now + Duration::from_secs(1)).min(self.next_try(now)).min(self.next_refresh);
+            let deadline = deadline.unwrap_or(self.next_check).min(self.next_try(now)).min(self.next_refresh);
             tokio::select! {
                 () = self.shared.wake.notified() => {}
                 Some(done) = self.tasks.join_next() => {
@@ -197,7 +220,7 @@ impl Sender {
 
     fn next_try(&self, now: Instant) -> Instant {
         let is_idle = self.connect_failures.is_empty() && self.stale_topics.is_empty() && self.id_retry_at.is_none();
-        if is_idle { now + Duration::from_secs(3600) } else { now + RETRY_BACKOFF }
+        if is_idle { self.next_check } else { now + RETRY_BACKOFF }
     }
 
     /// Sends everything that is ready. Returns whether the producer is closed and finished.
@@ -214,6 +237,11 @@ impl Sender {
             if self.next_refresh <= now {
                 self.next_refresh = now + self.requests.metadata_max_age;
                 self.stale_topics.extend(accumulator.topics());
+            }
+            if self.next_check <= now {
+                self.next_check = now + SILENT_BROKER;
+                // Batches also wait without a request of their own: for a connection, or behind other partitions.
+                self.stale_topics.extend(accumulator.take_late_topics(now));
             }
             (accumulator.ready(now), accumulator.wants_identity())
         };
@@ -296,7 +324,7 @@ impl Sender {
     }
 
     /// Sends batches in one request. Returns whether the connection accepts more.
-    fn send(&mut self, leader: i32, connection: &Connection, batches: Vec<SealedBatch>) -> bool {
+    fn send(&mut self, leader: i32, connection: &Arc<Connection>, batches: Vec<SealedBatch>) -> bool {
         if let Err(error) = self.start_request(leader, connection, &batches) {
             let failed = Outcome::Unwritten(error);
             self.handle_outcomes(leader, batches.iter().map(|batch| (batch.id(), failed.clone())).collect());
@@ -309,7 +337,7 @@ impl Sender {
     }
 
     /// Queues a request on the connection, and starts a task that waits for its outcome.
-    fn start_request(&mut self, leader: i32, connection: &Connection, batches: &[SealedBatch]) -> Result<()> {
+    fn start_request(&mut self, leader: i32, connection: &Arc<Connection>, batches: &[SealedBatch]) -> Result<()> {
         let version = connection.version(ApiKey::Produce)?;
         let session = self.session.as_deref();
         let version = session.map_or(version, |session| version.min(session.protocol.produce));
@@ -320,11 +348,16 @@ impl Sender {
             topics: by_topic(&self.client, batches, version),
         };
         let frame = |correlation_id, client_id: &str| request.frame(correlation_id, client_id, version);
-        let sent = batches.iter().map(SealedBatch::id);
+        let sent = SentBatches {
+            client: self.client.clone(),
+            connection: Arc::clone(connection),
+            leader,
+            ids: batches.iter().map(SealedBatch::id).collect(),
+        };
 
         if self.requests.acks == 0 {
             let written = connection.send_without_response(ApiKey::Produce, &frame)?;
-            self.tasks.spawn(wait_until_written(leader, sent.collect(), written));
+            self.tasks.spawn(wait_until_written(sent, written));
             return Ok(());
         }
 
@@ -337,7 +370,7 @@ impl Sender {
             throttle.note(ApiKey::Produce, version, response.throttle_time_ms);
             Ok(response)
         };
-        self.tasks.spawn(wait_for_response(leader, sent.collect(), ids, response));
+        self.tasks.spawn(wait_for_response(sent, ids, response));
         Ok(())
     }
 
@@ -526,13 +559,14 @@ fn topic_error(client: &Client, (name, code): (String, ErrorCode)) -> (String, E
 }
 
 async fn wait_for_response(
-    leader: i32,
-    sent: Vec<(PartitionId, u64)>,
+    batches: SentBatches,
     ids: HashMap<String, Uuid>,
     response: impl Future<Output = Result<ProduceResponse>>,
 ) -> SenderEvent {
+    let response = batches.wait_for(response).await;
+    let SentBatches { leader, ids: sent, .. } = batches;
     let mut named = NamedLeaders::default();
-    let response = match response.await {
+    let response = match response {
         Ok(response) => response,
         Err(error) => {
             let outcomes = vec![Outcome::Failed(error); sent.len()];
@@ -557,12 +591,10 @@ async fn wait_for_response(
 }
 
 /// Waits until a request with `acks=0` is written to the socket, which counts as its acknowledgement.
-async fn wait_until_written(
-    leader: i32,
-    sent: Vec<(PartitionId, u64)>,
-    written: impl Future<Output = Result<()>>,
-) -> SenderEvent {
-    let outcome = match written.await {
+async fn wait_until_written(batches: SentBatches, written: impl Future<Output = Result<()>>) -> SenderEvent {
+    let written = batches.wait_for(written).await;
+    let SentBatches { leader, ids: sent, .. } = batches;
+    let outcome = match written {
         Ok(()) => Outcome::Written { base_offset: -1, log_append_time: -1 },
         Err(error) => Outcome::Failed(error),
     };

@@ -76,6 +76,10 @@ struct InFlightRequest {
 pub(super) struct ShareRequest {
     connection: Option<Arc<Connection>>,
     body: Body,
+    /// Those of the session.
+    partitions: Vec<SharePartition>,
+    /// How long the broker may hold back the response.
+    wait: Duration,
 }
 
 enum Body {
@@ -213,7 +217,7 @@ impl ShareSession {
 
         self.partitions = wanted;
         self.in_flight = Some(InFlightRequest { acknowledgements, records, sent_at: now, wait });
-        ShareRequest { connection: self.connection.clone(), body: Body::Fetch(request) }
+        self.request(Body::Fetch(request), wait)
     }
 
     /// Returns a request with the unsent acknowledgements, if there are some and it can be sent.
@@ -253,7 +257,12 @@ impl ShareSession {
 
         self.in_flight =
             Some(InFlightRequest { acknowledgements, records: 0, sent_at: Instant::now(), wait: Duration::ZERO });
-        ShareRequest { connection: self.connection.clone(), body: Body::Acknowledge(request) }
+        self.request(Body::Acknowledge(request), Duration::ZERO)
+    }
+
+    fn request(&self, body: Body, wait: Duration) -> ShareRequest {
+        let partitions = self.partitions.iter().copied().collect();
+        ShareRequest { connection: self.connection.clone(), body, partitions, wait }
     }
 
     fn has_renewals(&self) -> bool {
@@ -329,15 +338,20 @@ impl ShareSession {
 }
 
 impl ShareRequest {
-    pub(super) async fn send(self, client: &Client, node: i32) -> Result<Answer> {
+    pub(super) async fn send(mut self, client: &Client, node: i32) -> Result<Answer> {
+        let by_id = std::mem::take(&mut self.partitions).into_iter();
+        let by_name = || by_id.filter_map(|(id, partition)| Some((client.cached_topic_name(id)?, partition))).collect();
+        client.unless_leader_changes(node, self.wait, by_name, Box::pin(self.exchange(client, node))).await
+    }
+
+    async fn exchange(self, client: &Client, node: i32) -> Result<Answer> {
         let connection = match self.connection {
             Some(connection) => connection,
             None => Arc::new(client.new_connection(node).await?),
         };
         let response = match self.body {
             Body::Fetch(request) => {
-                let wait = Duration::from_millis(request.max_wait_ms.unsigned_abs().into());
-                let within = Some(wait + client.settings().request_timeout);
+                let within = Some(self.wait + client.settings().request_timeout);
                 connection.send_with_timeout(&request, connection.version(ApiKey::ShareFetch)?, within)?.await?
             }
             Body::Acknowledge(request) => {

@@ -3,6 +3,7 @@
 mod bad_links;
 mod cluster;
 mod everything;
+mod frozen_node;
 mod http_in_a_cluster;
 mod http_workers;
 mod joining;
