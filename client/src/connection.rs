@@ -371,8 +371,15 @@ impl Connection {
     ) -> Result<impl Future<Output = Result<()>> + Send + use<>> {
         let (tell, written) = oneshot::channel();
         let sent = self.queue(key, frame, |_| Completion::Written(tell))?;
+        let within = self.settings.request_timeout;
         Ok(async move {
-            let written = written.await.map_err(|_| disconnected(&sent.address, "closed"));
+            let written = match timeout(within, written).await {
+                Ok(written) => written.map_err(|_| disconnected(&sent.address, "closed")),
+                Err(_) => {
+                    let message = format!("{} did not read {} within {within:?}", sent.address, key.name());
+                    Err(Error::new(Kind::TimedOut, message))
+                }
+            };
             sent.report(written.as_ref().map(|()| 0));
             written
         })

@@ -154,3 +154,19 @@ async fn the_error_for_a_large_record_names_the_setting_that_limits_it() {
     let error = producer.send(Record::new(TOPIC).value(vec![7; 20_000])).await.expect_err("is too large");
     assert!(error.to_string().contains("buffer.memory allows 10000:"), "{error}");
 }
+
+/// With a full socket, a record with `acks=0` waited for ever, and so did `flush`.
+#[tokio::test]
+async fn a_record_without_acknowledgement_fails_if_the_broker_stops_reading() {
+    const MORE_THAN_A_SOCKET_HOLDS: usize = 48 << 20;
+    let limit = Duration::from_secs(2);
+    let address = start_broker(&[1], &[], |_| None).await.to_string();
+    let client = Client::builder(address).request_timeout(limit).connect().await.expect("connects");
+    let builder = client.producer().acks(Acks::None).compression(Compression::None).max_request_bytes(usize::MAX);
+    let producer = builder.delivery_timeout(limit).build();
+    producer.send(Record::new(TOPIC)).await.expect("the broker reads one request");
+
+    let sent = producer.send(Record::new(TOPIC).value(vec![0; MORE_THAN_A_SOCKET_HOLDS]));
+    let error = tokio::time::timeout(10 * limit, sent).await.expect("in time").expect_err("is not read");
+    assert!(error.to_string().contains("did not read Produce"), "{error}");
+}
