@@ -184,6 +184,11 @@ pub(crate) fn no_partition(topic: &str, partitions: usize, partition: i32) -> Er
     Error::new(Kind::Config, format!("topic {topic} has {count}: there is no partition {partition}"))
 }
 
+/// Says why a request has not succeeded yet, given the error of its last attempt.
+pub(crate) fn describe_cause(last_error: Option<&Error>) -> String {
+    last_error.map_or_else(|| "its leader is unknown or has not responded".to_owned(), Error::to_string)
+}
+
 /// Formats a number of things, such as `1 record` or `3 records`.
 pub(crate) fn count(number: usize, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })

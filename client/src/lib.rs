@@ -41,6 +41,7 @@ mod record;
 pub mod registry;
 mod sasl;
 mod share;
+mod stall;
 mod statistics;
 #[doc(hidden)]
 pub mod suggestion;

@@ -25,12 +25,15 @@ use crate::backoff::Backoff;
 use crate::buffers::Buffers;
 use crate::cluster::{Broker, Client, Needs, RETRY_BACKOFF};
 use crate::connection::Connection;
-use crate::error::{Error, Result};
+use crate::error::{Error, Result, describe_cause};
 use crate::fetched::batch::ConsumerBatch;
 use crate::fetched::partitions::{ConsumerEvent, FetchedRecords, PartitionState, Shared};
+use crate::property::MAX_DURATION;
 
 /// First version of Fetch with `last_fetched_epoch`.
 const LAST_FETCHED_EPOCH_VERSION: i16 = 12;
+/// How often to look for partitions whose fetches do not succeed.
+const STALL_CHECK: Duration = Duration::from_secs(1);
 
 /// A topic and the broker that leads some of its partitions.
 type TopicOnBroker = (Arc<str>, i32);
@@ -139,13 +142,19 @@ impl Fetcher {
 
     /// Fetches until the consumer is dropped.
     pub(crate) async fn run(mut self) {
+        let mut next_check = Instant::now() + STALL_CHECK;
         loop {
             while self.room() > 0
                 && let Some(part) = self.undecoded.pop_front()
             {
                 self.buffer_records(part);
             }
-            let next_try = self.start_fetches(Instant::now());
+            let now = Instant::now();
+            if next_check <= now {
+                next_check = now + STALL_CHECK;
+                self.shared.fetch_stall.note_longest(&self.client, self.longest_wait());
+            }
+            let next_try = self.start_fetches(now).min(next_check);
             tokio::select! {
                 () = self.events.closed() => return,
                 () = self.shared.wake.notified() => {}
@@ -157,6 +166,15 @@ impl Fetcher {
                 () = tokio::time::sleep_until(next_try) => {}
             }
         }
+    }
+
+    /// Returns since when a fetch of some partition should have succeeded, and why none has.
+    fn longest_wait(&self) -> Option<(Instant, String)> {
+        let partitions = self.shared.partitions.lock();
+        let waits = partitions.iter().filter_map(|state| Some((state.waiting_since?, state)));
+        let (since, state) = waits.min_by_key(|(since, _)| *since)?;
+        let reason = format!("cannot fetch {}: {}", state.name(), describe_cause(state.last_error.as_ref()));
+        Some((since + self.fetch.max_wait.min(MAX_DURATION), reason))
     }
 
     /// Returns the free bytes of the buffer.
@@ -177,7 +195,12 @@ impl Fetcher {
                 continue;
             }
             let waits_for_seek = state.position < 0 && state.start.is_none();
-            if is_full || state.is_paused || state.is_fetching || !state.is_active || waits_for_seek {
+            if is_full || state.is_paused || !state.is_active || waits_for_seek {
+                state.waiting_since = None;
+                continue;
+            }
+            state.waiting_since.get_or_insert(now);
+            if state.is_fetching {
                 continue;
             }
             let Some((leader, _)) = self.client.leader(&state.topic, state.partition) else {
@@ -395,6 +418,8 @@ impl Fetcher {
             state.position_epoch = leader_epoch;
             state.topic_id = requested.id;
             state.reported_error = None;
+            state.waiting_since = None;
+            state.last_error = None;
         });
         if is_current && next > requested.position {
             self.client
@@ -486,7 +511,10 @@ impl Fetcher {
             Ok(offset) => self.continue_at(requested, offset, &format!("offset {} does not exist", requested.position)),
             Err(error) => {
                 tracing::debug!(%error, "failed to look up the offset to continue at");
-                self.finish_fetch(requested, |state| state.retry_at = Some(Instant::now() + RETRY_BACKOFF));
+                self.finish_fetch(requested, |state| {
+                    state.retry_at = Some(Instant::now() + RETRY_BACKOFF);
+                    state.last_error = Some(error);
+                });
             }
         }
     }
@@ -511,6 +539,7 @@ impl Fetcher {
             let as_code = code.unwrap_or(ErrorCode::UnknownServerError);
             must_report = is_permanent && state.reported_error != Some(as_code);
             state.reported_error = is_permanent.then_some(as_code);
+            state.last_error = Some(error.clone());
         });
         if must_report {
             self.report(ConsumerEvent::Failed(error));

@@ -38,7 +38,8 @@ impl Membership {
         let (leave, leaving) = oneshot::channel();
         let member = tokio::spawn(Member::new(Arc::clone(&group))?.run(leaving));
         let committer = tokio::spawn(Arc::clone(&group).commit_by_interval());
-        let mut tasks = vec![member.abort_handle(), committer.abort_handle()];
+        let topic_check = tokio::spawn(Arc::clone(&group).warn_of_missing_topics());
+        let mut tasks = vec![member.abort_handle(), committer.abort_handle(), topic_check.abort_handle()];
         tasks.push(tokio::spawn(watch_member(Arc::clone(&group), member)).abort_handle());
         Ok(Self { group, leave, tasks })
     }

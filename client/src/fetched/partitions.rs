@@ -15,6 +15,7 @@ use super::batch::ConsumerBatch;
 use crate::error::{Error, Kind, Result};
 use crate::read_options::StartFrom;
 use crate::record::ConsumerRecord;
+use crate::stall::Stall;
 use crate::topic_partition::TopicPartition;
 
 /// The state of a partition: `processed <= delivered <= position`, unless a seek moves them back.
@@ -56,6 +57,10 @@ pub(crate) struct PartitionState {
     pub(crate) last_turn: u64,
     /// The last reported error, so that a lasting one is reported once.
     pub(crate) reported_error: Option<ErrorCode>,
+    /// Since when it is to be fetched, without a fetch that has succeeded.
+    pub(crate) waiting_since: Option<Instant>,
+    /// The last error in that time.
+    pub(crate) last_error: Option<Error>,
 }
 
 impl PartitionState {
@@ -81,6 +86,8 @@ impl PartitionState {
             is_fetching: false,
             last_turn: 0,
             reported_error: None,
+            waiting_since: None,
+            last_error: None,
         }
     }
 
@@ -132,6 +139,7 @@ pub(crate) struct Shared {
     pub(crate) poll_activity: Mutex<PollActivity>,
     /// Notified when the application requests a record after it was overdue.
     pub(crate) user_returned: Notify,
+    pub(crate) fetch_stall: Stall,
 }
 
 /// When the application last requested a record.
@@ -174,6 +182,7 @@ impl Shared {
             wake: Notify::new(),
             poll_activity: Mutex::new(PollActivity { last_poll: Instant::now(), is_waiting: false, is_overdue: false }),
             user_returned: Notify::new(),
+            fetch_stall: Stall::default(),
         }
     }
 

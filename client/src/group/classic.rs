@@ -81,7 +81,7 @@ impl ClassicMember {
                 }
                 Err(error) => error,
             };
-            tracing::debug!(%error, group = self.group.settings.group, "joining the group again after an error");
+            self.group.note_retry(&error);
             match error.code() {
                 Some(ErrorCode::RebalanceInProgress) => {}
                 Some(ErrorCode::UnknownMemberId | ErrorCode::MemberIdRequired) => {
@@ -119,8 +119,8 @@ impl ClassicMember {
         let (counts, errors) = self.with_heartbeats(self.subscribed_topics()).await?;
         self.counts = counts;
         self.report_topic_errors(errors);
-        let joined = self.join().await?;
-        let assigned = self.sync(joined).await?;
+        let joined = group.wait_for("the coordinator, or for other members to join", self.join()).await?;
+        let assigned = group.wait_for("the assignment", self.sync(joined)).await?;
         self.backoff = Backoff::new();
         let owned = group.owned();
         let revoked: PartitionSet = owned.difference(&assigned).cloned().collect();
@@ -328,12 +328,13 @@ impl ClassicMember {
             }
             next_heartbeat = match self.heartbeat().await {
                 Ok(()) => {
+                    self.group.stall.end();
                     backoff = Backoff::new();
                     Instant::now() + self.group.settings.heartbeat_interval
                 }
                 Err(error) if error.code() == Some(ErrorCode::RebalanceInProgress) => return Ok(Next::Join),
                 Err(error) if error.is_retriable() => {
-                    tracing::debug!(%error, "heartbeat failed");
+                    self.group.note_retry(&error);
                     Instant::now() + backoff.next()
                 }
                 Err(error) => return Err(error),

@@ -84,7 +84,7 @@ impl ConsumerProtocolMember {
                 }
                 Err(error) => error,
             };
-            tracing::debug!(%error, group = self.group.settings.group, "retrying the heartbeat after an error");
+            self.group.note_retry(&error);
             match error.code() {
                 Some(ErrorCode::FencedMemberEpoch | ErrorCode::UnknownMemberId) => self.rejoin().await,
                 Some(ErrorCode::UnreleasedInstanceId) => {
@@ -123,6 +123,11 @@ impl ConsumerProtocolMember {
         }
         if self.must_report || self.group.owned() != self.reported_partitions {
             return Ok(());
+        }
+        if self.target.is_some() {
+            self.group.note_retry(&Error::broker(ErrorCode::UnknownTopicId, "looking up an assigned topic", None));
+        } else {
+            self.group.stall.end();
         }
         let next = Instant::now() + wait;
         while Instant::now() < next {

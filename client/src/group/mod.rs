@@ -42,6 +42,7 @@ use crate::cluster::Client;
 use crate::coordinator::{Coordinator, KeyType};
 use crate::error::{Error, Kind, Result};
 use crate::fetched::partitions::{ConsumerEvent, PartitionState, Shared};
+use crate::stall::Stall;
 pub use crate::topic_partition::TopicPartition;
 
 /// A set of partitions, usually those that a member owns.
@@ -83,6 +84,9 @@ pub(crate) struct Group {
     losses: Mutex<BTreeMap<TopicPartition, Loss>>,
     /// Locked during a commit: in parallel, an older commit could overwrite a newer one.
     commit_lock: Arc<tokio::sync::Mutex<()>>,
+    /// Lasts until a heartbeat succeeds outside of a rebalance.
+    pub(crate) stall: Stall,
+    pub(crate) missing_topic: Stall,
     events: mpsc::UnboundedSender<ConsumerEvent>,
 }
 
@@ -107,6 +111,8 @@ impl Group {
             interrupted: Mutex::default(),
             losses: Mutex::default(),
             commit_lock: Arc::default(),
+            stall: Stall::default(),
+            missing_topic: Stall::default(),
             events,
         }
     }
@@ -114,6 +120,24 @@ impl Group {
     pub(crate) fn report(&self, found: ConsumerEvent) {
         // The consumer may have been dropped.
         let _gone = self.events.send(found);
+    }
+
+    /// Notes an error after which the member tries again.
+    fn note_retry(&self, error: &Error) {
+        let group = &self.settings.group;
+        tracing::debug!(%error, group, "retrying a request to the group after an error");
+        self.stall.note(&self.client, Instant::now(), format!("cannot take part in group {group}: {error}"));
+    }
+
+    /// Awaits a step of a rebalance, and warns if it takes long.
+    async fn wait_for<T>(&self, what: &str, step: impl Future<Output = T>) -> T {
+        let reason = || format!("a rebalance of group {} waits for {what}", self.settings.group);
+        self.stall.during(&self.client, reason, Box::pin(step)).await
+    }
+
+    pub(crate) async fn warn_of_missing_topics(self: Arc<Self>) {
+        let GroupSettings { group, topics, .. } = &self.settings;
+        self.missing_topic.until_topics_exist(&self.client, group, || topics.clone()).await;
     }
 
     pub(crate) fn owned(&self) -> PartitionSet {
@@ -142,7 +166,9 @@ impl Group {
             self.settings.group
         );
         self.report(ConsumerEvent::Failed(Error::new(Kind::Lost, message)));
-        self.shared.user_returned.notified().await;
+        let reason =
+            || format!("this consumer has left group {} until the application asks for a record", self.settings.group);
+        self.stall.during(&self.client, reason, self.shared.user_returned.notified()).await;
     }
 
     /// Starts reading assigned partitions.
@@ -152,10 +178,12 @@ impl Group {
         }
         let assigned_set = added;
         let added: Vec<TopicPartition> = added.iter().cloned().collect();
-        let committed = self.committed(&added).await?;
+        let committed =
+            self.wait_for("committed offsets, or a transaction that has some", self.committed(&added)).await?;
         self.set_start_offsets(&added, &committed);
         if let Some(listener) = &self.settings.listener.0 {
-            listener.assigned(&Rebalance { group: Arc::clone(self) }, &added).await;
+            let rebalance = Rebalance { group: Arc::clone(self) };
+            self.wait_for("the listener's `assigned`", listener.assigned(&rebalance, &added)).await;
         }
         self.start_delivery(assigned_set);
         Ok(())
@@ -221,7 +249,9 @@ impl Group {
         }
         if let Some(listener) = &self.settings.listener.0 {
             let revoked: Vec<TopicPartition> = revoked.iter().cloned().collect();
-            listener.revoked(&Rebalance { group: Arc::clone(self) }, &revoked).await;
+            let rebalance = Rebalance { group: Arc::clone(self) };
+            self.wait_for("the listener's `revoked`, or a worker's calls", listener.revoked(&rebalance, &revoked))
+                .await;
         }
         self.release(revoked);
         committed
@@ -236,7 +266,8 @@ impl Group {
         self.stop_delivery(&lost);
         self.release(&lost);
         if let Some(listener) = &self.settings.listener.0 {
-            listener.lost(&lost.into_iter().collect::<Vec<_>>()).await;
+            let lost: Vec<TopicPartition> = lost.into_iter().collect();
+            self.wait_for("the listener's `lost`", listener.lost(&lost)).await;
         }
     }
 

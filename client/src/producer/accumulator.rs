@@ -34,7 +34,7 @@ use super::losses::Losses;
 use super::partitioner::{Partitioner, Sticky};
 use crate::buffers::Buffers;
 use crate::cluster::SILENT_BROKER;
-use crate::error::{Error, Kind, Result, no_partition};
+use crate::error::{Error, Kind, Result, describe_cause, no_partition};
 use crate::record::RecordRef;
 
 /// Topic and partition number.
@@ -303,6 +303,14 @@ impl Accumulator {
             }
         }
         topics
+    }
+
+    /// Returns since when the oldest batch is due, and what it waits for.
+    pub(crate) fn longest_wait(&self) -> Option<(Instant, String)> {
+        let firsts = self.queues.iter().filter_map(|(target, queue)| Some((target, queue, queue.batches.front()?)));
+        let ((topic, partition), queue, batch) = firsts.min_by_key(|(_, _, batch)| batch.created)?;
+        let cause = describe_cause(cause(batch, queue.obstacle.as_ref()));
+        Some((batch.created + self.settings.linger, format!("cannot write to {topic}-{partition}: {cause}")))
     }
 
     /// Returns whether a partition waits for a producer id.

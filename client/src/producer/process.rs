@@ -1,6 +1,7 @@
 //! The read-process-write loop: the results of each record are committed exactly once.
 
 use std::pin::pin;
+use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_protocol::error_code::ErrorCode;
@@ -9,7 +10,9 @@ use super::{Transaction, TransactionalProducer};
 use crate::cluster::RETRY_BACKOFF;
 use crate::consumer::{Consumer, Isolation};
 use crate::error::{Error, Kind};
+use crate::group::Group;
 use crate::record::ConsumerRecord;
+use crate::stall::Stall;
 
 impl TransactionalProducer {
     /// Reads up to `limit` records at a time, lets `work` write their results, and commits those together with the
@@ -47,6 +50,7 @@ impl TransactionalProducer {
     ) -> Result<(), E> {
         check(consumer, limit)?;
         let mut stop = pin!(stop);
+        let group = Arc::clone(consumer.group()?);
         loop {
             let next = tokio::select! {
                 biased;
@@ -55,7 +59,7 @@ impl TransactionalProducer {
             };
             let result = match next {
                 Err(error) => Err(error),
-                Ok((transaction, records)) => match work(records, &transaction).await {
+                Ok((transaction, records)) => match warn_if_slow(&group, work(records, &transaction)).await {
                     Ok(()) => {
                         // The commit reports a failure.
                         let _failed = tokio::join!(transaction.flush(), transaction.add_offsets(consumer));
@@ -98,6 +102,11 @@ impl TransactionalProducer {
             }
         }
     }
+}
+
+async fn warn_if_slow<T>(group: &Group, call: impl Future<Output = T>) -> T {
+    let reason = || format!("the function of `process` in group {} has not returned", group.settings.group);
+    Stall::default().during(&group.client, reason, call).await
 }
 
 fn check(consumer: &Consumer, limit: usize) -> Result<(), Error> {

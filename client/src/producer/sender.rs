@@ -26,6 +26,7 @@ use crate::buffers::Buffers;
 use crate::cluster::{Broker, Client, Needs, RETRY_BACKOFF, SILENT_BROKER};
 use crate::connection::{Connection, decode};
 use crate::error::{Error, Kind, Result, check_code};
+use crate::stall::Stall;
 
 /// State shared by a producer and its sender.
 #[derive(Debug)]
@@ -154,6 +155,7 @@ pub(crate) struct Sender {
     next_refresh: Instant,
     /// When to look for batches that are late.
     next_check: Instant,
+    stall: Stall,
 }
 
 impl Sender {
@@ -169,6 +171,7 @@ impl Sender {
             buffers: Buffers::default(),
             next_refresh: Instant::now() + requests.metadata_max_age,
             next_check: Instant::now() + SILENT_BROKER,
+            stall: Stall::default(),
             client,
             shared,
             requests,
@@ -189,6 +192,9 @@ impl Sender {
     pub(crate) async fn run(mut self) {
         loop {
             let now = Instant::now();
+            if self.next_check <= now {
+                self.check_late_batches(now);
+            }
             let has_ended = self.send_ready(now);
             let (deadline, finished) = {
                 let mut accumulator = self.shared.accumulator.lock();
@@ -218,6 +224,15 @@ impl Sender {
         self.shared.ended.send_replace(true);
     }
 
+    /// Batches also wait without a request of their own: for a connection, or behind other partitions.
+    fn check_late_batches(&mut self, now: Instant) {
+        self.next_check = now + SILENT_BROKER;
+        self.stale_topics.extend(self.shared.accumulator.lock().take_late_topics(now));
+        // The lock is free again for the warning, because the application may send its log through this producer.
+        let wait = self.shared.accumulator.lock().longest_wait();
+        self.stall.note_longest(&self.client, wait);
+    }
+
     fn next_try(&self, now: Instant) -> Instant {
         let is_idle = self.connect_failures.is_empty() && self.stale_topics.is_empty() && self.id_retry_at.is_none();
         if is_idle { self.next_check } else { now + RETRY_BACKOFF }
@@ -237,11 +252,6 @@ impl Sender {
             if self.next_refresh <= now {
                 self.next_refresh = now + self.requests.metadata_max_age;
                 self.stale_topics.extend(accumulator.topics());
-            }
-            if self.next_check <= now {
-                self.next_check = now + SILENT_BROKER;
-                // Batches also wait without a request of their own: for a connection, or behind other partitions.
-                self.stale_topics.extend(accumulator.take_late_topics(now));
             }
             (accumulator.ready(now), accumulator.wants_identity())
         };

@@ -18,6 +18,7 @@ use crate::cluster::{Client, Needs, RETRY_BACKOFF};
 use crate::coordinator::{Coordinator, KeyType};
 use crate::denial::denied_name;
 use crate::error::{Error, Result, check_code};
+use crate::stall::Stall;
 
 /// The member epochs that mean joining and leaving.
 const JOIN: i32 = 0;
@@ -43,6 +44,8 @@ struct Heartbeats {
     client: Client,
     coordinator: Coordinator,
     settings: ShareSettings,
+    stall: Stall,
+    missing_topic: Stall,
 }
 
 /// The state of the task.
@@ -67,7 +70,13 @@ impl ShareMembership {
     /// Joins the group. Retries for as long as a request may take.
     pub(super) async fn join(client: &Client, settings: &ShareSettings, topics: Vec<String>) -> Result<Self> {
         let coordinator = Coordinator::new(client.clone(), KeyType::Group, &settings.group);
-        let heartbeats = Arc::new(Heartbeats { client: client.clone(), coordinator, settings: settings.clone() });
+        let heartbeats = Arc::new(Heartbeats {
+            client: client.clone(),
+            coordinator,
+            settings: settings.clone(),
+            stall: Stall::default(),
+            missing_topic: Stall::default(),
+        });
         let topics = watch::Sender::new(topics);
         let last_poll = watch::Sender::new(Instant::now());
         let (publisher, mut assignment) = watch::channel(Ok(BTreeSet::new()));
@@ -140,6 +149,18 @@ impl ShareMembership {
 }
 
 impl Heartbeats {
+    async fn warn_of_missing_topics(&self, mut topics: watch::Receiver<Vec<String>>) {
+        topics.mark_changed();
+        while topics.changed().await.is_ok() {
+            self.missing_topic.until_topics_exist(&self.client, &self.settings.group, || topics.borrow().clone()).await;
+        }
+    }
+
+    fn note_stall(&self, cause: impl std::fmt::Display) {
+        let reason = format!("cannot take part in share group {}: {cause}", self.settings.group);
+        self.stall.note(&self.client, Instant::now(), reason);
+    }
+
     async fn send(&self, member_epoch: i32, topics: Option<Vec<String>>) -> Result<ShareGroupHeartbeatResponse> {
         let group = &self.settings.group;
         let request = ShareGroupHeartbeatRequest {
@@ -165,7 +186,13 @@ impl Heartbeats {
 }
 
 impl ShareMember {
-    async fn run(mut self) {
+    async fn run(self) {
+        let heartbeats = Arc::clone(&self.heartbeats);
+        let topics = self.topics.clone();
+        tokio::join!(self.send_heartbeats(), heartbeats.warn_of_missing_topics(topics));
+    }
+
+    async fn send_heartbeats(mut self) {
         let mut backoff = Backoff::new();
         // Apache Kafka assigns nothing until it has created the queues. Asking again soon saves most of an interval.
         let mut unassigned_wait = RETRY_BACKOFF;
@@ -179,15 +206,18 @@ impl ShareMember {
 
             wait = match self.heartbeat().await {
                 Ok(()) if self.assignment.borrow().as_ref().is_ok_and(BTreeSet::is_empty) => {
+                    self.heartbeats.note_stall("it assigns no partition to this member");
                     unassigned_wait = (unassigned_wait * 2).min(self.interval);
                     unassigned_wait
                 }
                 Ok(()) => {
+                    self.heartbeats.stall.end();
                     backoff = Backoff::new();
                     self.interval
                 }
                 Err(error) if self.may_recover(&error) => {
                     tracing::debug!(%error, "retrying the heartbeat after an error");
+                    self.heartbeats.note_stall(error);
                     backoff.next()
                 }
                 Err(error) => return drop(self.assignment.send_replace(Err(error))),

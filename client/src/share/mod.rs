@@ -34,11 +34,14 @@ use crate::error::{Error, Kind, Result, check_code};
 use crate::group::TopicPartition;
 use crate::property::MAX_DURATION;
 use crate::record::ConsumerRecord;
+use crate::stall::Stall;
 
 /// How long a fetch waits while another leader needs its part of the limit.
 const TURN: Duration = Duration::from_millis(50);
 /// How long a partition is left out after an error that will not pass by itself.
 const ERROR_PAUSE: Duration = Duration::from_secs(1);
+/// An error that lasts occurs again within this time.
+const RETRY_TIME: Duration = Duration::from_secs(4);
 /// Time limit for a refresh of the metadata. The next one asks another broker.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
 /// How much longer than a fetch may wait `close` waits for brokers, once all acknowledgements are answered.
@@ -110,6 +113,11 @@ pub struct ShareConsumer {
     results: BTreeMap<SharePartition, Result<()>>,
     /// An error for the next poll.
     error: Option<Error>,
+    /// The last error that was only retried, and its time.
+    last_retry: Option<(Instant, Error)>,
+    /// An assigned partition whose leader is unknown.
+    leaderless: Option<SharePartition>,
+    fetch_stall: Stall,
 }
 
 /// The state of refreshing the metadata.
@@ -148,6 +156,9 @@ impl ShareConsumer {
             buffers: Buffers::default(),
             results: BTreeMap::new(),
             error: None,
+            last_retry: None,
+            leaderless: None,
+            fetch_stall: Stall::default(),
         }
     }
 
@@ -170,6 +181,7 @@ impl ShareConsumer {
             let is_over = error.is_some() || !records.is_empty() || limit == 0 || (has_waited && now >= deadline);
             if !is_over {
                 self.start_refresh(now);
+                self.check_progress(now);
                 self.start_fetches(limit, deadline, now);
             }
             self.start_acknowledgements();
@@ -366,15 +378,37 @@ impl ShareConsumer {
         let ids: BTreeMap<Uuid, &String> =
             topics.iter().map(|name| (self.client.cached_topic_id(name), name)).collect();
         self.routes.clear();
+        self.leaderless = None;
         for (topic, partition) in self.membership.assignment() {
             let found = ids.get(&topic).and_then(|name| Some((name, self.client.leader(name, partition)?)));
             let Some((name, (leader, _))) = found else {
+                self.leaderless = Some((topic, partition));
                 self.refresh.is_needed = true;
                 continue;
             };
             self.names.entry(topic).or_insert_with(|| name.as_str().into());
             self.routes.entry(leader).or_default().insert((topic, partition));
         }
+    }
+
+    fn check_progress(&self, now: Instant) {
+        let Some(obstacle) = self.obstacle(now) else { return self.fetch_stall.end() };
+        let reason = format!("cannot fetch for share group {}: {obstacle}", self.settings.group);
+        self.fetch_stall.note(&self.client, now, reason);
+    }
+
+    /// Returns what keeps the consumer from some of its records.
+    fn obstacle(&self, now: Instant) -> Option<String> {
+        if let Some((failed_at, error)) = &self.last_retry
+            && now < *failed_at + RETRY_TIME
+        {
+            return Some(error.to_string());
+        }
+        if let Some(partition) = self.leaderless {
+            return Some(format!("{}-{} has no leader", self.name(partition), partition.1));
+        }
+        let (node, _) = self.sessions.iter().find(|(_, session)| session.is_overdue(now))?;
+        Some(format!("broker {node} has not responded"))
     }
 
     fn start_refresh(&mut self, now: Instant) {
@@ -543,6 +577,7 @@ impl ShareConsumer {
     fn report(&mut self, error: Error) {
         if may_pass(&error) {
             tracing::debug!(%error, "retrying a share fetch after an error");
+            self.last_retry = Some((Instant::now(), error));
         } else {
             self.error.get_or_insert(error);
         }

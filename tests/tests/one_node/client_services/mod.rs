@@ -3,6 +3,7 @@
 
 mod librdkafka;
 mod losses;
+mod stalls;
 mod traces;
 mod typed;
 mod workers;
