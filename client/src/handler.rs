@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
-use tokio::sync::watch;
 use tokio::task::JoinError;
 use tracing::Instrument;
 
@@ -113,10 +112,10 @@ impl Handler {
     }
 }
 
-/// Waits after a failed attempt, so that a short outage does not use up all of them. Ends early once `is_stopping` is set.
-pub(crate) async fn pause_after(attempt: u32, is_stopping: &mut watch::Receiver<bool>) {
+/// Waits after a failed attempt, so that a short outage does not use up all of them. Ends early once `stop` is ready.
+pub(crate) async fn pause_after(attempt: u32, stop: impl Future) {
     let pause = FIRST_PAUSE.saturating_mul(2_u32.saturating_pow(attempt.saturating_sub(1))).min(LONGEST_PAUSE);
-    let _stopped = tokio::time::timeout(pause, is_stopping.wait_for(|is_stopping| *is_stopping)).await;
+    let _stopped = tokio::time::timeout(pause, stop).await;
 }
 
 /// Returns whether an error of a consumer needs a person, so that its worker ends.

@@ -45,7 +45,7 @@ pub struct ConsumerBuilder {
     assigned: Vec<(String, Option<Vec<i32>>)>,
     start_from: Option<StartFrom>,
     starts: Vec<(String, i32, StartFrom)>,
-    fetch: Fetch,
+    pub(super) fetch: Fetch,
     isolation: Isolation,
     pub(super) group: Option<String>,
     pub(super) commit_interval: Duration,

@@ -32,6 +32,8 @@ use crate::property::MAX_DURATION;
 
 /// First version of Fetch with `last_fetched_epoch`.
 const LAST_FETCHED_EPOCH_VERSION: i16 = 12;
+/// How long a fetch waits while it leaves out a saturated partition, whose next fetch has to wait for it.
+const SHORT_WAIT: Duration = Duration::from_millis(50);
 /// How often to look for partitions whose fetches do not succeed.
 const STALL_CHECK: Duration = Duration::from_secs(1);
 
@@ -195,7 +197,7 @@ impl Fetcher {
                 continue;
             }
             let waits_for_seek = state.position < 0 && state.start.is_none();
-            if is_full || state.is_paused || !state.is_active || waits_for_seek {
+            if is_full || state.is_paused || state.is_saturated || !state.is_active || waits_for_seek {
                 state.waiting_since = None;
                 continue;
             }
@@ -223,9 +225,13 @@ impl Fetcher {
             let id = self.client.cached_topic_id(&state.topic);
             fetches.entry(leader).or_default().push(PartitionFetch::new(at, state, id));
         }
+        let mut fetch = self.fetch;
+        if !fetches.is_empty() && partitions.iter().any(|state| state.is_saturated) {
+            fetch.max_wait = fetch.max_wait.min(SHORT_WAIT);
+        }
         drop(partitions);
         for (leader, requested) in fetches {
-            self.fetch_from(leader, requested);
+            self.fetch_from(leader, requested, fetch);
         }
         lookups.into_values().for_each(|wanted| self.look_up_start_offsets(wanted));
         self.refresh_stale_topics();
@@ -259,12 +265,11 @@ impl Fetcher {
         }
     }
 
-    fn fetch_from(&mut self, leader: i32, mut requested: Vec<PartitionFetch>) {
+    fn fetch_from(&mut self, leader: i32, mut requested: Vec<PartitionFetch>, fetch: Fetch) {
         // A broker fills its response in this order, and exceeds a limit only for the first partition with records (KIP-74).
         requested.sort_by_key(|partition| partition.last_turn);
         self.fetching_from.insert(leader);
         let client = self.client.clone();
-        let fetch = self.fetch;
         let isolation = self.isolation;
         let open = self.connections.remove(&leader).filter(|connection| client.is_current(connection));
         self.tasks.spawn(async move {

@@ -45,6 +45,8 @@ pub(crate) struct PartitionState {
     /// The high watermark at the last fetch; the last stable offset if only committed records are read.
     pub(crate) end: Option<i64>,
     pub(crate) is_paused: bool,
+    /// A worker has enough of its records for now. Unlike a pause, this drops none that were fetched.
+    pub(crate) is_saturated: bool,
     /// Records are fetched and returned.
     pub(crate) is_active: bool,
     /// The partition belongs to this consumer. While it is being revoked, it still does, but is no longer active.
@@ -79,6 +81,7 @@ impl PartitionState {
             first_uncommitted: None,
             end: None,
             is_paused: false,
+            is_saturated: false,
             is_active: true,
             is_owned: true,
             position_version: 0,

@@ -243,7 +243,7 @@ async fn handle(handler: Arc<Handler>, delivery: ShareRecord, mut is_stopping: w
         Attempt::Done => AcknowledgeType::Accept,
         Attempt::Rejected => AcknowledgeType::Reject,
         Attempt::Failed(_) => {
-            pause_after(attempt, &mut is_stopping).await;
+            pause_after(attempt, is_stopping.wait_for(|is_stopping| *is_stopping)).await;
             AcknowledgeType::Release
         }
     };

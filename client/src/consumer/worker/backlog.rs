@@ -1,160 +1,206 @@
 //! The records that a worker has read and not finished.
 //!
 //! Invariant: of the records with one key in one partition, at most one is ready or running, and that is the oldest.
+//! A partition is known by its slot in the consumer.
 
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, HashMap, VecDeque};
-use std::sync::Arc;
 
 use bytes::Bytes;
 use tokio::sync::watch;
 
-use crate::group::offsets::Offsets;
-use crate::group::{OffsetAndMetadata, TopicPartition};
 use crate::record::ConsumerRecord;
 
-/// A worker reads no further while it holds this many records that have not started, or this many bytes of them.
+/// Beyond this many records that have not started, or this many bytes of them, a partition gets more only while it has
+/// less than an equal part of that.
 const MAX_WAITING_RECORDS: usize = 10_000;
 const MAX_WAITING_BYTES: usize = 64 << 20;
-
-type PartitionKey = (Arc<str>, i32);
+/// The end of a partition that is not stopping.
+const NO_END: u64 = u64::MAX;
 
 pub(super) struct Job {
     pub(super) record: ConsumerRecord,
-    /// Set once its partition is given up.
-    pub(super) is_stopping: watch::Receiver<bool>,
+    pub(super) slot: usize,
     /// The order of arrival. Offsets may go back, after a truncation.
     number: u64,
+    /// The end of its partition.
+    end: watch::Receiver<u64>,
+}
+
+impl Job {
+    pub(super) fn may_start(&self) -> bool {
+        self.number < *self.end.borrow()
+    }
+
+    /// Completes when no further attempt may start.
+    pub(super) async fn stopped(&mut self) {
+        let _ended = self.end.wait_for(|end| self.number >= *end).await;
+    }
 }
 
 #[derive(Default)]
 pub(super) struct Backlog {
-    partitions: HashMap<PartitionKey, PartitionJobs>,
-    /// By number. The oldest go first, so that commits advance.
-    ready: BTreeMap<u64, Job>,
+    partitions: BTreeMap<usize, PartitionJobs>,
+    /// The partitions with ready jobs, each once. They take turns.
+    turns: VecDeque<usize>,
     next_number: u64,
-    waiting_records: usize,
-    waiting_bytes: usize,
+    waiting: Amount,
 }
 
 #[derive(Default)]
 struct PartitionJobs {
     /// Offsets by number.
     unfinished: BTreeMap<u64, i64>,
+    /// By number. The oldest go first, so that commits advance. In boxes, because the map moves its entries often.
+    ready: BTreeMap<u64, Box<Job>>,
     /// The keys with a job that is ready or running, and the jobs behind that one.
     busy_keys: HashMap<Bytes, VecDeque<Job>>,
     running: usize,
-    is_stopping: watch::Sender<bool>,
+    waiting: Amount,
+    /// No job from this number on starts.
+    end: watch::Sender<u64>,
+}
+
+#[derive(Default)]
+struct Amount {
+    records: usize,
+    bytes: usize,
+}
+
+impl Amount {
+    fn add(&mut self, bytes: usize) {
+        self.records += 1;
+        self.bytes += bytes;
+    }
+
+    fn remove(&mut self, bytes: usize) {
+        self.records -= 1;
+        self.bytes -= bytes;
+    }
+
+    /// Returns whether this many times the amount is below the limits.
+    fn fits(&self, times: usize) -> bool {
+        self.records.saturating_mul(times) < MAX_WAITING_RECORDS && self.bytes.saturating_mul(times) < MAX_WAITING_BYTES
+    }
 }
 
 impl Backlog {
-    pub(super) fn is_full(&self) -> bool {
-        self.waiting_records >= MAX_WAITING_RECORDS || self.waiting_bytes >= MAX_WAITING_BYTES
+    /// Begins an assignment of a partition. An earlier one must be stopped, and have no running jobs.
+    pub(super) fn open(&mut self, slot: usize) {
+        self.partitions.insert(slot, PartitionJobs { end: watch::Sender::new(NO_END), ..PartitionJobs::default() });
     }
 
-    /// Whether the record's partition has had others since it was assigned.
-    pub(super) fn has_partition_of(&self, record: &ConsumerRecord) -> bool {
-        self.partitions.contains_key(&partition_of(record))
+    pub(super) fn has_room(&self, slot: usize) -> bool {
+        let Some(jobs) = self.partitions.get(&slot) else { return false };
+        (self.waiting.fits(1) || jobs.waiting.fits(self.partitions.len())) && *jobs.end.borrow() == NO_END
     }
 
-    pub(super) fn add(&mut self, record: ConsumerRecord) {
+    pub(super) fn add(&mut self, slot: usize, record: ConsumerRecord) {
         let number = self.next_number;
+        let bytes = size(&record);
         self.next_number += 1;
-        self.waiting_records += 1;
-        self.waiting_bytes += size(&record);
+        self.waiting.add(bytes);
 
-        let partition = self.partitions.entry(partition_of(&record)).or_default();
-        partition.unfinished.insert(number, record.offset);
-        let job = Job { record, is_stopping: partition.is_stopping.subscribe(), number };
+        let jobs = self.jobs_of(slot);
+        jobs.waiting.add(bytes);
+        jobs.unfinished.insert(number, record.offset);
+        let job = Job { record, slot, number, end: jobs.end.subscribe() };
         if let Some(key) = job.record.key.clone() {
-            match partition.busy_keys.entry(key) {
+            match jobs.busy_keys.entry(key) {
                 Entry::Occupied(mut behind) => return behind.get_mut().push_back(job),
                 Entry::Vacant(free) => free.insert(VecDeque::new()),
             };
         }
-        self.ready.insert(number, job);
+        self.make_ready(job);
     }
 
     pub(super) fn start_next(&mut self) -> Option<Job> {
-        let (_, job) = self.ready.pop_first()?;
-        self.stop_counting(&job);
-        self.jobs_beside(&job).running += 1;
-        Some(job)
+        let slot = self.turns.pop_front()?;
+        let jobs = self.jobs_of(slot);
+        let (_, job) = jobs.ready.pop_first().expect("only a partition with ready jobs has a turn");
+        let bytes = size(&job.record);
+        jobs.waiting.remove(bytes);
+        jobs.running += 1;
+        if !jobs.ready.is_empty() {
+            self.turns.push_back(slot);
+        }
+        self.waiting.remove(bytes);
+        Some(*job)
     }
 
     /// Ends a job that is done or rejected, and lets the next one of its key start.
     pub(super) fn finish(&mut self, job: &Job) {
-        let partition = self.jobs_beside(job);
-        partition.running -= 1;
-        partition.unfinished.remove(&job.number);
+        let jobs = self.jobs_of(job.slot);
+        jobs.running -= 1;
+        jobs.unfinished.remove(&job.number);
 
         let Some(key) = &job.record.key else { return };
-        if let Some(next) = partition.busy_keys.get_mut(key).and_then(VecDeque::pop_front) {
-            self.ready.insert(next.number, next);
+        if let Some(next) = jobs.busy_keys.get_mut(key).and_then(VecDeque::pop_front) {
+            self.make_ready(next);
         } else {
-            partition.busy_keys.remove(key);
+            jobs.busy_keys.remove(key);
         }
     }
 
-    /// Ends a job that stays unfinished. Nothing behind it is committed, and its key stays busy.
+    /// Ends a job that stays unfinished. Nothing behind it is committed, so nothing behind it starts.
     pub(super) fn abandon(&mut self, job: &Job) {
-        self.jobs_beside(job).running -= 1;
+        self.jobs_of(job.slot).running -= 1;
+        self.stop_at(job.slot, job.number);
     }
 
-    /// Starts no more jobs of these partitions. Their records stay unfinished.
-    pub(super) fn stop(&mut self, partitions: &[TopicPartition]) {
-        let mut dropped = Vec::new();
-        for partition in partitions {
-            let jobs = self.partitions.entry(key_of(partition)).or_default();
-            jobs.is_stopping.send_replace(true);
-            dropped.extend(jobs.busy_keys.drain().flat_map(|(_, behind)| behind));
+    /// Starts no more jobs of a partition. Their records stay unfinished.
+    pub(super) fn stop(&mut self, slot: usize) {
+        self.stop_at(slot, 0);
+    }
+
+    pub(super) fn slots(&self) -> Vec<usize> {
+        self.partitions.keys().copied().collect()
+    }
+
+    /// Returns whether jobs of a partition are running or ready.
+    pub(super) fn is_busy(&self, slot: usize) -> bool {
+        self.partitions.get(&slot).is_some_and(|jobs| jobs.running > 0 || !jobs.ready.is_empty())
+    }
+
+    /// Returns the lowest unfinished offset of a partition.
+    pub(super) fn first_unfinished(&self, slot: usize) -> Option<i64> {
+        self.partitions.get(&slot)?.unfinished.values().min().copied()
+    }
+
+    fn stop_at(&mut self, slot: usize, end: u64) {
+        let Some(jobs) = self.partitions.get_mut(&slot) else { return };
+        if *jobs.end.borrow() <= end {
+            return;
         }
-        dropped.extend(self.ready.extract_if(.., |_, job| *job.is_stopping.borrow()).map(|(_, job)| job));
-        dropped.iter().for_each(|job| self.stop_counting(job));
-    }
+        jobs.end.send_replace(end);
 
-    /// Forgets an earlier assignment of these partitions.
-    pub(super) fn restart(&mut self, partitions: &[TopicPartition]) {
-        for partition in partitions {
-            self.partitions.remove(&key_of(partition));
+        let mut dropped: Vec<Job> = jobs.ready.split_off(&end).into_values().map(|job| *job).collect();
+        for behind in jobs.busy_keys.values_mut() {
+            let kept = behind.partition_point(|job| job.number < end);
+            dropped.extend(behind.drain(kept..));
+        }
+        for job in dropped {
+            let bytes = size(&job.record);
+            jobs.waiting.remove(bytes);
+            self.waiting.remove(bytes);
+        }
+        if jobs.ready.is_empty() {
+            self.turns.retain(|turn| *turn != slot);
         }
     }
 
-    pub(super) fn is_running(&self, partition: &TopicPartition) -> bool {
-        self.partitions.get(&key_of(partition)).is_some_and(|jobs| jobs.running > 0)
-    }
-
-    /// Moves the consumer's positions back to the lowest unfinished offset of each partition.
-    pub(super) fn finished_offsets(&self, mut positions: Offsets) -> Offsets {
-        for (partition, position) in &mut positions {
-            if let Some(jobs) = self.partitions.get(&key_of(partition))
-                && let Some(offset) = jobs.unfinished.values().min()
-                && *offset < position.offset
-            {
-                *position = OffsetAndMetadata::new(*offset);
-            }
+    fn make_ready(&mut self, job: Job) {
+        let slot = job.slot;
+        let ready = &mut self.jobs_of(slot).ready;
+        ready.insert(job.number, Box::new(job));
+        if ready.len() == 1 {
+            self.turns.push_back(slot);
         }
-        positions
     }
 
-    fn jobs_beside(&mut self, job: &Job) -> &mut PartitionJobs {
-        self.partitions
-            .get_mut(&partition_of(&job.record))
-            .expect("a partition restarts only after its jobs have ended")
+    fn jobs_of(&mut self, slot: usize) -> &mut PartitionJobs {
+        self.partitions.get_mut(&slot).expect("a partition is opened before it gets jobs")
     }
-
-    fn stop_counting(&mut self, job: &Job) {
-        self.waiting_records -= 1;
-        self.waiting_bytes -= size(&job.record);
-    }
-}
-
-fn partition_of(record: &ConsumerRecord) -> PartitionKey {
-    (Arc::clone(&record.topic), record.partition)
-}
-
-fn key_of(partition: &TopicPartition) -> PartitionKey {
-    (partition.topic.as_str().into(), partition.partition)
 }
 
 fn size(record: &ConsumerRecord) -> usize {
@@ -169,22 +215,24 @@ mod tests {
     #[test]
     fn a_commit_goes_back_with_a_truncated_log() {
         let mut backlog = Backlog::default();
+        backlog.open(0);
         for offset in [100, 90] {
-            backlog.add(ConsumerRecord {
-                topic: "t".into(),
-                partition: 0,
-                leader_epoch: 0,
-                offset,
-                timestamp: 0,
-                is_log_append_time: false,
-                compression: crate::Compression::None,
-                key: None,
-                value: None,
-                headers: Vec::new(),
-            });
+            backlog.add(
+                0,
+                ConsumerRecord {
+                    topic: "t".into(),
+                    partition: 0,
+                    leader_epoch: 0,
+                    offset,
+                    timestamp: 0,
+                    is_log_append_time: false,
+                    compression: crate::Compression::None,
+                    key: None,
+                    value: None,
+                    headers: Vec::new(),
+                },
+            );
         }
-        let at = |offset| Offsets::from([(TopicPartition::new("t", 0), OffsetAndMetadata::new(offset))]);
-        assert_eq!(backlog.finished_offsets(at(91)), at(90));
-        assert_eq!(backlog.finished_offsets(at(80)), at(80));
+        assert_eq!(backlog.first_unfinished(0), Some(90));
     }
 }

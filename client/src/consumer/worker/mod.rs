@@ -4,8 +4,9 @@
 
 mod backlog;
 mod handover;
+mod intake;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,16 +17,17 @@ use tokio::time::{Instant, MissedTickBehavior};
 
 use self::backlog::{Backlog, Job};
 use self::handover::{Direction, Handover, HandoverListener};
+use self::intake::Intake;
 use super::{Consumer, ConsumerBuilder};
 use crate::error::{Error, Kind, Result};
+use crate::fetched::partitions::ConsumerEvent;
 use crate::group::offsets::Offsets;
-use crate::group::{Commit, Group, PartitionSet};
+use crate::group::{Commit, Group, OffsetAndMetadata, TopicPartition};
 use crate::handler::{Attempt, Handler, WorkError, ends_worker, lost_task, pause_after};
 use crate::record::ConsumerRecord;
 
 /// With their pauses, these take about eight seconds.
 const ATTEMPTS: u32 = 6;
-const POLL_RECORDS: usize = 100;
 /// How often the worker tells the group that it is alive, and looks whether a commit is due.
 const TICK: Duration = Duration::from_millis(100);
 
@@ -66,15 +68,19 @@ impl ConsumerBuilder {
             time_limit: self.settings.max_poll_interval,
             of_application: self.settings.listener.0.take(),
         };
+        let buffer_bytes = self.fetch.max_buffered_bytes;
         let consumer = self.commit(Commit::Manual).listener(listener).build().await?;
         let worker = Worker {
             group: Arc::clone(consumer.group()?),
+            intake: Intake::new(Arc::clone(&consumer.shared), buffer_bytes),
             consumer,
             handler,
             backlog: Backlog::default(),
             tasks: JoinSet::new(),
-            handovers: VecDeque::new(),
-            handed_over: PartitionSet::new(),
+            revocation: None,
+            owned: BTreeMap::new(),
+            blocked: BTreeSet::new(),
+            without_records: BTreeSet::new(),
             commit_interval,
             committed_at: Instant::now(),
             has_new_partition: false,
@@ -97,12 +103,17 @@ struct Worker {
     consumer: Consumer,
     group: Arc<Group>,
     handler: Arc<Handler>,
+    intake: Intake,
     backlog: Backlog,
     tasks: JoinSet<(Job, JobOutcome)>,
-    /// These wait for running calls.
-    handovers: VecDeque<Handover>,
-    /// What the backlog says of these partitions is outdated, because others may have continued them.
-    handed_over: PartitionSet,
+    /// It waits for the running calls of these slots.
+    revocation: Option<(Handover, Vec<usize>)>,
+    /// The slots of the partitions that the worker may commit. Other members may have continued the others.
+    owned: BTreeMap<TopicPartition, usize>,
+    /// Slots that are assigned again while a call of an earlier assignment runs. They wait for it, to keep the order of keys.
+    blocked: BTreeSet<usize>,
+    /// Slots that have had no record since they were assigned.
+    without_records: BTreeSet<usize>,
     commit_interval: Duration,
     committed_at: Instant,
     /// Its start is committed at once. After a crash, a new group would otherwise begin at the end again.
@@ -118,56 +129,86 @@ impl Worker {
         let mut ticks = tokio::time::interval(TICK);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
 
-        while !(self.is_stopping && self.tasks.is_empty()) {
-            self.finish_handovers();
+        loop {
+            self.finish_revocation();
             self.commit_if_due()?;
             self.start_calls();
-            let may_read = !self.is_stopping && !self.backlog.is_full();
+            if self.is_stopping && self.tasks.is_empty() {
+                break;
+            }
             tokio::select! {
                 biased;
                 _ = &mut stop, if !self.is_stopping => self.stop(),
                 Some(handover) = handovers.recv() => self.begin_handover(handover),
-                // A worker that reads nothing because its calls are slow stays in the group.
-                _ = ticks.tick() => self.consumer.shared.note_poll(Instant::now(), false),
+                _ = ticks.tick() => self.tick(),
                 Some(committed) = self.commit.join_next() => self.note_commit(committed.map_err(lost_task)?),
-                Some(joined) = self.tasks.join_next() => self.settle(joined.map_err(lost_task)?),
-                polled = self.consumer.poll(POLL_RECORDS, Duration::MAX), if may_read => self.receive(polled),
+                event = self.consumer.events.recv(), if !self.is_stopping => self.receive(event),
+                Some(joined) = self.tasks.join_next() => {
+                    self.settle(joined.map_err(lost_task)?);
+                    self.settle_ended_calls()?;
+                }
             }
         }
 
         // The commit takes its place in line first. A rebalance may then go on, and waits behind it.
         let committed = self.consumer.commit_async(self.finished_offsets())?;
         drop(handovers);
-        drop(self.handovers);
+        drop(self.revocation);
         let committed = committed.await;
         let left = self.consumer.leave().await;
         self.failure.map_or(committed.and(left), Err)
     }
 
-    fn receive(&mut self, polled: Result<Vec<ConsumerRecord>>) {
-        match polled {
-            Ok(records) => {
-                for record in records {
-                    self.has_new_partition |= !self.backlog.has_partition_of(&record);
-                    self.backlog.add(record);
-                }
+    fn tick(&mut self) {
+        // A worker that reads nothing because its calls are slow stays in the group.
+        self.consumer.shared.note_poll(Instant::now(), false);
+        if self.tasks.len() < self.handler.concurrency {
+            self.intake.make_room();
+        }
+    }
+
+    fn receive(&mut self, event: Option<ConsumerEvent>) {
+        match event.expect("the group keeps a sender") {
+            ConsumerEvent::Records(fetched) => {
+                let slot = fetched.slot;
+                self.intake.add(fetched);
+                self.fill_backlog(slot);
             }
-            Err(error) if self.consumer.is_ended() || ends_worker(&error) => self.fail(error),
-            Err(error) => tracing::warn!(%error, "a worker continues after an error"),
+            ConsumerEvent::Failed(error) if !ends_worker(&error) => {
+                tracing::warn!(%error, "a worker continues after an error")
+            }
+            ConsumerEvent::Failed(error) | ConsumerEvent::Ended(error) => self.fail(error),
+        }
+    }
+
+    fn fill_backlog(&mut self, slot: usize) {
+        while !self.is_stopping
+            && self.backlog.has_room(slot)
+            && let Some(record) = self.intake.next_record(slot)
+        {
+            self.has_new_partition |= self.without_records.remove(&slot);
+            self.backlog.add(slot, record);
         }
     }
 
     fn start_calls(&mut self) {
-        while !self.is_stopping
-            && self.tasks.len() < self.handler.concurrency
+        while self.tasks.len() < self.handler.concurrency
             && let Some(mut job) = self.backlog.start_next()
         {
+            self.fill_backlog(job.slot);
             let handler = Arc::clone(&self.handler);
             self.tasks.spawn(async move {
                 let outcome = handle(&handler, &mut job).await;
                 (job, outcome)
             });
         }
+    }
+
+    fn settle_ended_calls(&mut self) -> Result<()> {
+        while let Some(joined) = self.tasks.try_join_next() {
+            self.settle(joined.map_err(lost_task)?);
+        }
+        Ok(())
     }
 
     fn settle(&mut self, (job, outcome): (Job, JobOutcome)) {
@@ -184,33 +225,74 @@ impl Worker {
                 self.fail(Error::new(Kind::Handler, message));
             }
         }
+        if self.blocked.contains(&job.slot) && !self.backlog.is_busy(job.slot) {
+            self.open(job.slot);
+        }
     }
 
     fn begin_handover(&mut self, handover: Handover) {
-        self.backlog.stop(&handover.partitions);
-        self.handovers.push_back(handover);
+        // The group hands over one thing at a time, so it has stopped waiting for an earlier revocation.
+        self.finish_revocation();
+
+        let mut slots = self.slots_of(&handover.partitions);
+        match handover.direction {
+            Direction::Gained => slots.into_iter().for_each(|slot| self.open(slot)),
+            Direction::Revoked => {
+                // One rebalance has waited for the call of a blocked partition already.
+                slots.retain(|slot| !self.blocked.remove(slot));
+                for slot in &slots {
+                    self.backlog.stop(*slot);
+                }
+                self.revocation = Some((handover, slots));
+            }
+            Direction::Lost => self.release(&handover.partitions),
+        }
     }
 
-    fn finish_handovers(&mut self) {
-        while let Some(handover) = self.handovers.pop_front_if(|handover| !must_wait(&self.backlog, handover)) {
-            let Handover { direction, partitions, done } = handover;
-            match direction {
-                Direction::Gained => {
-                    self.backlog.restart(&partitions);
-                    for partition in &partitions {
-                        self.handed_over.remove(partition);
-                    }
-                }
-                Direction::Revoked if !done.is_closed() => {
-                    let mut all = self.finished_offsets();
-                    let finished = partitions.iter().filter_map(|partition| all.remove_entry(partition)).collect();
-                    // Started here, so that it comes before the last commit of a stop.
-                    let _gone = done.send(self.group.start_commit(finished));
-                    self.handed_over.extend(partitions);
-                }
-                Direction::Revoked | Direction::Lost => self.handed_over.extend(partitions),
-            }
+    /// Starts to work on an assigned partition, unless it has to wait for a call.
+    fn open(&mut self, slot: usize) {
+        let partition = self.consumer.shared.partitions.lock()[slot].name();
+        if self.backlog.is_busy(slot) {
+            tracing::warn!(%partition, "an assigned partition waits for a call from before the rebalance");
+            self.blocked.insert(slot);
+            return;
         }
+        self.blocked.remove(&slot);
+        self.owned.insert(partition, slot);
+        self.without_records.insert(slot);
+        self.backlog.open(slot);
+        self.fill_backlog(slot);
+    }
+
+    fn finish_revocation(&mut self) {
+        let ended = self.revocation.take_if(|(handover, slots)| {
+            handover.done.is_closed() || !slots.iter().any(|slot| self.backlog.is_busy(*slot))
+        });
+        let Some((Handover { partitions, done, .. }, _)) = ended else { return };
+        if !done.is_closed() {
+            let mut all = self.finished_offsets();
+            let finished = partitions.iter().filter_map(|partition| all.remove_entry(partition)).collect();
+            // Started here, so that it comes before the last commit of a stop.
+            let _gone = done.send(self.group.start_commit(finished));
+        }
+        self.release(&partitions);
+    }
+
+    fn release(&mut self, partitions: &[TopicPartition]) {
+        for partition in partitions {
+            self.owned.remove(partition);
+        }
+        for slot in self.slots_of(partitions) {
+            self.blocked.remove(&slot);
+            self.backlog.stop(slot);
+            self.intake.evict(slot);
+        }
+    }
+
+    fn slots_of(&self, partitions: &[TopicPartition]) -> Vec<usize> {
+        let partitions = BTreeSet::from_iter(partitions);
+        let states = self.consumer.shared.partitions.lock();
+        (0..states.len()).filter(|slot| partitions.contains(&states[*slot].name())).collect()
     }
 
     fn commit_if_due(&mut self) -> Result<()> {
@@ -231,10 +313,18 @@ impl Worker {
         }
     }
 
+    /// Returns the consumer's positions, moved back to the lowest unfinished offset of each partition.
     fn finished_offsets(&self) -> Offsets {
         let mut positions = self.group.delivered();
-        positions.retain(|partition, _| !self.handed_over.contains(partition));
-        self.backlog.finished_offsets(positions)
+        positions.retain(|partition, _| self.owned.contains_key(partition));
+        for (partition, position) in &mut positions {
+            if let Some(offset) = self.backlog.first_unfinished(self.owned[partition])
+                && offset < position.offset
+            {
+                *position = OffsetAndMetadata::new(offset);
+            }
+        }
+        positions
     }
 
     fn fail(&mut self, error: Error) {
@@ -244,13 +334,10 @@ impl Worker {
 
     fn stop(&mut self) {
         self.is_stopping = true;
-        self.backlog.stop(&self.consumer.assignment());
+        for slot in self.backlog.slots() {
+            self.backlog.stop(slot);
+        }
     }
-}
-
-fn must_wait(backlog: &Backlog, handover: &Handover) -> bool {
-    let needs_their_end = handover.direction == Direction::Gained || !handover.done.is_closed();
-    needs_their_end && handover.partitions.iter().any(|partition| backlog.is_running(partition))
 }
 
 async fn handle(handler: &Handler, job: &mut Job) -> JobOutcome {
@@ -259,8 +346,8 @@ async fn handle(handler: &Handler, job: &mut Job) -> JobOutcome {
         if attempt == ATTEMPTS {
             return JobOutcome::Failed(error);
         }
-        pause_after(attempt, &mut job.is_stopping).await;
-        if *job.is_stopping.borrow() {
+        pause_after(attempt, job.stopped()).await;
+        if !job.may_start() {
             return JobOutcome::Interrupted;
         }
         attempt += 1;

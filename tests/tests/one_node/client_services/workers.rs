@@ -197,3 +197,53 @@ async fn a_rebalance_waits_for_running_calls_and_commits_them() {
     }))
     .await;
 }
+
+/// Once the records behind one slow key had filled the worker's backlog, it read no partition any more.
+#[tokio::test]
+async fn a_hot_key_holds_back_only_its_partition() {
+    const RECORDS: i64 = 12_000;
+    // The hot partition overfills the smaller buffer.
+    for buffer_bytes in ["1000", "10000000"] {
+        let stand = Stand::new().await;
+        stand.write((0..RECORDS).map(|_| stand.record().key("hot"))).await;
+        let mut worker = Worker::of_group(stand.member().set("queued.max.bytes", buffer_bytes).expect("is valid"), 2);
+        let [mut hot] = worker.calls([0]).await;
+        for offset in 0..3 {
+            stand.write([stand.record().partition(1)]).await;
+            let [other] = worker.calls([offset]).await;
+            other.end(Ok(()));
+        }
+
+        for offset in 1..RECORDS {
+            hot.end(Ok(()));
+            [hot] = worker.calls([offset]).await;
+        }
+        worker.stop_during([hot]).await;
+        assert_eq!(committed(&stand).await, Some(RECORDS));
+    }
+}
+
+/// A worker that got the partition of a hung call again handled no record of any partition, and logged nothing.
+#[tokio::test]
+async fn a_hung_call_holds_back_only_its_partition_after_a_rebalance() {
+    let stand = Stand::new().await;
+    stand.write(vec![stand.record().key("a"); 2]).await;
+    let member = stand.member().max_poll_interval(Duration::from_secs(2));
+    let mut worker = Worker::of_group(member.clone(), 10);
+    let [hung] = worker.calls([0]).await;
+    let visitor = member.max_poll_interval(DEADLINE).commit(Commit::Manual).build().await.expect("joins");
+    wait::until_async("the group has rebalanced", DEADLINE, async || !visitor.assignment().is_empty()).await;
+    visitor.leave().await.expect("leaves");
+    wait::until_async("the worker has both partitions again", DEADLINE, async || {
+        let members = stand.client.admin().describe_group(&stand.name).await.expect("exists").members;
+        members.iter().flat_map(|member| &member.partitions).any(|(_, numbers)| numbers.len() == 2)
+    })
+    .await;
+
+    stand.write([stand.record().partition(1)]).await;
+    let [other] = worker.calls([0]).await;
+    assert_eq!(other.record.partition, 1);
+    hung.end(Ok(()));
+    let [again] = worker.calls([0]).await;
+    worker.stop_during([other, again]).await;
+}
