@@ -56,6 +56,8 @@ struct PartitionJobs {
     /// The keys with a job that is ready or running, and the jobs behind that one.
     busy_keys: HashMap<Bytes, VecDeque<Job>>,
     running: usize,
+    /// The highest number of a job that has started.
+    last_started: u64,
     waiting: Amount,
     /// No job from this number on starts.
     end: watch::Sender<u64>,
@@ -121,6 +123,7 @@ impl Backlog {
         let bytes = size(&job.record);
         jobs.waiting.remove(bytes);
         jobs.running += 1;
+        jobs.last_started = jobs.last_started.max(job.number);
         if !jobs.ready.is_empty() {
             self.turns.push_back(slot);
         }
@@ -151,6 +154,12 @@ impl Backlog {
     /// Starts no more jobs of a partition. Their records stay unfinished.
     pub(super) fn stop(&mut self, slot: usize) {
         self.stop_at(slot, 0);
+    }
+
+    /// Starts only the jobs that come before one that has started. Without them, that one could not be committed.
+    pub(super) fn drain(&mut self, slot: usize) {
+        let end = self.jobs_of(slot).last_started;
+        self.stop_at(slot, end);
     }
 
     pub(super) fn slots(&self) -> Vec<usize> {

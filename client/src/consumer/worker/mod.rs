@@ -39,7 +39,8 @@ impl ConsumerBuilder {
     /// six times in eight seconds; then the worker stops with [`Kind::Handler`]. Commits never pass an unfinished record.
     /// Each call gets a clone of the function and a task.
     ///
-    /// On `stop`, the worker lets the running calls finish, commits, and leaves the group. A rebalance waits for them, too.
+    /// On `stop`, the worker finishes the running calls and all records before those that it has started, commits, and
+    /// leaves the group. A rebalance waits only for the running calls.
     ///
     /// ```no_run
     /// # async fn bill(order: &highwater_client::ConsumerRecord) -> std::io::Result<()> { Ok(()) }
@@ -215,6 +216,7 @@ impl Worker {
         match outcome {
             JobOutcome::Finished => self.backlog.finish(&job),
             JobOutcome::Interrupted => self.backlog.abandon(&job),
+            JobOutcome::Failed(_) if self.is_stopping => self.backlog.abandon(&job),
             JobOutcome::Failed(error) => {
                 self.backlog.abandon(&job);
                 let ConsumerRecord { topic, partition, offset, .. } = &job.record;
@@ -240,8 +242,9 @@ impl Worker {
             Direction::Revoked => {
                 // One rebalance has waited for the call of a blocked partition already.
                 slots.retain(|slot| !self.blocked.remove(slot));
-                for slot in &slots {
-                    self.backlog.stop(*slot);
+                // Workers often stop together, and the first that leaves must not cut the stops of the others short.
+                if !self.is_stopping {
+                    slots.iter().for_each(|slot| self.backlog.stop(*slot));
                 }
                 self.revocation = Some((handover, slots));
             }
@@ -330,12 +333,15 @@ impl Worker {
     fn fail(&mut self, error: Error) {
         self.failure.get_or_insert(error);
         self.stop();
+        for slot in self.backlog.slots() {
+            self.backlog.stop(slot);
+        }
     }
 
     fn stop(&mut self) {
         self.is_stopping = true;
         for slot in self.backlog.slots() {
-            self.backlog.stop(slot);
+            self.backlog.drain(slot);
         }
     }
 }

@@ -247,3 +247,22 @@ async fn a_hung_call_holds_back_only_its_partition_after_a_rebalance() {
     let [again] = worker.calls([0]).await;
     worker.stop_during([other, again]).await;
 }
+
+/// A stop left the records behind a slow key unfinished, so all that were done after them came again.
+#[tokio::test]
+async fn a_stop_finishes_the_records_before_those_that_are_done() {
+    let stand = Stand::new().await;
+    stand.write(["a", "a", "a", "b", "a"].map(|key| stand.record().key(key))).await;
+    let mut worker = Worker::of_group(stand.member(), 10);
+    let running = worker.calls([0, 3]).await;
+    drop(worker.stop);
+    running.into_iter().for_each(|call| call.end(Ok(())));
+
+    let mut offsets = Vec::new();
+    while let Some(call) = in_time(worker.calls.recv()).await {
+        offsets.push(call.record.offset);
+        call.end(Ok(()));
+    }
+    in_time(worker.ended).await.expect("does not panic").expect("stops");
+    assert_eq!((offsets, committed(&stand).await), (vec![1, 2], Some(4)));
+}
