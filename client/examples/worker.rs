@@ -5,6 +5,8 @@
 //! cargo run -p highwater-client --features json --example worker -- localhost:9092
 //! ```
 
+use std::time::Duration;
+
 use highwater_client::{Client, ConsumerRecord, WorkError};
 
 #[derive(serde::Deserialize)]
@@ -19,7 +21,9 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     tracing_subscriber::fmt().with_writer(std::io::stderr).init();
     let bootstrap = std::env::args().nth(1).ok_or("usage: worker BOOTSTRAP")?;
     let client = Client::builder(bootstrap).connect().await?;
-    Ok(client.share_consumer("receipts").topic("orders").work(100, tokio::signal::ctrl_c(), send_receipt).await?)
+    let orders = client.share_consumer("receipts").topic("orders");
+    let orders = orders.call_timeout(Duration::from_secs(30)).stop_timeout(Duration::from_secs(20));
+    Ok(orders.work(100, tokio::signal::ctrl_c(), send_receipt).await?)
 }
 
 async fn send_receipt(record: ConsumerRecord) -> Result<(), WorkError> {

@@ -60,12 +60,18 @@ pub(crate) enum Attempt {
 pub(crate) struct Handler {
     call: Box<dyn Fn(ConsumerRecord) -> Call + Send + Sync>,
     group: String,
+    time_limit: Option<Duration>,
     /// The most calls at a time.
     pub(crate) concurrency: usize,
 }
 
 impl Handler {
-    pub(crate) fn new<F, Work>(group: &str, concurrency: usize, function: F) -> Result<Arc<Self>>
+    pub(crate) fn new<F, Work>(
+        group: &str,
+        concurrency: usize,
+        time_limit: Option<Duration>,
+        function: F,
+    ) -> Result<Arc<Self>>
     where
         F: FnOnce(ConsumerRecord) -> Work + Clone + Send + Sync + 'static,
         Work: Future<Output = std::result::Result<(), WorkError>> + Send + 'static,
@@ -74,8 +80,11 @@ impl Handler {
             let message = format!("a worker cannot handle {concurrency} records at once: use 1 to {MAX_CONCURRENCY}");
             return Err(Error::new(Kind::Config, message));
         }
+        if time_limit == Some(Duration::ZERO) {
+            return Err(Error::new(Kind::Config, "call_timeout is 0: use a longer time, or leave it out for no limit"));
+        }
         let call = Box::new(move |record| Box::pin(function.clone()(record)) as Call);
-        Ok(Arc::new(Self { call, group: group.to_owned(), concurrency }))
+        Ok(Arc::new(Self { call, group: group.to_owned(), time_limit, concurrency }))
     }
 
     /// Calls the function, and logs a failure. Attempts count from 1.
@@ -104,11 +113,14 @@ impl Handler {
     /// A panic costs only its own attempt.
     async fn call_and_catch(&self, record: ConsumerRecord) -> std::result::Result<(), WorkError> {
         let mut call = pin!(async { (self.call)(record).await });
-        poll_fn(|context| match catch_unwind(AssertUnwindSafe(|| call.as_mut().poll(context))) {
+        let caught = poll_fn(|context| match catch_unwind(AssertUnwindSafe(|| call.as_mut().poll(context))) {
             Ok(polled) => polled,
             Err(_) => Poll::Ready(Err("the function panicked".into())),
-        })
-        .await
+        });
+        let Some(limit) = self.time_limit else { return caught.await };
+        // In a box, so that the task of a call without a limit has no room for a timer.
+        let ended = Box::pin(tokio::time::timeout(limit, caught)).await;
+        ended.unwrap_or_else(|_| Err(format!("the call was cancelled after its call_timeout of {limit:?}").into()))
     }
 }
 

@@ -45,6 +45,7 @@ mod stall;
 mod statistics;
 #[doc(hidden)]
 pub mod suggestion;
+mod supervision;
 #[cfg(test)]
 mod test_records;
 mod tls;
@@ -80,6 +81,7 @@ pub use record::{ConsumerRecord, Record, RecordMeta, RecordRef};
 pub use sasl::{Mechanism, Sasl, ScramMechanism};
 pub use share::{AcquireMode, ShareConsumer, ShareConsumerBuilder, ShareRecord};
 pub use statistics::{Counters, Statistics};
+pub use supervision::{RunningCall, WorkerHandle, WorkerStatus};
 pub use tls::Tls;
 #[cfg(any(feature = "json", feature = "protobuf"))]
 pub use typed::DecodeError;

@@ -56,6 +56,12 @@ impl Stall {
         }
     }
 
+    /// Returns why there was no progress for a long time, if that is so.
+    pub(crate) fn reason(&self) -> Option<String> {
+        let state = self.0.lock();
+        state.as_ref().filter(|state| state.since.elapsed() >= STALL_TIME).map(|state| state.reason.clone())
+    }
+
     /// Awaits `work`, and notes a stall for as long as it is slow.
     pub(crate) async fn during<T>(
         &self,

@@ -14,6 +14,7 @@ use crate::error::{Error, Kind, Result};
 use crate::fetched::partitions::{PartitionState, Shared};
 use crate::group::{Assignor, Commit, GroupProtocol, GroupSettings, RebalanceListener};
 use crate::property::{self, keys};
+use crate::supervision::{WorkerHandle, WorkerSettings};
 
 /// Time limit for looking up a topic.
 const TOPIC_TIMEOUT: Duration = Duration::from_secs(10);
@@ -42,6 +43,7 @@ const COMMIT_INTERVAL: Duration = Duration::from_secs(5);
 #[must_use]
 pub struct ConsumerBuilder {
     client: Client,
+    pub(super) worker: WorkerSettings,
     assigned: Vec<(String, Option<Vec<i32>>)>,
     start_from: Option<StartFrom>,
     starts: Vec<(String, i32, StartFrom)>,
@@ -63,6 +65,7 @@ impl ConsumerBuilder {
     pub(crate) fn new(client: Client) -> Self {
         Self {
             client,
+            worker: WorkerSettings::default(),
             assigned: Vec::new(),
             start_from: Some(StartFrom::Latest),
             starts: Vec::new(),
@@ -209,6 +212,26 @@ impl ConsumerBuilder {
     /// Sets the limits of fetch requests and of the buffer.
     pub fn fetch(mut self, fetch: Fetch) -> Self {
         self.fetch = fetch;
+        self
+    }
+
+    /// Sets the time limit for a call in [`work`](Self::work). A call that reaches it is dropped at its next `await`, and
+    /// counts as a failed attempt. By default there is no limit.
+    pub fn call_timeout(mut self, timeout: Duration) -> Self {
+        self.worker.call_timeout = Some(timeout);
+        self
+    }
+
+    /// Sets how long [`work`](Self::work) waits for calls when it stops. It then cancels them, takes up to 5 s to store its
+    /// results, and fails with [`TimedOut`](crate::Kind::TimedOut). By default there is no limit.
+    pub fn stop_timeout(mut self, timeout: Duration) -> Self {
+        self.worker.stop_timeout = Some(timeout);
+        self
+    }
+
+    /// Makes [`work`](Self::work) show its status in this handle.
+    pub fn report_to(mut self, handle: &WorkerHandle) -> Self {
+        self.worker.handle = Some(handle.clone());
         self
     }
 

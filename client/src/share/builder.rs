@@ -12,6 +12,7 @@ use crate::cluster::Client;
 use crate::consumer::Fetch;
 use crate::error::{Error, Kind, Result};
 use crate::property::{self, keys};
+use crate::supervision::{WorkerHandle, WorkerSettings};
 
 /// Default of `max.poll.interval.ms`.
 const MAX_POLL_INTERVAL: Duration = Duration::from_secs(300);
@@ -47,6 +48,7 @@ pub(super) struct ShareSettings {
 #[must_use]
 pub struct ShareConsumerBuilder {
     client: Client,
+    pub(super) worker: WorkerSettings,
     topics: Vec<String>,
     pub(super) settings: ShareSettings,
 }
@@ -66,7 +68,7 @@ impl Client {
             max_decompressed_bytes: fetch.max_decompressed_bytes,
             max_poll_interval: MAX_POLL_INTERVAL,
         };
-        ShareConsumerBuilder { client: self.clone(), topics: Vec::new(), settings }
+        ShareConsumerBuilder { client: self.clone(), worker: WorkerSettings::default(), topics: Vec::new(), settings }
     }
 }
 
@@ -86,6 +88,26 @@ impl ShareConsumerBuilder {
     /// Sets the longest time without a poll or commit. After that, others get this member's partitions until it polls again.
     pub fn max_poll_interval(mut self, interval: Duration) -> Self {
         self.settings.max_poll_interval = interval;
+        self
+    }
+
+    /// Sets the time limit for a call in [`work`](Self::work). A call that reaches it is dropped at its next `await`, and
+    /// counts as a failed attempt. By default there is no limit.
+    pub fn call_timeout(mut self, timeout: Duration) -> Self {
+        self.worker.call_timeout = Some(timeout);
+        self
+    }
+
+    /// Sets how long [`work`](Self::work) waits for calls when it stops. It then cancels them, takes up to 5 s to store its
+    /// results, and fails with [`TimedOut`](crate::Kind::TimedOut). By default there is no limit.
+    pub fn stop_timeout(mut self, timeout: Duration) -> Self {
+        self.worker.stop_timeout = Some(timeout);
+        self
+    }
+
+    /// Makes [`work`](Self::work) show its status in this handle.
+    pub fn report_to(mut self, handle: &WorkerHandle) -> Self {
+        self.worker.handle = Some(handle.clone());
         self
     }
 
@@ -117,7 +139,7 @@ impl ShareConsumerBuilder {
 
     /// Joins the group, and creates it if necessary. Fails if the group rejects the consumer.
     pub async fn build(self) -> Result<ShareConsumer> {
-        let Self { client, topics, mut settings } = self;
+        let Self { client, topics, mut settings, .. } = self;
         if settings.group.trim().is_empty() {
             return Err(Error::new(Kind::Config, "the id of a share group must not be empty"));
         }

@@ -135,6 +135,11 @@ impl ShareMembership {
         self.assignment.borrow().as_ref().err().cloned()
     }
 
+    /// Returns what the member has waited for in a long time, if anything.
+    pub(super) fn problem(&self) -> Option<String> {
+        self.heartbeats.missing_topic.reason().or_else(|| self.heartbeats.stall.reason())
+    }
+
     pub(super) async fn leave(&mut self) -> Result<()> {
         self.task.abort();
         // A heartbeat after the last one could join again.

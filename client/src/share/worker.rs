@@ -11,9 +11,12 @@ use tokio::task::{Id, JoinSet};
 use tokio::time::{Instant, MissedTickBehavior};
 
 use super::{ShareConsumer, ShareConsumerBuilder, ShareRecord};
+use crate::admin::Admin;
 use crate::error::{Error, Result};
 use crate::handler::{Attempt, Handler, WorkError, ends_worker, lost_task, pause_after};
 use crate::record::ConsumerRecord;
+use crate::supervision::{LAG_INTERVAL, RunningCall, Supervisor, WorkerSettings, WorkerStatus};
+use crate::topic_partition::TopicPartition;
 
 /// How often the worker looks for locks to renew.
 const RENEWAL_CHECK: Duration = Duration::from_millis(100);
@@ -36,9 +39,11 @@ impl ShareConsumerBuilder {
     /// returns an error that retries cannot solve, such as a missing permission.
     ///
     /// ```no_run
+    /// # use std::time::Duration;
     /// # async fn resize(photo: &highwater_client::ConsumerRecord) -> std::io::Result<()> { Ok(()) }
     /// # async fn example(client: highwater_client::Client) -> highwater_client::Result<()> {
     /// let photos = client.share_consumer("thumbnails").topic("photos");
+    /// let photos = photos.call_timeout(Duration::from_secs(30)).stop_timeout(Duration::from_secs(20));
     /// photos.work(100, tokio::signal::ctrl_c(), |photo| async move { Ok(resize(&photo).await?) }).await
     /// # }
     /// ```
@@ -47,13 +52,14 @@ impl ShareConsumerBuilder {
         F: FnOnce(ConsumerRecord) -> Work + Clone + Send + Sync + 'static,
         Work: Future<Output = std::result::Result<(), WorkError>> + Send + 'static,
     {
-        let handler = Handler::new(&self.settings.group, concurrency, function)?;
+        let handler = Handler::new(&self.settings.group, concurrency, self.worker.call_timeout, function)?;
+        let settings = self.worker.clone();
         let mut stop = pin!(stop);
         let consumer = tokio::select! {
             consumer = self.build() => consumer?,
             _ = &mut stop => return Ok(()),
         };
-        ShareWorker::new(consumer, handler).run(stop).await
+        ShareWorker::new(consumer, handler, settings).run(stop).await
     }
 }
 
@@ -62,6 +68,8 @@ struct LockedRecord {
     delivery: ShareRecord,
     renewal_interval: Duration,
     renewed_at: Instant,
+    /// When its call has started.
+    started: Option<Instant>,
 }
 
 impl LockedRecord {
@@ -78,6 +86,8 @@ struct Finished {
 struct ShareWorker {
     consumer: ShareConsumer,
     handler: Arc<Handler>,
+    supervisor: Supervisor,
+    lag: watch::Sender<Option<u64>>,
     waiting: VecDeque<LockedRecord>,
     running: HashMap<Id, LockedRecord>,
     tasks: JoinSet<Finished>,
@@ -87,8 +97,10 @@ struct ShareWorker {
 }
 
 impl ShareWorker {
-    fn new(consumer: ShareConsumer, handler: Arc<Handler>) -> Self {
+    fn new(consumer: ShareConsumer, handler: Arc<Handler>, settings: WorkerSettings) -> Self {
         Self {
+            supervisor: Supervisor::new(&consumer.client, &consumer.settings.group, settings),
+            lag: watch::Sender::new(None),
             consumer,
             handler,
             waiting: VecDeque::new(),
@@ -103,6 +115,11 @@ impl ShareWorker {
     async fn run(mut self, mut stop: impl Future + Unpin) -> Result<()> {
         let mut renewals = tokio::time::interval(RENEWAL_CHECK);
         renewals.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut lag_task = JoinSet::new();
+        if self.supervisor.has_handle() {
+            let group = self.consumer.settings.group.clone();
+            lag_task.spawn(watch_lag(self.consumer.client.admin(), group, self.lag.clone()));
+        }
 
         loop {
             // All results first, so that they share a request.
@@ -111,10 +128,17 @@ impl ShareWorker {
             }
             let is_stopping = *self.is_stopping.borrow();
             if is_stopping {
+                self.supervisor.begin_stop();
                 self.release_new_records();
                 if self.running.is_empty() && self.waiting.is_empty() {
                     break;
                 }
+            }
+            if self.supervisor.is_stop_overdue() {
+                let error = self.supervisor.overdue_stop_error(&self.status());
+                self.failure.get_or_insert(error);
+                self.tasks.abort_all();
+                break;
             }
             self.start_calls();
 
@@ -126,14 +150,28 @@ impl ShareWorker {
                 _ = renewals.tick() => {
                     self.renew_locks();
                     self.log_failures();
+                    self.consumer.check_progress(Instant::now());
+                    self.supervisor.report(self.status());
                 }
                 fetched = exchange(&mut self.consumer, room, wait) => self.receive(fetched),
                 Some(joined) = self.tasks.join_next_with_id() => self.settle(joined.map_err(lost_task)?),
             }
         }
 
-        let closed = self.consumer.close().await;
+        let closed = self.supervisor.close(self.consumer.close()).await;
         self.failure.map_or(closed, Err)
+    }
+
+    fn status(&self) -> WorkerStatus {
+        let calls = self.running.values().filter_map(|job| Some((job.started?, &job.delivery.record)));
+        let oldest = calls.min_by_key(|(started, record)| (*started, record.offset));
+        let oldest_call = oldest.map(|(started, record)| RunningCall {
+            partition: TopicPartition::new(&*record.topic, record.partition),
+            offset: record.offset,
+            duration: started.elapsed(),
+        });
+        let problem = self.consumer.membership.problem().or_else(|| self.consumer.fetch_stall.reason());
+        WorkerStatus { lag: *self.lag.borrow(), running_calls: self.running.len(), oldest_call, problem }
     }
 
     /// Returns how many more records to fetch.
@@ -148,7 +186,12 @@ impl ShareWorker {
                 for delivery in deliveries {
                     let lock_time = self.consumer.lock_time_left(&delivery).unwrap_or_default();
                     let renewal_interval = lock_time / RENEWALS_PER_LOCK;
-                    self.waiting.push_back(LockedRecord { delivery, renewal_interval, renewed_at: Instant::now() });
+                    self.waiting.push_back(LockedRecord {
+                        delivery,
+                        renewal_interval,
+                        renewed_at: Instant::now(),
+                        started: None,
+                    });
                 }
             }
             Err(error) if self.consumer.is_ended() || ends_worker(&error) => {
@@ -160,13 +203,14 @@ impl ShareWorker {
     }
 
     fn start_calls(&mut self) {
+        let started = Some(Instant::now());
         while self.running.len() < self.handler.concurrency
             && let Some(job) = self.waiting.pop_front()
         {
             // Without its lock, another worker may have the record by now.
             if self.consumer.lock_time_left(&job.delivery).is_some() {
                 let call = handle(Arc::clone(&self.handler), job.delivery.clone(), self.is_stopping.subscribe());
-                self.running.insert(self.tasks.spawn(call).id(), job);
+                self.running.insert(self.tasks.spawn(call).id(), LockedRecord { started, ..job });
             }
         }
     }
@@ -227,6 +271,7 @@ async fn exchange(consumer: &mut ShareConsumer, room: usize, wait: Duration) -> 
     }
     consumer.catch_up();
     while consumer.buffered.is_empty() {
+        consumer.start_refresh(Instant::now());
         consumer.start_acknowledgements();
         match consumer.requests.join_next().await {
             Some(event) => consumer.handle(event),
@@ -234,6 +279,16 @@ async fn exchange(consumer: &mut ShareConsumer, room: usize, wait: Duration) -> 
         }
     }
     Ok(consumer.take_buffered(usize::MAX))
+}
+
+/// Keeps the lag of the group up to date. The response to a share fetch does not tell it.
+async fn watch_lag(admin: Admin, group: String, lag: watch::Sender<Option<u64>>) {
+    loop {
+        let offsets = admin.share_group_offsets(&group).await.unwrap_or_default();
+        let lags = offsets.into_iter().filter_map(|offset| u64::try_from(offset.lag?).ok());
+        lag.send_replace(lags.reduce(u64::saturating_add));
+        tokio::time::sleep(LAG_INTERVAL).await;
+    }
 }
 
 async fn handle(handler: Arc<Handler>, delivery: ShareRecord, mut is_stopping: watch::Receiver<bool>) -> Finished {

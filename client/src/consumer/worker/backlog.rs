@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, HashMap, VecDeque};
 
 use bytes::Bytes;
 use tokio::sync::watch;
+use tokio::time::Instant;
 
 use crate::record::ConsumerRecord;
 
@@ -55,7 +56,8 @@ struct PartitionJobs {
     ready: BTreeMap<u64, Box<Job>>,
     /// The keys with a job that is ready or running, and the jobs behind that one.
     busy_keys: HashMap<Bytes, VecDeque<Job>>,
-    running: usize,
+    /// When each running job has started, by number.
+    running: BTreeMap<u64, Instant>,
     /// The highest number of a job that has started.
     last_started: u64,
     waiting: Amount,
@@ -116,13 +118,13 @@ impl Backlog {
         self.make_ready(job);
     }
 
-    pub(super) fn start_next(&mut self) -> Option<Job> {
+    pub(super) fn start_next(&mut self, now: Instant) -> Option<Job> {
         let slot = self.turns.pop_front()?;
         let jobs = self.jobs_of(slot);
         let (_, job) = jobs.ready.pop_first().expect("only a partition with ready jobs has a turn");
         let bytes = size(&job.record);
         jobs.waiting.remove(bytes);
-        jobs.running += 1;
+        jobs.running.insert(job.number, now);
         jobs.last_started = jobs.last_started.max(job.number);
         if !jobs.ready.is_empty() {
             self.turns.push_back(slot);
@@ -134,7 +136,7 @@ impl Backlog {
     /// Ends a job that is done or rejected, and lets the next one of its key start.
     pub(super) fn finish(&mut self, job: &Job) {
         let jobs = self.jobs_of(job.slot);
-        jobs.running -= 1;
+        jobs.running.remove(&job.number);
         jobs.unfinished.remove(&job.number);
 
         let Some(key) = &job.record.key else { return };
@@ -147,7 +149,7 @@ impl Backlog {
 
     /// Ends a job that stays unfinished. Nothing behind it is committed, so nothing behind it starts.
     pub(super) fn abandon(&mut self, job: &Job) {
-        self.jobs_of(job.slot).running -= 1;
+        self.jobs_of(job.slot).running.remove(&job.number);
         self.stop_at(job.slot, job.number);
     }
 
@@ -168,12 +170,25 @@ impl Backlog {
 
     /// Returns whether jobs of a partition are running or ready.
     pub(super) fn is_busy(&self, slot: usize) -> bool {
-        self.partitions.get(&slot).is_some_and(|jobs| jobs.running > 0 || !jobs.ready.is_empty())
+        self.partitions.get(&slot).is_some_and(|jobs| !jobs.running.is_empty() || !jobs.ready.is_empty())
     }
 
     /// Returns the lowest unfinished offset of a partition.
     pub(super) fn first_unfinished(&self, slot: usize) -> Option<i64> {
         self.partitions.get(&slot)?.unfinished.values().min().copied()
+    }
+
+    pub(super) fn count_unfinished(&self, slot: usize) -> usize {
+        self.partitions.get(&slot).map_or(0, |jobs| jobs.unfinished.len())
+    }
+
+    /// Returns start, slot and offset of the job that has run longest.
+    pub(super) fn oldest_running(&self) -> Option<(Instant, usize, i64)> {
+        let oldest_of_each = self.partitions.iter().filter_map(|(slot, jobs)| {
+            let (number, started) = jobs.running.iter().min_by_key(|(_, started)| **started)?;
+            Some((*started, *slot, jobs.unfinished[number]))
+        });
+        oldest_of_each.min()
     }
 
     fn stop_at(&mut self, slot: usize, end: u64) {

@@ -5,6 +5,7 @@
 mod backlog;
 mod handover;
 mod intake;
+mod status;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
@@ -25,6 +26,7 @@ use crate::group::offsets::Offsets;
 use crate::group::{Commit, Group, OffsetAndMetadata, TopicPartition};
 use crate::handler::{Attempt, Handler, WorkError, ends_worker, lost_task, pause_after};
 use crate::record::ConsumerRecord;
+use crate::supervision::Supervisor;
 
 /// With their pauses, these take about eight seconds.
 const ATTEMPTS: u32 = 6;
@@ -43,9 +45,11 @@ impl ConsumerBuilder {
     /// leaves the group. A rebalance waits only for the running calls.
     ///
     /// ```no_run
+    /// # use std::time::Duration;
     /// # async fn bill(order: &highwater_client::ConsumerRecord) -> std::io::Result<()> { Ok(()) }
     /// # async fn example(client: highwater_client::Client) -> highwater_client::Result<()> {
     /// let orders = client.consumer().group("billing").topic("orders");
+    /// let orders = orders.call_timeout(Duration::from_secs(30)).stop_timeout(Duration::from_secs(20));
     /// orders.work(100, tokio::signal::ctrl_c(), |order| async move { Ok(bill(&order).await?) }).await
     /// # }
     /// ```
@@ -57,7 +61,7 @@ impl ConsumerBuilder {
         let Some(group) = &self.group else {
             return Err(Error::new(Kind::Config, "a worker needs a group: set one with group()"));
         };
-        let handler = Handler::new(group, concurrency, function)?;
+        let handler = Handler::new(group, concurrency, self.worker.call_timeout, function)?;
         let commit_interval = match self.settings.commit {
             Commit::Auto(interval) => interval,
             Commit::Manual => self.commit_interval,
@@ -69,10 +73,13 @@ impl ConsumerBuilder {
             time_limit: self.settings.max_poll_interval,
             of_application: self.settings.listener.0.take(),
         };
+        let settings = self.worker.clone();
         let buffer_bytes = self.fetch.max_buffered_bytes;
         let consumer = self.commit(Commit::Manual).listener(listener).build().await?;
+        let group = Arc::clone(consumer.group()?);
         let worker = Worker {
-            group: Arc::clone(consumer.group()?),
+            supervisor: Supervisor::new(&group.client, &group.settings.group, settings),
+            group,
             intake: Intake::new(Arc::clone(&consumer.shared), buffer_bytes),
             consumer,
             handler,
@@ -104,6 +111,7 @@ struct Worker {
     consumer: Consumer,
     group: Arc<Group>,
     handler: Arc<Handler>,
+    supervisor: Supervisor,
     intake: Intake,
     backlog: Backlog,
     tasks: JoinSet<(Job, JobOutcome)>,
@@ -129,12 +137,22 @@ impl Worker {
     async fn run(mut self, mut handovers: mpsc::Receiver<Handover>, mut stop: impl Future + Unpin) -> Result<()> {
         let mut ticks = tokio::time::interval(TICK);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut lag_task = JoinSet::new();
+        if self.supervisor.has_handle() {
+            lag_task.spawn(status::watch_ends(Arc::clone(&self.group)));
+        }
 
         loop {
             self.finish_revocation();
             self.commit_if_due()?;
             self.start_calls();
             if self.is_stopping && self.tasks.is_empty() {
+                break;
+            }
+            if self.supervisor.is_stop_overdue() {
+                let error = self.supervisor.overdue_stop_error(&self.status());
+                self.failure.get_or_insert(error);
+                self.tasks.abort_all();
                 break;
             }
             tokio::select! {
@@ -155,12 +173,17 @@ impl Worker {
         let committed = self.consumer.commit_async(self.finished_offsets())?;
         drop(handovers);
         drop(self.revocation);
-        let committed = committed.await;
-        let left = self.consumer.leave().await;
-        self.failure.map_or(committed.and(left), Err)
+        let closing = async {
+            let committed = committed.await;
+            let left = self.consumer.leave().await;
+            committed.and(left)
+        };
+        let closed = self.supervisor.close(closing).await;
+        self.failure.map_or(closed, Err)
     }
 
     fn tick(&mut self) {
+        self.supervisor.report(self.status());
         // A worker that reads nothing because its calls are slow stays in the group.
         self.consumer.shared.note_poll(Instant::now(), false);
         if self.tasks.len() < self.handler.concurrency {
@@ -193,8 +216,9 @@ impl Worker {
     }
 
     fn start_calls(&mut self) {
+        let now = Instant::now();
         while self.tasks.len() < self.handler.concurrency
-            && let Some(mut job) = self.backlog.start_next()
+            && let Some(mut job) = self.backlog.start_next(now)
         {
             self.fill_backlog(job.slot);
             let handler = Arc::clone(&self.handler);
@@ -340,6 +364,7 @@ impl Worker {
 
     fn stop(&mut self) {
         self.is_stopping = true;
+        self.supervisor.begin_stop();
         for slot in self.backlog.slots() {
             self.backlog.drain(slot);
         }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use highwater_client::{
     Assignor, Commit, ConsumerBuilder, ConsumerRecord, GroupProtocol, Kind, ShareConsumerBuilder, WorkError,
+    WorkerHandle,
 };
 use highwater_tests::wait;
 use tokio::sync::{mpsc, oneshot};
@@ -265,4 +266,63 @@ async fn a_stop_finishes_the_records_before_those_that_are_done() {
     }
     in_time(worker.ended).await.expect("does not panic").expect("stops");
     assert_eq!((offsets, committed(&stand).await), (vec![1, 2], Some(4)));
+}
+
+#[tokio::test]
+async fn a_call_that_reaches_its_time_limit_is_cancelled_and_repeated() {
+    let limit = Duration::from_secs(1);
+    for is_queue in [false, true] {
+        let stand = Stand::new().await;
+        stand.write([stand.record()]).await;
+        let handle = WorkerHandle::new();
+        let mut worker = if is_queue {
+            Worker::of_queue(stand.queue().call_timeout(limit).report_to(&handle), 1)
+        } else {
+            Worker::of_group(stand.member().call_timeout(limit).report_to(&handle), 1)
+        };
+
+        let [hung] = worker.calls([0]).await;
+        let is_named = async || handle.status().problem.is_some_and(|problem| problem.contains("offset 0 of"));
+        wait::until_async("the call is overdue", DEADLINE, is_named).await;
+        let _again = worker.calls([0]).await;
+        assert!(hung.result.is_closed());
+        drop(worker.stop);
+        in_time(worker.ended).await.expect("does not panic").expect("stops");
+    }
+}
+
+#[tokio::test]
+async fn a_handle_shows_a_hung_call_and_a_stop_cancels_it() {
+    let limit = Duration::from_millis(200);
+    for is_queue in [false, true] {
+        let stand = Stand::with_partitions(1).await;
+        stand.write(vec![stand.record(); 4]).await;
+        let handle = WorkerHandle::new();
+        let start = || {
+            if is_queue {
+                Worker::of_queue(stand.queue().stop_timeout(limit).report_to(&handle), 4)
+            } else {
+                Worker::of_group(stand.member().stop_timeout(limit).report_to(&handle), 4)
+            }
+        };
+        let mut worker = start();
+        let [first, mut hung, third, _also_hung] = worker.calls([0, 1, 2, 3]).await;
+        first.end(Ok(()));
+        third.end(Ok(()));
+        wait::until_async("two records are left", DEADLINE, async || handle.status().lag == Some(2)).await;
+        let status = handle.status();
+        assert!(status.is_healthy(), "{status:?}");
+        assert_eq!((status.running_calls, status.oldest_call.map(|call| call.offset)), (2, Some(1)));
+
+        drop(worker.stop);
+        let error = in_time(worker.ended).await.expect("does not panic").expect_err("cancels calls");
+        assert!(error.kind() == Kind::TimedOut && error.to_string().contains("offset 1 of"), "{error}");
+        assert!(!handle.status().is_healthy());
+        in_time(hung.result.closed()).await;
+        if is_queue {
+            start().calls([1, 3]).await;
+        } else {
+            assert_eq!(committed(&stand).await, Some(1));
+        }
+    }
 }
