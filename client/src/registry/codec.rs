@@ -1,35 +1,30 @@
 //! Turns keys and values into JSON and back, with the schemas of a registry.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 use highwater_schema::frame::{self, Part, SchemaId};
 use highwater_schema::{Checks, Format, Schema, Source, limits};
-use parking_lot::Mutex;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use tokio::time::Instant;
 
+use super::cache::{Cache, Keep};
 use super::error::{RegistryError, RegistryErrorKind, Result};
 use super::objects::{Definition, Reference, context_of, in_context};
 use super::requests::Registry;
 use crate::ConsumerRecord;
 
-/// The cache starts again when it is full.
-const CACHE_BYTES: usize = 64 << 20;
-/// What an entry of the cache costs beside its schema.
-const ENTRY_BYTES: usize = 512;
-/// How long an id stays unknown. It may be imported later.
-const FAILURE_TIME: Duration = Duration::from_secs(10);
+const SCHEMA_CACHE_BYTES: usize = 64 << 20;
+/// The limit of each cache for other answers.
+const SMALL_CACHE_BYTES: usize = 16 << 20;
 
 /// Decodes and encodes records. Clones share their cache.
 #[derive(Clone, Debug)]
 pub struct Codec {
     registry: Registry,
     context: Option<String>,
-    cache: Arc<Mutex<Cache>>,
+    caches: Arc<Caches>,
 }
 
 /// A key or value as JSON.
@@ -60,28 +55,30 @@ pub struct Encoder {
 /// A parsed schema and its id.
 type Known = (i32, Arc<Schema>);
 
-#[derive(Debug, Default)]
-struct Cache {
+#[derive(Debug)]
+struct Caches {
     /// By context and id.
-    entries: HashMap<(Option<String>, SchemaId), (Result<Known>, Instant)>,
+    schemas: Cache<(Option<String>, SchemaId), Known>,
     /// By context and id: whether it belongs to a subject of keys.
-    key_ids: HashMap<(Option<String>, i32), (bool, Instant)>,
-    bytes: usize,
+    key_ids: Cache<(Option<String>, i32), bool>,
+    /// By subject and version.
+    encoders: Cache<(String, Option<i32>), Encoder>,
 }
 
-impl Cache {
-    fn reserve(&mut self, bytes: usize) {
-        if self.bytes + bytes > CACHE_BYTES {
-            *self = Self::default();
+impl Caches {
+    fn new() -> Self {
+        Self {
+            schemas: Cache::new(SCHEMA_CACHE_BYTES),
+            key_ids: Cache::new(SMALL_CACHE_BYTES),
+            encoders: Cache::new(SMALL_CACHE_BYTES),
         }
-        self.bytes += bytes + ENTRY_BYTES;
     }
 }
 
 impl Codec {
     /// Creates a codec with an empty cache.
     pub fn new(registry: Registry) -> Self {
-        Self { registry, context: None, cache: Arc::default() }
+        Self { registry, context: None, caches: Arc::new(Caches::new()) }
     }
 
     /// Returns a codec with the same cache that looks for ids and subjects in a context, such as `.shop`.
@@ -143,34 +140,36 @@ impl Codec {
     /// Whether an id belongs to a subject that ends in `-key`.
     #[doc(hidden)]
     pub async fn is_of_keys(&self, id: i32) -> Result<bool> {
-        let key = (self.context.clone(), id);
-        if let Some((is_of_keys, since)) = self.cache.lock().key_ids.get(&key)
-            && (*is_of_keys || since.elapsed() < FAILURE_TIME)
-        {
-            return Ok(*is_of_keys);
-        }
+        let fetch = || async { Ok(self.visible_subjects(id).await?.iter().any(|subject| subject.ends_with("-key"))) };
+        self.caches.key_ids.get((self.context.clone(), id), fetch, keep_if_true).await
+    }
 
-        let is_of_keys = match self.registry.subjects_of(self.context.as_deref(), id).await {
-            Err(error) if matches!(error.kind(), RegistryErrorKind::NotFound | RegistryErrorKind::Denied) => false,
-            subjects => subjects?.iter().any(|subject| subject.ends_with("-key")),
-        };
-        let mut cache = self.cache.lock();
-        cache.reserve(0);
-        cache.key_ids.insert(key, (is_of_keys, Instant::now()));
-        Ok(is_of_keys)
+    /// Returns the subjects that have an id, as far as this client may see them.
+    async fn visible_subjects(&self, id: i32) -> Result<Vec<String>> {
+        match self.registry.subjects_of(self.context.as_deref(), id).await {
+            Err(error) if matches!(error.kind(), RegistryErrorKind::NotFound | RegistryErrorKind::Denied) => {
+                Ok(Vec::new())
+            }
+            subjects => subjects,
+        }
     }
 
     /// Returns an encoder for a version of a subject, by default for the one that is the latest now.
     pub async fn encoder(&self, subject: &str, version: Option<i32>) -> Result<Encoder> {
         let subject = in_context(self.context.as_deref(), subject);
-        let version = self.registry.version(&subject, version, false).await?;
+        let fetch = || self.fetch_encoder(&subject, version);
+        self.caches.encoders.get((subject.clone(), version), fetch, |_| Keep::Never).await
+    }
+
+    async fn fetch_encoder(&self, subject: &str, version: Option<i32>) -> Result<Encoder> {
+        let version = self.registry.version(subject, version, false).await?;
         if version.definition.rule_set.as_ref().is_some_and(highwater_schema::has_rules_for_writers) {
             let why = format!(
                 "{subject} has rules, which may encrypt fields, and this client does not run them: write with one that does"
             );
             return Err(RegistryError::new(RegistryErrorKind::Schema, why));
         }
-        let schema = self.registry.parse(context_of(&subject), &version.definition).await?;
+        let schema = self.registry.parse(context_of(subject), &version.definition).await?;
         Ok(Encoder { id: version.id, schema: Arc::new(schema), message: None, branches: None })
     }
 
@@ -181,23 +180,8 @@ impl Codec {
     }
 
     async fn find(&self, name: SchemaId) -> Result<Known> {
-        let key = (self.context.clone(), name);
-        if let Some((known, since)) = self.cache.lock().entries.get(&key)
-            && (known.is_ok() || since.elapsed() < FAILURE_TIME)
-        {
-            return known.clone();
-        }
-
-        let known = self.fetch(name).await.map_err(|error| error.about(format_args!("schema {name}")));
-        let bytes = match &known {
-            Ok((_, schema)) => schema.memory_bytes(),
-            Err(error) if error.is_about_record() => error.to_string().len(),
-            Err(_) => return known,
-        };
-        let mut cache = self.cache.lock();
-        cache.reserve(bytes);
-        cache.entries.insert(key, (known.clone(), Instant::now()));
-        known
+        let known = self.caches.schemas.get((self.context.clone(), name), || self.fetch(name), keep_schema).await;
+        known.map_err(|error| error.about(format_args!("schema {name}")))
     }
 
     async fn fetch(&self, name: SchemaId) -> Result<Known> {
@@ -345,6 +329,23 @@ fn check_references(count: usize, depth: usize, bytes: usize) -> Result<()> {
         }
     }
     Ok(())
+}
+
+fn keep_schema(known: &Result<Known>) -> Keep {
+    match known {
+        Ok((_, schema)) => Keep::Always { bytes: schema.memory_bytes() },
+        // The id may be imported later.
+        Err(error) if error.is_about_record() => Keep::Briefly { bytes: error.to_string().len() },
+        Err(_) => Keep::Never,
+    }
+}
+
+fn keep_if_true(answer: &Result<bool>) -> Keep {
+    match answer {
+        Ok(true) => Keep::Always { bytes: 0 },
+        Ok(false) => Keep::Briefly { bytes: 0 },
+        Err(_) => Keep::Never,
+    }
 }
 
 fn misfit(error: impl ToString) -> RegistryError {

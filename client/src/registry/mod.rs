@@ -4,6 +4,7 @@
 //! Neither runs the rules of a rule set.
 
 mod builder;
+mod cache;
 mod codec;
 mod error;
 mod objects;

@@ -1,7 +1,13 @@
 //! The application's own types as values.
 
+use std::net::TcpListener;
+use std::sync::mpsc;
+
+use futures_util::future::join_all;
 use highwater_client::registry::{Codec, Definition, Format, Part, Registry};
+use highwater_tests::http_server::{self, Response};
 use highwater_tests::node::TestNode;
+use highwater_tests::process::any_port;
 use serde::{Deserialize, Serialize};
 
 use super::{SETTINGS, Stand};
@@ -76,4 +82,26 @@ async fn types_pass_through_the_registry_in_each_format() {
     assert_eq!(records[2].protobuf::<Order>().expect("fits"), order());
     let error = codec.deserialize::<u8>(&records[1], Part::Value).await.expect_err("is no number");
     assert!(error.is_about_record() && error.to_string().contains("offset 1 of"), "{error}");
+}
+
+/// A worker with 100 calls asked the registry 100 times for its first schema.
+#[tokio::test]
+async fn concurrent_calls_ask_for_a_schema_once() {
+    let (note, requests) = mpsc::channel();
+    let address = http_server::serve(TcpListener::bind(any_port()).expect("a port"), None, move |mut connection| {
+        loop {
+            note.send(connection.read_request()?).expect("the test runs");
+            connection.send(&Response::new(200, r#"{"subject":"s","version":1,"id":1,"schema":"\"long\""}"#))?;
+        }
+    });
+    let codec = Codec::new(Registry::builder(&format!("http://{address}")).expect("a URL").build().expect("builds"));
+    let encoder = join_all((0..100).map(|_| codec.encoder("s", None))).await.remove(99).expect("exists");
+
+    let stand = Stand::new().await;
+    stand.write([stand.record().value(encoder.serialize(&7).expect("fits"))]).await;
+    let record = stand.read(1).await.remove(0);
+    for number in join_all((0..100).map(|_| codec.deserialize::<i64>(&record, Part::Value))).await {
+        assert_eq!(number.expect("fits"), 7);
+    }
+    assert_eq!(requests.try_iter().count(), 2);
 }
