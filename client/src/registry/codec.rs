@@ -229,9 +229,11 @@ impl Encoder {
         Ok(bytes.into())
     }
 
-    /// Like [`Encoder::encode`], for a type of yours whose JSON fits the schema.
+    /// Like [`Encoder::encode`], for a type of yours. [`Codec::deserialize`] reads it back.
     pub fn serialize<T: Serialize + ?Sized>(&self, value: &T) -> Result<Bytes> {
-        self.encode(&serde_json::to_string(value).map_err(misfit)?)
+        let mut bytes = frame::prefix(self.id).to_vec();
+        self.schema.serialize(value, self.message.as_deref(), self.branches.as_deref(), &mut bytes).map_err(misfit)?;
+        Ok(bytes.into())
     }
 
     /// Returns a message of prost that starts with the id. It must be the schema's [`message`](Self::message), which is not

@@ -19,6 +19,7 @@ mod protobuf;
 mod rules;
 mod schema;
 mod shared;
+mod typed;
 
 pub use compatibility::{Policy, Problem, Role, Steps};
 pub use error::{RecordError, SchemaError};

@@ -1,12 +1,14 @@
 //! A parsed schema of any format.
 
+use serde::Serialize;
+
 use std::fmt;
 
 use crate::avro::{self, AvroSchema};
 use crate::json_schema::{self, JsonSchema};
 use crate::outline::{Outline, Walk};
 use crate::protobuf::{self, ProtobufSchema};
-use crate::{Checks, Form, Policy, Problem, RecordError, Role, SchemaError, Source, Steps, limits};
+use crate::{Checks, Form, Policy, Problem, RecordError, Role, SchemaError, Source, Steps, limits, typed};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Format {
@@ -178,6 +180,24 @@ impl Schema {
                 "only Protobuf has messages, and this schema is {}; leave out the message {message:?}",
                 self.format()
             ))),
+        })
+    }
+
+    /// Like [`Schema::encode_with_branches`], for a Rust value.
+    pub fn serialize<T: Serialize + ?Sized>(
+        &self,
+        value: &T,
+        message: Option<&str>,
+        branches: Option<&str>,
+        payload: &mut Vec<u8>,
+    ) -> Result<(), RecordError> {
+        all_or_nothing(payload, |payload| match (&self.0, message) {
+            (Parsed::Protobuf(schema), _) => schema.encode_typed(&typed::to_json(value)?, message, payload),
+            (Parsed::Avro(schema), None) => schema.encode_typed(&typed::to_json(value)?, branches, payload),
+            _ => {
+                let json = serde_json::to_string(value).map_err(|error| RecordError(error.to_string()))?;
+                self.encode(&json, message, payload)
+            }
         })
     }
 

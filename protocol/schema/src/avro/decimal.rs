@@ -7,14 +7,14 @@ const PLAIN_SCALE: usize = 100;
 
 /// The number `digits` × 10^-`scale`. `digits` has no leading zeros, so it is empty for zero.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Decimal {
+pub(crate) struct Decimal {
     is_negative: bool,
     digits: String,
     pub scale: i32,
 }
 
 impl Decimal {
-    pub(super) fn parse(text: &str) -> Option<Decimal> {
+    pub(crate) fn parse(text: &str) -> Option<Decimal> {
         let unsigned = text.strip_prefix('-').unwrap_or(text);
         let (mantissa, exponent) = unsigned.split_once(['e', 'E']).unwrap_or((unsigned, "0"));
         let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
@@ -28,7 +28,7 @@ impl Decimal {
     }
 
     /// Returns the same number with another scale, unless that rounds it or takes more than `precision` digits.
-    pub(super) fn rescale(mut self, precision: usize, scale: i32) -> Option<Decimal> {
+    pub(crate) fn rescale(mut self, precision: usize, scale: i32) -> Option<Decimal> {
         if !self.digits.is_empty() {
             let length = usize::try_from(self.digits.len() as i64 + i64::from(scale) - i64::from(self.scale)).ok()?;
             if length < self.digits.trim_end_matches('0').len() || length > precision.min(limits::DECIMAL_DIGITS) {
@@ -40,13 +40,17 @@ impl Decimal {
         Some(Decimal { scale, ..self })
     }
 
-    pub(super) fn to_integer(&self) -> Option<i64> {
+    pub(crate) fn precision(&self) -> usize {
+        self.digits.len().max(1)
+    }
+
+    pub(crate) fn to_integer(&self) -> Option<i64> {
         let magnitude: i128 = format!("0{}", self.digits).parse().ok()?;
         i64::try_from(if self.is_negative { -magnitude } else { magnitude }).ok()
     }
 
     /// Returns the digits in as few bytes as hold them, or in `size` bytes if that is more.
-    pub(super) fn to_bytes(&self, size: usize) -> Vec<u8> {
+    pub(crate) fn to_bytes(&self, size: usize) -> Vec<u8> {
         // Little-endian, with room for the sign.
         let mut bytes = vec![0_u8; self.digits.len() / 2 + 2];
         for chunk in self.digits.as_bytes().chunks(16) {
@@ -71,7 +75,7 @@ impl Decimal {
 }
 
 /// Appends `bytes` × 10^-`scale` as a JSON number. Returns `None` if it has too many digits.
-pub(super) fn print(bytes: &[u8], scale: i32, out: &mut Vec<u8>) -> Option<()> {
+pub(crate) fn print(bytes: &[u8], scale: i32, out: &mut Vec<u8>) -> Option<()> {
     let bytes = without_padding(bytes);
     let is_negative = bytes.first().is_some_and(|first| *first >= 0x80);
     if is_negative {

@@ -13,10 +13,10 @@ use super::branches::{self, NamedBranches};
 use super::decimal::Decimal;
 use super::logical::Logical;
 use super::mismatch::{Mismatch, quote};
-use super::types::{Kind, Record, Type, TypeId, describe, list};
+use super::types::{Kind, Record, Type, TypeId, describe, has_choice, list};
 use crate::avro_long::put_long;
 use crate::json::{Json, Value};
-use crate::{RecordError, limits};
+use crate::{RecordError, limits, typed};
 
 const ANY_PADDING: GeneralPurposeConfig =
     GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent);
@@ -29,12 +29,35 @@ const MISMATCH_STEPS: usize = 20;
 impl AvroSchema {
     pub(crate) fn encode(&self, text: &str, names: Option<&str>, payload: &mut Vec<u8>) -> Result<(), RecordError> {
         let json = Json::parse(text).map_err(|error| RecordError(error.to_string()))?;
+        let encoder = Encoder::for_records(&self.types, text.len());
+        self.write(encoder, &json, names, payload)
+    }
+
+    /// Like [`AvroSchema::encode`], for the tree of a Rust value.
+    pub(crate) fn encode_typed(
+        &self,
+        json: &Json,
+        names: Option<&str>,
+        payload: &mut Vec<u8>,
+    ) -> Result<(), RecordError> {
+        let encoder = Encoder { is_typed: true, ..Encoder::for_records(&self.types, limits::JSON_BYTES) };
+        self.write(encoder, json, names, payload)
+    }
+
+    fn write(
+        &self,
+        encoder: Encoder<'_>,
+        json: &Json,
+        names: Option<&str>,
+        payload: &mut Vec<u8>,
+    ) -> Result<(), RecordError> {
         let names = names.map(Json::parse).transpose().map_err(|error| RecordError(format!("branches: {error}")))?;
-        let mut encoder = Encoder::for_records(&self.types, text.len());
+        // It borrows the names from here on.
+        let mut encoder = encoder;
         if let Some(names) = &names {
-            branches::find(&json, names, &mut encoder.named_branches);
+            branches::find(json, names, &mut encoder.named_branches);
         }
-        encoder.value(self.root, &json)?;
+        encoder.value(self.root, json)?;
 
         // Serialisers write the schema "bytes" without a length.
         let mut length_bytes = 0;
@@ -71,6 +94,8 @@ enum Fit {
 pub(super) struct Encoder<'a> {
     types: &'a [Arc<Type>],
     dialect: Dialect,
+    /// Whether the values come from a Rust type, whose bytes are arrays.
+    is_typed: bool,
     out: Vec<u8>,
     depth: usize,
     steps_left: usize,
@@ -110,6 +135,7 @@ impl<'a> Encoder<'a> {
         Encoder {
             types,
             dialect,
+            is_typed: false,
             out: Vec::new(),
             depth: 0,
             steps_left,
@@ -220,6 +246,9 @@ impl<'a> Encoder<'a> {
         }
 
         self.take_steps(branches.len() * cost(json))?;
+        if let Some(choice) = self.named_by_variant(branches, json) {
+            return self.branch(branches, choice);
+        }
         if self.types[id].has_wrappers && self.dialect == Dialect::Record && json.as_object().is_some() {
             if let Some(choice) = self.named_by_wrapper(branches, json) {
                 let label = self.types[branches[choice.index]].label();
@@ -298,6 +327,16 @@ impl<'a> Encoder<'a> {
         candidates
     }
 
+    /// Returns the branch that the variant of a Rust enum names, if it names only one.
+    fn named_by_variant(&self, branches: &[TypeId], json: &'a Json) -> Option<Candidate<'a>> {
+        let (variant, content) = typed::as_variant(json).filter(|_| has_choice(self.types, branches))?;
+        let types = branches.iter().map(|branch| &self.types[*branch]).enumerate();
+        let mut named = types.filter(|(_, branch)| typed::is_variant_of(variant, branch.simple_name()));
+        let (index, branch) = named.next()?;
+        let is_symbol = json.as_str().is_some() && branch.kind != Kind::Null;
+        (named.next().is_none() && !is_symbol).then_some(Candidate { index, json: content })
+    }
+
     fn named_by_wrapper(&self, branches: &[TypeId], json: &'a Json) -> Option<Candidate<'a>> {
         if self.dialect != Dialect::Record {
             return None;
@@ -327,6 +366,7 @@ impl<'a> Encoder<'a> {
             (Kind::Float, Value::Number(text)) => exact_or(is_exact::<f32>(text), Fit::Rounded),
             (Kind::Double, Value::Number(text)) => exact_or(is_exact::<f64>(text), Fit::Converted),
             (Kind::Float | Kind::Double, Value::String(text)) => not_finite(text).map(|_| Fit::Exact),
+            (Kind::Bytes | Kind::Fixed(_), Value::Array(_)) if self.is_typed => Some(Fit::Converted),
             (Kind::Null, Value::Null)
             | (Kind::Boolean, Value::Bool(_))
             | (Kind::String | Kind::Bytes | Kind::Fixed(_) | Kind::Enum(_), Value::String(_))
@@ -393,6 +433,11 @@ impl<'a> Encoder<'a> {
                 put_bytes(&decimal.rescale(limits::DECIMAL_DIGITS, scale)?.to_bytes(0), &mut bytes);
                 put_long(scale.into(), &mut bytes);
                 Some(bytes)
+            }
+            _ if self.is_typed
+                && let Some(items) = json.as_array() =>
+            {
+                typed::as_bytes(items)
             }
             Some(Logical::Uuid) => Some(Uuid::try_parse(json.as_str()?).ok()?.into_bytes().into()),
             _ if self.dialect == Dialect::Record => BASE64.iter().find_map(|engine| engine.decode(json.as_str()?).ok()),
@@ -480,8 +525,8 @@ fn cost(json: &Json) -> usize {
 
 fn float<F: std::str::FromStr + Into<f64> + From<f32> + Copy>(json: &Json) -> Option<F> {
     match &json.value {
+        Value::Number(text) | Value::String(text) if let Some(number) = not_finite(text) => Some(F::from(number)),
         Value::Number(text) => text.parse().ok().filter(|number: &F| (*number).into().is_finite()),
-        Value::String(text) => not_finite(text).map(F::from),
         _ => None,
     }
 }

@@ -5,7 +5,7 @@
 
 mod branches;
 mod compare;
-mod decimal;
+pub(crate) mod decimal;
 mod decode;
 mod difference;
 mod encode;

@@ -125,6 +125,11 @@ impl Type {
         self.named.as_ref().map_or_else(|| self.kind.keyword().to_owned(), |named| named.name.to_string())
     }
 
+    /// Returns its name without the namespace, or else its keyword.
+    pub(super) fn simple_name(&self) -> &str {
+        self.named.as_ref().map_or(self.kind.keyword(), |named| &named.name.simple)
+    }
+
     pub(super) fn is_object(&self) -> bool {
         matches!(self.kind, Kind::Record(_) | Kind::Map(_))
     }

@@ -7,29 +7,44 @@ use prost::Message;
 use prost_reflect::prost_types::{Duration, FieldMask, Timestamp};
 
 use super::descriptor::{Type, keyword};
-use super::record::{self, ANY_BYTES, ANY_TYPE, Fault, some_of};
+use super::record::{self, ANY_BYTES, ANY_TYPE, DECIMAL, DecimalMessage, Fault, some_of};
 use super::source::BASE64;
 use super::types::{EnumType, FieldType, MessageType, Shape, Types};
 use super::wire;
+use crate::avro::decimal::Decimal;
 use crate::json::{Json, Value};
-use crate::{RecordError, limits};
+use crate::{RecordError, limits, typed};
 
 pub(super) fn encode(types: &Types, json: &str, message: Option<&str>, out: &mut Vec<u8>) -> Result<(), RecordError> {
     let message = record::named(types, message)?;
     let json = Json::parse(json).map_err(|error| RecordError(format!("it is not JSON: {error}")))?;
-    record::write_position(message, out);
-    ProtobufEncoder { types, out, depth: 0 }
-        .message(message, &json.value)
-        .map_err(|fault| fault.in_record(types, message))
+    ProtobufEncoder { types, out, depth: 0, is_typed: false }.record(message, &json)
+}
+
+/// Like [`encode`], for the tree of a Rust value.
+pub(super) fn encode_typed(
+    types: &Types,
+    json: &Json,
+    message: Option<&str>,
+    out: &mut Vec<u8>,
+) -> Result<(), RecordError> {
+    ProtobufEncoder { types, out, depth: 0, is_typed: true }.record(record::named(types, message)?, json)
 }
 
 struct ProtobufEncoder<'a> {
     types: &'a Types,
     out: &'a mut Vec<u8>,
     depth: usize,
+    /// Whether the values come from a Rust type, which has more forms for bytes, times and decimals.
+    is_typed: bool,
 }
 
 impl ProtobufEncoder<'_> {
+    fn record(&mut self, message: &MessageType, json: &Json) -> Result<(), RecordError> {
+        record::write_position(message, self.out);
+        self.message(message, &json.value).map_err(|fault| fault.in_record(self.types, message))
+    }
+
     fn message(&mut self, message: &MessageType, json: &Value) -> Result<(), Fault> {
         // Counted as the decoder does, so that it reads all that this writes.
         let levels = usize::from(message.shape != Shape::Value);
@@ -38,7 +53,13 @@ impl ProtobufEncoder<'_> {
             return Err(wire::too_deep().into());
         }
 
+        let is_object = matches!(json, Value::Object(_));
         match message.shape {
+            Shape::Object if self.is_typed && !is_object && message.name == DECIMAL => {
+                let decimal = decimal(json).ok_or_else(|| expected("a decimal such as \"12.50\"", json))?;
+                self.out.extend(decimal.encode_to_vec());
+            }
+            Shape::Timestamp | Shape::Duration if self.is_typed && is_object => self.time_in_parts(message, json)?,
             Shape::Object | Shape::MapEntry => self.fields(message, members(json)?.iter())?,
             Shape::Bare => self.field(&message.fields[0], json)?,
             Shape::Value => self.field(&message.fields[kind_of_value(json)], json)?,
@@ -66,6 +87,16 @@ impl ProtobufEncoder<'_> {
         Ok(())
     }
 
+    fn time_in_parts(&mut self, message: &MessageType, json: &Value) -> Result<(), Fault> {
+        let start = self.out.len();
+        self.fields(message, members(json)?.iter())?;
+        let is_valid = match message.shape {
+            Shape::Timestamp => Timestamp::decode(&self.out[start..]).is_ok_and(record::is_valid_timestamp),
+            _ => Duration::decode(&self.out[start..]).is_ok_and(record::is_valid_duration),
+        };
+        if is_valid { Ok(()) } else { Err(format!("seconds or nanos are out of the range of {}", message.name).into()) }
+    }
+
     fn fields<'a>(
         &mut self,
         message: &MessageType,
@@ -77,6 +108,9 @@ impl ProtobufEncoder<'_> {
             match message.by_name.get(key) {
                 Some(&index) if matches!(json.value, Value::Null) && !self.takes_null(&message.fields[index]) => {}
                 Some(&index) => given.push((index, &json.value)),
+                None if self.is_typed && message.oneofs.contains(key) => {
+                    given.extend(field_of_oneof(message, key, json).map_err(|fault| fault.in_field(key))?)
+                }
                 None => unknown.push(format!("{:?}", &key[..key.floor_char_boundary(60)])),
             }
         }
@@ -169,6 +203,12 @@ impl ProtobufEncoder<'_> {
         match field.kind {
             Type::Message | Type::Group => self.message(&self.types.messages[field.target], json)?,
             Type::String => self.out.extend_from_slice(string(json)?.as_bytes()),
+            Type::Bytes
+                if self.is_typed
+                    && let Value::Array(items) = json =>
+            {
+                self.out.extend(typed::as_bytes(items).ok_or_else(|| expected("bytes", json))?)
+            }
             Type::Bytes => self.out.extend(bytes(json)?),
             Type::Enum => wire::put_varint(self.out, enum_number(&self.types.enums[field.target], json)? as u64),
             kind => {
@@ -204,7 +244,7 @@ impl ProtobufEncoder<'_> {
                 .into());
             }
             (rest, Some((types, message))) => {
-                let mut inner = ProtobufEncoder { types, out: &mut value, depth: self.depth };
+                let mut inner = ProtobufEncoder { types, out: &mut value, ..*self };
                 match rest {
                     _ if matches!(message.shape, Shape::Object | Shape::MapEntry) => {
                         inner.fields(message, rest.iter().copied())?
@@ -229,6 +269,27 @@ impl ProtobufEncoder<'_> {
         wire::insert_length(self.out, start);
         Ok(())
     }
+}
+
+/// Returns index and value of the field that a Rust enum sets in a oneof; `None` if it sets none.
+fn field_of_oneof<'a>(message: &MessageType, oneof: &str, json: &'a Json) -> Result<Option<(usize, &'a Value)>, Fault> {
+    if json.value == Value::Null {
+        return Ok(None);
+    }
+    let (variant, content) = typed::as_variant(json).ok_or_else(|| expected("an enum", &json.value))?;
+    for (index, field) in message.fields.iter().enumerate() {
+        let is_in_oneof = field.oneof.is_some_and(|at| message.oneofs[at] == oneof);
+        if is_in_oneof && typed::is_variant_of(variant, &field.name) {
+            return Ok(Some((index, &content.value)));
+        }
+    }
+    Err(format!("the oneof has no field {variant}; name each variant after one of its fields").into())
+}
+
+fn decimal(json: &Value) -> Option<DecimalMessage> {
+    let (Value::Number(text) | Value::String(text)) = json else { return None };
+    let decimal = Decimal::parse(text).filter(|decimal| decimal.precision() <= limits::DECIMAL_DIGITS)?;
+    Some(DecimalMessage { value: decimal.to_bytes(0), precision: decimal.precision() as u32, scale: decimal.scale })
 }
 
 /// `given` is sorted by the index of the field.

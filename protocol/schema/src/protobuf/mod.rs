@@ -33,6 +33,7 @@ use self::link::Linker;
 use self::scope::Entries;
 use self::source::Places;
 use self::types::Types;
+use crate::json::Json;
 use crate::outline::{Outline, Walk};
 use crate::{Checks, Form, Problem, RecordError, Role, SchemaError, Source, Steps};
 
@@ -136,6 +137,15 @@ impl ProtobufSchema {
 
     pub(crate) fn encode(&self, json: &str, message: Option<&str>, payload: &mut Vec<u8>) -> Result<(), RecordError> {
         encode::encode(&self.types, json, message, payload)
+    }
+
+    pub(crate) fn encode_typed(
+        &self,
+        json: &Json,
+        message: Option<&str>,
+        payload: &mut Vec<u8>,
+    ) -> Result<(), RecordError> {
+        encode::encode_typed(&self.types, json, message, payload)
     }
 
     pub(crate) fn write_position(&self, message: Option<&str>, payload: &mut Vec<u8>) -> Result<(), RecordError> {

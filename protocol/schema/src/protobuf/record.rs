@@ -10,6 +10,20 @@ use crate::{RecordError, limits};
 pub(super) const ANY_BYTES: &str = "@value";
 pub(super) const ANY_TYPE: &str = "@type";
 
+/// The name of [`DecimalMessage`] in a schema.
+pub(super) const DECIMAL: &str = "confluent.type.Decimal";
+
+/// A decimal as Confluent's serializers write it.
+#[derive(prost::Message)]
+pub(super) struct DecimalMessage {
+    #[prost(bytes = "vec", tag = "1")]
+    pub value: Vec<u8>,
+    #[prost(uint32, tag = "2")]
+    pub precision: u32,
+    #[prost(int32, tag = "3")]
+    pub scale: i32,
+}
+
 /// What is wrong with a value. Each message and list adds its part to the path on the way out.
 pub(super) struct Fault {
     path: String,
