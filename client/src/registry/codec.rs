@@ -1,5 +1,8 @@
 //! Turns keys and values into JSON and back, with the schemas of a registry.
 
+mod typed;
+
+use std::borrow::Cow;
 use std::collections::HashSet;
 use std::sync::Arc;
 
@@ -7,7 +10,6 @@ use bytes::Bytes;
 use highwater_schema::frame::{self, Part, SchemaId};
 use highwater_schema::{Checks, Format, Schema, Source, limits};
 use serde::Serialize;
-use serde::de::DeserializeOwned;
 
 use super::cache::{Cache, Keep};
 use super::error::{RegistryError, RegistryErrorKind, Result};
@@ -24,6 +26,8 @@ const SMALL_CACHE_BYTES: usize = 16 << 20;
 pub struct Codec {
     registry: Registry,
     context: Option<String>,
+    /// The schema of the application's type, if it has named one.
+    reader: Option<Arc<Schema>>,
     caches: Arc<Caches>,
 }
 
@@ -63,6 +67,10 @@ struct Caches {
     key_ids: Cache<(Option<String>, i32), bool>,
     /// By subject and version.
     encoders: Cache<(String, Option<i32>), Encoder>,
+    /// By the subject of a topic, and an id: the ids of the versions after that one.
+    later_ids: Cache<(String, i32), Vec<i32>>,
+    /// By context: whether it has any subject.
+    used_contexts: Cache<Option<String>, bool>,
 }
 
 impl Caches {
@@ -71,6 +79,8 @@ impl Caches {
             schemas: Cache::new(SCHEMA_CACHE_BYTES),
             key_ids: Cache::new(SMALL_CACHE_BYTES),
             encoders: Cache::new(SMALL_CACHE_BYTES),
+            later_ids: Cache::new(SMALL_CACHE_BYTES),
+            used_contexts: Cache::new(SMALL_CACHE_BYTES),
         }
     }
 }
@@ -78,7 +88,7 @@ impl Caches {
 impl Codec {
     /// Creates a codec with an empty cache.
     pub fn new(registry: Registry) -> Self {
-        Self { registry, context: None, caches: Arc::new(Caches::new()) }
+        Self { registry, context: None, reader: None, caches: Arc::new(Caches::new()) }
     }
 
     /// Returns a codec with the same cache that looks for ids and subjects in a context, such as `.shop`.
@@ -90,14 +100,7 @@ impl Codec {
     /// Decodes the key or value of a record, unless it is null. Its prefix or a header names the schema, by id or GUID.
     /// [`RegistryError::is_about_record`] tells a bad record or an unknown id from a registry that does not answer.
     pub async fn decode(&self, record: &ConsumerRecord, part: Part) -> Result<Option<Decoded>> {
-        let bytes = if part == Part::Key { &record.key } else { &record.value };
-        let Some(bytes) = bytes else { return Ok(None) };
-        let (name, payload) = frame::split(bytes, record.header(part.header())).map_err(misfit)?;
-        if part == Part::Key && self.has_long_key(record).await? {
-            return Err(misfit(format!(
-                "it names no schema: it has 8 bytes, and no subject that ends in -key has {name}"
-            )));
-        }
+        let Some((name, payload)) = self.split(record, part).await? else { return Ok(None) };
         let (id, schema) = self.find(name).await?;
 
         let mut json = Vec::new();
@@ -113,19 +116,17 @@ impl Codec {
         }))
     }
 
-    /// Like [`Codec::decode`], into a type of yours. An `Option` is `None` for a null. An error names the record's place.
-    pub async fn deserialize<T: DeserializeOwned>(&self, record: &ConsumerRecord, part: Part) -> Result<T> {
-        let typed = self.decode(record, part).await.and_then(|decoded| {
-            let json = decoded.as_ref().map_or("null", |decoded| &decoded.json);
-            serde_json::from_str(json).map_err(misfit)
-        });
-        typed.map_err(|error| {
-            let ConsumerRecord { topic, partition, offset, .. } = record;
-            error.about(format_args!(
-                "cannot decode offset {offset} of {topic}-{partition} as {}",
-                std::any::type_name::<T>()
-            ))
-        })
+    /// Returns the name of the schema and the payload of a key or value, unless it is null.
+    async fn split<'a>(&self, record: &'a ConsumerRecord, part: Part) -> Result<Option<(SchemaId, Cow<'a, [u8]>)>> {
+        let bytes = if part == Part::Key { &record.key } else { &record.value };
+        let Some(bytes) = bytes else { return Ok(None) };
+        let (name, payload) = frame::split(bytes, record.header(part.header())).map_err(misfit)?;
+        if part == Part::Key && self.has_long_key(record).await? {
+            return Err(misfit(format!(
+                "it names no schema: it has 8 bytes, and no subject that ends in -key has {name}"
+            )));
+        }
+        Ok(Some((name, payload)))
     }
 
     /// Whether the key is taken for a 64-bit number, although it starts like one with a schema: it has 8 bytes and no header,
@@ -193,7 +194,11 @@ impl Codec {
             }
         };
         let definition = self.registry.schema(context.as_deref(), id).await?;
-        Ok((id, Arc::new(self.registry.parse(context.as_deref(), &definition).await?)))
+        match self.registry.parse(context.as_deref(), &definition).await {
+            // A reference is missing, and not the id that the record names.
+            Err(error) if error.kind() == RegistryErrorKind::NotFound => Err(unusable(error)),
+            parsed => Ok((id, Arc::new(parsed?))),
+        }
     }
 }
 

@@ -28,6 +28,8 @@ pub enum RegistryErrorKind {
     Schema,
     /// A key or value names no schema, or does not fit it.
     Record,
+    /// Your type does not fit the schema of a record, or that schema cannot be used. Its other records fail, too.
+    Type,
 }
 
 /// Why a call to a registry has failed.
@@ -50,8 +52,8 @@ impl RegistryError {
         self.code
     }
 
-    /// After [`Codec::decode`](super::Codec::decode): whether this record cannot be decoded, while others can. Otherwise the
-    /// error says nothing about the record, and the caller should not skip it.
+    /// After [`Codec::decode`](super::Codec::decode) or `deserialize`: whether this record cannot be decoded, while
+    /// others can. Otherwise the error says nothing about the record, and the caller should not skip it.
     pub fn is_about_record(&self) -> bool {
         matches!(self.kind, RegistryErrorKind::NotFound | RegistryErrorKind::Schema | RegistryErrorKind::Record)
     }

@@ -97,6 +97,13 @@ impl Registry {
         Ok(self.subject_list(context, with_deleted).await?.names)
     }
 
+    /// Returns whether a context has any subject.
+    pub(super) async fn has_subjects(&self, context: Option<&str>) -> Result<bool> {
+        let query = context_query("&subjectPrefix", context);
+        let names: Vec<String> = self.get(&format!("/subjects?deleted=true&limit=1{query}")).await?;
+        Ok(!names.is_empty())
+    }
+
     /// Like [`Registry::subjects`], and says whether the registry may have left some out.
     #[doc(hidden)]
     pub async fn subject_list(&self, context: Option<&str>, with_deleted: bool) -> Result<SubjectList> {

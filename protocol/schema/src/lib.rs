@@ -28,3 +28,4 @@ pub use options::{Checks, Form, Source};
 pub use outline::{Meaning, Outline};
 pub use rules::has_rules_for_writers;
 pub use schema::{Format, Schema, needed_names};
+pub use typed::{ReadError, ReadErrorKind};

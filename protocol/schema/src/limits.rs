@@ -16,6 +16,8 @@ pub const STEPS: u64 = 10_000_000;
 pub const PROBLEMS: usize = 100;
 /// One record as JSON. The input is no bound: an Avro array of nulls takes none.
 pub const JSON_BYTES: usize = 16 << 20;
+/// The values of one record on their way into a Rust type.
+pub const TYPED_BYTES: usize = 128 << 20;
 /// A name, a namespace, an alias or a symbol of Avro.
 pub const AVRO_NAME_BYTES: usize = 1_024;
 /// The fields of an Avro record for each of its bytes, and for ten bytes more. A field of the type null takes none.

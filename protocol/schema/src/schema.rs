@@ -1,14 +1,17 @@
 //! A parsed schema of any format.
 
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use std::fmt;
 
 use crate::avro::{self, AvroSchema};
+use crate::json::Json;
 use crate::json_schema::{self, JsonSchema};
 use crate::outline::{Outline, Walk};
 use crate::protobuf::{self, ProtobufSchema};
-use crate::{Checks, Form, Policy, Problem, RecordError, Role, SchemaError, Source, Steps, limits, typed};
+use crate::typed::{self, Datum, ReadError};
+use crate::{Checks, Form, Policy, Problem, RecordError, Role, SchemaError, Source, Steps, limits};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Format {
@@ -116,6 +119,40 @@ impl Schema {
             Parsed::Protobuf(schema) => schema.decode(payload, json).map(drop),
             Parsed::Json(schema) => schema.decode(payload, json),
         })
+    }
+
+    /// Reads the record into a Rust type. If that type is one of another version, `reader` gives names and defaults.
+    pub fn deserialize<T: DeserializeOwned>(&self, payload: &[u8], reader: Option<&Schema>) -> Result<T, ReadError> {
+        let datum = match (&self.0, reader.map(|reader| &reader.0)) {
+            (Parsed::Avro(schema), Some(Parsed::Avro(reader))) => schema.datum(payload, Some(reader)),
+            (Parsed::Avro(schema), _) => schema.datum(payload, None),
+            (Parsed::Protobuf(schema), Some(Parsed::Protobuf(reader))) => schema.datum(payload, Some(reader)),
+            (Parsed::Protobuf(schema), _) => schema.datum(payload, None),
+            (Parsed::Json(_), _) => {
+                return self.deserialize_json(payload).map_err(|error| self.blame::<T>(payload, error));
+            }
+        };
+        let read = datum.map_err(ReadError::from).and_then(|datum| typed::from_datum(&datum));
+        // Some types work only with `serde_json`, such as its `RawValue`.
+        read.or_else(|error| self.deserialize_json(payload).map_err(|_| error))
+    }
+
+    fn deserialize_json<T: DeserializeOwned>(&self, payload: &[u8]) -> Result<T, RecordError> {
+        let mut json = Vec::new();
+        self.decode(payload, &mut json)?;
+        serde_json::from_slice(&json).map_err(|error| RecordError(error.to_string()))
+    }
+
+    /// Finds out whether the record of a JSON Schema or the type is at fault, which `serde_json` does not tell.
+    fn blame<T: DeserializeOwned>(&self, payload: &[u8], error: RecordError) -> ReadError {
+        if self.validate(payload).is_ok()
+            && let Ok(json) = Json::parse(&String::from_utf8_lossy(payload))
+        {
+            return typed::from_datum::<T>(&Datum::of_json(json))
+                .err()
+                .unwrap_or_else(|| serde::de::Error::custom(error));
+        }
+        error.into()
     }
 
     /// The types of the record's values. They are the same for all records of a schema, and in Protobuf of a message.

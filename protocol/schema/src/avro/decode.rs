@@ -1,5 +1,7 @@
 //! Turns the binary encoding of a record into JSON, or only checks that it could.
 
+mod typed;
+
 use std::sync::Arc;
 
 use base64::Engine;
@@ -28,10 +30,10 @@ impl AvroSchema {
     }
 }
 
-struct Decoder<'a, const PRINTS: bool> {
+struct Decoder<'a, 'out, const PRINTS: bool> {
     types: &'a [Arc<Type>],
     input: &'a [u8],
-    out: &'a mut Vec<u8>,
+    out: &'out mut Vec<u8>,
     /// Where this record starts in `out`.
     start: usize,
     /// Without `PRINTS`, the least that the JSON would have: it counts a number as one digit, and no escapes.
@@ -42,8 +44,8 @@ struct Decoder<'a, const PRINTS: bool> {
     names_branches: bool,
 }
 
-impl<'a, const PRINTS: bool> Decoder<'a, PRINTS> {
-    fn new(types: &'a [Arc<Type>], input: &'a [u8], out: &'a mut Vec<u8>) -> Self {
+impl<'a, 'out, const PRINTS: bool> Decoder<'a, 'out, PRINTS> {
+    fn new(types: &'a [Arc<Type>], input: &'a [u8], out: &'out mut Vec<u8>) -> Self {
         let fields_left = limits::AVRO_FIELDS_PER_BYTE * (input.len() + 10);
         Decoder { types, input, start: out.len(), out, unprinted_bytes: 0, fields_left, names_branches: false }
     }
@@ -56,6 +58,10 @@ impl<'a, const PRINTS: bool> Decoder<'a, PRINTS> {
         } else {
             self.value(root, 0)?;
         }
+        self.check_end()
+    }
+
+    fn check_end(&self) -> Result<(), Mismatch> {
         if !self.input.is_empty() {
             let count = self.input.len();
             return Err(Mismatch::new(format!(
@@ -81,11 +87,7 @@ impl<'a, const PRINTS: bool> Decoder<'a, PRINTS> {
         }
         match &current.kind {
             Kind::Null => self.put(b"null"),
-            Kind::Boolean => match self.array()? {
-                [0] => self.put(b"false"),
-                [1] => self.put(b"true"),
-                [byte] => return Err(corrupt(format_args!("the byte {byte} is no boolean"))),
-            },
+            Kind::Boolean => self.boolean().map(|value| self.put(if value { b"true" } else { b"false" }))?,
             Kind::Int => self.int().map(|number| self.print_integer(number.into(), current.logical))?,
             Kind::Long => self.long().map(|number| self.print_integer(number, current.logical))?,
             Kind::Float => self.array().map(|bytes| self.print_float(f32::from_le_bytes(bytes)))?,
@@ -194,6 +196,14 @@ impl<'a, const PRINTS: bool> Decoder<'a, PRINTS> {
         let index = self.long()?;
         let choice = usize::try_from(index).ok().and_then(|index| choices.get(index));
         choice.ok_or_else(|| corrupt(format_args!("{index} is no index of the {} {what}", choices.len())))
+    }
+
+    fn boolean(&mut self) -> Result<bool, Mismatch> {
+        match self.array()? {
+            [0] => Ok(false),
+            [1] => Ok(true),
+            [byte] => Err(corrupt(format_args!("the byte {byte} is no boolean"))),
+        }
     }
 
     fn int(&mut self) -> Result<i32, Mismatch> {

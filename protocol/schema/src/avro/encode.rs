@@ -26,6 +26,9 @@ static BASE64: [GeneralPurpose; 2] =
 /// What it costs to put a mismatch into words, in steps.
 const MISMATCH_STEPS: usize = 20;
 
+/// Encoded defaults, by their record and the index of their field.
+pub(super) type Defaults = HashMap<(TypeId, usize), Vec<u8>>;
+
 impl AvroSchema {
     pub(crate) fn encode(&self, text: &str, names: Option<&str>, payload: &mut Vec<u8>) -> Result<(), RecordError> {
         let json = Json::parse(text).map_err(|error| RecordError(error.to_string()))?;
@@ -42,6 +45,24 @@ impl AvroSchema {
     ) -> Result<(), RecordError> {
         let encoder = Encoder { is_typed: true, ..Encoder::for_records(&self.types, limits::JSON_BYTES) };
         self.write(encoder, json, names, payload)
+    }
+
+    /// Leaves out the defaults that are invalid, or beyond the limits of one record.
+    pub(super) fn encode_defaults(&self) -> Defaults {
+        let mut encoder = Encoder::new(&self.types, Dialect::Default, self.text_bytes + self.referenced_bytes);
+        let mut defaults = Defaults::new();
+        for (id, current) in self.types.iter().enumerate() {
+            let Kind::Record(record) = &current.kind else { continue };
+            for (index, field) in record.fields.iter().enumerate() {
+                let start = encoder.out.len();
+                if let Some(default) = &field.default
+                    && encoder.value(field.type_id, default).is_ok()
+                {
+                    defaults.insert((id, index), encoder.out[start..].to_vec());
+                }
+            }
+        }
+        defaults
     }
 
     fn write(

@@ -20,8 +20,9 @@ mod tests;
 mod time;
 mod types;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
+use self::encode::Defaults;
 use self::parse::Parser;
 use self::types::{Type, TypeId};
 use crate::shared::{SharedTypes, part_of};
@@ -40,6 +41,8 @@ pub(crate) struct AvroSchema {
     text_bytes: usize,
     referenced_bytes: usize,
     has_unclear_unions: bool,
+    /// They are encoded when the schema first reads the record of another.
+    defaults: OnceLock<Defaults>,
 }
 
 pub(crate) fn needed_names(text: &str) -> Result<Vec<String>, SchemaError> {
@@ -69,7 +72,16 @@ impl AvroSchema {
         let name = types[root].named.as_ref().map(|named| named.name.to_string());
         let referenced_bytes = references.iter().map(|source| source.text.len()).sum();
         let has_unclear_unions = branches::has_unclear_unions(&types);
-        Ok(AvroSchema { types, first_own, root, name, text_bytes: text.len(), referenced_bytes, has_unclear_unions })
+        Ok(AvroSchema {
+            types,
+            first_own,
+            root,
+            name,
+            text_bytes: text.len(),
+            referenced_bytes,
+            has_unclear_unions,
+            defaults: OnceLock::new(),
+        })
     }
 
     pub(crate) fn name(&self) -> Option<&str> {

@@ -2,6 +2,8 @@
 //!
 //! A field without presence is printed even at its default, so that a filter finds `count=0`.
 
+pub(super) mod typed;
+
 use std::cell::Cell;
 use std::collections::HashMap;
 use std::io::Write;

@@ -35,6 +35,7 @@ use self::source::Places;
 use self::types::Types;
 use crate::json::Json;
 use crate::outline::{Outline, Walk};
+use crate::typed::Datum;
 use crate::{Checks, Form, Problem, RecordError, Role, SchemaError, Source, Steps};
 
 /// The name of the file in a descriptor. A schema has none, and Confluent's clients expect this one.
@@ -129,6 +130,10 @@ impl ProtobufSchema {
 
     pub(crate) fn decode_outlined(&self, payload: &[u8], json: &mut Vec<u8>) -> Result<bool, RecordError> {
         decode::decode(&self.types, payload, Purpose::Table, json)
+    }
+
+    pub(crate) fn datum<'a>(&'a self, payload: &'a [u8], reader: Option<&'a Self>) -> Result<Datum<'a>, RecordError> {
+        decode::typed::datum(&self.types, payload, reader.map(|reader| &reader.types))
     }
 
     pub(crate) fn validate(&self, payload: &[u8]) -> Result<(), RecordError> {

@@ -70,6 +70,8 @@ pub(super) enum Shape {
 pub(super) struct FieldType {
     /// For an extension, its full name in brackets.
     pub name: String,
+    /// Its name in JSON, if that is another.
+    pub json_name: Option<Box<str>>,
     pub number: u32,
     pub kind: Type,
     /// The index of its message or enum.
@@ -159,7 +161,7 @@ impl Types {
         for message in &self.messages {
             let fields: usize = message.fields.iter().map(|field| 2 * named(&field.name)).sum();
             let json_names: usize = message.by_name.keys().map(String::len).sum();
-            bytes += part_of(message, fields + json_names);
+            bytes += part_of(message, fields + 2 * json_names);
         }
         for enumeration in &self.enums {
             bytes += part_of(enumeration, enumeration.numbers.keys().map(named).sum());
@@ -262,6 +264,7 @@ impl Types {
 
         let has_label = !is_map && field.oneof().is_none() && (is_repeated || !proto3 || field.proto3_optional);
         message.fields.push(FieldType {
+            json_name: (!is_extension && field.json_name() != name).then(|| field.json_name().into()),
             name,
             number: field.number as u32,
             kind: field.kind(),

@@ -3,8 +3,16 @@
 //! A type may hold each value in the form that it has in JSON, or in the one that it has in the record: a time as text
 //! or as a number, bytes in base64 or as they are.
 
+mod datum;
+mod deserializer;
+mod error;
 mod serializer;
+#[cfg(test)]
+mod tests;
 
+pub(crate) use self::datum::{Budget, Datum, Member};
+pub(crate) use self::deserializer::from_datum;
+pub use self::error::{ReadError, ReadErrorKind};
 pub(crate) use self::serializer::{as_bytes, as_variant, to_json};
 
 /// Whether the variant of a Rust enum stands for a name of the schema: `GiftCard` does for `gift_card`.

@@ -4,7 +4,7 @@ use std::net::TcpListener;
 use std::sync::mpsc;
 
 use futures_util::future::join_all;
-use highwater_client::registry::{Codec, Definition, Format, Part, Registry};
+use highwater_client::registry::{Codec, Definition, Format, Part, Registry, RegistryErrorKind};
 use highwater_tests::http_server::{self, Response};
 use highwater_tests::node::TestNode;
 use highwater_tests::process::any_port;
@@ -81,7 +81,7 @@ async fn types_pass_through_the_registry_in_each_format() {
     }
     assert_eq!(records[2].protobuf::<Order>().expect("fits"), order());
     let error = codec.deserialize::<u8>(&records[1], Part::Value).await.expect_err("is no number");
-    assert!(error.is_about_record() && error.to_string().contains("offset 1 of"), "{error}");
+    assert!(!error.is_about_record() && error.to_string().contains("offset 1 of"), "{error}");
 }
 
 /// A worker with 100 calls asked the registry 100 times for its first schema.
@@ -104,4 +104,45 @@ async fn concurrent_calls_ask_for_a_schema_once() {
         assert_eq!(number.expect("fits"), 7);
     }
     assert_eq!(requests.try_iter().count(), 2);
+}
+
+#[derive(Deserialize, PartialEq, Debug)]
+struct Price<Currency> {
+    cents: u8,
+    currency: Currency,
+}
+
+/// A new field made all older records fail, with an error for which the manual says to skip them.
+#[tokio::test]
+async fn an_older_record_gets_the_defaults_of_a_newer_schema() -> Result<(), Box<dyn std::error::Error>> {
+    let node = TestNode::start(SETTINGS);
+    let registry = Registry::builder(&format!("http://{}", node.process.http()))?.build()?;
+    for added in ["", r#",{"name":"currency","type":["string","null"],"default":"EUR"}"#] {
+        let text = format!(r#"{{"type":"record","name":"Price","fields":[{{"name":"cents","type":"int"}}{added}]}}"#);
+        registry.register("prices", &Definition::new(Format::Avro, text)).await?;
+    }
+    let codec = Codec::new(registry);
+    let old = codec.encoder("prices", Some(1)).await?;
+    let stand = Stand::new().await;
+    let values = [old.encode(r#"{"cents":7}"#)?, old.encode(r#"{"cents":300}"#)?, vec![0, 0, 0, 9, 9].into()];
+    stand.write(values.map(|value| stand.record().value(value))).await;
+    let records = stand.read(3).await;
+
+    assert_eq!(codec.deserialize::<Price<String>>(&records[0], Part::Value).await?.currency, "EUR");
+    let reader = codec.with_reader_schema("prices", None).await?;
+    let record = records[0].clone();
+    let in_task = tokio::spawn(async move { reader.deserialize(&record, Part::Value).await });
+    assert_eq!(Price { cents: 7, currency: Some("EUR".to_owned()) }, in_task.await??);
+
+    let elsewhere = codec.in_context(".empty");
+    for (codec, offset, kind) in [
+        (&codec, 0, RegistryErrorKind::Type),
+        (&codec, 1, RegistryErrorKind::Record),
+        (&codec, 2, RegistryErrorKind::NotFound),
+        (&elsewhere, 0, RegistryErrorKind::Config),
+    ] {
+        let error = codec.deserialize::<Price<bool>>(&records[offset], Part::Value).await.expect_err("does not fit");
+        assert_eq!(error.kind(), kind, "{error}");
+    }
+    Ok(())
 }
