@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use highwater_protocol::random::Random;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -131,6 +133,55 @@ fn random_values_come_back_as_they_went() {
     for schema in order_schemas() {
         let mut random = Random(1);
         (0..2000).for_each(|_| check(&schema, order(&mut random)));
+    }
+}
+
+/// `tests/oracles/confluent_orders.py` has recorded the bytes.
+#[test]
+fn confluents_python_serializers_have_the_same_bytes_for_the_same_values() {
+    let empty = || Order {
+        id: 0,
+        paid_at: 0,
+        day: 0,
+        photo: Vec::new(),
+        price: "1.00".to_owned(),
+        limit: None,
+        weights: Vec::new(),
+        state: State::Open,
+        counts: BTreeMap::new(),
+        payment: None,
+    };
+    let high = Order {
+        id: i64::MAX,
+        paid_at: 1_767_225_600_123,
+        day: 20_454,
+        photo: vec![1, 2, 255],
+        price: "12345678901234567890.12".to_owned(),
+        limit: Some(f64::INFINITY),
+        weights: vec![0.5],
+        state: State::Paid,
+        counts: [(7, -1)].into(),
+        payment: Some(Payment::GiftCard { code: 9 }),
+    };
+    let low = Order {
+        id: i64::MIN,
+        paid_at: -1,
+        day: -1,
+        photo: vec![0],
+        price: "-0.01".to_owned(),
+        limit: Some(0.0),
+        weights: vec![f32::NEG_INFINITY],
+        payment: Some(Payment::String("cash".to_owned())),
+        ..empty()
+    };
+
+    let mut recorded = include_str!("../../testdata/orders.txt").split_whitespace();
+    for order in [high, low, empty()] {
+        for schema in order_schemas() {
+            let payload = STANDARD.decode(recorded.next().unwrap()).unwrap();
+            assert_eq!(write(&schema, &order), payload, "{order:?}");
+            assert_eq!(format!("{:?}", schema.deserialize::<Order>(&payload, None)), format!("Ok({order:?})"));
+        }
     }
 }
 
