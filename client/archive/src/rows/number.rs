@@ -38,6 +38,14 @@ pub(super) fn long(text: &str) -> Option<i64> {
     text.parse().ok().or_else(|| decimal(text, 19, 0)?.try_into().ok())
 }
 
+/// Returns the nearest double, unless the number is outside their range.
+pub(super) fn nearest_double(text: &str) -> Option<f64> {
+    let number: f64 = text.parse().ok()?;
+    let is_too_small = number == 0.0 && !significant(text).is_empty();
+    (number.is_finite() && !is_too_small).then_some(number)
+}
+
+/// Returns the double for which a program may have printed this text.
 pub(super) fn double(text: &str) -> Option<f64> {
     let number: f64 = text.parse().ok()?;
     // Up to 15 digits always come back from a double.

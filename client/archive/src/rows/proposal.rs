@@ -9,7 +9,7 @@ use highwater_schema::Outline;
 use super::columns::DECIMAL_DIGITS;
 use super::format::json_names;
 use super::json::{BYTE_ORDER_MARK, Json, Kind, is_number};
-use super::{DeclaredColumn, scalar};
+use super::{DeclaredColumn, number, scalar};
 use crate::limits;
 
 /// The first type that all values of a key fit is proposed.
@@ -94,8 +94,11 @@ impl Observed {
             // A number such as `10.0` is whole only by chance.
             let is_fraction =
                 *kind == Kind::Number && *outline != Outline::Double && json.raw().contains(['.', 'e', 'E']);
-            *is_ruled_out =
-                *is_ruled_out || json.kind() != *kind || is_fraction || scalar::convert(json, outline).is_none();
+            let fits = || match outline {
+                Outline::Double => number::double(json.raw()).is_some(),
+                _ => scalar::convert(json, outline).is_some(),
+            };
+            *is_ruled_out = *is_ruled_out || json.kind() != *kind || is_fraction || !fits();
         }
         if json.kind() != Kind::Object || level == limits::PROPOSED_LEVELS {
             return;

@@ -25,7 +25,7 @@ pub(super) enum Scalar<'a> {
     Bytes(Vec<u8>),
 }
 
-/// Returns the value, if it has this type, and whether that is all of it: a time loses its nanoseconds, a double its last digit,
+/// Returns the value, if it has this type, and whether that is all of it: a time loses its nanoseconds, a double its last digits,
 /// and a string column does not tell that it got a number.
 pub(super) fn convert<'a>(json: Json<'a>, outline: &Outline) -> Option<(Scalar<'a>, bool)> {
     match (outline, json.kind()) {
@@ -47,7 +47,7 @@ pub(super) fn convert<'a>(json: Json<'a>, outline: &Outline) -> Option<(Scalar<'
         Outline::Long => Scalar::Integer(number::long(digits()?)?),
         Outline::Float => Scalar::Float(digits().map_or_else(|| special_float(text), number::float)?),
         Outline::Double => {
-            let double = digits().map_or_else(|| special_float(text), number::double)?;
+            let double = digits().map_or_else(|| special_float(text), number::nearest_double)?;
             return Some((Scalar::Float(double), number::keeps_digits(text, double)));
         }
         Outline::Decimal { precision, scale } => Scalar::Decimal(number::decimal(digits()?, *precision, *scale)?),

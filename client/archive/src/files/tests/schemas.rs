@@ -367,3 +367,13 @@ fn files_of_older_schemas_are_merged_into_the_newest() {
     assert_ne!(values(&growing), values(&in_newest));
     assert_eq!(rows(&merged(&growing, writer.schema())), rows(&in_newest));
 }
+
+/// A number with 18 digits or more was null, so sums left it out.
+#[test]
+fn a_long_number_is_the_nearest_double() {
+    let schema = parsed(Json, "{'properties':{'rate':{'type':'number'}}}");
+    let mut table = Table::new();
+    assert_eq!(table.add(&schema, "{'rate':0.123456789012345678}"), "kept rate=0.12345678901234568");
+    assert_eq!(table.add(&schema, "{'rate':33.333333333333333333}"), "kept rate=33.333333333333336");
+    assert!(table.add_payload(&schema, br#"{"rate":1e-400}"#).contains("does not fit"));
+}
