@@ -81,10 +81,11 @@ impl DuckDb {
         )))
     }
 
-    /// Returns the command that runs a script without printing its results, and ends if that fails.
-    pub(super) fn with_script(&self, script: &str) -> Command {
+    /// Returns the command that runs the script in a file without printing its results, and ends if that fails.
+    pub(super) fn with_script(&self, path: &str) -> Command {
+        let read = format!(".read \"{}\"", path.replace('\\', "\\\\").replace('"', "\\\""));
         let mut command = command(&self.program);
-        for step in [".bail on", ".timer off", ".echo off", ".output /dev/null", script, ".output"] {
+        for step in [".bail on", ".timer off", ".echo off", ".output /dev/null", &read, ".output"] {
             command.args(["-cmd", step]);
         }
         command

@@ -158,7 +158,10 @@ async fn work(arguments: &SqlArguments, folder: &Path, is_at_prompt: &AtomicBool
         eprintln!("The views are {}. To see their columns: describe {};", views.names.join(" and "), views.names[0]);
         is_at_prompt.store(true, Ordering::Relaxed);
     }
-    let mut command = command(arguments, &duckdb, &views);
+    // Linux limits an argument to 128 KiB, which the script of a wide table exceeds.
+    let script = format!("{folder}/views.sql");
+    std::fs::write(&script, &views.script)?;
+    let mut command = with_arguments(duckdb.with_script(&script), arguments, &views);
     if arguments.command.is_empty() && !arguments.has_prompt() {
         command.stdin(decoded_input(folder).await?);
     }
@@ -182,8 +185,7 @@ fn in_thread<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> im
     async { receiver.await.expect("the work does not panic") }
 }
 
-fn command(arguments: &SqlArguments, duckdb: &DuckDb, views: &Views) -> Command {
-    let mut command = duckdb.with_script(&views.script);
+fn with_arguments(mut command: Command, arguments: &SqlArguments, views: &Views) -> Command {
     for (variables, keys) in &views.keys {
         let token = keys.token.as_deref().unwrap_or_default();
         let values = [("ACCESS_KEY_ID", &*keys.id), ("SECRET_ACCESS_KEY", &keys.secret), ("SESSION_TOKEN", token)];
