@@ -18,7 +18,7 @@ use super::staged::Staged;
 use super::{chunk, layout};
 use crate::limits;
 use crate::rows::leaves::Leaves;
-use crate::rows::{Admission, Converter, Format, Record};
+use crate::rows::{Admission, Converter, Drift, Format, Record};
 
 const STAGING_LEVEL: i32 = 1;
 /// In a file with fewer rows, dictionaries cost much time and save little.
@@ -105,6 +105,23 @@ impl Writer {
     /// table's, commit it before the files.
     pub fn schema(&self) -> &Schema {
         self.converter.schema()
+    }
+
+    /// Returns how the schemas of the records in the files so far have differed from the columns.
+    pub fn drift(&self) -> &Drift {
+        &self.converter.drift
+    }
+
+    /// Returns a writer [`Self::without_table`] whose types hold the values of all schemas so far, unless these types do.
+    pub fn with_common_types(&self) -> Option<Self> {
+        let mut drift = self.drift().clone();
+        let mut schema = self.schema().clone();
+        if !drift.apply(&mut schema.fields) {
+            return None;
+        }
+        let mut writer = Self::without_table(&Format::Schema, Some(schema)).expect("only plain types have changed");
+        writer.converter.drift = drift;
+        Some(writer)
     }
 
     /// Returns the compressed bytes that it holds. The newest records are not compressed yet.

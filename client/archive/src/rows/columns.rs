@@ -98,6 +98,8 @@ pub(super) fn ends_in_json(outline: &Outline, kind: &Type) -> bool {
 /// Drops the meaning of an outline for a column that was created without it.
 pub(super) fn as_stored<'a>(outline: &'a Outline, kind: &Type) -> &'a Outline {
     match outline {
+        // Its base64 may look like a number.
+        Outline::Annotated(_, Meaning::Decimal { .. }) if *kind == Type::Double => outline,
         Outline::Annotated(plain, meaning) if !holds(&meanings::column_type(*meaning), kind) => plain,
         _ => outline,
     }

@@ -13,7 +13,7 @@ use super::json::{BYTE_ORDER_MARK, Json, Kind, Token};
 use super::kafka::{DECODED_KEY, KafkaColumns};
 use super::leaves::{Leaves, with_leaves};
 use super::plan::{Plan, Row};
-use super::{DeclaredColumn, Format, Record, names};
+use super::{DeclaredColumn, Drift, Format, Record, connect_decimals, names};
 
 /// About what a source costs for each column of the table, in its outline and its plan.
 const COLUMN_BYTES: usize = 500;
@@ -33,6 +33,7 @@ pub(crate) struct Converter {
     columns: Columns,
     /// How often the columns have changed.
     pub changes: usize,
+    pub drift: Drift,
     kafka: KafkaColumns,
     reading: Reading,
     /// By schema, and in Protobuf by message.
@@ -72,6 +73,7 @@ impl Converter {
         Ok(Self {
             columns,
             changes: 0,
+            drift: Drift::default(),
             kafka,
             reading,
             indexes: HashMap::new(),
@@ -137,7 +139,8 @@ impl Converter {
         Admission { source, key }: Admission<'_>,
         leaves: &mut Leaves,
     ) {
-        let mut row = Row::new(leaves);
+        let mut drift = std::mem::take(&mut self.drift);
+        let mut row = Row::new(leaves, &mut drift);
         let is_complete = match (record.value, source) {
             (None, _) => Ok(true),
             (_, Err(error)) => Err(error.to_owned()),
@@ -158,10 +161,12 @@ impl Converter {
 
         self.kafka.push(record, row.errors, keeps_value, leaves);
         leaves.finish_row();
+        self.drift = drift;
     }
 
     fn add_source(&mut self, part: Part, schema: Arc<RecordSchema>, payload: &[u8]) -> Result<SourceIndex, String> {
         let mut outline = schema.outline(payload).map_err(|error| error.0)?;
+        connect_decimals::annotate(&mut outline, &schema);
         make_storable(&mut outline);
         let (has_fields, fields) = match outline {
             key if part == Part::Key => (false, vec![(DECODED_KEY.to_owned(), key)]),
@@ -178,6 +183,7 @@ impl Converter {
             self.columns = wider;
             self.changes += 1;
         }
+        self.drift.note_lacking(&self.columns.schema.fields, &fields);
 
         let mut columns = Vec::new();
         for (name, outline) in fields {

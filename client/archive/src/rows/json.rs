@@ -72,6 +72,11 @@ impl<'a> Json<'a> {
         self.kind() == Kind::Number || ["NaN", "Infinity", "-Infinity"].contains(&&*self.content())
     }
 
+    /// Returns a number, which may stand in quotes.
+    pub(crate) fn number(self) -> Option<Cow<'a, str>> {
+        Some(self.content()).filter(|text| is_number(text))
+    }
+
     /// Returns it as it is written.
     pub(crate) fn raw(self) -> &'a str {
         &self.text[self.tokens[0].start as usize..self.tokens[0].end as usize]

@@ -28,14 +28,11 @@ pub(super) fn column_type(meaning: Meaning) -> Type {
 }
 
 /// Like [`scalar::convert`], for a column of the [`column_type`].
-pub(super) fn convert(json: Json<'_>, meaning: Meaning) -> Option<(Scalar<'_>, bool)> {
+pub(super) fn convert<'a>(json: Json<'a>, plain: &Outline, meaning: Meaning) -> Option<(Scalar<'a>, bool)> {
     let scalar = match meaning {
-        Meaning::Decimal { scale } if json.kind() == Kind::Object => {
-            let text = decimal_text(json)?;
-            Scalar::Decimal(number::decimal(&text, DECIMAL_DIGITS, column_scale(scale))?)
-        }
         Meaning::Decimal { scale } => {
-            return scalar::convert(json, &Outline::Decimal { precision: DECIMAL_DIGITS, scale: column_scale(scale) });
+            let text = decimal_text(json, plain, scale)?;
+            Scalar::Decimal(number::decimal(&text, DECIMAL_DIGITS, column_scale(scale))?)
         }
         Meaning::Date => {
             let days: i64 = json.content().parse().ok()?;
@@ -59,17 +56,37 @@ fn column_scale(scale: Option<u32>) -> u32 {
     scale.filter(|scale| *scale <= DECIMAL_DIGITS).unwrap_or(OPEN_SCALE)
 }
 
-/// The bytes of `value` are a big-endian number with a sign.
-fn decimal_text(object: Json<'_>) -> Option<String> {
-    let scale: i32 = object.member("scale")?.content().parse().ok()?;
-    let bytes = STANDARD.decode(&*object.member("value")?.content()).ok()?;
+/// Reads a decimal in each form of Connect's converters. `plain` is what its schema declares.
+pub(crate) fn decimal_text(json: Json<'_>, plain: &Outline, scale: Option<u32>) -> Option<String> {
+    match (json.kind(), plain) {
+        (Kind::Object, _) => {
+            let own_scale = json.member("scale")?.content().parse().ok()?;
+            from_base64(&json.member("value")?.content(), own_scale)
+        }
+        // Only the converter for JSON Schema declares these.
+        (Kind::String, Outline::Double | Outline::String) => from_base64(&json.content(), scale?.try_into().ok()?),
+        _ => json.number().map(Into::into),
+    }
+}
+
+/// The bytes are a big-endian number with a sign.
+fn from_base64(text: &str, scale: i32) -> Option<String> {
+    let bytes = STANDARD.decode(text).ok()?;
 
     let is_negative = bytes.first().is_some_and(|first| *first >= 0x80);
     let mut unscaled: i128 = if is_negative { -1 } else { 0 };
     for byte in bytes {
         unscaled = unscaled.checked_mul(256)? + i128::from(byte);
     }
-    Some(format!("{unscaled}e{}", scale.checked_neg()?))
+    let Ok(scale @ 0..=DECIMAL_DIGITS) = u32::try_from(scale) else {
+        return Some(format!("{unscaled}e{}", scale.checked_neg()?));
+    };
+
+    let digits = format!("{:01$}", unscaled.unsigned_abs(), scale as usize + 1);
+    let (whole, fraction) = digits.split_at(digits.len() - scale as usize);
+    let sign = if is_negative { "-" } else { "" };
+    let point = if scale > 0 { "." } else { "" };
+    Some(format!("{sign}{whole}{point}{fraction}"))
 }
 
 fn time_of_day(text: &str, digits: u32) -> Option<Time> {

@@ -4,9 +4,12 @@
 //!
 //! All formats take one path: the value is JSON or is decoded to it, and a [`plan::Plan`] spreads that over the columns.
 
+mod cast;
 mod columns;
+pub(crate) mod connect_decimals;
 mod converter;
 mod declared;
+mod drift;
 mod format;
 pub(crate) mod json;
 pub(crate) mod kafka;
@@ -21,6 +24,7 @@ mod scalar;
 
 pub(crate) use converter::{Admission, Converter};
 pub use declared::DeclaredColumn;
+pub use drift::Drift;
 pub use format::Format;
 pub(crate) use format::VALUE_COLUMN;
 pub(crate) use meanings::OPEN_SCALE;

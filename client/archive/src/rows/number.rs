@@ -1,5 +1,7 @@
 //! The numbers of JSON as the numbers of columns. All functions take a valid number as it is written.
 
+use super::columns::DECIMAL_DIGITS;
+
 /// The digits that it takes to tell all doubles, and all floats, apart. A number with more has a precision that they lack.
 const DOUBLE_DIGITS: usize = 17;
 const FLOAT_DIGITS: usize = 9;
@@ -31,6 +33,16 @@ pub(super) fn scaled(text: &str, scale: i32) -> Option<(i128, bool)> {
 pub(super) fn decimal(text: &str, precision: u32, scale: u32) -> Option<i128> {
     let (number, is_exact) = scaled(text, scale.cast_signed())?;
     (is_exact && number.unsigned_abs() < 10_u128.pow(precision)).then_some(number)
+}
+
+/// Returns the digits that a number needs before and after the point, if a decimal has so many.
+pub(crate) fn digits(text: &str) -> Option<(u32, u32)> {
+    let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
+    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
+    let exponent = i64::from(exponent.parse::<i32>().ok()?);
+    let before = (whole.trim_start_matches(['-', '0']).len() as i64 + exponent).max(0);
+    let after = (fraction.trim_end_matches('0').len() as i64 - exponent).max(0);
+    (before + after <= i64::from(DECIMAL_DIGITS)).then_some((before as u32, after as u32))
 }
 
 /// Also takes `1.0` and `1e3`.

@@ -6,11 +6,12 @@ use std::ops::Range;
 use highwater_iceberg::{Field, Type};
 use highwater_schema::Outline;
 
+use super::cast::Cast;
 use super::columns::{as_stored, ends_in_json, holds, scalar_type};
 use super::json::{Json, Kind};
 use super::leaves::{self, Leaves, with_leaves};
 use super::scalar::{self, Scalar, decimal_bytes};
-use super::{DeclaredColumn, meanings, names};
+use super::{DeclaredColumn, Drift, meanings, names};
 use crate::limits;
 
 /// The columns that take a value, and the plans for the values within it.
@@ -28,6 +29,7 @@ pub(super) struct Row<'a> {
     pub errors: Vec<String>,
     /// Whether the columns have all of the value.
     pub is_complete: bool,
+    pub drift: &'a mut Drift,
     first_cell: usize,
     /// The fields and items of the present column that are null because they do not fit.
     misfits: Vec<Misfit>,
@@ -43,6 +45,10 @@ struct Node {
     /// The repetition level of its items, if it is a list or a map.
     repetition: i16,
     conversion: Conversion,
+    /// For a value that `conversion` rejects.
+    cast: Option<Box<Cast>>,
+    /// The length of a decimal that is not stored as an integer.
+    decimal_bytes: Option<usize>,
 }
 
 enum Conversion {
@@ -157,8 +163,8 @@ impl Plan {
 const REPEATED: &str = "its key is there twice";
 
 impl<'a> Row<'a> {
-    pub(super) fn new(leaves: &'a mut Leaves) -> Self {
-        Self { first_cell: leaves.cells, leaves, errors: Vec::new(), misfits: Vec::new(), is_complete: true }
+    pub(super) fn new(leaves: &'a mut Leaves, drift: &'a mut Drift) -> Self {
+        Self { first_cell: leaves.cells, leaves, drift, errors: Vec::new(), misfits: Vec::new(), is_complete: true }
     }
 
     fn check_cells(&self) -> Result<(), Misfit> {
@@ -275,6 +281,11 @@ impl Node {
             definition,
             repetition: item_levels.repetition,
             conversion,
+            cast: outline.and_then(|outline| Cast::new(outline, field)).map(Box::new),
+            decimal_bytes: match field.kind {
+                Type::Decimal { precision, .. } => decimal_bytes(precision),
+                _ => None,
+            },
         }
     }
 
@@ -291,8 +302,8 @@ impl Node {
         };
 
         let is_written = match (&self.conversion, json.kind()) {
-            (Conversion::Scalar(Outline::Annotated(_, meaning), _), _) => {
-                self.write_scalar(meanings::convert(json, *meaning), repetition, row)
+            (Conversion::Scalar(Outline::Annotated(plain, meaning), _), _) => {
+                self.write_scalar(meanings::convert(json, plain, *meaning), repetition, row)
             }
             (Conversion::Scalar(outline, _), _) => self.write_scalar(scalar::convert(json, outline), repetition, row),
             (Conversion::Epoch(scale), _) => self.write_scalar(scalar::convert_epoch(json, *scale), repetition, row),
@@ -312,7 +323,16 @@ impl Node {
             (Conversion::Map(nodes), Kind::Object) => return self.write_map(nodes, json, repetition, row),
             _ => false,
         };
-        if is_written { Ok(()) } else { self.write_misfit(self.rejection(json), repetition, row) }
+        if is_written || self.write_cast(json, repetition, row) {
+            return Ok(());
+        }
+        self.write_misfit(self.rejection(json), repetition, row)
+    }
+
+    #[cold]
+    fn write_cast(&self, json: Json<'_>, repetition: i16, row: &mut Row<'_>) -> bool {
+        let scalar = self.cast.as_ref().and_then(|cast| cast.convert(json, row.drift));
+        self.write_scalar(scalar, repetition, row)
     }
 
     /// Writes a field or an item, and puts its `step` before the path of each misfit in it.
@@ -348,14 +368,12 @@ impl Node {
         row.is_complete &= is_exact;
 
         let leaf = self.leaves.start;
-        match (scalar, &self.conversion) {
+        match (scalar, self.decimal_bytes) {
             (Scalar::Integer(number), _) => row.leaves.push_number(leaf, repetition, number),
             (Scalar::Float(number), _) => row.leaves.push_number(leaf, repetition, number.to_bits().cast_signed()),
             (Scalar::Text(text), _) => row.leaves.push_bytes(leaf, repetition, text.as_bytes()),
             (Scalar::Bytes(bytes), _) => row.leaves.push_bytes(leaf, repetition, &bytes),
-            (Scalar::Decimal(digits), Conversion::Scalar(_, Type::Decimal { precision, .. }))
-                if let Some(length) = decimal_bytes(*precision) =>
-            {
+            (Scalar::Decimal(digits), Some(length)) => {
                 row.leaves.push_bytes(leaf, repetition, &digits.to_be_bytes()[size_of::<i128>() - length..]);
             }
             (Scalar::Decimal(digits), _) => row.leaves.push_number(leaf, repetition, digits as i64),

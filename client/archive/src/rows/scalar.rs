@@ -14,7 +14,7 @@ use super::json::{self, Json, Kind};
 use super::number;
 use super::record::TIMESTAMPS_MS;
 
-const EPOCH: Date = Date::constant(1970, 1, 1);
+pub(super) const EPOCH: Date = Date::constant(1970, 1, 1);
 
 pub(super) enum Scalar<'a> {
     /// Also a boolean, a date, or a time in microseconds.

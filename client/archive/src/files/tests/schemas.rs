@@ -377,3 +377,31 @@ fn a_long_number_is_the_nearest_double() {
     assert_eq!(table.add(&schema, "{'rate':33.333333333333333333}"), "kept rate=33.333333333333336");
     assert!(table.add_payload(&schema, br#"{"rate":1e-400}"#).contains("does not fit"));
 }
+
+/// The column was a double, in which base64 was null, or the number that it looked like.
+#[test]
+fn the_decimals_of_connect_in_a_json_schema_keep_their_digits() {
+    let title = "'title':'org.apache.kafka.connect.data.Decimal','connect.parameters':{'scale':'2'}";
+    let schema =
+        |price: &str| parsed(Json, &"{'properties':{'a':{'oneOf':[{'type':'null'},{?}]}}}".replace('?', price));
+    for kind in ["string", "number"] {
+        let decimal = schema(&format!("'type':'{kind}',{title}"));
+        assert_eq!(Table::new().add_payload(&decimal, br#"{"a":"1234"}"#), "a=-26588.24");
+        assert_eq!(Table::new().add_payload(&decimal, br#"{"a":1234567890123456789.01}"#), "a=1234567890123456789.01");
+
+        let mut older = Table::new();
+        older.add(&schema("'type':'number'"), "{}");
+        assert_eq!(older.add_payload(&decimal, br#"{"a":"1234"}"#), "a=-2.658824E4");
+        assert_eq!(older.columns(), "a:double");
+    }
+}
+
+/// After a change of its scale, every price was null.
+#[test]
+fn a_number_of_another_type_fits_if_it_keeps_its_digits() {
+    let mut table = Table::new();
+    table.add(&avro(&[("a", &decimal(10, 2))]), "{'a':5.10}");
+    let finer = avro(&[("a", &decimal(12, 4))]);
+    assert_eq!(table.add(&finer, "{'a':7.25}"), "a=7.25");
+    assert!(table.add(&finer, "{'a':7.2501}").starts_with("kept error: column a"));
+}
