@@ -30,7 +30,7 @@ BUILD_CLIENTS = "tests/cargo build"
 OTHER_CHECKOUT = "nice tests/other-checkout"
 OLD_RELEASES = ["7cc6982", "a6ab0a3", "04ab41e", "44660c6", "d35f0b7", "d7336341", "5c6356fd"]
 PIPELINES = ["shop", "logs", "databases", "legacy", "batch-and-live", "functions", "windows"]
-ARCHIVE_CHECKS = "catalog changes kafka kills minio nessie other-engines partitions schemas small-commits spark sql sql-shell".split()
+ARCHIVE_CHECKS = "catalog changes current kafka kills minio nessie other-engines partitions schemas small-commits spark sql sql-shell".split()
 FUZZ_TARGETS = "requests responses batches inflate tokens journal segment machines text properties jaas http schemas payloads".split()
 
 # The tests that have a subject of their own. The subjects `operations`, `disks` and `units` have all others.
@@ -123,7 +123,7 @@ SUBJECTS = [
         ["tests/pipelines/databases/run --exactly-once", *(f"tests/pipelines/{name}/run" for name in PIPELINES)],
         install="INSTALL_ONLY=1 tests/pipelines/functions/run",
     ),
-    Subject("archive", ["tests/archive/run minio changes"], [f"tests/archive/run {check}" for check in ARCHIVE_CHECKS]),
+    Subject("archive", ["tests/archive/run minio changes current"], [f"tests/archive/run {check}" for check in ARCHIVE_CHECKS]),
     same("bucket", "tests/bucket/run", install="tests/bucket/install"),
     Subject("generated", ["tests/generated/run --short"], ["tests/generated/run"], install="INSTALL_ONLY=1 tests/generated/run --short"),
     Subject(

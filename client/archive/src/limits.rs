@@ -21,6 +21,8 @@ pub const PROPOSED_LEVELS: usize = 3;
 pub const PROPOSED_INNER_KEYS: usize = 32;
 /// The different keys that a proposal keeps track of.
 pub const SAMPLED_KEYS: usize = 10_000;
+/// The updates of a row's key through which a query looks back for a long value.
+pub const KEY_UPDATES: usize = 100;
 
 /// A Parquet file ends with the row group that takes it beyond this.
 pub const FILE_BYTES: usize = 64 << 20;
@@ -46,6 +48,8 @@ pub const FETCH_BUFFER_BYTES: usize = 16 << 20;
 pub const SAMPLE_RECORDS: usize = 1_000;
 pub const SAMPLE_BYTES: usize = 16 << 20;
 pub const SAMPLE_PARTITIONS: usize = 20;
+/// The newest change events of a table that a query takes its types from.
+pub const SAMPLE_EVENTS: usize = 20_000;
 /// With so many stored files, the archiver commits before its time.
 pub const COMMIT_FILES: usize = 10_000;
 /// The nulls for newer columns that a merge adds to one row group. A file that needs more stays as it is.

@@ -5,10 +5,9 @@ use parquet::errors::Result;
 use parquet::file::reader::{FileReader, SerializedFileReader};
 
 use super::chunk;
-use crate::limits::SAMPLE_RECORDS;
 
-/// Returns as many as a sample has of a column's values in the last row group.
-pub(crate) fn last_texts(file: Bytes, column: &str) -> Result<Vec<String>> {
+/// Returns up to `limit` of a column's last values in the last row group.
+pub(crate) fn last_texts(file: Bytes, column: &str, limit: usize) -> Result<Vec<String>> {
     let reader = SerializedFileReader::new(file)?;
     let schema = reader.metadata().file_metadata().schema_descr();
     let index = schema.columns().iter().position(|leaf| leaf.path().parts() == [column]);
@@ -21,6 +20,6 @@ pub(crate) fn last_texts(file: Bytes, column: &str) -> Result<Vec<String>> {
 
     let leaf = &leaves.leaves[index];
     let count = leaf.values.len();
-    let last = count.saturating_sub(SAMPLE_RECORDS)..count;
+    let last = count.saturating_sub(limit)..count;
     Ok(chunk::arrays(leaf, last).map(|text| String::from_utf8_lossy(text.data()).into_owned()).collect())
 }

@@ -108,7 +108,7 @@ impl Source {
             misfits: files.iter().map(|file| file.errors).sum(),
             first_error: files
                 .into_iter()
-                .find_map(|file| last_texts(file.bytes, kafka::ERROR).ok()?.into_iter().next()),
+                .find_map(|file| last_texts(file.bytes, kafka::ERROR, SAMPLE_RECORDS).ok()?.into_iter().next()),
         })
     }
 }

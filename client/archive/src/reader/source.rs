@@ -58,6 +58,13 @@ impl Source {
         Ok(Ends(ends))
     }
 
+    /// Whether retention or a trim has deleted the first records of a partition.
+    pub async fn is_trimmed(&self) -> Result<bool> {
+        let topic = self.client.admin().describe_topic(&self.topic).await?;
+        let starts = self.list_offsets(&topic, StartFrom::Earliest, Isolation::ReadCommitted).await?;
+        Ok(starts.values().any(|start| *start > 0))
+    }
+
     /// Returns why the registry seems to be another one than the producers': it has none of the newest records' schemas.
     pub async fn doubt_about_registry(&self) -> Result<Option<String>> {
         let Some(codec) = &self.codec else { return Ok(None) };

@@ -11,7 +11,7 @@ use super::names::{self, Names};
 use super::{kafka, leaves, meanings};
 use crate::limits;
 
-pub(super) const DECIMAL_DIGITS: u32 = 38;
+pub(crate) const DECIMAL_DIGITS: u32 = 38;
 /// Parquet has no struct without fields, so such a struct gets this one, which is always null.
 const PLACEHOLDER: &str = "_empty";
 

@@ -66,7 +66,7 @@ pub(super) fn double(text: &str) -> Option<f64> {
 }
 
 /// Whether a double still has all digits of its text.
-pub(super) fn keeps_digits(text: &str, number: f64) -> bool {
+pub(crate) fn keeps_digits(text: &str, number: f64) -> bool {
     let digits = |text: &str| significant(text).replace('.', "");
     text.len() <= 15 || digits(text) == digits(&format!("{number:e}"))
 }

@@ -2,14 +2,13 @@
 
 use highwater_iceberg::Table;
 
-use super::changes::Changes;
-use super::script::{Bucket, Script};
+use super::current::{JsonEvents, changes_of_columns, row_fields};
+use super::script::{Bucket, COLUMNS_FILE, Script};
 use crate::Error;
-use crate::archiver::stored_format;
 use crate::files::{Writer, last_texts};
-use crate::limits::{SAMPLE_BYTES, SAMPLE_RECORDS};
-use crate::reader::{Reader, Sample, Source, Step};
-use crate::rows::{Format, VALUE_COLUMN};
+use crate::limits::{SAMPLE_BYTES, SAMPLE_EVENTS};
+use crate::reader::{Reader, Source, Step};
+use crate::rows::VALUE_COLUMN;
 
 /// An empty folder that is filled. The caller deletes it.
 pub struct Folder {
@@ -17,6 +16,8 @@ pub struct Folder {
     files: usize,
     /// The rows of those files that have a `kafka_error`.
     misfits: u64,
+    /// If the values are JSON, and the query may ask for current rows.
+    events: Option<JsonEvents>,
 }
 
 /// Why the files are incomplete.
@@ -34,7 +35,7 @@ impl Folder {
     /// `path` is absolute.
     pub fn new(path: &str, topic: &str) -> Self {
         let script = Script { topic: topic.to_owned(), folder: path.to_owned(), ..Script::default() };
-        Self { script, files: 0, misfits: 0 }
+        Self { script, files: 0, misfits: 0, events: None }
     }
 
     /// Adds the table as it was loaded. The copy stays readable when an archiver deletes old versions of the metadata.
@@ -69,6 +70,9 @@ impl Folder {
                     return Err(FolderError::TooLarge { topic: source.topic.clone() });
                 }
                 bytes_left -= bytes;
+                if let Some((events, value)) = self.events.as_mut().zip(record.value) {
+                    events.add(record.key, value);
+                }
             }
 
             let mut records = batch.iter();
@@ -81,42 +85,79 @@ impl Folder {
 
     /// Gives the views the columns of another writer, too.
     pub fn add_columns(&mut self, writer: &Writer) -> Result<(), FolderError> {
-        self.script.changes = Changes::of_columns(writer.schema());
+        self.script.changes = changes_of_columns(writer.schema(), writer.drift());
         self.write("more-columns.parquet", &writer.empty_file()).map(drop)
     }
 
-    /// Looks whether the values of the format `json` are change events.
-    pub fn find_changes(&mut self, sample: &Sample) {
-        self.script.changes = Changes::of_values(&sample.values());
-    }
+    /// Looks for change events in the format `json`: among the newest rows of the table, and in all records from now on.
+    pub async fn watch_for_changes(&mut self, table: Option<&Table>) -> Result<(), Error> {
+        let events = self.events.insert(JsonEvents::default());
+        let Some(table) = table else { return Ok(()) };
 
-    /// The same with the newest rows of a table, unless the topic has had any such events.
-    pub async fn find_changes_in_table(&mut self, table: &Table) -> Result<(), Error> {
-        if self.script.changes.is_some() || !matches!(stored_format(table)?, Format::Json(_)) {
-            return Ok(());
-        }
         let mut values = Vec::new();
         for location in table.survey(VALUE_COLUMN).await?.newest_files.iter().rev() {
             // Another engine may have written a file that only DuckDB can read.
             let Ok(file) = table.files().read(location).await else { continue };
-            values.splice(..0, last_texts(file, VALUE_COLUMN).unwrap_or_default());
-            if values.len() >= SAMPLE_RECORDS || values.iter().map(String::len).sum::<usize>() >= SAMPLE_BYTES {
+            values.splice(..0, last_texts(file, VALUE_COLUMN, SAMPLE_EVENTS).unwrap_or_default());
+            if values.len() >= SAMPLE_EVENTS || values.iter().map(String::len).sum::<usize>() >= SAMPLE_BYTES {
                 break;
             }
         }
-        self.script.changes = Changes::of_values(&values.iter().map(String::as_bytes).collect::<Vec<_>>());
+        for value in values {
+            events.add(None, value.as_bytes());
+        }
         Ok(())
+    }
+
+    /// Takes the columns from the topic's newest records, if it has watched for change events and seen none.
+    pub async fn sample_changes(&mut self, source: &Source) -> Result<(), Error> {
+        if let Some(events) = self.events.as_mut().filter(|events| events.is_empty()) {
+            for value in source.sample().await?.values() {
+                events.add(None, value);
+            }
+        }
+        Ok(())
+    }
+
+    /// If a column of change events has had several types, this deletes the files, and gives the writer types that hold all
+    /// values. Returns whether it did: then add the records again.
+    pub fn retype(&mut self, writer: &mut Writer, table: Option<&Table>) -> Result<bool, FolderError> {
+        if row_fields(writer.schema()).is_none() {
+            return Ok(false);
+        }
+        // A writer looks at the values only when they go into a file.
+        writer.flush();
+        self.add_files(writer)?;
+        let Some(retyped) = writer.with_common_types() else { return Ok(false) };
+        *writer = retyped;
+
+        for number in 1..=std::mem::take(&mut self.files) {
+            let path = format!("{}/{}", self.script.folder, records_file(number));
+            std::fs::remove_file(&path).map_err(|error| FolderError::Write { path, error })?;
+        }
+        self.misfits = 0;
+
+        let stored_columns = table.into_iter().flat_map(|table| &table.schema().fields);
+        for (stored, column) in stored_columns.zip(&writer.schema().fields) {
+            if stored != column {
+                self.script.retyped.push(column.name.clone());
+            }
+        }
+        Ok(true)
     }
 
     /// Adds what the writer still holds, and returns the script for all that was added, and how many records did not fit.
     pub fn finish(mut self, mut writer: Writer) -> Result<(Script, u64), FolderError> {
-        if self.script.changes.is_none() {
-            self.script.changes = Changes::of_columns(writer.schema());
-        }
         writer.flush();
         self.add_files(&mut writer)?;
+        if self.script.changes.is_none() {
+            self.script.changes = match &self.events {
+                Some(events) => events.changes(),
+                None => changes_of_columns(writer.schema(), writer.drift()),
+            };
+        }
         // This gives the views all columns, also if there is no record.
-        self.write("columns.parquet", &writer.empty_file())?;
+        self.write(COLUMNS_FILE, &writer.empty_file())?;
         Ok((self.script, self.misfits))
     }
 
@@ -124,7 +165,7 @@ impl Folder {
         while let Some(file) = writer.take_file() {
             self.files += 1;
             self.misfits += file.errors;
-            self.write(&format!("records-{:06}.parquet", self.files), &file.bytes)?;
+            self.write(&records_file(self.files), &file.bytes)?;
         }
         Ok(())
     }
@@ -134,4 +175,8 @@ impl Folder {
         std::fs::write(&path, bytes).map_err(|error| FolderError::Write { path: path.clone(), error })?;
         Ok(path)
     }
+}
+
+fn records_file(number: usize) -> String {
+    format!("records-{number:06}.parquet")
 }

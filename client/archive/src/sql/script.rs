@@ -2,7 +2,7 @@
 
 use highwater_bucket::url::NAME_IN_ENDPOINT;
 
-use super::changes::{Changes, MACROS};
+use super::current::{Changes, MACROS};
 
 /// Offsets order the records of a partition, whatever their timestamps say. Only timestamps can compare partitions, in which a key
 /// may be after partitions were added.
@@ -16,6 +16,8 @@ SELECT * FROM (
 
 /// What the name of the view ends with that has the current rows of a database's table.
 pub const CURRENT: &str = "_current";
+/// Has all columns, and no rows.
+pub(super) const COLUMNS_FILE: &str = "columns.parquet";
 
 /// What the views read.
 #[derive(Default)]
@@ -28,6 +30,8 @@ pub struct Script {
     pub(super) bucket: Option<Bucket>,
     /// Whether the table has rows of two logs, whose offsets cannot be compared.
     pub(super) repeats: bool,
+    /// The columns of the table that have other types in the files.
+    pub(super) retyped: Vec<String>,
     /// If the records are change events.
     pub(super) changes: Option<Changes>,
 }
@@ -63,6 +67,24 @@ impl Script {
         self.changes.is_some()
     }
 
+    /// Returns why the current rows may differ from those of the database.
+    pub fn doubts(&self) -> &[String] {
+        self.changes.as_ref().map_or(&[], |changes| &changes.doubts)
+    }
+
+    /// A union alone would round the decimals of the side with the larger scale.
+    fn table_columns(&self) -> String {
+        if self.retyped.is_empty() {
+            return "*".to_owned();
+        }
+        let file = quoted_text(&format!("{}/{COLUMNS_FILE}", without_wildcards(&self.folder)));
+        let mut casts = Vec::new();
+        for name in self.retyped.iter().map(|name| quoted_name(name)) {
+            casts.push(format!("cast_to_type({name}, (SELECT {name} FROM read_parquet({file}))) AS {name}"));
+        }
+        format!("* REPLACE ({})", casts.join(", "))
+    }
+
     fn view(&self, ending: &str) -> String {
         quoted_name(&format!("{}{ending}", self.topic))
     }
@@ -76,7 +98,9 @@ impl Script {
             statements.extend(Self::extensions(self.bucket.is_some()).iter().map(|name| format!("LOAD {name}")));
             statements.extend(self.bucket.iter().flat_map(Bucket::statements));
             // The copy never changes, so this is one snapshot. Naming that would give its columns, not the table's present ones.
-            rows = format!("SELECT * FROM iceberg_scan({})\n  UNION ALL BY NAME\n  {rows}", quoted_text(metadata));
+            let columns = self.table_columns();
+            rows =
+                format!("SELECT {columns} FROM iceberg_scan({})\n  UNION ALL BY NAME\n  {rows}", quoted_text(metadata));
         }
 
         let all = self.view("");
@@ -89,7 +113,11 @@ impl Script {
         ));
         if let Some(changes) = &self.changes {
             statements.push(MACROS.trim_end().to_owned());
-            statements.push(format!("CREATE TEMP VIEW {} AS\n  {}", self.view(CURRENT), changes.query(&all, order)));
+            statements.push(format!(
+                "CREATE TEMP VIEW {} AS\n  {}",
+                self.view(CURRENT),
+                changes.query(&all, self.repeats)
+            ));
         }
         statements.iter().flat_map(|statement| [statement, ";\n"]).collect()
     }

@@ -104,7 +104,7 @@ impl SqlArguments {
         self.command.is_empty() && std::io::stdin().is_terminal()
     }
 
-    /// Finding the columns of that view takes a sample, which statements that do not name it are spared.
+    /// Finding the columns of that view takes a look at each record, which statements that do not name it are spared.
     fn may_read_current_rows(&self) -> bool {
         self.command.is_empty()
             || self.command.iter().any(|text| text.starts_with('.') || text.to_lowercase().contains(CURRENT))

@@ -2,6 +2,7 @@
 
 use highwater_archive::archiver::{check_registry, stored_format, warn_about_tombstones};
 use highwater_archive::files::Writer;
+use highwater_archive::limits::COLUMNS;
 use highwater_archive::reader::{Decisions, Reader, Source};
 use highwater_archive::rows::Format;
 use highwater_archive::sql::{Bucket, CURRENT, Folder, FolderError, Script, doubts, guess_format};
@@ -63,15 +64,14 @@ impl Views {
             }
         }
 
-        let writer = match table {
-            Some(table) if arguments.archive_only => writer(&stored_format(table)?, Some(table))?,
+        let (writer, lacks_start) = match table {
+            Some(table) if arguments.archive_only => {
+                let format = stored_format(table)?;
+                watch_for_changes(arguments, &format, Some(table), &mut folder).await?;
+                (writer(&format, Some(table))?, false)
+            }
             table => read_topic(arguments, topic, table.as_ref(), &mut folder).await?,
         };
-        if arguments.may_read_current_rows()
-            && let Some(table) = table
-        {
-            folder.find_changes_in_table(table).await?;
-        }
         let (script, misfits) = folder.finish(writer).map_err(|error| explained(error, arguments))?;
         if misfits > 0 {
             let advice = if table.is_none() { "; --format and --column choose other types" } else { "" };
@@ -80,12 +80,7 @@ impl Views {
                 "highwater: {topic}: {records} did not fit, so some columns are null there: see the column kafka_error{advice}"
             );
         }
-        let current = format!("{topic}{CURRENT}");
-        if !script.has_changes() && arguments.command.iter().any(|text| text.contains(&current)) {
-            eprintln!(
-                "highwater: the view {current} needs Debezium's events of a relational table, in the format json or schema"
-            );
-        }
+        warn_about_current_rows(arguments, topic, &script, lacks_start);
         self.script += &script.text();
         self.names.extend(script.views());
         Ok(())
@@ -110,25 +105,61 @@ impl Views {
     }
 }
 
-/// Returns the writer, which still holds the last records.
+fn warn_about_current_rows(arguments: &SqlArguments, topic: &str, script: &Script, lacks_start: bool) {
+    let view = format!("{topic}{CURRENT}");
+    if script.has_changes() && arguments.may_read_current_rows() {
+        if lacks_start {
+            eprintln!(
+                "highwater: {view}: retention or --from has left out the oldest events, so it may lack rows that have not \
+                 changed since: name the topic's archive, or take a new snapshot"
+            );
+        }
+        for doubt in script.doubts() {
+            eprintln!("highwater: {view}: {}", escaped(doubt));
+        }
+    } else if arguments.command.iter().any(|text| text.contains(&view)) {
+        eprintln!(
+            "highwater: the view {view} needs Debezium's events of a relational table, in the format json or schema, with \
+             at most {COLUMNS} columns; in a schema, before and after both count"
+        );
+    }
+}
+
+async fn watch_for_changes(
+    arguments: &SqlArguments,
+    format: &Format,
+    table: Option<&Table>,
+    folder: &mut Folder,
+) -> Result<(), Failure> {
+    if matches!(format, Format::Json(_)) && arguments.may_read_current_rows() {
+        folder.watch_for_changes(table).await?;
+    }
+    Ok(())
+}
+
+/// Returns the writer, which may still hold the last records, and whether the views lack the topic's first records.
 async fn read_topic(
     arguments: &SqlArguments,
     name: &str,
     table: Option<&Table>,
     folder: &mut Folder,
-) -> Result<Writer, Failure> {
+) -> Result<(Writer, bool), Failure> {
     let client = arguments.connect.client().await?;
     let topic = client.admin().describe_topic(name).await?;
     let retry = RetryPolicy::new(Some(arguments.max_wait), |message| eprintln!("highwater: {message}"));
     let mut source = Source { client, topic: topic.name.clone(), codec: None, retry };
     let format = choose_format(arguments, table, &mut source).await?;
     let mut writer = writer(&format, table)?;
+    watch_for_changes(arguments, &format, table, folder).await?;
 
     let from = match (table, arguments.from) {
         (Some(table), _) => table.offsets().cloned(),
         (None, Some(from)) => Some(offsets_at(&source, topic.partitions.len(), from).await?),
         (None, None) => None,
     };
+    let skips_records = from.iter().flat_map(|from| from.next.values()).any(|position| position.offset > 0);
+    let lacks_start = table.is_none() && (skips_records || source.is_trimmed().await?);
+
     // Without a table, nothing is missing when retention overtakes the reader.
     let decisions = Decisions { accepts_loss: table.is_none_or(|table| table.offsets().is_none()), if_replaced: None };
     let (progress, line) = Progress::start("records", None);
@@ -138,23 +169,26 @@ async fn read_topic(
         if let Some(table) = table {
             warn_about_tombstones(&source, table, &ends).await;
         }
-        let reader = Reader::open(&source, from, Some(ends), decisions).await?;
-        folder.add_records(&source, reader, &mut writer, arguments.max_size, &|count| progress.add(count)).await
+        let reader = Reader::open(&source, from.clone(), Some(ends.clone()), decisions).await?;
+        folder.add_records(&source, reader, &mut writer, arguments.max_size, &|count| progress.add(count)).await?;
+        if folder.retype(&mut writer, table)? {
+            let reader = Reader::open(&source, from, Some(ends), decisions).await?;
+            folder.add_records(&source, reader, &mut writer, arguments.max_size, &|_| {}).await?;
+        }
+        Ok(())
     };
     let result = read.await;
     line.end();
     result.map_err(|error| explained(error, arguments))?;
 
-    if matches!(format, Format::Json(_)) && arguments.may_read_current_rows() {
-        folder.find_changes(&source.sample().await?);
-    }
+    folder.sample_changes(&source).await?;
     // A range without values still has the columns that a query names.
     if format == Format::Schema && writer.schema().fields.iter().all(|field| field.name.starts_with("kafka_")) {
         let columns =
             Writer::without_table(&format, Some(source.preview(&format).await?.schema)).map_err(Failure::Error)?;
         folder.add_columns(&columns).map_err(|error| explained(error, arguments))?;
     }
-    Ok(writer)
+    Ok((writer, lacks_start))
 }
 
 /// Gives the source the codec that the format needs.
