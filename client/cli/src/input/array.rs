@@ -4,6 +4,7 @@ use std::io::BufRead;
 
 use highwater_common::json::command_line::compact;
 use serde::de::IgnoredAny;
+use serde_json::value::RawValue;
 
 use super::MAX_BYTES;
 
@@ -27,6 +28,11 @@ pub(super) fn element(is_in_array: &mut bool, source: &mut impl BufRead) -> Resu
         }
     }
 
+    if let Some((json, length, end)) = buffered_element(source.fill_buf().map_err(|error| error.to_string())?) {
+        source.consume(length + 1);
+        *is_in_array = end == b',';
+        return Ok(Some(json));
+    }
     let mut bytes = up_to_separator(source)?;
     *is_in_array = bytes.pop() == Some(b',');
     let text = String::from_utf8(bytes)
@@ -35,6 +41,15 @@ pub(super) fn element(is_in_array: &mut bool, source: &mut impl BufRead) -> Resu
         .ok_or("the text is not UTF-8: save it as that")?;
     serde_json::from_str::<IgnoredAny>(&text).map_err(|error| format!("the element is not JSON: {error}"))?;
     Ok(Some(compact(&text).into_bytes()))
+}
+
+/// Returns an element, its length and the comma or bracket after it, if the buffer has all. That is quicker than byte by byte.
+fn buffered_element(buffer: &[u8]) -> Option<(Vec<u8>, usize, u8)> {
+    let mut elements = serde_json::Deserializer::from_slice(buffer).into_iter::<&RawValue>();
+    let json = compact(elements.next()?.ok()?.get()).into_bytes();
+    let length = elements.byte_offset();
+    let end = *buffer.get(length).filter(|end| matches!(end, b',' | b']'))?;
+    Some((json, length, end))
 }
 
 /// Returns the next byte, and leaves it.
