@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use highwater_client::admin::{Admin, ConfigResource};
 use highwater_client::registry::{Codec, Registry};
-use highwater_client::{Client, Kind};
+use highwater_client::{Client, ErrorCode, Kind};
 
 use crate::failure::Failure;
 
@@ -48,6 +48,8 @@ impl TopicCodecs {
                 }
                 return Ok(None);
             }
+            // `produce --create` checks its files before it creates the topic.
+            Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => return Ok(None),
             settings => settings?,
         };
         let value = settings.into_iter().find(|setting| setting.name == SETTING).and_then(|setting| setting.value);

@@ -74,11 +74,11 @@ fn csv_that_could_be_misread_is_refused() {
         (b"a,b\n1,\"x\\\"y\"\n", "in line 2, text follows"),
         (b"a,b\n1,2,3\n", "row 2 has 3 cells"),
         (b"a,a\n1,2\n", "twice"),
-        (b"Report\na;b\n1;2\n", "above the header"),
+        (b"Report\n1;2\n3;4\n", "above the header"),
         (b"a,b\n1,2\na,b\n", "repeats the header"),
         (b"BZh11AY&SY", "bzip2"),
         (b"a,b;c\n1,2;3\n", "--separator"),
-        (b"a,b\n1,\xfc\n", "not UTF-8"),
+        (b"a,b\n1,\xfc\n2,\xc3\xbc\n", "not UTF-8"),
     ] {
         assert_eq!(produce(&broker, "--input csv", file, ERROR, cause), "");
     }

@@ -13,6 +13,7 @@ mod generate;
 mod groups;
 mod health;
 mod input;
+mod loading;
 mod mirror;
 mod names;
 mod queues;

@@ -2,22 +2,23 @@
 
 mod array;
 mod container;
+mod file;
 mod hint;
-mod quotes;
 mod table;
 mod text;
 
-use std::fs::File;
-use std::io::{BufRead, BufReader, ErrorKind, Read};
+use std::io::{BufRead, ErrorKind, Read};
 use std::path::Path;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use highwater_common::json::command_line::{InputObject, JsonParts};
 use highwater_common::record::CliRecord;
 
+pub(crate) use self::file::InputFile;
 use self::hint::Hinter;
-pub(crate) use self::table::CsvFlags;
 use self::table::Table;
+pub(crate) use self::table::{CsvFlags, CsvOptions, Plan, SchemaTypes};
 use crate::failure::Failure;
 use crate::format::InputFormat;
 
@@ -46,7 +47,7 @@ pub(crate) enum Layout {
     },
     Json(JsonParts),
     Array,
-    Csv(CsvFlags),
+    Csv(Box<CsvOptions>),
     Raw,
     Format(InputFormat),
 }
@@ -72,9 +73,9 @@ impl Layout {
     }
 }
 
-/// A file or standard input.
+/// One reading of a file.
 pub(crate) struct Input {
-    name: String,
+    name: Arc<str>,
     layout: Layout,
     source: Box<dyn BufRead>,
     count: u64,
@@ -85,67 +86,96 @@ pub(crate) struct Input {
     /// For CSV, it has taken over the source.
     table: Option<Table>,
     hinter: Hinter,
+    /// Whether an earlier reading has given the warnings.
+    is_silent: bool,
 }
 
-/// Checks that a file exists.
-pub(crate) fn check_exists(path: &Path) -> Result<(), Failure> {
-    path.metadata().map(drop).map_err(|error| missing(&path.display().to_string(), &error))
+/// Names a record in messages.
+pub(crate) struct RecordName {
+    number: u64,
+    file: Arc<str>,
+}
+
+impl std::fmt::Display for RecordName {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "record {} of {}", self.number, self.file)
+    }
 }
 
 /// Opens a file, and returns it with its name; `-` is standard input. Text is decompressed, and decoded by its byte-order mark.
 pub(crate) fn open(path: &Path, is_text: bool) -> Result<(String, Box<dyn BufRead>), Failure> {
-    let (name, source): (String, Box<dyn BufRead>) = if path.as_os_str() == "-" {
-        ("stdin".to_owned(), Box::new(std::io::stdin().lock()))
-    } else {
-        let name = path.display().to_string();
-        let file = File::open(path).map_err(|error| missing(&name, &error))?;
-        (name, Box::new(BufReader::new(file)))
-    };
-    let source = if is_text {
-        container::unpacked(source)
-            .and_then(text::decoded)
-            .map_err(|error| Failure::Error(format!("{name}: {error}")))?
-    } else {
-        source
-    };
-    Ok((name, source))
+    let file = InputFile::find(path)?;
+    let source = file.open(is_text).map_err(|error| file.failure(&error))?;
+    Ok((file.name.to_string(), source))
+}
+
+/// The records of a file, which can be read again if the file is regular.
+pub(crate) struct Records<'a> {
+    pub(crate) file: InputFile,
+    layout: &'a Layout,
+    /// For CSV, from the first reading on.
+    pub(crate) plan: Option<Plan>,
+    is_quiet: bool,
+    was_read: bool,
+}
+
+impl<'a> Records<'a> {
+    pub(crate) fn find(path: &Path, layout: &'a Layout, is_quiet: bool) -> Result<Self, Failure> {
+        Ok(Self { file: InputFile::find(path)?, layout, plan: None, is_quiet, was_read: false })
+    }
+
+    /// Begins at the first record. Only the first reading gives warnings.
+    pub(crate) fn read(&mut self) -> Result<Input, Failure> {
+        let input = self.open().map_err(|error| self.file.failure(&error))?;
+        Ok(Input { is_silent: std::mem::replace(&mut self.was_read, true), ..input })
+    }
+
+    fn open(&mut self) -> std::io::Result<Input> {
+        let file = &self.file;
+        let input = |source| Input::new(Arc::clone(&file.name), self.layout.clone(), source);
+        let Layout::Csv(options) = self.layout else { return file.open(self.layout.is_text()).map(input) };
+
+        let (plan, source) = match self.plan.take() {
+            Some(plan) => (plan, file.open(true)?),
+            None if file.is_regular() => (Plan::of_file(&|| file.open(true), options)?, file.open(true)?),
+            None => Plan::of_pipe(file.open(true)?, options)?,
+        };
+        if !self.was_read {
+            for message in plan.messages(self.is_quiet) {
+                eprintln!("highwater: {}: {message}", file.name);
+            }
+        }
+        let table = self.plan.insert(plan).open(source)?;
+        Ok(Input { table: Some(table), ..input(Box::new(std::io::empty())) })
+    }
 }
 
 impl Input {
-    /// Opens a file; `-` is standard input.
-    pub(crate) fn open(path: &Path, layout: &Layout) -> Result<Self, Failure> {
-        let (name, source) = open(path, layout.is_text())?;
-        Self::new(name, layout.clone(), source)
-    }
-
-    fn new(name: String, layout: Layout, mut source: Box<dyn BufRead>) -> Result<Self, Failure> {
-        let mut table = None;
-        if let Layout::Csv(flags) = layout {
-            table = Some(Table::open(source, flags).map_err(|why| Failure::Error(format!("{name}: {why}")))?);
-            source = Box::new(std::io::empty());
-        }
-        Ok(Self {
+    fn new(name: Arc<str>, layout: Layout, source: Box<dyn BufRead>) -> Self {
+        Self {
             name,
             layout,
             source,
             count: 0,
             is_in_array: false,
             has_empty_lines: false,
-            table,
+            table: None,
             hinter: Hinter::default(),
-        })
+            is_silent: false,
+        }
     }
 
     /// Names the last record for messages.
-    pub(crate) fn record_name(&self) -> String {
-        format!("record {} of {}", self.count, self.name)
+    pub(crate) fn record_name(&self) -> RecordName {
+        RecordName { number: self.count, file: Arc::clone(&self.name) }
     }
 
-    /// The same, by its line if each line is a record.
+    /// The same, by its line or row if each is a record.
     pub(crate) fn line_name(&self) -> String {
         match self.layout {
             Layout::Lines { .. } => format!("line {} of {}", self.count, self.name),
-            _ => self.record_name(),
+            _ if let Some(table) = &self.table => format!("row {} of {}", table.row_number(), self.name),
+            _ => self.record_name().to_string(),
         }
     }
 
@@ -178,12 +208,12 @@ impl Input {
             Layout::Lines { is_text } => line(*is_text, &mut self.source),
             Layout::Json(parts) => object(*parts, &mut self.is_in_array, &mut self.source),
             Layout::Array => array::element(&mut self.is_in_array, &mut self.source).map(|json| json.map(value)),
-            Layout::Csv(_) => self.table.as_mut().expect("it was opened").next().map(|json| json.map(value)),
+            Layout::Csv(_) => self.table.as_mut().expect("it was opened").next().map_err(|error| error.to_string()),
             Layout::Raw if self.count == 1 => whole(&mut self.source).map(Some),
             Layout::Raw => Ok(None),
             Layout::Format(format) => {
                 let skipped = format.skip_empty_lines(&mut self.source);
-                if matches!(skipped, Ok(true)) && !self.has_empty_lines {
+                if matches!(skipped, Ok(true)) && !self.has_empty_lines && !self.is_silent {
                     self.has_empty_lines = true;
                     eprintln!("highwater: skipping empty lines of {}: they do not have the format", self.name);
                 }
@@ -191,16 +221,13 @@ impl Input {
             }
         };
 
-        if let Ok(Some(record)) = &read {
+        if let Ok(Some(record)) = &read
+            && !self.is_silent
+        {
             self.warn_of_wrong_layout(record);
         }
         read.map_err(|why| Failure::Error(format!("{}: {why}", self.record_name())))
     }
-}
-
-fn missing(name: &str, error: &std::io::Error) -> Failure {
-    let text = format!("{name}: {error}");
-    if error.kind() == std::io::ErrorKind::NotFound { Failure::NotFound(text) } else { Failure::Error(text) }
 }
 
 fn value(bytes: Vec<u8>) -> CliRecord {
@@ -256,6 +283,15 @@ fn object(parts: JsonParts, is_in_array: &mut bool, source: &mut impl BufRead) -
             [byte, ..] => return Err(format!("expected a JSON object, found {:?}", char::from(*byte))),
         }
     }
+
+    // Most objects are in the buffer as a whole, and a slice is several times quicker to parse.
+    let buffer = source.fill_buf().map_err(|error| error.to_string())?;
+    let mut objects = serde_json::Deserializer::from_slice(buffer).into_iter::<InputObject>();
+    if let Some(Ok(object)) = objects.next() {
+        let length = objects.byte_offset();
+        source.consume(length);
+        return object.into_record_with(parts).map(Some);
+    }
     let mut reader = serde_json::Deserializer::from_reader(source);
     let object: InputObject = serde::Deserialize::deserialize(&mut reader).map_err(|error| explain(&error))?;
     object.into_record_with(parts).map(Some)
@@ -286,7 +322,7 @@ mod tests {
 
     fn check(layout: Layout, text: &str, expected: &[&str]) {
         let source = Box::new(Cursor::new(text.as_bytes().to_vec()));
-        let mut input = Input::new("test".to_owned(), layout, source).expect("opens");
+        let mut input = Input::new("test".into(), layout, source);
         let mut found = Vec::new();
         while let Some(record) = input.next().expect("a record") {
             found.push(String::from_utf8(record.value.expect("a value").to_vec()).expect("text"));
@@ -313,7 +349,7 @@ mod tests {
     #[test]
     fn errors_name_the_record() {
         let source = Box::new(Cursor::new(b"{\"value\":\"a\"}\n7".to_vec()));
-        let mut input = Input::new("test".to_owned(), Layout::Json(JsonParts::default()), source).expect("opens");
+        let mut input = Input::new("test".into(), Layout::Json(JsonParts::default()), source);
         assert!(input.next().expect("a record").is_some());
         let error = input.next().expect_err("a number");
         assert_eq!(error.to_string(), "record 2 of test: expected a JSON object, found '7'");

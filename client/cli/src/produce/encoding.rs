@@ -7,9 +7,11 @@ use highwater_client::Client;
 use highwater_client::registry::{Codec, Encoder, Format, Part};
 use highwater_common::json::command_line::JsonParts;
 use highwater_common::record::CliRecord;
+use highwater_schema::frame::SchemaId;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
+use crate::input::SchemaTypes;
 use crate::output;
 use crate::registry::RegistryFlags;
 use crate::schema::VersionName;
@@ -46,8 +48,12 @@ impl Schemas {
         JsonParts { key: self.key_schema.is_some(), value: self.schema.is_some() }
     }
 
+    pub(super) fn is_used(&self) -> bool {
+        self.schema.is_some() || self.key_schema.is_some()
+    }
+
     pub(super) async fn encoders(&self, connect: &Connect, client: &Client) -> Result<Option<Encoders>, Failure> {
-        let is_used = self.schema.is_some() || self.key_schema.is_some();
+        let is_used = self.is_used();
         self.registry.check_is_used(is_used, "--schema or --key-schema")?;
         if !is_used {
             return Ok(None);
@@ -67,6 +73,20 @@ impl Encoders {
             self.topics.insert(Arc::clone(topic), [key, value]);
         }
         Ok(&self.topics[topic])
+    }
+
+    /// Returns the types of keys and of values.
+    pub(super) async fn types(&mut self, topic: &Arc<str>) -> Result<[Option<SchemaTypes>; 2], Failure> {
+        let encoders = self.of(topic).await?.clone();
+        let codec = self.codecs.of(topic).await?;
+        let mut types = [None, None];
+        for (index, message) in [&self.schemas.key_message, &self.schemas.message].into_iter().enumerate() {
+            if let Some(encoder) = &encoders[index] {
+                let schema = codec.schema(SchemaId::Id(encoder.id())).await?;
+                types[index] = Some(SchemaTypes::of(&schema, message.as_deref()));
+            }
+        }
+        Ok(types)
     }
 
     /// Null stays null.

@@ -1,5 +1,6 @@
 //! `highwater produce`: sends records from files or standard input.
 
+mod check;
 mod delay;
 mod encoding;
 mod topics;
@@ -10,10 +11,14 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bytes::Bytes;
+use check::Checker;
 use delay::{Delay, DelayingTopics};
 use encoding::{Encoders, Schemas};
+use futures_util::FutureExt;
 use highwater_client::admin::{Admin, Operation};
-use highwater_client::{Acks, Client, Compression, Delivery, Error, ErrorCode, Header, Partitioner, Producer};
+use highwater_client::{
+    Acks, Client, Compression, Delivery, Error, ErrorCode, Header, Partitioner, Producer, RecordMeta,
+};
 use highwater_common::record::CliRecord;
 use highwater_common::{units, wording};
 use serde_json::json;
@@ -23,12 +28,15 @@ use topics::{KnownTopics, Source};
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::format::{Format, InputFormat};
-use crate::input::{self, CsvFlags, Input, Layout};
+use crate::input::{CsvFlags, CsvOptions, Input, Layout, RecordName, Records};
 use crate::output;
 use crate::progress::Progress;
 
 /// The most records that wait for acknowledgement. The producer limits their bytes.
 const MAX_PENDING: usize = 100_000;
+/// The producer's defaults for `buffer.memory` and `max.request.size`.
+const BUFFER_BYTES: usize = 16 << 20;
+const REQUEST_BYTES: usize = 1 << 20;
 /// How long a record may wait for its acknowledgement before the reason is reported.
 const REPORT_DELAY: Duration = Duration::from_secs(2);
 /// Failed records that are reported one by one.
@@ -41,6 +49,8 @@ Examples:
   printf 'one\\ntwo\\n' | highwater produce orders           send each line as a record
   highwater produce orders people.csv -f '%k;%v\\n'         send lines of key and value
   highwater produce orders orders.csv.gz --input csv       send each row as a JSON object
+  highwater produce orders orders.csv --input csv --key-column id --dry-run
+                                                           show the columns and the first records
   echo | highwater produce orders -k 42 -Z                 delete the key 42 from a compacted topic
   echo 'call back' | highwater produce jobs --delay 10m    let share groups get a record in ten minutes
   highwater produce orders orders.jsonl --schema orders-value
@@ -105,6 +115,9 @@ pub struct ProduceArguments {
     /// Look for the original of a copied topic in this cluster (default: the cluster that is written to).
     #[arg(long, value_name = "HOST[:PORT]", requires = "create")]
     source: Option<String>,
+    /// Check the input, show its columns and first records, and send nothing.
+    #[arg(long)]
+    dry_run: bool,
     /// Omit the summary.
     #[arg(short, long)]
     quiet: bool,
@@ -158,6 +171,9 @@ fn acks(text: &str) -> Result<Acks, String> {
 /// Runs `produce`.
 pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
     check_input_flags(&arguments)?;
+    if arguments.dry_run {
+        return dry_run(&arguments).await;
+    }
     let client = arguments.connect.client().await?;
     let topic = arguments.topic();
     let keeps_own_topics = topic == OWN_TOPIC;
@@ -190,6 +206,17 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
     }
 
     let producer = build_producer(&arguments, &client)?;
+    let layout = arguments.layout(encoders.as_mut()).await?;
+    let files = check_files(&arguments, &layout, encoders.as_mut()).await;
+    if files.is_err() {
+        Report::default().print(&arguments)?;
+    }
+    let files = files?;
+    if !is_checked_now {
+        // A topic that does not exist yet has no context for its schemas.
+        encoders = arguments.schemas.encoders(&arguments.connect, &client).await?;
+    }
+
     let (sent, waiting) = mpsc::channel(MAX_PENDING);
     let is_typed = arguments.is_stdin_read() && std::io::stdin().is_terminal();
     let progress = (!arguments.quiet && !is_typed).then(|| Progress::start("records", None));
@@ -198,7 +225,7 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
     let report = tokio::spawn(collect_deliveries(waiting, reporter));
 
     let sender = RecordSender { arguments: &arguments, producer: &producer, topics, delaying, encoders, sent };
-    let read = sender.send_all().await;
+    let read = sender.send_all(files).await;
     producer.close().await;
     if let Some(line) = line {
         line.end();
@@ -206,19 +233,42 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
 
     // The records that were sent before an error in the input are reported too.
     let report = report.await.map_err(|error| Failure::Error(error.to_string()))?;
-    if arguments.json {
-        let topic = (!keeps_own_topics).then_some(&*topic);
-        output::object(&json!({ "topic": topic, "records": report.written, "failed": report.failed }))?;
-    } else if !arguments.quiet {
-        eprintln!("{}", report.text(&topic));
-    }
+    report.print(&arguments)?;
     read?;
     report.result()
 }
 
+/// It needs a cluster only for schemas.
+async fn dry_run(arguments: &ProduceArguments) -> Result<(), Failure> {
+    let mut encoders = None;
+    if arguments.schemas.is_used() {
+        encoders = arguments.schemas.encoders(&arguments.connect, &arguments.connect.client().await?).await?;
+    }
+    let layout = arguments.layout(encoders.as_mut()).await?;
+    check_files(arguments, &layout, encoders.as_mut()).await.map(drop)
+}
+
+/// Finds all files, and checks those that can be read twice, or need not be.
+async fn check_files<'a>(
+    arguments: &ProduceArguments,
+    layout: &'a Layout,
+    encoders: Option<&mut Encoders>,
+) -> Result<Vec<Records<'a>>, Failure> {
+    let files = arguments.files().into_iter().map(|path| Records::find(path, layout, arguments.quiet));
+    let mut files = files.collect::<Result<Vec<_>, _>>()?;
+
+    let mut checker = Checker { arguments, encoders, max_record_bytes: arguments.max_record_bytes()? };
+    for records in files.iter_mut().filter(|records| records.file.is_regular() || arguments.dry_run) {
+        checker.check(records).await?;
+    }
+    Ok(files)
+}
+
 fn check_input_flags(arguments: &ProduceArguments) -> Result<(), Failure> {
-    if arguments.input != InputKind::Csv && (arguments.csv.separator.is_some() || arguments.csv.strings) {
-        return Err(Failure::Usage("--separator and --strings need --input csv".to_owned()));
+    if arguments.input != InputKind::Csv
+        && let Some(flag) = arguments.csv.first_given()
+    {
+        return Err(Failure::Usage(format!("{flag} needs --input csv")));
     }
     if arguments.binary && matches!(arguments.input, InputKind::Array | InputKind::Csv) {
         return Err(Failure::Usage("CSV and JSON arrays are text: leave out --binary".to_owned()));
@@ -227,8 +277,10 @@ fn check_input_flags(arguments: &ProduceArguments) -> Result<(), Failure> {
 }
 
 fn build_producer(arguments: &ProduceArguments, client: &Client) -> Result<Producer, Failure> {
+    let buffer_bytes = BUFFER_BYTES.max(arguments.max_record_bytes()?);
+    let defaults = client.producer().max_request_bytes(REQUEST_BYTES).max_buffered_bytes(buffer_bytes);
     // Without `--create` nothing is created, also where the broker would create topics for any producer.
-    let mut builder = arguments.connect.producer(client.producer())?.create_topics(false);
+    let mut builder = arguments.connect.producer(defaults)?.create_topics(false);
     if let Some(compression) = arguments.compression {
         builder = builder.compression(compression);
     }
@@ -258,8 +310,8 @@ fn with_create_hint(error: Error) -> Failure {
 
 /// A record that was handed to the producer, with its name for messages.
 struct PendingRecord {
-    name: String,
-    delivery: Result<Delivery, Error>,
+    name: RecordName,
+    delivery: Result<Delivery, Box<Error>>,
 }
 
 impl ProduceArguments {
@@ -281,16 +333,29 @@ impl ProduceArguments {
         self.files().iter().any(|file| file.as_os_str() == "-")
     }
 
-    fn layout(&self) -> Layout {
-        match (&self.format, self.input) {
+    fn max_record_bytes(&self) -> Result<usize, Failure> {
+        let setting = self.connect.properties()?.all().rfind(|(key, _)| key == "max.request.size");
+        // The producer reports a value that is no number.
+        Ok(setting.and_then(|(_, bytes)| bytes.trim().parse().ok()).unwrap_or(REQUEST_BYTES))
+    }
+
+    async fn layout(&self, encoders: Option<&mut Encoders>) -> Result<Layout, Failure> {
+        Ok(match (&self.format, self.input) {
             (Some(format), _) if self.binary => Layout::Format(format.clone().binary()),
             (Some(format), _) => Layout::Format(format.clone()),
             (None, InputKind::Lines) => Layout::Lines { is_text: !self.binary },
             (None, InputKind::Json) => Layout::Json(self.schemas.parts()),
             (None, InputKind::Array) => Layout::Array,
-            (None, InputKind::Csv) => Layout::Csv(self.csv),
+            (None, InputKind::Csv) => {
+                let [key_schema, value_schema] = match encoders {
+                    Some(encoders) => encoders.types(&self.topic().into()).await?,
+                    None => [None, None],
+                };
+                let value_schema = value_schema.unwrap_or_default();
+                Layout::Csv(Box::new(CsvOptions { flags: self.csv.clone(), key_schema, value_schema }))
+            }
             (None, InputKind::Raw) => Layout::Raw,
-        }
+        })
     }
 }
 
@@ -309,39 +374,17 @@ struct RecordSender<'a> {
 
 impl RecordSender<'_> {
     /// Sends the records of all files, and then closes `sent`, which ends [`collect_deliveries`].
-    async fn send_all(mut self) -> Result<(), Failure> {
-        let layout = self.arguments.layout();
-        let files = self.arguments.files();
-        // A wrong name is an error before anything is sent.
-        for file in files.iter().filter(|file| file.as_os_str() != "-") {
-            input::check_exists(file)?;
-        }
-        for file in files {
-            self.send_file(file, &layout).await?;
+    async fn send_all(mut self, files: Vec<Records<'_>>) -> Result<(), Failure> {
+        for mut records in files {
+            self.send_file(records.read()?).await?;
         }
         Ok(())
     }
 
     /// Sends the records of one file. Reading blocks this thread; the producer works on others.
-    async fn send_file(&mut self, file: &Path, layout: &Layout) -> Result<(), Failure> {
-        const INDENTED_JSON: &str =
-            "each line is a record: join indented JSON with `jq -c`, or send the file with --input raw";
-
-        let is_json_per_line = self.arguments.schemas.parts().value && matches!(layout, Layout::Lines { .. });
-        let mut input = Input::open(file, layout)?;
-        while let Some(record) = input.next()? {
+    async fn send_file(&mut self, mut input: Input) -> Result<(), Failure> {
+        while let Some((mut record, source)) = next_record(self.arguments, &mut input)? {
             let name = input.record_name();
-            let source = Source::of(&record);
-            let mut record = with_arguments(self.arguments, record);
-
-            if is_json_per_line {
-                match record.value.as_deref().map(<[u8]>::trim_ascii) {
-                    Some(b"") => continue,
-                    Some(b"{" | b"[") => return Err(Failure::error(INDENTED_JSON).about(input.line_name())),
-                    _ => {}
-                }
-            }
-
             if !record.topic.is_empty() {
                 if let Some(topics) = &mut self.topics {
                     topics.prepare(&record.topic, record.partition, &source).await?;
@@ -353,13 +396,35 @@ impl RecordSender<'_> {
                     encoders.encode(&mut record).await.map_err(|failure| failure.about(input.line_name()))?;
                 }
             }
-            let delivery = self.producer.enqueue(record.into_record()).await;
+            let delivery = self.producer.enqueue(record.into_record()).await.map_err(Box::new);
             if self.sent.send(PendingRecord { name, delivery }).await.is_err() {
                 break;
             }
         }
         Ok(())
     }
+}
+
+/// Reads the next record that is to be sent.
+fn next_record(arguments: &ProduceArguments, input: &mut Input) -> Result<Option<(CliRecord, Source)>, Failure> {
+    const INDENTED_JSON: &str =
+        "each line is a record: join indented JSON with `jq -c`, or send the file with --input raw";
+
+    let is_json_per_line =
+        arguments.schemas.parts().value && arguments.format.is_none() && arguments.input == InputKind::Lines;
+    while let Some(record) = input.next()? {
+        let source = Source::of(&record);
+        let record = with_arguments(arguments, record);
+        if is_json_per_line {
+            match record.value.as_deref().map(<[u8]>::trim_ascii) {
+                Some(b"") => continue,
+                Some(b"{" | b"[") => return Err(Failure::error(INDENTED_JSON).about(input.line_name())),
+                _ => {}
+            }
+        }
+        return Ok(Some((record, source)));
+    }
+    Ok(None)
 }
 
 /// Applies the arguments that concern every record.
@@ -393,9 +458,15 @@ struct Report {
 }
 
 impl Report {
-    fn text(&self, topic: &str) -> String {
-        let target = if topic == OWN_TOPIC { String::new() } else { format!(" to {topic}") };
-        format!("produced {}{target}", wording::count(self.written, "record"))
+    fn print(&self, arguments: &ProduceArguments) -> Result<(), Failure> {
+        let topic = Some(arguments.topic()).filter(|topic| topic != OWN_TOPIC);
+        if arguments.json {
+            output::object(&json!({ "topic": topic, "records": self.written, "failed": self.failed }))?;
+        } else if !arguments.quiet {
+            let target = topic.map(|topic| format!(" to {topic}")).unwrap_or_default();
+            eprintln!("produced {}{target}", wording::count(self.written, "record"));
+        }
+        Ok(())
     }
 
     /// Returns the result of the command. The arguments were valid, so a failed record is never a usage error.
@@ -421,12 +492,16 @@ struct DelayReporter {
 
 impl DelayReporter {
     /// Waits for the acknowledgement of a record.
-    async fn wait(&mut self, mut delivery: Delivery) -> Result<(), Error> {
+    async fn wait(&mut self, mut delivery: Delivery) -> Result<RecordMeta, Error> {
+        // Most records are acknowledged with the one before, and a timer would cost more than all else here.
+        if let Some(result) = (&mut delivery).now_or_never() {
+            return result;
+        }
         loop {
             match tokio::time::timeout(REPORT_DELAY, &mut delivery).await {
-                Ok(Ok(_)) => {
+                Ok(Ok(written)) => {
                     self.reported = None;
-                    return Ok(());
+                    return Ok(written);
                 }
                 Ok(Err(error)) => return Err(error),
                 Err(_) => self.report(),
@@ -452,10 +527,10 @@ async fn collect_deliveries(mut waiting: mpsc::Receiver<PendingRecord>, mut repo
     while let Some(PendingRecord { name, delivery }) = waiting.recv().await {
         let done = match delivery {
             Ok(delivery) => reporter.wait(delivery).await,
-            Err(error) => Err(error),
+            Err(error) => Err(*error),
         };
         match done {
-            Ok(()) => {
+            Ok(_) => {
                 report.written = report.written.saturating_add(1);
                 reporter.progress.add(1);
             }

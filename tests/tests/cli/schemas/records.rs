@@ -125,3 +125,29 @@ fn a_replay_keeps_the_branches_of_unions() {
     http.post("/v1/topics/copy/records?schema=s", &body.to_string()).json(200);
     assert_eq!(stand.ok("consume copy -e -f %v{hex}"), stand.ok("consume first -e -f %v{hex}").repeat(2));
 }
+
+/// An article number of digits was a number, which its string in the schema rejected.
+#[test]
+fn the_schema_decides_the_types_of_csv() {
+    let stand = Stand::new();
+    let fields = r#"[{"name":"sku","type":"string"},{"name":"qty","type":"int"},{"name":"note","type":"string"}]"#;
+    stand.write("a.avsc", format!(r#"{{"type":"record","name":"A","fields":{fields}}}"#));
+    stand.write("a.proto", "syntax = \"proto3\"; message A { string sku = 1; int32 qty = 2; string note = 3; }");
+    let properties = r#"{"sku":{"type":"string"},"qty":{"type":"integer"},"note":{"type":"string"}}"#;
+    stand.write("a.json", format!(r#"{{"type":"object","required":["note"],"properties":{properties}}}"#));
+    stand.register("sku-key", r#""long""#);
+    stand.write("good.csv", "sku,qty,note\n4711,02,\n");
+    stand.write("bad.csv", "sku,qty,note\n1,1,\n2,2.5,\n");
+
+    for name in ["a.avsc", "a.proto", "a.json"] {
+        stand.ok(&format!("schema register ~/{name} -s {name}"));
+        let produce =
+            format!("produce {name} --create --input csv --schema {name} --key-schema sku-key --key-column sku");
+        assert!(stand.feed(ERROR, &format!("{produce} ~/bad.csv"), "").stderr.contains("row 3 of"));
+        stand.ok(&format!("{produce} ~/good.csv"));
+        assert_eq!(
+            stand.ok(&format!("consume {name} -e --decode -f %k=%v")),
+            r#"4711={"sku":"4711","qty":2,"note":""}"#
+        );
+    }
+}

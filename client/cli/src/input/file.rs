@@ -1,0 +1,60 @@
+//! A file that an argument names, or standard input. A regular one can be read several times.
+
+use std::fs::File;
+use std::io::{BufRead, BufReader, ErrorKind, Result, Seek, SeekFrom};
+use std::os::fd::AsFd;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use super::{container, text};
+use crate::failure::Failure;
+
+const BUFFER_BYTES: usize = 64 << 10;
+
+pub(crate) struct InputFile {
+    pub(crate) name: Arc<str>,
+    /// `None` is standard input.
+    path: Option<PathBuf>,
+    /// Where a regular file begins. Another program may have read a part of standard input.
+    start: Option<u64>,
+}
+
+impl InputFile {
+    /// `-` is standard input. This does not open a file, since a named pipe would wait for its writer.
+    pub(crate) fn find(path: &Path) -> std::result::Result<Self, Failure> {
+        if path.as_os_str() == "-" {
+            let mut stdin = standard_input()?;
+            let start = if stdin.metadata()?.is_file() { Some(stdin.stream_position()?) } else { None };
+            return Ok(Self { name: "stdin".into(), path: None, start });
+        }
+        let file = Self { name: path.display().to_string().into(), path: Some(path.to_owned()), start: None };
+        let metadata = path.metadata().map_err(|error| file.failure(&error))?;
+        if metadata.is_dir() {
+            return Err(file.failure(&ErrorKind::IsADirectory.into()));
+        }
+        Ok(Self { start: metadata.is_file().then_some(0), ..file })
+    }
+
+    pub(crate) fn is_regular(&self) -> bool {
+        self.start.is_some()
+    }
+
+    /// Text is decompressed, and decoded by its byte-order mark.
+    pub(super) fn open(&self, is_text: bool) -> Result<Box<dyn BufRead>> {
+        let mut file = self.path.as_ref().map_or_else(standard_input, File::open)?;
+        if let Some(start) = self.start {
+            file.seek(SeekFrom::Start(start))?;
+        }
+        let source = Box::new(BufReader::with_capacity(BUFFER_BYTES, file));
+        if is_text { container::unpacked(source).and_then(text::decoded) } else { Ok(source) }
+    }
+
+    pub(super) fn failure(&self, error: &std::io::Error) -> Failure {
+        let text = format!("{}: {error}", self.name);
+        if error.kind() == ErrorKind::NotFound { Failure::NotFound(text) } else { Failure::Error(text) }
+    }
+}
+
+fn standard_input() -> Result<File> {
+    std::io::stdin().as_fd().try_clone_to_owned().map(File::from)
+}

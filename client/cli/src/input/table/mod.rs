@@ -1,0 +1,205 @@
+//! Reads CSV, as people and spreadsheets save it, as JSON objects.
+//!
+//! A [`Plan`] says how to read a file. It comes from all of a regular file, or from the start of a pipe. What it cannot know for
+//! sure is an error or a warning that names a flag.
+
+mod cell;
+mod columns;
+mod dialect;
+mod encoding;
+mod flags;
+mod number;
+mod quotes;
+mod rows;
+mod schema;
+mod survey;
+mod tally;
+#[cfg(test)]
+mod tests;
+
+use std::io::{BufRead, Cursor, Error, Read, Result};
+
+use encoding_rs::{Encoding, UTF_8};
+use highwater_common::record::CliRecord;
+use highwater_common::wording::count;
+
+use self::cell::CellType;
+use self::columns::Columns;
+pub(super) use self::dialect::SEPARATORS;
+use self::encoding::{Evidence, decoded, is_line_end};
+pub(crate) use self::flags::CsvFlags;
+use self::rows::{Dialect, Rows};
+pub(crate) use self::schema::SchemaTypes;
+use self::survey::{Findings, Survey};
+
+/// The start of a file that chooses its dialect, and that of a pipe that chooses everything.
+const HEAD_BYTES: u64 = 1 << 20;
+
+/// Opens the same text each time.
+type Opener<'a> = dyn Fn() -> Result<Box<dyn BufRead + 'a>> + 'a;
+
+/// What the user has said about the files.
+#[derive(Clone, Debug)]
+pub(crate) struct CsvOptions {
+    pub flags: CsvFlags,
+    pub key_schema: Option<SchemaTypes>,
+    pub value_schema: SchemaTypes,
+}
+
+pub(crate) struct Plan {
+    encoding: &'static Encoding,
+    /// Of the line that names the separator for Excel.
+    skipped_bytes: usize,
+    dialect: Dialect,
+    columns: Columns,
+    longest_row_bytes: usize,
+    findings: Findings,
+}
+
+pub(super) struct Table {
+    rows: Rows<'static>,
+    columns: Columns,
+}
+
+impl Plan {
+    pub(super) fn of_file<'a>(open: &Opener<'a>, options: &'a CsvOptions) -> Result<Self> {
+        Self::new(open, options, true)
+    }
+
+    /// Also returns the pipe, with all its bytes.
+    pub(super) fn of_pipe(mut pipe: Box<dyn BufRead>, options: &CsvOptions) -> Result<(Self, Box<dyn BufRead>)> {
+        let head = read_head(&mut pipe)?;
+        if (head.len() as u64) < HEAD_BYTES {
+            let plan = Self::new(&|| Ok(Box::new(&head[..])), options, true)?;
+            return Ok((plan, Box::new(Cursor::new(head))));
+        }
+        let lines = &head[..head.iter().rposition(is_line_end).unwrap_or(head.len())];
+        let plan = Self::new(&|| Ok(Box::new(lines)), options, false)?;
+        Ok((plan, Box::new(Cursor::new(head).chain(pipe))))
+    }
+
+    fn new<'a>(open: &Opener<'a>, options: &'a CsvOptions, is_whole: bool) -> Result<Self> {
+        let flags = &options.flags;
+        let mut findings = Findings::default();
+        let encoding = choose_encoding(open()?, flags, &mut findings)?;
+
+        let head = read_head(&mut decoded(open()?, encoding))?;
+        if matches!(head.trim_ascii_start(), [b'{', ..] | [b'[', b'{' | b'\r' | b'\n', ..]) {
+            return Err(Error::other("it looks like JSON: leave out --input, or use --input array"));
+        }
+        let (named, skipped_bytes) = dialect::separator_line(&head).unzip();
+        let skipped_bytes = skipped_bytes.unwrap_or(0);
+        let dialect = dialect::detect(&head[skipped_bytes..], flags.separator.or(named), flags)?;
+        if flags.header_row.is_none() && dialect.header_row > 1 {
+            let rows = count(dialect.header_row - 1, "row");
+            findings.detected.push(format!("skipped {rows} above the header (--header-row)"));
+        }
+
+        let mut survey = Survey::new(open_rows(open()?, encoding, skipped_bytes, dialect)?, options)?;
+        match survey.read() {
+            // The start of a pipe may end within quotes.
+            Err(error) if !is_whole && error.kind() == std::io::ErrorKind::UnexpectedEof => {}
+            read => read?,
+        }
+        let columns = survey.columns(dialect.separator, &mut findings)?;
+        Ok(Self { encoding, skipped_bytes, dialect, columns, longest_row_bytes: survey.longest_row_bytes, findings })
+    }
+
+    /// Returns one line with what was detected and skipped, and the warnings. With `is_quiet`, a separator alone gets no line.
+    pub(crate) fn messages(&self, is_quiet: bool) -> Vec<String> {
+        let mut parts = self.findings.detected.clone();
+        if !is_quiet || !parts.is_empty() {
+            let separator = char::from(self.dialect.separator);
+            if self.skipped_bytes > 0 {
+                parts.insert(0, format!("skipped the line sep=, and divided at {separator:?}"));
+            } else if separator != ',' {
+                parts.insert(0, format!("divided at {separator:?}"));
+            }
+        }
+        let line = (!parts.is_empty()).then(|| parts.join("; "));
+        line.into_iter().chain(self.findings.warnings.iter().cloned()).collect()
+    }
+
+    /// Returns the name and the type of each column.
+    pub(crate) fn columns(&self) -> impl Iterator<Item = (&str, &'static str)> {
+        self.columns.all.iter().map(|column| (column.name.as_str(), column.format.kind.name()))
+    }
+
+    /// Whether the survey has shown that each row becomes a record with at most so many bytes.
+    pub(crate) fn proves_records(&self, max_bytes: usize) -> bool {
+        /// JSON takes six bytes for a control character, and the key may have it once more.
+        const GROWTH: usize = 7;
+        let Columns { all, timestamp, .. } = &self.columns;
+        let may_fail = all.iter().any(|column| column.format.is_declared && column.format.kind != CellType::String);
+        let label_bytes: usize = all.iter().map(|column| column.label.len() + GROWTH).sum();
+        !may_fail && timestamp.is_none() && label_bytes + GROWTH * self.longest_row_bytes <= max_bytes
+    }
+
+    pub(super) fn open(&self, source: Box<dyn BufRead>) -> Result<Table> {
+        let rows = open_rows(source, self.encoding, self.skipped_bytes, self.dialect)?;
+        if rows.header.len() != self.columns.all.len() {
+            return Err(Error::other("its header has changed meanwhile, or ends after the first MiB of a pipe"));
+        }
+        Ok(Table { rows, columns: self.columns.clone() })
+    }
+}
+
+impl Table {
+    pub(super) fn next(&mut self) -> Result<Option<CliRecord>> {
+        if !self.rows.advance()? {
+            return Ok(None);
+        }
+        self.columns.record(&self.rows.row, self.rows.number()).map(Some)
+    }
+
+    /// Returns the number of the last row, as a spreadsheet counts.
+    pub(super) fn row_number(&self) -> u64 {
+        self.rows.number()
+    }
+}
+
+fn choose_encoding(mut source: impl BufRead, flags: &CsvFlags, findings: &mut Findings) -> Result<&'static Encoding> {
+    let head = read_head(&mut source)?;
+    let utf_16 = flags.encoding.filter(|named| named.name().starts_with("UTF-16"));
+    if head.iter().take(4).any(|byte| *byte == 0) {
+        let why =
+            "it has zero bytes, as UTF-16 without a byte-order mark has: add --encoding utf-16le, or save it as UTF-8";
+        return utf_16.ok_or_else(|| Error::other(why));
+    }
+
+    let evidence = Evidence::gather(head.chain(source))?;
+    // UTF-16 with a byte-order mark is UTF-8 by now.
+    let named = flags.encoding.filter(|_| utf_16.is_none() || head.contains(&0));
+    let encoding = evidence.encoding(named)?;
+    if encoding != UTF_8 && named.is_none() {
+        findings.detected.push(format!("read {}, as in {} (--encoding)", encoding.name(), evidence.example(encoding)));
+    }
+    Ok(encoding)
+}
+
+fn read_head(source: &mut dyn BufRead) -> Result<Vec<u8>> {
+    let mut head = Vec::new();
+    while (head.len() as u64) < HEAD_BYTES {
+        let bytes = source.fill_buf()?;
+        let count = bytes.len();
+        if count == 0 {
+            break;
+        }
+        head.extend_from_slice(bytes);
+        source.consume(count);
+    }
+    Ok(head)
+}
+
+fn open_rows<'a>(
+    source: Box<dyn BufRead + 'a>,
+    encoding: &'static Encoding,
+    skipped_bytes: usize,
+    dialect: Dialect,
+) -> Result<Rows<'a>> {
+    let mut text = decoded(source, encoding);
+    for byte in text.by_ref().bytes().take(skipped_bytes) {
+        byte?;
+    }
+    Rows::open(text, dialect)
+}

@@ -1,0 +1,135 @@
+//! Numbers as spreadsheets write them.
+
+/// What programs and people write for a number that is missing, in any case.
+const MISSING: [&str; 23] = [
+    "", "NA", "N/A", "n.a.", "k.A.", "<NA>", "NULL", "None", "nil", "\\N", "-", "--", "–", "—", ".", "..", "...", "?",
+    "#N/A", "#NV", "#DIV/0!", "#VALUE!", "#NUM!",
+];
+/// What may stand between thousands, beside the point or comma.
+const GROUP_MARKS: [char; 5] = [' ', '\u{a0}', '\u{202f}', '\'', '’'];
+
+#[derive(clap::ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum DecimalMark {
+    /// As in 1,234.5.
+    #[value(alias = ".")]
+    Point,
+    /// As in 1.234,5.
+    #[value(alias = ",")]
+    Comma,
+}
+
+/// The parts of a number as they are written.
+pub(super) struct Number<'a> {
+    sign: Option<char>,
+    whole: &'a str,
+    /// What stands between the thousands.
+    pub group_mark: Option<char>,
+    pub fraction: &'a str,
+    /// With its letter.
+    exponent: &'a str,
+}
+
+impl<'a> Number<'a> {
+    pub(super) fn parse(text: &'a str, mark: DecimalMark) -> Option<Self> {
+        let (decimal_mark, other_mark) = match mark {
+            DecimalMark::Point => ('.', ','),
+            DecimalMark::Comma => (',', '.'),
+        };
+        let sign = text.chars().next().filter(|first| matches!(first, '-' | '−' | '+'));
+        let unsigned = &text[sign.map_or(0, char::len_utf8)..];
+
+        let (first_group, mut rest) = split_digits(unsigned);
+        let group_mark = rest.chars().next().filter(|next| *next == other_mark || GROUP_MARKS.contains(next));
+        if let Some(group_mark) = group_mark {
+            if !matches!(first_group.len(), 1..=3) || first_group.starts_with('0') {
+                return None;
+            }
+            rest = skip_groups(rest, group_mark)?;
+        }
+        let whole = &unsigned[..unsigned.len() - rest.len()];
+
+        let (fraction, exponent) = match rest.strip_prefix(decimal_mark).map(split_digits) {
+            Some(("", _)) => return None,
+            Some(parts) => parts,
+            None if whole.is_empty() => return None,
+            None => ("", rest),
+        };
+        (exponent.is_empty() || is_exponent(exponent)).then_some(Self { sign, whole, group_mark, fraction, exponent })
+    }
+
+    /// Whether it is such as `007`, `+49` or `12E3`, which are numbers only if the user says so.
+    pub(super) fn is_code(&self) -> bool {
+        let has_leading_zero = matches!(self.whole.as_bytes(), [b'0', _, ..]);
+        let has_bare_exponent = self.fraction.is_empty() && matches!(self.exponent.as_bytes(), [_, b'0'..=b'9', ..]);
+        let is_too_large = self.exponent.len() > "e+308".len();
+        has_leading_zero || has_bare_exponent || is_too_large || self.sign == Some('+')
+    }
+
+    /// Whether it may as well be a telephone number or an IP address.
+    pub(super) fn may_be_address(&self) -> bool {
+        match self.group_mark {
+            Some(' ') => self.fraction.is_empty() && self.whole.len() > "123 456".len(),
+            Some('.') => self.fraction.is_empty() && self.whole.matches('.').count() == 3,
+            _ => false,
+        }
+    }
+
+    /// Writes it as JSON, with all its digits.
+    pub(super) fn write(&self, json: &mut Vec<u8>) {
+        if matches!(self.sign, Some('-' | '−')) {
+            json.push(b'-');
+        }
+        match self.whole.trim_start_matches('0') {
+            "" => json.push(b'0'),
+            whole if self.group_mark.is_none() => json.extend_from_slice(whole.as_bytes()),
+            whole => json.extend(whole.bytes().filter(u8::is_ascii_digit)),
+        }
+        if !self.fraction.is_empty() {
+            json.push(b'.');
+            json.extend_from_slice(self.fraction.as_bytes());
+        }
+        json.extend_from_slice(self.exponent.as_bytes());
+    }
+}
+
+pub(super) fn is_number(text: &str) -> bool {
+    let mut readings =
+        [DecimalMark::Point, DecimalMark::Comma].into_iter().filter_map(|mark| Number::parse(text, mark));
+    readings.any(|number| !number.is_code())
+}
+
+pub(super) fn is_missing(text: &str) -> bool {
+    MISSING.iter().any(|mark| text.eq_ignore_ascii_case(mark))
+}
+
+/// Returns the string for a number that JSON lacks.
+pub(super) fn special(text: &str) -> Option<&'static str> {
+    match text {
+        "NaN" | "nan" | "-NaN" | "-nan" => Some("NaN"),
+        "inf" | "Inf" | "Infinity" => Some("Infinity"),
+        "-inf" | "-Inf" | "-Infinity" => Some("-Infinity"),
+        _ => None,
+    }
+}
+
+fn split_digits(text: &str) -> (&str, &str) {
+    let digits = text.bytes().position(|byte| !byte.is_ascii_digit());
+    text.split_at(digits.unwrap_or(text.len()))
+}
+
+/// Returns what follows the groups, if each has three digits.
+fn skip_groups(mut text: &str, mark: char) -> Option<&str> {
+    while let Some((group, rest)) = text.strip_prefix(mark).map(split_digits) {
+        if group.len() != 3 {
+            return None;
+        }
+        text = rest;
+    }
+    Some(text)
+}
+
+fn is_exponent(text: &str) -> bool {
+    let Some(signed) = text.strip_prefix(['e', 'E']) else { return false };
+    let (digits, rest) = split_digits(signed.strip_prefix(['+', '-']).unwrap_or(signed));
+    !digits.is_empty() && rest.is_empty()
+}

@@ -1,0 +1,151 @@
+//! Reads the rows once to choose the columns, and says what it has found.
+
+use std::io::{Error, Result};
+
+use highwater_common::wording::count;
+
+use super::CsvOptions;
+use super::cell::{CellType, shown};
+use super::columns::{self, Column, Columns, Key};
+use super::number::{DecimalMark, is_number};
+use super::rows::Rows;
+use super::schema::IfMissing;
+use super::tally::{Tally, proven_mark};
+
+/// The columns that a message names.
+const SHOWN_COLUMNS: usize = 10;
+
+/// What a person should know about how a file is read.
+#[derive(Default)]
+pub(super) struct Findings {
+    /// The parts of one line.
+    pub detected: Vec<String>,
+    pub warnings: Vec<String>,
+}
+
+pub(super) struct Survey<'a> {
+    options: &'a CsvOptions,
+    rows: Rows<'a>,
+    names: Vec<String>,
+    tallies: Vec<Tally>,
+    pub longest_row_bytes: usize,
+}
+
+impl<'a> Survey<'a> {
+    pub(super) fn new(rows: Rows<'a>, options: &'a CsvOptions) -> Result<Self> {
+        let names = columns::names(&rows.header, options.flags.header_row.is_some())?;
+        let mut tallies = Vec::new();
+        for name in &names {
+            let by_schema = options.value_schema.fields.get(name).and_then(|field| field.kind);
+            tallies.push(Tally::new(if options.flags.strings { Some(CellType::String) } else { by_schema }));
+        }
+
+        let mut survey = Self { options, rows, names, tallies, longest_row_bytes: 0 };
+        for (name, kind) in &options.flags.types {
+            let index = survey.index_of(name)?;
+            survey.tallies[index].declared = Some(*kind);
+        }
+        Ok(survey)
+    }
+
+    pub(super) fn read(&mut self) -> Result<()> {
+        while self.rows.advance()? {
+            let number = self.rows.number();
+            for (tally, cell) in self.tallies.iter_mut().zip(&self.rows.row) {
+                tally.add(cell, number);
+            }
+            self.longest_row_bytes = self.longest_row_bytes.max(self.rows.row.as_slice().len());
+        }
+        Ok(())
+    }
+
+    pub(super) fn columns(&self, separator: u8, findings: &mut Findings) -> Result<Columns> {
+        let CsvOptions { flags, key_schema, value_schema } = self.options;
+        let mark = flags.decimal.or_else(|| proven_mark(&self.tallies, separator));
+        self.describe(mark, &mut findings.detected);
+        findings.warnings.extend(self.doubt_about_header());
+        findings.warnings.extend(self.doubts_about_types(mark, separator));
+
+        let mut all = Vec::new();
+        for (index, name) in self.names.iter().enumerate() {
+            let field = value_schema.fields.get(name).copied().unwrap_or_default();
+            let if_missing = if self.is_unused(index) { IfMissing::Nothing } else { field.if_missing };
+            all.push(Column::new(name.clone(), self.tallies[index].format(mark), if_missing));
+        }
+        let key = flags.key_column.as_deref().map(|name| self.index_of(name)).transpose()?;
+        let key = key.map(|index| Key::new(index, all[index].clone(), key_schema.as_ref()));
+        let timestamp = flags.timestamp_column.as_deref().map(|name| self.index_of(name)).transpose()?;
+        Ok(Columns { all, key, timestamp })
+    }
+
+    fn index_of(&self, name: &str) -> Result<usize> {
+        self.names.iter().position(|own| own == name).ok_or_else(|| {
+            let names: Vec<_> = self.names.iter().take(SHOWN_COLUMNS).map(|name| shown(name)).collect();
+            Error::other(format!(
+                "it has no column {name:?}: name one of its header, which begins with {}",
+                names.join(", ")
+            ))
+        })
+    }
+
+    /// Whether a column has neither a name nor a cell.
+    fn is_unused(&self, index: usize) -> bool {
+        self.rows.header[index].trim().is_empty() && !self.tallies[index].has_cells
+    }
+
+    fn describe(&self, mark: Option<DecimalMark>, detected: &mut Vec<String>) {
+        if self.rows.empty_rows > 0 {
+            detected.push(format!("skipped {}", count(self.rows.empty_rows, "empty row")));
+        }
+        let unused = (0..self.names.len()).filter(|index| self.is_unused(*index)).count();
+        if unused > 0 {
+            detected.push(format!("skipped {}", count(unused, "empty column")));
+        }
+
+        let numeric = || self.tallies.iter().filter(|tally| tally.format(mark).kind == CellType::Number);
+        if self.options.flags.decimal.is_none() {
+            if mark == Some(DecimalMark::Comma) {
+                detected.push("read decimal commas, as in 1.234,5 (--decimal)".to_owned());
+            } else if numeric().any(|tally| tally.has_thousands) {
+                detected.push("read marks between thousands, as in 1,234.5 (--decimal)".to_owned());
+            }
+        }
+        if let Some(first) = numeric().find_map(|tally| tally.missing.first.as_ref()) {
+            let missing: u64 = numeric().map(|tally| tally.missing.count).sum();
+            detected.push(format!("read {} as null, such as {first}", count(missing, "missing number")));
+        }
+    }
+
+    fn doubt_about_header(&self) -> Option<String> {
+        if self.options.flags.header_row.is_some() {
+            return None;
+        }
+        let header = &self.rows.header;
+        let mut used = (1..header.len()).filter(|index| !self.is_unused(*index));
+        let oddity = match header.iter().map(str::trim).find(|name| is_number(name)) {
+            Some(number) => format!("the number {number}"),
+            None if used.any(|index| header[index].trim().is_empty()) => "empty cells".to_owned(),
+            None => return None,
+        };
+        Some(format!(
+            "the first row is taken as the header, although it has {oddity}: --header-row names it, or 0 for none"
+        ))
+    }
+
+    fn doubts_about_types(&self, mark: Option<DecimalMark>, separator: u8) -> Vec<String> {
+        let suspects_commas = separator != b',' || self.tallies.iter().any(Tally::may_have_decimal_commas);
+        let mut doubts = Vec::new();
+        for (name, tally) in self.names.iter().zip(&self.tallies) {
+            doubts
+                .extend(tally.doubt(mark, suspects_commas).map(|doubt| format!("the column {} {doubt}", shown(name))));
+        }
+        if doubts.len() > SHOWN_COLUMNS {
+            let others = doubts.drain(SHOWN_COLUMNS..).len();
+            doubts.push(format!(
+                "there are such doubts about {}: --dry-run shows all types",
+                count(others, "more column")
+            ));
+        }
+        doubts
+    }
+}

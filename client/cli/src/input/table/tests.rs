@@ -1,0 +1,132 @@
+//! Files as people save them. JSON has single quotes here.
+
+use clap::Parser;
+use encoding_rs::{GBK, MACINTOSH, SHIFT_JIS, WINDOWS_1250, WINDOWS_1251, WINDOWS_1252};
+
+use super::*;
+
+#[derive(Parser)]
+struct Arguments {
+    #[command(flatten)]
+    flags: CsvFlags,
+}
+
+/// Returns the values, and the messages.
+fn read(file: &[u8], flags: &str) -> Result<(String, String)> {
+    let flags = Arguments::parse_from(["test"].into_iter().chain(flags.split_whitespace())).flags;
+    let options = CsvOptions { flags, key_schema: None, value_schema: SchemaTypes::default() };
+    let (plan, source) = Plan::of_pipe(Box::new(Cursor::new(file.to_vec())), &options)?;
+    let mut table = plan.open(source)?;
+    let mut values = String::new();
+    while let Some(record) = table.next()? {
+        values += str::from_utf8(&record.value.unwrap()).unwrap();
+    }
+    Ok((values.replace('"', "'"), plan.messages(true).join("\n")))
+}
+
+#[track_caller]
+fn check(file: impl AsRef<[u8]>, flags: &str, expected: &str, message: &str) {
+    let (values, messages) = read(file.as_ref(), flags).unwrap();
+    assert_eq!(values, expected, "{messages}");
+    assert!(messages.contains(message) && messages.is_empty() == message.is_empty(), "{messages}");
+}
+
+#[track_caller]
+fn rejects(file: impl AsRef<[u8]>, flags: &str, message: &str) {
+    let error = read(file.as_ref(), flags).unwrap_err().to_string();
+    assert!(error.contains(message), "{error}");
+}
+
+/// The title was the header, and each empty row a record of nulls.
+#[test]
+fn titles_and_empty_rows_are_skipped() {
+    let table = "sku,name,price\r\n1,Tea,1.5\r\n";
+    let record = "{'sku':1,'name':'Tea','price':1.5}";
+    for title in ["Price list,,\r\n,,\r\n", "Price list\n\n", "Prices\nShop 7\n", "Shop,7,\nDay,Monday,\n", "\n\n"] {
+        check(format!("{title}{table}"), "", record, "skipped 2 rows above the header");
+    }
+    check(format!("{table},,\r\n , ,\r\n"), "", record, "skipped 2 empty rows");
+    check(",sku,name,price,\n,1,Tea,1.5,\n", "", record, "skipped 2 empty columns");
+    check("\"sep=:\"\nsku:name:price\n1: \"Tea\" :1.5", "", record, "");
+    check(format!("a,b,c\n\n{table}"), "--header-row 3", record, "");
+}
+
+#[test]
+fn a_header_with_empty_cells_is_no_title() {
+    check(",name\nx,Tea\ny,7\n", "", "{'column0':'x','name':'Tea'}{'column0':'y','name':'7'}", "");
+    check("a,\nx,1\ny,2\n", "", "{'a':'x','column1':1}{'a':'y','column1':2}", "--header-row");
+    rejects("name\nDoe, Jane\nRoe, Jim\n", "", "--header-row");
+}
+
+#[test]
+fn flags_settle_odd_headers_and_rows() {
+    check("1,1\n", "--header-row 0", "{'column0':1,'column1':1}", "");
+    check("a,a\n1,2\n", "--header-row 1", "{'a':1,'a_1':2}", "");
+    rejects("a,b\n\n1\n", "", "row 3 has 1 cells, and the header has 2: correct it, add --pad-rows");
+    check("a,b\n1\n2,3,\n", "--pad-rows", "{'a':1,'b':null}{'a':2,'b':3}", "");
+    rejects("a,b\n1,2,3\n", "--pad-rows", "row 2 has 3 cells");
+    rejects(",".repeat(30_000), "", "20,000 cells");
+}
+
+/// The quantity 1.200 of a German file was 1.2.
+#[test]
+fn decimal_commas_need_proof_or_a_flag() {
+    check("a;b\n9,50;950\n12,00;1.200\n", "", "{'a':9.50,'b':950}{'a':12.00,'b':1200}", "decimal commas");
+    check("a;b\n-1\u{a0}234,5;192.168.100.200\n", "", "{'a':-1234.5,'b':'192.168.100.200'}", "decimal commas");
+    check("a,b\n\"1,200\",0.5\n", "", "{'a':1200,'b':0.5}", "thousands");
+    check("a;b\n1.200;x\n", "", "{'a':1.200,'b':'x'}", "--decimal comma");
+    check("a;b\n1.200;1,200\n", "--decimal comma", "{'a':1200,'b':1.200}", "");
+    check("a,b\n1.200,x\n", "", "{'a':1.200,'b':'x'}", "");
+    check("a,b\n\"1,2\",\"1,200\"\n", "", "{'a':'1,2','b':'1,200'}", "--decimal");
+    check("a;b\n1,5;2.5\n", "", "{'a':'1,5','b':2.5}", "--decimal");
+    rejects("a;b\n1,200;x\n", "--type a:number", "--decimal");
+}
+
+/// One `NA` made text of all prices.
+#[test]
+fn a_missing_number_is_null_only_among_numbers() {
+    let file = "a,b\n9,DE\nNA,NA\n";
+    check(file, "", "{'a':9,'b':'DE'}{'a':null,'b':'NA'}", "1 missing number");
+    check(file, "--strings", "{'a':'9','b':'DE'}{'a':'NA','b':'NA'}", "");
+    check("a\n1\n2\nfree\n", "", "{'a':'1'}{'a':'2'}{'a':'free'}", "\"free\" in row 4");
+}
+
+#[test]
+fn a_flag_names_the_type() {
+    check("a,b,c\n7,007,1\n", "--type a:string --type b:number --type c:boolean", "{'a':'7','b':7,'c':true}", "");
+    rejects("a\nx\n", "--type a:number", "\"x\" in row 2 of the column \"a\" is no number");
+    rejects("a\nx\n", "--type b:number", "no column \"b\"");
+}
+
+#[test]
+fn encodings_are_detected_or_named() {
+    let western = [
+        "Müller",
+        "Crème brûlée",
+        "São Paulo",
+        "£5",
+        "1 · Cash",
+        "5 €",
+        "Zoë",
+        "Peña",
+        "Århus",
+        "it’s",
+        "naïve",
+        "20 °C",
+    ];
+    let others = [
+        (WINDOWS_1250, "Głogów"),
+        (WINDOWS_1251, "Москва и область"),
+        (SHIFT_JIS, "東京の天気です"),
+        (GBK, "北京市的天气很好"),
+    ];
+    for (encoding, text) in western.map(|text| (WINDOWS_1252, text)).into_iter().chain(others) {
+        check(encoding.encode(&format!("a\n{text}\n")).0, "", &format!("{{'a':'{text}'}}"), "--encoding");
+    }
+    check(MACINTOSH.encode("a\rFrédéric\r").0, "", "{'a':'Frédéric'}", "macintosh");
+    let (of_mac, ..) = MACINTOSH.encode("a\nFrédéric\n");
+    rejects(&of_mac, "", "\"Frédéric\" in macintosh");
+    check(&of_mac, "--encoding macintosh", "{'a':'Frédéric'}", "");
+    check("a\nÃ¼\n", "--encoding latin1", "{'a':'Ã¼'}", "");
+    rejects(b"a\nM\xc3\xbcller\nM\xfcller\n", "", "other lines are");
+}

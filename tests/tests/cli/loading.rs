@@ -1,0 +1,63 @@
+//! `produce` loads all of a file or nothing.
+
+use serde_json::json;
+
+use crate::test_broker::{ERROR, TestBroker};
+
+fn with_topic() -> TestBroker {
+    let broker = TestBroker::new();
+    broker.ok(&["topic", "create", "t", "-p", "3"], "");
+    broker
+}
+
+fn file(broker: &TestBroker, name: &str, bytes: impl AsRef<[u8]>) -> String {
+    let path = broker.dir.path().join(name);
+    std::fs::write(&path, bytes).expect("writes");
+    path.display().to_string()
+}
+
+/// Returns more than 1 MiB of rows, and then this one.
+fn long_csv(last_row: &[u8]) -> Vec<u8> {
+    let rows: String = (0..300).map(|id| format!("{id},{}\n", "Smith".repeat(800))).collect();
+    [b"id,name\n", rows.as_bytes(), last_row].concat()
+}
+
+fn sorted_lines(broker: &TestBroker, format: &str) -> Vec<String> {
+    let mut lines: Vec<_> = broker.consumed(&["t", "-f", format]).lines().map(str::to_owned).collect();
+    lines.sort();
+    lines
+}
+
+/// The rows before a late mistake were sent, and the corrected file doubled them.
+#[test]
+fn files_are_checked_before_the_first_record_is_sent() {
+    let broker = with_topic();
+    let good = file(&broker, "good", long_csv(b"300,M\xfcller\n"));
+    for (last_row, cause) in
+        [("1,2,3".to_owned(), "row 302"), (format!("1,{}", "x".repeat(1 << 20)), "max.request.size")]
+    {
+        let bad = file(&broker, "bad", long_csv(last_row.as_bytes()));
+        assert!(broker.fails(ERROR, &["produce", "t", "--input", "csv", &good, &bad]).contains(cause));
+    }
+    broker.fails(ERROR, &["produce", "t", "--input", "array", &file(&broker, "cut", "[1,2")]);
+    assert_eq!(broker.consumed(&["t"]), "");
+
+    assert!(broker.ok(&["produce", "t", "--input", "csv", &good], "").stderr.contains("windows-1252"));
+    let values = sorted_lines(&broker, "%v\n");
+    assert!(values.len() == 301 && values.contains(&r#"{"id":300,"name":"Müller"}"#.to_owned()));
+}
+
+#[test]
+fn a_dry_run_shows_the_records_that_a_real_one_sends() {
+    let broker = with_topic();
+    let command = ["produce", "t", "--input", "csv", "--key-column", "id", "--timestamp-column", "at"];
+    let input = "id,at\n7,2026-11-01 01:00+01:00\n";
+    let shown = &broker.ok(&[&command[..], &["--dry-run", "--json"]].concat(), input).objects()[0];
+    assert_eq!(shown["columns"], json!([{ "name": "id", "type": "number" }, { "name": "at", "type": "string" }]));
+    let value = r#"{"id":7,"at":"2026-11-01 01:00+01:00"}"#;
+    assert_eq!(shown["first_records"], json!([{ "timestamp": 1_793_491_200_000_i64, "key": "7", "value": value }]));
+
+    assert!(broker.run(&command, "id,at\n7,01/02/2026\n").stderr.contains("is no time"));
+    broker.ok(&command, input);
+    assert_eq!(sorted_lines(&broker, "%k %d %v\n"), [format!("7 1793491200000 {value}")]);
+}
