@@ -1,8 +1,11 @@
-//! `produce` loads all of a file or nothing.
+//! `produce` loads all of a file or nothing, or says how to continue.
 
+use std::io::Write;
+
+use highwater_tests::wait;
 use serde_json::json;
 
-use crate::test_broker::{ERROR, TestBroker};
+use crate::test_broker::{DEADLINE, ERROR, TestBroker, finish};
 
 fn with_topic() -> TestBroker {
     let broker = TestBroker::new();
@@ -28,6 +31,11 @@ fn sorted_lines(broker: &TestBroker, format: &str) -> Vec<String> {
     lines
 }
 
+fn resume_point(messages: &str) -> &str {
+    let (_, rest) = messages.split_once("--resume ").unwrap_or_else(|| panic!("no advice in {messages}"));
+    rest.lines().next().expect("a point")
+}
+
 /// The rows before a late mistake were sent, and the corrected file doubled them.
 #[test]
 fn files_are_checked_before_the_first_record_is_sent() {
@@ -45,6 +53,34 @@ fn files_are_checked_before_the_first_record_is_sent() {
     assert!(broker.ok(&["produce", "t", "--input", "csv", &good], "").stderr.contains("windows-1252"));
     let values = sorted_lines(&broker, "%v\n");
     assert!(values.len() == 301 && values.contains(&r#"{"id":300,"name":"Müller"}"#.to_owned()));
+}
+
+#[test]
+fn a_pipe_that_fails_halfway_is_continued() {
+    let broker = with_topic();
+    let input = long_csv(b"300,M\xfcller\n");
+    let failed = broker.run(&["produce", "t", "--input", "csv"], &input);
+    assert_eq!((failed.code, resume_point(&failed.stderr)), (ERROR, "300"));
+    broker.ok(&["produce", "t", "--input", "csv", "--encoding", "latin1", "--resume", "300"], &input);
+    assert_eq!(sorted_lines(&broker, "%o\n").len(), 301);
+}
+
+/// The paused node has the requests, and writes their records after the command has stopped waiting.
+#[test]
+fn records_without_an_acknowledgement_are_not_doubled() {
+    let broker = with_topic();
+    let lines: Vec<_> = (100..200).map(|number| format!("{} x\n", number / 2)).collect();
+    let mut child = broker.spawn(&["produce", "t", "-f", "%k %v\n", "-X", "delivery.timeout.ms=3000"]);
+    child.stdin.as_mut().expect("piped").write_all(lines[..11].concat().as_bytes()).expect("writes");
+    wait::until("the first records are written", DEADLINE, || sorted_lines(&broker, "%k\n").len() == 11);
+
+    broker.process.pause();
+    let failed = finish(child, lines[11..51].concat().as_bytes());
+    broker.process.resume();
+    wait::until("the others are written", DEADLINE, || sorted_lines(&broker, "%k\n").len() > 11);
+
+    broker.ok(&["produce", "t", "-f", "%k %v\n", "--resume", resume_point(&failed.stderr)], lines.concat());
+    assert_eq!(sorted_lines(&broker, "%k %v\n"), Vec::from_iter(lines.concat().lines()));
 }
 
 #[test]

@@ -3,11 +3,14 @@
 mod check;
 mod delay;
 mod encoding;
+mod resume;
 mod topics;
 
 use std::borrow::Cow;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -17,10 +20,11 @@ use encoding::{Encoders, Schemas};
 use futures_util::FutureExt;
 use highwater_client::admin::{Admin, Operation};
 use highwater_client::{
-    Acks, Client, Compression, Delivery, Error, ErrorCode, Header, Partitioner, Producer, RecordMeta,
+    Acks, Client, Compression, Delivery, Error, ErrorCode, Header, Kind, Partitioner, Producer, RecordMeta,
 };
 use highwater_common::record::CliRecord;
 use highwater_common::{units, wording};
+use resume::{EarlierRun, ResumePoint, ResumeTracker};
 use serde_json::json;
 use tokio::sync::mpsc;
 use topics::{KnownTopics, Source};
@@ -37,6 +41,8 @@ const MAX_PENDING: usize = 100_000;
 /// The producer's defaults for `buffer.memory` and `max.request.size`.
 const BUFFER_BYTES: usize = 16 << 20;
 const REQUEST_BYTES: usize = 1 << 20;
+/// How long to wait for the topic's offsets, which only the advice after a failure needs.
+const OFFSETS_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a record may wait for its acknowledgement before the reason is reported.
 const REPORT_DELAY: Duration = Duration::from_secs(2);
 /// Failed records that are reported one by one.
@@ -118,6 +124,9 @@ pub struct ProduceArguments {
     /// Check the input, show its columns and first records, and send nothing.
     #[arg(long)]
     dry_run: bool,
+    /// Skip the records that a failed run has written; its message names the point.
+    #[arg(long, value_name = "POINT", value_parser = ResumePoint::parse, conflicts_with = "dry_run")]
+    resume: Option<ResumePoint>,
     /// Omit the summary.
     #[arg(short, long)]
     quiet: bool,
@@ -217,14 +226,27 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
         encoders = arguments.schemas.encoders(&arguments.connect, &client).await?;
     }
 
+    let point = arguments.resume.clone().unwrap_or_default();
+    let earlier = EarlierRun::read(&client, &topic, point.clone()).await?;
+    let tracker = ResumeTracker::new(point, known_ends(&client, &topic).await);
+    let has_outage = Arc::new(AtomicBool::new(false));
     let (sent, waiting) = mpsc::channel(MAX_PENDING);
     let is_typed = arguments.is_stdin_read() && std::io::stdin().is_terminal();
     let progress = (!arguments.quiet && !is_typed).then(|| Progress::start("records", None));
     let (progress, line) = progress.unzip();
     let reporter = DelayReporter { producer: producer.clone(), progress: progress.unwrap_or_default(), reported: None };
-    let report = tokio::spawn(collect_deliveries(waiting, reporter));
+    let report = tokio::spawn(collect_deliveries(waiting, reporter, tracker, Arc::clone(&has_outage)));
 
-    let sender = RecordSender { arguments: &arguments, producer: &producer, topics, delaying, encoders, sent };
+    let sender = RecordSender {
+        arguments: &arguments,
+        producer: &producer,
+        topics,
+        delaying,
+        encoders,
+        earlier,
+        has_outage,
+        sent,
+    };
     let read = sender.send_all(files).await;
     producer.close().await;
     if let Some(line) = line {
@@ -234,6 +256,9 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
     // The records that were sent before an error in the input are reported too.
     let report = report.await.map_err(|error| Failure::Error(error.to_string()))?;
     report.print(&arguments)?;
+    if (read.is_err() || report.failed > 0) && (report.may_have_written || arguments.resume.is_some()) {
+        eprintln!("highwater: {}", report.tracker.advice());
+    }
     read?;
     report.result()
 }
@@ -262,6 +287,17 @@ async fn check_files<'a>(
         checker.check(records).await?;
     }
     Ok(files)
+}
+
+/// Returns the end of each partition, unless the cluster is slow to tell. A missing topic has none.
+async fn known_ends(client: &Client, topic: &str) -> Option<Vec<i64>> {
+    if topic == OWN_TOPIC {
+        return None;
+    }
+    match tokio::time::timeout(OFFSETS_TIMEOUT, resume::end_offsets(&client.admin(), topic)).await.ok()? {
+        Err(Failure::NotFound(_)) => Some(vec![0]),
+        ends => ends.ok(),
+    }
 }
 
 fn check_input_flags(arguments: &ProduceArguments) -> Result<(), Failure> {
@@ -311,7 +347,8 @@ fn with_create_hint(error: Error) -> Failure {
 /// A record that was handed to the producer, with its name for messages.
 struct PendingRecord {
     name: RecordName,
-    delivery: Result<Delivery, Box<Error>>,
+    /// `None` if an earlier run has written it.
+    delivery: Option<Result<Delivery, Box<Error>>>,
 }
 
 impl ProduceArguments {
@@ -369,6 +406,9 @@ struct RecordSender<'a> {
     delaying: Option<DelayingTopics>,
     /// With a schema.
     encoders: Option<Encoders>,
+    earlier: EarlierRun,
+    /// Whether the cluster has failed. Each further record would wait for it, and then be in doubt, too.
+    has_outage: Arc<AtomicBool>,
     sent: mpsc::Sender<PendingRecord>,
 }
 
@@ -378,13 +418,19 @@ impl RecordSender<'_> {
         for mut records in files {
             self.send_file(records.read()?).await?;
         }
-        Ok(())
+        self.earlier.finish()
     }
 
     /// Sends the records of one file. Reading blocks this thread; the producer works on others.
     async fn send_file(&mut self, mut input: Input) -> Result<(), Failure> {
         while let Some((mut record, source)) = next_record(self.arguments, &mut input)? {
             let name = input.record_name();
+            if self.has_outage.load(Ordering::Relaxed) {
+                return Err(Failure::Error(format!(
+                    "stopped before {name}, because the cluster has failed to take records"
+                )));
+            }
+
             if !record.topic.is_empty() {
                 if let Some(topics) = &mut self.topics {
                     topics.prepare(&record.topic, record.partition, &source).await?;
@@ -396,7 +442,10 @@ impl RecordSender<'_> {
                     encoders.encode(&mut record).await.map_err(|failure| failure.about(input.line_name()))?;
                 }
             }
-            let delivery = self.producer.enqueue(record.into_record()).await.map_err(Box::new);
+            let mut delivery = None;
+            if !self.earlier.has_written(&record) {
+                delivery = Some(self.producer.enqueue(record.into_record()).await.map_err(Box::new));
+            }
             if self.sent.send(PendingRecord { name, delivery }).await.is_err() {
                 break;
             }
@@ -455,6 +504,8 @@ struct Report {
     written: u64,
     failed: u64,
     first_failure: Option<Error>,
+    may_have_written: bool,
+    tracker: ResumeTracker,
 }
 
 impl Report {
@@ -522,19 +573,35 @@ impl DelayReporter {
 }
 
 /// Waits for the acknowledgement of each record, and reports failures.
-async fn collect_deliveries(mut waiting: mpsc::Receiver<PendingRecord>, mut reporter: DelayReporter) -> Report {
-    let mut report = Report::default();
+async fn collect_deliveries(
+    mut waiting: mpsc::Receiver<PendingRecord>,
+    mut reporter: DelayReporter,
+    tracker: ResumeTracker,
+    has_outage: Arc<AtomicBool>,
+) -> Report {
+    let mut report = Report { tracker, ..Report::default() };
     while let Some(PendingRecord { name, delivery }) = waiting.recv().await {
         let done = match delivery {
-            Ok(delivery) => reporter.wait(delivery).await,
-            Err(error) => Err(*error),
+            Some(Ok(delivery)) => reporter.wait(delivery).await,
+            Some(Err(error)) => Err(*error),
+            None => {
+                report.tracker.add_skipped();
+                continue;
+            }
         };
         match done {
-            Ok(_) => {
+            Ok(written) => {
+                report.tracker.add_written(written.partition, written.offset);
+                report.may_have_written = true;
                 report.written = report.written.saturating_add(1);
                 reporter.progress.add(1);
             }
             Err(error) => {
+                report.tracker.add_failed();
+                report.may_have_written |= error.possibly_written();
+                if error.kind() == Kind::TimedOut || error.possibly_written() {
+                    has_outage.store(true, Ordering::Relaxed);
+                }
                 report.failed = report.failed.saturating_add(1);
                 if report.failed <= MAX_SHOWN_FAILURES {
                     let maybe = if error.possibly_written() { " (it may have been written)" } else { "" };
