@@ -165,3 +165,13 @@ settings = {{ order = "None", timeout_ms = "5s", dead_letter = "failed", start =
 
     assert_eq!(stand.apply(OK, "[subscriptions]", &["--prune", "subscriptions"]).text(), "- subscription billing\n");
 }
+
+#[test]
+fn a_subscription_with_dead_letters_may_come_before_its_topic() {
+    let stand = Stand::new();
+    stand.run(OK, &["topic", "delete", "orders", "--yes"]);
+    stand.create(OK, &["--dead-letter", "failed", "--start", "earliest"]);
+
+    stand.broker.ok(&["produce", "orders", "--create"], "a\n");
+    assert_eq!(stand.delivery(), (false, json!("a")));
+}

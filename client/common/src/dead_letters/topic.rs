@@ -15,8 +15,8 @@ const HEADER_BYTES: i64 = 64 * 1024;
 /// The default of [`RETENTION`]. Letters wait for people, so a source with less does not shorten their time.
 const WEEK_MS: i64 = 7 * 24 * 60 * 60 * 1000;
 
-/// Describes a topic that has room for the records of its sources, and keeps them as long. A source whose settings the user
-/// may not see does not count.
+/// Describes a topic that has room for the records of its sources, and keeps them as long. A source does not count if it does
+/// not exist yet, or if the user may not see its settings.
 async fn new_topic(admin: &Admin, topic: &str, mut sources: Vec<String>) -> Result<NewTopic, Error> {
     let mut new = NewTopic::new(topic);
     sources.sort();
@@ -93,9 +93,7 @@ pub async fn prepare_subscription_topic<T>(
 
     let named = sources.unwrap_or_default().split(',').map(str::trim).filter(|source| !source.is_empty());
     let mut sources: Vec<String> = named.map(str::to_owned).collect();
-    for source in &sources {
-        admin.describe_topic(source).await?;
-    }
+
     if let Err(error) = check.await
         && !is_missing(&error)
     {
