@@ -95,8 +95,10 @@ fn record(context: &RequestContext, change: Change) {
     let event = context.requester().event(EventKind::Change).with("resource", resource).with("detail", detail);
     let event = match code.map(ErrorCode::from_number) {
         Some(ErrorCode::None) => event.with_outcome(None::<&str>),
+        // The controller may still make it.
+        Some(code @ ErrorCode::RequestTimedOut) => event.with("outcome", code),
         Some(code) => event.with_outcome(Some(code)),
-        None => event.with_outcome(Some(UNKNOWN_OUTCOME)),
+        None => event.with("outcome", UNKNOWN_OUTCOME),
     };
     context.shell.audit.record(event);
 }

@@ -24,16 +24,12 @@ pub(crate) enum EventKind {
 pub(crate) struct AuditEvent {
     kind: EventKind,
     fields: Vec<(&'static str, Option<String>)>,
-    is_failure: bool,
+    is_rejected: bool,
 }
 
 impl AuditEvent {
     pub(crate) fn new(kind: EventKind) -> Self {
-        Self {
-            kind,
-            fields: Vec::new(),
-            is_failure: matches!(kind, EventKind::Denied | EventKind::WouldDeny | EventKind::Lost),
-        }
+        Self { kind, fields: Vec::new(), is_rejected: false }
     }
 
     pub(crate) fn lost() -> Self {
@@ -53,8 +49,7 @@ impl AuditEvent {
 
     /// Adds how it ended: `ok`, or why it failed.
     pub(crate) fn with_outcome(mut self, failure: Option<impl Display>) -> Self {
-        // A mistake in a command is for its user, who gets an error.
-        self.is_failure = failure.is_some() && matches!(self.kind, EventKind::Login);
+        self.is_rejected = failure.is_some();
         match failure {
             Some(failure) => self.with("outcome", failure),
             None => self.with("outcome", "ok"),
@@ -63,7 +58,17 @@ impl AuditEvent {
 
     /// Whether an operator should look at it.
     pub(super) fn is_failure(&self) -> bool {
-        self.is_failure
+        match self.kind {
+            EventKind::Denied | EventKind::WouldDeny | EventKind::Lost => true,
+            EventKind::Login => self.is_rejected,
+            // A mistake in a command is for its user, who gets an error.
+            EventKind::Change | EventKind::Access => false,
+        }
+    }
+
+    /// Whether it is a change that was made, or whose outcome is unknown.
+    pub(super) fn may_have_changed(&self) -> bool {
+        self.kind == EventKind::Change && !self.is_rejected
     }
 
     /// Returns the event as a JSON object on one line.

@@ -17,7 +17,7 @@ pub(crate) use self::event::{AuditEvent, EventKind};
 use self::output::Output;
 use crate::config::AuditSettings;
 use crate::events::inheriting;
-use crate::security::limits::AUDIT_EVENTS;
+use crate::security::limits::{AUDIT_EVENTS, AUDIT_LINES};
 
 /// Equal events within this time share a line.
 const COUNTING: Duration = Duration::from_secs(60);
@@ -82,13 +82,18 @@ impl Audit {
         let mut events = self.events.lock();
         if let Some(repeated) = events.recent.get_mut(&event) {
             repeated.count += 1;
-        } else if events.recent.len() >= AUDIT_EVENTS {
-            events.lost += 1;
-        } else {
-            events.recent.insert(event.clone(), Repeated { since: Instant::now(), count: 0 });
-            events.queue.push(AuditLine::now(event, 1));
-            self.changed.notify_one();
+            return;
         }
+
+        // Any client can fill the table with denials, so a change does not depend on it.
+        if events.recent.len() < AUDIT_EVENTS {
+            events.recent.insert(event.clone(), Repeated { since: Instant::now(), count: 0 });
+        } else if !event.may_have_changed() || events.queue.len() >= AUDIT_LINES {
+            events.lost += 1;
+            return;
+        }
+        events.queue.push(AuditLine::now(event, 1));
+        self.changed.notify_one();
     }
 
     /// Waits for lines to write. Returns `None` after the last ones.
@@ -164,6 +169,21 @@ mod tests {
         assert!(audit.events.lock().take_due(now + COUNTING * 2).is_empty());
         audit.record(denied("a"));
         assert_eq!(counts(&audit.events.lock().take_due(now + COUNTING * 3)), [1]);
+    }
+
+    #[test]
+    fn no_flood_keeps_a_change_out() {
+        let audit = Audit::new(AuditSettings::default());
+        let change = || AuditEvent::new(EventKind::Change);
+        for number in 0..AUDIT_EVENTS {
+            audit.record(denied(&number.to_string()));
+            audit.record(change().with_outcome(Some(number)));
+        }
+        let made = [change().with_outcome(None::<&str>), change().with("outcome", "unknown")];
+        made.iter().cloned().for_each(|event| audit.record(event));
+
+        let lines = audit.events.lock().take_due(Instant::now());
+        assert_eq!(Vec::from_iter(lines.into_iter().skip(AUDIT_EVENTS + 1).map(|line| line.event)), made);
     }
 
     #[test]
