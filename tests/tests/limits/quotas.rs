@@ -103,6 +103,18 @@ fn a_thousand_connections_of_a_user_share_its_quota() {
 }
 
 #[test]
+fn a_new_connection_waits_for_the_debt_of_an_earlier_one() {
+    const RATE: usize = 10_000;
+    let (node, mut wire) = start_with_topic();
+    set_quota(&mut wire, ("client-id", "job"), "producer_byte_rate", RATE as f64);
+
+    let begun = Instant::now();
+    produce(&mut client(node.process.kafka(), "job"), batch((BURST + 1) * RATE));
+    produce(&mut client(node.process.kafka(), "job"), batch(1));
+    assert!(begun.elapsed() >= Duration::from_secs(1));
+}
+
+#[test]
 fn a_client_that_ignores_its_throttling_fills_only_its_own_socket() {
     let (node, mut wire) = start_with_topic();
     set_quota(&mut wire, ("client-id", "greedy"), "producer_byte_rate", 1.0);

@@ -2,6 +2,7 @@
 
 mod read_buffer;
 
+use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::io;
 use std::net::SocketAddr;
@@ -9,9 +10,11 @@ use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use bytes::BytesMut;
 use futures_util::FutureExt;
+use highwater_core::controller::security::quotas::QuotaKey;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error::DecodeError;
 use highwater_protocol::error_code::ErrorCode;
@@ -33,6 +36,7 @@ use crate::api::request::response::Response;
 use crate::base::actions::Actions;
 use crate::base::admission::Share;
 use crate::base::counters::CountedClient;
+use crate::base::meters::BURST;
 use crate::base::sharing::{Party, Permit};
 use crate::security::{Session, SessionEnd};
 use crate::shell::{RemoteClient, Shell};
@@ -92,6 +96,8 @@ struct Connection {
     /// The client is logging in again.
     login: Option<StartedLogin>,
     mute: Arc<Mute>,
+    /// Whether a produce request has arrived.
+    has_produced: bool,
     shell: Arc<Shell>,
     read: BytesMut,
     /// Request memory that the read buffer uses, once it is large.
@@ -143,6 +149,7 @@ pub(crate) async fn serve(
         _counted: counted,
         login: None,
         mute: Arc::default(),
+        has_produced: false,
         shell,
         read: BytesMut::new(),
         buffer_memory: None,
@@ -242,6 +249,9 @@ impl Connection {
     async fn take_frames(&mut self) -> Result<(), CloseReason> {
         let mut result = Ok(());
         while self.may_take() && self.delayed_produce().is_none() {
+            if self.inherits_debt() {
+                break;
+            }
             let length = match self.frame_length() {
                 Ok(Some(length)) => length,
                 Ok(None) => break,
@@ -277,6 +287,28 @@ impl Connection {
 
         self.actions.run(&self.shell.notifiers);
         result
+    }
+
+    /// Lets the first produce request wait if other connections have used up its quota, and returns whether it does. Later ones
+    /// wait after the one before, which a client would escape by connecting again.
+    fn inherits_debt(&mut self) -> bool {
+        if self.has_produced || !self.next_has_key(ApiKey::Produce) {
+            return false;
+        }
+        let Some(client_id) = client_id(&self.read[LENGTH_BYTES..]) else { return false };
+        self.has_produced = true;
+
+        let shell = &self.shell;
+        let client = (self.session.user(), &*client_id);
+        let key = QuotaKey::ProducerByteRate;
+        let debt = shell.meters.charge_client(&shell.image().security.quotas, client, key, 0.0, shell.clocks.uptime());
+        let wait = debt.map_or(Duration::ZERO, |(wait, _)| wait.min(BURST));
+        if wait.is_zero() {
+            return false;
+        }
+        self.mute.extend(wait);
+        shell.metrics.count_throttled(key, wait);
+        true
     }
 
     /// Passes a request to its handler, and queues the answer.
@@ -572,6 +604,17 @@ impl Connection {
 /// Whether a request, without its length, has this key.
 fn has_key(frame: &[u8], key: ApiKey) -> bool {
     frame.starts_with(&key.number().to_be_bytes())
+}
+
+/// Returns the client id of a request without its length, once that much has arrived.
+fn client_id(frame: &[u8]) -> Option<Cow<'_, str>> {
+    /// The key, the version and the correlation id.
+    const BYTES_BEFORE: usize = 8;
+
+    let (length, rest) = frame.get(BYTES_BEFORE..)?.split_first_chunk()?;
+    // Null has the length -1.
+    let length = usize::try_from(i16::from_be_bytes(*length)).unwrap_or(0);
+    rest.get(..length).map(String::from_utf8_lossy)
 }
 
 /// Completes when the newest request lets others start. Safe to drop: the request keeps its state.
