@@ -12,15 +12,15 @@ use std::task::{Context, Poll};
 use highwater_keystore::Flaw;
 use highwater_protocol::error::DecodeError;
 use parking_lot::Mutex;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsAcceptor;
 
 use super::limits::{
-    FAILED_LOGIN_DELAY, FIRST_BYTE_TIME, HANDSHAKE_BYTES, HANDSHAKE_TIME, HANDSHAKES, HANDSHAKES_PER_ADDRESS,
-    REJECTION_INTERVAL, REJECTIONS,
+    CLOSE_TIME, FAILED_LOGIN_DELAY, FIRST_BYTE_TIME, HANDSHAKE_BYTES, HANDSHAKE_TIME, HANDSHAKES,
+    HANDSHAKES_PER_ADDRESS, REJECTION_INTERVAL, REJECTIONS,
 };
 use super::login;
 use super::transport::Transport;
@@ -171,7 +171,11 @@ async fn enter(
         (Some(_), false) => {
             return Err(HandshakeError::Plaintext(if entrance.login.is_some() { "SASL_SSL" } else { "SSL" }));
         }
-        (None, true) => return Err(HandshakeError::Tls),
+        (None, true) => {
+            // The cause is known, however this ends.
+            drop(timeout(CLOSE_TIME, close_in_order(stream)).await);
+            return Err(HandshakeError::Tls);
+        }
     };
 
     let session = match (&entrance.login, known) {
@@ -183,6 +187,12 @@ async fn enter(
         (None, None) => anonymous(),
     };
     Ok((stream, session))
+}
+
+/// Closing a socket with unread bytes resets it, and clients then leave out their hint that the port may lack TLS.
+async fn close_in_order(mut stream: TcpStream) -> io::Result<()> {
+    stream.shutdown().await?;
+    tokio::io::copy(&mut stream.take(HANDSHAKE_BYTES as u64), &mut tokio::io::sink()).await.map(drop)
 }
 
 fn reported(session: Session, shell: &Shell, client: RemoteClient) -> Session {

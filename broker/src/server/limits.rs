@@ -55,3 +55,5 @@ pub(super) const LISTEN_BACKLOG: u32 = 1024;
 pub(crate) const STOP_GRACE: Duration = Duration::from_secs(5);
 /// A node that is cut off answers so many requests for leaders and coordinators in a row, and then closes the connection.
 pub(super) const ISOLATED_LOOKUPS: u32 = 4;
+/// How long the greeting of a rejected client is read, so that its connection is not reset.
+pub(super) const CLOSE_TIME: Duration = Duration::from_secs(1);

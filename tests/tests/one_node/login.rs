@@ -361,3 +361,11 @@ fn a_listener_without_logins_says_so() {
     assert_eq!(sasl::authenticate(&mut wire, b"").expect("answers").error_code, state);
     assert!(serves(&mut wire));
 }
+
+#[test]
+fn tls_at_a_port_without_it_is_not_reset() {
+    let node = LoginNode::start(&[]);
+    let mut wire = node.outside();
+    wire.send_bytes(&[0x16, 3, 1, 0, 1, 1]).expect("sends");
+    assert_eq!(wire.receive_frame().expect_err("is closed").kind(), std::io::ErrorKind::UnexpectedEof);
+}
