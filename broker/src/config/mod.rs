@@ -25,6 +25,7 @@ pub(crate) mod name_rules;
 mod nodes;
 mod of_listener;
 mod placeholders;
+mod proxy;
 mod push;
 mod quorum_bootstrap;
 mod raw;
@@ -55,6 +56,7 @@ pub use self::listeners::KafkaListener;
 use self::listeners::ThisHost;
 pub use self::nodes::PeerAddress;
 use self::of_listener::{find_setting, listener_of};
+pub(crate) use self::proxy::ProxySettings;
 pub use self::push::PushSettings;
 pub(crate) use self::push::{ALLOW as PUSH_ALLOW, Destination, Hosts, MIRROR_ALLOW};
 pub use self::raw::RawConfig;
@@ -99,6 +101,8 @@ pub struct Config {
     pub foreign: KafkaOnlySettings,
     /// Listeners for clients. There is at least one.
     pub listeners: Vec<KafkaListener>,
+    /// The load balancers in front of them, and of the HTTP ports.
+    pub(crate) proxy: ProxySettings,
     /// Who may do what.
     pub security: SecuritySettings,
     /// The audit log.
@@ -197,6 +201,7 @@ impl Config {
             unused_volume,
             unresolved_hosts,
             first_topics: first_topics::parse_first_topics(own("cluster.topics").unwrap_or_default())?,
+            proxy: ProxySettings::read(&given, &listeners)?,
             listeners,
             security: SecuritySettings::read(&given)?,
             audit: AuditSettings::parse(own("audit.to"), own("audit.events"))?,

@@ -8,7 +8,7 @@ use highwater_core::config::{Settings, find, table};
 
 use super::first_users::{ADMIN, ADMIN_PASSWORD, BROKER_PASSWORD, BROKER_USER, PASSWORDS, USERS};
 use super::security::ENFORCE;
-use super::{ConfigError, KafkaOnlySettings, MIRROR_ALLOW, http, push};
+use super::{ConfigError, KafkaOnlySettings, MIRROR_ALLOW, http, proxy, push};
 
 /// Highwater's own keys, as written in the file. In variables, `__` replaces the dot.
 pub(super) const KEYS: &[&str] = &[
@@ -32,6 +32,8 @@ pub(super) const KEYS: &[&str] = &[
     "node.registry",
     "log.format",
     "log.level",
+    proxy::ADDRESSES,
+    proxy::LISTENERS,
     push::ALLOW,
     push::CA_FILE,
     MIRROR_ALLOW,

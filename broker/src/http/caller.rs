@@ -112,7 +112,7 @@ impl Caller {
 
 /// Checks that a request may carry a login. Returns its address.
 pub(super) fn check_for_login(shell: &Shell, request: &Parts) -> Result<SocketAddr, HttpError> {
-    let Remote { address, is_tls } = remote(request);
+    let Remote { address, is_tls, .. } = remote(request);
     if login_listeners(shell).next().is_none() {
         return Err(HttpError::forbidden(
             "this node knows its clients by their certificates, which the HTTP port does not accept: add a SASL listener \
@@ -132,7 +132,8 @@ fn remote(request: &Parts) -> Remote {
 
 fn is_proxied(request: &Parts) -> bool {
     let mut names = request.headers.keys().map(|name| name.as_str());
-    names.any(|name| PROXY_HEADERS.contains(&name) || PROXY_HEADER_PARTS.iter().any(|part| name.contains(part)))
+    remote(request).has_proxy
+        || names.any(|name| PROXY_HEADERS.contains(&name) || PROXY_HEADER_PARTS.iter().any(|part| name.contains(part)))
 }
 
 impl Caller {

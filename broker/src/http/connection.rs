@@ -27,7 +27,9 @@ use super::admission::closing;
 use super::limits::{HANDSHAKE_GRACE, HTTP_HEAD_BYTES, LINGER_PAUSE, LINGER_TIME};
 use crate::base::budget::Socket;
 use crate::base::limits::READ_BYTES;
+use crate::config::ProxySettings;
 use crate::peer::limits::SILENCE_GRACE;
+use crate::server::proxy::{self, ProxyError};
 use crate::tls::TLS_HANDSHAKE;
 use crate::tls::certificate::Certificate;
 
@@ -36,6 +38,8 @@ use crate::tls::certificate::Certificate;
 pub(super) struct Remote {
     pub(super) address: SocketAddr,
     pub(super) is_tls: bool,
+    /// Whether a load balancer has sent a PROXY header.
+    pub(super) has_proxy: bool,
 }
 
 /// The holder of a node's certificate. Each request of such a connection has it as an extension.
@@ -53,7 +57,7 @@ struct Prepared {
 
 /// Serves a connection until the caller closes it, it exceeds a time limit, or a new one needs its place.
 pub(super) async fn serve(
-    stream: TcpStream,
+    mut stream: TcpStream,
     address: SocketAddr,
     socket: Socket,
     certificate: Option<Arc<Certificate>>,
@@ -63,10 +67,11 @@ pub(super) async fn serve(
     socket.yield_after(SILENCE_GRACE);
     let activity = Activity::new(socket, port.budget.max_idle);
     let served = async {
+        let behind_proxy = address_behind_proxy(&mut stream, address, &port).await?;
         let Prepared { stream, is_tls, administrator } = prepare(stream, certificate, &activity.socket).await?;
+        let remote = Remote { address: behind_proxy.unwrap_or(address), is_tls, has_proxy: behind_proxy.is_some() };
         let mut stream = WatchedStream::new(stream, Arc::clone(&activity));
-        let answered =
-            answer_requests(&mut stream, Remote { address, is_tls }, administrator, &activity, router, &port).await;
+        let answered = answer_requests(&mut stream, remote, administrator, &activity, router, &port).await;
         // The answer is sent, so it does not matter how this ends.
         drop(timeout(LINGER_TIME, linger(stream, &activity)).await);
         answered.map_err(io::Error::other)
@@ -80,6 +85,23 @@ pub(super) async fn serve(
     if let Err(reason) = ended {
         tracing::debug!(client = %address, %reason, "HTTP connection closed");
     }
+}
+
+/// Returns the caller's address from the PROXY header, if this connection has to begin with one.
+async fn address_behind_proxy(stream: &mut TcpStream, peer: SocketAddr, port: &Port) -> io::Result<Option<SocketAddr>> {
+    let listener = if port.is_registry { ProxySettings::REGISTRY } else { ProxySettings::HTTP };
+    if port.proxy.expects_header(listener, peer.ip()) {
+        let caller = proxy::client_address(stream, peer, &port.entrance).await;
+        return caller.map(Some).ok_or_else(|| io::Error::other("it has no valid PROXY header"));
+    }
+
+    let mut first = [0; proxy::START_BYTES];
+    stream.peek(&mut first).await?;
+    if proxy::is_header(&first) {
+        port.entrance.report_closed(peer, &ProxyError::Unexpected);
+        return Err(io::Error::other(ProxyError::Unexpected));
+    }
+    Ok(None)
 }
 
 /// Makes the TLS handshake if the caller starts one.

@@ -53,7 +53,7 @@ use self::session::BrowserSessions;
 use crate::api::leaders::leaderless::leaderless_reason;
 use crate::base::budget::Budget;
 use crate::base::sharing::{Hold, Party, Pool};
-use crate::config::{Config, HttpSettings};
+use crate::config::{Config, HttpSettings, ProxySettings};
 use crate::metrics::lag::GroupLags;
 use crate::metrics::{self, transactions};
 use crate::peer::PeerPort;
@@ -75,6 +75,7 @@ pub(crate) struct Port {
     peers: Option<PeerPort>,
     stopping: watch::Receiver<bool>,
     access: Arc<HttpSettings>,
+    proxy: Arc<ProxySettings>,
     budget: Arc<Budget>,
     /// The callers' part of the budget's memory.
     memory: Arc<HttpMemory>,
@@ -107,6 +108,7 @@ impl Port {
             peers,
             stopping,
             access: Arc::new(config.http_access.clone()),
+            proxy: Arc::new(config.proxy.clone()),
             memory: HttpMemory::for_callers(&budget),
             probe_memory: HttpMemory::for_probes(&budget),
             metrics_pages: budget.pools.add("metrics_pages", METRICS_PAGES, Hold::Brief),

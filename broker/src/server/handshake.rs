@@ -2,8 +2,9 @@
 //! client is unknown, so the time, bytes and number of such connections are limited.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::fmt::Display;
 use std::io;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -23,6 +24,7 @@ use super::limits::{
     HANDSHAKES_PER_ADDRESS, REJECTION_INTERVAL, REJECTIONS,
 };
 use super::login;
+use super::proxy::{self, ProxyError};
 use super::transport::Transport;
 use crate::base::budget::counted_as;
 use crate::config::LoginSettings;
@@ -48,6 +50,8 @@ pub(super) enum HandshakeError {
     Certificate(String),
     #[error("{0}")]
     Request(DecodeError),
+    #[error("{0}")]
+    Proxy(ProxyError),
     #[error("too many requests without a login")]
     TooManyRequests,
     /// The log has the reason already.
@@ -72,8 +76,15 @@ impl Entrance {
         Self { certificate, login, unfinished: Mutex::default(), reported: Mutex::default() }
     }
 
+    /// Logs why a connection has ended before its first request.
+    pub(crate) fn report_closed(&self, client: SocketAddr, reason: &impl Display) {
+        if self.is_news(client.ip(), reason) {
+            tracing::warn!(%client, %reason, "connection closed before its first request");
+        }
+    }
+
     /// Whether the log has not had this reason for an address lately.
-    fn is_news(&self, address: IpAddr, reason: &HandshakeError) -> bool {
+    fn is_news(&self, address: IpAddr, reason: &impl Display) -> bool {
         let mut reported = self.reported.lock();
         if reported.len() >= REJECTIONS {
             reported.retain(|_, at| at.elapsed() < REJECTION_INTERVAL);
@@ -123,9 +134,7 @@ pub(super) async fn prepare(
         Err(HandshakeError::ByClient | HandshakeError::Login) => None,
         Err(reason) => {
             shell.metrics.connections_closed.fetch_add(1, Ordering::Relaxed);
-            if entrance.is_news(client.address.ip(), &reason) {
-                tracing::warn!(client = %client.address, %reason, "connection closed before its first request");
-            }
+            entrance.report_closed(client.address, &reason);
             None
         }
     }
@@ -154,16 +163,17 @@ async fn enter(
     entrance: &Entrance,
     shell: &Arc<Shell>,
 ) -> Result<(Transport, Session), HandshakeError> {
-    let mut first = [0];
+    let mut first = [0; proxy::START_BYTES];
     match timeout(FIRST_BYTE_TIME, stream.peek(&mut first)).await {
         Err(_) => return Err(HandshakeError::TooSlow),
         Ok(Err(_) | Ok(0)) => return Err(HandshakeError::ByClient),
+        Ok(Ok(_)) if proxy::is_header(&first) => return Err(HandshakeError::Proxy(ProxyError::Unexpected)),
         Ok(Ok(_)) => {}
     }
 
     let may_be_anyone = shell.config.security.reports_only;
     let anonymous = || Session::anonymous(client.address.ip());
-    let (mut stream, known) = match (&entrance.certificate, first == [TLS_HANDSHAKE]) {
+    let (mut stream, known) = match (&entrance.certificate, first[0] == TLS_HANDSHAKE) {
         (Some(certificate), true) => start_tls(stream, client, certificate).await?,
         (Some(_), false) if may_be_anyone => (Transport::Plain(stream), None),
         (None, false) => (Transport::Plain(stream), None),

@@ -57,3 +57,7 @@ pub(crate) const STOP_GRACE: Duration = Duration::from_secs(5);
 pub(super) const ISOLATED_LOOKUPS: u32 = 4;
 /// How long the greeting of a rejected client is read, so that its connection is not reset.
 pub(super) const CLOSE_TIME: Duration = Duration::from_secs(1);
+/// How long a connection may wait for its PROXY header while new ones need its place.
+pub(super) const PROXY_GRACE: Duration = Duration::from_secs(1);
+/// The longest PROXY header, with its extensions.
+pub(super) const PROXY_HEADER_BYTES: usize = 4096;

@@ -11,8 +11,8 @@ use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::watch;
 
 use super::handshake::{self, Entrance};
-use super::limits::LISTEN_BACKLOG;
-use super::{connection, neighbour};
+use super::limits::{LISTEN_BACKLOG, PROXY_GRACE};
+use super::{connection, neighbour, proxy};
 use crate::base::budget::{Claim, ConnectionLimit, PortKind, Socket, counted_as};
 use crate::base::counters::Metrics;
 use crate::base::meters::BURST;
@@ -48,22 +48,65 @@ pub(crate) async fn accept(
             continue;
         }
 
+        set_socket_options(&stream, address.ip());
+        let accepted = NewConnection {
+            stream,
+            address,
+            listener,
+            entrance: Arc::clone(&entrance),
+            shell: Arc::clone(&shell),
+            stopping: stopping.clone(),
+        };
+        if shell.config.proxy.expects_header(&shell.config.listeners[listener].name, address.ip()) {
+            let counted = shell.budget.socket(PortKind::Kafka).await;
+            tokio::spawn(accepted.start_after_header(counted));
+        } else {
+            accepted.start().await;
+        }
+    }
+}
+
+/// A connection that no limit has counted yet.
+struct NewConnection {
+    stream: TcpStream,
+    address: SocketAddr,
+    listener: usize,
+    entrance: Arc<Entrance>,
+    shell: Arc<Shell>,
+    stopping: watch::Receiver<bool>,
+}
+
+impl NewConnection {
+    /// The limits of addresses come after the header, or all clients would share those of the load balancer.
+    async fn start_after_header(mut self, counted: Socket) {
+        counted.yield_after(PROXY_GRACE);
+        let client = tokio::select! {
+        client = proxy::client_address(&mut self.stream, self.address, &self.entrance) => client,
+        () = counted.displaced() => None,
+        _ = self.stopping.changed() => None,
+        };
+        drop(counted);
+
+        if let Some(address) = client {
+            Self { address, ..self }.start().await;
+        }
+    }
+
+    /// Serves it in a task of its own, if the limits allow that.
+    async fn start(self) {
+        let Self { stream, address, listener, entrance, shell, mut stopping } = self;
         let (slot, wait) = match admit(&shell, address.ip()).await {
             Ok(admitted) => admitted,
             Err(reason) => {
                 tracing::warn!(client = %address, %reason, "too many connections; closed a new one");
-                continue;
+                return;
             }
         };
 
-        set_socket_options(&stream, address.ip());
         let follows = shell.config.listeners[listener].follows_client;
         let reached_at = if follows { neighbour::reached_address(&stream, address) } else { None };
         let client = RemoteClient { reached_at, ..new_client(&shell, address, listener) };
 
-        let shell = Arc::clone(&shell);
-        let mut stopping = stopping.clone();
-        let entrance = Arc::clone(&entrance);
         tokio::spawn(async move {
             let entering = async {
                 if !wait.is_zero() {

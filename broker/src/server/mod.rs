@@ -9,5 +9,6 @@ pub(crate) mod limits;
 pub(crate) mod listener;
 pub(crate) mod login;
 mod neighbour;
+pub(crate) mod proxy;
 mod scram;
 mod transport;

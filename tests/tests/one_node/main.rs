@@ -35,6 +35,7 @@ mod mirror;
 mod mirror_state;
 mod openapi;
 mod outdated_programs;
+mod proxy;
 mod push;
 mod queues;
 mod registry;

@@ -28,6 +28,7 @@ use super::limits::{
     READ_STALL_BYTES, STOP_GRACE, UNSENT_RESPONSE_BYTES, WRITE_BATCH_BYTES,
 };
 use super::login::{Reply, StartedLogin, report_success};
+use super::proxy::ProxyError;
 use super::transport::Transport;
 use crate::api;
 use crate::api::request::Answer;
@@ -65,6 +66,8 @@ enum CloseReason {
     HoldsMemory,
     #[error("{0}")]
     Malformed(#[from] DecodeError),
+    #[error("{}", ProxyError::Unexpected)]
+    ProxyHeader,
     #[error("the client started TLS on a port without TLS; set security.protocol=PLAINTEXT in the client")]
     Tls,
     #[error("a produce with acks=0 failed: {0}")]

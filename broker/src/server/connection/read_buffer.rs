@@ -12,6 +12,7 @@ use tokio::time::Instant;
 use super::{CloseReason, Connection};
 use crate::base::limits::{READ_BYTES, SMALL_BYTES};
 use crate::server::limits::{MEMORY_WAIT, READ_STALL_BYTES, REUSED_BUFFER_BYTES, WIDE_READ_BYTES};
+use crate::server::proxy;
 
 thread_local! {
     /// Connections without a buffer read into this one, so that ten thousand idle connections need no ten thousand
@@ -110,8 +111,11 @@ impl Connection {
         if prefix.starts_with(&[0x16, 0x03]) {
             return Err(CloseReason::Tls);
         }
-        let length = checked_length(i32::from_be_bytes(*prefix), self.shell.config.max_request_bytes)?;
-        Ok(Some(length))
+        match checked_length(i32::from_be_bytes(*prefix), self.shell.config.max_request_bytes) {
+            Ok(length) => Ok(Some(length)),
+            Err(_) if proxy::is_header(&self.read) => Err(CloseReason::ProxyHeader),
+            Err(error) => Err(error.into()),
+        }
     }
 
     /// Takes the first request out of the buffer, without its length.
