@@ -31,7 +31,7 @@ pub(super) struct Backups {
     backup: Backup,
     /// The next round must not continue them: the disk has other batches, or one is gone.
     is_broken: bool,
-    /// A listing has lacked the object of a row, and no verification has begun since.
+    /// The object of a row was missing from a listing, and no verification has started since.
     pub(super) doubts_rows: bool,
     round: Option<Round>,
     next_round: Option<Monotonic>,
@@ -250,7 +250,7 @@ impl Backups {
         if self.round.as_mut().is_none_or(|round| !round.backup.cut_below(&manifest)) {
             self.round = Some(self.begin_round(job, leader, &manifest, &view));
         }
-        let round = self.round.as_mut().expect("it has begun");
+        let round = self.round.as_mut().expect("a round is running");
 
         if let Some((kept, offsets)) = next_piece(leader, &round.backup, round.until) {
             self.is_unused = false;
@@ -265,7 +265,7 @@ impl Backups {
             self.is_final = round.passes_open_transaction;
             // Without the CRC, no later leader continues the pieces either.
             round.backup.last_crc = if self.is_final { None } else { crc };
-            let Round { backup, complete_at, .. } = self.round.take().expect("it has begun");
+            let Round { backup, complete_at, .. } = self.round.take().expect("a round is running");
             self.finished_at = complete_at.or(self.finished_at);
             self.backup = Backup { complete_at: self.backup.complete_at, ..backup };
             self.is_broken = false;

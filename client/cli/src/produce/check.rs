@@ -60,7 +60,8 @@ impl Checker<'_> {
                 encoded => encoded?,
             }
         }
-        let (bytes, limit) = (size(&record), self.max_record_bytes);
+        let bytes = size(&record);
+        let limit = self.max_record_bytes;
         if bytes > limit {
             return Err(Failure::Error(format!(
                 "the record has {bytes} bytes, but max.request.size allows {limit}: raise that setting with -X"

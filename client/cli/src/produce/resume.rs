@@ -125,7 +125,8 @@ impl EarlierRun {
 
     /// Fails if the input was shorter than that of the earlier run.
     pub(super) fn finish(&self) -> Result<(), Failure> {
-        let (count, written) = (self.count, self.point.written);
+        let count = self.count;
+        let written = self.point.written;
         if count < written {
             return Err(Failure::Error(format!(
                 "--resume skips {written} records, but the input has {count}: give all of it"

@@ -61,7 +61,7 @@ fn column<'a>(schema: &'a Schema, name: &str) -> Option<&'a Field> {
 }
 
 /// Whether a field of the struct `parent` is in only some schemas. The first fields of a struct got their ids before the next
-/// column did, which also tells of the schemas that only a table has seen.
+/// column did, so this also covers the schemas that only a table has seen.
 fn is_in_some_schemas(schema: &Schema, parent: &str, field: &Field, drift: &Drift) -> bool {
     let parent_id = column(schema, parent).expect("it has the field").id;
     let was_added = schema.fields.iter().any(|other| parent_id < other.id && other.id < field.id);

@@ -96,7 +96,9 @@ fn title_rows(shapes: &[Shape]) -> usize {
     let is_full =
         |row: &Shape| row.cells == cells && row.filled + usize::from(row.first_filled == first_column + 1) >= filled;
     let Some(index) = shapes.iter().take(TITLE_ROWS).position(is_full) else { return 0 };
-    let (above, header, below) = (&shapes[..index], &shapes[index], &shapes[index + 1..]);
+    let above = &shapes[..index];
+    let header = &shapes[index];
+    let below = &shapes[index + 1..];
     if header.has_numbers || header.has_repeats || below.is_empty() {
         return 0;
     }

@@ -93,7 +93,8 @@ impl<'a> Rows<'a> {
     }
 
     fn fit_to_header(&mut self) -> Result<()> {
-        let (cells, width) = (self.row.len(), self.header.len());
+        let cells = self.row.len();
+        let width = self.header.len();
         let lacks_only_unnamed = self.dialect.header_row > 0 && cells + 1 == width && self.header[cells].is_empty();
         if cells < width && (self.dialect.pads_rows || lacks_only_unnamed) {
             self.row.extend(std::iter::repeat_n("", width - cells));
