@@ -16,6 +16,8 @@ use crate::rolling_restart::{NODES, SETUP, WITHIN};
 
 /// The load around each upgrade, in acknowledged records of our own client.
 const LOAD: usize = 500;
+/// The newest feature level of this release.
+const HIGHEST_LEVEL: i16 = 15;
 /// What new nodes get. ACLs decide once all of them know ACLs.
 const WITH_ACLS: [&str; 4] =
     ["-D", "authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "-D", "super.users=User:ANONYMOUS"];
@@ -151,7 +153,7 @@ fn the_level_of_old_data_is_raised_under_load() {
         workload.recorder().writes(LOAD / NODES, WITHIN);
     }
     let status = cluster.operate(&["cluster", "upgrade", "status", "--json"]);
-    assert!(status.contains(r#""highest":15,"level":2"#), "{status}");
+    assert!(status.contains(&format!(r#""highest":{HIGHEST_LEVEL},"level":2"#)), "{status}");
     let error = commit_a_transaction(&cluster).expect_err("an old node could still return");
     assert!(error.to_string().contains("cluster upgrade finish"), "{error}");
 
@@ -218,7 +220,7 @@ fn upgrade(commit: &str, level: i16) {
         }
     }
     let (_, text) = run(&cluster, &["cluster", "upgrade", "status", "--json"]);
-    assert!(text.contains(&format!(r#""highest":12,"level":{level}"#)), "{text}");
+    assert!(text.contains(&format!(r#""highest":{HIGHEST_LEVEL},"level":{level}"#)), "{text}");
     finish_upgrade(&cluster);
     for change in CHANGES {
         let (is_made, text) = run(&cluster, change);
@@ -232,7 +234,7 @@ fn upgrade(commit: &str, level: i16) {
     assert!(cluster.directory(2).join("progress").exists());
     cluster.set_program(2, &previous);
     cluster.set_arguments(2, &[]);
-    cluster.start_rejected(2, "highwater.version at level 15");
+    cluster.start_rejected(2, &format!("highwater.version at level {HIGHEST_LEVEL}"));
     cluster.set_program(2, &binary());
     cluster.set_arguments(2, &arguments);
     cluster.start_missing();
