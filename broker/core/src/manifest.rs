@@ -114,6 +114,11 @@ impl Row {
         Offset(self.base_offset)..Offset(self.next_offset)
     }
 
+    /// Returns the term of its last record. It lists later terms too, if compaction had removed all their records.
+    pub fn last_term(&self) -> Option<i32> {
+        self.terms.iter().rfind(|start| start.offset < self.next_offset).map(|start| start.term)
+    }
+
     /// Whether a batch of the object belongs to a cut transaction.
     pub fn is_cut(&self, batch: &BatchHeader) -> bool {
         batch.is_transactional()
@@ -248,6 +253,14 @@ mod tests {
         manifest.add(Tier { from: 0, to: 10, rows: vec![row(0, 10, &[(2, 0), (3, 4)])] }, Index(7));
         manifest.add(Tier { from: 10, to: 30, rows: vec![row(10, 20, &[(3, 10)]), row(20, 28, &[(6, 20)])] }, Index(9));
         manifest
+    }
+
+    #[test]
+    fn a_term_whose_records_were_compacted_away_is_not_the_last_of_a_row() {
+        let terms = vec![TermStart { term: 7, offset: 0 }, TermStart { term: 8, offset: 5 }];
+        let row = |next_offset| Row { next_offset, terms: terms.clone(), ..Row::default() };
+        assert_eq!(row(5).last_term(), Some(7));
+        assert_eq!(row(6).last_term(), Some(8));
     }
 
     #[test]

@@ -51,7 +51,7 @@ pub(super) async fn continues(
 
     // The batches cannot be compared. Then nothing else may speak against it.
     let last_offset = Offset(last.next_offset - 1);
-    let saved_term = last.terms.last().map(|start| start.term);
+    let saved_term = last.last_term();
     let has_other_term = term_of(leader, last_offset).zip(saved_term).is_some_and(|(own, saved)| own != saved);
     Ok(!has_other_term && !may_have_gone_back(job, leader, name))
 }
