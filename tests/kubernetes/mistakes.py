@@ -9,6 +9,8 @@ MISTAKES = [
     (r"--set 'settings.num\.partition=6'", "CrashLoopBackOff", r"--set 'settings.num\.partitions=6' --wait --wait-for-jobs"),
     ("--set image.tag=wrong,image.pullPolicy=Never", "ErrImageNeverPull", "--wait"),
     ("--set podAntiAffinityPreset=hard", "Unschedulable", ""),
+    # A pod without a host is deleted at once, while the StatefulSet still counts it among those with the old values.
+    ("--set nodeSelector.disk=none", "Unschedulable", ""),
 ]
 
 
@@ -28,11 +30,16 @@ def ready_pods() -> int:
     return int(run("kubectl get statefulset highwater -o jsonpath={.status.readyReplicas}"))
 
 
+def rollout_partition() -> str:
+    return run("kubectl get statefulset highwater -o jsonpath={.spec.updateStrategy.rollingUpdate.partition}")
+
+
 def failed_installs() -> None:
     write_values()
     for mistake, symptom, correction in MISTAKES:
         install_badly(mistake, symptom)
         correct(mistake, correction)
+        assert rollout_partition() == "0", "without it, a deleted pod gets the corrected values only by chance"
         with checked_load(PLAIN, PLAIN):
             assert ready_pods() == 3
         uninstall()
@@ -49,3 +56,4 @@ def failed_installs() -> None:
     correct("the only node was down", "--set replicaCount=1")
     correct("growing from one node", "")
     assert ready_pods() == 3
+    assert not rollout_partition(), "in a formed cluster, a pod that is deleted before its turn keeps its values"

@@ -63,3 +63,12 @@ command:
 - { name: HIGHWATER_TLS, value: /run/tls }
 {{- end }}
 {{- end }}
+
+{{/* The job for repairs notes that a cluster has formed. Without that job, or from an older chart, any cluster may have data. */}}
+{{- define "highwater.neverFormed" -}}
+{{- $name := include "highwater.fullname" . }}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $nodeList := lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-nodes" $name) }}
+{{- $wasReady := or ($running.status).readyReplicas (dig "metadata" "annotations" "highwater/has-formed" "" $nodeList) }}
+{{- if and $nodeList (include "highwater.hasRepairJob" .) (not $wasReady) }}true{{ end }}
+{{- end }}

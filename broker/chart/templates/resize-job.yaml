@@ -7,11 +7,6 @@
 {{- $changes = append $changes "rollback" }}
 {{- end }}
 
-{{- /* The job for repairs notes that a cluster has formed. Without that job, or from an older chart, any cluster may have data. */}}
-{{- $nodeList := lookup "v1" "ConfigMap" $namespace (printf "%s-nodes" $name) }}
-{{- $wasReady := or ($running.status).readyReplicas (dig "metadata" "annotations" "highwater/has-formed" "" $nodeList) }}
-{{- $neverFormed := and $nodeList (include "highwater.hasRepairJob" .) (not $wasReady) }}
-
 {{- /* The pods that an unfinished rollout has replaced. */}}
 {{- $replaced := list }}
 {{- with $running.status }}
@@ -73,7 +68,7 @@ spec:
               valueFrom: { configMapKeyRef: { name: {{ $name }}-nodes, key: pods, optional: true } }
             {{- else }}
             - { name: PODS_BEFORE, value: "{{ ($running.spec).replicas }}" }
-            - { name: HAS_FORMED, value: "{{ if and $running (not $neverFormed) }}true{{ end }}" }
+            - { name: HAS_FORMED, value: "{{ if and $running (not (include "highwater.neverFormed" .)) }}true{{ end }}" }
             - { name: REPLACED_PODS, value: {{ join " " $replaced | quote }} }
             - { name: ALLOW_UNSAFE_RESTART, value: "{{ if .Values.allowUnsafeRestart }}true{{ end }}" }
             - { name: POD_CHECKSUM, value: {{ include "highwater.nodePodChecksum" . | quote }} }

@@ -16,7 +16,7 @@ spec:
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
-    {{- if .Values.allowUnsafeRestart }}
+    {{- if or .Values.allowUnsafeRestart (include "highwater.neverFormed" .) }}
     # Without a partition, a broken pod that is deleted before its turn may get its old values again.
     rollingUpdate: { partition: 0 }
     {{- end }}
