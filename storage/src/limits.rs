@@ -18,14 +18,22 @@ pub const ERASED_PIECE_BYTES: u64 = 256 << 10;
 pub const WALK_BYTES: usize = 256 * 1024;
 /// A log with this many unsynced bytes is synced in the background.
 pub const SYNC_BYTES: u64 = 64 << 20;
-/// How long a piece of background work should take, and so how long a flush waits for it.
-pub const PIECE_TIME: Duration = Duration::from_millis(10);
-/// Background work that has waited this long for a flush gets another window.
-pub const FLUSH_PRIORITY_TIME: Duration = Duration::from_millis(100);
-/// While producers need the disk, work that can wait gets one piece in this time.
-pub const YIELDING_PIECE_TIME: Duration = Duration::from_millis(25);
-/// For how long a flush or a piece of work shows who uses the disk.
-pub const DISK_MEMORY: Duration = Duration::from_millis(200);
+/// How long a flush may take under a flood, but at least so many delays of the disk. Syncs cost about three of them.
+pub const FLUSH_TIME: Duration = Duration::from_millis(50);
+/// See [`FLUSH_TIME`].
+pub const FLUSH_DELAYS: u32 = 16;
+/// The same at most, beyond its wait behind background work. Otherwise a full flush of a degraded disk would count as stuck.
+pub const LONGEST_FLUSH_TIME: Duration = Duration::from_secs(1);
+/// How long a flush may wait behind background work, but at least so many delays. Each of two pieces costs one.
+pub const WINDOW_TIME: Duration = Duration::from_millis(10);
+/// See [`WINDOW_TIME`].
+pub const WINDOW_DELAYS: u32 = 4;
+/// A disk's delay is measured again after this time, but at least after so many delays, because that can cost two.
+pub const DISK_MEMORY: Duration = Duration::from_secs(1);
+/// See [`DISK_MEMORY`].
+pub const MEMORY_DELAYS: u32 = 32;
+/// Its rate is measured over the time of so many flushes of a flood.
+pub const RATE_FLUSHES: u32 = 4;
 /// The least bytes of background work that may be at the device at a time.
 pub const LEAST_WINDOW_BYTES: u64 = 256 << 10;
 /// The most of them.

@@ -176,6 +176,8 @@ pub struct Store {
     /// Whether a record was written since the last maintenance.
     is_busy: AtomicBool,
     is_write_back_behind: AtomicBool,
+    /// Only used if the journal has a disk of its own.
+    journal_queue: DiskQueue,
     scrub: Scrub,
     /// Idle logs that maintenance still has to sync.
     idle: Mutex<Vec<LogHandle>>,
@@ -217,6 +219,7 @@ impl Store {
             disk,
             files,
             root: root.to_owned(),
+            journal_queue: options.new_disk_queue(),
             options,
             durable_sequence: AtomicU64::new(journal.durable()),
             journal: Mutex::new(journal),
@@ -508,6 +511,11 @@ impl Store {
     /// The queue of background work on the disk of the data directory.
     pub fn disk_queue(&self) -> &DiskQueue {
         &self.files.queue
+    }
+
+    /// The queue of the disk that flushes wait for: the same one, unless the journal has a disk of its own.
+    pub fn journal_queue(&self) -> &DiskQueue {
+        if self.has_journal_apart { &self.journal_queue } else { self.disk_queue() }
     }
 
     /// Sets how many segment files may stay open.

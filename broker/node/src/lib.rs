@@ -35,6 +35,7 @@ pub use crate::replica::release::KeptFor;
 pub use base::bucket;
 pub use base::clock::Clock;
 pub use base::flush::{FlushReport, FlushedReplicas};
+pub use base::flush_rule::FlushTime;
 pub use base::ids::{CONTROLLER, ReplicaKey, is_log_name};
 pub use base::options::NodeOptions;
 pub use base::outbox::{DeferredAction, Outbox, Urgency};

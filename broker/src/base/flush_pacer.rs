@@ -12,9 +12,7 @@ const GATHER_TIME: Duration = Duration::from_millis(4);
 const BUSY_WRITES: usize = 100;
 const BUSY_WINDOW: Duration = Duration::from_millis(20);
 
-/// The next flush waits at most as long as the last one took, and at most this long.
-const MAX_GROWTH_TIME: Duration = Duration::from_millis(50);
-/// It waits no longer once nothing has arrived for this long.
+/// The next flush waits at most as long as the last one took, and no longer once nothing has arrived for this long.
 const GROWTH_SILENCE: Duration = Duration::from_millis(4);
 const GROWTH_STEP: Duration = Duration::from_micros(100);
 
@@ -24,8 +22,7 @@ pub(crate) fn let_flush_grow(took: Duration, expected_bytes: usize, queued_bytes
     let started = Instant::now();
     let mut bytes = queued_bytes();
     let mut grown_at = started;
-    while bytes < expected_bytes && started.elapsed() < took.min(MAX_GROWTH_TIME) && grown_at.elapsed() < GROWTH_SILENCE
-    {
+    while bytes < expected_bytes && started.elapsed() < took && grown_at.elapsed() < GROWTH_SILENCE {
         std::thread::sleep(GROWTH_STEP);
         let before = std::mem::replace(&mut bytes, queued_bytes());
         if bytes > before {

@@ -23,6 +23,7 @@ pub(crate) mod notifiers;
 pub(crate) mod owned_task;
 pub(crate) mod page;
 pub(crate) mod sharing;
+pub(crate) mod stopwatch;
 pub(crate) mod traffic;
 pub(crate) mod turns;
 pub(crate) mod workers;

@@ -5,6 +5,7 @@
 //!
 //! Invariant: one worker is in no direct write.
 
+use std::cell::Cell;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
@@ -12,6 +13,12 @@ use highwater_storage::scheduler::{Blocking, Scheduler};
 use tokio::runtime::{Handle, RuntimeFlavor};
 
 use super::limits::{BLOCKED_WRITERS, MAX_PARALLELISM, SLOW_WRITE, SLOW_WRITE_MEMORY};
+use super::stopwatch::ProcessorStopwatch;
+
+thread_local! {
+    /// A stopwatch of this thread, and when it was started.
+    static STOPWATCH: Cell<Option<(ProcessorStopwatch, Duration)>> = const { Cell::new(None) };
+}
 
 /// The async threads of a node, as its store sees them.
 #[derive(Debug)]
@@ -74,6 +81,7 @@ impl Scheduler for Workers {
         }
 
         let began = self.now();
+        let stopwatch = recent_stopwatch(began);
         let was_slow = began < Duration::from_millis(self.slow_until_ms.load(Ordering::Relaxed));
         if was_slow || writers >= self.count {
             move_other_tasks(work);
@@ -82,7 +90,9 @@ impl Scheduler for Workers {
         }
 
         let ended = self.now();
-        if ended - began >= SLOW_WRITE {
+        let took = ended - began;
+        // A write that has waited for a processor is not slow, and more threads would make that worse.
+        if took >= SLOW_WRITE && stopwatch.elapsed() < took / 2 {
             self.slow_until_ms.store((ended + SLOW_WRITE_MEMORY).as_millis() as u64, Ordering::Relaxed);
         }
     }
@@ -92,6 +102,18 @@ impl Drop for Writer<'_> {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::Relaxed);
     }
+}
+
+/// Starting a stopwatch costs more than a write, so writes share one.
+fn recent_stopwatch(now: Duration) -> ProcessorStopwatch {
+    if let Some((stopwatch, started)) = STOPWATCH.get()
+        && now.abs_diff(started) < SLOW_WRITE
+    {
+        return stopwatch;
+    }
+    let stopwatch = ProcessorStopwatch::start();
+    STOPWATCH.set(Some((stopwatch, now)));
+    stopwatch
 }
 
 /// Runs work on this thread while another one takes over its tasks.

@@ -21,6 +21,9 @@ pub(super) fn write(page: &mut Page, shell: &Shell) {
     let help = "Bytes of background work that may be at the disk at a time.";
     page.gauge("highwater_disk_window_bytes", help, queue.window_bytes());
 
+    let help = "Time of a small flush that has the disk to itself, as lately measured.";
+    page.gauge("highwater_disk_delay_seconds", help, shell.node.store().journal_queue().estimate().delay.as_secs_f64());
+
     let uses = DiskWork::ALL.map(|work| (format!("work=\"{}\"", name_of(work)), queue.use_by(work)));
     let name = "highwater_disk_work_seconds_total";
     page.family(name, "counter", "Time that background work was at the disk.");

@@ -85,9 +85,9 @@ impl Reads {
         let metrics = Arc::clone(&self.metrics);
         tokio::task::spawn_blocking(move || {
             let _memory = memory;
-            for _ in 0..fetches {
+            for left in (0..fetches).rev() {
                 let from = *reached.borrow();
-                let verified = DiskWork::ReadAhead.run(|| verify_next(&reader, from, below, bytes));
+                let verified = DiskWork::ReadAhead.run(|| verify_next(&reader, from, below, bytes, left * bytes));
                 let Some((next, was_cold)) = verified else { break };
                 metrics.cold_reads.fetch_add(was_cold.into(), Ordering::Relaxed);
                 reached.send_replace(next);
@@ -97,10 +97,17 @@ impl Reads {
 }
 
 /// Returns the offset after the next slice, and whether it had to be read. Errors are left to the fetch that gets there.
-fn verify_next(reader: &LogReader, from: Offset, below: Offset, bytes: usize) -> Option<(Offset, bool)> {
+fn verify_next(
+    reader: &LogReader,
+    from: Offset,
+    below: Offset,
+    bytes: usize,
+    following: usize,
+) -> Option<(Offset, bool)> {
     let slice = reader.read(from, below, bytes, false, Isolation::ReadUncommitted).ok()??;
     let is_cold = !slice.is_trusted_and_resident();
     if is_cold {
+        slice.prefetch(following);
         slice.read_verified().ok()?;
     }
     Some((slice.next, is_cold))

@@ -8,9 +8,10 @@ use std::task::Waker;
 use std::time::{Duration, Instant};
 
 use highwater_node::tiering::Tiering;
-use highwater_node::{Fatal, FlushReport, FlushedReplicas, Node, Urgency};
+use highwater_node::{Fatal, FlushReport, FlushTime, FlushedReplicas, Node, Urgency};
 use highwater_storage::disk_queue::DiskWork;
 use highwater_storage::error::StorageError;
+use highwater_storage::limits::OPERATION_BYTES;
 
 use crate::base::actions::Actions;
 use crate::base::admission::Admission;
@@ -18,6 +19,7 @@ use crate::base::clocks::Clocks;
 use crate::base::counters::Metrics;
 use crate::base::flush_pacer::{FlushPacer, let_flush_grow};
 use crate::base::notifiers::Notifiers;
+use crate::base::stopwatch::ProcessorStopwatch;
 use crate::bucket::Buckets;
 use crate::events;
 use crate::read::remote::RemoteReads;
@@ -175,7 +177,10 @@ impl NodeThreads {
             let started = Instant::now();
             self.admission.begin_round();
             let mut replicas = FlushedReplicas::default();
+            // A small flush decides nothing, and is not worth the system calls.
+            let stopwatch = (self.node.unflushed_bytes() as u64 > OPERATION_BYTES).then(ProcessorStopwatch::start);
             let flushed = self.timed_flush(|| self.node.flush_without_steps(&mut replicas, &mut actions));
+            let processor = stopwatch.map_or(Duration::ZERO, ProcessorStopwatch::elapsed);
             let waiting_bytes = self.node.unflushed_bytes();
             if flushed.is_some_and(|(report, _)| report.logs > SMALL_FLUSH_LOGS) {
                 self.step_on_workers(replicas);
@@ -186,8 +191,12 @@ impl NodeThreads {
 
             let Some((report, took)) = flushed else { continue };
             pacer.record_flush(started, report.writes);
-            self.admission.record_flush(&report, took);
-            if self.node.record_flush_time(&report, took) {
+            let time = FlushTime { disk: took.saturating_sub(processor), processor };
+            self.admission.record_flush(&report, time.disk);
+            let should_grow = self.node.record_flush_time(&report, time);
+            // This may hang like a flush.
+            self.timed_flush(|| self.node.renew_disk_delay().map(|()| None));
+            if should_grow {
                 let expected_bytes = (waiting_bytes + report.bytes).min(self.admission.limit_bytes() as usize);
                 let_flush_grow(took, expected_bytes, || self.node.unflushed_bytes());
             }

@@ -3,9 +3,9 @@
 //!
 //! Invariant: a thread that has a turn only calls the disk, and waits for no lock whose holder may wait for a turn.
 
+mod estimate;
 #[cfg(test)]
 mod tests;
-mod window;
 mod work;
 
 use std::collections::VecDeque;
@@ -16,13 +16,11 @@ use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
 
-use self::window::Window;
+pub use self::estimate::DiskEstimate;
+use self::estimate::DiskMeter;
 pub use self::work::DiskWork;
 use crate::disk::{DiskFile, WriteBack};
-use crate::limits::{
-    DISK_MEMORY, FLUSH_PRIORITY_TIME, LARGEST_WINDOW_BYTES, LEAST_COLD_READ_BYTES, OPERATION_BYTES, PIECE_TIME,
-    YIELDING_PIECE_TIME,
-};
+use crate::limits::{LARGEST_WINDOW_BYTES, LEAST_COLD_READ_BYTES, OPERATION_BYTES};
 use crate::scheduler::{Blocking, PlainThreads, Scheduler};
 
 const KINDS: usize = DiskWork::ALL.len();
@@ -47,14 +45,13 @@ pub struct DiskUse {
 
 #[derive(Debug)]
 struct State {
-    window: Window,
+    meter: DiskMeter,
+    least_window_bytes: u64,
     running_pieces: u64,
     running_bytes: u64,
     /// The bytes of the pieces that the running flush has found at the device, and of those begun since.
     begun_during_flush: Option<u64>,
-    /// When the last piece ended, and since when pieces have followed each other without a pause.
-    last_ended: Duration,
-    busy_since: Duration,
+    last_flush_ended: Duration,
     /// Write-back needs more of the disk than its turns give it.
     is_write_back_lagging: bool,
     /// Until when the flushes count as needing all of the disk.
@@ -75,7 +72,6 @@ pub(crate) struct Turn<'a> {
     queue: &'a DiskQueue,
     work: DiskWork,
     bytes: u64,
-    is_whole_piece: bool,
     began: Duration,
 }
 
@@ -85,12 +81,12 @@ pub struct FlushPriority<'a>(&'a DiskQueue);
 impl DiskQueue {
     pub(crate) fn new(scheduler: Arc<dyn Scheduler>, least_window_bytes: u64) -> Self {
         let state = State {
-            window: Window::new(least_window_bytes),
+            meter: DiskMeter::default(),
+            least_window_bytes,
             running_pieces: 0,
             running_bytes: 0,
             begun_during_flush: None,
-            last_ended: Duration::ZERO,
-            busy_since: Duration::ZERO,
+            last_flush_ended: Duration::ZERO,
             is_write_back_lagging: false,
             flushes_fill_until: Duration::ZERO,
             next_yielding_turn: Duration::ZERO,
@@ -104,7 +100,41 @@ impl DiskQueue {
 
     /// How many bytes may be at the device at a time.
     pub fn window_bytes(&self) -> u64 {
-        self.state.lock().window.bytes()
+        self.state.lock().window_bytes(self.scheduler.now())
+    }
+
+    /// The delay and the rate of the disk.
+    pub fn estimate(&self) -> DiskEstimate {
+        self.state.lock().meter.estimate
+    }
+
+    /// Counts a flush for the rate. `took` leaves out its waits for a processor.
+    pub fn record_flush(&self, bytes: u64, took: Duration) {
+        let mut state = self.state.lock();
+        // A flush without entries may not have reached the disk.
+        if bytes > 0 {
+            state.meter.check_delay(took);
+        }
+        state.record_work(bytes, took, self.scheduler.now());
+    }
+
+    pub(crate) fn is_delay_outdated(&self) -> bool {
+        self.state.lock().meter.is_delay_outdated(self.scheduler.now())
+    }
+
+    /// Runs a small write with its sync, and takes its time for the delay.
+    pub(crate) fn measure_delay<T>(&self, write: impl FnOnce() -> T) -> T {
+        let began = self.scheduler.now();
+        let written = write();
+        let now = self.scheduler.now();
+        self.state.lock().meter.record_delay(now - began, now);
+        written
+    }
+
+    /// Lets no more work begin during the running flush.
+    pub(crate) fn hold_back_work(&self) {
+        let mut state = self.state.lock();
+        state.begun_during_flush = state.begun_during_flush.and(Some(LARGEST_WINDOW_BYTES));
     }
 
     /// How a kind of work has used the disk so far.
@@ -119,16 +149,16 @@ impl DiskQueue {
 
     /// Lets only one window of work begin until the result is dropped. A flush that syncs segments needs the device many times,
     /// and would wait behind a window each time.
-    pub fn begin_flush(&self, bytes: u64) -> FlushPriority<'_> {
+    pub fn begin_flush(&self) -> FlushPriority<'_> {
         let mut state = self.state.lock();
-        state.window.record_flush(bytes);
         state.begun_during_flush = Some(state.running_bytes);
         FlushPriority(self)
     }
 
     /// Says that the flushes need all of the disk, which throttles low-priority work for a moment.
     pub fn note_full_disk(&self) {
-        self.state.lock().flushes_fill_until = self.scheduler.now() + DISK_MEMORY;
+        let mut state = self.state.lock();
+        state.flushes_fill_until = self.scheduler.now() + state.meter.estimate.rate_time();
     }
 
     /// Whether low-priority work has just run unthrottled. Then a slow flush does not show a full disk.
@@ -143,6 +173,12 @@ impl DiskQueue {
     /// The size that the next piece should have.
     pub(crate) fn piece_bytes(&self) -> u64 {
         self.window_bytes() / PIECES
+    }
+
+    /// The size that it would have beside flushes.
+    pub(crate) fn paced_piece_bytes(&self) -> u64 {
+        let state = self.state.lock();
+        state.bytes_in(state.meter.estimate.window_time()) / PIECES
     }
 
     /// Waits until a piece may go to the device.
@@ -160,11 +196,11 @@ impl DiskQueue {
             }
         }
 
-        let is_whole_piece = bytes >= state.window.bytes() / PIECES;
+        let patience = 2 * state.meter.estimate.flush_time();
         state.lines[work as usize].push_back(Arc::clone(&waiter));
-        while !(state.is_next(&waiter) && state.has_room_for(bytes)) {
+        while !(state.is_next(&waiter) && state.has_room_for(bytes, self.scheduler.now())) {
             // The flush may hang, or wait for a lock that this thread holds.
-            if waiter.wait_for(&mut state, FLUSH_PRIORITY_TIME).timed_out() && state.is_next(&waiter) {
+            if waiter.wait_for(&mut state, patience).timed_out() && state.is_next(&waiter) {
                 state.begun_during_flush = state.begun_during_flush.and(Some(0));
             }
         }
@@ -172,15 +208,12 @@ impl DiskQueue {
         let began = self.scheduler.now();
         state.lines[work as usize].pop_front();
         state.last_kind = work as usize;
-        if state.running_pieces == 0 && began > state.last_ended + PIECE_TIME / 2 {
-            state.busy_since = began;
-        }
         state.running_pieces += 1;
         state.running_bytes += bytes;
         state.begun_during_flush = state.begun_during_flush.map(|begun| begun + bytes);
         state.uses[work as usize].waited += began.saturating_sub(asked);
         state.wake_next();
-        Turn { queue: self, work, bytes, is_whole_piece, began }
+        Turn { queue: self, work, bytes, began }
     }
 
     /// Reads bytes that are not in the page cache. Returns fewer only at the end of the file.
@@ -198,6 +231,13 @@ impl DiskQueue {
             }
             Ok(done)
         })
+    }
+
+    /// Brings the first piece of a range into the page cache.
+    pub(crate) fn prefetch(&self, file: &dyn DiskFile, range: Range<u64>) {
+        let length = self.piece_bytes().min(range.end - range.start);
+        let _turn = self.turn(DiskWork::of_reads(), length);
+        file.prefetch(range.start..range.start + length);
     }
 
     /// Writes a range of a new file to the device. After an error the file must be given up, because its sync would succeed.
@@ -220,15 +260,39 @@ impl Default for DiskQueue {
 }
 
 impl State {
+    /// While nothing flushes, the window only limits how long the first flush would wait.
+    fn window_bytes(&self, now: Duration) -> u64 {
+        let estimate = self.meter.estimate;
+        let has_flushes = self.begun_during_flush.is_some() || now < self.last_flush_ended + estimate.memory();
+        self.bytes_in(if has_flushes { estimate.window_time() } else { estimate.rate_time() })
+    }
+
+    fn bytes_in(&self, time: Duration) -> u64 {
+        self.meter.estimate.bytes_in(time).clamp(self.least_window_bytes, LARGEST_WINDOW_BYTES)
+    }
+
+    fn record_work(&mut self, bytes: u64, took: Duration, now: Duration) {
+        // A disk whose clock stands still has no rate.
+        if now.is_zero() {
+            return;
+        }
+        self.meter.record_work(bytes, took, now);
+        // The bytes of a running flush are not counted yet.
+        if self.begun_during_flush.is_none() {
+            self.meter.end_measurement(now);
+        }
+    }
+
     /// Returns how long a piece of work that can wait leaves the disk to the writes of producers.
     fn pause_before(&mut self, bytes: u64, now: Duration) -> Duration {
         if !self.is_write_back_lagging && self.flushes_fill_until <= now {
-            self.has_spare_until = now + DISK_MEMORY;
+            self.has_spare_until = now + self.meter.estimate.rate_time();
             return Duration::ZERO;
         }
         let turn = self.next_yielding_turn.max(now);
-        let part_of_piece = (bytes * PIECES) as f64 / self.window.bytes() as f64;
-        self.next_yielding_turn = turn + YIELDING_PIECE_TIME.mul_f64(part_of_piece.min(1.0));
+        // That is a fifth of the rate, or a window for each flush.
+        let part_of_window = bytes as f64 / self.bytes_in(self.meter.estimate.window_time()) as f64;
+        self.next_yielding_turn = turn + self.meter.estimate.flush_time().mul_f64(part_of_window);
         turn - now
     }
 
@@ -241,11 +305,12 @@ impl State {
         self.next().is_some_and(|next| Arc::ptr_eq(next, waiter))
     }
 
-    fn has_room_for(&self, bytes: u64) -> bool {
-        if self.begun_during_flush.is_some_and(|begun| begun >= self.window.bytes()) {
+    fn has_room_for(&self, bytes: u64, now: Duration) -> bool {
+        let window_bytes = self.window_bytes(now);
+        if self.begun_during_flush.is_some_and(|begun| begun >= window_bytes) {
             return false;
         }
-        self.running_pieces < PIECES || self.running_bytes + bytes <= self.window.bytes()
+        self.running_pieces < PIECES || self.running_bytes + bytes <= window_bytes
     }
 
     fn wake_next(&self) {
@@ -259,6 +324,7 @@ impl Drop for FlushPriority<'_> {
     fn drop(&mut self) {
         let mut state = self.0.state.lock();
         state.begun_during_flush = None;
+        state.last_flush_ended = self.0.scheduler.now();
         state.wake_next();
     }
 }
@@ -270,12 +336,7 @@ impl Drop for Turn<'_> {
         state.running_pieces -= 1;
         state.running_bytes -= self.bytes;
         state.uses[self.work as usize].busy += took;
-
-        // Work that is done in a moment needs no larger pieces, and says little: a cloud's volume is quicker after each pause.
-        state.last_ended = self.began + took;
-        let is_lasting = state.last_ended >= state.busy_since + PIECE_TIME;
-        let was_limit = is_lasting && (self.is_whole_piece || state.next().is_some());
-        state.window.record_piece(took, was_limit);
+        state.record_work(self.bytes, took, self.began + took);
         state.wake_next();
     }
 }

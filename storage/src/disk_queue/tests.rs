@@ -3,40 +3,107 @@ use std::path::Path;
 use super::*;
 use crate::disk::sim::SimDisk;
 use crate::disk::{Disk, OpenMode};
-use crate::limits::{LEAST_WINDOW_BYTES, PIECE_TIME};
+use crate::limits::{DISK_MEMORY, LEAST_WINDOW_BYTES};
 
-/// Runs pieces on a disk of this rate, and returns the time of the last one.
-fn settle(window: &mut Window, mb_per_second: u64, pieces: usize) -> Duration {
-    let mut took = Duration::ZERO;
-    for _ in 0..pieces {
-        took = Duration::from_micros(1000 + window.bytes() / PIECES / mb_per_second);
-        window.record_piece(took, true);
+#[derive(Debug, Default)]
+struct ManualClock(Mutex<Duration>);
+
+impl Scheduler for ManualClock {
+    fn now(&self) -> Duration {
+        *self.0.lock()
     }
-    took
-}
 
-#[test]
-fn the_window_follows_the_rate_of_the_disk() {
-    let mut window = Window::new(LEAST_WINDOW_BYTES);
-    for (mb_per_second, pieces) in [(125, 30), (2000, 30), (25, 15)] {
-        let took = settle(&mut window, mb_per_second, pieces);
-        assert!((PIECE_TIME / 2..=PIECE_TIME).contains(&took), "{took:?} at {mb_per_second} MB/s");
+    fn run(&self, _: Blocking, work: &mut dyn FnMut()) {
+        work();
     }
 }
 
+/// A disk with a delay and a rate, and its queue.
+struct TimedDisk {
+    clock: Arc<ManualClock>,
+    queue: DiskQueue,
+    delay: Duration,
+    mb_per_second: u64,
+}
+
+impl TimedDisk {
+    fn new(delay_us: u64, mb_per_second: u64) -> Self {
+        let clock = Arc::new(ManualClock::default());
+        let queue = DiskQueue::new(clock.clone(), LEAST_WINDOW_BYTES);
+        Self { clock, queue, delay: Duration::from_micros(delay_us), mb_per_second }
+    }
+
+    fn transfer(&self, bytes: u64) {
+        *self.clock.0.lock() += self.delay + Duration::from_micros(bytes / self.mb_per_second);
+    }
+
+    fn flush(&self) {
+        let _flush = self.queue.begin_flush();
+        self.queue.measure_delay(|| self.transfer(0));
+    }
+
+    /// Reads piece after piece for half a second, and returns the MB a second.
+    fn read(&self) -> u64 {
+        let began = self.clock.now();
+        let mut bytes = 0;
+        while self.clock.now() < began + DISK_MEMORY / 2 {
+            let piece_bytes = self.queue.piece_bytes();
+            let _turn = self.queue.turn(DiskWork::Read, piece_bytes);
+            self.transfer(piece_bytes);
+            bytes += piece_bytes;
+        }
+        bytes / (self.clock.now() - began).as_micros() as u64
+    }
+}
+
+/// Each piece took longer than 10 ms however small it was, so a consumer got 8 of 166 MB/s.
 #[test]
-fn an_unused_window_does_not_grow() {
-    let mut window = Window::new(LEAST_WINDOW_BYTES);
-    window.record_piece(Duration::from_millis(1), false);
-    assert_eq!(window.bytes(), LEAST_WINDOW_BYTES);
+fn a_lone_reader_gets_most_of_any_disk() {
+    for delay_us in [100, 1000, 12_000, 50_000] {
+        for mb_per_second in [15, 166, 1000] {
+            let disk = TimedDisk::new(delay_us, mb_per_second);
+            disk.flush();
+            let rates = [(); 10].map(|()| disk.read());
+            let possible = mb_per_second.min(LARGEST_WINDOW_BYTES / PIECES / delay_us);
+            assert!(rates[9] > possible / 2, "{rates:?} of {mb_per_second} MB/s at {delay_us} µs");
+        }
+    }
 }
 
 #[test]
-fn background_work_keeps_a_share_beside_large_flushes() {
-    let mut window = Window::new(LEAST_WINDOW_BYTES);
-    window.record_flush(8 << 20);
-    window.record_piece(Duration::from_millis(60), true);
-    assert!(window.bytes() >= 2 << 20);
+fn beside_flushes_the_window_follows_the_rate_up_and_down() {
+    let mut disk = TimedDisk::new(1000, 1);
+    for mb_per_second in [125, 2000, 50] {
+        disk.mb_per_second = mb_per_second;
+        for _ in 0..4 {
+            disk.flush();
+            disk.read();
+        }
+        let window_ms = disk.queue.window_bytes() / mb_per_second / 1000;
+        assert!((5..=10).contains(&window_ms), "{window_ms} ms at {mb_per_second} MB/s");
+    }
+}
+
+/// One quick flush marked a disk as fast for good.
+#[test]
+fn the_delay_forgets_quick_flushes_and_ignores_one_stall() {
+    let mut disk = TimedDisk::new(0, 100);
+    let estimates = [1, 300, 1, 20, 20, 2].map(|delay_ms| {
+        *disk.clock.0.lock() += DISK_MEMORY;
+        disk.delay = Duration::from_millis(delay_ms);
+        disk.flush();
+        disk.queue.estimate().delay.as_millis()
+    });
+    assert_eq!(estimates, [1, 1, 1, 1, 20, 2]);
+}
+
+#[test]
+fn one_quick_piece_does_not_widen_the_window() {
+    let disk = TimedDisk::new(0, 10_000);
+    let turn = disk.queue.turn(DiskWork::Read, LEAST_WINDOW_BYTES);
+    disk.transfer(LEAST_WINDOW_BYTES);
+    drop(turn);
+    assert_eq!(disk.queue.window_bytes(), LEAST_WINDOW_BYTES);
 }
 
 #[test]
@@ -81,9 +148,9 @@ fn one_window_begins_during_a_flush_unless_that_hangs() {
     let queue = DiskQueue::new(Arc::new(PlainThreads), LEAST_WINDOW_BYTES);
     let has_room_after_a_piece = || {
         drop(queue.turn(DiskWork::Read, queue.piece_bytes()));
-        queue.state.lock().has_room_for(1)
+        queue.state.lock().has_room_for(1, Duration::ZERO)
     };
-    let flush = queue.begin_flush(4 << 20);
+    let flush = queue.begin_flush();
     assert_eq!([(); 4].map(|()| has_room_after_a_piece()), [true, false, true, false]);
     drop(flush);
     assert_eq!([(); 4].map(|()| has_room_after_a_piece()), [true; 4]);

@@ -13,6 +13,7 @@ use crate::entry::{Frame, FrameKind, parse};
 use crate::error::StorageError;
 use crate::index::aborted::AbortedTransaction;
 use crate::index::row::InternalFrame;
+use crate::limits::LEAST_COLD_READ_BYTES;
 use crate::segment::Segment;
 
 /// Consecutive complete batches in one segment. Internal frames between and after them, such as the gaps of compaction,
@@ -72,6 +73,22 @@ impl Slice {
     pub fn is_followed_by_trusted(&self, bytes: usize) -> bool {
         let last = self.segment.content.read().end;
         self.end >= last || self.segment.is_trusted(self.end, last.min(self.end + bytes as u64))
+    }
+
+    /// If they are not in memory, has the device read them together with up to `following` more bytes. So a reader of many slices
+    /// pays the delay of the disk only once.
+    pub fn prefetch(&self, following: usize) {
+        let file = self.file.as_ref();
+        let step = LEAST_COLD_READ_BYTES;
+        // A missing page ends the trust in all that follows it, so these bytes are checked before they are sent.
+        let is_missing = |at: &u64| !self.segment.is_resident(file, *at, (self.end - at).min(step as u64));
+        if let Some(start) = (self.position..self.end).step_by(step).find(is_missing) {
+            let end = self.segment.content.read().end.clamp(self.end, self.end + following as u64);
+            let queue = &self.segment.files().queue;
+            if start + queue.piece_bytes() > self.end {
+                queue.prefetch(file, start..end);
+            }
+        }
     }
 
     /// Reads and checks the batches if they are in memory; `None` otherwise.

@@ -8,6 +8,7 @@ use highwater_protocol::ids::Index;
 use super::Store;
 use crate::error::StorageError;
 use crate::journal::record::{Change, Checkpoint, LogChanges, LogId};
+use crate::limits::OPERATION_BYTES;
 use crate::log::LogHandle;
 
 /// How the entries of a log become durable.
@@ -57,6 +58,10 @@ impl Store {
             if record.is_empty() && !self.has_deferred() {
                 return Ok(());
             }
+            let queue = self.journal_queue();
+            if beside.is_empty() && is_small(&record) && !queue.is_busy() {
+                return queue.measure_delay(|| self.write_journal(&record));
+            }
             self.write_journal(&record)
         });
         written?;
@@ -74,6 +79,23 @@ impl Store {
             self.write_journal(&[])?;
         }
         Ok(failed)
+    }
+
+    /// Measures the delay of the disk with an empty record, if no small flush has shown it lately. Call it between flushes. An
+    /// error must end the process.
+    pub fn renew_delay(&self) -> Result<(), StorageError> {
+        let queue = self.journal_queue();
+        if !queue.is_delay_outdated() {
+            return Ok(());
+        }
+
+        let _priority = queue.begin_flush();
+        queue.hold_back_work();
+        // This record waits behind the work that is at the device, so that the next one has the disk to itself.
+        if queue.is_busy() {
+            self.write_journal(&[])?;
+        }
+        queue.measure_delay(|| self.write_journal(&[]))
     }
 
     /// Syncs the logs that must not wait, and adds their checkpoints. Those that fail lose their changes, and are returned.
@@ -129,6 +151,17 @@ fn lacks_checkpoint(log: &LogHandle) -> bool {
         return false;
     }
     log.checkpointed_index() == Index(0)
+}
+
+/// Whether the bytes of a record add next to nothing to the time of its write.
+fn is_small(record: &[LogChanges]) -> bool {
+    let mut bytes = 0;
+    for change in record.iter().flat_map(|changed| &changed.changes) {
+        if let Change::Append(run) = change {
+            bytes += run.length();
+        }
+    }
+    bytes as u64 <= OPERATION_BYTES
 }
 
 fn handles(logs: &[LogFlush], route: Route) -> Vec<LogHandle> {

@@ -238,10 +238,7 @@ impl Store {
 
         let (number, length) = self.journal.lock().reserve_spare();
         let is_wanted = || !self.is_shutting_down.load(Ordering::Acquire);
-        // A journal on another disk shares it with no other background work.
-        let own_queue = self.has_journal_apart.then(|| self.options.new_disk_queue());
-        let queue = own_queue.as_ref().unwrap_or(self.disk_queue());
-        match journal::create_zeroed(self.disk.as_ref(), queue, dir, number, length, is_wanted)? {
+        match journal::create_zeroed(self.disk.as_ref(), self.journal_queue(), dir, number, length, is_wanted)? {
             Some(file) => self.journal.lock().add_spare(number, file, length),
             // A quota applies, or something else used the space. Try again once more is free.
             None => self.no_room_at.store(free, Ordering::Relaxed),

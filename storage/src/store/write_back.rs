@@ -41,7 +41,7 @@ impl Store {
     /// count, because their flush may sync them, and neither do logs with fewer than `least_bytes`. Returns whether it has
     /// written anything.
     pub fn write_back(&self, unflushed_bytes: u64, least_bytes: u64) -> bool {
-        let piece_bytes = self.disk_queue().piece_bytes();
+        let piece_bytes = self.disk_queue().paced_piece_bytes();
         let allowed = unflushed_bytes + DIRTY_PIECES * piece_bytes;
         let mut logs = Vec::new();
         if self.unsynced_bytes() > allowed {

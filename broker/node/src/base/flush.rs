@@ -15,7 +15,7 @@ use highwater_storage::scheduler::Scheduler;
 use highwater_storage::store::{LogFlush, Route, Store};
 use parking_lot::Mutex;
 
-use crate::base::flush_rule::{FlushRule, FlushTiming};
+use crate::base::flush_rule::{FlushRule, FlushTime, FlushTiming};
 use crate::base::outbox::Outbox;
 use crate::error::{Fatal, ReplicaError};
 use crate::limits::UNFLUSHED_BYTES;
@@ -77,7 +77,6 @@ pub struct FlushReport {
     pub bytes: usize,
     /// Logs whose segment was synced instead of journalled.
     pub segments_synced: usize,
-    journalled_bytes: usize,
     silence: Duration,
 }
 
@@ -237,12 +236,9 @@ impl FlushQueue {
         let bytes = taken.iter().map(|unflushed| unflushed.bytes).sum();
         let writes = taken.len();
         let mut logs = group_by_log(taken);
-        // A journal on another disk waits for no background work.
-        let priority = (!store.has_journal_apart()).then(|| store.disk_queue().begin_flush(bytes as u64));
+        let priority = store.journal_queue().begin_flush();
         self.choose_routes(store, &mut logs);
         let segments_synced = logs.iter().filter(|log| log.flush.route != Route::Journal).count();
-        let journalled = logs.iter().filter(|log| log.flush.route == Route::Journal);
-        let journalled_bytes = journalled.map(|log| log.bytes).sum();
 
         // The changes hold the bytes of the entries. They are freed before they stop counting.
         let (flushes, waiting): (Vec<_>, Vec<_>) = logs.into_iter().map(|log| (log.flush, log.waiting)).unzip();
@@ -256,7 +252,7 @@ impl FlushQueue {
             *total_bytes += bytes as u64;
         }
         let silence = self.scheduler.now().saturating_sub(*self.silent_since.lock());
-        let report = FlushReport { writes, logs: waiting.len(), bytes, segments_synced, journalled_bytes, silence };
+        let report = FlushReport { writes, logs: waiting.len(), bytes, segments_synced, silence };
 
         // Only now may the replicas acknowledge: segments and record are durable. A log with synced segments needs the
         // record too, which has its hard state and truncations (safety rules 3 and 4).
@@ -291,22 +287,22 @@ impl FlushQueue {
     }
 
     /// Learns how long a flush took, and returns whether the next one should wait to grow.
-    pub(crate) fn record_time(&self, store: &Store, report: &FlushReport, took: Duration) -> bool {
-        let FlushReport { bytes, journalled_bytes, silence, .. } = *report;
-        let is_write_back_behind = store.is_write_back_behind();
-        let has_work_to_spare = store.disk_queue().has_work_to_spare();
+    pub(crate) fn record_time(&self, store: &Store, report: &FlushReport, time: FlushTime) -> bool {
+        let queue = store.journal_queue();
+        queue.record_flush(report.bytes as u64, time.disk);
+        let flush = FlushTiming {
+            bytes: report.bytes,
+            has_syncs: report.segments_synced > 0,
+            time,
+            silence: report.silence,
+            is_write_back_behind: store.is_write_back_behind(),
+            has_work_to_spare: queue.has_work_to_spare(),
+        };
 
         let mut rule = self.rule.lock();
-        let should_grow = rule.record(FlushTiming {
-            bytes,
-            journalled_bytes,
-            took,
-            silence,
-            is_write_back_behind,
-            has_work_to_spare,
-        });
-        if rule.is_disk_the_limit() && !store.has_journal_apart() {
-            store.disk_queue().note_full_disk();
+        let should_grow = rule.record(flush, queue.estimate());
+        if rule.is_disk_the_limit() {
+            queue.note_full_disk();
         }
         should_grow
     }
@@ -323,9 +319,18 @@ impl FlushQueue {
             return;
         }
 
-        let least_bytes = self.rule.lock().least_synced_bytes(logs.iter().map(|log| log.bytes));
+        let rule = self.rule.lock();
+        let least_bytes = rule.least_synced_bytes(logs.iter().map(|log| log.bytes));
+        let is_disk_the_limit = rule.is_disk_the_limit();
+        drop(rule);
+
         // A sync also writes what earlier flushes have journalled, and all replicas wait for that.
-        let most_backlog = 2 * store.disk_queue().window_bytes();
+        let mut most_backlog = 2 * store.disk_queue().window_bytes();
+        if is_disk_the_limit {
+            // Otherwise the logs that stay in the journal would add as much as the others have got rid of.
+            let disk = store.disk_queue().estimate();
+            most_backlog = most_backlog.max(disk.bytes_in(disk.flush_time()));
+        }
         let mut total_backlog = 0;
         for log in logs.iter_mut().filter(|log| log.flush.route == Route::Journal && log.bytes >= least_bytes) {
             let backlog = log.backlog();

@@ -5,29 +5,34 @@
 
 use std::time::Duration;
 
+use highwater_storage::disk_queue::DiskEstimate;
+
 use crate::limits::SEGMENT_SYNC_BYTES;
 
-const SLOW_FLUSH: Duration = Duration::from_millis(3);
-/// A flush of this length shows a full disk by itself, also one that answers small flushes quickly.
-const LONG_FLUSH: Duration = Duration::from_millis(40);
-/// Each flush that shows a full disk adds one or two to its score, and each other flush takes a quarter. From this score on,
-/// the disk is the limit. A single slow flush has only met a piece of background work.
-const FULL_SCORE: u32 = 6;
-const HIGHEST_SCORE: u32 = 4 * FULL_SCORE;
-/// A disk is fast if it has ever flushed entries in less than this. Its slow flushes have waited for a processor, and more syncs
-/// would only take more of that.
-const FAST_FLUSH: Duration = Duration::from_micros(750);
+/// The disk is the limit while the flushes that show it have taken this share of the recent time.
+const FULL_SHARE: f32 = 0.5;
+/// A sync waits so many delays longer than the journal, while the file system stores the new length.
+const SYNC_DELAYS: u32 = 2;
 /// A large flush has this many times the least bytes for a sync: 128 KiB.
 const LARGE_FLUSH_FACTOR: usize = 16;
 /// Syncs pay if the logs have this many times the least bytes on average: 32 KiB.
 const AVERAGE_FACTOR: usize = 4;
 
+/// What a flush has spent its time on.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct FlushTime {
+    /// It waited for the disk.
+    pub disk: Duration,
+    /// It ran, or waited for a processor.
+    pub processor: Duration,
+}
+
 /// What a flush says about the disk.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct FlushTiming {
     pub(crate) bytes: usize,
-    pub(crate) journalled_bytes: usize,
-    pub(crate) took: Duration,
+    pub(crate) has_syncs: bool,
+    pub(crate) time: FlushTime,
     /// For how long next to nothing had been appended at its end.
     pub(crate) silence: Duration,
     pub(crate) is_write_back_behind: bool,
@@ -38,31 +43,35 @@ pub(crate) struct FlushTiming {
 pub(crate) struct FlushRule {
     /// Fewer bytes of a log are always journalled. The other sizes are multiples, so that the simulator can shrink them all.
     least_bytes: usize,
-    score: u32,
-    is_disk_fast: bool,
+    /// The share of the recent time of flushes that has shown a full disk.
+    full_share: f32,
 }
 
 impl FlushRule {
     pub(crate) fn new(least_bytes: usize) -> Self {
-        Self { least_bytes, score: 0, is_disk_fast: false }
+        Self { least_bytes, full_share: 0.0 }
     }
 
     /// Returns whether the next flush should wait to grow.
-    pub(crate) fn record(&mut self, flush: FlushTiming) -> bool {
-        // A flush without entries for the journal may not have reached the disk.
-        self.is_disk_fast |= flush.journalled_bytes > 0 && flush.took < FAST_FLUSH;
-        let was_large = flush.bytes >= LARGE_FLUSH_FACTOR * self.least_bytes;
-        let was_slow = !self.is_disk_fast && was_large && flush.took >= SLOW_FLUSH;
+    pub(crate) fn record(&mut self, flush: FlushTiming, disk: DiskEstimate) -> bool {
+        // Writing once saves the time of the bytes. It costs further delays, and processor time.
+        let delays = if flush.has_syncs { 1 + SYNC_DELAYS } else { 1 };
+        let time_of_bytes = flush.time.disk.saturating_sub(delays * disk.delay);
+        let is_large = flush.bytes >= LARGE_FLUSH_FACTOR * self.least_bytes;
+        let would_pay = is_large && time_of_bytes >= SYNC_DELAYS * disk.delay + flush.time.processor;
 
         // Syncs and waits make flushes large and slow under any load, so that alone proves nothing. But a load that the disk can
         // bear keeps arriving, while producers that it holds back fall silent.
-        let wants_more = flush.silence >= flush.took / 3 || flush.is_write_back_behind;
-        let seemed_full = (was_slow && wants_more) || (was_large && flush.took >= LONG_FLUSH);
+        let took = flush.time.disk + flush.time.processor;
+        let wants_more = flush.silence >= took / 3 || flush.is_write_back_behind;
+        let is_full = would_pay && (wants_more || flush.time.disk >= disk.flush_time());
         // Reads make syncs so slow that the disk would keep looking full. So reads are throttled first, once write-back lags.
-        let was_full = seemed_full && !flush.has_work_to_spare;
-        let points = if flush.took >= LONG_FLUSH / 4 { 2 } else { 1 };
-        self.score = if was_full { HIGHEST_SCORE.min(self.score + points) } else { self.score * 3 / 4 };
-        was_slow && wants_more && self.is_disk_the_limit()
+        let shows_full_disk = is_full && !flush.has_work_to_spare;
+
+        // A single flush must not decide, however long it is. It may only have met a piece of background work.
+        let weight = took.min(disk.flush_time()).div_duration_f32(disk.rate_time());
+        self.full_share += weight * (f32::from(shows_full_disk) - self.full_share);
+        would_pay && wants_more && self.is_disk_the_limit()
     }
 
     /// Returns from how many new bytes on a log is synced, given those of each log of the flush.
@@ -88,7 +97,7 @@ impl FlushRule {
     }
 
     pub(crate) fn is_disk_the_limit(&self) -> bool {
-        self.score >= FULL_SCORE
+        self.full_share > FULL_SHARE
     }
 }
 
@@ -99,8 +108,8 @@ mod tests {
 
     /// A flush during which records kept arriving.
     fn steady(kib: usize, micros: u64) -> FlushTiming {
-        let bytes = kib << 10;
-        FlushTiming { bytes, journalled_bytes: bytes, took: Duration::from_micros(micros), ..FlushTiming::default() }
+        let time = FlushTime { disk: Duration::from_micros(micros), processor: Duration::ZERO };
+        FlushTiming { bytes: kib << 10, time, ..FlushTiming::default() }
     }
 
     /// A flush for which the producers waited.
@@ -111,9 +120,10 @@ mod tests {
     /// Returns the sizes of the synced logs after so many of these flushes, and whether the flush has waited to grow.
     fn after(earlier: &[(usize, FlushTiming)], logs_kib: &[usize]) -> (Vec<usize>, bool) {
         let mut rule = FlushRule::new(LEAST_SEGMENT_SYNC_BYTES);
+        let disk = DiskEstimate { delay: Duration::from_millis(1), rate: 125_000_000 };
         let mut waits = false;
         for (count, flush) in earlier {
-            (0..*count).for_each(|_| waits = rule.record(*flush));
+            (0..*count).for_each(|_| waits = rule.record(*flush, disk));
         }
         let least = rule.least_synced_bytes(logs_kib.iter().map(|kib| kib << 10));
         (logs_kib.iter().copied().filter(|kib| kib << 10 >= least).collect(), waits)
@@ -121,7 +131,7 @@ mod tests {
 
     #[test]
     fn a_disk_at_its_limit_syncs_any_number_of_logs_that_are_large_on_average() {
-        let full = [(6, awaited(128, 3000))];
+        let full = [(50, awaited(128, 3000))];
         assert_eq!(after(&full, &[1, 8, 56]), (vec![8, 56], true));
         assert_eq!(after(&full, &[32; 500]).0.len(), 500);
         assert!(after(&full, &[16; 40]).0.is_empty());
@@ -132,15 +142,15 @@ mod tests {
     fn a_load_that_the_disk_can_bear_returns_to_the_journal() {
         assert_eq!(after(&[(1, awaited(2000, 50_000))], &[64]), (vec![], false));
         assert_eq!(after(&[(99, awaited(2000, 20_000)), (1, steady(1500, 22_000))], &[64]), (vec![64], false));
-        assert_eq!(after(&[(99, awaited(2000, 20_000)), (5, steady(1500, 22_000))], &[64]), (vec![], false));
+        assert_eq!(after(&[(99, awaited(2000, 20_000)), (7, steady(1500, 22_000))], &[64]), (vec![], false));
         assert_eq!(after(&[(99, awaited(128, 2900))], &[64]), (vec![], false));
     }
 
     #[test]
     fn a_steady_load_is_synced_if_the_disk_cannot_write_it_twice() {
         let behind = FlushTiming { is_write_back_behind: true, ..steady(800, 10_000) };
-        assert_eq!(after(&[(6, behind)], &[64]), (vec![64], true));
-        assert_eq!(after(&[(1, steady(1, 300)), (6, steady(4000, 45_000))], &[64]), (vec![64], false));
+        assert_eq!(after(&[(15, behind)], &[64]), (vec![64], true));
+        assert_eq!(after(&[(1, steady(1, 300)), (6, steady(4000, 55_000))], &[64]), (vec![64], false));
     }
 
     /// Beside a consumer of old records, flushes began to sync segments, and small writes then took half a second.
@@ -150,9 +160,16 @@ mod tests {
         assert_eq!(after(&[(99, beside_reads)], &[64]), (vec![], false));
     }
 
+    /// One quick flush marked the disk as fast for good, and a flood then got 64 of 125 MB/s.
     #[test]
-    fn a_fast_disk_syncs_only_large_logs() {
-        assert_eq!(after(&[(1, steady(1, 300)), (9, awaited(128, 3000))], &[255, 256]), (vec![256], false));
-        assert_eq!(after(&[(1, steady(0, 1)), (9, awaited(128, 3000))], &[64]).0, [64]);
+    fn a_quick_flush_is_forgotten() {
+        assert_eq!(after(&[(1, steady(1, 300)), (9, awaited(3000, 25_000))], &[64]), (vec![64], true));
+    }
+
+    #[test]
+    fn a_node_that_waits_for_processors_syncs_only_large_logs() {
+        let mut starved = awaited(2000, 60_000);
+        starved.time = FlushTime { disk: Duration::from_millis(20), processor: Duration::from_millis(40) };
+        assert_eq!(after(&[(9, starved)], &[255, 256]), (vec![256], false));
     }
 }

@@ -46,7 +46,6 @@ pub(crate) mod usage;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 use highwater_core::config::Settings;
 use highwater_core::controller::ControllerMachine;
@@ -65,6 +64,7 @@ use uuid::Uuid;
 use crate::base::clock::Clock;
 use crate::base::cold_reads::ColdEntries;
 use crate::base::flush::{FlushReport, FlushScope, FlushedReplicas};
+use crate::base::flush_rule::FlushTime;
 use crate::base::ids::is_log_name;
 use crate::base::options::NodeOptions;
 use crate::base::outbox::Outbox;
@@ -459,8 +459,13 @@ impl Node {
 
     /// Tells the node how long a flush took, which decides whether the next ones sync segments. Returns whether the next one
     /// should wait to grow.
-    pub fn record_flush_time(&self, report: &FlushReport, took: Duration) -> bool {
-        self.context.flush.record_time(&self.store, report, took)
+    pub fn record_flush_time(&self, report: &FlushReport, time: FlushTime) -> bool {
+        self.context.flush.record_time(&self.store, report, time)
+    }
+
+    /// Measures the delay of the disk, unless a recent flush has shown it. Call it after a flush, from the same thread.
+    pub fn renew_disk_delay(&self) -> Result<(), Fatal> {
+        self.store.renew_delay().map_err(|error| self.context.flush.fail(error))
     }
 
     /// Runs everything that is due by now.

@@ -326,7 +326,8 @@ fn under_a_flood_a_small_write_is_durable_before_the_large_ones_of_its_flush() {
     for _ in 0..3 {
         drop(bench.send(large, &Sent::big("a", 300_000)));
         let report = bench.node.flush(&mut bench.outbox).expect("flushes").expect("has entries");
-        bench.node.record_flush_time(&report, Duration::from_millis(50));
+        let time = highwater_node::FlushTime { disk: Duration::from_millis(50), processor: Duration::ZERO };
+        bench.node.record_flush_time(&report, time);
     }
 
     let mut of_large = bench.send(large, &Sent::big("b", 300_000));

@@ -1,15 +1,13 @@
-//! How many bytes may wait for the next flush: about what the disk flushes in [`FLUSH_TIME`].
+//! How many bytes may wait for the next flush: about what the disk flushes in [`DiskEstimate::flush_time`].
 
 use std::time::Duration;
 
 use highwater_node::limits::UNFLUSHED_BYTES;
+use highwater_storage::disk_queue::DiskEstimate;
 
-const FLUSH_TIME: Duration = Duration::from_millis(50);
 /// A flush of many logs may take longer, so that each has enough bytes for a sync, which writes them only once.
 const TIME_PER_LOG: Duration = Duration::from_micros(750);
-const LONGEST_FLUSH_TIME: Duration = Duration::from_millis(125);
-/// A flush may take this many times as long as the quickest one. Smaller flushes would not help a disk with a long delay.
-const DELAY_FACTOR: u32 = 4;
+const MOST_COUNTED_LOGS: usize = 100;
 const LEAST_BYTES: u64 = 256 << 10;
 const FIRST_BYTES: u64 = 1 << 20;
 /// Two such flushes leave room for small producers, below the limit at which all wait.
@@ -17,25 +15,20 @@ const MOST_BYTES: u64 = UNFLUSHED_BYTES as u64 * 3 / 8;
 
 pub(super) struct FlushLimit {
     pub(super) bytes: u64,
-    quickest: Duration,
 }
 
 impl FlushLimit {
     pub(super) fn new() -> Self {
-        Self { bytes: FIRST_BYTES, quickest: Duration::MAX }
+        Self { bytes: FIRST_BYTES }
     }
 
     /// Adapts to a flush. One that was far below the limit says nothing about it.
-    pub(super) fn record(&mut self, bytes: u64, logs: usize, took: Duration) {
-        if bytes > 0 {
-            self.quickest = self.quickest.min(took);
-        }
+    pub(super) fn record(&mut self, bytes: u64, logs: usize, took: Duration, disk: DiskEstimate) {
         if bytes < self.bytes / 2 {
             return;
         }
 
-        let for_logs = LONGEST_FLUSH_TIME.min(FLUSH_TIME + TIME_PER_LOG.mul_f64(logs as f64));
-        let goal = for_logs.max(self.quickest * DELAY_FACTOR);
+        let goal = disk.flush_time() + TIME_PER_LOG * logs.min(MOST_COUNTED_LOGS) as u32;
         // Entries of other leaders make a flush larger than the limit.
         let used = bytes.min(self.bytes);
         let fitting = used as f64 * goal.div_duration_f64(took);
@@ -52,10 +45,10 @@ mod tests {
     fn flush_ms(mb_per_second: u64, delay_ms: u64, logs: usize, leaders: u64) -> u64 {
         let time_of = |bytes| Duration::from_micros(1000 * delay_ms + bytes / mb_per_second);
         let mut limit = FlushLimit::new();
-        limit.record(100, 1, time_of(100));
+        let disk = DiskEstimate { delay: time_of(0), rate: mb_per_second * 1_000_000 };
         for _ in 0..30 {
             let bytes = leaders * limit.bytes;
-            limit.record(bytes, logs, time_of(bytes));
+            limit.record(bytes, logs, time_of(bytes), disk);
         }
         (time_of(leaders * limit.bytes).as_secs_f64() * 1000.0).round() as u64
     }
@@ -68,14 +61,13 @@ mod tests {
     #[test]
     fn many_logs_and_a_long_delay_allow_longer_flushes() {
         assert_eq!(flush_ms(125, 1, 1000, 1), 125);
-        assert_eq!(flush_ms(50, 60, 1, 1), 240);
+        assert_eq!(flush_ms(20, 50, 4, 1), 803);
     }
 
     #[test]
     fn a_small_flush_that_stalls_leaves_the_limit() {
         let mut limit = FlushLimit::new();
-        limit.record(1000, 1, Duration::from_millis(1));
-        limit.record(1000, 1, Duration::from_secs(1));
+        limit.record(1000, 1, Duration::from_secs(1), DiskEstimate::default());
         assert_eq!(limit.bytes, FIRST_BYTES);
     }
 }

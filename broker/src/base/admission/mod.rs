@@ -133,7 +133,8 @@ impl Admission {
     }
 
     pub(crate) fn record_flush(&self, report: &FlushReport, took: Duration) {
-        self.limit.lock().record(report.bytes as u64, report.logs, took);
+        let disk = self.node.store().journal_queue().estimate();
+        self.limit.lock().record(report.bytes as u64, report.logs, took, disk);
         self.wake();
     }
 

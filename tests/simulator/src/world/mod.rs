@@ -505,13 +505,14 @@ impl World {
             ProcessEvent::Flush => {
                 self.hosts[host].is_flushing = false;
                 self.occupy_disk(host);
-                // Four of five flushes count as long, so that logs change between the journal and syncs.
+                // Most flushes count as long, so that logs change between the journal and syncs.
                 let took = std::time::Duration::from_millis(20 + self.now_us % 101);
+                let time = highwater_node::FlushTime { disk: took, ..Default::default() };
                 let mut flushed = FlushedReplicas::default();
                 let has_failed = self.with(host, |node, _, effects| {
                     node.flush_small_logs(effects)
                         .and_then(|_| node.flush_without_steps(&mut flushed, effects))
-                        .map(|report| report.as_ref().map(|report| node.record_flush_time(report, took)))
+                        .map(|report| report.as_ref().map(|report| node.record_flush_time(report, time)))
                         .is_err()
                 });
                 if has_failed == Some(true) {

@@ -1,0 +1,116 @@
+//! What a node knows about a disk: its delay and its rate. The sizes and times of flushes and of background work follow from these.
+
+use std::time::Duration;
+
+use crate::limits::{
+    DISK_MEMORY, FLUSH_DELAYS, FLUSH_TIME, LONGEST_FLUSH_TIME, MEMORY_DELAYS, RATE_FLUSHES, WINDOW_DELAYS, WINDOW_TIME,
+};
+
+/// The current estimate. Both values are zero until they were measured.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct DiskEstimate {
+    /// The time of a small flush that has the disk to itself.
+    pub delay: Duration,
+    /// The bytes that it has lately read and written in a second. It may be able to do more.
+    pub rate: u64,
+}
+
+/// Measures a disk by the work that it does.
+#[derive(Debug, Default)]
+pub(super) struct DiskMeter {
+    pub(super) estimate: DiskEstimate,
+    /// The shortest delay of the running period, and when that period began.
+    newest_delay: Option<(Duration, Duration)>,
+    /// When the running measurement of the rate began, and the bytes that were done since.
+    began: Duration,
+    bytes: u64,
+    /// For how much of that time the disk has had work.
+    busy: Duration,
+    last_ended: Duration,
+}
+
+impl DiskEstimate {
+    /// How long a flush may take under a flood.
+    pub fn flush_time(self) -> Duration {
+        (FLUSH_DELAYS * self.delay).clamp(FLUSH_TIME, LONGEST_FLUSH_TIME + self.window_time())
+    }
+
+    /// How long a flush may wait behind background work.
+    pub(super) fn window_time(self) -> Duration {
+        WINDOW_TIME.max(WINDOW_DELAYS * self.delay)
+    }
+
+    /// The time over which the rate is measured. A single operation says little: a cloud's volume is quicker after each pause.
+    pub fn rate_time(self) -> Duration {
+        RATE_FLUSHES * self.flush_time()
+    }
+
+    /// For how long a flush counts as recent.
+    pub(super) fn memory(self) -> Duration {
+        DISK_MEMORY.max(MEMORY_DELAYS * self.delay)
+    }
+
+    /// The bytes that the disk does in this time.
+    pub fn bytes_in(self, time: Duration) -> u64 {
+        (self.rate as f64 * time.as_secs_f64()) as u64
+    }
+}
+
+impl DiskMeter {
+    pub(super) fn is_delay_outdated(&self, now: Duration) -> bool {
+        let period_began = self.newest_delay.map_or(Duration::ZERO, |(_, began)| began);
+        now >= period_began + self.estimate.memory()
+    }
+
+    /// The delay is the shortest of two periods. So neither one stall nor a wait for a processor raises it.
+    pub(super) fn record_delay(&mut self, took: Duration, now: Duration) {
+        let is_outdated = self.is_delay_outdated(now);
+        match self.newest_delay {
+            Some((shortest, began)) if !is_outdated => {
+                self.estimate.delay = self.estimate.delay.min(took);
+                self.newest_delay = Some((shortest.min(took), began));
+            }
+            earlier => {
+                self.estimate.delay = earlier.map_or(took, |(shortest, _)| shortest.min(took));
+                self.newest_delay = Some((took, now));
+            }
+        }
+    }
+
+    /// Lowers a delay that a large flush contradicts. After a long stall, its next measurement may be minutes away.
+    pub(super) fn check_delay(&mut self, flush_took: Duration) {
+        if flush_took < self.estimate.delay / 2 {
+            self.estimate.delay /= 2;
+        }
+    }
+
+    /// Counts work that has just ended. The rate rises at once to what the disk has shown.
+    pub(super) fn record_work(&mut self, bytes: u64, took: Duration, now: Duration) {
+        self.busy = (self.busy + took).min(now.saturating_sub(self.began));
+        // A pause must not thin out the work after it.
+        if now > self.last_ended + took + self.estimate.rate_time() {
+            self.began = now - took;
+            self.bytes = 0;
+            self.busy = took;
+        }
+        self.last_ended = now;
+        self.bytes += bytes;
+
+        let elapsed = now.saturating_sub(self.began).max(self.estimate.rate_time());
+        self.estimate.rate = self.estimate.rate.max(per_second(self.bytes, elapsed));
+    }
+
+    /// Ends the measurement if it is long enough. The rate falls to what the disk has done while it had work.
+    pub(super) fn end_measurement(&mut self, now: Duration) {
+        if now >= self.began + self.estimate.rate_time() {
+            self.estimate.rate = self.estimate.rate.min(per_second(self.bytes, self.busy));
+            self.began = now;
+            self.bytes = 0;
+            self.busy = Duration::ZERO;
+        }
+    }
+}
+
+fn per_second(bytes: u64, time: Duration) -> u64 {
+    (bytes as f64 / time.as_secs_f64()) as u64
+}
