@@ -92,8 +92,9 @@ impl Dialer {
 
     async fn connect_at(&self, address: SocketAddr, hello: Option<&Hello>) -> io::Result<PeerStream> {
         let protocol = if hello.is_some() { Protocol::Frames } else { Protocol::Grpc };
-        let is_without_records = hello.is_some_and(|hello| !hello.is_for_entries && hello.tunnel.is_none());
-        let packets = if is_without_records { Packets::Small } else { Packets::Any };
+        // Only entries have another way if large packets are lost.
+        let is_for_entries = hello.is_some_and(|hello| hello.is_for_entries);
+        let packets = if is_for_entries { Packets::Any } else { Packets::Small };
         let mut stream = tls::connect(&self.to, address, protocol, packets, self.tls.as_ref()).await?;
         let named = match hello {
             Some(hello) => greet(&mut stream, hello).await?,
