@@ -26,6 +26,8 @@ pub enum NodeFault {
     },
     /// Its disk is much slower than those of most nodes.
     SlowDisk(i32),
+    /// Its entries arrive much more slowly than those of most nodes.
+    SlowLinks(i32),
 }
 
 impl NodeFault {
@@ -37,6 +39,7 @@ impl NodeFault {
             Self::LostEntries { from, to } => ("lost-entries", from, to),
             Self::LostHeartbeats { from, to } => ("lost-heartbeats", from, to),
             Self::SlowDisk(node_id) => ("slow-disk", node_id, -1),
+            Self::SlowLinks(node_id) => ("slow-links", node_id, -1),
         };
         DescribedFault { kind: kind.to_owned(), node_id, receiver_id }
     }
@@ -50,6 +53,7 @@ impl NodeFault {
             "lost-entries" => Some(Self::LostEntries { from: node_id, to: receiver_id }),
             "lost-heartbeats" => Some(Self::LostHeartbeats { from: node_id, to: receiver_id }),
             "slow-disk" => Some(Self::SlowDisk(node_id)),
+            "slow-links" => Some(Self::SlowLinks(node_id)),
             _ => None,
         }
     }

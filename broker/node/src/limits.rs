@@ -45,7 +45,7 @@ pub const LEAST_PEER_WINDOW_BYTES: u64 = 512 << 10;
 /// The most of them. This fills a link of 10 Gbit/s with a round trip of 50 ms.
 pub const LARGEST_PEER_WINDOW_BYTES: u64 = 64 << 20;
 
-/// A window grows by what was confirmed in a round trip and so many ticks. An entry may wait for two long flushes of its follower.
+/// A window grows by what was confirmed in a round trip and so many ticks, or in two full flushes if those take longer.
 pub const PEER_WINDOW_TICKS: usize = 6;
 
 /// A longer round trip counts as this one.
@@ -72,8 +72,11 @@ pub const LINK_TEST_BYTES: usize = 10_000;
 /// Least ticks between two such tests.
 pub const LINK_TEST_TICKS: u32 = 10;
 
-/// The same while the link delivers other bytes.
-pub const BUSY_LINK_TEST_TICKS: u32 = 100;
+/// The largest test by which a node shows what its links can do.
+pub const LARGEST_LINK_TEST_BYTES: usize = 4 << 20;
+
+/// Least ticks between two larger tests, or two of any size while the link delivers other bytes. Those in between are empty.
+pub const PADDED_TEST_TICKS: u32 = 100;
 
 /// A link that delivers no byte for so many ticks of a test is stalled.
 pub const STALLED_LINK_TICKS: u32 = 60;
@@ -81,11 +84,17 @@ pub const STALLED_LINK_TICKS: u32 = 60;
 /// A node acts on a broken link after so many ticks. By then the others have tested their own.
 pub const BROKEN_LINK_TICKS: u32 = 80;
 
-/// Disks are compared by their flushes of so many ticks.
-pub const DISK_WATCH_TICKS: usize = 30;
+/// Most connections for records to a node.
+pub const APPEND_LANES: usize = 8;
+
+/// Nodes are compared by their work of so many ticks.
+pub const PACE_TICKS: usize = 30;
 
 /// A disk counts as slow for this long after the last comparison that showed it.
 pub const SLOW_DISK_NAMED_MS: u64 = 5000;
+
+/// The same for links, which may be compared only once for each test.
+pub const SLOW_LINKS_NAMED_MS: u64 = 3 * PADDED_TEST_TICKS as u64 * RAFT_TICK_MS;
 
 /// A slow disk counts as stuck once it has blocked a leader at so many runs of the periodic tasks.
 pub const BLOCKED_HANDOVER_CHECKS: u32 = 3;

@@ -54,4 +54,4 @@ pub(crate) const PUSH_REQUESTS: usize = 1000;
 
 const _: () = assert!(READ_BYTES >= SENDFILE_BYTES, "a read must hold at least what is not worth a sendfile");
 /// Most connections for entries to a node, and most threads for a kind of background work.
-pub(crate) const MAX_PARALLELISM: usize = 8;
+pub(crate) const MAX_PARALLELISM: usize = highwater_node::limits::APPEND_LANES;

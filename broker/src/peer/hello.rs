@@ -33,9 +33,11 @@ pub(super) struct Hello {
     /// The node that it wants. Older releases do not say.
     #[prost(int32, optional, tag = "5")]
     to: Option<i32>,
-    /// Its bytes are reported back, so that the connecting node notices a stalled link.
+    /// How release 0.3 says that the next field is 0.
     #[prost(bool, tag = "6")]
-    pub(super) is_tested: bool,
+    is_first_lane: bool,
+    #[prost(uint32, optional, tag = "7")]
+    lane_number: Option<u32>,
     #[prost(message, optional, tag = "15")]
     pub(super) tunnel: Option<TunnelRequest>,
 }
@@ -58,10 +60,16 @@ impl Hello {
             directory_id: identity.directory_id.as_bytes().to_vec(),
             cluster_id: identity.cluster_id.as_bytes().to_vec(),
             is_for_entries: matches!(lane, Lane::Appends(_)),
-            is_tested: lane == Lane::TESTED,
+            is_first_lane: lane.number() == Some(0),
+            lane_number: lane.number(),
             to: Some(to),
             tunnel: None,
         }
+    }
+
+    /// The number under which its bytes are reported back, so that the connecting node notices a stalled connection.
+    pub(super) fn reported_lane(&self) -> Option<u32> {
+        if self.is_first_lane { Some(0) } else { self.lane_number }
     }
 
     /// Returns why this node rejects the other one, if it does.

@@ -186,7 +186,10 @@ async fn receive_frames(
         // The other node may have been removed meanwhile.
         let Some(queue) = served.node.peer_queue(hello.node_id) else { return Ok(()) };
         let mut receive = || receive_whole_frames(&mut buffer, hello.node_id, &served, &mut actions);
-        let wanted = if hello.is_tested { queue.arrivals.handle(count, receive) } else { receive() };
+        let wanted = match hello.reported_lane().and_then(|number| queue.arrivals(number)) {
+            Some(arrivals) => arrivals.handle(count, receive),
+            None => receive(),
+        };
         actions.run(&served.notifiers);
 
         let missing = wanted?.saturating_sub(buffer.len());

@@ -21,6 +21,8 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 const REJECTED_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Frames that have waited longer for a connection are dropped.
 const MAX_FRAME_AGE: Duration = Duration::from_secs(2);
+/// How often to check whether a connection delivers.
+const ARRIVAL_CHECK: Duration = Duration::from_millis(1500);
 /// How often to check whether DNS has the new address of a node.
 const DNS_CHECK: Duration = Duration::from_millis(500);
 
@@ -44,6 +46,7 @@ pub(super) async fn maintain_connection(link: Arc<PeerLink>, dialer: Arc<Dialer>
                 last_reason.clear();
                 let ended = tokio::select! {
                     ended = write(&link, stream, renewals) => ended,
+                    dead = watch_arrivals(to.node_id, link.lane(), &served) => dead,
                     never = watch_dns(&dialer, &served), if link.lane() == Lane::Control => match never {},
                 };
                 if link.lane() == Lane::Control {
@@ -87,6 +90,19 @@ pub(super) async fn maintain_connection(link: Arc<PeerLink>, dialer: Arc<Dialer>
             }
         }
         tokio::time::sleep(pause).await;
+    }
+}
+
+/// Completes once the other node has got nothing at two checks in a row. TCP does not notice if a proxy on the way drops the bytes.
+async fn watch_arrivals(to: i32, lane: Lane, served: &ServingNode) -> io::Error {
+    let mut was_dead = false;
+    loop {
+        tokio::time::sleep(ARRIVAL_CHECK).await;
+        let is_dead = served.node.is_connection_dead(to, lane);
+        if is_dead && was_dead {
+            return io::Error::new(ErrorKind::TimedOut, "the other node gets nothing over it");
+        }
+        was_dead = is_dead;
     }
 }
 

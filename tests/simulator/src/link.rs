@@ -22,6 +22,8 @@ pub enum LinkTrouble {
     LosesLargeFrames,
     /// The sender's connections are blocked. Those of the receiver work, and so do the responses on them.
     Blocked,
+    /// One connection delivers nothing, and neither do those that replace it.
+    DeadLane(Lane),
 }
 
 /// A link.
@@ -53,6 +55,7 @@ impl Link {
         let small_bytes = if lane == Lane::Control { SMALL_FRAME_BYTES } else { SMALL_APPEND_BYTES };
         let sending_us = match self.trouble {
             Some(LinkTrouble::Blocked) => return None,
+            Some(LinkTrouble::DeadLane(dead)) if dead == lane => return None,
             Some(LinkTrouble::LosesLargeFrames) if bytes > small_bytes => {
                 connection.stuck_until_us = now_us + GIVES_UP_US;
                 return None;

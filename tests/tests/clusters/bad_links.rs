@@ -104,6 +104,40 @@ fn records_take_small_packets_if_all_links_lose_large_ones() {
     }
     write(cluster.bootstrap(), Acks::All, 20);
     wait_for_problem(&cluster, "MTU");
+
+    // Requests between nodes stalled too, such as those of transactions. Two of these nodes have to ask the controller.
+    let replicas = vec!["0:1"; 1000].join(",");
+    for node in 0..3 {
+        let mut wire = Wire::connect(cluster.kafka(node)).expect("connects");
+        let settings = [("leader.replication.throttled.replicas", replicas.as_str())];
+        calls::create_topic(&mut wire, &format!("through-{node}"), 1, &settings).expect("answers").expect("creates");
+    }
+}
+
+/// A few bytes kept arriving, so it went on leading, and committed a small part of its load.
+#[test]
+fn a_leader_that_loses_some_packets_is_replaced() {
+    if skips(Size::Full, "root and network namespaces") {
+        return;
+    }
+    let (cluster, leader) = start();
+    cluster.network().send_single_packets(leader);
+    let from = cluster.network().address(leader);
+    let some = format!("ip saddr {from} meta length gt 1000 numgen random mod 100 lt 25");
+    (0..3).filter(|node| *node != leader).for_each(|node| cluster.network().drop_if(node, &some));
+
+    let runtime = Runtime::new().expect("a runtime");
+    let client = runtime.block_on(Client::builder(cluster.bootstrap()).connect()).expect("connects");
+    runtime.spawn(async move {
+        let producer = client.producer().compression(Compression::None).build();
+        while producer.send(Record::new("t").value("x".repeat(500_000))).await.is_ok() {}
+    });
+    wait::until("the leader is set aside", WITHIN, || {
+        cluster.process(leader).metric("highwater_node_set_aside") == 1.0
+    });
+    drop(runtime);
+    wait::until("another node leads", WITHIN, || cluster.leaders("t")[0] != leader);
+    write(cluster.bootstrap(), Acks::All, 20);
 }
 
 /// It knew no leader, and new producers that asked it waited for ever.
@@ -182,7 +216,8 @@ fn a_timeout_behind_a_backlog_leaves_no_gap_in_the_batches_of_a_producer() {
         return;
     }
     let (cluster, leader) = start();
-    cluster.network().limit(leader, 16_000);
+    // A leader whose links alone are slow would be replaced.
+    (0..3).for_each(|node| cluster.network().limit(node, 16_000));
     let request = |producer, sequence, bytes| {
         let mut batch = BatchBuilder::new(Compression::None).producer(producer, 0, sequence);
         batch.push(&StoredRecord { value: Some(vec![0; bytes].into()), ..StoredRecord::default() });

@@ -104,8 +104,6 @@ impl FlushedReplicas {
 pub(crate) struct FlushQueue {
     waiting: Mutex<Vec<FlushRequest>>,
     bytes: AtomicUsize,
-    /// The number of all flushes of entries so far, and their bytes.
-    totals: Mutex<(u64, u64)>,
     /// The bytes of all requests so far.
     appended_bytes: AtomicU64,
     /// When that count last passed a multiple of [`SILENCE_BYTES`].
@@ -123,7 +121,6 @@ impl FlushQueue {
         Self {
             waiting: Mutex::default(),
             bytes: AtomicUsize::new(0),
-            totals: Mutex::default(),
             appended_bytes: AtomicU64::new(0),
             silent_since: Mutex::default(),
             scheduler,
@@ -159,10 +156,6 @@ impl FlushQueue {
 
     pub(crate) fn bytes(&self) -> usize {
         self.bytes.load(Ordering::Acquire)
-    }
-
-    pub(crate) fn totals(&self) -> (u64, u64) {
-        *self.totals.lock()
     }
 
     pub(crate) fn appended_bytes(&self) -> u64 {
@@ -246,11 +239,6 @@ impl FlushQueue {
         drop(priority);
         let counted = self.bytes.fetch_sub(bytes, Ordering::AcqRel);
         assert!(counted >= bytes, "{bytes} bytes were flushed, but only {counted} were queued");
-        if bytes > 0 {
-            let (count, total_bytes) = &mut *self.totals.lock();
-            *count += 1;
-            *total_bytes += bytes as u64;
-        }
         let silence = self.scheduler.now().saturating_sub(*self.silent_since.lock());
         let report = FlushReport { writes, logs: waiting.len(), bytes, segments_synced, silence };
 

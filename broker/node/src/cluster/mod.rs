@@ -1,6 +1,5 @@
 //! What this node knows about the other nodes.
 
-pub(crate) mod disk_watch;
 pub(crate) mod events;
 pub(crate) mod formation;
 pub(crate) mod heartbeats;
@@ -8,6 +7,7 @@ pub(crate) mod identity;
 pub(crate) mod leader_watchers;
 pub(crate) mod leaders;
 pub(crate) mod node_events;
+pub(crate) mod pace;
 pub(crate) mod progress;
 pub(crate) mod progress_file;
 pub(crate) mod reports;

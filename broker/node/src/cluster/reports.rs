@@ -51,11 +51,15 @@ impl Reports {
         self.table().0.get(&node_id).is_some_and(|report| report.is_set_aside)
     }
 
-    /// Whether the entries of this node reach no majority of these voters, while another of them has one without this node.
-    pub(crate) fn needs_other_leader(&self, voters: &[i32]) -> bool {
+    /// Whether the entries of this node reach no majority of these voters, while another of them has one without this node. If
+    /// `is_urgent`, entries that arrive slowly do not count either.
+    pub(crate) fn needs_other_leader(&self, voters: &[i32], is_urgent: bool) -> bool {
         let table = self.table();
         let reached_by = |leader: i32| {
             let Some(report) = table.0.get(&leader) else { return 0 };
+            if is_urgent && report.has_slow_links {
+                return 1;
+            }
             let followers = voters.iter().filter(|voter| **voter != leader && **voter != self.node_id);
             1 + followers.filter(|follower| !report.misses(**follower)).count()
         };

@@ -20,6 +20,9 @@ impl Node {
             if report.has_slow_disk {
                 faults.insert(NodeFault::SlowDisk(node_id));
             }
+            if report.has_slow_links {
+                faults.insert(NodeFault::SlowLinks(node_id));
+            }
             for &to in report.stalled.iter().filter(|to| !report.unheard.contains(to)) {
                 faults.insert(NodeFault::LostEntries { from: node_id, to });
             }

@@ -21,6 +21,7 @@ mod journal_place;
 pub(crate) mod kept_logs;
 pub(crate) mod lag;
 pub(crate) mod leader_transfer;
+mod link_check;
 pub(crate) mod local_copies;
 pub(crate) mod local_retention;
 pub(crate) mod maintenance;

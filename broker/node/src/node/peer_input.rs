@@ -40,8 +40,10 @@ impl Node {
                 }
             }
             PeerMessage::LinkTest(test) => {
-                if let Some(queue) = self.peer_queue(from) {
-                    queue.arrivals.record_test(&test);
+                if let Some(queue) = self.peer_queue(from)
+                    && let Some(arrivals) = queue.arrivals(test.lane)
+                {
+                    arrivals.record_test(&test);
                     self.send_extra_heartbeat(from, self.heartbeat(), clock, outbox);
                 }
             }
@@ -108,10 +110,12 @@ impl Node {
     }
 
     /// Sends any heartbeat. One without the report would tell its receiver that this node has seen nothing of its directory.
-    pub(crate) fn send_heartbeat_to(&self, to: i32, heartbeat: Heartbeat, outbox: &mut dyn Outbox) {
-        let directories = Some(self.context.progress.report(to, self.store.durable_sequence()));
-        let link = self.peer_queue(to).map(|queue| queue.arrivals.report());
-        self.context.peers.send(to, &PeerMessage::Heartbeat(Heartbeat { directories, link, ..heartbeat }), outbox);
+    pub(crate) fn send_heartbeat_to(&self, to: i32, mut heartbeat: Heartbeat, outbox: &mut dyn Outbox) {
+        heartbeat.directories = Some(self.context.progress.report(to, self.store.durable_sequence()));
+        if let Some(queue) = self.peer_queue(to) {
+            queue.report_arrivals(&mut heartbeat);
+        }
+        self.context.peers.send(to, &PeerMessage::Heartbeat(heartbeat), outbox);
     }
 
     /// Sends heartbeats and handles nodes that have fallen silent.
@@ -201,9 +205,9 @@ impl Node {
 
     fn receive_reports(&self, from: i32, heartbeat: &Heartbeat, is_new: bool) {
         let Some(queue) = self.peer_queue(from) else { return };
-        queue.link.receive(heartbeat.link);
+        queue.receive_reports(heartbeat);
         if is_new {
-            queue.link.suspect();
+            queue.suspect();
         }
 
         let Some(report) = heartbeat.report.as_deref() else {
@@ -211,7 +215,7 @@ impl Node {
         };
         // The links of the other nodes show at which end the fault is.
         for queue in report.stalled.iter().filter_map(|node_id| self.peer_queue(*node_id)) {
-            queue.link.suspect();
+            queue.suspect();
         }
         self.context.reports.set(from, report.clone());
     }

@@ -6,19 +6,25 @@ use highwater_protocol::ids::Monotonic;
 
 use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
-use crate::cluster::disk_watch::DiskWatch;
-use crate::limits::{BROKEN_LINK_TICKS, FIRST_SET_ASIDE_MS, LONGEST_SET_ASIDE_MS, SLOW_DISK_NAMED_MS};
+use crate::cluster::pace::{FlushAges, PaceMeter};
+use crate::limits::{
+    BROKEN_LINK_TICKS, FIRST_SET_ASIDE_MS, LEAST_PEER_WINDOW_BYTES, LINK_TEST_BYTES, LONGEST_SET_ASIDE_MS,
+    SLOW_DISK_NAMED_MS, SLOW_LINKS_NAMED_MS,
+};
 use crate::node::Node;
-use crate::peer::frame::PeerMessage;
-use crate::peer::queue::Lane;
-use crate::peer::reports::{NodeReport, RecentFlushes};
-use crate::peer::window::Priority;
+use crate::node::link_check::LinkProgress;
+use crate::peer::reports::{NodeReport, Pace};
 
 /// What the check remembers.
 #[derive(Default)]
 pub(crate) struct SelfCheck {
-    disk: DiskWatch,
+    flush_ages: FlushAges,
+    flushes: PaceMeter,
+    deliveries: PaceMeter,
     slow_disk_until: Monotonic,
+    slow_links_until: Monotonic,
+    /// The most that they have delivered while they were found slow.
+    slow_links_bytes: u64,
     /// For how long this node has missed a node that others reach.
     cut_ticks: u32,
     /// For how long heartbeats have passed in both directions with no node.
@@ -63,7 +69,9 @@ impl Node {
         self.context
             .reports
             .retain(|node_id| peers.binary_search(&node_id).is_ok() && !report.unheard.contains(&node_id));
-        report.stalled = self.check_links(&peers, outbox);
+        let links = self.check_links(&peers, outbox);
+        self.judge_pace(&mut report, &links, &peers, clock.now);
+        report.stalled = links.stalled;
         self.judge(&mut report, &peers, clock.now);
 
         let before = self.context.reports.of(own).unwrap_or_default();
@@ -76,42 +84,49 @@ impl Node {
         }
     }
 
-    /// Returns the nodes that entries do not reach.
-    fn check_links(&self, peers: &[i32], outbox: &mut dyn Outbox) -> Vec<i32> {
-        let own = self.identity.node_id;
-        let mut stalled = Vec::new();
-        for &peer in peers {
-            let Some(queue) = self.peer_queue(peer) else { continue };
-            let report = self.context.reports.of(peer);
-            if report.as_ref().is_some_and(|report| !report.unheard.contains(&own))
-                && let Some(test) = queue.link.tick(self.context.heartbeats.incarnation)
-            {
-                self.context.peers.send_on(Lane::TESTED, peer, &PeerMessage::LinkTest(test), outbox);
-            }
+    /// Adds to a report how the flushes and the deliveries of this node keep up, and whether that makes it slow.
+    fn judge_pace(&self, report: &mut NodeReport, links: &LinkProgress, peers: &[i32], now: Monotonic) {
+        let nodes = peers.len() + 1;
+        let check = &mut *self.self_check.lock();
+        let appended_bytes = self.appended_bytes();
+        let unflushed_bytes = self.unflushed_bytes() as u64;
+        let (flushed_bytes, waited_ticks) = check.flush_ages.tick(appended_bytes, unflushed_bytes);
+        let flushes = check.flushes.tick(flushed_bytes, waited_ticks.max(self.missed_ticks()));
+        // With more logs or more background work, entries would wait this long here too.
+        let flush_ms = self.store.journal_queue().estimate().flush_time().as_millis() as u64;
+        report.flushes = Pace { wait_ms: flushes.wait_ms.max(flush_ms), ..flushes };
 
-            // With `flush.mode=os`, confirmations do not wait for the follower's disk.
-            let is_congested = report.is_some_and(|report| report.is_congested);
-            let last_admitted = if is_congested { Priority::Small } else { Priority::Move };
-            if queue.link.is_stalled() {
-                stalled.push(peer);
-            }
-            queue.window.tick(last_admitted);
-            queue.window.serve(outbox);
-        }
-        stalled
-    }
-
-    /// Adds to a report what follows from comparing this node with the others.
-    fn judge(&self, report: &mut NodeReport, peers: &[i32], now: Monotonic) {
-        let mut check = self.self_check.lock();
-        let (count, bytes) = self.context.flush.totals();
-        let waits_for_disk = self.unflushed_bytes() > 0 || self.missed_ticks() > 0;
-        report.flushes = check.disk.tick(count, bytes, waits_for_disk);
-        if self.is_disk_slow(report.flushes, peers.len() + 1) {
+        // A running flush may be nearly done. And no disk is busy with as little as the least window.
+        let at_best = Pace { bytes: flushes.bytes.max(unflushed_bytes), ..flushes };
+        if self.is_slow(at_best, |other| other.flushes, LEAST_PEER_WINDOW_BYTES, nodes) {
             check.slow_disk_until = now.after_ms(SLOW_DISK_NAMED_MS);
         }
-        report.has_slow_disk = now < check.slow_disk_until;
 
+        report.deliveries = check.deliveries.tick(links.delivered_bytes, links.waited_ticks);
+        // A node that has handed over sends no entries, so only tests can show whether its links are still slow.
+        let was_slow = now < check.slow_links_until;
+        if was_slow {
+            self.test_links(peers, check.slow_links_bytes);
+        }
+        // Links that deliver less than a test may be stalled, which has another cure.
+        let is_delivering =
+            (links.has_entries_in_flight || was_slow) && report.deliveries.bytes >= LINK_TEST_BYTES as u64;
+        report.asks_for_tests = is_delivering && report.deliveries.is_behind();
+        if is_delivering && self.is_slow(report.deliveries, |other| other.deliveries, 0, nodes) {
+            check.slow_links_until = now.after_ms(SLOW_LINKS_NAMED_MS);
+            if !was_slow {
+                check.slow_links_bytes = 0;
+            }
+            check.slow_links_bytes = check.slow_links_bytes.max(report.deliveries.bytes);
+        }
+
+        report.has_slow_disk = now < check.slow_disk_until;
+        report.has_slow_links = now < check.slow_links_until;
+    }
+
+    /// Adds to a report which links are broken, and whether this node is set aside.
+    fn judge(&self, report: &mut NodeReport, peers: &[i32], now: Monotonic) {
+        let mut check = self.self_check.lock();
         let cut_from = self.cut_from(peers);
         check.cut_ticks = if cut_from.is_empty() { 0 } else { check.cut_ticks.saturating_add(1) };
         // Several stalled links show this end to be at fault, without the tests of the others.
@@ -131,20 +146,21 @@ impl Node {
             report.is_deaf = false;
         }
 
-        if report.has_slow_disk || self.has_worst_links(&report.cut_from) {
+        if report.is_slow() || self.has_worst_links(&report.cut_from) {
             check.set_aside(now);
         }
         report.is_set_aside = now < check.set_aside_until;
     }
 
-    fn is_disk_slow(&self, flushes: RecentFlushes, nodes: usize) -> bool {
+    /// Fewer than half of the nodes can be slow.
+    fn is_slow(&self, pace: Pace, pace_of: fn(&NodeReport) -> Pace, spare_bytes: u64, nodes: usize) -> bool {
         if planted!(SlowDiskLeads) {
             return false;
         }
         let table = self.context.reports.table();
         let others = table.0.iter().filter(|(node_id, _)| **node_id != self.identity.node_id).map(|(_, report)| report);
-        let slow_nodes = 1 + others.clone().filter(|report| report.has_slow_disk).count();
-        slow_nodes * 2 < nodes && flushes.is_slow_among(others.map(|report| report.flushes))
+        let slow_nodes = 1 + others.clone().filter(|report| report.is_slow()).count();
+        slow_nodes * 2 < nodes && pace.is_slow_among(others.map(pace_of), spare_bytes)
     }
 
     /// The nodes with which this one has no working link, although another node has one.
@@ -188,6 +204,9 @@ fn log_changes(before: &NodeReport, report: &NodeReport) {
     match (before.is_set_aside, report.is_set_aside) {
         (false, true) if report.has_slow_disk => {
             tracing::warn!("this node hands its leaderships over, because its disk is much slower than the others");
+        }
+        (false, true) if report.has_slow_links => {
+            tracing::warn!("this node hands its leaderships over, because its links are much slower than the others");
         }
         (false, true) => {
             tracing::warn!(nodes = ?report.cut_from, "this node hands its leaderships over, because its links with other nodes are broken");

@@ -181,9 +181,12 @@ pub struct Heartbeat {
     /// How the sender is doing. Older releases neither send nor read this and the next field.
     #[prost(message, optional, boxed, tag = "12")]
     pub report: Option<Box<NodeReport>>,
-    /// What the sender has got from the receiver.
+    /// What the sender has got from the receiver, over the lane with the number 0.
     #[prost(message, optional, tag = "13")]
     pub link: Option<LinkReport>,
+    /// The same for the next lanes, up to the last one that was used. Release 0.3 sends none, and later ones at least one.
+    #[prost(message, repeated, tag = "14")]
+    pub other_links: Vec<LinkReport>,
 }
 
 /// How much room a node's disk has.

@@ -1,17 +1,14 @@
-//! Finds out whether entries reach a node that heartbeats reach. They do not if the network loses large packets.
+//! Finds out whether a connection for entries delivers, and how long it takes.
 //!
-//! In doubt, a large frame is sent as a test. The link is *stalled* if the node has then received nothing for seconds, and
+//! In doubt, a *test* is sent behind the entries. The connection is *stalled* if the node has then received nothing for seconds, and
 //! stays so until a test arrives. A slow link keeps delivering bytes, and behind a slow disk the test arrives at once.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
-use bytes::Bytes;
 use parking_lot::Mutex;
 
-use crate::limits::{BUSY_LINK_TEST_TICKS, LINK_TEST_BYTES, LINK_TEST_TICKS, STALLED_LINK_TICKS};
+use crate::limits::{LINK_TEST_BYTES, LINK_TEST_TICKS, PADDED_TEST_TICKS, STALLED_LINK_TICKS};
 use crate::peer::reports::{LinkReport, LinkTest};
-
-static PADDING: [u8; LINK_TEST_BYTES] = [0; LINK_TEST_BYTES];
 
 /// The receiving end.
 #[derive(Default)]
@@ -31,15 +28,22 @@ pub(crate) struct LinkWatch {
 
 #[derive(Default)]
 struct WatchState {
-    is_suspected: bool,
+    /// The size of the next test, if one is wanted.
+    wanted_bytes: Option<usize>,
     tests: u64,
     /// The number of the test that has not arrived yet.
     running_test: Option<u64>,
     /// For how long the node has received nothing, at most since the last test began.
     quiet_ticks: u32,
-    /// Since the last test was sent or repeated.
-    ticks_since_test: u32,
-    received_bytes: u64,
+    /// For how long the running test has been on its way, while the node was ready to read it.
+    waited_ticks: u32,
+    /// Until the next test may be sent or repeated, and until one may have its wanted size.
+    pause_ticks: u32,
+    unpadded_ticks: u32,
+    /// The node's last report. An older release has none, and is trusted.
+    report: Option<LinkReport>,
+    /// The bytes that have arrived since the last call of [`LinkWatch::take_progress`].
+    delivered_bytes: u64,
 }
 
 impl Arrivals {
@@ -66,53 +70,83 @@ impl Arrivals {
 }
 
 impl LinkWatch {
-    /// Has the link tested soon.
-    pub(crate) fn suspect(&self) {
-        self.state.lock().is_suspected = true;
+    /// Has the connection tested soon, with so many bytes.
+    pub(crate) fn suspect(&self, bytes: usize) {
+        let mut state = self.state.lock();
+        state.wanted_bytes = state.wanted_bytes.max(Some(bytes));
+    }
+
+    /// Whether it is stalled, and still delivers nothing.
+    pub(crate) fn is_dead(&self) -> bool {
+        self.is_stalled() && self.state.lock().quiet_ticks >= STALLED_LINK_TICKS
+    }
+
+    /// Returns the bytes that have arrived since the last call, and the ticks for which the running test has not. No entries wait
+    /// on a stalled connection.
+    pub(crate) fn take_progress(&self) -> (u64, u32) {
+        let mut state = self.state.lock();
+        let waited_ticks = if self.is_stalled() { 0 } else { state.waited_ticks };
+        (std::mem::take(&mut state.delivered_bytes), waited_ticks)
     }
 
     pub(crate) fn is_stalled(&self) -> bool {
         self.is_stalled.load(Ordering::Relaxed)
     }
 
-    /// Takes what a heartbeat of the node says. An older release says nothing, and is trusted.
+    /// Takes what a heartbeat of the node says.
     pub(crate) fn receive(&self, report: Option<LinkReport>) {
         let mut state = self.state.lock();
         if report.is_none_or(|report| state.running_test == Some(report.last_test)) {
+            // While tests are late, each one follows the last at once. So they show how long entries wait.
+            if std::mem::take(&mut state.waited_ticks) > 0 {
+                state.pause_ticks = 0;
+            }
             state.running_test = None;
             self.is_stalled.store(false, Ordering::Relaxed);
         }
-        if let Some(report) = report
-            && (report.is_busy || report.received_bytes != state.received_bytes)
-        {
-            state.received_bytes = report.received_bytes;
+
+        let before = std::mem::replace(&mut state.report, report);
+        let (Some(before), Some(report)) = (before, report) else { return };
+        let delivered_bytes = report.received_bytes.saturating_sub(before.received_bytes);
+        state.delivered_bytes = state.delivered_bytes.saturating_add(delivered_bytes);
+        if report.is_busy || report.received_bytes != before.received_bytes {
             state.quiet_ticks = 0;
+        }
+        if report.is_busy {
+            state.waited_ticks = 0;
         }
     }
 
-    /// Returns a test if one is due. Call it only while heartbeats pass in both directions.
-    pub(crate) fn tick(&self, incarnation: u64) -> Option<LinkTest> {
+    /// Returns the number and the size of a test if one is due. Call it only while heartbeats pass in both directions.
+    pub(crate) fn tick(&self, incarnation: u64) -> Option<(u64, usize)> {
         let mut state = self.state.lock();
+        state.report?;
         state.quiet_ticks = state.quiet_ticks.saturating_add(1);
-        state.ticks_since_test = state.ticks_since_test.saturating_add(1);
-        if state.running_test.is_some() && state.quiet_ticks >= STALLED_LINK_TICKS {
-            self.is_stalled.store(true, Ordering::Relaxed);
+        state.pause_ticks = state.pause_ticks.saturating_sub(1);
+        state.unpadded_ticks = state.unpadded_ticks.saturating_sub(1);
+        if state.running_test.is_some() {
+            state.waited_ticks = state.waited_ticks.saturating_add(1);
+            self.is_stalled.fetch_or(state.quiet_ticks >= STALLED_LINK_TICKS, Ordering::Relaxed);
         }
-
-        // A link that delivers bytes is most likely just slow, and tests would take from its rate.
-        let pause = if state.quiet_ticks >= LINK_TEST_TICKS { LINK_TEST_TICKS } else { BUSY_LINK_TEST_TICKS };
-        if state.ticks_since_test < pause {
+        if state.pause_ticks > 0 {
             return None;
         }
-        if std::mem::take(&mut state.is_suspected) && state.running_test.is_none() {
+
+        // A connection that delivers bytes is most likely just slow, and large tests would take from its rate.
+        let may_lose_large_packets = self.is_stalled() || state.quiet_ticks >= LINK_TEST_TICKS;
+        let mut bytes = if may_lose_large_packets { LINK_TEST_BYTES } else { 0 };
+        if state.running_test.is_none() {
+            let wanted_bytes = state.wanted_bytes.take()?;
+            if state.unpadded_ticks == 0 {
+                state.unpadded_ticks = PADDED_TEST_TICKS;
+                bytes = wanted_bytes;
+            }
             state.tests += 1;
             // The node may remember a test of this node's last process.
             state.running_test = Some(incarnation.wrapping_add(state.tests));
             state.quiet_ticks = 0;
         }
-
-        let number = state.running_test?;
-        state.ticks_since_test = 0;
-        Some(LinkTest { number, padding: Bytes::from_static(&PADDING) })
+        state.pause_ticks = LINK_TEST_TICKS;
+        Some((state.running_test?, bytes))
     }
 }

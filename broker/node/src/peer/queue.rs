@@ -9,9 +9,10 @@ use raft::eraftpb::MessageType;
 
 use crate::base::ids::PartitionId;
 use crate::base::outbox::Outbox;
-use crate::limits::{CAUGHT_UP_TICKS, PEER_QUEUE_BYTES};
-use crate::peer::frame::{Frame, PeerMessage};
+use crate::limits::{APPEND_LANES, CAUGHT_UP_TICKS, LINK_TEST_BYTES, PEER_QUEUE_BYTES};
+use crate::peer::frame::{Frame, Heartbeat, PeerMessage};
 use crate::peer::link::{Arrivals, LinkWatch};
+use crate::peer::reports::LinkReport;
 use crate::peer::window::Window;
 
 /// The connection that a frame takes. Votes and heartbeats never wait behind records.
@@ -26,8 +27,15 @@ pub enum Lane {
 }
 
 impl Lane {
-    /// The one that shows whether large packets arrive.
-    pub const TESTED: Self = Self::Appends(0);
+    /// The number by which both ends know a lane for entries. Release 0.3 knows only the first.
+    pub fn number(self) -> Option<u32> {
+        match self {
+            Self::Control => None,
+            Self::Appends(0) => Some(0),
+            Self::Internal => Some(1),
+            Self::Appends(index) => Some(index as u32 + 1),
+        }
+    }
 }
 
 #[derive(Default)]
@@ -42,21 +50,23 @@ pub struct PeerQueue {
     internal: Mutex<QueuedFrames>,
     appends: Vec<Mutex<QueuedFrames>>,
     pub(crate) window: Arc<Window>,
-    pub(crate) link: LinkWatch,
-    /// What has come from that node over its [`Lane::TESTED`].
-    pub arrivals: Arrivals,
+    /// One for each lane for entries.
+    pub(crate) watches: BTreeMap<Lane, LinkWatch>,
+    /// What has come from that node, by the numbers of its lanes.
+    arrivals: [Arrivals; APPEND_LANES + 1],
 }
 
 impl PeerQueue {
     /// Returns an empty queue with so many lanes for appends.
     pub fn new(append_lanes: usize, least_window_bytes: u64) -> Self {
+        let for_entries = (0..append_lanes).map(Lane::Appends).chain([Lane::Internal]);
         Self {
             control: Mutex::default(),
             internal: Mutex::default(),
             appends: (0..append_lanes).map(|_| Mutex::default()).collect(),
             window: Arc::new(Window::new(least_window_bytes)),
-            link: LinkWatch::default(),
-            arrivals: Arrivals::default(),
+            watches: for_entries.map(|lane| (lane, LinkWatch::default())).collect(),
+            arrivals: Default::default(),
         }
     }
 
@@ -68,12 +78,46 @@ impl PeerQueue {
     /// An append without entries refers to the entries before it. If it overtook them on another connection, the follower would
     /// reject it, and the leader would send all of them again.
     pub(crate) fn lane_for(&self, kind: MessageType, partition_id: PartitionId, is_internal: bool) -> Lane {
-        match kind {
+        let usual = match kind {
             MessageType::MsgAppend if is_internal => Lane::Internal,
-            // Its packets are small enough for a network with a wrong MTU.
-            MessageType::MsgAppend if self.link.is_stalled() => Lane::Internal,
             MessageType::MsgAppend => Lane::Appends(spread(partition_id, self.appends.len())),
-            _ => Lane::Control,
+            _ => return Lane::Control,
+        };
+        if !self.watches[&usual].is_stalled() {
+            return usual;
+        }
+        // The internal lane comes first. Its packets are small enough for a network with a wrong MTU.
+        let working = self.watches.iter().find(|(_, watch)| !watch.is_stalled());
+        working.map_or(Lane::Internal, |(lane, _)| *lane)
+    }
+
+    /// What has come from the node over its lane with this number.
+    pub fn arrivals(&self, lane_number: u32) -> Option<&Arrivals> {
+        self.arrivals.get(lane_number as usize)
+    }
+
+    /// Has all connections for entries tested soon.
+    pub(crate) fn suspect(&self) {
+        self.watches.values().for_each(|watch| watch.suspect(LINK_TEST_BYTES));
+    }
+
+    /// Says in a heartbeat what has come from the node.
+    pub(crate) fn report_arrivals(&self, heartbeat: &mut Heartbeat) {
+        let mut reports = self.arrivals.iter().map(Arrivals::report);
+        heartbeat.link = reports.next();
+        heartbeat.other_links = reports.collect();
+        let last_used = heartbeat.other_links.iter().rposition(|report| *report != LinkReport::default());
+        heartbeat.other_links.truncate(last_used.map_or(1, |position| position + 1));
+    }
+
+    /// Takes from a heartbeat of the node what has come from this one.
+    pub(crate) fn receive_reports(&self, heartbeat: &Heartbeat) {
+        for (lane, watch) in &self.watches {
+            watch.receive(match lane.number().expect("a lane for entries has a number") as usize {
+                0 => heartbeat.link,
+                _ if heartbeat.other_links.is_empty() => None,
+                number => Some(heartbeat.other_links.get(number - 1).copied().unwrap_or_default()),
+            });
         }
     }
 

@@ -3,11 +3,9 @@
 use bytes::Bytes;
 use prost::Message;
 
-/// How a node is doing.
+/// How a node is doing. Release 0.3 uses tag 1.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct NodeReport {
-    #[prost(message, required, tag = "1")]
-    pub(crate) flushes: RecentFlushes,
     /// The nodes whose heartbeats it does not get.
     #[prost(int32, repeated, tag = "2")]
     pub(crate) unheard: Vec<i32>,
@@ -29,18 +27,31 @@ pub struct NodeReport {
     /// It is above its limit of unsynced bytes.
     #[prost(bool, tag = "8")]
     pub(crate) is_congested: bool,
+    #[prost(message, required, tag = "9")]
+    pub(crate) flushes: Pace,
+    /// Of the entries that it sends.
+    #[prost(message, required, tag = "10")]
+    pub(crate) deliveries: Pace,
+    /// Its deliveries are behind, so nodes that send less should show what their links can do.
+    #[prost(bool, tag = "11")]
+    pub(crate) asks_for_tests: bool,
+    /// Its entries arrive much more slowly than those of most nodes.
+    #[prost(bool, tag = "12")]
+    pub(crate) has_slow_links: bool,
 }
 
-/// The flushes of the last [`DISK_WATCH_TICKS`](crate::limits::DISK_WATCH_TICKS).
+/// How a node has kept up in the last [`PACE_TICKS`](crate::limits::PACE_TICKS).
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
-pub(crate) struct RecentFlushes {
+pub(crate) struct Pace {
+    /// The bytes that were done.
     #[prost(uint64, tag = "1")]
-    pub(crate) count: u64,
-    #[prost(uint64, tag = "2")]
     pub(crate) bytes: u64,
-    /// The ticks at which entries waited for a flush.
+    /// The ticks at which work had waited since an earlier one.
+    #[prost(uint64, tag = "2")]
+    pub(crate) late_ticks: u64,
+    /// The mean age of the oldest work at those ticks.
     #[prost(uint64, tag = "3")]
-    pub(crate) busy_ticks: u64,
+    pub(crate) wait_ms: u64,
 }
 
 /// What a node has got over another node's connection for entries.
@@ -56,16 +67,23 @@ pub struct LinkReport {
     pub(crate) last_test: u64,
 }
 
-/// A frame that is larger than any packet.
+/// A frame whose arrival is reported at once.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct LinkTest {
     #[prost(fixed64, tag = "1")]
     pub(crate) number: u64,
     #[prost(bytes = "bytes", tag = "2")]
     pub(crate) padding: Bytes,
+    /// The [number](crate::Lane::number) of its lane.
+    #[prost(uint32, tag = "3")]
+    pub(crate) lane: u32,
 }
 
 impl NodeReport {
+    pub(crate) fn is_slow(&self) -> bool {
+        self.has_slow_disk || self.has_slow_links
+    }
+
     /// Whether this end finds its link with a node broken.
     pub(crate) fn misses(&self, node_id: i32) -> bool {
         self.unheard.contains(&node_id) || self.stalled.contains(&node_id)

@@ -6,11 +6,14 @@
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 
 use crate::base::outbox::Outbox;
-use crate::limits::{LARGEST_PEER_WINDOW_BYTES, LONGEST_ROUND_TRIP_TICKS, PEER_WINDOW_TICKS, RAFT_MESSAGE_BYTES};
+use crate::limits::{
+    LARGEST_PEER_WINDOW_BYTES, LONGEST_ROUND_TRIP_TICKS, PEER_WINDOW_TICKS, RAFT_MESSAGE_BYTES, RAFT_TICK_MS,
+};
 
 const PRIORITIES: usize = Priority::Move as usize + 1;
 /// Each priority may use this part of the window, whatever the earlier ones use.
@@ -117,15 +120,22 @@ impl Window {
     }
 
     /// Forgets old confirmations, and sets which priorities get room.
-    pub(crate) fn tick(&self, last_admitted: Priority) {
+    pub(crate) fn tick(&self, last_admitted: Priority, flush_time: Duration) {
         let state = &mut *self.state.lock();
         state.last_admitted = last_admitted;
         state.tick += 1;
         state.confirmed.push_front(0);
-        state.confirmed.truncate(PEER_WINDOW_TICKS + state.round_trip_ticks);
+        // An entry may wait for a running flush of its follower, and then for its own.
+        let flush_ticks = (flush_time.as_millis() / u128::from(RAFT_TICK_MS)) as usize;
+        state.confirmed.truncate(PEER_WINDOW_TICKS.max(2 * flush_ticks) + state.round_trip_ticks);
         if state.in_flight[Priority::CatchUp as usize..].iter().any(|bytes| *bytes > 0) {
             state.caught_up_at_tick = Some(state.tick);
         }
+    }
+
+    /// Whether entries that a commit needs wait for room.
+    pub(crate) fn holds_up_commits(&self) -> bool {
+        self.state.lock().first_in(Priority::Commit as usize).is_some()
     }
 
     pub(crate) fn is_small(&self, bytes: u64) -> bool {
@@ -270,7 +280,7 @@ mod tests {
         for (priority, expected) in [(Priority::InSync, false), (Priority::CatchUp, true), (Priority::Move, true)] {
             let window = Arc::new(Window::new(800));
             let _credit = window.take(priority, 50);
-            window.tick(Priority::Move);
+            window.tick(Priority::Move, Duration::ZERO);
             assert_eq!(window.was_catching_up(1), expected);
         }
     }
@@ -284,7 +294,7 @@ mod tests {
         let mut took_ms = 0;
         for now_ms in 0..20_000 {
             if now_ms % 50 == 0 {
-                window.tick(Priority::Move);
+                window.tick(Priority::Move, Duration::ZERO);
             }
             for credit in fill(&window, Priority::Commit, 250_000) {
                 free_at_us = u64::max(free_at_us, now_ms * 1000) + credit.bytes() / mb_per_second;

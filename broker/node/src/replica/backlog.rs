@@ -56,7 +56,9 @@ impl<M: Machine> Replica<M> {
             return inner.replies.answer(token, reply, outbox);
         }
 
-        let mut waits_for_commit = self.has_backlog() || self.context().is_stopping.load(Ordering::Acquire);
+        let may_step_down =
+            self.context().is_stopping.load(Ordering::Acquire) || self.context().reports.has_own_trouble();
+        let mut waits_for_commit = self.has_backlog() || may_step_down;
         if planted!(BacklogAcknowledged) {
             waits_for_commit = false;
         }

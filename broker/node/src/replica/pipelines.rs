@@ -189,7 +189,7 @@ impl<M: Machine> Replica<M> {
             if pipeline.unconfirmed_ticks >= UNCONFIRMED_TICKS {
                 pipeline.unconfirmed_ticks = 0;
                 if let Some(queue) = self.context().peers.queue_to(node_of(*follower)) {
-                    queue.link.suspect();
+                    queue.suspect();
                 }
             }
         }

@@ -165,7 +165,9 @@ impl<M: Machine> Replica<M> {
         }
 
         let voters: Vec<i32> = inner.raw.raft.prs().conf().voters().ids().iter().map(node_of).collect();
-        let mut is_cut_off = reports.needs_other_leader(&voters);
+        // Over slow links, acknowledged records still arrive. They would be lost with the leadership.
+        let is_urgent = inner.pipelines.ticks_without_commit > 0 && self.offsets_at_risk(inner).is_none();
+        let mut is_cut_off = reports.needs_other_leader(&voters, is_urgent);
         if planted!(StalledLeaderStays) {
             is_cut_off = false;
         }

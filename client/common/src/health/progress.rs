@@ -37,6 +37,7 @@ pub(super) fn problems(faults: &BTreeSet<NodeFault>) -> Vec<Problem> {
             NodeFault::Deaf(node) => problems.push(deaf(node)),
             NodeFault::Isolated(node) if !faults.contains(&NodeFault::Deaf(node)) => problems.push(isolated(node)),
             NodeFault::SlowDisk(node) => problems.push(slow_disk(node)),
+            NodeFault::SlowLinks(node) => problems.push(slow_links(node)),
             NodeFault::LostEntries { from, to } => without_entries.push((from, to)),
             NodeFault::LostHeartbeats { from, to } => without_heartbeats.push((from, to)),
             _ => {}
@@ -78,6 +79,16 @@ fn slow_disk(node: i32) -> Problem {
         cause: format!("the disk of node {node} is much slower than those of the other nodes"),
         effects: vec!["they lead its partitions where they can, and its replicas may fall behind".to_owned()],
         advice: "Check the disk for errors, its limits and credits, and what else uses it".to_owned(),
+    }
+}
+
+fn slow_links(node: i32) -> Problem {
+    Problem {
+        kind: Cause::Network,
+        brokers: vec![node],
+        cause: format!("the links of node {node} are much slower than those of the other nodes"),
+        effects: vec!["they lead its partitions where they can".to_owned()],
+        advice: "Check its network for lost packets, its limits and credits, and what else uses it".to_owned(),
     }
 }
 

@@ -534,8 +534,8 @@ impl World {
                 // A node accepts no connection of a node that it does not list.
                 if let Some(node) = self.hosts[host].node() {
                     let Some(queue) = node.peer_queue(from) else { return Ok(()) };
-                    if lane == Lane::TESTED {
-                        queue.arrivals.handle(frame.len(), || ());
+                    if let Some(arrivals) = lane.number().and_then(|number| queue.arrivals(number)) {
+                        arrivals.handle(frame.len(), || ());
                     }
                 }
                 said.iter().for_each(|said| self.watch.arrives(said));

@@ -98,7 +98,7 @@ fn a_planned_stop_loses_no_record_of_acks_1() {
     check_run(&[(Bug::BacklogAcknowledged.into(), "are lost")], || {
         let (mut world, places) = cluster()?;
         let (topic, partition) = places[0];
-        world.trouble_from(0, LinkTrouble::Rate(50_000));
+        (0..3).for_each(|host| world.trouble_from(host, LinkTrouble::Rate(50_000)));
         for _ in 0..200 {
             let pending = write(&mut world, places[0], 2000, Acks::Leader)?;
             ensure(matches!(world.response(pending)?, Some(Reply::Appended { .. })), "a record is rejected")?;
@@ -150,6 +150,71 @@ fn a_slow_disk_costs_its_leaderships_and_longer_each_time() {
             ensure(world.wait(15_000, |world| world.serves(0, places[0]))?, "it never leads again")?;
         }
         world.end()
+    });
+}
+
+/// It lost 15 % of its packets. A few bytes kept arriving, so it went on leading, and committed a small part of its load.
+#[test]
+fn slow_links_cost_the_leaderships_but_no_acknowledged_record() {
+    check_run(&[(Bug::SlowDiskLeads.into(), "it still leads")], || {
+        let (mut world, places) = cluster()?;
+        let (topic, partition) = places[0];
+        world.be_quiet(true);
+        world.trouble_from(0, LinkTrouble::Rate(10_000));
+        let mut acknowledged = 0;
+        while world.serves(0, places[0]) {
+            ensure(acknowledged < 100, "it still leads")?;
+            let pending = write(&mut world, places[0], 2000, Acks::Leader)?;
+            acknowledged += i64::from(matches!(world.response(pending)?, Some(Reply::Appended { .. })));
+        }
+        ensure(faults(&world, 1) == [NodeFault::SlowLinks(1)], "the cause is unknown")?;
+
+        world.wait_for_another(0, places[0], 5000)?;
+        let leader = world.led(places[0])?;
+        let view = world.node(leader).data(topic, partition).and_then(|replica| replica.committed());
+        ensure(view.is_some_and(|view| view.high_watermark.0 >= acknowledged), "acknowledged records are lost")
+    });
+}
+
+fn is_any_set_aside(world: &World) -> bool {
+    (1..=3).any(|node_id| world.node(0).is_set_aside(node_id))
+}
+
+#[test]
+fn the_only_busy_leader_keeps_leading_if_all_links_are_slow() {
+    check_run(&[], || {
+        let (mut world, places) = cluster()?;
+        world.be_quiet(true);
+        (0..3).for_each(|host| world.trouble_from(host, LinkTrouble::Rate(20_000)));
+        for _ in 0..20 {
+            load(&mut world, &places[..1], 1)?;
+            ensure(!is_any_set_aside(&world), "a node is set aside")?;
+        }
+        Ok(())
+    });
+}
+
+/// Only the first connection for records was tested, so the partitions of any other one stood still with it.
+#[test]
+fn all_replicas_get_their_entries_beside_any_dead_connection() {
+    check_run(&[], || {
+        let (mut world, places) = cluster()?;
+        world.be_quiet(true);
+        let lanes = world.node(2).peer_queue(2).expect("node 2 is a peer").lanes();
+        for lane in lanes.filter(|lane| lane.number().is_some()) {
+            (0..3).for_each(|host| world.trouble_from(host, LinkTrouble::DeadLane(lane)));
+            let name = format!("beside-{}", lane.number().unwrap());
+            world.create_topic(&name);
+            load(&mut world, &places, 1)?;
+            let has_all = |world: &World| {
+                let has_topic = (0..3).all(|host| world.node(host).image().topic(&name).is_some());
+                has_topic && places.iter().all(|place| world.agree(*place, 0, 1) && world.agree(*place, 0, 2))
+            };
+            ensure(world.wait(10_000, |world| has_all(world))?, &format!("entries wait for {lane:?}"))?;
+            world.end_slowness();
+            world.live(2000)?;
+        }
+        Ok(())
     });
 }
 
