@@ -20,7 +20,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 
-use self::name::{Name, is_entry_of, is_within, text};
+use self::name::{Name, all_within, is_entry_of, is_within, text};
 use self::name_change::NameChange;
 pub use self::operation::{Operation, OperationKind};
 use self::power::UnsyncedChanges;
@@ -341,7 +341,7 @@ impl DiskState {
 
     /// Whether it is a directory that is not empty.
     fn has_entries(&self, path: &Path) -> bool {
-        self.names.keys().any(|name| is_entry_of(name, text(path)))
+        all_within(&self.names, text(path)).any(|name| is_entry_of(name, text(path)))
     }
 
     fn change_names(&mut self, change: NameChange) {
@@ -467,10 +467,10 @@ impl Disk for SimDisk {
         }
 
         let mut entries = Vec::new();
-        for (full_name, node) in &world.names {
+        for full_name in all_within(&world.names, text(path)) {
             if is_entry_of(full_name, text(path)) {
                 let name = full_name.rsplit('/').next().unwrap_or_default();
-                entries.push(DirEntry { name: name.to_owned(), is_dir: *node == Inode::Directory });
+                entries.push(DirEntry { name: name.to_owned(), is_dir: world.names[full_name] == Inode::Directory });
             }
         }
         Ok(entries)

@@ -1,6 +1,7 @@
 //! Names on the simulated disk: complete paths as shared strings. `Path` compares component by component, which took a
 //! third of the crash tests' time.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -14,6 +15,13 @@ pub(super) fn text(path: &Path) -> &str {
 pub(super) fn is_within(name: &str, directory: &str) -> bool {
     name.strip_prefix(directory)
         .is_some_and(|rest| rest.is_empty() || rest.starts_with('/') || directory.ends_with('/'))
+}
+
+/// Returns a directory and everything below it, without a look at all other names.
+pub(super) fn all_within<'a, T>(names: &'a BTreeMap<Name, T>, directory: &'a str) -> impl Iterator<Item = &'a Name> {
+    let later = names.range(Name::from(directory)..).map(|(name, _)| name);
+    let with_prefix = later.take_while(move |name| name.starts_with(directory));
+    with_prefix.filter(move |name| is_within(name, directory))
 }
 
 /// Whether the name is a direct entry of that directory.

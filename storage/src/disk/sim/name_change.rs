@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::Inode;
-use super::name::{Name, is_entry_of, is_within, moved_along};
+use super::name::{Name, all_within, is_entry_of, is_within, moved_along};
 
 #[derive(Clone)]
 pub(super) enum NameChange {
@@ -20,7 +20,12 @@ impl NameChange {
             Self::Create(path, node) => {
                 names.insert(path.clone(), *node);
             }
-            Self::Remove(path) => names.retain(|name, _| !is_within(name, path)),
+            Self::Remove(path) => {
+                let removed: Vec<Name> = all_within(names, path).cloned().collect();
+                for name in removed {
+                    names.remove(&name);
+                }
+            }
             Self::Rename(from, to, file @ Inode::File(_)) => {
                 if names.get(from) == Some(file) {
                     names.remove(from);
@@ -28,7 +33,7 @@ impl NameChange {
                 names.insert(to.clone(), *file);
             }
             Self::Rename(from, to, Inode::Directory) => {
-                let moved: Vec<Name> = names.keys().filter(|name| is_within(name, from)).cloned().collect();
+                let moved: Vec<Name> = all_within(names, from).cloned().collect();
                 for path in moved {
                     if let Some(node) = names.remove(&path) {
                         names.insert(moved_along(&path, from, to), node);
