@@ -147,6 +147,15 @@ SUBJECTS = [
             *(f"{OTHER_CHECKOUT} broker/package/try {way}" for way in ("install", "client", "crates")),
         ],
     ),
+    # It measures rates and times, so it needs an optimized build, and the processors before other tests.
+    Subject(
+        "sweep",
+        [],
+        [
+            "nice cargo build --locked --quiet --profile quick --package highwater"
+            " && nice -n -10 benches/compare/sweep target/quick/highwater --seed $(date +%s) --draws 40"
+        ],
+    ),
     # A fuzzer counts its time and finds hangs by the clock, so it cannot have the lowest priority.
     Subject("fuzz", ["tests/binaries corpus"], [f"tests/fuzz/run {target} 180" for target in FUZZ_TARGETS]),
     Subject("models", ["tests/binaries simulator machines"], ["tests/binaries --optimized simulator machines"], computes=True),
