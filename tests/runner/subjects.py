@@ -166,7 +166,8 @@ SUBJECTS = [
     Subject(
         "simulation",
         ["target/debug/highwater-sim --seeds 1 --seconds 600"],
-        [f"{SIMULATOR} --seed $(($(date +%s) + {first})) --seeds 20 --seconds 1800" for first in range(0, 80, 20)],
+        [f"{SIMULATOR} --seed $(($(date +%s) + {first})) --seeds 20 --seconds 1800" for first in range(0, 80, 20)]
+        + [f"{SIMULATOR} --sweep --seed $(date +%s) --seeds 500"],
         computes=True,
     ),
     Subject(

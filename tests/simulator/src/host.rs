@@ -11,6 +11,7 @@ use highwater_core::config::Settings;
 use highwater_core::controller::features::Supported;
 use highwater_core::controller::image::Listener;
 use highwater_core::controller::registration::Registration;
+use highwater_node::limits::{LEAST_PEER_WINDOW_BYTES, LEAST_SEGMENT_SYNC_BYTES};
 use highwater_node::{Clock, DeferredAction, FetchWaiter, Formation, Node, NodeError, NodeOptions, Outbox, Urgency};
 use highwater_protocol::ids::{Monotonic, Timestamp};
 use highwater_storage::disk::sim::SimDisk;
@@ -20,6 +21,7 @@ use highwater_storage::store::Options;
 use crate::chance::Chance;
 use crate::ledger::PartitionId;
 use crate::tiering_thread::TieringThread;
+use crate::world::DiskSpeed;
 
 /// Wall-clock time at the start of a run.
 const WALL: i64 = 1_700_000_000_000;
@@ -134,6 +136,12 @@ pub struct Host {
     pub flush_us: u64,
     /// The bytes that its disk flushes in a second, if there is a limit.
     pub disk_rate: Option<u64>,
+    /// The speed of its disk, if flushes do not take a random time.
+    pub disk_speed: Option<DiskSpeed>,
+    /// When the last flush began.
+    pub flush_began_us: u64,
+    /// The number of its workers, if its node has the sizes of a real process.
+    pub workers: Option<usize>,
     /// Until when the disk is busy with the last flush.
     pub disk_busy_until_us: u64,
     /// The time in which no flush returns.
@@ -180,6 +188,9 @@ impl Host {
             paused_until_us: 0,
             flush_us: 1000,
             disk_rate: None,
+            disk_speed: None,
+            flush_began_us: 0,
+            workers: None,
             disk_busy_until_us: 0,
             disk_hangs_us: 0..0,
             read_delay_us: 0,
@@ -268,6 +279,22 @@ impl Host {
     }
 
     fn options(&self, nodes: &[i32]) -> NodeOptions {
+        let small = self.small_options(nodes);
+        let Some(workers) = self.workers else { return small };
+        NodeOptions {
+            storage: Options {
+                journal_file_bytes: small.storage.journal_file_bytes,
+                parallelism: (workers / 2).clamp(1, 8),
+                ..Options::default()
+            },
+            least_segment_sync_bytes: LEAST_SEGMENT_SYNC_BYTES,
+            least_peer_window_bytes: LEAST_PEER_WINDOW_BYTES,
+            ..small
+        }
+    }
+
+    /// Options with which a few small records reach all limits.
+    fn small_options(&self, nodes: &[i32]) -> NodeOptions {
         let listener = Listener { name: "PLAINTEXT".to_owned(), host: format!("host{}", self.node_id), port: 9092 };
         NodeOptions {
             node_id: self.node_id,

@@ -25,6 +25,7 @@ pub mod queue_history;
 pub mod registrar;
 pub mod run;
 pub mod session;
+pub mod sweep;
 pub mod tiering_plan;
 mod tiering_thread;
 pub mod totals;

@@ -6,6 +6,7 @@ use std::time::Instant;
 use clap::Parser;
 use highwater_simulator::parallel::parallel;
 use highwater_simulator::run::Run;
+use highwater_simulator::sweep::{Draw, broken_laws};
 use highwater_simulator::totals::Totals;
 use highwater_simulator::virtual_time::VirtualTime;
 
@@ -21,6 +22,9 @@ struct Arguments {
     /// Number of seeds.
     #[arg(long, default_value_t = 1)]
     seeds: u64,
+    /// Draw a cluster and a load from each seed, and check the laws Calm and Recovery.
+    #[arg(long, conflicts_with_all = ["seconds", "nodes"])]
+    sweep: bool,
     /// Simulated seconds per seed.
     #[arg(long, default_value_t = 600)]
     seconds: u64,
@@ -58,6 +62,10 @@ fn main() -> ExitCode {
 
 fn succeeds(arguments: &Arguments) -> bool {
     let &Arguments { seed, seeds, seconds, nodes, .. } = arguments;
+    if arguments.sweep {
+        return sweep(seed..seed + seeds);
+    }
+
     let run = Run { nodes, seconds };
     #[cfg(feature = "planted")]
     if let Some(name) = arguments.planted.clone() {
@@ -66,6 +74,27 @@ fn succeeds(arguments: &Arguments) -> bool {
     let complaints = live(seed..seed + seeds, run);
     complaints.iter().for_each(|complaint| println!("FAILED: {complaint}"));
     complaints.is_empty()
+}
+
+/// Runs the draw of every seed. Returns whether all of them keep the laws.
+fn sweep(seeds: std::ops::Range<u64>) -> bool {
+    let draws = seeds.end - seeds.start;
+    let mut failed = 0;
+    let run = |seed: u64| {
+        let begun = Instant::now();
+        let broken = broken_laws(&Draw::of(seed));
+        (seed, broken, begun.elapsed())
+    };
+    parallel(seeds, run, |(seed, broken, took)| {
+        println!("{:.2} s: {:?}", took.as_secs_f64(), Draw::of(seed));
+        for problem in &broken {
+            println!("seed {seed}: VIOLATION: {problem}");
+        }
+        failed += u64::from(!broken.is_empty());
+    });
+
+    println!("{} of {draws} draws keep the laws", draws - failed);
+    failed == 0
 }
 
 /// Runs every seed, and some twice. Returns what went wrong.

@@ -9,6 +9,8 @@ use crate::link::{Link, LinkTrouble};
 
 /// Shortest and longest delay of a message without faults, in µs.
 const DELAY_US: (u64, u64) = (100, 1500);
+/// The average of two such delays together.
+pub(crate) const USUAL_ROUND_TRIP_US: u64 = DELAY_US.0 + DELAY_US.1;
 
 /// How bad the network is. Probabilities are in millionths.
 #[derive(Clone, Copy, Debug, Default)]
@@ -28,6 +30,8 @@ pub struct Weather {
 pub struct Network {
     /// How bad it is now.
     pub weather: Weather,
+    /// Extra delay of every message, in µs. It is no fault.
+    pub latency_us: u64,
     cut: BTreeSet<(i32, i32)>,
     /// Extra delay per direction, in µs.
     slow: BTreeMap<(i32, i32), u64>,
@@ -71,7 +75,7 @@ impl Network {
         let slow = self.slow.get(&(from, to)).copied().unwrap_or(0);
         let delay = |copy| {
             let late = if chance.happens(self.weather.late) { chance.below(self.weather.late_us) } else { 0 };
-            delay_us + copy * chance.below(DELAY_US.1) + late + slow
+            delay_us + copy * chance.below(DELAY_US.1) + late + slow + self.latency_us
         };
         (0..copies).map(delay).collect()
     }

@@ -23,6 +23,7 @@ pub struct PendingRequest<T> {
     /// The host, and the process on it that got the request.
     to: (usize, u64),
     since_us: u64,
+    timeout_us: u64,
 }
 
 /// The state of a request.
@@ -38,7 +39,12 @@ pub enum Outcome<T> {
 impl<T> PendingRequest<T> {
     /// A request that was just sent.
     pub fn new(to: (usize, u64), now_us: u64) -> Self {
-        Self { slot: Slot::default(), to, since_us: now_us }
+        Self { slot: Slot::default(), to, since_us: now_us, timeout_us: PATIENCE_US }
+    }
+
+    /// Lets the client wait for this long.
+    pub(crate) fn with_timeout(self, timeout_us: u64) -> Self {
+        Self { timeout_us, ..self }
     }
 
     /// Where the node puts its response.
@@ -53,7 +59,7 @@ impl<T> PendingRequest<T> {
 
     /// Returns the state of the request. If the process is gone, the response is lost.
     pub fn look(&mut self, lives: &[u64], now_us: u64) -> Outcome<T> {
-        if lives.get(self.to.0) != Some(&self.to.1) || now_us > self.since_us + PATIENCE_US {
+        if lives.get(self.to.0) != Some(&self.to.1) || now_us > self.since_us + self.timeout_us {
             return Outcome::Lost;
         }
         match &mut *self.slot.borrow_mut() {

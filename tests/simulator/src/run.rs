@@ -24,10 +24,15 @@ impl Run {
             Some(plan) => World::new(seed, nodes).with_bucket(plan).run(self.seconds),
             None => World::new(seed, nodes).run(self.seconds),
         };
-        catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|panic| {
-            let text = panic.downcast_ref::<String>().map(String::as_str);
-            let text = text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("without a message");
-            Report { violation: Some(Violation(format!("panic: {text}"))), ..Report::default() }
-        })
+        catch_panic(run).unwrap_or_else(|violation| Report { violation: Some(violation), ..Report::default() })
     }
+}
+
+/// Turns a panic into a violation.
+pub(crate) fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, Violation> {
+    catch_unwind(AssertUnwindSafe(run)).map_err(|panic| {
+        let text = panic.downcast_ref::<String>().map(String::as_str);
+        let text = text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("without a message");
+        Violation(format!("panic: {text}"))
+    })
 }

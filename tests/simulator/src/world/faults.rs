@@ -287,7 +287,8 @@ impl World {
         for other in 0..self.hosts.len() {
             // If the host still has power, its kernel closes the connections.
             if !loses_power && other != host && self.network.is_open(node_id, self.nodes[other]) {
-                self.inside(1000, other, ProcessEvent::Lost(node_id));
+                // The other node learns of that, and then tries to connect again.
+                self.inside(1000 + 3 * self.network.latency_us, other, ProcessEvent::Lost(node_id));
             }
         }
     }

@@ -4,6 +4,7 @@ mod backup_checks;
 mod bucket;
 mod clients;
 mod faults;
+mod hardware;
 mod held;
 mod liveness;
 mod lost_disk;
@@ -32,6 +33,7 @@ mod workers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use highwater_core::controller;
@@ -42,6 +44,7 @@ use highwater_node::{Clock, FlushedReplicas, Lane, Node, Reply};
 use highwater_protocol::ids::Offset;
 use uuid::Uuid;
 
+pub use self::hardware::DiskSpeed;
 pub use self::held::{Held, MOMENT_MS, Traffic};
 pub use self::polls::Meanwhile;
 pub use self::queues::{Settling, queue_of};
@@ -221,6 +224,8 @@ pub struct World {
     last_producer: i64,
     /// Number of segment transfers.
     transfers: u64,
+    /// The longest flush of a disk with a given speed.
+    longest_flush_us: u64,
     /// The cluster's id, once it has topics.
     cluster_id: Uuid,
     /// `None` without a bucket.
@@ -320,6 +325,7 @@ impl World {
             forgotten: BTreeMap::new(),
             last_producer: 0,
             transfers: 0,
+            longest_flush_us: 0,
             cluster_id: Uuid::nil(),
             tiering_plan: None,
             bucket: bucket::BucketServer::new(seed),
@@ -502,27 +508,11 @@ impl World {
             ProcessEvent::Flush if self.hosts[host].disk_hangs_us.contains(&self.now_us) => {
                 self.inside(self.hosts[host].disk_hangs_us.end - self.now_us, host, ProcessEvent::Flush);
             }
-            ProcessEvent::Flush => {
-                self.hosts[host].is_flushing = false;
-                self.occupy_disk(host);
+            ProcessEvent::Flush => match self.hosts[host].disk_speed {
+                Some(speed) => self.continue_flush(host, speed),
                 // Most flushes count as long, so that logs change between the journal and syncs.
-                let took = std::time::Duration::from_millis(20 + self.now_us % 101);
-                let time = highwater_node::FlushTime { disk: took, ..Default::default() };
-                let mut flushed = FlushedReplicas::default();
-                let has_failed = self.with(host, |node, _, effects| {
-                    node.flush_small_logs(effects)
-                        .and_then(|_| node.flush_without_steps(&mut flushed, effects))
-                        .map(|report| report.as_ref().map(|report| node.record_flush_time(report, time)))
-                        .is_err()
-                });
-                if has_failed == Some(true) {
-                    self.crash(host, false);
-                } else if self.now_us.is_multiple_of(4) {
-                    self.inside(self.now_us % 1000, host, ProcessEvent::Step(flushed));
-                } else {
-                    self.with(host, |_, _, effects| flushed.step(effects));
-                }
-            }
+                None => self.flush(host, Duration::from_millis(20 + self.now_us % 101)),
+            },
             ProcessEvent::Step(flushed) => {
                 self.with(host, |_, _, effects| flushed.step(effects));
             }
@@ -567,6 +557,28 @@ impl World {
             }
         }
         self.take_violation()
+    }
+
+    /// Ends a flush, and tells the node that it took this long.
+    fn flush(&mut self, host: usize, took: Duration) {
+        self.hosts[host].is_flushing = false;
+        self.occupy_disk(host);
+
+        let time = highwater_node::FlushTime { disk: took, ..Default::default() };
+        let mut flushed = FlushedReplicas::default();
+        let has_failed = self.with(host, |node, _, effects| {
+            node.flush_small_logs(effects)
+                .and_then(|_| node.flush_without_steps(&mut flushed, effects))
+                .map(|report| report.as_ref().map(|report| node.record_flush_time(report, time)))
+                .is_err()
+        });
+        if has_failed == Some(true) {
+            self.crash(host, false);
+        } else if self.now_us.is_multiple_of(4) {
+            self.inside(self.now_us % 1000, host, ProcessEvent::Step(flushed));
+        } else {
+            self.with(host, |_, _, effects| flushed.step(effects));
+        }
     }
 
     /// Calls a node and runs the actions that it leaves. Returns `None` if no node is running.

@@ -7,7 +7,7 @@ use highwater_core::controller::features::Supported;
 use highwater_core::controller::{Reply, Request};
 use highwater_node::{Clock, Node};
 
-use super::{MOMENT_MS, Meanwhile, World};
+use super::{Event, MOMENT_MS, Meanwhile, World};
 use crate::host::Effects;
 use crate::ledger::{PartitionId, Violation};
 use crate::pending_request::{FutureReply, Outcome, PendingRequest};
@@ -21,6 +21,16 @@ impl World {
     pub fn scheduled(mut self) -> Result<Self, Violation> {
         self.is_scheduled = true;
         self.begin_calmly()
+    }
+
+    /// Ends the regular comparison of committed records, which reads every byte on every replica.
+    pub(crate) fn stop_comparing(&mut self) {
+        self.events.retain(|_, event| !matches!(event, Event::Look));
+    }
+
+    /// The simulated time.
+    pub(crate) fn now_us(&self) -> u64 {
+        self.now_us
     }
 
     /// The node of a running host.
@@ -109,10 +119,15 @@ impl World {
         Ok(pending)
     }
 
+    /// Returns the state of a request.
+    pub(crate) fn outcome<T>(&self, pending: &mut PendingRequest<T>) -> Outcome<T> {
+        pending.look(&self.lives(), self.now_us)
+    }
+
     /// Waits for a response. Returns `None` if the client gets none from a leader.
     pub fn response<T>(&mut self, mut pending: PendingRequest<T>) -> Result<Option<T>, Violation> {
         loop {
-            match pending.look(&self.lives(), self.now_us) {
+            match self.outcome(&mut pending) {
                 Outcome::Waits => self.live(1)?,
                 Outcome::Answered(answer) => return Ok(answer.ok()),
                 Outcome::Lost => return Ok(None),

@@ -27,7 +27,11 @@ impl World {
         let flush = std::mem::take(&mut effects.flush);
         if flush && !self.hosts[host].is_flushing {
             self.hosts[host].is_flushing = true;
-            let takes = self.chance.between(100, self.hosts[host].flush_us.max(101));
+            self.hosts[host].flush_began_us = self.now_us;
+            let takes = match self.hosts[host].disk_speed {
+                Some(speed) => speed.delay_us,
+                None => self.chance.between(100, self.hosts[host].flush_us.max(101)),
+            };
             let waits = self.hosts[host].disk_busy_until_us.saturating_sub(self.now_us);
             self.inside(waits + takes, host, ProcessEvent::Flush);
         }
@@ -92,6 +96,10 @@ impl World {
         }
     }
 
+    fn call_us(&self) -> u64 {
+        CALL_US + self.network.latency_us
+    }
+
     pub(super) fn place_of(&self, node_id: i32) -> Option<usize> {
         self.nodes.iter().position(|other| *other == node_id)
     }
@@ -116,7 +124,7 @@ impl World {
                 | PeerRequest::QueuesReplaced(_)
                 | PeerRequest::DeadLettersWait(_),
             ) => self.network.arrivals(own, node_id, &mut self.chance),
-            _ => vec![CALL_US],
+            _ => vec![self.call_us()],
         };
         match self.place_of(node_id).filter(|to| is_open && !arrivals.is_empty() && self.hosts[*to].is_up()) {
             Some(to) => {
@@ -132,7 +140,7 @@ impl World {
     pub(super) fn answer(&mut self, to: usize, from: usize, from_life: u64, id: u64, request: &Bytes) {
         if let Life::Forming(forming) = &self.hosts[to].life {
             let response = Some(forming.introduction());
-            self.at(CALL_US, Event::Of(from, from_life, ProcessEvent::Response { id, response }));
+            self.at(self.call_us(), Event::Of(from, from_life, ProcessEvent::Response { id, response }));
             return;
         }
         let answer = self.with(to, |node, clock, effects| node.answer_request(request, None, clock, effects));
@@ -159,7 +167,7 @@ impl World {
             }
         });
         for (to, life, id, response) in done {
-            self.at(CALL_US, Event::Of(to, life, ProcessEvent::Response { id, response: Some(response) }));
+            self.at(self.call_us(), Event::Of(to, life, ProcessEvent::Response { id, response: Some(response) }));
         }
     }
 

@@ -19,5 +19,6 @@ mod slowness;
 mod space;
 mod story;
 mod stuck_disks;
+mod sweep;
 mod tiering;
 mod transactions;
