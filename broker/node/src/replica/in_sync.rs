@@ -92,6 +92,22 @@ impl Followers {
     }
 }
 
+impl<M: Machine> Inner<M> {
+    /// The number of voters that are in sync, including this leader.
+    pub(super) fn in_sync_voters(&self) -> usize {
+        let raft = &self.raw.raft;
+        let voters = raft.prs().conf().voters();
+
+        let mut count = 0;
+        for (&raft_id, progress) in raft.prs().iter().filter(|(raft_id, _)| voters.contains(**raft_id)) {
+            // A follower that has just caught up is announced only at the next tick.
+            let has_everything = raft_id == raft.id || progress.matched >= raft.raft_log.committed;
+            count += usize::from(has_everything || self.followers.is_in_sync(node_of(raft_id)));
+        }
+        count
+    }
+}
+
 impl<M: Machine> Replica<M> {
     /// Announces to every node which followers are out of sync, if that has changed.
     pub(crate) fn report_followers(&self, inner: &mut Inner<M>, now: Monotonic, outbox: &mut dyn Outbox) {

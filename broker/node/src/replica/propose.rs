@@ -381,22 +381,11 @@ impl<M: Machine> Inner<M> {
             wall: clock.wall,
             epoch: self.epoch(),
             folded: self.folded,
-            in_sync: self.caught_up(),
+            in_sync: self.in_sync_voters(),
             voters,
             config,
             cluster,
         }
-    }
-
-    /// Number of voters, including this one, that have all committed entries.
-    pub(crate) fn caught_up(&self) -> usize {
-        let prs = self.raw.raft.prs();
-        let committed = self.raw.raft.raft_log.committed;
-        let own_id = self.raw.raft.id;
-        let voters = prs.conf().voters();
-        prs.iter()
-            .filter(|(id, progress)| voters.contains(**id) && (**id == own_id || progress.matched >= committed))
-            .count()
     }
 
     /// Builds an internal entry for the next index.
