@@ -17,6 +17,7 @@ use crate::base::deadlines::Deadlines;
 use crate::base::flush::{FlushQueue, FlushTarget};
 use crate::base::ids::PartitionId;
 use crate::base::options::NodeOptions;
+use crate::cluster::delays::Delays;
 use crate::cluster::events::ReplicaProblems;
 use crate::cluster::heartbeats::Heartbeats;
 use crate::cluster::leader_watchers::LeaderWatchers;
@@ -63,6 +64,7 @@ pub(crate) struct NodeContext {
     pub(crate) election_seed: u64,
     pub(crate) peers: PeerQueues,
     pub(crate) leaders: Leaders,
+    pub(crate) delays: Delays,
     pub(crate) heartbeats: Heartbeats,
     pub(crate) reports: Reports,
     /// The node is about to stop: it transfers its leaderships, accepts none, and acknowledges only what is committed.
@@ -103,6 +105,7 @@ impl NodeContext {
             election_seed,
             peers: PeerQueues::default(),
             leaders: Leaders::new(options.node_id),
+            delays: Delays::default(),
             heartbeats: Heartbeats::new(incarnation),
             reports: Reports::new(options.node_id),
             is_stopping: AtomicBool::new(false),

@@ -123,6 +123,9 @@ pub const ELECTION_TICKS: usize = 20;
 /// Random extra ticks, so that not all followers start an election at once.
 pub const RANDOM_TICKS: usize = 8;
 
+/// A node whose flush has taken this long sends frequent heartbeats to all nodes, before their elections time out.
+pub const URGENT_FLUSH_WAIT_MS: u64 = ELECTION_TICKS as u64 * RAFT_TICK_MS / 4;
+
 /// Ticks between two Raft heartbeats of a leader.
 pub const HEARTBEAT_TICKS: usize = 2;
 

@@ -10,6 +10,7 @@ use crate::base::ids::{PartitionId, node_of};
 use crate::base::outbox::Outbox;
 use crate::cluster::heartbeats::SilentNode;
 use crate::error::ReplicaError;
+use crate::limits::URGENT_FLUSH_WAIT_MS;
 use crate::node::Node;
 use crate::node::full_disks::follower_reserve;
 use crate::peer::frame::{Heartbeat, PeerFrameError, PeerMessage};
@@ -97,16 +98,19 @@ impl Node {
 
     /// Sends a heartbeat if one is due. This takes no replica's lock, so a busy node still counts as alive.
     pub fn send_heartbeat(&self, clock: Clock, outbox: &mut dyn Outbox) {
-        let may_be_rare = || !self.is_stopping() && self.image().has_operations();
+        let is_urgent = self.is_stopping() || self.context.delays.flush_wait_ms(clock.now) >= URGENT_FLUSH_WAIT_MS;
+        let may_be_rare = || !is_urgent && self.image().has_operations();
         for (node_id, next_in_ms) in self.context.heartbeats.due(clock.now, may_be_rare) {
-            self.send_heartbeat_to(node_id, Heartbeat { next_in_ms, ..self.heartbeat() }, outbox);
+            let delays = Some(self.context.delays.report(node_id, clock.now));
+            self.send_heartbeat_to(node_id, Heartbeat { next_in_ms, delays, ..self.heartbeat() }, outbox);
         }
     }
 
     /// Sends a heartbeat out of turn.
     fn send_extra_heartbeat(&self, to: i32, heartbeat: Heartbeat, clock: Clock, outbox: &mut dyn Outbox) {
         let next_in_ms = self.context.heartbeats.next_in_ms(to, clock.now);
-        self.send_heartbeat_to(to, Heartbeat { next_in_ms, ..heartbeat }, outbox);
+        let delays = Some(self.context.delays.report(to, clock.now));
+        self.send_heartbeat_to(to, Heartbeat { next_in_ms, delays, ..heartbeat }, outbox);
     }
 
     /// Sends any heartbeat. One without the report would tell its receiver that this node has seen nothing of its directory.
@@ -177,6 +181,7 @@ impl Node {
 
         let leaders = &self.context.leaders;
         let Some(news) = self.context.heartbeats.receive(from, heartbeat, clock.now) else { return };
+        self.context.delays.receive(from, heartbeat.delays, clock.now);
         self.compare_directories(from, heartbeat.directories.unwrap_or_default(), clock, outbox);
         self.receive_reports(from, heartbeat, news.is_back || news.has_restarted);
         if news.is_back {

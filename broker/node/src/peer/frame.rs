@@ -187,6 +187,23 @@ pub struct Heartbeat {
     /// The same for the next lanes, up to the last one that was used. Release 0.3 sends none, and later ones at least one.
     #[prost(message, repeated, tag = "14")]
     pub other_links: Vec<LinkReport>,
+    /// What delays the sender's responses. Older releases neither send nor read this.
+    #[prost(message, optional, tag = "15")]
+    pub delays: Option<DelayReport>,
+}
+
+/// What a heartbeat says about the time that responses take.
+#[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
+pub struct DelayReport {
+    /// The sender's monotonic clock.
+    #[prost(uint64, tag = "1")]
+    pub(crate) clock_ms: u64,
+    /// The receiver's last `clock_ms`, plus the time since that arrived. It comes back one round trip behind that clock.
+    #[prost(uint64, optional, tag = "2")]
+    pub(crate) echo_ms: Option<u64>,
+    /// The longest time for which a replica of the sender has been waiting for a flush.
+    #[prost(uint64, tag = "3")]
+    pub(crate) flush_wait_ms: u64,
 }
 
 /// How much room a node's disk has.

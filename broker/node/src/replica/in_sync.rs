@@ -10,8 +10,8 @@ use crate::base::ids::node_of;
 use crate::base::outbox::Outbox;
 use crate::replica::{Inner, Replica};
 
-/// For this long a new leader may not know yet what a follower has. Until then it repeats what the previous leader
-/// announced.
+/// For this long, and the time that a response takes, a new leader may not know yet what a follower has. Until then it
+/// repeats what the previous leader announced.
 const UNKNOWN_MS: u64 = 1000;
 
 /// What a leader remembers of its followers during one term.
@@ -45,6 +45,8 @@ struct FollowerStatus {
     raft_id: u64,
     matched: u64,
     is_alive: bool,
+    /// How long its responses may take.
+    patience_ms: u64,
 }
 
 impl Follower {
@@ -84,7 +86,7 @@ impl Followers {
 
         match follower.caught_up_at {
             Some(at) => at.after_ms(lag_ms) < now,
-            None if status.is_alive && self.since.after_ms(UNKNOWN_MS) >= now => {
+            None if status.is_alive && self.since.after_ms(UNKNOWN_MS).after_ms(status.patience_ms) >= now => {
                 self.reported.contains(&node_of(status.raft_id))
             }
             None => true,
@@ -125,7 +127,8 @@ impl<M: Machine> Replica<M> {
         let mut behind = Vec::new();
         for (raft_id, progress) in raft.prs().iter().filter(|(raft_id, _)| **raft_id != raft.id) {
             let is_alive = context.heartbeats.is_alive(node_of(*raft_id));
-            let status = FollowerStatus { raft_id: *raft_id, matched: progress.matched, is_alive };
+            let patience_ms = context.delays.of(node_of(*raft_id)).patience_ms();
+            let status = FollowerStatus { raft_id: *raft_id, matched: progress.matched, is_alive, patience_ms };
             if followers.is_behind(&status, committed, now, context.lag_ms) {
                 behind.push(node_of(*raft_id));
             }
@@ -147,7 +150,7 @@ mod tests {
 
     fn is_behind(followers: &mut Followers, (matched, committed): (u64, u64), is_alive: bool, now: u64) -> bool {
         followers.is_behind(
-            &FollowerStatus { raft_id: 2 << 32 | 1, matched, is_alive },
+            &FollowerStatus { raft_id: 2 << 32 | 1, matched, is_alive, patience_ms: 0 },
             committed,
             Monotonic(now),
             LAG_MS,

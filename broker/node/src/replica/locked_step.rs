@@ -350,6 +350,8 @@ impl<M: Machine> Replica<M> {
         // The leadership goes to a follower that has the whole log, so no acknowledged record is at risk.
         if from_leader.iter().any(|message| message.get_msg_type() == MessageType::MsgTimeoutNow) {
             inner.acknowledged = None;
+            // The successor has caught up, and the wait for its campaign begins.
+            inner.raw.raft.election_elapsed = 0;
         }
         if !(held.is_empty() && from_leader.is_empty()) {
             inner.wake();

@@ -12,6 +12,7 @@ mod commit_notices;
 pub(crate) mod conf_change;
 pub(crate) mod conflict;
 mod doubted;
+mod election_clock;
 pub(crate) mod flush_mailbox;
 pub(crate) mod flush_request;
 mod fold;
@@ -35,6 +36,7 @@ pub(crate) mod rebuild;
 pub(crate) mod release;
 mod replicate;
 pub(crate) mod replies;
+mod rivals;
 mod slow_disk;
 pub(crate) mod status;
 pub(crate) mod tiering;
@@ -70,6 +72,7 @@ use crate::base::outbox::Outbox;
 use crate::context::NodeContext;
 use crate::error::ReplicaError;
 use crate::replica::backlog::EarlyAcknowledgement;
+use crate::replica::election_clock::Waits;
 use crate::replica::flush_mailbox::FlushMailbox;
 use crate::replica::flush_request::{PendingChanges, journal_hard_state};
 use crate::replica::held::HeldBatches;
@@ -79,6 +82,7 @@ use crate::replica::pipelines::Pipelines;
 use crate::replica::raft_storage::{RaftStorage, term_number};
 use crate::replica::read_index::ReadIndexes;
 use crate::replica::replies::{Replies, Sender};
+use crate::replica::rivals::Yields;
 use crate::replica::unpersisted_readies::UnpersistedReadies;
 use crate::replica::unstable_bytes::UnstableBytes;
 use crate::replica::view::{PublishedView, Serving};
@@ -160,6 +164,8 @@ pub(crate) struct Inner<M: Machine> {
     pub(crate) next_tick: Option<Monotonic>,
     /// The index of the last entry when Raft last ticked.
     end_at_last_tick: u64,
+    waits: Waits,
+    yields: Yields,
     /// When the node wakes this replica.
     pub(crate) registered_deadline: Option<Monotonic>,
     pub(crate) read_indexes: ReadIndexes,
@@ -245,6 +251,8 @@ impl<M: Machine> Replica<M> {
             stalled: None,
             next_tick: None,
             end_at_last_tick: folded.index.0,
+            waits: Waits::default(),
+            yields: Yields::default(),
             registered_deadline: None,
             read_indexes: ReadIndexes::default(),
             leader_held_by_all: Index(0),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use highwater_core::machine::Machine;
 use highwater_protocol::ids::Index;
 use raft::eraftpb::{Message, MessageType};
-use raft::{ProgressState, Raft, StateRole};
+use raft::{ProgressState, StateRole};
 
 use crate::base::clock::Clock;
 use crate::base::ids::node_of;
@@ -16,8 +16,8 @@ use crate::limits::{ELECTION_TICKS, NEARLY_CAUGHT_UP_ENTRIES, RANDOM_TICKS};
 use crate::peer::directories::Refusal;
 use crate::peer::frame::{Hibernate, TransferNeeded};
 use crate::replica::conf_change::WantedMembers;
-use crate::replica::raft_storage::RaftStorage;
 use crate::replica::replies::Sender;
+use crate::replica::rivals::Rival;
 use crate::replica::slow_disk::is_keep_alive;
 use crate::replica::status::RaftStatus;
 use crate::replica::{Inner, Replica};
@@ -75,13 +75,18 @@ impl<M: Machine> Replica<M> {
         self.locked_step(outbox, |replica, inner, outbox| {
             // The deadline that woke this replica is no longer registered.
             inner.registered_deadline = None;
-            if inner.takes_input() && inner.next_tick.is_some_and(|at| at <= clock.now) {
+            let is_due = inner.offline.is_none() && inner.next_tick.is_some_and(|at| at <= clock.now);
+            if is_due {
+                replica.measure_flush_wait(inner, clock.now);
+            }
+            if is_due && inner.takes_input() {
                 // After a pause, tick only once, so that queued messages are handled before an election.
                 inner.next_tick = Some(clock.now.after_ms(inner.next_tick_in_ms()));
                 replica.avoid_leading_if_unfit(inner);
                 replica.tick_pipelines(inner);
                 replica.waiters().tick();
                 inner.waiting_producers.retain(Sender::is_awaited);
+                replica.adjust_election_clock(inner);
                 let next = inner.raw.raft.lead_transferee;
                 inner.raw.tick();
                 if planted!(HandoverNeverEnds) && inner.raw.raft.state == StateRole::Leader {
@@ -144,8 +149,12 @@ impl<M: Machine> Replica<M> {
         }
         let is_append = message.get_msg_type() == MessageType::MsgAppend && message.term >= inner.raw.raft.term;
         let last_sent = message.index.saturating_add(message.get_entries().len() as u64);
+        let rival = Rival::of(&message);
         if let Err(error) = inner.raw.step(message) {
             tracing::debug!(replica = %self.key(), %error, "Raft rejected a message from a peer");
+        }
+        if let Some(rival) = &rival {
+            self.meet_rival(inner, rival);
         }
         if let Some(response) = &response {
             inner.record_response(response);
@@ -180,7 +189,7 @@ impl<M: Machine> Replica<M> {
         }
     }
 
-    fn start_election(&self, inner: &mut Inner<M>) {
+    pub(super) fn start_election(&self, inner: &mut Inner<M>) {
         if !inner.raw.raft.promotable() {
             return;
         }
@@ -380,14 +389,14 @@ impl<M: Machine> Inner<M> {
     /// Sets a reproducible election timeout. Raft would use the process's own random numbers, which no seed repeats.
     fn randomize_election_timeout(&mut self, seed: u64) {
         let raft = &mut self.raw.raft;
-        let drawn = ELECTION_TICKS + random_ticks(seed, raft) % RANDOM_TICKS;
+        let drawn = ELECTION_TICKS + random_number(seed, raft.id, raft.term) % RANDOM_TICKS;
         raft.set_randomized_election_timeout(drawn);
     }
 }
 
 /// A pseudo-random number that is the same for the same seed, replica and term.
-fn random_ticks(seed: u64, raft: &Raft<RaftStorage>) -> usize {
-    let mut mixed = seed ^ raft.id.rotate_left(17) ^ raft.term.wrapping_mul(0x9e37_79b9_7f4a_7c15);
+pub(super) fn random_number(seed: u64, raft_id: u64, term: u64) -> usize {
+    let mut mixed = seed ^ raft_id.rotate_left(17) ^ term.wrapping_mul(0x9e37_79b9_7f4a_7c15);
     mixed = (mixed ^ (mixed >> 33)).wrapping_mul(0xff51_afd7_ed55_8ccd);
     mixed = (mixed ^ (mixed >> 33)).wrapping_mul(0xc4ce_b9fe_1a85_ec53);
     usize::try_from(mixed >> 33).unwrap_or(0)

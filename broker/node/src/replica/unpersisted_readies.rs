@@ -39,6 +39,11 @@ impl UnpersistedReadies {
         !self.is_durable(self.last_vote)
     }
 
+    /// The number of the newest Ready that is not durable.
+    pub(crate) fn newest(&self) -> Option<u64> {
+        self.waiting.back().map(|last| last.number)
+    }
+
     /// The messages that wait.
     pub(crate) fn messages(&self) -> impl Iterator<Item = &Message> {
         self.waiting.iter().flat_map(|waiting| &waiting.messages)

@@ -4,6 +4,7 @@
 mod answers;
 mod cuts;
 mod durability;
+mod elections;
 mod in_sync;
 mod leadership;
 mod log_lines;

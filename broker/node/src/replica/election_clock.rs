@@ -1,0 +1,99 @@
+//! Raft's election clock, which stands still while a response may be on its way.
+//!
+//! That clock ends a campaign, a leader's wait for its majority, and a leadership transfer. Its timeout is for messages
+//! that were lost, so it leaves out the measured time of flushes and round trips. No rule of safety depends on it.
+
+use highwater_core::machine::Machine;
+use highwater_protocol::ids::Monotonic;
+use raft::{INVALID_ID, StateRole};
+
+use crate::base::ids::node_of;
+use crate::limits::{ELECTION_TICKS, RAFT_TICK_MS};
+use crate::replica::{Inner, Replica};
+
+/// How long a replica has waited. It counts ticks, so a pause of the process adds nothing.
+#[derive(Default)]
+pub(super) struct Waits {
+    /// Since the election clock started.
+    response_ms: u64,
+    /// For the flush of `ready`.
+    flush_ms: u64,
+    ready: u64,
+}
+
+impl<M: Machine> Replica<M> {
+    /// Tells the node how long this replica has been waiting for its disk. Call it at each tick.
+    pub(super) fn measure_flush_wait(&self, inner: &mut Inner<M>, now: Monotonic) {
+        // A truncation and a new term may need one flush after the other, and no response leaves in between.
+        let is_mute = inner.stalled.is_some() || inner.unpersisted.has_new_vote();
+        let waits = &mut inner.waits;
+        if is_mute || !inner.unpersisted.is_durable(waits.ready) {
+            self.context().delays.note_flush_wait(waits.flush_ms, now);
+            waits.flush_ms += RAFT_TICK_MS;
+        } else {
+            waits.flush_ms = 0;
+            waits.ready = inner.unpersisted.newest().unwrap_or(waits.ready);
+        }
+    }
+
+    /// Sets the election clock for the tick that Raft is about to count.
+    pub(super) fn adjust_election_clock(&self, inner: &mut Inner<M>) {
+        let raft = &mut inner.raw.raft;
+
+        // A leader's heartbeats wait for no flush, and keep their interval on a link of any length.
+        if raft.state == StateRole::Follower && raft.leader_id != INVALID_ID {
+            // The last entries of a lost node may arrive after the news of its loss, and start the clock again.
+            if !self.context().heartbeats.is_alive(node_of(raft.leader_id)) {
+                raft.election_elapsed = raft.election_elapsed.max(ELECTION_TICKS);
+            }
+            return;
+        }
+
+        // A request or a vote leaves only after the flush, so the wait for its response has not begun.
+        if raft.state != StateRole::Leader && !inner.unpersisted.is_empty() {
+            raft.election_elapsed = raft.election_elapsed.saturating_sub(1);
+            inner.waits.response_ms = 0;
+            return;
+        }
+
+        // The first tick always counts, so 0 shows that Raft has started the clock again.
+        if raft.election_elapsed == 0 {
+            inner.waits.response_ms = 0;
+            return;
+        }
+
+        inner.waits.response_ms += RAFT_TICK_MS;
+        if inner.waits.response_ms <= self.patience_ms(inner) {
+            inner.raw.raft.election_elapsed -= 1;
+        }
+    }
+
+    /// How long the responses that this replica waits for may take.
+    fn patience_ms(&self, inner: &Inner<M>) -> u64 {
+        let context = self.context();
+        let raft = &inner.raw.raft;
+        let is_alive = |node_id| context.heartbeats.is_alive(node_id);
+
+        // The partition takes no writes during a transfer, and an unfit successor is not worth that.
+        if let Some(successor) = raft.lead_transferee.map(node_of) {
+            let is_fit = is_alive(successor) && !context.reports.is_set_aside(successor);
+            return if is_fit { context.delays.of(successor).patience_ms() } else { 0 };
+        }
+
+        // Until a term has begun, one slow disk must not keep the others from campaigning.
+        let awaits_flushes = raft.state == StateRole::Leader || raft.term > raft.raft_log.last_term();
+
+        // Any voter may be the one that the majority needs: a quicker one may be offline, or vote for another.
+        let mut patience_ms = 0;
+        for node_id in raft.prs().conf().voters().ids().iter().map(node_of) {
+            let mut delay = context.delays.of(node_id);
+            if !awaits_flushes {
+                delay.flush_wait_ms = 0;
+            }
+            if delay.patience_ms() > patience_ms && is_alive(node_id) {
+                patience_ms = delay.patience_ms();
+            }
+        }
+        if patience_ms > 0 && inner.has_majority(&is_alive) { patience_ms } else { 0 }
+    }
+}

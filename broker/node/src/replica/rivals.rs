@@ -1,0 +1,88 @@
+//! Lets replicas that campaign together agree on one candidate before any of them votes.
+//!
+//! Raft's random timeouts prevent split votes only if they differ by more than a flush and a round trip. So a replica
+//! that grants a pre-vote *yields*: it ends its own campaign, and waits for another timeout. If two requests cross, only
+//! the replica of the lower rank yields. It gets the other's request before the response to its own.
+
+use highwater_core::machine::Machine;
+use raft::eraftpb::{Message, MessageType};
+use raft::{INVALID_ID, StateRole};
+
+use crate::replica::raft_step::random_number;
+use crate::replica::{Inner, Replica};
+
+/// Another replica that asks for a pre-vote.
+pub(super) struct Rival {
+    raft_id: u64,
+    /// Term and index of its last entry.
+    log_end: (u64, u64),
+}
+
+/// The rivals to which a replica has yielded in a term. Each gets one chance, because it may be unable to win.
+#[derive(Default)]
+pub(super) struct Yields {
+    term: u64,
+    rivals: Vec<u64>,
+}
+
+impl Rival {
+    /// Returns the sender of a message, if it asks for a pre-vote.
+    pub(super) fn of(message: &Message) -> Option<Self> {
+        let asks = message.get_msg_type() == MessageType::MsgRequestPreVote;
+        asks.then_some(Self { raft_id: message.from, log_end: (message.log_term, message.index) })
+    }
+}
+
+impl Yields {
+    /// Notes a rival, and returns whether it is new in this term.
+    fn insert(&mut self, term: u64, raft_id: u64) -> bool {
+        if self.term != term {
+            *self = Self { term, rivals: Vec::new() };
+        }
+        if self.rivals.contains(&raft_id) {
+            return false;
+        }
+        self.rivals.push(raft_id);
+        true
+    }
+}
+
+impl<M: Machine> Replica<M> {
+    /// Decides which of the two goes on. Call it right after Raft has handled the rival's request.
+    pub(super) fn meet_rival(&self, inner: &mut Inner<M>, rival: &Rival) {
+        let raft = &mut inner.raw.raft;
+        let term = raft.term;
+
+        if raft.state == StateRole::PreCandidate {
+            let log_end = (raft.raft_log.last_term(), raft.raft_log.last_index());
+            if log_end > rival.log_end {
+                // The rival cannot win here. It may have ignored the first request, while it still trusted the leader.
+                return self.start_election(inner);
+            }
+            if log_end == rival.log_end && self.rank(raft.id, term) > self.rank(rival.raft_id, term) {
+                return;
+            }
+        }
+
+        if !raft.msgs.last().is_some_and(grants_pre_vote) || !inner.yields.insert(term, rival.raft_id) {
+            return;
+        }
+        match raft.state {
+            StateRole::Follower | StateRole::PreCandidate => raft.become_follower(term, INVALID_ID),
+            // Its votes may still come.
+            StateRole::Candidate => raft.election_elapsed = 0,
+            StateRole::Leader => {}
+        }
+    }
+
+    /// All nodes compute the same rank. It differs between partitions, so that no node wins all of them.
+    fn rank(&self, raft_id: u64, term: u64) -> usize {
+        let (topic, _) = self.key().topic_id.as_u64_pair();
+        let seed = topic.wrapping_add_signed(self.key().partition.into());
+        random_number(seed, raft_id, term)
+    }
+}
+
+fn grants_pre_vote(message: &Message) -> bool {
+    message.get_msg_type() == MessageType::MsgRequestPreVoteResponse && !message.reject
+}
