@@ -140,7 +140,7 @@ def watch(cluster: Cluster, producer: Client, end_s: float) -> tuple[float, str 
     congested = 0
     for samples_left in range(LINK_SAMPLES, 0, -1):
         if cluster.draw.round_trip_s:
-            congested += any(hosts.is_congested(node) for node in cluster.nodes)
+            congested += any(hosts.is_congested(cluster.draw, node) for node in cluster.nodes)
         time.sleep(max(0, end_s - time.monotonic()) / samples_left)
 
     seconds = time.monotonic() - begin_s

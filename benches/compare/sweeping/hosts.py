@@ -60,11 +60,15 @@ def connected(draw: Draw, logs: Path) -> Iterator[None]:
         yield
 
 
-def is_congested(node: int) -> bool:
-    """Returns whether bytes for a peer wait for TCP's congestion window."""
+def is_congested(draw: Draw, node: int) -> bool:
+    """Returns whether bytes for a peer wait for a congestion window that is too small for the rate of a disk."""
     sockets = run(*enter(node), "ss", "--tcp", "--info", "--numeric", "not", "dst", ROUTER)
-    waiting = re.findall(r" cwnd:(\d+) .* unacked:(\d+) .*notsent:", sockets)
-    return any(int(in_flight) >= FULL_WINDOW_SHARE * int(window) for window, in_flight in waiting)
+    for fields in re.findall(r" mss:(\d+) .* cwnd:(\d+) .* unacked:(\d+) .*notsent:", sockets):
+        packet_bytes, window, in_flight = map(int, fields)
+        is_small = window * packet_bytes < draw.slowest_disk_rate * draw.round_trip_s
+        if is_small and in_flight >= FULL_WINDOW_SHARE * window:
+            return True
+    return False
 
 
 def connect(node: int) -> None:

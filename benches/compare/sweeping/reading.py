@@ -38,15 +38,20 @@ def check(cluster: Cluster, consumer: Client, stretch: float) -> Verdict:
     size = max(cat_rate * stretch * CAT_S, LEAST_BATCHES * draw.batch_bytes)
     logs = first_logs(logs, size)
 
+    # This also warms up the client for fetches of this size.
+    cached_rate = read_cached(cluster, consumer, logs, size)
+
+    cluster.limit_disks(draw.slowest_disk_rate)
     backlog.evict(folders)
     rate = read_rate(consumer, logs, size, PATIENCE * size / cat_rate)
-    figures = f"{rate / 1e6:.1f} of {cat_rate / 1e6:.1f} MB/s = {rate / cat_rate:.0%} (goal {CAT_SHARE:.0%})"
-    if rate >= CAT_SHARE * cat_rate:
-        return judge("read", True, figures)
 
-    cached_rate = read_cached(cluster, consumer, logs, size)
-    other_limit = "the client or the processor" if rate > CAT_SHARE * cached_rate else None
-    return judge("read", False, f"{figures}, {cached_rate / 1e6:.1f} from the page cache", other_limit)
+    # So few bytes may be one fetch. The client's work then follows that of the disk, instead of overlapping it.
+    goal = CAT_SHARE * cat_rate
+    goal_with_client = goal * cached_rate / (goal + cached_rate)
+    other_limit = "the client or the processor" if rate > goal_with_client else None
+
+    figures = f"{rate / 1e6:.1f} of {cat_rate / 1e6:.1f} MB/s = {rate / cat_rate:.0%} (goal {CAT_SHARE:.0%}), cached {cached_rate / 1e6:.0f}"
+    return judge("read", rate >= goal, figures, other_limit)
 
 
 def logs_of_one_leader(cluster: Cluster) -> list[Log]:
