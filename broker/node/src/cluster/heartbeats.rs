@@ -163,6 +163,13 @@ impl Heartbeats {
         Some(news)
     }
 
+    /// Gives a node more time for its next heartbeat. This brings no lost node back.
+    pub(crate) fn postpone_silence(&self, node_id: i32, now: Monotonic) {
+        if let Some(peer) = self.state.lock().peers.get_mut(&node_id) {
+            peer.silent_at = peer.silent_at.max(now.after_ms(SILENCE_MS));
+        }
+    }
+
     /// Notes that a watcher misses a node. Returns whether to ask that node for a heartbeat.
     pub(crate) fn suspect(&self, node_id: i32, now: Monotonic) -> bool {
         let mut state = self.state.lock();
@@ -335,5 +342,19 @@ mod tests {
         heartbeats.set_awaits_dns(2, false);
         assert!(!is_stable_after(2) && is_stable_after(3));
         assert_eq!(heartbeats.node_awaiting_dns(), None);
+    }
+
+    /// Heartbeats waited behind the votes of 1,700 partitions, so the two nodes that were left called each other silent.
+    #[test]
+    fn a_node_is_not_silent_while_its_votes_arrive() {
+        let heartbeats = Heartbeats::new(1);
+        heartbeats.set_peers(1, &[2], Monotonic(0));
+        heartbeats.receive(2, &Heartbeat::default(), Monotonic(0));
+        heartbeats.postpone_silence(2, Monotonic(500));
+        assert!(heartbeats.newly_silent(Monotonic(1000)).is_empty());
+        assert_eq!(heartbeats.newly_silent(Monotonic(1200)).len(), 1);
+
+        heartbeats.postpone_silence(2, Monotonic(1300));
+        assert!(!heartbeats.is_alive(2));
     }
 }

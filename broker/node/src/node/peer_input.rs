@@ -33,6 +33,10 @@ impl Node {
                 if !self.context.progress.may_vote() => {}
             PeerMessage::Raft { .. } | PeerMessage::Hibernate(_) if self.stuck_disks.ignores(from) => {}
             PeerMessage::Raft { topic_id, partition, held_by_all, message } => {
+                // The next heartbeat may wait behind thousands of these. Entries take other connections, and their responses are paced.
+                if !matches!(message.get_msg_type(), MessageType::MsgAppend | MessageType::MsgAppendResponse) {
+                    self.context.heartbeats.postpone_silence(from, clock.now);
+                }
                 self.keep_room((topic_id, partition), &message, outbox);
                 let may_free_window = message.get_msg_type() == MessageType::MsgAppendResponse;
                 self.hosting.deliver((topic_id, partition), *message, held_by_all, outbox);
