@@ -106,6 +106,17 @@ pub fn produce(
 
 /// Fetches once without waiting for records.
 pub fn fetch(wire: &mut Wire, topic: &str, partition: i32, from: i64) -> io::Result<PartitionData> {
+    fetch_in_version(wire, topic, partition, from, FETCH)
+}
+
+/// The same in another version of Fetch, up to 12.
+pub fn fetch_in_version(
+    wire: &mut Wire,
+    topic: &str,
+    partition: i32,
+    from: i64,
+    version: i16,
+) -> io::Result<PartitionData> {
     let partitions = vec![FetchPartition {
         partition,
         current_leader_epoch: -1,
@@ -125,7 +136,7 @@ pub fn fetch(wire: &mut Wire, topic: &str, partition: i32, from: i64) -> io::Res
         topics,
         ..FetchRequest::default()
     };
-    let mut response = wire.call(&request, FETCH)?;
+    let mut response = wire.call(&request, version)?;
     assert_eq!(response.error_code, 0, "the fetch as a whole is refused");
     Ok(response.responses.remove(0).partitions.remove(0))
 }

@@ -11,6 +11,7 @@ mod client_groups;
 mod client_services;
 mod client_share;
 mod client_transactions;
+mod compacted_end;
 mod compaction;
 mod consumer_groups;
 mod coordinator;

@@ -38,7 +38,7 @@ impl Copies {
     }
 
     /// The same at the end of a log, which consumers reach only by a batch that they get. So the last batch takes the offsets after
-    /// it. An empty one does only if it cannot: kafka-go goes back to the start after a response without any other.
+    /// it. An empty one does only if it cannot.
     pub fn end_at(&mut self, end: Offset) {
         match (&mut self.held, i32::try_from(end.0 - self.next.0)) {
             (Some(batch), Ok(offsets)) if offsets_of(batch) < offsets => stamp_last_offset_delta(batch, offsets - 1),

@@ -6,6 +6,7 @@
 mod compacted_end;
 mod follower;
 
+use std::ops::Range;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,9 +21,11 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{LeaderEpoch, Offset};
 use highwater_protocol::message::fetch_response::{EpochEndOffset, LeaderIdAndEpoch, NodeEndpoint, PartitionData};
 use highwater_protocol::message::{FetchRequest, FetchResponse};
+use highwater_protocol::records::batch::HEADER_BYTES;
 use highwater_protocol::wire::Payload;
 use highwater_storage::reader::{Isolation, Slice};
 
+use self::compacted_end::Gap;
 use self::follower::{ReadableView, preferred_replica, readable_view};
 use crate::api::leaders::changing::{endpoints, new_leader};
 use crate::api::limits::{NEW_LEADER_WAIT, WIDE_FETCH_TIME};
@@ -45,6 +48,9 @@ const BY_ID: i16 = 13;
 const NAMES_LEADERS: i16 = 16;
 /// First version in which a consumer names its rack, and may be sent to a follower.
 const KNOWS_RACKS: i16 = 11;
+/// First version whose clients accept an empty batch that comes alone. kafka-go uses version 10, and kafka-python 2.0
+/// version 4.
+const ACCEPTS_EMPTY_BATCH: i16 = 11;
 
 pub(crate) fn handle(context: &RequestContext, request: FetchRequest, _: &mut Actions) -> Answer {
     let context = context.clone();
@@ -169,6 +175,8 @@ struct FetchOptions {
     is_follower: bool,
     /// The consumer's rack, if it may read from followers. Empty if it names none.
     rack: Option<String>,
+    /// Whether the client gets a bridge over offsets without records, in place of an empty batch.
+    needs_bridge: bool,
 }
 
 impl FetchOptions {
@@ -183,6 +191,7 @@ impl FetchOptions {
             by_id: version >= BY_ID,
             is_follower: request.replica_id >= 0 || request.replica_state.replica_id >= 0,
             rack: (version >= KNOWS_RACKS && shell.config.selects_by_rack).then(|| request.rack_id.clone()),
+            needs_bridge: version < ACCEPTS_EMPTY_BATCH,
         }
     }
 }
@@ -192,6 +201,8 @@ struct FoundRecords {
     records: Records,
     /// The offset up to which the consumer may read.
     below: Offset,
+    /// The offsets to bridge if all these records lie before the requested offset.
+    gap: Option<Gap>,
 }
 
 /// The bytes to send for a partition.
@@ -200,12 +211,19 @@ struct PartitionSlice {
     records: Records,
     /// The offset up to which the consumer may read.
     below: Offset,
+    /// The offsets to bridge if all these records lie before the requested offset.
+    gap: Option<Gap>,
 }
 
 impl PartitionSlice {
     /// Whether there are more records that did not fit.
     fn has_more(&self) -> bool {
         self.records.offsets().end < self.below
+    }
+
+    /// Returns how much of the records the response copies into memory.
+    fn copied_bytes(&self) -> usize {
+        if self.gap.is_some() { self.records.length() } else { self.records.copied_bytes() }
     }
 }
 
@@ -319,19 +337,26 @@ impl FetchResult {
     }
 
     async fn into_payloads(self, context: &RequestContext) -> (Vec<(PartitionRequest, PartitionData)>, Vec<Slice>) {
-        let copied_bytes = self.slices().map(|slice| slice.records.copied_bytes()).sum();
+        let copied_bytes = self.slices().map(PartitionSlice::copied_bytes).sum();
         context.reserve_response(copied_bytes).await;
 
         let reads = &context.shell.reads;
         let mut partitions = Vec::new();
         let mut slices = Vec::new();
         for PartitionResult { request, mut data, slice } in self.partitions {
-            if let Some(PartitionSlice { partition, records, below }) = slice {
+            if let Some(PartitionSlice { partition, records, below, gap }) = slice {
                 let party = context.party(&partition.key().topic);
                 if let Records::Local(slice) = &records {
                     reads.read_ahead(party, partition.as_ref(), slice, below, self.bytes);
                 }
-                match reads.payload(party, &partition, records, &mut slices).await {
+                let payload = match gap {
+                    Some(gap) => {
+                        let batches = reads.bytes_later(party, &partition, records).await;
+                        batches.map(|batches| Payload::Bytes(gap.bridge_after(batches)))
+                    }
+                    None => reads.payload(party, &partition, records, &mut slices).await,
+                };
+                match payload {
                     Ok(records) => data.records = Some(records),
                     Err(code) => data.error_code = code.number(),
                 }
@@ -375,7 +400,7 @@ fn read_partition(
             if is_at_end && partition.acknowledged_end().0 > data.high_watermark {
                 result.unflushed.push(Arc::clone(&partition));
             }
-            (data, found.map(|FoundRecords { records, below }| PartitionSlice { partition, records, below }))
+            (data, found.map(|FoundRecords { records, below, gap }| PartitionSlice { partition, records, below, gap }))
         }
         Err(Unread::Later(download)) => {
             result.download.get_or_insert(download);
@@ -454,18 +479,51 @@ fn find_records(
         return Ok(None);
     }
     let party = rights.context.party(&partition.key().topic);
-    let Some(records) = shell.reads.find(party, partition, from..below, max_bytes, is_first, options.isolation)? else {
-        // Behind other records, the next batch is usually just too large. The empty one does not end the wait of the fetch, so a
-        // client that cannot skip it does not spin.
-        if is_first && let Some(batch) = compacted_end::empty_last_batch(partition.reader(), from..below) {
-            data.records = Some(Payload::Bytes(batch));
-        }
-        return Ok(None);
+    let find_from = |offset| shell.reads.find(party, partition, offset..below, max_bytes, is_first, options.isolation);
+    let mut records = find_from(from)?;
+    // A mirror or a restore may have stored an empty batch. Some clients do not get past one that comes alone.
+    while let Some(empty) = records.take_if(|records| records.length() == HEADER_BYTES) {
+        records = find_from(empty.offsets().end)?;
+    }
+    let records = match records {
+        Some(records) => records,
+        None if is_first => return Ok(find_end(shell, partition, view.log_start, from..below, options, data)),
+        // Behind other records, the next batch is usually just too large.
+        None => return Ok(None),
     };
+
     if options.isolation == Isolation::ReadCommitted {
         data.aborted_transactions = Some(read::aborted_transactions(records.aborted()));
     }
-    Ok(Some(FoundRecords { records, below }))
+    let mut gap = None;
+    if options.needs_bridge && is_first && records.offsets().start < from {
+        gap = Gap::of(partition, from..records.offsets().end);
+    }
+    Ok(Some(FoundRecords { records, below, gap }))
+}
+
+/// Leads a consumer past the last readable offsets, which have no records. Returns the batch to make a bridge from, or
+/// puts the whole answer into `data`. The latter does not end the wait of the fetch, so a client that cannot skip it
+/// does not spin.
+fn find_end(
+    shell: &Shell,
+    partition: &Arc<dyn Partition>,
+    log_start: Offset,
+    offsets: Range<Offset>,
+    options: &FetchOptions,
+    data: &mut PartitionData,
+) -> Option<FoundRecords> {
+    let gap = Gap::of(partition, offsets.clone())?;
+    if !options.needs_bridge {
+        data.records = Some(Payload::Bytes(gap.empty_batch()));
+        return None;
+    }
+
+    let Some(records) = compacted_end::last_batch(&shell.reads, partition, log_start..offsets.start) else {
+        data.records = Some(Payload::Bytes(gap.bridge(None)));
+        return None;
+    };
+    Some(FoundRecords { records, below: offsets.end, gap: Some(gap) })
 }
 
 /// Finds a requested partition on this node.
