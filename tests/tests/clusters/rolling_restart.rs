@@ -6,8 +6,9 @@ use highwater_checker::history::{Action, Operation, Outcome};
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::recorder::Recorder;
 use highwater_tests::size::{Size, scaled, skips};
-use highwater_tests::wait;
+use highwater_tests::wire::Wire;
 use highwater_tests::workload::{Recording, Workload};
+use highwater_tests::{calls, wait};
 
 pub(crate) const NODES: usize = 3;
 pub(crate) const SETUP: Setup = Setup { nodes: NODES, has_network: false, disk_bytes: None, settings: &[] };
@@ -38,6 +39,35 @@ fn a_stopping_node_hands_over_its_partitions() {
     wait::until("the other node leads the partition", WITHIN, || {
         cluster.process(other).log().iter().any(has_taken_over)
     });
+}
+
+/// Until it was fenced, a stopped node got new replicas. Partitions with one or two of them then had no leader.
+#[test]
+fn a_stopped_node_gets_new_replicas_only_if_there_are_too_few_others() {
+    let mut cluster = Cluster::start(SETUP);
+    cluster.wait_until_healthy(WITHIN);
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    std::fs::write(&file, "[topics.applied]\nreplicas = 2\n").expect("writes");
+
+    let stopped_id = 3;
+    cluster.stop(2);
+    cluster.operate(&["topic", "create", "two", "-p", "3", "-r", "2"]);
+    cluster.operate(&["topic", "add-partitions", "two", "--to", "6"]);
+    cluster.operate(&["topic", "create", "three", "-p", "3", "-r", "3"]);
+    cluster.operate(&["topic", "create", "applied", "-p", "3", "-r", "1"]);
+    cluster.operate(&["apply", file.path().to_str().expect("UTF-8"), "--yes"]);
+
+    let mut wire = Wire::connect(cluster.kafka(0)).expect("connects");
+    for (topic, count) in [("two", 6), ("three", 3), ("applied", 3)] {
+        let partitions = wait::until_some("the node knows all replicas", WITHIN, || {
+            let partitions = calls::metadata(&mut wire, Some(&[topic])).expect("answers").remove(0).partitions;
+            let replicated = partitions.iter().filter(|partition| partition.replica_nodes.len() >= 2);
+            (replicated.count() == count).then_some(partitions)
+        });
+        for partition in partitions {
+            assert!(!partition.replica_nodes[..2].contains(&stopped_id), "{topic}: {partition:?}");
+        }
+    }
 }
 
 /// Prints the longest wait of a client. That is a figure for the benchmarks, and depends on the host.

@@ -2,12 +2,12 @@
 
 use super::change::{Change, Kind};
 use super::image::Image;
-use super::placement::Placement;
+use super::placement::{AvoidedNodes, Placement};
 
 /// Adds replicas to topics that have fewer than they should.
-pub(super) fn changes(image: &Image) -> Vec<Change> {
+pub(super) fn changes(image: &Image, avoided: &AvoidedNodes) -> Vec<Change> {
     let alive = image.alive_brokers();
-    let mut placement = Placement::of(image);
+    let mut placement = Placement::of(image).avoiding(avoided);
     let mut changes = Vec::new();
     for topic in image.topics().filter(|topic| topic.target_replicas > 0) {
         let replication_factor = usize::try_from(topic.target_replicas).unwrap_or(usize::MAX).min(alive);

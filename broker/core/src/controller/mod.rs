@@ -63,6 +63,7 @@ pub use self::change::has_secrets;
 use self::change::{Change, Command, Snapshot};
 use self::image::{Image, ImagePosition, LogEnd, Partition};
 use self::operations::Operation;
+pub use self::placement::AvoidedNodes;
 use self::placement::Placement;
 use self::registration::Registration;
 use self::security::ClusterSecret;
@@ -279,22 +280,22 @@ pub enum Reply {
 #[derive(Default)]
 pub struct ControllerMachine {
     image: Arc<Image>,
-    /// The nodes whose disks are full. Only the leader uses this, and it is not saved.
-    full_nodes: Vec<i32>,
+    /// Only the leader uses this, and it is not saved.
+    avoided: AvoidedNodes,
 }
 
 impl ControllerMachine {
-    /// Sets the nodes that new partitions avoid, because their disks are full.
-    pub fn set_full_nodes(&mut self, nodes: Vec<i32>) {
-        self.full_nodes = nodes;
+    /// Sets the nodes that new replicas avoid.
+    pub fn set_avoided_nodes(&mut self, nodes: AvoidedNodes) {
+        self.avoided = nodes;
     }
 
     /// Decides a request. Returns the command with its changes, if it has any, and the reply.
     pub(crate) fn command_for(&self, request: Request, wall: Timestamp) -> (Option<Bytes>, Reply) {
         let image = &self.image;
-        let placement = || Placement::of(image).avoiding(&self.full_nodes);
+        let placement = || Placement::of(image).avoiding(&self.avoided);
         let (changes, reply) = match request {
-            Request::RegisterBroker(registration) => registration::register(image, &registration),
+            Request::RegisterBroker(registration) => registration::register(image, &registration, &self.avoided),
             Request::Fence { node_id, directory_id } => (fencing::changes(image, node_id, directory_id), Reply::Fenced),
             Request::MembershipReported { topic_id, partition, voters } => {
                 (membership_reported::changes(image, topic_id, partition, &voters), Reply::Accepted)
@@ -345,8 +346,8 @@ impl ControllerMachine {
             Request::DeleteSubscription { name, id } => subscriptions::delete(image, &name, id),
             Request::EditRegistry(edit) => registry::decide(image, &edit),
             Request::EditBucket(edit) => bucket::decide(image, edit),
-            Request::Restore(step, fixed) => restore::decide(image, *step, &fixed, &self.full_nodes, wall),
-            Request::EditMirror(edit, fixed) => mirrors::decide(image, *edit, &fixed, &self.full_nodes),
+            Request::Restore(step, fixed) => restore::decide(image, *step, &fixed, &self.avoided, wall),
+            Request::EditMirror(edit, fixed) => mirrors::decide(image, *edit, &fixed, &self.avoided),
             Request::AllocateProducerIds => {
                 let first = image.next_producer_id;
                 (vec![Change::next_producer_id(first + PRODUCER_ID_BLOCK)], Reply::ProducerIds(first))

@@ -22,12 +22,21 @@ use crate::rejection::Rejection;
 /// Limit of new partitions per request.
 const MAX_PARTITIONS_PER_REQUEST: usize = 10_000;
 
+/// The nodes that get new replicas only if there are too few others. Heartbeats tell this, so the image does not have it.
+#[derive(Default)]
+pub struct AvoidedNodes {
+    /// They have announced their stop, or are silent. They are fenced only after several seconds.
+    pub absent: Vec<i32>,
+    /// Their disks are full.
+    pub full: Vec<i32>,
+}
+
 /// Chooses brokers for one partition after another, and counts what they get.
 ///
 /// It balances the preferred leaders and the replicas of each topic, and then those of all topics. It puts the replicas of
 /// a partition into different racks, if there are enough. A fenced broker gets a replica only if there are too few others,
-/// and is never the preferred leader. Just before it comes one with a full disk, and before that a drained one. A broker
-/// that is being removed gets none.
+/// and is never the preferred leader. Just before it comes an absent one, before that one with a full disk, and before
+/// that a drained one. A broker that is being removed gets none.
 pub(super) struct Placement<'a> {
     brokers: Vec<BrokerLoad<'a>>,
     capacity: Capacity,
@@ -40,6 +49,7 @@ struct BrokerLoad<'a> {
     node_id: i32,
     rack: Option<&'a str>,
     is_fenced: bool,
+    is_absent: bool,
     is_full: bool,
     is_drained: bool,
     of_topic: ReplicaCounts,
@@ -60,6 +70,7 @@ impl<'a> Placement<'a> {
                 node_id: broker.node_id,
                 rack: broker.rack.as_deref(),
                 is_fenced: broker.is_fenced,
+                is_absent: false,
                 is_full: false,
                 is_drained: image.operations.mode(broker.node_id) == Mode::Drained,
                 of_topic: ReplicaCounts::default(),
@@ -74,10 +85,11 @@ impl<'a> Placement<'a> {
         Self { brokers, capacity, of_prefixes: PartitionCounts::default(), next_replica: image.next_replica }
     }
 
-    /// Marks the brokers whose disks are full.
-    pub(super) fn avoiding(mut self, full: &[i32]) -> Self {
+    /// Marks the brokers that are absent, or whose disks are full.
+    pub(super) fn avoiding(mut self, avoided: &AvoidedNodes) -> Self {
         for broker in &mut self.brokers {
-            broker.is_full = full.contains(&broker.node_id);
+            broker.is_absent = avoided.absent.contains(&broker.node_id);
+            broker.is_full = avoided.full.contains(&broker.node_id);
         }
         self
     }
@@ -178,7 +190,7 @@ impl<'a> Placement<'a> {
             let in_rack = racks.iter().filter(|rack| **rack == broker.rack).count();
             let leaders = if chosen.is_empty() { (broker.of_topic.leaders, broker.of_all.leaders) } else { (0, 0) };
             (
-                (broker.is_fenced, broker.is_full, broker.is_drained),
+                (broker.is_fenced, broker.is_absent, broker.is_full, broker.is_drained),
                 in_rack,
                 leaders,
                 broker.of_topic.replicas,

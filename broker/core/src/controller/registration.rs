@@ -6,7 +6,7 @@ use uuid::Uuid;
 use super::change::{Change, Kind};
 use super::features::Supported;
 use super::image::{Broker, Image, Listener, Partition, ReplicaId};
-use super::placement::initial_partition;
+use super::placement::{AvoidedNodes, initial_partition};
 use super::{Reply, missing_replicas, operations};
 use crate::rejection::Rejection;
 
@@ -55,7 +55,7 @@ impl Registration {
 }
 
 /// Registers a broker: a new one, one that has restarted, or one that has restarted with an empty disk.
-pub(super) fn register(image: &Image, registration: &Registration) -> (Vec<Change>, Reply) {
+pub(super) fn register(image: &Image, registration: &Registration, avoided: &AvoidedNodes) -> (Vec<Change>, Reply) {
     if let Err(Rejection { code, message }) = check(image, registration) {
         return (Vec::new(), Reply::Rejected { code, message });
     }
@@ -95,7 +95,7 @@ pub(super) fn register(image: &Image, registration: &Registration) -> (Vec<Chang
         joined.fold(change.clone());
     }
     if known.is_none_or(|known| known.is_fenced) {
-        changes.extend(missing_replicas::changes(&joined));
+        changes.extend(missing_replicas::changes(&joined, avoided));
     }
     if joined.has_operations() {
         changes.extend(operations::registered(&joined, registration, known.is_none()));

@@ -7,7 +7,7 @@ use super::change::{Change, ConfigChange, Kind, QuotaChange};
 use super::image::{Image, ResourceType, uuid_of};
 use super::security::acls;
 use super::subscriptions::Subscription;
-use super::{Request, mirrors, restore, subscriptions};
+use super::{AvoidedNodes, Request, mirrors, restore, subscriptions};
 use crate::config::{find, table};
 
 /// One change in words, without secrets.
@@ -22,8 +22,12 @@ impl Image {
     /// Returns what the controller would change for a mirror or a restore, if it had this image.
     pub fn summarize(&self, request: &Request) -> Vec<Summary> {
         let changes = match request {
-            Request::EditMirror(edit, fixed) => mirrors::decide(self, (**edit).clone(), fixed, &[]).0,
-            Request::Restore(step, fixed) => restore::decide(self, (**step).clone(), fixed, &[], Timestamp(0)).0,
+            Request::EditMirror(edit, fixed) => {
+                mirrors::decide(self, (**edit).clone(), fixed, &AvoidedNodes::default()).0
+            }
+            Request::Restore(step, fixed) => {
+                restore::decide(self, (**step).clone(), fixed, &AvoidedNodes::default(), Timestamp(0)).0
+            }
             Request::PutSubscription(subscription) => subscriptions::put(self, subscription).0,
             _ => Vec::new(),
         };

@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use bytes::Bytes;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::registration::Registration;
-use highwater_core::controller::{Reply as Controlled, Request, forward};
+use highwater_core::controller::{AvoidedNodes, Reply as Controlled, Request, forward};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Index;
 use prost::Message;
@@ -53,8 +53,28 @@ impl Node {
                 };
                 self.ask_leader(leader, PeerRequest::Controller(forward::encode(&request).into()), read, outbox)
             }
-            _ => self.controller().submit(request, clock, outbox),
+            _ => self.submit_to_controller(request, clock, outbox),
         }
+    }
+
+    /// Submits a request to the controller's replica on this node, and tells it first which nodes new replicas avoid.
+    fn submit_to_controller(&self, request: Request, clock: Clock, outbox: &mut dyn Outbox) -> Reply<Controlled> {
+        let nodes = self.context.peers.nodes().into_iter().chain([self.identity.node_id]);
+        let full = nodes.filter(|node_id| self.is_full(*node_id)).collect();
+        let avoided = AvoidedNodes { absent: self.absent_nodes(), full };
+
+        self.controller().with_lock(|inner| inner.machine.set_avoided_nodes(avoided));
+        self.controller().submit(request, clock, outbox)
+    }
+
+    /// Returns the nodes that have announced their stop, or are silent.
+    pub(crate) fn absent_nodes(&self) -> Vec<i32> {
+        let mut absent = self.context.peers.nodes();
+        absent.retain(|node_id| !self.context.heartbeats.can_lead(*node_id));
+        if self.is_stopping() {
+            absent.push(self.identity.node_id);
+        }
+        absent
     }
 
     /// Sends a request to a leader on another node. Without a valid response it is rejected as if that node did not
@@ -115,7 +135,7 @@ impl Node {
                 return Reply::ready(Ok(Controlled::Rejected { code: ErrorCode::InvalidRegistration, message }));
             }
         }
-        self.controller().submit(request, clock, outbox)
+        self.submit_to_controller(request, clock, outbox)
     }
 
     /// Returns why another node may not register, if it may not.

@@ -64,11 +64,4 @@ impl Node {
             "the disks of nodes {exhausted:?} are full, and {key} has no majority without them: free space there"
         ))
     }
-
-    /// Tells the controller's machine which nodes should get no new replicas.
-    pub(crate) fn report_full_nodes(&self) {
-        let nodes = self.context.peers.nodes().into_iter().chain([self.identity.node_id]);
-        let full = nodes.filter(|node_id| self.is_full(*node_id)).collect();
-        self.controller().with_lock(|inner| inner.machine.set_full_nodes(full));
-    }
 }

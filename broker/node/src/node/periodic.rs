@@ -82,7 +82,6 @@ impl Node {
             *work = PendingWork { image: Arc::clone(&image), changing, ..PendingWork::default() };
         }
         self.refill_throttle(&image, &mut work.new_replicas, clock.now);
-        self.report_full_nodes();
         self.change_memberships(work, clock, outbox);
         self.lead_controller(work, clock, outbox);
         self.replace_offline_replicas(&image, clock, outbox);
@@ -157,6 +156,7 @@ impl Node {
         let operation = Operation::Continue(Observation {
             voters: if is_done { chosen.into_iter().collect() } else { Vec::new() },
             silent: image.operations.nodes.keys().copied().filter(|node_id| !self.is_alive(*node_id)).collect(),
+            absent: self.absent_nodes(),
         });
         if work.idle_with.as_ref() != Some(&operation) {
             if operation.check(image) == Ok(true) {

@@ -44,7 +44,8 @@ pub(crate) async fn usage(shell: &Shell, of_all_replicas: bool) -> BTreeMap<i32,
 /// Plans the removal of a node or, without one, a balance.
 pub(crate) async fn plan(shell: &Shell, leaving: Option<i32>) -> Result<Operation, Rejection> {
     Operation::Cancel(()).check(&shell.image())?;
-    let usage = NodeUsage::joined(&usage(shell, true).await);
+    let mut usage = NodeUsage::joined(&usage(shell, true).await);
+    usage.leave_out(&shell.node.stopping_nodes(shell.clock().now));
     plan_from(shell.image(), usage, leaving).await
 }
 

@@ -43,6 +43,7 @@ pub(super) async fn live_brokers(admin: &Admin) -> Result<Vec<Broker>, Failure> 
 pub(super) async fn set(admin: &Admin, name: &str, partitions: usize, replicas: usize) -> Result<(), Failure> {
     let topic = with_leaders(admin, name, partitions).await?;
     let brokers = live_brokers(admin).await?;
+    let silent = silent_nodes(admin).await;
     let targets = targets(&topic, &admin.reassignments().await?);
     let mut load: BTreeMap<i32, usize> = BTreeMap::new();
     for id in targets.iter().flatten() {
@@ -53,7 +54,7 @@ pub(super) async fn set(admin: &Admin, name: &str, partitions: usize, replicas: 
         target.sort_by_key(|id| !partition.isr.contains(id));
         target.truncate(replicas);
         while target.len() < replicas {
-            let next = next_broker(&brokers, &target, &load);
+            let next = next_broker(&brokers, &silent, &target, &load);
             let next = next.ok_or_else(|| Failure::error(format!("too few nodes are alive for {name}")))?;
             *load.entry(next).or_default() += 1;
             target.push(next);
@@ -64,12 +65,19 @@ pub(super) async fn set(admin: &Admin, name: &str, partitions: usize, replicas: 
     Ok(())
 }
 
+/// Returns the nodes that send no heartbeats. After a stop, it takes several seconds until they are fenced.
+async fn silent_nodes(admin: &Admin) -> Vec<i32> {
+    let nodes = admin.describe_nodes().await.map(|all| all.nodes).unwrap_or_default();
+    nodes.iter().filter(|node| !node.is_alive).map(|node| node.id).collect()
+}
+
 /// Chooses a broker in the rack that the partition uses least, and there the one with the fewest replicas of the topic.
-fn next_broker(brokers: &[Broker], target: &[i32], load: &BTreeMap<i32, usize>) -> Option<i32> {
+/// Silent ones come last.
+fn next_broker(brokers: &[Broker], silent: &[i32], target: &[i32], load: &BTreeMap<i32, usize>) -> Option<i32> {
     let (used, free): (Vec<&Broker>, Vec<&Broker>) = brokers.iter().partition(|broker| target.contains(&broker.id));
     let best = free.into_iter().min_by_key(|broker| {
         let used_in_rack = used.iter().filter(|other| other.rack == broker.rack).count();
-        (used_in_rack, load.get(&broker.id))
+        (silent.contains(&broker.id), used_in_rack, load.get(&broker.id))
     });
     best.map(|broker| broker.id)
 }

@@ -13,7 +13,7 @@ use crate::controller::change::Change;
 use crate::controller::image::Image;
 use crate::controller::security::user_groups;
 use crate::controller::topics::check_topic_name;
-use crate::controller::{Reply, rejected};
+use crate::controller::{AvoidedNodes, Reply, rejected};
 use crate::rejection::Rejection;
 
 /// Most mirrors of a cluster.
@@ -89,7 +89,7 @@ impl Edit {
 
     /// Checks that the controller would accept this edit in the state of an image.
     pub fn check(&self, image: &Image, fixed: &Settings) -> Result<(), Rejection> {
-        changes(image, self.clone(), fixed, &[]).map(drop)
+        changes(image, self.clone(), fixed, &AvoidedNodes::default()).map(drop)
     }
 }
 
@@ -97,12 +97,17 @@ pub(in crate::controller) fn decide(
     image: &Image,
     edit: Edit,
     fixed: &Settings,
-    full_nodes: &[i32],
+    avoided: &AvoidedNodes,
 ) -> (Vec<Change>, Reply) {
-    changes(image, edit, fixed, full_nodes).unwrap_or_else(|rejection| (Vec::new(), rejected(rejection)))
+    changes(image, edit, fixed, avoided).unwrap_or_else(|rejection| (Vec::new(), rejected(rejection)))
 }
 
-fn changes(image: &Image, edit: Edit, fixed: &Settings, full_nodes: &[i32]) -> Result<(Vec<Change>, Reply), Rejection> {
+fn changes(
+    image: &Image,
+    edit: Edit,
+    fixed: &Settings,
+    avoided: &AvoidedNodes,
+) -> Result<(Vec<Change>, Reply), Rejection> {
     check_level(image)?;
     let Some(action) = edit.action else {
         return Err(Rejection::new(
@@ -122,7 +127,7 @@ fn changes(image: &Image, edit: Edit, fixed: &Settings, full_nodes: &[i32]) -> R
         (Action::Promote(request), Some(mirror)) => promotion::begin(image, mirror, &request)?,
         (Action::Access(request), Some(mirror)) => access::changes(image, mirror, request)?,
         (Action::Members(members), Some(_)) => user_groups::changes(image, members.changes)?,
-        (Action::Topics(request), Some(mirror)) => return topics::copy(image, mirror, &request, fixed, full_nodes),
+        (Action::Topics(request), Some(mirror)) => return topics::copy(image, mirror, &request, fixed, avoided),
     };
     Ok((changes, Reply::Accepted))
 }

@@ -11,7 +11,7 @@ use super::{Mirror, MirroredTopic};
 use crate::config::Settings;
 use crate::controller::change::{Change, Kind};
 use crate::controller::image::{Image, ResourceType, uuid_of};
-use crate::controller::placement::Placement;
+use crate::controller::placement::{AvoidedNodes, Placement};
 use crate::controller::topics::{check_name, duplicates};
 use crate::controller::{Reply, configs, create_partitions, creation, error_fields};
 use crate::rejection::Rejection;
@@ -109,7 +109,7 @@ pub(super) fn copy(
     mirror: &Mirror,
     source: &SourceTopics,
     fixed: &Settings,
-    full_nodes: &[i32],
+    avoided: &AvoidedNodes,
 ) -> Result<(Vec<Change>, Reply), Rejection> {
     image.check_not_restoring()?;
     let names = source.topics.iter().map(|topic| topic.name.as_str());
@@ -118,7 +118,7 @@ pub(super) fn copy(
         return Err(Rejection::new(ErrorCode::InvalidRequest, message));
     }
 
-    let placement = Placement::of(image).avoiding(full_nodes).for_any_number_of_partitions();
+    let placement = Placement::of(image).avoiding(avoided).for_any_number_of_partitions();
     let mut draft = TopicsDraft { image, mirror, fixed, placement, changes: Vec::new() };
     let mut results = Vec::new();
     for topic in &source.topics {

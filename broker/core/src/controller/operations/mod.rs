@@ -104,6 +104,9 @@ pub struct Observation {
     /// The nodes that it does not hear from.
     #[prost(int32, repeated, tag = "2")]
     pub silent: Vec<i32>,
+    /// Those, and the nodes that have announced their stop.
+    #[prost(int32, repeated, tag = "3")]
+    pub absent: Vec<i32>,
 }
 
 impl Operation {
@@ -147,7 +150,7 @@ impl Operation {
             Self::Continue(seen) => {
                 // Each step starts from the image as it is, so a removal waits for a round without other changes.
                 let voters = voters::changes(image);
-                let mut rest = moves::next(image);
+                let mut rest = moves::next(image, &seen.absent);
                 if voters.is_empty() && rest.is_empty() {
                     rest = nodes::continue_removals(image, seen);
                 }

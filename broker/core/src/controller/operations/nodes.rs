@@ -359,7 +359,9 @@ pub(super) fn continue_removals(image: &Image, seen: &Observation) -> Vec<Change
 
     // Replicas that the plan did not know: a topic was created meanwhile, or a move was cancelled.
     if image.operations.moves.is_empty() {
-        let moves = plan_evacuation(image, &Usage::unknown(image));
+        let mut usage = Usage::unknown(image);
+        usage.leave_out(&seen.absent);
+        let moves = plan_evacuation(image, &usage);
         changes.extend(moves::replace_waiting(image, &moves));
     }
     changes

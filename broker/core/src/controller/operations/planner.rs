@@ -37,6 +37,11 @@ impl Usage {
     pub fn unknown(image: &Image) -> Self {
         Self { replica_bytes: BTreeMap::new(), free_bytes: image.brokers.keys().map(|node_id| (*node_id, 1)).collect() }
     }
+
+    /// Lets these nodes count as silent, so that a plan gives them nothing.
+    pub fn leave_out(&mut self, nodes: &[i32]) {
+        self.free_bytes.retain(|node_id, _| !nodes.contains(node_id));
+    }
 }
 
 /// Returns the moves that balance the cluster.

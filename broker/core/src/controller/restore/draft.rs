@@ -28,7 +28,7 @@ use crate::controller::change::{Change, ConfigChange, Kind};
 use crate::controller::findings::KeptFindings;
 use crate::controller::image::{Image, ResourceType, Topic, uuid_of};
 use crate::controller::mirrors::{MirrorChange, StoredMirrorChange};
-use crate::controller::placement::Placement;
+use crate::controller::placement::{AvoidedNodes, Placement};
 use crate::controller::security::{acls, quotas, user_groups};
 use crate::controller::subscriptions::{self, Subscription};
 use crate::controller::topics::{check_name, is_internal};
@@ -45,13 +45,13 @@ pub(super) struct RestoreDraft<'a> {
     /// What this cluster does not accept, each with the reason.
     pub(super) skipped: Vec<String>,
     fixed: &'a Settings,
-    full_nodes: &'a [i32],
+    avoided: &'a AvoidedNodes,
     now: Timestamp,
 }
 
 impl<'a> RestoreDraft<'a> {
-    pub(super) fn new(image: &Image, fixed: &'a Settings, full_nodes: &'a [i32], now: Timestamp) -> Self {
-        Self { image: image.clone(), changes: Vec::new(), skipped: Vec::new(), fixed, full_nodes, now }
+    pub(super) fn new(image: &Image, fixed: &'a Settings, avoided: &'a AvoidedNodes, now: Timestamp) -> Self {
+        Self { image: image.clone(), changes: Vec::new(), skipped: Vec::new(), fixed, avoided, now }
     }
 
     /// Makes a step, unless it was made before.
@@ -264,7 +264,7 @@ impl<'a> RestoreDraft<'a> {
             configs: configs.collect(),
             ..CreatableTopic::default()
         };
-        let placement = Placement::of(&self.image).avoiding(self.full_nodes).for_any_number_of_partitions();
+        let placement = Placement::of(&self.image).avoiding(self.avoided).for_any_number_of_partitions();
         let changes = creation::create_restored(&self.image, &request, (id, target), self.fixed, placement).map_err(
             |Rejection { code, message: why }| Rejection::new(code, format!("topic {}: {why}", request.name)),
         )?;

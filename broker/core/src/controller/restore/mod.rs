@@ -19,7 +19,7 @@ use self::draft::RestoreDraft;
 pub use self::steps::Step;
 use super::change::Change;
 use super::image::{Image, uuid_of};
-use super::{Reply, rejected};
+use super::{AvoidedNodes, Reply, rejected};
 use crate::config::Settings;
 use crate::rejection::Rejection;
 
@@ -75,7 +75,8 @@ impl Image {
         steps: impl IntoIterator<Item = &'a Step>,
         fixed: &Settings,
     ) -> Result<(Self, Vec<String>), Rejection> {
-        let mut draft = RestoreDraft::new(self, fixed, &[], Timestamp(0));
+        let avoided = AvoidedNodes::default();
+        let mut draft = RestoreDraft::new(self, fixed, &avoided, Timestamp(0));
         for step in steps {
             draft.make(step.clone())?;
             draft.changes.clear();
@@ -101,10 +102,10 @@ pub(super) fn decide(
     image: &Image,
     step: Step,
     fixed: &Settings,
-    full_nodes: &[i32],
+    avoided: &AvoidedNodes,
     now: Timestamp,
 ) -> (Vec<Change>, Reply) {
-    let mut draft = RestoreDraft::new(image, fixed, full_nodes, now);
+    let mut draft = RestoreDraft::new(image, fixed, avoided, now);
     match draft.make(step) {
         Ok(()) => (draft.changes, Reply::Accepted),
         Err(rejection) => (Vec::new(), rejected(rejection)),
