@@ -28,7 +28,7 @@ SIMULATOR = "tests/cargo optimized && target/long/highwater-sim"
 BUILD_CLIENTS = "tests/cargo build"
 # Builds leave the processors to the tests that run beside them.
 OTHER_CHECKOUT = "nice tests/other-checkout"
-OLD_RELEASES = ["7cc6982", "a6ab0a3", "04ab41e", "44660c6", "d35f0b7", "d7336341", "5c6356fd"]
+OLD_RELEASES = ["7cc6982", "a6ab0a3", "04ab41e", "44660c6", "d35f0b7", "d7336341", "5c6356fd", "b154004a"]
 PIPELINES = ["shop", "logs", "databases", "legacy", "batch-and-live", "functions", "windows"]
 ARCHIVE_CHECKS = "catalog changes current kafka kills minio nessie other-engines partitions schemas small-commits spark sql sql-shell".split()
 FUZZ_TARGETS = "requests responses batches inflate tokens journal segment machines text properties jaas http schemas payloads".split()

@@ -98,6 +98,30 @@ fn a_cluster_without_windows_is_upgraded_while_a_node_lags() {
     check_clients(workload);
 }
 
+/// Nodes of 0.3.0 and new ones lead and follow each other, catch up with each other, and share new topics.
+#[test]
+fn a_cluster_of_release_0_3_0_is_upgraded() {
+    let Some(previous) = released::program("b154004a") else { return };
+    let mut cluster = Cluster::start_program(SETUP, &previous);
+    let workload = Workload::start(&cluster.bootstrap());
+    workload.recorder().writes(LOAD, WITHIN);
+
+    for node in 0..NODES {
+        cluster.set_program(node, &binary());
+        for lagging in [node, (node + 1) % NODES] {
+            cluster.stop(lagging);
+            workload.recorder().writes(LOAD, WITHIN);
+            cluster.start_missing();
+            cluster.wait_until_healthy(WITHIN);
+        }
+        cluster.operate(&["topic", "create", &format!("after-{node}"), "-p", "3", "--if-not-exists"]);
+        commit_a_transaction(&cluster).expect("commits");
+    }
+    finish_upgrade(&cluster);
+    workload.recorder().writes(LOAD, WITHIN);
+    check_clients(workload);
+}
+
 #[test]
 fn a_cluster_that_overwrites_its_backups_is_upgraded() {
     let Some(previous) = released::program("d7336341") else { return };
