@@ -26,7 +26,10 @@ USER, PASSWORD = "app", "a long password, with a comma"
 DEADLINE_S = 60
 AT_A_TIME = 4
 RECORDS = [record(key=b"%d" % number, value=b"%d" % number) for number in range(20)]
-MEMBERS = ["java-4.4 consumer", "java-3.9", "confluent-kafka", "kafka-python", "aiokafka", "franz-go", "sarama", "kafkajs", "platformatic"]
+MEMBERS = [
+    "java-4.4 consumer", "java-3.9", "confluent-kafka", "kafka-python", "aiokafka", "franz-go", "sarama", "kafka-go", "kafkajs",
+    "platformatic",
+]  # fmt: skip
 
 
 def ways(tls):

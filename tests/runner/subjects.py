@@ -77,6 +77,7 @@ SUBJECTS = [
         ["tests/with-broker tests/quickstart", "tests/interop/run --nodes 3"],
         ["tests/with-broker tests/interop/run", "tests/interop/run --nodes 3"],
     ),
+    same("compacted", f"{PYTHON} tests/interop/compacted.py {BROKER}"),
     same("console", "tests/console/run", install="INSTALL_ONLY=1 tests/console/run"),
     same("commands", "tests/binaries cli broker order_service"),
     same("limits", "tests/binaries limits"),

@@ -1,4 +1,5 @@
 // Two Kafka clients in Go behind the command loop of the interop tests, or as a member of a group: franz-go and sarama.
+// kafka-go runs only as a member.
 //
 // One JSON request per line in, one JSON answer per line out; driver.py documents the operations.
 package main

@@ -39,6 +39,8 @@ func runMember(arguments []string) {
 		err = m.franz(leaving)
 	case "sarama":
 		err = m.sarama(leaving)
+	case "kafka-go":
+		err = m.kafkaGo(leaving)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

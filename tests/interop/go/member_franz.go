@@ -16,6 +16,7 @@ func (m member) franz(leaving <-chan struct{}) error {
 		kgo.ConsumeTopics(m.topic),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.DisableAutoCommit(),
+		kgo.FetchMaxWait(heartbeat),
 		kgo.BlockRebalanceOnPoll(),
 		kgo.SessionTimeout(session),
 		kgo.HeartbeatInterval(heartbeat),

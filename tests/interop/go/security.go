@@ -9,6 +9,9 @@ import (
 	"os"
 
 	"github.com/IBM/sarama"
+	"github.com/segmentio/kafka-go"
+	kafkagoplain "github.com/segmentio/kafka-go/sasl/plain"
+	kafkagoscram "github.com/segmentio/kafka-go/sasl/scram"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
@@ -73,6 +76,31 @@ func franzSecurity() []kgo.Opt {
 		}[s.Mechanism]))
 	}
 	return options
+}
+
+func kafkaGoDialer(clientID string) *kafka.Dialer {
+	dialer := &kafka.Dialer{ClientID: clientID, Timeout: dialTimeout}
+	s := loadSecurity()
+	if s == nil {
+		return dialer
+	}
+	if s.CA != "" {
+		dialer.TLS = s.tls()
+	}
+
+	var err error
+	switch s.Mechanism {
+	case "PLAIN":
+		dialer.SASLMechanism = kafkagoplain.Mechanism{Username: s.User, Password: s.Password}
+	case "SCRAM-SHA-256":
+		dialer.SASLMechanism, err = kafkagoscram.Mechanism(kafkagoscram.SHA256, s.User, s.Password)
+	case "SCRAM-SHA-512":
+		dialer.SASLMechanism, err = kafkagoscram.Mechanism(kafkagoscram.SHA512, s.User, s.Password)
+	}
+	if err != nil {
+		panic(err)
+	}
+	return dialer
 }
 
 func saramaSecurity(config *sarama.Config) {

@@ -59,8 +59,8 @@ def ours(variant="classic"):
 
 
 # To add a client, write a program that prints what python/member.py prints, and add a line here.
-# "consumer" is the protocol of KIP-848. "classic" uses the client's default assignor: range for ours, librdkafka, Java, sarama and
-# the Python clients, cooperative-sticky for franz-go, round-robin for the JavaScript clients.
+# "consumer" is the protocol of KIP-848. "classic" uses the client's default assignor: range for ours, librdkafka, Java, sarama,
+# kafka-go and the Python clients, cooperative-sticky for franz-go, round-robin for the JavaScript clients.
 CLIENTS = {
     "highwater": ours(),
     "highwater cooperative": ours("cooperative"),
@@ -81,7 +81,8 @@ CLIENTS = {
     "franz-go consumer": go("franz-go", "consumer", static=False),
     "sarama": go("sarama", growth="late"),
     "sarama cooperative": go("sarama", "cooperative", growth="late"),
-    # KafkaJS has no static members.
+    # kafka-go and KafkaJS have no static members.
+    "kafka-go": go("kafka-go", static=False),
     "kafkajs": node("kafkajs", static=False),
     # Three bugs of this client: the leader of a classic group may assign partitions from old metadata; with the consumer protocol it
     # ends with a TypeError when it gets a partition that its metadata lacks; and its static members leave permanently (epoch -1).
@@ -99,5 +100,5 @@ MIGRATIONS = {
 # Every client in one of its variants, and one migration.
 ONCE = [
     "confluent-kafka migration", "highwater consumer", "java-4.4 consumer", "java-3.9", "confluent-kafka cooperative", "kafka-python",
-    "aiokafka", "franz-go", "sarama", "kafkajs", "platformatic",
+    "aiokafka", "franz-go", "sarama", "kafka-go", "kafkajs", "platformatic",
 ]  # fmt: skip
