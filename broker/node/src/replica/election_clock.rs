@@ -24,6 +24,10 @@ pub(super) struct Waits {
 impl<M: Machine> Replica<M> {
     /// Tells the node how long this replica has been waiting for its disk. Call it at each tick.
     pub(super) fn measure_flush_wait(&self, inner: &mut Inner<M>, now: Monotonic) {
+        if planted!(SlowFollowerIsSilent) {
+            return;
+        }
+
         // A truncation and a new term may need one flush after the other, and no response leaves in between.
         let is_mute = inner.stalled.is_some() || inner.unpersisted.has_new_vote();
         let waits = &mut inner.waits;
