@@ -46,7 +46,9 @@ impl Load {
 
         if let Some(due_us) = self.next_batch_us.filter(|due_us| *due_us <= world.now_us()) {
             self.next_batch_us = Some(due_us + draw.batch_interval_us());
-            let partition = self.chance.below(draw.partitions as u64) as i32;
+            // Half of the batches go to the first partition, so that they meet others that are still being replicated.
+            let is_hot = self.chance.below(2) == 0;
+            let partition = if is_hot { 0 } else { self.chance.below(draw.partitions as u64) as i32 };
             match produce(world, (cluster.topic, partition), draw.acks, draw.records_per_batch(), draw.record_bytes) {
                 Some(pending) => self.pending.push(pending),
                 None => errors.push("no leader".to_owned()),
