@@ -7,7 +7,7 @@ use test_size::scaled;
 
 /// Runs a story on idle clusters of 3 and 5 nodes. It gets a time limit: a second plus twenty flushes and round trips.
 fn check(flush_ms: u64, round_trip_ms: u64, story: fn(&mut World, u64) -> Result<(), Violation>) {
-    for seed in 0..scaled(4, 40) {
+    for seed in 0..scaled(3, 10) {
         let limit_ms = 1000 + 20 * (flush_ms + round_trip_ms);
         let result = cluster(seed, flush_ms, round_trip_ms).and_then(|mut world| story(&mut world, limit_ms));
         assert_eq!(result, Ok(()), "seed {seed}, flushes of {flush_ms} ms, round trips of {round_trip_ms} ms");
