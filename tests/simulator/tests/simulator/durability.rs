@@ -85,10 +85,14 @@ fn what_wants_three_copies_is_not_acknowledged_with_two() {
         world.live(3000)?;
         let place = world.last_place();
         let leader = world.led(place)?;
-        world.cut_off(&[(leader + 1) % 3]);
         // Clients handle the responses that are already on their way.
+        world.be_quiet(true);
         world.live(2500)?;
         let before = world.acknowledged(place);
+
+        // The next records are appended, because the replica still counts as in sync.
+        world.cut_off(&[(leader + 1) % 3]);
+        world.be_quiet(false);
         world.live(8000)?;
         if world.acknowledged(place) > before {
             return Err(Violation("a record was acknowledged while a required replica was away".to_owned()));
