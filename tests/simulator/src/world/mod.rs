@@ -136,6 +136,13 @@ enum ProcessEvent {
         lane: Lane,
         frame: Bytes,
         said: Option<RaftPromise>,
+        /// The bytes that have not come as earlier packets.
+        last_bytes: usize,
+    },
+    /// A part of a frame on a narrow link.
+    Packet {
+        from: i32,
+        lane: Lane,
     },
     /// The response to a request; `None` if the other node could not be reached.
     Response {
@@ -520,14 +527,13 @@ impl World {
             ProcessEvent::Deliver(entries) => {
                 self.with(host, |_, _, effects| entries.deliver(effects));
             }
-            ProcessEvent::Frame { from, lane, frame, said } => {
+            ProcessEvent::Packet { from, lane } => self.count_arrival(host, from, lane, wires::PACKET_BYTES),
+            ProcessEvent::Frame { from, lane, frame, said, last_bytes } => {
                 // A node accepts no connection of a node that it does not list.
-                if let Some(node) = self.hosts[host].node() {
-                    let Some(queue) = node.peer_queue(from) else { return Ok(()) };
-                    if let Some(arrivals) = lane.number().and_then(|number| queue.arrivals(number)) {
-                        arrivals.handle(frame.len(), || ());
-                    }
+                if self.hosts[host].node().is_some_and(|node| node.peer_queue(from).is_none()) {
+                    return Ok(());
                 }
+                self.count_arrival(host, from, lane, last_bytes);
                 said.iter().for_each(|said| self.watch.arrives(said));
                 let taken = self.with(host, |node, clock, effects| node.receive(from, frame, clock, effects));
                 if let Some(Err(error)) = taken {

@@ -18,6 +18,8 @@ use crate::watch::RaftPromise;
 
 /// Delay of a request or response, in µs.
 const CALL_US: u64 = 500;
+/// On a narrow link, a frame arrives in parts of this size.
+pub(super) const PACKET_BYTES: usize = 1400;
 
 impl World {
     /// Sends everything that a node has queued.
@@ -91,8 +93,23 @@ impl World {
             }
             self.trace(frame.len() as u64);
             for after in self.network.frame_arrivals((from, peer), lane, frame.len(), self.now_us, &mut self.chance) {
-                self.inside(after, to, ProcessEvent::Frame { from, lane, frame: frame.clone(), said });
+                let mut last_bytes = frame.len();
+                if let Some(LinkTrouble::Rate(rate)) = self.network.trouble(from, peer) {
+                    while last_bytes > PACKET_BYTES {
+                        last_bytes -= PACKET_BYTES;
+                        self.inside(after - last_bytes as u64 * SECOND / rate, to, ProcessEvent::Packet { from, lane });
+                    }
+                }
+                self.inside(after, to, ProcessEvent::Frame { from, lane, frame: frame.clone(), said, last_bytes });
             }
+        }
+    }
+
+    pub(super) fn count_arrival(&self, host: usize, from: i32, lane: Lane, bytes: usize) {
+        if let Some(queue) = self.hosts[host].node().and_then(|node| node.peer_queue(from))
+            && let Some(arrivals) = lane.number().and_then(|number| queue.arrivals(number))
+        {
+            arrivals.handle(bytes, || ());
         }
     }
 

@@ -205,7 +205,9 @@ fn all_replicas_get_their_entries_beside_any_dead_connection() {
             (0..3).for_each(|host| world.trouble_from(host, LinkTrouble::DeadLane(lane)));
             let name = format!("beside-{}", lane.number().unwrap());
             world.create_topic(&name);
-            load(&mut world, &places, 1)?;
+            load(&mut world, &places, 10)?;
+            // The first request is lost if the controller has stepped down.
+            world.create_topic(&name);
             let has_all = |world: &World| {
                 let has_topic = (0..3).all(|host| world.node(host).image().topic(&name).is_some());
                 has_topic && places.iter().all(|place| world.agree(*place, 0, 1) && world.agree(*place, 0, 2))
