@@ -9,7 +9,8 @@ use highwater_storage::disk_queue::DiskEstimate;
 
 use crate::limits::SEGMENT_SYNC_BYTES;
 
-/// The disk is the limit while the flushes that show it have taken this share of the recent time.
+/// The disk is the limit once the flushes that show it take this share of the time, and until they take half of that. Each return
+/// to the journal leaves bytes that the next syncs have to write again.
 const FULL_SHARE: f32 = 0.5;
 /// A sync waits so many delays longer than the journal, while the file system stores the new length.
 const SYNC_DELAYS: u32 = 2;
@@ -45,11 +46,12 @@ pub(crate) struct FlushRule {
     least_bytes: usize,
     /// The share of the recent time of flushes that has shown a full disk.
     full_share: f32,
+    is_disk_the_limit: bool,
 }
 
 impl FlushRule {
     pub(crate) fn new(least_bytes: usize) -> Self {
-        Self { least_bytes, full_share: 0.0 }
+        Self { least_bytes, full_share: 0.0, is_disk_the_limit: false }
     }
 
     /// Returns whether the next flush should wait to grow.
@@ -71,7 +73,9 @@ impl FlushRule {
         // A single flush must not decide, however long it is. It may only have met a piece of background work.
         let weight = took.min(disk.flush_time()).div_duration_f32(disk.rate_time());
         self.full_share += weight * (f32::from(shows_full_disk) - self.full_share);
-        would_pay && wants_more && self.is_disk_the_limit()
+        let needed_share = if self.is_disk_the_limit { FULL_SHARE / 2.0 } else { FULL_SHARE };
+        self.is_disk_the_limit = self.full_share > needed_share;
+        is_large && wants_more && self.is_disk_the_limit
     }
 
     /// Returns from how many new bytes on a log is synced, given those of each log of the flush.
@@ -97,7 +101,7 @@ impl FlushRule {
     }
 
     pub(crate) fn is_disk_the_limit(&self) -> bool {
-        self.full_share > FULL_SHARE
+        self.is_disk_the_limit
     }
 }
 
@@ -142,7 +146,7 @@ mod tests {
     fn a_load_that_the_disk_can_bear_returns_to_the_journal() {
         assert_eq!(after(&[(1, awaited(2000, 50_000))], &[64]), (vec![], false));
         assert_eq!(after(&[(99, awaited(2000, 20_000)), (1, steady(1500, 22_000))], &[64]), (vec![64], false));
-        assert_eq!(after(&[(99, awaited(2000, 20_000)), (7, steady(1500, 22_000))], &[64]), (vec![], false));
+        assert_eq!(after(&[(99, awaited(2000, 20_000)), (13, steady(1500, 22_000))], &[64]), (vec![], false));
         assert_eq!(after(&[(99, awaited(128, 2900))], &[64]), (vec![], false));
     }
 
