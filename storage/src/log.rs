@@ -22,6 +22,7 @@ use crate::entry::{Frame, FrameKind, LogEntry, is_batch, parse, parse_trusted};
 use crate::error::{Context, StorageError};
 use crate::index::row::InternalFrame;
 use crate::journal::record::{Change, Checkpoint, LogId, Run};
+use crate::limits::BLOCK;
 use crate::open_files::OpenFiles;
 use crate::reader::LogReader;
 use crate::scheduler::Blocking;
@@ -209,6 +210,18 @@ impl Log {
     /// The newest snapshot at or below an index.
     pub fn load_snapshot(&self, at_most: Index) -> Result<Option<Snapshot>, StorageError> {
         snapshots::load(self.shared.files.disk(), &self.shared.dir, at_most)
+    }
+
+    /// Has the device read the end of the log if that is not in memory. The next append would wait for it.
+    pub fn prefetch_end(&self) {
+        let Some(segment) = self.active() else { return };
+        // The append reports an error.
+        let Ok(file) = segment.file() else { return };
+        let end = segment.content.read().end;
+        let last_page = end - end % BLOCK as u64;
+        if last_page < end && !segment.is_resident(file.as_ref(), last_page, 1) {
+            file.prefetch(last_page..end);
+        }
     }
 
     fn active(&self) -> Option<Arc<Segment>> {

@@ -109,7 +109,7 @@ pub trait DiskFile: Send + Sync {
     fn read_cold(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
         self.read_at(buffer, position)
     }
-    /// Brings a range into the page cache, and waits for that. Errors are left to the read that follows.
+    /// Has the device read a range into the page cache, without waiting. Errors are left to the read that follows.
     fn prefetch(&self, _range: Range<u64>) {}
     /// Fills the buffer if all bytes are in memory. Returns `false` if it would have to wait for the device, or if the
     /// file is too short.

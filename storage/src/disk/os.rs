@@ -175,16 +175,6 @@ impl OsFile {
         });
     }
 
-    /// Has the device read all of a range at the same time, and nothing beyond it.
-    fn request(&self, range: Range<u64>) {
-        for start in range.clone().step_by(COLD_REQUEST_BYTES) {
-            let length = (range.end - start).min(COLD_REQUEST_BYTES as u64);
-            // This is only advice: without it, the next read fetches the bytes.
-            let _ = fadvise(&self.file, start, NonZeroU64::new(length), Advice::WillNeed);
-        }
-        self.stop_read_ahead();
-    }
-
     /// Reads only bytes that are in memory. `None` if the file system does not support that.
     fn read_nowait(&self, buffer: &mut [u8], position: u64) -> Option<usize> {
         self.stop_read_ahead();
@@ -234,13 +224,17 @@ impl DiskFile for OsFile {
 
     fn read_cold(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
         let wanted = buffer.len().max(LEAST_COLD_READ_BYTES);
-        self.request(position..position + wanted as u64);
+        self.prefetch(position..position + wanted as u64);
         self.read_at(buffer, position)
     }
 
     fn prefetch(&self, range: Range<u64>) {
-        self.request(range.clone());
-        drop(self.read_at(&mut [0], range.end.saturating_sub(1)));
+        for start in range.clone().step_by(COLD_REQUEST_BYTES) {
+            let length = (range.end - start).min(COLD_REQUEST_BYTES as u64);
+            // This is only advice: without it, the next read fetches the bytes.
+            let _ = fadvise(&self.file, start, NonZeroU64::new(length), Advice::WillNeed);
+        }
+        self.stop_read_ahead();
     }
 
     fn read_resident(&self, buffer: &mut [u8], position: u64) -> bool {

@@ -238,6 +238,8 @@ impl DiskQueue {
         let length = self.piece_bytes().min(range.end - range.start);
         let _turn = self.turn(DiskWork::of_reads(), length);
         file.prefetch(range.start..range.start + length);
+        // The turn lasts until the bytes have arrived.
+        drop(file.read_at(&mut [0], range.start + length - 1));
     }
 
     /// Writes a range of a new file to the device. After an error the file must be given up, because its sync would succeed.

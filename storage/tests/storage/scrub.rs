@@ -143,6 +143,21 @@ fn evicted_bytes_are_checked_before_they_are_sent_again() {
     assert!(!second.is_trusted_and_resident());
 }
 
+/// After a kill, each new leader read the last page of its log for its first entry, and all later elections waited for that.
+#[test]
+fn a_prefetched_end_is_in_memory_but_not_trusted() {
+    let (disk, _store, mut log) = crate::common::fresh("idle");
+    crate::common::append_internal(&mut log, highwater_storage::entry::FrameKind::Noop, 1);
+    crate::common::append_batch(&mut log, 1, 1, 100, 0);
+    let batch = batch_at(&log, 0);
+    disk.evict(Path::new("/data/logs/idle/00000000000000000000.log"));
+    assert!(!batch.file().is_resident(0, 1));
+
+    log.prefetch_end();
+    assert!(batch.file().is_resident(0, 1));
+    assert!(!batch.is_trusted_and_resident());
+}
+
 #[test]
 fn bytes_cached_by_another_program_are_trusted_for_at_most_two_rounds() {
     let (disk, store, logs) = rotten();

@@ -150,8 +150,13 @@ impl<M: Machine> Replica<M> {
         let is_append = message.get_msg_type() == MessageType::MsgAppend && message.term >= inner.raw.raft.term;
         let last_sent = message.index.saturating_add(message.get_entries().len() as u64);
         let rival = Rival::of(&message);
+        let term = inner.raw.raft.term;
         if let Err(error) = inner.raw.step(message) {
             tracing::debug!(replica = %self.key(), %error, "Raft rejected a message from a peer");
+        }
+        // The first entry of the term follows soon. If it waited for a read, so would the elections of all other partitions.
+        if inner.raw.raft.term > term {
+            inner.raw.store().log.prefetch_end();
         }
         if let Some(rival) = &rival {
             self.meet_rival(inner, rival);

@@ -545,6 +545,11 @@ impl DiskFile for SimFile {
         })
     }
 
+    /// Only whole files are in the simulated cache.
+    fn prefetch(&self, range: Range<u64>) {
+        self.with(|content| content.is_evicted &= range.start > 0);
+    }
+
     fn read_resident(&self, buffer: &mut [u8], position: u64) -> bool {
         self.is_resident(position, 0) && self.read_at(buffer, position).is_ok_and(|read| read == buffer.len())
     }
