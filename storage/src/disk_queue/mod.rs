@@ -49,6 +49,7 @@ struct State {
     least_window_bytes: u64,
     running_pieces: u64,
     running_bytes: u64,
+    done_bytes: u64,
     /// The bytes of the pieces that the running flush has found at the device, and of those begun since.
     begun_during_flush: Option<u64>,
     last_flush_ended: Duration,
@@ -85,6 +86,7 @@ impl DiskQueue {
             least_window_bytes,
             running_pieces: 0,
             running_bytes: 0,
+            done_bytes: 0,
             begun_during_flush: None,
             last_flush_ended: Duration::ZERO,
             is_write_back_lagging: false,
@@ -140,6 +142,11 @@ impl DiskQueue {
     /// How a kind of work has used the disk so far.
     pub fn use_by(&self, work: DiskWork) -> DiskUse {
         self.state.lock().uses[work as usize]
+    }
+
+    /// The bytes of all background work so far. A disk whose clock stands still has done none.
+    pub fn done_bytes(&self) -> u64 {
+        self.state.lock().done_bytes
     }
 
     /// Whether any piece is at the device.
@@ -337,6 +344,9 @@ impl Drop for Turn<'_> {
         let mut state = self.queue.state.lock();
         state.running_pieces -= 1;
         state.running_bytes -= self.bytes;
+        if !took.is_zero() {
+            state.done_bytes += self.bytes;
+        }
         state.uses[self.work as usize].busy += took;
         state.record_work(self.bytes, took, self.began + took);
         state.wake_next();

@@ -20,6 +20,8 @@ use crate::peer::reports::{NodeReport, Pace};
 pub(crate) struct SelfCheck {
     flush_ages: FlushAges,
     flushes: PaceMeter,
+    background: PaceMeter,
+    background_bytes: u64,
     deliveries: PaceMeter,
     slow_disk_until: Monotonic,
     slow_links_until: Monotonic,
@@ -96,8 +98,13 @@ impl Node {
         let flush_ms = self.store.journal_queue().estimate().flush_time().as_millis() as u64;
         report.flushes = Pace { wait_ms: flushes.wait_ms.max(flush_ms), ..flushes };
 
-        // A running flush may be nearly done. And no disk is busy with as little as the least window.
-        let at_best = Pace { bytes: flushes.bytes.max(unflushed_bytes), ..flushes };
+        let background_bytes = self.store.journal_queue().done_bytes();
+        let background = check.background.tick(background_bytes - check.background_bytes, 0);
+        check.background_bytes = background_bytes;
+
+        // A running flush may be nearly done, and background work may be what keeps the disk busy.
+        let at_best = Pace { bytes: flushes.bytes.max(unflushed_bytes).max(background.bytes), ..flushes };
+        // No disk is busy with as little as the least window.
         if self.is_slow(at_best, |other| other.flushes, LEAST_PEER_WINDOW_BYTES, nodes) {
             check.slow_disk_until = now.after_ms(SLOW_DISK_NAMED_MS);
         }
