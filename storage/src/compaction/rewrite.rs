@@ -285,9 +285,7 @@ impl SegmentRewrite {
 
     fn write(&mut self) -> std::io::Result<()> {
         let start = self.length() - self.bytes as u64;
-        let frames: Vec<&[u8]> = self.frames.iter().map(|frame| &frame[..]).collect();
-        self.file.write_at(&frames, start)?;
-        self.segment.files().queue.write_back(DiskWork::Compaction, self.file.as_ref(), start..self.length())?;
+        self.segment.files().queue.write(DiskWork::Compaction, self.file.as_ref(), &self.frames.concat(), start)?;
         self.frames.clear();
         self.bytes = 0;
         Ok(())

@@ -20,7 +20,7 @@ pub use self::estimate::DiskEstimate;
 use self::estimate::DiskMeter;
 pub use self::work::DiskWork;
 use crate::disk::{DiskFile, WriteBack};
-use crate::limits::{LARGEST_WINDOW_BYTES, LEAST_COLD_READ_BYTES, OPERATION_BYTES};
+use crate::limits::{LARGEST_WINDOW_BYTES, LEAST_COLD_READ_BYTES, LEAST_WINDOW_BYTES, OPERATION_BYTES};
 use crate::scheduler::{Blocking, PlainThreads, Scheduler};
 
 const KINDS: usize = DiskWork::ALL.len();
@@ -249,8 +249,15 @@ impl DiskQueue {
         drop(file.read_at(&mut [0], range.start + length - 1));
     }
 
-    /// Writes a range of a new file to the device. After an error the file must be given up, because its sync would succeed.
-    pub(crate) fn write_back(&self, work: DiskWork, file: &dyn DiskFile, mut range: Range<u64>) -> io::Result<()> {
+    /// Writes bytes of a new file to the device. After an error the file must be given up, because its sync would succeed.
+    pub(crate) fn write(&self, work: DiskWork, file: &dyn DiskFile, bytes: &[u8], position: u64) -> io::Result<()> {
+        // The kernel may keep all bytes of a write in one large page, and cannot write back a part of that.
+        let mut range = position..position;
+        for chunk in bytes.chunks((LEAST_WINDOW_BYTES / PIECES) as usize) {
+            file.write_at(&[chunk], range.end)?;
+            range.end += chunk.len() as u64;
+        }
+
         while !range.is_empty() {
             let end = range.end.min(range.start + self.piece_bytes());
             let _turn = self.turn(work, end - range.start);

@@ -479,9 +479,7 @@ pub fn create_zeroed(
             return Ok(None);
         }
         let piece = usize::try_from(length - position).unwrap_or(ZERO_CHUNK).min(ZERO_CHUNK);
-        let range = position..position + piece as u64;
-        let written = file.write_at(&[&zeros[..piece]], position);
-        let done = match written.and_then(|()| queue.write_back(DiskWork::JournalFile, file.as_ref(), range)) {
+        let done = match queue.write(DiskWork::JournalFile, file.as_ref(), &zeros[..piece], position) {
             Ok(()) => file.sync_data().map_err(|error| ("sync", error)),
             Err(error) => Err(("write", error)),
         };

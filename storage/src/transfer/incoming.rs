@@ -151,8 +151,7 @@ impl IncomingTransfer {
             let reason = format!("received {} bytes, but {} are missing", bytes.len(), file.bytes - position);
             return Err(StorageError::corrupt(&path, position, reason));
         }
-        part.write_at(&[bytes], position).context("write", &path)?;
-        self.files.queue.write_back(DiskWork::Replication, part.as_ref(), position..end).context("write", &path)?;
+        self.files.queue.write(DiskWork::Replication, part.as_ref(), bytes, position).context("write", &path)?;
         let is_last = end == file.bytes;
         let mut needs_sync = is_last || position / SYNC_BYTES < end / SYNC_BYTES;
         if planted!(ReceivedNotSynced) {

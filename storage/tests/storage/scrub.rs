@@ -14,7 +14,9 @@ use highwater_storage::reader::Isolation::ReadUncommitted;
 use highwater_storage::reader::Slice;
 use highwater_storage::store::Store;
 
-use crate::common::{append_batch, append_internal, assert_same, content, entries, flush_by_sync, open, save_snapshot};
+use crate::common::{
+    append_batch, append_internal, assert_same, content, entries, flush_by_sync, fresh, open, save_snapshot,
+};
 
 /// Creates three logs with three segments each, the last one active.
 fn three_logs() -> (SimDisk, Arc<Store>, Vec<Log>) {
@@ -146,9 +148,9 @@ fn evicted_bytes_are_checked_before_they_are_sent_again() {
 /// After a kill, each new leader read the last page of its log for its first entry, and all later elections waited for that.
 #[test]
 fn a_prefetched_end_is_in_memory_but_not_trusted() {
-    let (disk, _store, mut log) = crate::common::fresh("idle");
-    crate::common::append_internal(&mut log, highwater_storage::entry::FrameKind::Noop, 1);
-    crate::common::append_batch(&mut log, 1, 1, 100, 0);
+    let (disk, _store, mut log) = fresh("idle");
+    append_internal(&mut log, FrameKind::Noop, 1);
+    append_batch(&mut log, 1, 1, 100, 0);
     let batch = batch_at(&log, 0);
     disk.evict(Path::new("/data/logs/idle/00000000000000000000.log"));
     assert!(!batch.file().is_resident(0, 1));
