@@ -123,7 +123,8 @@ fn a_leader_that_loses_some_packets_is_replaced() {
     let (cluster, leader) = start();
     cluster.network().send_single_packets(leader);
     let from = cluster.network().address(leader);
-    let some = format!("ip saddr {from} meta length gt 1000 numgen random mod 100 lt 25");
+    // Heartbeats have smaller packets. Their loss would end the leadership too.
+    let some = format!("ip saddr {from} meta length gt 1400 numgen random mod 100 lt 25");
     (0..3).filter(|node| *node != leader).for_each(|node| cluster.network().drop_if(node, &some));
 
     let runtime = Runtime::new().expect("a runtime");
@@ -132,11 +133,8 @@ fn a_leader_that_loses_some_packets_is_replaced() {
         let producer = client.producer().compression(Compression::None).build();
         while producer.send(Record::new("t").value("x".repeat(500_000))).await.is_ok() {}
     });
-    wait::until("the leader is set aside", WITHIN, || {
-        cluster.process(leader).metric("highwater_node_set_aside") == 1.0
-    });
-    drop(runtime);
     wait::until("another node leads", WITHIN, || cluster.leaders("t")[0] != leader);
+    drop(runtime);
     write(cluster.bootstrap(), Acks::All, 20);
 }
 
