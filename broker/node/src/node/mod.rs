@@ -75,7 +75,7 @@ use crate::cluster::progress::Progress;
 use crate::cluster::progress_file::ProgressFile;
 use crate::context::NodeContext;
 use crate::error::{COPY_CONTROLLER_LOG, Fatal, NodeError, ReplicaError};
-use crate::limits::LEADER_BALANCE_MS;
+use crate::limits::{LEADER_BALANCE_MS, RAFT_TICK_MS};
 use crate::node::controller_client::RegistrationState;
 use crate::node::deaf_nodes::DeafNodes;
 use crate::node::deleted_topics::DeletedTopics;
@@ -472,6 +472,8 @@ impl Node {
     /// Runs everything that is due by now.
     pub fn tick(&self, clock: Clock, outbox: &mut dyn Outbox) {
         self.context.deadlines.expire(clock, outbox);
+        // A replica that is blocked in a write cannot report its wait.
+        self.context.delays.note_flush_wait(u64::from(self.missed_ticks()) * RAFT_TICK_MS, clock.now);
         self.check_peers(clock, outbox);
         self.check_self(clock, outbox);
         self.begin_voting(clock, outbox);

@@ -8,6 +8,7 @@ use highwater_protocol::ids::Monotonic;
 use raft::{INVALID_ID, StateRole};
 
 use crate::base::ids::node_of;
+use crate::cluster::delays::Delay;
 use crate::limits::{ELECTION_TICKS, RAFT_TICK_MS};
 use crate::replica::{Inner, Replica};
 
@@ -41,20 +42,22 @@ impl<M: Machine> Replica<M> {
     }
 
     /// Sets the election clock for the tick that Raft is about to count.
-    pub(super) fn adjust_election_clock(&self, inner: &mut Inner<M>) {
+    pub(super) fn adjust_election_clock(&self, inner: &mut Inner<M>, now: Monotonic) {
         let raft = &mut inner.raw.raft;
 
-        // A leader's heartbeats wait for no flush, and keep their interval on a link of any length.
-        if raft.state == StateRole::Follower && raft.leader_id != INVALID_ID {
+        let has_leader = raft.state == StateRole::Follower && raft.leader_id != INVALID_ID;
+        if has_leader {
             // The last entries of a lost node may arrive after the news of its loss, and start the clock again.
             if !self.context().heartbeats.is_alive(node_of(raft.leader_id)) {
                 raft.election_elapsed = raft.election_elapsed.max(ELECTION_TICKS);
             }
-            return;
+            if raft.election_elapsed >= ELECTION_TICKS {
+                return;
+            }
         }
 
         // A request or a vote leaves only after the flush, so the wait for its response has not begun.
-        if raft.state != StateRole::Leader && !inner.unpersisted.is_empty() {
+        if !has_leader && raft.state != StateRole::Leader && !inner.unpersisted.is_empty() {
             raft.election_elapsed = raft.election_elapsed.saturating_sub(1);
             inner.waits.response_ms = 0;
             return;
@@ -66,8 +69,12 @@ impl<M: Machine> Replica<M> {
             return;
         }
 
+        // A leader's heartbeats keep their interval on a link of any length. But its write may block behind a long flush, and
+        // another leader would be no better while this disk takes as long.
+        let own_delay = || Delay { round_trip_ms: 0, flush_wait_ms: self.context().delays.flush_wait_ms(now) };
+        let patience_ms = if has_leader { own_delay().patience_ms() } else { self.patience_ms(inner) };
         inner.waits.response_ms += RAFT_TICK_MS;
-        if inner.waits.response_ms <= self.patience_ms(inner) {
+        if inner.waits.response_ms <= patience_ms {
             inner.raw.raft.election_elapsed -= 1;
         }
     }
@@ -84,7 +91,7 @@ impl<M: Machine> Replica<M> {
             return if is_fit { context.delays.of(successor).patience_ms() } else { 0 };
         }
 
-        // Until a term has begun, one slow disk must not keep the others from campaigning.
+        // Before anyone has voted, one slow disk must not keep the others from campaigning.
         let awaits_flushes = raft.state == StateRole::Leader || raft.term > raft.raft_log.last_term();
 
         // Any voter may be the one that the majority needs: a quicker one may be offline, or vote for another.

@@ -86,7 +86,7 @@ impl<M: Machine> Replica<M> {
                 replica.tick_pipelines(inner);
                 replica.waiters().tick();
                 inner.waiting_producers.retain(Sender::is_awaited);
-                replica.adjust_election_clock(inner);
+                replica.adjust_election_clock(inner, clock.now);
                 let next = inner.raw.raft.lead_transferee;
                 inner.raw.tick();
                 if planted!(HandoverNeverEnds) && inner.raw.raft.state == StateRole::Leader {

@@ -33,6 +33,8 @@ pub enum Traffic {
     Saves,
     /// Raft messages of a partition.
     Raft(PartitionId),
+    /// Those of them that the node with this id sends.
+    RaftFrom(PartitionId, i32),
     /// Raft messages of the controller to a host.
     Images(usize),
     /// Announcements of leaders to a host.
@@ -90,9 +92,11 @@ impl Traffic {
                 _ => false,
             },
             Event::Of(host, _, ProcessEvent::BucketAnswer(..)) => self == Self::BucketAnswers(*host),
-            Event::Of(host, _, ProcessEvent::Frame { frame, .. }) => match PeerMessage::decode(frame.clone()) {
+            Event::Of(host, _, ProcessEvent::Frame { frame, from, .. }) => match PeerMessage::decode(frame.clone()) {
                 Ok(PeerMessage::Raft { topic_id, .. }) if topic_id.is_nil() => self == Self::Images(*host),
-                Ok(PeerMessage::Raft { topic_id, partition, .. }) => self == Self::Raft((topic_id, partition)),
+                Ok(PeerMessage::Raft { topic_id, partition, .. }) => {
+                    self == Self::Raft((topic_id, partition)) || self == Self::RaftFrom((topic_id, partition), *from)
+                }
                 Ok(PeerMessage::Leaders(_)) => self == Self::Leaders(*host),
                 _ => false,
             },

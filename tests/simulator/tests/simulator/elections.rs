@@ -2,7 +2,7 @@
 
 use highwater_simulator::client::Producer;
 use highwater_simulator::ledger::{PartitionId, Violation};
-use highwater_simulator::world::{DiskSpeed, World};
+use highwater_simulator::world::{DiskSpeed, Traffic, World};
 use test_size::scaled;
 
 /// Runs a story on idle clusters of 3 and 5 nodes. It gets a time limit: a second plus twenty flushes and round trips.
@@ -128,5 +128,25 @@ fn a_leadership_transfer_waits_for_a_slow_successor() {
         world.wait_for_another(leader, place, limit_ms)?;
         assert_eq!(world.term(successor, place), term + 1);
         Ok(())
+    });
+}
+
+/// All replicas flushed a record of 18 MB. The leader's next write blocked behind that, so it sent no heartbeats, and was replaced.
+#[test]
+fn followers_wait_for_a_blocked_leader_while_their_own_flushes_take_as_long() {
+    check(3000, 0, |world, limit_ms| {
+        let place = world.first_place();
+        let leader = world.led(place)?;
+        let term = world.term(leader, place);
+        world.visit(leader, |node, clock, effects| {
+            let request = Producer::new(1, place).request(clock.wall.0);
+            Some(Box::pin(node.data(place.0, place.1)?.submit(request, clock, effects)))
+        });
+        world.live(100)?;
+
+        world.hold(Traffic::RaftFrom(place, world.node(leader).identity().node_id));
+        world.live(3500)?;
+        assert!(world.hosts_of(place).into_iter().all(|host| world.term(host, place) == term), "there is an election");
+        world.wait_for_another(leader, place, limit_ms)
     });
 }
