@@ -44,6 +44,8 @@ pub const OPERATION_BYTES: u64 = 32 << 10;
 pub const RANGES_PER_PIECE: u64 = 16;
 /// A read from the device fetches at least so many bytes, because the next ones are usually wanted too.
 pub const LEAST_COLD_READ_BYTES: usize = 128 << 10;
+/// On a disk with a long delay, it fetches up to this: what a consumer usually asks of one partition.
+pub const WIDEST_COLD_READ_BYTES: u64 = 1 << 20;
 /// Write-back begins above so many pieces of dirty bytes. The kernel may write those at any time, all at once.
 pub const DIRTY_PIECES: u64 = 4;
 /// With so many more, low-priority work is throttled.

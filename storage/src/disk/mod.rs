@@ -105,10 +105,6 @@ pub trait DiskFile: Send + Sync {
     }
     /// Reads up to `buffer.len()` bytes; fewer only at the end of the file.
     fn read_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize>;
-    /// Like [`Self::read_at`], for bytes that are not in memory. The device gets little more to read than was asked for.
-    fn read_cold(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
-        self.read_at(buffer, position)
-    }
     /// Has the device read a range into the page cache, without waiting. Errors are left to the read that follows.
     fn prefetch(&self, _range: Range<u64>) {}
     /// Fills the buffer if all bytes are in memory. Returns `false` if it would have to wait for the device, or if the

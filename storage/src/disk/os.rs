@@ -17,7 +17,6 @@ use rustix::io::{Errno, ReadWriteFlags};
 
 use super::write_back::write_back;
 use super::{DirEntry, Disk, DiskFile, OpenMode, Space, WriteBack, map};
-use crate::limits::LEAST_COLD_READ_BYTES;
 
 /// Distance of the bytes that are probed to see whether a range is in memory.
 const PROBE_STEP: u64 = 64 * 1024;
@@ -220,12 +219,6 @@ impl DiskFile for OsFile {
             }
         }
         Ok(done)
-    }
-
-    fn read_cold(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
-        let wanted = buffer.len().max(LEAST_COLD_READ_BYTES);
-        self.prefetch(position..position + wanted as u64);
-        self.read_at(buffer, position)
     }
 
     fn prefetch(&self, range: Range<u64>) {

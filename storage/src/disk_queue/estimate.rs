@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use crate::limits::{
-    DISK_MEMORY, FLUSH_DELAYS, FLUSH_TIME, LONGEST_FLUSH_TIME, MEMORY_DELAYS, RATE_FLUSHES, WINDOW_DELAYS, WINDOW_TIME,
+    DISK_MEMORY, FLUSH_DELAYS, FLUSH_TIME, LEAST_COLD_READ_BYTES, LONGEST_FLUSH_TIME, MEMORY_DELAYS, RATE_FLUSHES,
+    WIDEST_COLD_READ_BYTES, WINDOW_DELAYS, WINDOW_TIME,
 };
 
 /// The current estimate. Both values are zero until they were measured.
@@ -48,6 +49,11 @@ impl DiskEstimate {
     /// For how long a flush counts as recent.
     pub(super) fn memory(self) -> Duration {
         DISK_MEMORY.max(MEMORY_DELAYS * self.delay)
+    }
+
+    /// What a read from the device fetches at least. A shorter one would mostly wait, and the next bytes are usually wanted too.
+    pub(super) fn least_read_bytes(self) -> u64 {
+        self.bytes_in(2 * self.delay).clamp(LEAST_COLD_READ_BYTES as u64, WIDEST_COLD_READ_BYTES)
     }
 
     /// The bytes that the disk does in this time.

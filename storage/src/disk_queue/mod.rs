@@ -20,7 +20,7 @@ pub use self::estimate::DiskEstimate;
 use self::estimate::DiskMeter;
 pub use self::work::DiskWork;
 use crate::disk::{DiskFile, WriteBack};
-use crate::limits::{LARGEST_WINDOW_BYTES, LEAST_COLD_READ_BYTES, LEAST_WINDOW_BYTES, OPERATION_BYTES};
+use crate::limits::{LARGEST_WINDOW_BYTES, LEAST_WINDOW_BYTES, OPERATION_BYTES};
 use crate::scheduler::{Blocking, PlainThreads, Scheduler};
 
 const KINDS: usize = DiskWork::ALL.len();
@@ -229,8 +229,13 @@ impl DiskQueue {
             let mut done = 0;
             while done < buffer.len() {
                 let length = (buffer.len() - done).min(self.piece_bytes() as usize);
-                let _turn = self.turn(DiskWork::of_reads(), length.max(LEAST_COLD_READ_BYTES) as u64);
-                let count = file.read_cold(&mut buffer[done..done + length], position + done as u64)?;
+                let start = position + done as u64;
+                let rest_of_file = file.length()?.saturating_sub(start);
+                let fetched = self.estimate().least_read_bytes().min(rest_of_file).max(length as u64);
+
+                let _turn = self.turn(DiskWork::of_reads(), fetched);
+                file.prefetch(start..start + fetched);
+                let count = file.read_at(&mut buffer[done..done + length], start)?;
                 done += count;
                 if count < length {
                     break;

@@ -97,6 +97,14 @@ fn the_delay_forgets_quick_flushes_and_ignores_one_stall() {
     assert_eq!(estimates, [1, 1, 1, 1, 20, 2]);
 }
 
+/// A fetch of many partitions waited three times for each: for its first header, its last one, and the batches between them.
+#[test]
+fn a_longer_delay_widens_short_reads() {
+    let least_kb =
+        |delay_ms| DiskEstimate { delay: Duration::from_millis(delay_ms), rate: 8_000_000 }.least_read_bytes() / 1000;
+    assert_eq!([1, 50, 800].map(least_kb), [131, 800, 1048]);
+}
+
 #[test]
 fn one_quick_piece_does_not_widen_the_window() {
     let disk = TimedDisk::new(0, 10_000);
