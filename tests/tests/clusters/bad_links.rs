@@ -126,6 +126,8 @@ fn a_leader_that_loses_some_packets_is_replaced() {
     // Heartbeats have smaller packets. Their loss would end the leadership too.
     let some = format!("ip saddr {from} meta length gt 1400 numgen random mod 100 lt 25");
     (0..3).filter(|node| *node != leader).for_each(|node| cluster.network().drop_if(node, &some));
+    // What TCP still delivers depends on the host: BBR may keep up in spite of the loss.
+    cluster.network().limit(leader, 2000);
 
     let runtime = Runtime::new().expect("a runtime");
     let client = runtime.block_on(Client::builder(cluster.bootstrap()).connect()).expect("connects");
