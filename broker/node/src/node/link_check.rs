@@ -24,6 +24,13 @@ pub(super) struct LinkProgress {
     pub(super) has_entries_in_flight: bool,
 }
 
+/// What the connections for records to one node have done in one tick.
+#[derive(Default)]
+struct Delivery {
+    bytes: u64,
+    waited_ticks: u32,
+}
+
 impl Node {
     /// Whether a node that runs gets nothing over this connection. A proxy or a firewall may have lost it, so a new one may help.
     pub fn is_connection_dead(&self, to: i32, lane: Lane) -> bool {
@@ -39,13 +46,14 @@ impl Node {
         self.answer_calls_for_tests(peers);
         let flush_time = self.store.journal_queue().estimate().flush_time();
         let mut progress = LinkProgress::default();
-        let mut waits = Vec::new();
+        let mut deliveries = Vec::new();
         for &peer in peers {
             let Some(queue) = self.peer_queue(peer) else { continue };
             let report = self.context.reports.of(peer);
             if report.as_ref().is_some_and(|report| !report.unheard.contains(&self.identity.node_id)) {
                 self.send_tests(peer, &queue, outbox);
-                waits.push(progress.add_deliveries(&queue));
+                deliveries.push(Delivery::take(&queue));
+                progress.has_entries_in_flight |= queue.bytes_in_flight() > 0;
             }
             if queue.watches.values().any(|watch| watch.is_stalled()) {
                 progress.stalled.push(peer);
@@ -58,8 +66,13 @@ impl Node {
             queue.window.serve(outbox);
         }
 
-        waits.sort_unstable_by_key(|ticks| Reverse(*ticks));
-        progress.waited_ticks = waits.get(WITNESSES - 1).copied().unwrap_or(0);
+        deliveries.sort_unstable_by_key(|delivery| Reverse(delivery.waited_ticks));
+        progress.waited_ticks = deliveries.get(WITNESSES - 1).map_or(0, |delivery| delivery.waited_ticks);
+        // If the wait of a link does not count, its bytes would look quick.
+        if progress.waited_ticks == 0 {
+            deliveries.retain(|delivery| delivery.waited_ticks == 0);
+        }
+        progress.delivered_bytes = deliveries.iter().map(|delivery| delivery.bytes).fold(0, u64::saturating_add);
         progress
     }
 
@@ -103,16 +116,14 @@ impl Node {
     }
 }
 
-impl LinkProgress {
-    /// Counts the records for one node, and returns for how many ticks they wait.
-    fn add_deliveries(&mut self, queue: &PeerQueue) -> u32 {
-        self.has_entries_in_flight |= queue.bytes_in_flight() > 0;
-        let mut longest = 0;
+impl Delivery {
+    fn take(queue: &PeerQueue) -> Self {
+        let mut delivery = Self::default();
         for (_, watch) in queue.watches.range(Lane::Appends(0)..) {
             let (bytes, waited_ticks) = watch.take_progress();
-            self.delivered_bytes = self.delivered_bytes.saturating_add(bytes);
-            longest = longest.max(waited_ticks);
+            delivery.bytes = delivery.bytes.saturating_add(bytes);
+            delivery.waited_ticks = delivery.waited_ticks.max(waited_ticks);
         }
-        longest
+        delivery
     }
 }

@@ -101,7 +101,11 @@ fn a_planned_stop_loses_no_record_of_acks_1() {
         (0..3).for_each(|host| world.trouble_from(host, LinkTrouble::Rate(50_000)));
         for _ in 0..200 {
             let pending = write(&mut world, places[0], 2000, Acks::Leader)?;
-            ensure(matches!(world.response(pending)?, Some(Reply::Appended { .. })), "a record is rejected")?;
+            let response = world.response(pending)?;
+            ensure(
+                matches!(response, Some(Reply::Appended { .. })),
+                &format!("a record gets {response:?} with {:?}", faults(&world, 0)),
+            )?;
         }
 
         world.stop_cleanly(0);
