@@ -1,6 +1,7 @@
 //! Tests the connections to other nodes, and looks after their windows.
 
 use std::cmp::Reverse;
+use std::sync::Arc;
 
 use crate::base::outbox::Outbox;
 use crate::limits::{LARGEST_LINK_TEST_BYTES, LINK_TEST_BYTES};
@@ -99,20 +100,26 @@ impl Node {
         let Some(bytes) = asking.map(|report| report.deliveries.bytes).min() else { return };
         drop(table);
         if !own_pace.is_behind() && (own_pace.bytes..LARGEST_LINK_TEST_BYTES as u64).contains(&bytes) {
-            self.test_links(peers, bytes);
+            for queue in self.witnesses(peers) {
+                queue.watches[&Lane::Appends(0)].begin_series(bytes as usize);
+            }
         }
     }
 
-    /// Has some links show whether they can do more than so many bytes.
+    /// Keeps the links of a slow node behind for as long as they cannot do more than so many bytes.
     pub(super) fn test_links(&self, peers: &[i32], bytes: u64) {
-        let own = self.identity.node_id;
         let test_bytes = (bytes as usize).saturating_mul(2).clamp(LINK_TEST_BYTES, LARGEST_LINK_TEST_BYTES);
+        for queue in self.witnesses(peers) {
+            queue.watches[&Lane::Appends(0)].suspect(test_bytes);
+        }
+    }
+
+    fn witnesses(&self, peers: &[i32]) -> Vec<Arc<PeerQueue>> {
+        let own = self.identity.node_id;
         // Each node takes the next ones, so that no node gets all tests.
         let (lower, higher) = peers.split_at(peers.partition_point(|peer| *peer < own));
         let alive = higher.iter().chain(lower).filter(|peer| self.is_alive(**peer));
-        for queue in alive.take(WITNESSES).filter_map(|peer| self.peer_queue(*peer)) {
-            queue.watches[&Lane::Appends(0)].suspect(test_bytes);
-        }
+        alive.take(WITNESSES).filter_map(|peer| self.peer_queue(*peer)).collect()
     }
 }
 

@@ -10,6 +10,10 @@ use parking_lot::Mutex;
 use crate::limits::{LINK_TEST_BYTES, LINK_TEST_TICKS, PADDED_TEST_TICKS, STALLED_LINK_TICKS};
 use crate::peer::reports::{LinkReport, LinkTest};
 
+/// A series has so many tests, each twice as large as the last. It ends early if one takes more ticks than this.
+const SERIES_TESTS: u32 = 5;
+const PROMPT_TICKS: u32 = 2;
+
 /// The receiving end.
 #[derive(Default)]
 pub struct Arrivals {
@@ -30,6 +34,8 @@ pub(crate) struct LinkWatch {
 struct WatchState {
     /// The size of the next test, if one is wanted.
     wanted_bytes: Option<usize>,
+    /// The sizes of a series of growing tests that are left, the next one last.
+    series: Vec<usize>,
     tests: u64,
     /// The number of the test that has not arrived yet.
     running_test: Option<u64>,
@@ -76,6 +82,15 @@ impl LinkWatch {
         state.wanted_bytes = state.wanted_bytes.max(Some(bytes));
     }
 
+    /// Has tests grow to so many bytes while they arrive promptly. A single large one would hold up the entries of a narrow link.
+    pub(crate) fn begin_series(&self, largest_bytes: usize) {
+        let mut state = self.state.lock();
+        if state.unpadded_ticks == 0 {
+            state.unpadded_ticks = PADDED_TEST_TICKS;
+            state.series = (0..SERIES_TESTS).map(|halvings| largest_bytes >> halvings).collect();
+        }
+    }
+
     /// Whether it is stalled, and still delivers nothing.
     pub(crate) fn is_dead(&self) -> bool {
         self.is_stalled() && self.state.lock().quiet_ticks >= STALLED_LINK_TICKS
@@ -97,8 +112,11 @@ impl LinkWatch {
     pub(crate) fn receive(&self, report: Option<LinkReport>) {
         let mut state = self.state.lock();
         if report.is_none_or(|report| state.running_test == Some(report.last_test)) {
+            if state.waited_ticks > PROMPT_TICKS {
+                state.series.clear();
+            }
             // While tests are late, each one follows the last at once. So they show how long entries wait.
-            if std::mem::take(&mut state.waited_ticks) > 0 {
+            if std::mem::take(&mut state.waited_ticks) > 0 || !state.series.is_empty() {
                 state.pause_ticks = 0;
             }
             state.running_test = None;
@@ -136,10 +154,14 @@ impl LinkWatch {
         let may_lose_large_packets = self.is_stalled() || state.quiet_ticks >= LINK_TEST_TICKS;
         let mut bytes = if may_lose_large_packets { LINK_TEST_BYTES } else { 0 };
         if state.running_test.is_none() {
-            let wanted_bytes = state.wanted_bytes.take()?;
-            if state.unpadded_ticks == 0 {
-                state.unpadded_ticks = PADDED_TEST_TICKS;
-                bytes = wanted_bytes;
+            if let Some(next_bytes) = state.series.pop() {
+                bytes = bytes.max(next_bytes);
+            } else {
+                let wanted_bytes = state.wanted_bytes.take()?;
+                if state.unpadded_ticks == 0 {
+                    state.unpadded_ticks = PADDED_TEST_TICKS;
+                    bytes = wanted_bytes;
+                }
             }
             state.tests += 1;
             // The node may remember a test of this node's last process.
