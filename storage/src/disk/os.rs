@@ -21,8 +21,9 @@ use super::{DirEntry, Disk, DiskFile, OpenMode, Space, WriteBack, map};
 /// Distance of the bytes that are probed to see whether a range is in memory.
 const PROBE_STEP: u64 = 64 * 1024;
 
-/// The length of one request for cold bytes. A cloud's volume counts this much as one operation.
-const COLD_REQUEST_BYTES: usize = 256 * 1024;
+/// The lengths of requests for cold bytes. Large ones need the fewest delays. But the kernel cuts a request to what the device takes
+/// at once, so small ones then fetch what is left. A cloud's volume counts such a one as one operation.
+const COLD_REQUEST_BYTES: [usize; 2] = [1 << 20, 256 << 10];
 
 /// `TMPFS_MAGIC` in linux/magic.h.
 const TMPFS: i64 = 0x0102_1994;
@@ -222,10 +223,12 @@ impl DiskFile for OsFile {
     }
 
     fn prefetch(&self, range: Range<u64>) {
-        for start in range.clone().step_by(COLD_REQUEST_BYTES) {
-            let length = (range.end - start).min(COLD_REQUEST_BYTES as u64);
-            // This is only advice: without it, the next read fetches the bytes.
-            let _ = fadvise(&self.file, start, NonZeroU64::new(length), Advice::WillNeed);
+        for request_bytes in COLD_REQUEST_BYTES {
+            for start in range.clone().step_by(request_bytes) {
+                let length = (range.end - start).min(request_bytes as u64);
+                // This is only advice: without it, the next read fetches the bytes.
+                let _ = fadvise(&self.file, start, NonZeroU64::new(length), Advice::WillNeed);
+            }
         }
         self.stop_read_ahead();
     }
