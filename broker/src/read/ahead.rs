@@ -1,6 +1,7 @@
 //! Reads and verifies what a consumer far behind the end of a log will fetch next, while its current response is sent. That fetch
 //! then finds the bytes in the page cache, and needs only `sendfile`.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -46,11 +47,14 @@ impl ReadAheads {
         }
     }
 
-    /// Registers a read, unless it is not needed or too many run.
-    fn begin(&self, log: LogId, start: Offset) -> Option<watch::Sender<Offset>> {
+    /// Registers a read of what follows these offsets, unless too many run, or one is about to read it.
+    fn begin(&self, log: LogId, fetched: Range<Offset>) -> Option<watch::Sender<Offset>> {
+        let start = fetched.end;
         let mut running = self.0.lock();
         running.retain(|read| read.reached.has_changed().is_ok());
-        if running.len() >= READ_AHEADS || running.iter().any(|read| read.has_come_to(log, start)) {
+        let is_covered =
+            running.iter().any(|read| read.has_come_to(log, fetched.start) || read.has_come_to(log, start));
+        if running.len() >= READ_AHEADS || is_covered {
             return None;
         }
         let (sender, reached) = watch::channel(start);
@@ -80,7 +84,7 @@ impl Reads {
         // With room for batches that are larger than the last ones.
         let bytes = slice.length + slice.length / 2;
         let Some(memory) = self.cold_memory.try_take(party, bytes) else { return };
-        let Some(reached) = self.ahead.begin(partition.log_id(), slice.next) else { return };
+        let Some(reached) = self.ahead.begin(partition.log_id(), slice.first..slice.next) else { return };
         let reader = partition.reader().clone();
         let metrics = Arc::clone(&self.metrics);
         tokio::task::spawn_blocking(move || {
@@ -111,4 +115,19 @@ fn verify_next(
         slice.read_verified().ok()?;
     }
     Some((slice.next, is_cold))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each fetch of a consumer that waited for the disk began one more read, until eight threads read the same bytes.
+    #[test]
+    fn a_consumer_that_keeps_up_with_its_read_ahead_begins_no_other() {
+        let reads = ReadAheads::default();
+        let running = reads.begin(LogId(1), Offset(0)..Offset(10));
+        assert!(reads.begin(LogId(1), Offset(10)..Offset(20)).is_none());
+        drop(running);
+        assert!(reads.begin(LogId(1), Offset(10)..Offset(20)).is_some());
+    }
 }
