@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::atomic_file;
-use crate::disk::{Disk, DiskFile};
+use crate::disk::{DirEntry, Disk, DiskFile};
 use crate::error::{Context, StorageError};
 use crate::journal::record::LogId;
 use crate::parallel::map_in_parallel;
@@ -210,12 +210,17 @@ pub(crate) fn rename_received(disk: &dyn Disk, logs: &Path, name: &str) -> Resul
     before.map_or(Ok(()), |before| remove_tree(disk, &before))
 }
 
-/// Renames a log's directory to its temporary name and returns the new path; `None` if it does not exist.
+/// Renames a log's directory to its temporary name and returns the new path; `None` if nothing is left of it.
 fn rename_aside(disk: &dyn Disk, logs: &Path, name: &str) -> Result<Option<PathBuf>, StorageError> {
     let dir = logs.join(name);
     let temporary = logs.join(format!("{name}{DELETED}"));
     match disk.rename(&dir, &temporary) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
+        // Overlayfs does not rename the directories of a lower layer.
+        Err(error) if error.kind() == std::io::ErrorKind::CrossesDevices => {
+            remove_in_place(disk, logs, &dir)?;
+            return Ok(None);
+        }
         renamed => renamed.context("rename", &dir)?,
     }
     if planted!(AsideNotSynced) {
@@ -225,15 +230,28 @@ fn rename_aside(disk: &dyn Disk, logs: &Path, name: &str) -> Result<Option<PathB
     Ok(Some(temporary))
 }
 
+/// Deletes the directory of a log that the journal has dropped. Its id goes last, because a start that finds it deletes the rest.
+fn remove_in_place(disk: &dyn Disk, logs: &Path, dir: &Path) -> Result<(), StorageError> {
+    for entry in disk.list(dir).context("list", dir)? {
+        if entry.name != META {
+            remove_entry(disk, dir, &entry)?;
+        }
+    }
+    disk.sync_dir(dir).context("sync the directory", dir)?;
+
+    remove_tree(disk, dir)?;
+    disk.sync_dir(logs).context("sync the directory", logs)
+}
+
 /// Deletes a directory with everything in it, including directories that users have put there.
 pub(crate) fn remove_tree(disk: &dyn Disk, dir: &Path) -> Result<(), StorageError> {
     for entry in disk.list(dir).context("list", dir)? {
-        let path = dir.join(&entry.name);
-        if entry.is_dir {
-            remove_tree(disk, &path)?;
-        } else {
-            disk.remove_file(&path).context("remove", &path)?;
-        }
+        remove_entry(disk, dir, &entry)?;
     }
     disk.remove_dir(dir).context("remove", dir)
+}
+
+fn remove_entry(disk: &dyn Disk, dir: &Path, entry: &DirEntry) -> Result<(), StorageError> {
+    let path = dir.join(&entry.name);
+    if entry.is_dir { remove_tree(disk, &path) } else { disk.remove_file(&path).context("remove", &path) }
 }
