@@ -13,9 +13,10 @@ use crate::journal::record::LogId;
 use crate::log::LogHandle;
 use crate::segment::Segment;
 
-/// The cost of looking at a log without sealed segments, in bytes. Without it, a pass over thousands of idle logs would
-/// be free and would start again at once.
+/// The cost of looking at a log, in bytes. Without it, one call would look at thousands of empty logs.
 const EMPTY_LOG_COST: u64 = 4096;
+/// The same for opening a segment and checking its index.
+const SEGMENT_COST: u64 = 256 << 10;
 
 /// The progress of a pass over all logs.
 #[derive(Default)]
@@ -73,6 +74,7 @@ impl Scrub {
                 }
                 Ok(None) => {
                     done.bytes += segment.content.read().end - from.position;
+                    budget = budget.saturating_sub(SEGMENT_COST);
                     *place = behind;
                 }
                 // That says nothing about the segment. The next call tries again.

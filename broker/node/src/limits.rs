@@ -251,6 +251,8 @@ pub const LEAST_KEY_MAP_BYTES: usize = 28 << 20;
 
 /// Smallest number of bytes that one scrub verifies, unless the configured rate is lower.
 pub const SCRUB_BYTES: u64 = 256 * 1024;
+/// The pause after the scrub has verified all segments.
+pub const SCRUB_PAUSE_MS: u64 = 600_000;
 
 /// A partition gets a new start point only after it has grown by this many times [`LEAST_SEGMENT_SYNC_BYTES`]: 1 MiB.
 pub const START_POINT_FACTOR: usize = 128;

@@ -38,6 +38,7 @@ pub(super) fn node_options(config: &Config, kafka: &KafkaPorts, workers: Arc<Wor
         least_segment_sync_bytes: highwater_node::limits::LEAST_SEGMENT_SYNC_BYTES,
         least_peer_window_bytes: highwater_node::limits::LEAST_PEER_WINDOW_BYTES,
         scrub_bytes_per_second: config.scrub_bytes_per_second,
+        scrub_pause_ms: highwater_node::limits::SCRUB_PAUSE_MS,
         static_config: Arc::new(settings_in_use(config, kafka)),
         registration: Registration {
             rack: config.rack.clone(),

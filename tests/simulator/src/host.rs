@@ -321,6 +321,7 @@ impl Host {
             // Some windows should often be full, and others have room for small appends.
             least_peer_window_bytes: if self.node_id % 2 == 0 { 256 } else { 16 << 10 },
             scrub_bytes_per_second: 5_000,
+            scrub_pause_ms: 0,
             static_config: Arc::new(self.settings.clone()),
             registration: Registration {
                 listeners: vec![listener],

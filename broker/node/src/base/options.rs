@@ -28,6 +28,8 @@ pub struct NodeOptions {
     pub least_peer_window_bytes: u64,
     /// Bytes of sealed segments to verify per second; 0 turns scrubbing off.
     pub scrub_bytes_per_second: u64,
+    /// The pause after each pass over them; usually [`SCRUB_PAUSE_MS`](crate::limits::SCRUB_PAUSE_MS).
+    pub scrub_pause_ms: u64,
     /// Kafka's static broker configuration, by setting name.
     pub static_config: Arc<Settings>,
     /// How this broker registers with the controller.

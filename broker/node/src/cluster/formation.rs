@@ -243,6 +243,7 @@ mod tests {
             storage: Options::default(),
             boot: None,
             scrub_bytes_per_second: 0,
+            scrub_pause_ms: 0,
             static_config: Arc::default(),
             registration: Registration::default(),
         };

@@ -70,14 +70,14 @@ impl Node {
     /// Verifies sealed segments, as many bytes as the configured rate allows since the last call. Damage takes the
     /// replica offline. Returns the number of good bytes. Call it from one thread only.
     pub fn scrub(&self, now: Monotonic, outbox: &mut dyn Outbox) -> u64 {
-        let mut since = self.last_scrub.lock();
+        let mut since = self.scrub_budget_since.lock();
         let elapsed_ms = now.0.saturating_sub(since.0).min(1000);
         let budget = self.options.scrub_bytes_per_second.saturating_mul(elapsed_ms) / 1000;
         if budget < SCRUB_BYTES.min(self.options.scrub_bytes_per_second) || budget == 0 {
             return 0;
         }
-        *since = now;
         let scrubbed = self.store.scrub(budget);
+        *since = if scrubbed.is_pass_over { now.after_ms(self.options.scrub_pause_ms) } else { now };
         if let Some((log, error)) = scrubbed.damaged {
             self.log_failed(log, error, outbox);
         }

@@ -111,8 +111,8 @@ pub struct Node {
     at_producer_limit: Mutex<BTreeSet<String>>,
     /// The logs that are being compacted.
     compacting: Mutex<BTreeSet<LogId>>,
-    /// When sealed segments were last verified.
-    pub(crate) last_scrub: Mutex<Monotonic>,
+    /// From when the rate of the scrub counts: its last step, or the end of its pause.
+    pub(crate) scrub_budget_since: Mutex<Monotonic>,
     /// When the periodic tasks run next.
     pub(crate) next_tasks: Mutex<Monotonic>,
     /// State of the registration with the controller.
@@ -196,7 +196,7 @@ impl Node {
             random: Mutex::new(random),
             at_producer_limit: Mutex::default(),
             compacting: Mutex::default(),
-            last_scrub: Mutex::new(clock.now),
+            scrub_budget_since: Mutex::new(clock.now),
             next_tasks: Mutex::new(clock.now),
             registration: Mutex::default(),
             peer_list: Arc::default(),

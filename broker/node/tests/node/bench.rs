@@ -176,6 +176,7 @@ impl Bench {
             least_segment_sync_bytes: highwater_node::limits::LEAST_SEGMENT_SYNC_BYTES,
             least_peer_window_bytes: highwater_node::limits::LEAST_PEER_WINDOW_BYTES,
             scrub_bytes_per_second: SCRUBBED,
+            scrub_pause_ms: highwater_node::limits::SCRUB_PAUSE_MS,
             static_config: Arc::default(),
             registration: Registration {
                 listeners: vec![Listener { name: "PLAIN".to_owned(), host: "here".to_owned(), port: 9092 }],

@@ -3,6 +3,7 @@
 use bytes::BytesMut;
 use highwater_core::data::{Acks, Request};
 use highwater_node::limits::REPLICA_RETRY_MS;
+use highwater_node::limits::SCRUB_PAUSE_MS;
 use highwater_node::{NodeError, ReplicaError};
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Offset};
 use highwater_protocol::records::batch::validate;
@@ -209,6 +210,20 @@ fn damage_below_what_was_durable_is_told_and_the_others_serve() {
 }
 
 /// Scrubbing finds a flipped bit in a sealed segment that nobody reads. Only that partition goes offline.
+/// The next pass began at once, so a node with small segments verified them without end.
+#[test]
+fn the_scrub_pauses_after_a_pass() {
+    let (mut bench, topic, _) = two_topics(11);
+    bench.alter("bad", "segment.bytes", "1048576");
+    for _ in 0..5 {
+        bench.produce(topic, &Sent::big("y", 300_000));
+    }
+    bench.upkeep();
+
+    let verified_bytes: u64 = (0..SCRUB_PAUSE_MS / 1000).map(|_| bench.scrub()).sum();
+    assert!((1_000_000..2_000_000).contains(&verified_bytes), "one segment is verified once: {verified_bytes}");
+}
+
 #[test]
 fn a_bit_that_rots_unread_is_found() {
     let (mut bench, bad, good) = two_topics(11);
@@ -220,7 +235,7 @@ fn a_bit_that_rots_unread_is_found() {
     assert!(bench.scrub() > 1_000_000, "a sealed segment is verified");
     let path = format!("/data/logs/{bad}-0/00000000000000000000.log");
     bench.disk.flip_bit(std::path::Path::new(&path), 500_000);
-    for _ in 0..5 {
+    for _ in 0..SCRUB_PAUSE_MS / 1000 + 5 {
         bench.scrub();
     }
     assert!(offline(&bench, bad).contains("damaged at byte"), "{}", offline(&bench, bad));
