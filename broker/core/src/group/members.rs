@@ -235,7 +235,7 @@ impl GroupMachine {
             let classic = migrate::downgrade(group, members, None, context(at), out);
             self.soft.type_change = Some((id.to_owned(), TypeChange::ToClassic(classic)));
         } else {
-            consumer::fence(group, soft, members, &at.cluster.image, &mut out.changes);
+            consumer::fence(group, soft, members, context(at), &mut out.changes);
         }
     }
 

@@ -3,15 +3,14 @@
 use std::collections::BTreeSet;
 
 use super::classic::{ClassicGroup, ClassicState};
+use super::consumer::ConsumerGroup;
 use super::{Decision, Group, GroupMachine, MAX_CHANGES_PER_BATCH};
 use crate::machine::LeaderContext;
 use crate::record::Change;
 
 /// When the retention time of a group's offsets starts.
 pub(super) enum RetentionStart {
-    /// For each offset at its commit, because the group has no subscriptions.
-    Commit,
-    /// When the last member left, or at a later commit.
+    /// When the last member left, or at a later commit. The time is -1 if the group never had members.
     Emptied(i64),
     /// At the commit, but only for topics without subscribers.
     Unsubscribed(BTreeSet<String>),
@@ -19,15 +18,23 @@ pub(super) enum RetentionStart {
 
 impl RetentionStart {
     /// Returns `None` if no offsets of the group expire now.
-    pub(super) fn of(group: &ClassicGroup) -> Option<Self> {
+    fn of_classic(group: &ClassicGroup) -> Option<Self> {
         if group.protocol_type().is_none() {
-            return Some(Self::Commit);
+            return Some(Self::Emptied(group.state_since().0));
         }
         match group.state() {
             ClassicState::Empty => Some(Self::Emptied(group.state_since().0)),
             ClassicState::Stable => group.subscribed_topics().map(Self::Unsubscribed),
             ClassicState::PreparingRebalance | ClassicState::CompletingRebalance => None,
         }
+    }
+
+    /// The same for a consumer group.
+    fn of_consumer(group: &ConsumerGroup) -> Option<Self> {
+        if group.is_empty() {
+            return Some(Self::Emptied(group.assignment_timestamp));
+        }
+        (!group.has_unresolved_regex()).then(|| Self::Unsubscribed(group.subscribed_topics()))
     }
 }
 
@@ -60,10 +67,8 @@ impl GroupMachine {
             }
             let (since, is_unused) = match self.groups.get(&id) {
                 None | Some(Group::Share(_)) => continue,
-                Some(Group::Classic(group)) => (RetentionStart::of(group), group.is_unused()),
-                Some(Group::Consumer(group, _)) => {
-                    (Some(RetentionStart::Unsubscribed(group.subscribed_topics())), group.is_empty())
-                }
+                Some(Group::Classic(group)) => (RetentionStart::of_classic(group), group.is_unused()),
+                Some(Group::Consumer(group, _)) => (RetentionStart::of_consumer(group), group.is_empty()),
             };
             let Some(since) = since else { continue };
             let (expired, has_none) = self.offsets.expired(&id, &since, at, room - 1);

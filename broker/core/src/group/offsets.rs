@@ -158,7 +158,6 @@ impl Offsets {
             }
 
             let base = match since {
-                RetentionStart::Commit => Some(value.commit_timestamp),
                 RetentionStart::Emptied(at) => Some(value.commit_timestamp.max(*at)),
                 RetentionStart::Unsubscribed(subscribed) => {
                     (!subscribed.contains(&key.topic)).then_some(value.commit_timestamp)

@@ -6,7 +6,7 @@ use highwater_protocol::message::{ConsumerGroupHeartbeatRequest, ConsumerGroupHe
 
 use super::member::{self, Member, Owned};
 use super::{ConsumerGroup, ConsumerRecords, ConsumerSoftState, GroupError, metadata_hash};
-use crate::controller::image::Image;
+use crate::group::Context;
 use crate::record::Change;
 
 /// The result of a heartbeat with which a member leaves.
@@ -46,7 +46,7 @@ pub(in crate::group) fn fence(
     group: &ConsumerGroup,
     soft: &mut ConsumerSoftState,
     ids: &BTreeSet<String>,
-    image: &Image,
+    at: Context<'_>,
     out: &mut Vec<Change>,
 ) {
     let records = ConsumerRecords(&group.id);
@@ -75,9 +75,9 @@ pub(in crate::group) fn fence(
     topics.extend(resolved.flat_map(|(_, resolved)| &resolved.topics));
 
     let epoch = group.epoch + 1;
-    out.push(records.metadata(Some((epoch, metadata_hash(topics.into_iter(), image)))));
+    out.push(records.metadata(Some((epoch, metadata_hash(topics.into_iter(), at.image)))));
     if staying.count() == 0 {
-        out.push(records.target(Some((epoch, 0))));
+        out.push(records.target(Some((epoch, at.wall.0))));
     }
 }
 

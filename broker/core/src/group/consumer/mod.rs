@@ -98,7 +98,7 @@ pub(super) struct ConsumerGroup {
     pub(super) metadata_hash: i64,
     /// The epoch of the target assignment.
     pub(super) assignment_epoch: i32,
-    /// When the target was computed; 0 if the next one need not wait.
+    /// When the target was computed, or the last member left; 0 if that is unknown.
     pub(super) assignment_timestamp: i64,
     pub(super) members: BTreeMap<String, Member>,
     pub(super) target: BTreeMap<String, Partitions>,
@@ -175,6 +175,11 @@ impl ConsumerGroup {
     pub(super) fn subscribed_topics(&self) -> BTreeSet<String> {
         let named = self.members.values().flat_map(|member| &member.topics);
         named.chain(self.resolved_regexes.values().flat_map(|resolved| &resolved.topics)).cloned().collect()
+    }
+
+    /// Whether a member has a regular expression whose topics are not known yet.
+    pub(super) fn has_unresolved_regex(&self) -> bool {
+        self.regex_subscribers.keys().any(|regex| !self.resolved_regexes.contains_key(regex))
     }
 
     pub(super) fn is_subscribed(&self, topic: &str) -> bool {

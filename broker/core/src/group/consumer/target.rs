@@ -90,7 +90,7 @@ impl ConsumerGroup {
     /// Whether enough time has passed since the last target. As in Kafka, this combines several changes into one target.
     pub(super) fn may_assign(&self, wall: i64, interval_ms: i64) -> bool {
         let wait = self.assignment_timestamp..self.assignment_timestamp.saturating_add(interval_ms);
-        self.assignment_timestamp == 0 || !wait.contains(&wall)
+        self.is_empty() || self.assignment_timestamp == 0 || !wait.contains(&wall)
     }
 
     /// Rejects a new member if the group is full.
