@@ -1,6 +1,6 @@
 //! Removes idle producers, by a command, so that all replicas do it at the same entry.
 
-use highwater_protocol::ids::{Index, Monotonic};
+use highwater_protocol::ids::{Index, Monotonic, Timestamp};
 
 use super::command::Command;
 use super::limits::{
@@ -19,7 +19,13 @@ impl DataMachine {
 
     /// Removes idle producers, and schedules the next check.
     pub(super) fn expire_producers(&mut self, at: &LeaderContext<'_>, out: &mut Outcome<Reply>) {
-        let mut rule = IdleRule { now: at.now, expiration_ms: at.config.producer_expiration_ms, old_below: Index(0) };
+        let mut rule = IdleRule {
+            now: at.now,
+            expiration_ms: at.config.producer_expiration_ms,
+            old_below: Index(0),
+            term: at.epoch,
+            expired_before: Timestamp(at.wall.0.saturating_sub_unsigned(at.config.producer_expiration_ms)),
+        };
         let mut check_ms = EXPIRY_CHECK_MS;
         let mut elapsed_ms = None;
         if self.producers.is_crowded() {

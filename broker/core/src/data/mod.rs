@@ -295,7 +295,7 @@ impl Machine for DataMachine {
 
     fn elected(&mut self, at: &LeaderContext<'_>, out: &mut Outcome<Reply>) {
         self.update_config(at, out);
-        self.producers.note_all_active(at.now);
+        self.producers.note_election(at.now, at.wall);
         if at.voters > 1 {
             self.rejected_at = Some(at.now);
         }

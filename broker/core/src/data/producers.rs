@@ -9,7 +9,7 @@ use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Monotonic, Offset, Ti
 use highwater_protocol::records::batch::{BatchHeader, sequence_after};
 
 use super::command::{SavedBatch, SavedProducer};
-use super::limits::CROWDED_PRODUCERS;
+use super::limits::{CROWDED_EXPIRATION_MS, CROWDED_PRODUCERS};
 use crate::txn::partition::Transactions;
 
 /// Number of batches by which a retry is recognized.
@@ -53,6 +53,8 @@ struct ProducerState {
     batches: VecDeque<AcceptedBatch>,
     /// Number of consecutive records of this epoch that were accepted before those batches.
     records_before_window: i32,
+    /// The timestamp of its last batch or marker. An election replaces one that is missing or in the future. It is not saved.
+    written_at: Option<Timestamp>,
 }
 
 impl AcceptedBatch {
@@ -133,6 +135,10 @@ pub(super) struct IdleRule {
     pub(super) expiration_ms: u64,
     /// Without transactions, it is also idle if its last batch is below this index.
     pub(super) old_below: Index,
+    /// The leader's term.
+    pub(super) term: LeaderEpoch,
+    /// If it last wrote before this time and before that term, the leader waits only as long as clients retry.
+    pub(super) expired_before: Timestamp,
 }
 
 #[derive(Default)]
@@ -183,6 +189,7 @@ impl Producers {
         if state.epoch < header.producer_epoch {
             *state = ProducerState { epoch: header.producer_epoch, ..ProducerState::default() };
         }
+        state.written_at = Some(Timestamp(header.max_timestamp));
         if header.is_control() {
             return;
         }
@@ -204,8 +211,14 @@ impl Producers {
         self.last_active.get(&producer).is_some_and(|active| *active > moment)
     }
 
-    pub(super) fn note_all_active(&mut self, now: Monotonic) {
+    /// Starts the idle times of a new leader.
+    pub(super) fn note_election(&mut self, now: Monotonic, wall: Timestamp) {
         self.last_active = self.known.keys().map(|id| (*id, now)).collect();
+        for state in self.known.values_mut() {
+            if state.written_at.is_none_or(|written_at| written_at.0 <= 0 || written_at > wall) {
+                state.written_at = Some(wall);
+            }
+        }
     }
 
     pub(super) fn clear_activity(&mut self) {
@@ -217,7 +230,7 @@ impl Producers {
         let mut idle = Vec::new();
         for (&id, state) in &self.known {
             let last_index = state.batches.back().map(|last| last.entry.index);
-            if self.is_idle(id, last_index, transactions, rule) {
+            if self.is_idle(id, state, transactions, rule) {
                 idle.push((last_index, id));
             }
         }
@@ -227,8 +240,9 @@ impl Producers {
 
     /// A producer with an open transaction is not idle. One whose transaction has ended stays for at least an hour, because a
     /// repeated marker may still come.
-    fn is_idle(&self, id: i64, last_index: Option<Index>, transactions: &Transactions, rule: IdleRule) -> bool {
-        let IdleRule { now, expiration_ms, old_below } = rule;
+    fn is_idle(&self, id: i64, state: &ProducerState, transactions: &Transactions, rule: IdleRule) -> bool {
+        let IdleRule { now, mut expiration_ms, old_below, term, expired_before } = rule;
+        let last_entry = state.batches.back().map(|last| last.entry);
         let known = transactions.get(id);
         let mut has_open_transaction = known.is_some_and(|known| known.first_offset.is_some());
         if planted!(OpenProducerExpires) {
@@ -237,11 +251,18 @@ impl Producers {
         if has_open_transaction {
             return false;
         }
-        if known.is_none() && last_index.is_some_and(|index| index < old_below) {
+        if known.is_none() && last_entry.is_some_and(|entry| entry.index < old_below) {
             return true;
         }
 
-        let expiration_ms = if known.is_some() { expiration_ms.max(KEPT_AFTER_MARKER_MS) } else { expiration_ms };
+        // A timestamp is only the producer's claim, so it never ends the wait for a retry.
+        let is_inherited = last_entry.is_none_or(|entry| entry.term < term);
+        if is_inherited && state.written_at.is_some_and(|written_at| written_at < expired_before) {
+            expiration_ms = expiration_ms.min(CROWDED_EXPIRATION_MS);
+        }
+        if known.is_some() {
+            expiration_ms = expiration_ms.max(KEPT_AFTER_MARKER_MS);
+        }
         self.last_active.get(&id).is_some_and(|active| active.after_ms(expiration_ms) <= now)
     }
 
@@ -303,7 +324,8 @@ impl Producers {
         let known = saved.into_iter().map(|producer| {
             let epoch = i16::try_from(producer.epoch).unwrap_or(i16::MAX);
             let batches = producer.batches.iter().map(AcceptedBatch::load).collect();
-            (producer.id, ProducerState { epoch, batches, records_before_window: producer.passed })
+            let written_at = producer.batches.last().map(|last| Timestamp(last.timestamp));
+            (producer.id, ProducerState { epoch, batches, records_before_window: producer.passed, written_at })
         });
         Self { known: known.collect(), last_active: BTreeMap::new() }
     }

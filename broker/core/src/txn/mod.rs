@@ -46,8 +46,8 @@ use crate::view::View;
 const MIN_TIMEOUT_MS: u64 = 10_000;
 /// How often markers are sent again to partitions that have not confirmed them.
 const RESEND_MS: u64 = 1_000;
-/// How often the leader looks for ids that were not used for a long time.
-const EXPIRY_CHECK_MS: u64 = 3_600_000;
+/// How often the leader looks for ids that were not used for a long time. Each election begins this wait again.
+const EXPIRY_CHECK_MS: u64 = 60_000;
 /// Most ids that one entry removes, and most transactions that it completes.
 const MAX_RECORDS: usize = 1_000;
 /// Most partitions of one transaction, so that its record fits into an entry.
