@@ -64,6 +64,12 @@ impl Record {
         self
     }
 
+    /// Sets the timestamp, unless the record has one.
+    pub fn default_timestamp(mut self, timestamp: i64) -> Self {
+        self.timestamp.get_or_insert(timestamp);
+        self
+    }
+
     pub(crate) fn borrowed(&self) -> RecordRef<'_> {
         RecordRef {
             topic: &self.topic,

@@ -10,7 +10,7 @@ use std::collections::VecDeque;
 use std::io;
 use std::ops::Range;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 
 use parking_lot::Mutex;
@@ -35,6 +35,8 @@ pub(crate) struct OpenFiles {
     pub(crate) queue: DiskQueue,
     /// Advances when old trust expires; see `segment/trust.rs`.
     trust_round: AtomicU64,
+    /// No file counts as written before this time, in ms since 1970.
+    pub(crate) earliest_file_time: AtomicI64,
 }
 
 /// The open segment files.
@@ -69,7 +71,14 @@ impl OpenFiles {
     pub(crate) fn new(disk: Arc<dyn Disk>, queue: DiskQueue, files: usize, index_bytes: usize) -> Arc<Self> {
         let files = Arc::new(SegmentFiles { cache: FileCache::new(files), closing: Mutex::default() });
         let disk = Arc::new(FdLimitDisk::new(disk, Arc::clone(&files)));
-        Arc::new(Self { disk, files, indexes: IndexCache::new(index_bytes), queue, trust_round: AtomicU64::new(0) })
+        Arc::new(Self {
+            disk,
+            files,
+            indexes: IndexCache::new(index_bytes),
+            queue,
+            trust_round: AtomicU64::new(0),
+            earliest_file_time: AtomicI64::new(0),
+        })
     }
 
     /// The disk. It closes segment files when the process has no file descriptor left.

@@ -41,6 +41,13 @@ groups:
         annotations:
           summary: "{{ $value }} partitions have replicas that are not in sync"
           description: "Run `highwater cluster health`. Do not stop a node now."
+      - alert: HighwaterClockWrong
+        expr: abs(highwater_clock_skew_seconds{job="<job>"}) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The clock of node {{ $labels.instance }} differs by {{ $value | humanizeDuration }} from those of most nodes"
+          description: "The node uses their time meanwhile. Check the time service of its host."
       - alert: HighwaterDiskNearlyFull
         expr: highwater_disk_free_bytes{job="<job>"} < 512 * 1024 * 1024
         for: 1m

@@ -22,6 +22,7 @@ use crate::cluster::events::ReplicaProblems;
 use crate::cluster::heartbeats::Heartbeats;
 use crate::cluster::leader_watchers::LeaderWatchers;
 use crate::cluster::leaders::Leaders;
+use crate::cluster::peer_clocks::PeerClocks;
 use crate::cluster::progress::Progress;
 use crate::cluster::reports::Reports;
 use crate::limits::{REPLICA_LAG_MS, START_POINT_FACTOR};
@@ -65,6 +66,7 @@ pub(crate) struct NodeContext {
     pub(crate) peers: PeerQueues,
     pub(crate) leaders: Leaders,
     pub(crate) delays: Delays,
+    pub(crate) clocks: PeerClocks,
     pub(crate) heartbeats: Heartbeats,
     pub(crate) reports: Reports,
     /// The node is about to stop: it transfers its leaderships, accepts none, and acknowledges only what is committed.
@@ -106,6 +108,7 @@ impl NodeContext {
             peers: PeerQueues::default(),
             leaders: Leaders::new(options.node_id),
             delays: Delays::default(),
+            clocks: PeerClocks::new(Arc::clone(&options.majority_time)),
             heartbeats: Heartbeats::new(incarnation),
             reports: Reports::new(options.node_id),
             is_stopping: AtomicBool::new(false),

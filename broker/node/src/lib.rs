@@ -4,7 +4,7 @@
 //! Each folder uses only those above it: `base`, `peer`, `cluster`, `context`, `replica`, `node`, `tiering`.
 //!
 //! The caller's duties:
-//! 1. Read the clock once per input and pass it in as a [`Clock`].
+//! 1. Read the clocks once per input, and pass in what [`MajorityTime::correct`] makes of them.
 //! 2. Call [`Node::flush`] whenever an outbox asks for it, from one thread only, until it returns `None`.
 //! 3. Call [`Node::tick`] about every 50 ms, [`Node::maintain`] from a thread of its own, and [`Node::reconcile`]
 //!    whenever an outbox says that the image changed. With a bucket, also call [`tiering::Tiering::run`] from a thread of its own.
@@ -33,7 +33,7 @@ pub use crate::base::cold_reads::ColdEntries;
 pub use crate::base::fetch_waiters::{FetchWaiter, FetchWaiters};
 pub use crate::replica::release::KeptFor;
 pub use base::bucket;
-pub use base::clock::Clock;
+pub use base::clock::{Clock, MajorityTime};
 pub use base::flush::{FlushReport, FlushedReplicas};
 pub use base::flush_rule::FlushTime;
 pub use base::ids::{CONTROLLER, ReplicaKey, is_log_name};

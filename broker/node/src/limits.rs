@@ -249,6 +249,17 @@ pub const COMPACTION_ROLL_PART: u64 = 10;
 /// Logs are compacted at the same time only if each gets so much of `log.cleaner.dedupe.buffer.size`.
 pub const LEAST_KEY_MAP_BYTES: usize = 28 << 20;
 
+/// Clocks that differ by no more than this agree.
+pub const CLOCK_TOLERANCE_MS: u64 = 10_000;
+/// The majority's time is not adjusted by less than this, or it would step back and forth with the delays of heartbeats.
+pub const CLOCK_STEP_MS: u64 = 250;
+/// How often a node looks whether its clock has jumped, or is wrong.
+pub const CLOCK_CHECK_MS: u64 = 1000;
+/// A clock is reported once it is wrong at so many checks in a row. The others may be about to make the same jump.
+pub const WRONG_CLOCK_CHECKS: u32 = 3;
+/// With a clock that is wrong by more, a node expects S3 to reject its signatures. AWS allows 15 minutes.
+pub const SIGNATURE_SKEW_MS: u64 = 300_000;
+
 /// Smallest number of bytes that one scrub verifies, unless the configured rate is lower.
 pub const SCRUB_BYTES: u64 = 256 * 1024;
 /// The pause after the scrub has verified all segments.

@@ -1,19 +1,28 @@
-//! The system's clocks, in the form that a node takes them.
+//! The system's clocks, in the form that a node takes them. All decisions by the time of day read it here.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use highwater_node::Clock;
+use highwater_node::{Clock, MajorityTime};
 use highwater_protocol::ids::{Monotonic, Timestamp};
+use rustls::pki_types::UnixTime;
+use rustls::time_provider::TimeProvider;
 
 /// Reads the clocks.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Clocks {
     started: Instant,
+    majority_time: Arc<MajorityTime>,
 }
 
 impl Clocks {
     pub(crate) fn new() -> Self {
-        Self { started: Instant::now() }
+        Self { started: Instant::now(), majority_time: Arc::default() }
+    }
+
+    /// Returns the time that corrects all readings, for the node to keep up to date.
+    pub(crate) fn majority_time(&self) -> Arc<MajorityTime> {
+        Arc::clone(&self.majority_time)
     }
 
     /// Returns the time since the start of the process.
@@ -24,6 +33,17 @@ impl Clocks {
     pub(crate) fn read(&self) -> Clock {
         let now = Monotonic(u64::try_from(self.uptime().as_millis()).unwrap_or(u64::MAX));
         let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        Clock { now, wall: Timestamp(i64::try_from(wall.as_millis()).unwrap_or(i64::MAX)) }
+        self.majority_time.correct(now, Timestamp(i64::try_from(wall.as_millis()).unwrap_or(i64::MAX)))
+    }
+
+    /// Returns the wall-clock time as tokens and certificates count it.
+    pub(crate) fn since_1970(&self) -> Duration {
+        Duration::from_millis(self.read().wall.0.max(0).unsigned_abs())
+    }
+}
+
+impl TimeProvider for Clocks {
+    fn current_time(&self) -> Option<UnixTime> {
+        Some(UnixTime::since_unix_epoch(self.since_1970()))
     }
 }

@@ -149,7 +149,7 @@ impl DeadLetterWriter {
                 break;
             }
             let has_copy = copy.is_some();
-            let record = record::build(queue, &destination, letters.term, dead, copy);
+            let record = record::build(queue, &destination, letters.term, dead, copy, self.shell.clock().wall);
             let delivery = destination.producer.enqueue(record).await;
             deliveries.push((dead, has_copy, delivery));
         }
@@ -163,7 +163,7 @@ impl DeadLetterWriter {
             };
             if has_copy && result.as_ref().is_err_and(is_too_large) {
                 let dead = DeadRecord { reason: format!("{} (too large to copy)", dead.reason).into(), ..dead.clone() };
-                let record = record::build(queue, &destination, letters.term, &dead, None);
+                let record = record::build(queue, &destination, letters.term, &dead, None, self.shell.clock().wall);
                 result = destination.producer.send(record).await;
             }
             match result {

@@ -2,7 +2,7 @@
 
 use highwater_client::Record;
 use highwater_core::queue::{DeadRecord, MAX_HEADERS};
-use highwater_protocol::ids::LeaderEpoch;
+use highwater_protocol::ids::{LeaderEpoch, Timestamp};
 use highwater_protocol::queue::letter;
 use highwater_protocol::records::batch::Batch;
 use highwater_protocol::records::record::{Record as Original, records};
@@ -55,8 +55,10 @@ pub(super) fn build(
     term: LeaderEpoch,
     dead: &DeadRecord,
     copy: Option<Original>,
+    now: Timestamp,
 ) -> Record {
-    let mut record = Record::new(&destination.topic).partition(queue.id.partition % destination.partitions);
+    let mut record =
+        Record::new(&destination.topic).partition(queue.id.partition % destination.partitions).timestamp(now.0);
     let has_copy = copy.is_some();
     if let Some(Original { key, value, headers, .. }) = copy {
         if let Some(key) = key {

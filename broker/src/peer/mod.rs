@@ -120,7 +120,7 @@ impl PeerPort {
     }
 
     /// Waits until the nodes have formed a cluster, or this one has joined theirs. Returns the nodes that it knows then.
-    pub(crate) async fn form(&self, formation: Formation, clocks: Clocks) -> Result<BTreeMap<i32, String>, NodeError> {
+    pub(crate) async fn form(&self, formation: Formation, clocks: &Clocks) -> Result<BTreeMap<i32, String>, NodeError> {
         let others: Vec<i32> = formation.others().collect();
         let mut nodes = formation.node_addresses().clone();
         *self.state.write() = Some(PortState::Forming(Box::new(formation)));

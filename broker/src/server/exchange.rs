@@ -187,7 +187,7 @@ async fn token(shell: &Shell, settings: &LoginSettings, message: &[u8]) -> Resul
 
     let settings = settings.tokens.as_ref().ok_or(LoginError::Mechanism)?;
     let checker = shell.tokens.get(settings).ok_or(LoginError::Mechanism)?;
-    let (token, claims) = checker.check(token).await.map_err(LoginError::Token)?;
+    let (token, claims) = checker.check(token, &shell.clocks).await.map_err(LoginError::Token)?;
     // Without single sign-on, tokens are checked as Kafka does it.
     if shell.config.sso.is_some() {
         settings.check_email(&claims).map_err(LoginError::Token)?;

@@ -83,7 +83,8 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
 
     // Mistakes in the configuration show before the logs are touched.
     let lock = lock_directories(&config.dir, config.journal_dir.as_deref()).map_err(StartError::Directory)?;
-    let certificates = Certificates::open(&config).map_err(StartError::Tls)?;
+    let clocks = Clocks::new();
+    let certificates = Certificates::open(&config, &clocks).map_err(StartError::Tls)?;
     let tokens = TokenCheckers::open(&config.listeners).map_err(StartError::Tokens)?;
     let authorities = endpoints::authorities(&config)?;
     let peer_tls = peer_tls(&config, &certificates);
@@ -105,9 +106,9 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
     tasks.push(tokio::spawn(http::serve(http_socket, http_certificate, http_port)));
 
     let workers = Arc::new(Workers::current());
-    let options = options::node_options(&config, &kafka, Arc::clone(&workers));
+    let options = options::node_options(&config, &kafka, Arc::clone(&workers), &clocks);
     let ServingNode { node, notifiers, clocks } =
-        open_node(&config, options, peers.as_ref(), &budget, &mut tasks).await?;
+        open_node(&config, options, clocks, peers.as_ref(), &budget, &mut tasks).await?;
 
     let metrics = Arc::new(Metrics::new(served_keys()));
     let first_session = i32::try_from(random() & 0x3fff_ffff).expect("30 bits fit");
@@ -120,7 +121,7 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
     let queue_services = QueueServices {
         node: Arc::clone(&node),
         notifiers: Arc::clone(&notifiers),
-        clocks,
+        clocks: clocks.clone(),
         metrics: Arc::clone(&metrics),
         reads: Arc::clone(&reads),
         heavy: Arc::clone(&heavy),
@@ -224,17 +225,17 @@ async fn open_peer_port(
 async fn open_node(
     config: &Config,
     mut options: NodeOptions,
+    clocks: Clocks,
     peers: Option<&PeerPort>,
     budget: &Budget,
     tasks: &mut Tasks,
 ) -> Result<ServingNode, StartError> {
     two_replicas::warn(&options.static_config);
-    let clocks = Clocks::new();
     let forming = Formation::open(Arc::new(OsDisk), &options, &mut random)?;
     if let Some(port) = peers
         && let Some(forming) = forming
     {
-        options.nodes = port.form(forming, clocks).await?;
+        options.nodes = port.form(forming, &clocks).await?;
     }
 
     let mut actions = Actions::default();

@@ -11,13 +11,14 @@ use highwater_storage::store::Options;
 
 use super::limits::INDEX_BYTES;
 use super::ports::KafkaPorts;
+use crate::base::clocks::Clocks;
 use crate::base::descriptors::Descriptors;
 use crate::base::memory_limit::scaled;
 use crate::base::workers::Workers;
 use crate::config::Config;
 use crate::config::address::joined;
 
-pub(super) fn node_options(config: &Config, kafka: &KafkaPorts, workers: Arc<Workers>) -> NodeOptions {
+pub(super) fn node_options(config: &Config, kafka: &KafkaPorts, workers: Arc<Workers>, clocks: &Clocks) -> NodeOptions {
     let alone = config.future_peer.as_ref().map(|(node, _)| node);
     NodeOptions {
         node_id: config.node_id,
@@ -39,6 +40,7 @@ pub(super) fn node_options(config: &Config, kafka: &KafkaPorts, workers: Arc<Wor
         least_peer_window_bytes: highwater_node::limits::LEAST_PEER_WINDOW_BYTES,
         scrub_bytes_per_second: config.scrub_bytes_per_second,
         scrub_pause_ms: highwater_node::limits::SCRUB_PAUSE_MS,
+        majority_time: clocks.majority_time(),
         static_config: Arc::new(settings_in_use(config, kafka)),
         registration: Registration {
             rack: config.rack.clone(),

@@ -99,7 +99,7 @@ impl NodeThreads {
         Self {
             node: Arc::clone(&shell.node),
             notifiers: Arc::clone(&shell.notifiers),
-            clocks: shell.clocks,
+            clocks: shell.clocks.clone(),
             metrics: Arc::clone(&shell.metrics),
             admission: Arc::clone(&shell.admission),
             buckets: Arc::clone(&shell.buckets),

@@ -20,6 +20,7 @@ use super::identity::nodes_named_by;
 use super::limits::{CERTIFICATE_CHECK, EXPIRY_NOTICE, EXPIRY_WARNING};
 use super::verifier::{CertificateVerifier, date, explain};
 use super::{certificate_name, pem};
+use crate::base::clocks::Clocks;
 use crate::base::page::Page;
 use crate::config::{ClientAuth, Config, PeerAddress, PemSource, TlsSettings};
 
@@ -61,6 +62,7 @@ pub(crate) struct Certificate {
     failures: AtomicU64,
     warned_of_expiry: Mutex<Option<Instant>>,
     renewals: watch::Sender<()>,
+    clocks: Clocks,
 }
 
 /// The nodes of the cluster, and which of them is this one.
@@ -75,12 +77,12 @@ pub(crate) struct Certificates(Vec<Arc<Certificate>>);
 
 impl Certificates {
     /// Reads all certificates that the configuration names.
-    pub(crate) fn open(config: &Config) -> Result<Self, String> {
+    pub(crate) fn open(config: &Config, clocks: &Clocks) -> Result<Self, String> {
         let mut all = Self::default();
         let of_listeners = config.listeners.iter().filter_map(|listener| listener.tls.as_ref());
         for settings in of_listeners.chain(&config.peer_tls).chain(&config.tls) {
             if all.get(settings).is_none() {
-                all.0.push(Arc::new(Certificate::open(settings, config)?));
+                all.0.push(Arc::new(Certificate::open(settings, config, clocks)?));
             }
         }
         Ok(all)
@@ -144,7 +146,7 @@ impl Certificates {
 }
 
 impl Certificate {
-    fn open(settings: &TlsSettings, config: &Config) -> Result<Self, String> {
+    fn open(settings: &TlsSettings, config: &Config, clocks: &Clocks) -> Result<Self, String> {
         let users = config.listeners.iter().filter(|listener| listener.tls.as_ref() == Some(settings));
         let listeners: Vec<_> = users.map(|listener| (listener.name.clone(), listener.host.clone())).collect();
         let is_for_nodes = config.peer_tls.as_ref() == Some(settings) || config.tls.as_ref() == Some(settings);
@@ -153,7 +155,7 @@ impl Certificate {
             listeners.first().map_or("the port for other nodes".to_owned(), |(name, _)| format!("listener {name}"));
         let named = |reason: String| format!("{user} has no usable certificate: {reason}");
         let files = CertificateFiles::read(settings).map_err(named)?;
-        let credentials = TlsCredentials::new(settings, &files, nodes.as_ref()).map_err(named)?;
+        let credentials = TlsCredentials::new(settings, &files, nodes.as_ref(), clocks).map_err(named)?;
         let certificate = Self {
             settings: settings.clone(),
             listeners,
@@ -163,6 +165,7 @@ impl Certificate {
             failures: AtomicU64::default(),
             warned_of_expiry: Mutex::default(),
             renewals: watch::Sender::default(),
+            clocks: clocks.clone(),
         };
         certificate.warn_of_other_host();
         Ok(certificate)
@@ -220,7 +223,7 @@ impl Certificate {
         }
         *last = LastReading { files: files.clone(), is_settled: is_same, problem: last.problem.take() };
         let file = &self.settings.certificate;
-        match files.and_then(|files| TlsCredentials::new(&self.settings, &files, self.nodes.as_ref())) {
+        match files.and_then(|files| TlsCredentials::new(&self.settings, &files, self.nodes.as_ref(), &self.clocks)) {
             Ok(credentials) => {
                 last.is_settled = true;
                 last.problem = None;
@@ -317,14 +320,19 @@ fn revocations(authorities: &PemSource) -> Option<PemSource> {
 }
 
 impl TlsCredentials {
-    fn new(settings: &TlsSettings, files: &CertificateFiles, nodes: Option<&NodeList>) -> Result<Self, String> {
+    fn new(
+        settings: &TlsSettings,
+        files: &CertificateFiles,
+        nodes: Option<&NodeList>,
+        clocks: &Clocks,
+    ) -> Result<Self, String> {
         let provider = Arc::new(allowed_ciphers(&settings.cipher_suites)?);
         let versions = allowed_versions(&settings.protocols)?;
         let key = certified_key(settings, files, &provider)?;
         let chain = key.cert.clone();
         let resolver = Arc::new(SingleCertAndKey::from(key));
         let unfit = |error| format!("ssl.enabled.protocols and ssl.cipher.suites do not fit together: {error}");
-        let server = ServerConfig::builder_with_provider(Arc::clone(&provider))
+        let server = ServerConfig::builder_with_details(Arc::clone(&provider), Arc::new(clocks.clone()))
             .with_protocol_versions(&versions)
             .map_err(unfit)?;
         if settings.client_auth == ClientAuth::None {
@@ -339,9 +347,12 @@ impl TlsCredentials {
         let verifier = Arc::new(verifier(settings, files, &authorities, &provider)?);
         let mut client = None;
         if let Some(nodes) = nodes {
-            check_for_nodes(&chain, &verifier, nodes).map_err(|why| format!("{:?}: {why}", settings.certificate))?;
-            let config =
-                ClientConfig::builder_with_provider(provider).with_protocol_versions(&versions).map_err(unfit)?;
+            let now = UnixTime::since_unix_epoch(clocks.since_1970());
+            check_for_nodes(&chain, &verifier, nodes, now)
+                .map_err(|why| format!("{:?}: {why}", settings.certificate))?;
+            let config = ClientConfig::builder_with_details(provider, Arc::new(clocks.clone()))
+                .with_protocol_versions(&versions)
+                .map_err(unfit)?;
             let config = config.dangerous().with_custom_certificate_verifier(Arc::clone(&verifier) as _);
             client = Some(Arc::new(config.with_client_cert_resolver(Arc::clone(&resolver) as _)));
         }
@@ -358,9 +369,10 @@ fn check_for_nodes(
     chain: &[CertificateDer<'static>],
     verifier: &CertificateVerifier,
     list: &NodeList,
+    now: UnixTime,
 ) -> Result<(), String> {
     let (leaf, intermediates) = chain.split_first().ok_or("there is no certificate in it")?;
-    verifier.verify(leaf, intermediates, UnixTime::now()).map_err(|error| explain(&error))?;
+    verifier.verify(leaf, intermediates, now).map_err(|error| explain(&error))?;
     let nodes = list.nodes.lock();
     match nodes.iter().find(|node| node.node_id == list.own) {
         Some(own) if !nodes_named_by(leaf, &nodes).contains(&own.node_id) => Err(format!(

@@ -1,6 +1,7 @@
 //! The ages of a log's segments, for retention, compaction and lookups by timestamp.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use highwater_protocol::ids::Timestamp;
 
@@ -17,6 +18,7 @@ impl LogHandle {
     /// read, so their `max_timestamp` may be `None`.
     pub fn ages(&self, until: Timestamp) -> Result<Vec<SegmentInfo>, StorageError> {
         let segments = self.0.state.read().segments.clone();
+        let earliest_file_time = Timestamp(self.0.files.earliest_file_time.load(Ordering::Relaxed));
         let mut has_reached_until = false;
         let mut infos = Vec::with_capacity(segments.len());
         for segment in &segments {
@@ -29,7 +31,7 @@ impl LogHandle {
             let is_certain = segment.content.read().is_max_timestamp_certain(until.0);
             info.max_timestamp = match info.max_timestamp.filter(|newest| newest.0 >= 0) {
                 _ if !is_certain => None,
-                None => segment.file()?.modified().ok().flatten(),
+                None => segment.file()?.modified().ok().flatten().map(|modified| modified.max(earliest_file_time)),
                 newest => newest,
             };
 

@@ -3,6 +3,8 @@
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
+use highwater_protocol::ids::Timestamp;
+
 use super::Store;
 use crate::error::{Context, StorageError};
 use crate::journal;
@@ -124,6 +126,11 @@ impl Store {
     /// because another program may have made the kernel read them from the device since. Call this every few minutes.
     pub fn begin_trust_round(&self) {
         self.files.begin_trust_round();
+    }
+
+    /// Lets files with an earlier modification time count as written at this one, because the host's clock is behind.
+    pub fn distrust_file_times_before(&self, time: Timestamp) {
+        self.files.earliest_file_time.store(time.0, Ordering::Relaxed);
     }
 
     /// Returns the logs to sync now. Normally a log is due at [`SYNC_BYTES`]. When many smaller logs together exceed

@@ -30,6 +30,11 @@ const FREE_BYTES: u64 = 50_000;
 /// The data directory.
 pub const DATA: &str = "/data";
 
+/// What a right wall clock shows.
+pub(crate) fn true_time(now_us: u64) -> i64 {
+    WALL + i64::try_from(now_us / 1000).unwrap_or(i64::MAX)
+}
+
 fn coordinator_topics() -> Settings {
     let two = |name: &str| (name.to_owned(), "2".to_owned());
     ["offsets.topic.num.partitions", "transaction.state.log.num.partitions"].map(two).into()
@@ -216,12 +221,16 @@ impl Host {
         self.disk.set_capacity(capacity);
     }
 
-    /// Reads both clocks.
+    /// Reads both clocks, as its process does.
     pub fn clock(&self, now_us: u64) -> Clock {
         let (shown, at_us) = self.shown;
         let ran_ms = (now_us - at_us) * 1000u64.saturating_add_signed(self.drift) / 1_000_000;
-        let wall = WALL + i64::try_from(now_us / 1000).unwrap_or(i64::MAX) + self.skew_ms;
-        Clock { now: shown.after_ms(ran_ms), wall: Timestamp(wall) }
+        let now = shown.after_ms(ran_ms);
+        let wall = Timestamp(true_time(now_us) + self.skew_ms);
+        match self.node() {
+            Some(node) => node.majority_time().correct(now, wall),
+            None => Clock { now, wall, skew_ms: 0 },
+        }
     }
 
     /// Makes the clock fast by this many thousandths from now on.
@@ -322,6 +331,7 @@ impl Host {
             least_peer_window_bytes: if self.node_id % 2 == 0 { 256 } else { 16 << 10 },
             scrub_bytes_per_second: 5_000,
             scrub_pause_ms: 0,
+            majority_time: Arc::default(),
             static_config: Arc::new(self.settings.clone()),
             registration: Registration {
                 listeners: vec![listener],

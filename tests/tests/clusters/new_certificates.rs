@@ -31,6 +31,7 @@ const EXPECTED: &[&str] = &[
     "once this certificate has expired",
     "failed to connect to another node",
     "rejected a connection",
+    "the clock of this host",
 ];
 
 /// Directories with certificates of one CA, for nodes and for an operator.

@@ -8,6 +8,8 @@ use highwater_core::config::Settings;
 use highwater_storage::journal::record::Boot;
 use highwater_storage::store::Options;
 
+use crate::base::clock::MajorityTime;
+
 /// What a node is started with.
 pub struct NodeOptions {
     /// Kafka's `node.id`.
@@ -30,6 +32,8 @@ pub struct NodeOptions {
     pub scrub_bytes_per_second: u64,
     /// The pause after each pass over them; usually [`SCRUB_PAUSE_MS`](crate::limits::SCRUB_PAUSE_MS).
     pub scrub_pause_ms: u64,
+    /// Where the node keeps the time on which most nodes agree.
+    pub majority_time: Arc<MajorityTime>,
     /// Kafka's static broker configuration, by setting name.
     pub static_config: Arc<Settings>,
     /// How this broker registers with the controller.

@@ -244,6 +244,7 @@ mod tests {
             boot: None,
             scrub_bytes_per_second: 0,
             scrub_pause_ms: 0,
+            majority_time: Arc::default(),
             static_config: Arc::default(),
             registration: Registration::default(),
         };

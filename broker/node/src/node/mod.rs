@@ -2,6 +2,7 @@
 
 pub(crate) mod backup_tasks;
 pub(crate) mod changed_topics;
+mod clock_check;
 pub(crate) mod compaction;
 mod compaction_rolls;
 pub(crate) mod controller_client;
@@ -76,6 +77,7 @@ use crate::cluster::progress_file::ProgressFile;
 use crate::context::NodeContext;
 use crate::error::{COPY_CONTROLLER_LOG, Fatal, NodeError, ReplicaError};
 use crate::limits::{LEADER_BALANCE_MS, RAFT_TICK_MS};
+use crate::node::clock_check::ClockCheck;
 use crate::node::controller_client::RegistrationState;
 use crate::node::deaf_nodes::DeafNodes;
 use crate::node::deleted_topics::DeletedTopics;
@@ -136,6 +138,7 @@ pub struct Node {
     /// See [`Node::has_handed_over`].
     has_handed_over: AtomicBool,
     self_check: Mutex<SelfCheck>,
+    clock_check: Mutex<ClockCheck>,
 }
 
 /// Work that waits in the context holds replicas or the context itself. Nobody does it any more, and it would keep them alive.
@@ -215,6 +218,7 @@ impl Node {
             disk_accounts: DiskAccounts::default(),
             has_handed_over: AtomicBool::new(false),
             self_check: Mutex::default(),
+            clock_check: Mutex::new(ClockCheck::new(clock)),
         });
 
         node.start_controller(clock, outbox)?;
@@ -476,6 +480,7 @@ impl Node {
         self.context.delays.note_flush_wait(u64::from(self.missed_ticks()) * RAFT_TICK_MS, clock.now);
         self.check_peers(clock, outbox);
         self.check_self(clock, outbox);
+        self.check_clock(clock);
         self.begin_voting(clock, outbox);
         self.run_periodic_tasks(clock, outbox);
     }

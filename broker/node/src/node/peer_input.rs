@@ -105,16 +105,22 @@ impl Node {
         let is_urgent = self.is_stopping() || self.context.delays.flush_wait_ms(clock.now) >= URGENT_FLUSH_WAIT_MS;
         let may_be_rare = || !is_urgent && self.image().has_operations();
         for (node_id, next_in_ms) in self.context.heartbeats.due(clock.now, may_be_rare) {
-            let delays = Some(self.context.delays.report(node_id, clock.now));
-            self.send_heartbeat_to(node_id, Heartbeat { next_in_ms, delays, ..self.heartbeat() }, outbox);
+            self.send_timed_heartbeat(node_id, Heartbeat { next_in_ms, ..self.heartbeat() }, clock, outbox);
         }
     }
 
     /// Sends a heartbeat out of turn.
     fn send_extra_heartbeat(&self, to: i32, heartbeat: Heartbeat, clock: Clock, outbox: &mut dyn Outbox) {
         let next_in_ms = self.context.heartbeats.next_in_ms(to, clock.now);
-        let delays = Some(self.context.delays.report(to, clock.now));
-        self.send_heartbeat_to(to, Heartbeat { next_in_ms, delays, ..heartbeat }, outbox);
+        self.send_timed_heartbeat(to, Heartbeat { next_in_ms, ..heartbeat }, clock, outbox);
+    }
+
+    /// Sends a heartbeat with the readings of both clocks.
+    fn send_timed_heartbeat(&self, to: i32, mut heartbeat: Heartbeat, clock: Clock, outbox: &mut dyn Outbox) {
+        let cannot_sign = self.cannot_sign(self.identity.node_id);
+        heartbeat.clock = Some(Box::new(self.context.clocks.report(clock, cannot_sign)));
+        heartbeat.delays = Some(self.context.delays.report(to, clock.now));
+        self.send_heartbeat_to(to, heartbeat, outbox);
     }
 
     /// Sends any heartbeat. One without the report would tell its receiver that this node has seen nothing of its directory.
@@ -123,7 +129,7 @@ impl Node {
         if let Some(queue) = self.peer_queue(to) {
             queue.report_arrivals(&mut heartbeat);
         }
-        self.context.peers.send(to, &PeerMessage::Heartbeat(heartbeat), outbox);
+        self.context.peers.send(to, &PeerMessage::Heartbeat(Box::new(heartbeat)), outbox);
     }
 
     /// Sends heartbeats and handles nodes that have fallen silent.
@@ -161,6 +167,7 @@ impl Node {
     }
 
     fn receive_heartbeat(&self, from: i32, heartbeat: &Heartbeat, clock: Clock, outbox: &mut dyn Outbox) {
+        self.context.clocks.receive(from, heartbeat, clock);
         self.set_disk_stuck(from, heartbeat.has_stuck_disk);
         if self.stuck_disks.ignores(from) {
             if self.context.heartbeats.mark_lost(from).is_some() {

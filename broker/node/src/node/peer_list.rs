@@ -89,6 +89,7 @@ impl Node {
             let others: Vec<i32> = addresses.keys().copied().filter(|node_id| *node_id != own).collect();
             self.context.peers.set_nodes(&others, self.parallelism(), self.options.least_peer_window_bytes);
             self.context.heartbeats.set_peers(own, &others, now);
+            self.context.clocks.set_peers(&others);
             list.addresses = Arc::new(addresses);
             outbox.notify_requests();
         }

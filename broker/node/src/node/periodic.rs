@@ -208,6 +208,7 @@ impl Node {
                 && heartbeats.is_stable(preferred.node_id)
                 && !heartbeats.was_full_lately(preferred.node_id)
                 && !self.is_set_aside(preferred.node_id)
+                && !self.cannot_sign(preferred.node_id)
                 && !self.context.peers.is_catching_up(preferred.node_id)
                 && partition.nodes().all(|other| !self.is_alive(other) || self.has_link(preferred.node_id, other))
                 && led.transfer_leadership_to(preferred.raft_id, outbox)
@@ -229,7 +230,7 @@ impl Node {
             Fitness::Inactive
         } else if self.is_full(node_id) {
             Fitness::Full
-        } else if self.is_set_aside(node_id) {
+        } else if self.is_set_aside(node_id) || self.cannot_sign(node_id) {
             Fitness::SetAside
         } else {
             Fitness::Well

@@ -54,6 +54,7 @@ impl Node {
     ) -> Result<(), StorageError> {
         let Some(log) = self.store.handle(replica.log_id()) else { return Ok(()) };
         let config = replica.config();
+        self.distrust_file_times_if_behind(clock);
 
         let is_for_bucket =
             config.tiering.uploads() && has_active_expired(&log, config.tiering.local_retention_ms, clock.wall)?;

@@ -16,7 +16,7 @@ use uuid::Uuid;
 
 use crate::limits::PEER_FRAME_BYTES;
 use crate::peer::directories::DirectoryReport;
-use crate::peer::reports::{LinkReport, LinkTest, NodeReport};
+use crate::peer::reports::{ClockReport, LinkReport, LinkTest, NodeReport};
 
 /// Size of the length field, which does not count itself.
 pub const LENGTH_BYTES: usize = 4;
@@ -88,7 +88,7 @@ pub enum PeerMessage {
     /// The receiver lacks entries that its leader no longer has.
     TransferNeeded(TransferNeeded),
     /// The sender is alive.
-    Heartbeat(Heartbeat),
+    Heartbeat(Box<Heartbeat>),
     /// The partitions that the sender leads.
     Leaders(LeaderAnnouncement),
     /// Shows whether large frames arrive. Only nodes that send a [`NodeReport`] know it.
@@ -190,6 +190,9 @@ pub struct Heartbeat {
     /// What delays the sender's responses. Older releases neither send nor read this.
     #[prost(message, optional, tag = "15")]
     pub delays: Option<DelayReport>,
+    /// The sender's wall clock. Older releases neither send nor read this.
+    #[prost(message, optional, boxed, tag = "16")]
+    pub clock: Option<Box<ClockReport>>,
 }
 
 /// What a heartbeat says about the time that responses take.
@@ -331,7 +334,7 @@ impl PeerMessage {
             }
             Self::Hibernate(rest) => (Body::Hibernate(rest.clone()), &[][..]),
             Self::TransferNeeded(behind) => (Body::TransferNeeded(behind.clone()), &[][..]),
-            Self::Heartbeat(heartbeat) => (Body::Heartbeat(heartbeat.clone()), &[][..]),
+            Self::Heartbeat(heartbeat) => (Body::Heartbeat(Heartbeat::clone(heartbeat)), &[][..]),
             Self::LinkTest(test) => (Body::LinkTest(test.clone()), &[][..]),
             Self::Leaders(leaders) => (Body::Leaders(leaders.clone()), &[][..]),
         };
@@ -357,7 +360,7 @@ impl PeerMessage {
             Body::Raft(header) => header.into_message(frame),
             Body::Hibernate(rest) => Ok(Self::Hibernate(rest)),
             Body::TransferNeeded(behind) => Ok(Self::TransferNeeded(behind)),
-            Body::Heartbeat(heartbeat) => Ok(Self::Heartbeat(heartbeat)),
+            Body::Heartbeat(heartbeat) => Ok(Self::Heartbeat(Box::new(heartbeat))),
             Body::LinkTest(test) => Ok(Self::LinkTest(test)),
             Body::Leaders(leaders) => Ok(Self::Leaders(leaders)),
         }

@@ -1,4 +1,4 @@
-//! What heartbeats say about the progress of disks and links.
+//! What heartbeats say about the state of a node and of its links.
 
 use bytes::Bytes;
 use prost::Message;
@@ -65,6 +65,20 @@ pub struct LinkReport {
     pub(crate) is_busy: bool,
     #[prost(fixed64, tag = "3")]
     pub(crate) last_test: u64,
+}
+
+/// The wall clock of a node.
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct ClockReport {
+    /// The clock of its host, in ms since 1970.
+    #[prost(int64, tag = "1")]
+    pub(crate) host_ms: i64,
+    /// The majority's time, if the node has itself compared enough clocks.
+    #[prost(int64, optional, tag = "2")]
+    pub(crate) majority_ms: Option<i64>,
+    /// Its clock is too wrong to sign requests to the bucket.
+    #[prost(bool, tag = "3")]
+    pub(crate) cannot_sign: bool,
 }
 
 /// A frame whose arrival is reported at once.

@@ -177,6 +177,7 @@ impl Bench {
             least_peer_window_bytes: highwater_node::limits::LEAST_PEER_WINDOW_BYTES,
             scrub_bytes_per_second: SCRUBBED,
             scrub_pause_ms: highwater_node::limits::SCRUB_PAUSE_MS,
+            majority_time: Arc::default(),
             static_config: Arc::default(),
             registration: Registration {
                 listeners: vec![Listener { name: "PLAIN".to_owned(), host: "here".to_owned(), port: 9092 }],
@@ -200,7 +201,7 @@ impl Bench {
     }
 
     pub(crate) fn try_reopened(self, disk: SimDisk) -> Result<Self, NodeError> {
-        let clock = Clock { now: Monotonic(0), wall: self.clock.wall };
+        let clock = Clock { now: Monotonic(0), ..self.clock };
         Self::open(disk, self.seed + 1, clock, self.floor_bytes)
     }
 
@@ -430,7 +431,7 @@ impl Bench {
 }
 
 pub(crate) fn start_clock() -> Clock {
-    Clock { now: Monotonic(0), wall: Timestamp(WALL) }
+    Clock { now: Monotonic(0), wall: Timestamp(WALL), skew_ms: 0 }
 }
 
 /// Returns the reply if there is one.

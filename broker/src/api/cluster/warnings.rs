@@ -56,6 +56,7 @@ pub(crate) fn current(shell: &Shell) -> Vec<String> {
                 .to_owned(),
         );
     }
+    warnings.extend(wrong_clock(shell));
     warnings.extend(overridden_bucket(shell));
     warnings.extend(shell.metrics.disk_load.warning());
     warnings.extend(unwritten_dead_letters(shell));
@@ -63,6 +64,18 @@ pub(crate) fn current(shell: &Shell) -> Vec<String> {
 
     let own = warnings.iter().map(|warning| format!("node {} {warning}", config.node_id));
     own.chain(owner_warnings::current(shell)).chain(findings(shell)).collect()
+}
+
+fn wrong_clock(shell: &Shell) -> Option<String> {
+    let skew_ms = shell.clock().skew_ms;
+    if skew_ms == 0 {
+        return None;
+    }
+    let seconds = skew_ms.unsigned_abs() / 1000;
+    let direction = if skew_ms > 0 { "ahead of" } else { "behind" };
+    Some(format!(
+        "has a clock that is {seconds} s {direction} those of most nodes, and uses their time: check the time service of its host"
+    ))
 }
 
 fn overridden_bucket(shell: &Shell) -> Option<String> {

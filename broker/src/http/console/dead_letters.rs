@@ -120,6 +120,12 @@ pub(super) struct Resend {
 
 /// Sends letters again. Returns how many had each outcome, and why the first ones that were not sent were not.
 pub(super) async fn resend(caller: Caller, Json(Resend { group, letter, may_copy }): Json<Resend>) -> Answer {
+    // Copies get their timestamps from the host's clock, and retention might delete them at once.
+    if may_copy && caller.shell.clock().skew_ms != 0 {
+        let message = "the clock of this node is wrong: use the console of another node";
+        return Err(HttpError::new(ErrorCode::BrokerNotAvailable, message));
+    }
+
     let chosen = letter.map(|letter| letter.parse()).transpose().map_err(HttpError::invalid)?;
     let selection = chosen.map_or(Selection::Waiting, |range| Selection::Chosen(vec![range]));
     let source = DeadLetters::find(&caller.client().await?, &group, None).await?;

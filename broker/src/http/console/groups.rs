@@ -158,9 +158,10 @@ pub(super) async fn preview_reset(caller: Caller, query: Query) -> Answer {
         Some(topic) => BTreeSet::from([topic]),
         None => old.iter().map(|offset| offset.topic.as_str()).collect(),
     };
+    let now_ms = caller.shell.clock().wall.0;
     let mut new = Vec::new();
     for topic in topics {
-        let offsets = new_offsets(&admin, topic, query.get("partitions"), required(&query, "to")?);
+        let offsets = new_offsets(&admin, topic, query.get("partitions"), required(&query, "to")?, now_ms);
         new.extend(offsets.await.map_err(HttpError::invalid)?);
     }
     Ok(Json(preview_rows(&old, &new)))
@@ -189,9 +190,10 @@ async fn new_offsets(
     topic: &str,
     partitions: Option<&str>,
     to: &str,
+    now_ms: i64,
 ) -> Result<Vec<CommittedOffset>, String> {
     let partitions = partitions.map(Partitions::parse).transpose()?;
-    let to = Position::parse_argument(to, jiff::Timestamp::now().as_millisecond())?;
+    let to = Position::parse_argument(to, now_ms)?;
     reset_offsets(admin, topic, partitions.as_ref(), to).await.map_err(|error| wording::client_error(&error))
 }
 

@@ -20,6 +20,7 @@ use uuid::Uuid;
 use super::body_type::BodyType;
 use super::encoding::{self, WriteSchemas};
 use super::find_topic;
+use crate::base::clocks::Clocks;
 use crate::http::Port;
 use crate::http::caller::Caller;
 use crate::http::error::HttpError;
@@ -131,17 +132,23 @@ impl Lines<'_> {
 /// The records of one request on their way.
 pub(super) struct RecordWriter {
     producer: Producer,
+    clocks: Clocks,
     deliveries: Vec<Result<Delivery, HttpError>>,
 }
 
 impl RecordWriter {
     pub(super) async fn new(port: &Port, caller: &Caller, topic: &Topic) -> Result<Self, HttpError> {
-        Ok(Self { producer: port.records.producers.get(caller, topic).await?, deliveries: Vec::new() })
+        let producer = port.records.producers.get(caller, topic).await?;
+        Ok(Self { producer, clocks: caller.shell.clocks.clone(), deliveries: Vec::new() })
     }
 
     pub(super) async fn write(&mut self, record: Result<Record, HttpError>) {
         let delivery = match record {
-            Ok(record) => self.producer.enqueue(record).await.map_err(HttpError::from),
+            Ok(record) => {
+                // The producer would take the time from the host's clock.
+                let record = record.default_timestamp(self.clocks.read().wall.0);
+                self.producer.enqueue(record).await.map_err(HttpError::from)
+            }
             Err(error) => Err(error),
         };
         self.deliveries.push(delivery);

@@ -70,7 +70,7 @@ async fn log_in(
 
     let id_token = tokens.id_token.ok_or("the identity provider sent no ID token")?;
     let checker = shell.tokens.get(&settings.tokens).expect("the settings are those of a listener");
-    let (token, claims) = checker.check_id_token(&id_token, &client.id, &attempt.secrets.nonce).await?;
+    let (token, claims) = checker.check_id_token(&id_token, &client.id, &attempt.secrets.nonce, &shell.clocks).await?;
 
     let login = HttpLogin {
         stamp: password_stamp(shell, &token.user),

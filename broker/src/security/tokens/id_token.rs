@@ -1,10 +1,9 @@
 //! Checks the ID token of a single sign-on (OpenID Connect Core, section 3.1.3.7).
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
 use highwater_keystore::tokens::{Claims, SignedToken};
 
 use super::{Token, TokenChecker, differs};
+use crate::base::clocks::Clocks;
 use crate::config::TokenSettings;
 
 impl TokenChecker {
@@ -14,6 +13,7 @@ impl TokenChecker {
         token: &str,
         client_id: &str,
         nonce: &str,
+        clocks: &Clocks,
     ) -> Result<(Token, Claims), String> {
         let claims = self.0.verify(&SignedToken::parse(token)?).await?;
         let settings = TokenSettings { audiences: vec![client_id.to_owned()], ..self.0.settings.clone() };
@@ -28,7 +28,7 @@ impl TokenChecker {
         }
         settings.check_email(&claims)?;
 
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        let now = clocks.since_1970();
         Ok((settings.check(&claims, now.as_secs_f64())?, claims))
     }
 }

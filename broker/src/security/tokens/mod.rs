@@ -6,7 +6,7 @@ mod keys;
 mod source;
 
 use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use highwater_keystore::tokens::{Claims, SignedToken};
 use serde_json::Value;
@@ -14,6 +14,7 @@ use tokio::task::JoinHandle;
 
 pub(crate) use self::groups::token_groups;
 use self::keys::KeyStore;
+use crate::base::clocks::Clocks;
 use crate::config::{KafkaListener, TokenSettings};
 use crate::security::limits::{KEY_INTERVAL, TOKEN_TIME};
 
@@ -54,10 +55,10 @@ impl TokenCheckers {
 
 impl TokenChecker {
     /// Checks a token, or returns why it is rejected. May wait for new keys.
-    pub(crate) async fn check(&self, token: &str) -> Result<(Token, Claims), String> {
+    pub(crate) async fn check(&self, token: &str, clocks: &Clocks) -> Result<(Token, Claims), String> {
         let token = SignedToken::parse(token)?;
         let claims = self.0.verify(&token).await?;
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        let now = clocks.since_1970();
         Ok((self.0.settings.check(&claims, now.as_secs_f64())?, claims))
     }
 }

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use futures_util::FutureExt;
 use highwater_core::controller::features::Supported;
 use highwater_core::controller::{Reply, Request};
+use highwater_node::limits::HEARTBEAT_MS;
 use highwater_node::{Clock, Node};
 
 use super::{Event, MOMENT_MS, Meanwhile, World};
-use crate::host::Effects;
+use crate::host::{Effects, true_time};
 use crate::ledger::{PartitionId, Violation};
 use crate::pending_request::{FutureReply, Outcome, PendingRequest};
 use crate::session::{Answer, Call, Session};
@@ -46,6 +47,22 @@ impl World {
     /// Sets the wall clock of a host forward.
     pub fn skew(&mut self, host: usize, ms: i64) {
         self.hosts[host].skew_ms += ms;
+    }
+
+    /// Makes the monotonic clock of a host fast by this many thousandths.
+    pub fn drift(&mut self, host: usize, thousandths: i64) {
+        self.hosts[host].drift_by(thousandths, self.now_us);
+    }
+
+    /// What a right wall clock shows.
+    pub fn true_time(&self) -> i64 {
+        true_time(self.now_us)
+    }
+
+    /// Sets all wall clocks forward, and waits until the nodes have compared them.
+    pub fn skew_all(&mut self, ms: i64) -> Result<(), Violation> {
+        self.hosts.iter_mut().for_each(|host| host.skew_ms += ms);
+        self.live(3 * HEARTBEAT_MS)
     }
 
     /// Lets time pass on all hosts, without any event in between.

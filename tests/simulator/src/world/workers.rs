@@ -8,6 +8,7 @@ use highwater_core::queue::{Limits, LockTime, Mode, QueueId, Verdict};
 
 use super::World;
 use super::queues::{Peeked, Replacing, Settling, Unlocked, configure, place_of, queue_of};
+use crate::host::true_time;
 use crate::ledger::Violation;
 use crate::queue_history::Job;
 
@@ -163,10 +164,10 @@ impl World {
         })
     }
 
-    /// Sets the wall clocks that are behind to the latest time that any has shown, so that delayed records become due.
+    /// Sets all wall clocks to the latest time that any has shown, so that delayed records become due.
     pub(super) fn set_clocks(&mut self) {
         for host in &mut self.hosts {
-            host.skew_ms += (self.latest_wall - host.clock(self.now_us).wall.0).max(0);
+            host.skew_ms = self.latest_wall - true_time(self.now_us);
         }
     }
 

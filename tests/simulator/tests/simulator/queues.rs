@@ -239,7 +239,7 @@ fn s11_a_queue_passes_the_holes_of_compaction() {
         world.settle_all(leader, jobs, &RELEASE)?;
         world.produce(place, std::iter::repeat_n(keyed("old"), 10_000))?;
         world.produce(place, [keyed("old"), keyed("newest")].into_iter())?;
-        (0..3).for_each(|host| world.skew(host, 30_000));
+        world.skew_all(30_000)?;
         write(world, place, "seals last")?;
         world.live(5000)?;
         ensure(world.compact(leader), "nothing was compacted")?;
@@ -455,7 +455,7 @@ fn s28_delayed_records_hold_back_no_others_and_are_not_lost() {
         ends_with(world, queue, "now")?;
         kill_leader(world, x)?;
         ends_with(world, queue, "")?;
-        (0..3).for_each(|host| world.skew(host, DAY_MS));
+        world.skew_all(DAY_MS)?;
         let count = world.drain_queue(queue)?.0.len();
         ensure(count == 3000, &format!("{count} of 3000 delayed records are delivered"))
     });

@@ -209,8 +209,9 @@ fn s18_a_restored_instance_gets_an_epoch_of_its_own() {
 fn a_wrong_clock_does_not_extend_a_timeout() {
     check(3, Newer, &[(Core::TimeoutFollowsClock.into(), "stable offset is stuck")], |world, producer, x| {
         set_timeout(world, producer, 5000)?;
-        world.skew(COORDINATOR, 3_600_000);
+        world.skew_all(3_600_000)?;
         write(world, producer, x, "left open")?;
+        world.skew_all(-3_600_000)?;
         world.lead(world.coordinator_of(producer), THIRD)?;
         world.ends_with(x, &[])
     });

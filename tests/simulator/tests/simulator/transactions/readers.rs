@@ -24,7 +24,7 @@ fn s25_the_last_stable_offset_waits_for_the_commit_of_the_marker() {
 
 /// Seals the active segment with the record `late`, and waits until it may be compacted.
 fn seal(world: &mut World, place: PartitionId) -> Verdict {
-    (0..3).for_each(|host| world.skew(host, 30_000));
+    world.skew_all(30_000)?;
     let mut other = start(world, "q")?;
     write_and(world, &mut other, place, "late", COMMIT)?;
     world.live(5000)
