@@ -48,6 +48,13 @@ groups:
         annotations:
           summary: "The clock of node {{ $labels.instance }} differs by {{ $value | humanizeDuration }} from those of most nodes"
           description: "The node uses their time meanwhile. Check the time service of its host."
+      - alert: HighwaterStateMemoryShort
+        expr: highwater_state_bytes{job="<job>"} / highwater_state_max_bytes{job="<job>"} > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory for {{ $labels.kind }}"
+          description: "When that is used up, new ones wait. Let clients reuse them, or give the node more memory."
       - alert: HighwaterDiskNearlyFull
         expr: highwater_disk_free_bytes{job="<job>"} < 512 * 1024 * 1024
         for: 1m

@@ -17,6 +17,7 @@ pub mod group;
 pub mod internal_topics;
 pub mod machine;
 pub mod manifest;
+pub mod memory;
 #[cfg(feature = "planted")]
 pub mod planted;
 pub mod producer;

@@ -17,6 +17,7 @@ use crate::cluster::Cluster;
 use crate::config::topic::{FlushMode, TopicConfig};
 use crate::effect::Effect;
 use crate::manifest::Manifest;
+use crate::memory::{MemoryRoom, StateKind};
 use crate::producer::OpenTransaction;
 use crate::view::ReaderView;
 
@@ -28,7 +29,7 @@ pub struct Token(pub u64);
 pub struct LeaderContext<'a> {
     /// Monotonic clock.
     pub now: Monotonic,
-    /// Wall clock. It is stored as data, and never decides about safety.
+    /// Wall clock: the host's, unless that is far from those of most nodes.
     pub wall: Timestamp,
     /// Term in which this replica leads.
     pub epoch: LeaderEpoch,
@@ -38,6 +39,8 @@ pub struct LeaderContext<'a> {
     pub in_sync: usize,
     /// Number of voters.
     pub voters: usize,
+    /// The least room that the node of any replica has for this machine's kind of state.
+    pub memory: MemoryRoom,
     /// The topic's settings in force.
     pub config: &'a TopicConfig,
     /// Topics and settings of the cluster, for the group machine.
@@ -122,6 +125,8 @@ pub trait Machine: Default + Send + 'static {
     type View: ReaderView;
     /// Whether `fold` reads records. If not, it gets only the headers of batches when a node starts.
     const READS_RECORDS: bool = false;
+    /// What [`Self::state_bytes`] counts as.
+    const STATE_KIND: Option<StateKind> = None;
 
     /// Decides a request: returns at most one entry, and replies.
     fn decide(&mut self, at: &LeaderContext<'_>, request: Self::Request, token: Token, out: &mut Outcome<Self::Reply>);
@@ -158,6 +163,10 @@ pub trait Machine: Default + Send + 'static {
     /// Whether the next batch may change the manifest. Otherwise only commands do.
     fn batches_change_manifest(&self) -> bool {
         false
+    }
+    /// Estimates the memory of the state that clients can pile up. It is called after each step, so it must not iterate.
+    fn state_bytes(&self) -> usize {
+        0
     }
     /// Returns the view as of the last folded entry.
     fn view(&self) -> Self::View;

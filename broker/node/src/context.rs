@@ -25,6 +25,7 @@ use crate::cluster::leaders::Leaders;
 use crate::cluster::peer_clocks::PeerClocks;
 use crate::cluster::progress::Progress;
 use crate::cluster::reports::Reports;
+use crate::cluster::state_memory::StateMemory;
 use crate::limits::{REPLICA_LAG_MS, START_POINT_FACTOR};
 use crate::peer::effects::PendingEffects;
 use crate::peer::queue::PeerQueues;
@@ -67,6 +68,7 @@ pub(crate) struct NodeContext {
     pub(crate) leaders: Leaders,
     pub(crate) delays: Delays,
     pub(crate) clocks: PeerClocks,
+    pub(crate) memory: Arc<StateMemory>,
     pub(crate) heartbeats: Heartbeats,
     pub(crate) reports: Reports,
     /// The node is about to stop: it transfers its leaderships, accepts none, and acknowledges only what is committed.
@@ -109,6 +111,7 @@ impl NodeContext {
             leaders: Leaders::new(options.node_id),
             delays: Delays::default(),
             clocks: PeerClocks::new(Arc::clone(&options.majority_time)),
+            memory: StateMemory::new(options.memory_bytes),
             heartbeats: Heartbeats::new(incarnation),
             reports: Reports::new(options.node_id),
             is_stopping: AtomicBool::new(false),

@@ -43,6 +43,7 @@ pub use cluster::formation::Formation;
 pub use cluster::identity::{IDENTITY_FILE, Identity};
 pub use cluster::leaders::Leader;
 pub use cluster::progress_file::{PROGRESS_FILE, ProgressFile};
+pub use cluster::state_memory::StateUse;
 pub use error::{Fatal, NodeError, ReplicaError};
 pub use node::Node;
 pub use node::compaction::CompactionPass;

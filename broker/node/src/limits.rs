@@ -260,6 +260,11 @@ pub const WRONG_CLOCK_CHECKS: u32 = 3;
 /// With a clock that is wrong by more, a node expects S3 to reject its signatures. AWS allows 15 minutes.
 pub const SIGNATURE_SKEW_MS: u64 = 300_000;
 
+/// The memory for a kind of state is short in its last eighth. Replicas with little state may add another eighth to a full part.
+pub const STATE_RESERVE_PART: usize = 8;
+/// The least time between two log lines about the memory for a kind of state.
+pub const STATE_MEMORY_LOG_MS: u64 = 600_000;
+
 /// Smallest number of bytes that one scrub verifies, unless the configured rate is lower.
 pub const SCRUB_BYTES: u64 = 256 * 1024;
 /// The pause after the scrub has verified all segments.
@@ -331,6 +336,8 @@ pub const BUCKET_LOG_MS: u64 = 60_000;
 /// Most uploads and restores above [`SMALL_UPLOAD_BYTES`] that run at a time, unless the node's parallelism is higher.
 /// Each holds a block and [`PARTS_IN_FLIGHT`] parts.
 pub const LARGE_UPLOADS: usize = 2;
+/// A node runs one of them for so much of its memory.
+pub const MEMORY_PER_LARGE_UPLOAD: usize = 256 << 20;
 /// An upload of at most so many bytes does not wait for larger ones.
 pub const SMALL_UPLOAD_BYTES: usize = 1 << 20;
 /// The length of a part. S3 needs 5 MiB or more, and some stores need the same length for all.

@@ -1,22 +1,52 @@
-//! Fits the default budgets of memory to the limit of the process's cgroup.
+//! Fits the default budgets of memory to the limit of the process's cgroup, or to the memory of its host.
 
 use std::path::Path;
 use std::sync::LazyLock;
 
-/// With this limit or a higher one, budgets have their full size. Together they are three quarters of it.
+/// With this limit or a higher one, budgets have their full size.
 const FULL_BYTES: u64 = 2 << 30;
 /// Below this limit, they shrink no further.
 const LEAST_BYTES: u64 = 256 << 20;
+/// Health warns in the last eighth of the limit.
+const WARNING_PART: u64 = 8;
 
-static LIMIT: LazyLock<Option<u64>> = LazyLock::new(|| {
-    let memberships = std::fs::read_to_string("/proc/self/cgroup").ok()?;
-    lowest_limit(Path::new("/sys/fs/cgroup"), &memberships)
-});
+static LIMIT: LazyLock<Option<u64>> = LazyLock::new(|| cgroup_limit().into_iter().chain(host_bytes()).min());
+
+/// Returns the memory that this process divides.
+pub(crate) fn available_bytes() -> usize {
+    LIMIT.and_then(|limit| usize::try_from(limit.max(LEAST_BYTES)).ok()).unwrap_or(usize::MAX)
+}
 
 /// Returns the size of a budget in this process.
 pub(crate) fn scaled(full_bytes: usize) -> usize {
     let limit = LIMIT.map_or(FULL_BYTES, |limit| limit.clamp(LEAST_BYTES, FULL_BYTES));
     (full_bytes as u64 * limit / FULL_BYTES) as usize
+}
+
+/// Returns a warning if what the kernel cannot reclaim is near the limit. Not everything has a budget, and all may be full at once.
+pub(crate) fn warning() -> Option<String> {
+    let limit = (*LIMIT)?;
+    let used = proc_bytes("/proc/self/status", "RssAnon:")?;
+    (used > limit - limit / WARNING_PART).then(|| {
+        format!("uses {} MiB of its {} MiB of memory, and may be killed: give it more", used >> 20, limit >> 20)
+    })
+}
+
+fn cgroup_limit() -> Option<u64> {
+    let memberships = std::fs::read_to_string("/proc/self/cgroup").ok()?;
+    lowest_limit(Path::new("/sys/fs/cgroup"), &memberships)
+}
+
+fn host_bytes() -> Option<u64> {
+    proc_bytes("/proc/meminfo", "MemTotal:")
+}
+
+/// Reads a line such as `MemTotal: 1024 kB`.
+fn proc_bytes(file: &str, label: &str) -> Option<u64> {
+    let text = std::fs::read_to_string(file).ok()?;
+    let value = text.lines().find_map(|line| line.strip_prefix(label))?;
+    let kibibytes: u64 = value.split_whitespace().next()?.parse().ok()?;
+    kibibytes.checked_mul(1024)
 }
 
 /// Returns the lowest limit of a process's cgroups and their parents. A container may see its own cgroup as the root.

@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use highwater_core::controller::image::Image;
+use highwater_core::memory::StateKind;
 use highwater_core::txn::Description;
 use highwater_node::Partition;
 
@@ -26,6 +27,7 @@ use crate::shell::Shell;
 pub(crate) fn text(shell: &Shell, groups: &GroupLags, transactions: &[Description]) -> String {
     let mut page = Page::default();
     write_state(&mut page, shell);
+    write_memory(&mut page, shell);
     shell.certificates.write_metrics(&mut page);
     shell.metrics.write(&mut page);
     shell.budget.pools.write_metrics(&mut page);
@@ -76,6 +78,14 @@ fn write_state(page: &mut Page, shell: &Shell) {
     page.gauge("highwater_registry_schemas", "Schemas in all contexts of the registry.", registry.schema_count());
     page.gauge("highwater_registry_bytes", "Bytes that count against registry.max.bytes.", registry.bytes());
     page.gauge("highwater_registry_max_bytes", "The value of registry.max.bytes.", max_bytes(shell));
+}
+
+fn write_memory(page: &mut Page, shell: &Shell) {
+    let uses = StateKind::ALL.map(|kind| (format!("kind=\"{}\"", kind.name()), shell.node.state_use(kind)));
+    let help = "Estimated memory of the producers, groups or transactional ids of all replicas here.";
+    page.each("highwater_state_bytes", help, &uses, |used| i64::try_from(used.bytes).ok());
+    let help = "The part of this node's memory for that kind of state.";
+    page.each("highwater_state_max_bytes", help, &uses, |used| i64::try_from(used.max_bytes).ok());
 }
 
 /// Writes which nodes this one hears.

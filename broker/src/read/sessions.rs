@@ -14,6 +14,7 @@ use highwater_protocol::message::fetch_response::{FetchableTopicResponse, Partit
 use uuid::Uuid;
 
 use crate::base::by_topic::by_topic;
+use crate::base::memory_limit::scaled;
 use crate::security::Session;
 
 /// Epoch of a request without a session. It ends the session that it names.
@@ -212,7 +213,7 @@ impl Sessions {
         let cost: usize = requested.iter().map(cost).sum();
         let is_full = self.sessions.len() >= self.max_sessions
             && self.sessions.values().all(|session| now.duration_since(session.used) < IN_USE);
-        if is_full || cost > SESSION_BYTES {
+        if is_full || cost > scaled(SESSION_BYTES) {
             return SessionRequest { session_id: 0, partitions: requested, is_incremental: false };
         }
 
@@ -257,7 +258,7 @@ impl Sessions {
     /// Ends the least recently used sessions, until `more` sessions of this cost fit.
     fn make_room(&mut self, more: usize, cost: usize) {
         let mut held: usize = self.sessions.values().map(|session| session.bytes).sum();
-        while self.sessions.len() + more > self.max_sessions || held + cost > SESSION_BYTES {
+        while self.sessions.len() + more > self.max_sessions || held + cost > scaled(SESSION_BYTES) {
             let Some((&id, oldest)) = self.sessions.iter().min_by_key(|(_, session)| session.used) else { return };
             held -= oldest.bytes;
             self.sessions.remove(&id);

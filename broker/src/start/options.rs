@@ -13,10 +13,13 @@ use super::limits::INDEX_BYTES;
 use super::ports::KafkaPorts;
 use crate::base::clocks::Clocks;
 use crate::base::descriptors::Descriptors;
-use crate::base::memory_limit::scaled;
+use crate::base::memory_limit::{available_bytes, scaled};
 use crate::base::workers::Workers;
 use crate::config::Config;
 use crate::config::address::joined;
+
+/// The settings whose defaults shrink with the memory of the process.
+const MEMORY_SETTINGS: [&str; 2] = ["log.cleaner.dedupe.buffer.size", "remote.cache.bytes"];
 
 pub(super) fn node_options(config: &Config, kafka: &KafkaPorts, workers: Arc<Workers>, clocks: &Clocks) -> NodeOptions {
     let alone = config.future_peer.as_ref().map(|(node, _)| node);
@@ -40,6 +43,7 @@ pub(super) fn node_options(config: &Config, kafka: &KafkaPorts, workers: Arc<Wor
         least_peer_window_bytes: highwater_node::limits::LEAST_PEER_WINDOW_BYTES,
         scrub_bytes_per_second: config.scrub_bytes_per_second,
         scrub_pause_ms: highwater_node::limits::SCRUB_PAUSE_MS,
+        memory_bytes: available_bytes(),
         majority_time: clocks.majority_time(),
         static_config: Arc::new(settings_in_use(config, kafka)),
         registration: Registration {
@@ -75,10 +79,12 @@ fn settings_in_use(config: &Config, KafkaPorts { sockets, advertised }: &KafkaPo
     let mut settings = config.kafka_settings.clone();
     settings.extend(own.map(|(name, value)| (name.to_owned(), value)));
 
-    let cache = find(table::BROKER, "remote.cache.bytes").expect("it is a setting");
-    let full_bytes = cache.default.and_then(|bytes| bytes.parse().ok()).expect("its default is a number");
-    if scaled(full_bytes) < full_bytes {
-        settings.entry(cache.name.to_owned()).or_insert(scaled(full_bytes).to_string());
+    for name in MEMORY_SETTINGS {
+        let setting = find(table::BROKER, name).expect("it is a setting");
+        let full_bytes = setting.default.and_then(|bytes| bytes.parse().ok()).expect("its default is a number");
+        if scaled(full_bytes) < full_bytes {
+            settings.entry(name.to_owned()).or_insert(scaled(full_bytes).to_string());
+        }
     }
     settings
 }

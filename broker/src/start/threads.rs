@@ -302,6 +302,7 @@ impl NodeThreads {
             self.node.roll_for_compaction(self.clocks.read().wall, &mut actions);
             self.node.apply_local_retention(self.clocks.read(), &mut actions);
             self.node.check_producer_limits(self.clocks.read().now);
+            self.node.check_memory(self.clocks.read().now, &mut actions);
             self.remote_reads.maintain(self.node.remote_config());
             actions.run(&self.notifiers);
         }

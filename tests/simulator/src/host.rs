@@ -164,6 +164,8 @@ pub struct Host {
     pub skew_ms: i64,
     /// The feature levels that its software supports.
     pub release: Supported,
+    /// The memory of its next process.
+    pub memory_bytes: usize,
     /// Its rack.
     pub rack: Option<String>,
     /// The nodes that its configuration names, if not all.
@@ -205,6 +207,7 @@ impl Host {
             drift: 0,
             skew_ms: 0,
             release: Supported::default(),
+            memory_bytes: 4 << 30,
             rack: None,
             configured: None,
             is_off: false,
@@ -331,6 +334,7 @@ impl Host {
             least_peer_window_bytes: if self.node_id % 2 == 0 { 256 } else { 16 << 10 },
             scrub_bytes_per_second: 5_000,
             scrub_pause_ms: 0,
+            memory_bytes: self.memory_bytes,
             majority_time: Arc::default(),
             static_config: Arc::new(self.settings.clone()),
             registration: Registration {

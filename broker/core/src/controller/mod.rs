@@ -282,6 +282,8 @@ pub struct ControllerMachine {
     image: Arc<Image>,
     /// Only the leader uses this, and it is not saved.
     avoided: AvoidedNodes,
+    /// The memory of the smallest node. It is not saved either.
+    least_memory_bytes: Option<usize>,
 }
 
 impl ControllerMachine {
@@ -290,10 +292,16 @@ impl ControllerMachine {
         self.avoided = nodes;
     }
 
+    /// Sets the memory of the smallest node, which limits the partitions that clients create.
+    pub fn set_least_memory(&mut self, bytes: usize) {
+        self.least_memory_bytes = Some(bytes);
+    }
+
     /// Decides a request. Returns the command with its changes, if it has any, and the reply.
     pub(crate) fn command_for(&self, request: Request, wall: Timestamp) -> (Option<Bytes>, Reply) {
         let image = &self.image;
         let placement = || Placement::of(image).avoiding(&self.avoided);
+        let memory_bytes = self.least_memory_bytes.unwrap_or(usize::MAX);
         let (changes, reply) = match request {
             Request::RegisterBroker(registration) => registration::register(image, &registration, &self.avoided),
             Request::Fence { node_id, directory_id } => (fencing::changes(image, node_id, directory_id), Reply::Fenced),
@@ -313,7 +321,7 @@ impl ControllerMachine {
                 recovery::recover_empty(image, topic_id, partition, raft_id)
             }
             Request::CreateTopics { request, ids, fixed } => {
-                creation::create(image, &request, &ids, &fixed, placement())
+                creation::create(image, &request, &ids, &fixed, placement().within_memory(memory_bytes))
             }
             Request::CreateOffsetsTopic { id, fixed } => {
                 creation::create_coordinator_topic(image, &creation::OFFSETS, id, &fixed, placement())
@@ -322,7 +330,9 @@ impl ControllerMachine {
                 creation::create_coordinator_topic(image, &creation::TRANSACTIONS, id, &fixed, placement())
             }
             Request::DeleteTopics(request) => deletion::delete(image, &request, wall),
-            Request::CreatePartitions(request) => create_partitions::create(image, &request, placement()),
+            Request::CreatePartitions(request) => {
+                create_partitions::create(image, &request, placement().within_memory(memory_bytes))
+            }
             Request::AlterConfigs(request, fixed) => configs::alter(image, &request, &fixed),
             Request::IncrementalAlterConfigs(request, fixed) => configs::incremental_alter(image, &request, &fixed),
             Request::AlterPartitionReassignments(request) => reassignment::alter(image, &request),

@@ -21,6 +21,8 @@ use crate::rejection::Rejection;
 
 /// Limit of new partitions per request.
 const MAX_PARTITIONS_PER_REQUEST: usize = 10_000;
+/// The memory that a node needs for each replica. An idle one takes a quarter of it.
+const MEMORY_PER_REPLICA: usize = 24 << 10;
 
 /// The nodes that get new replicas only if there are too few others. Heartbeats tell this, so the image does not have it.
 #[derive(Default)]
@@ -60,6 +62,7 @@ struct BrokerLoad<'a> {
 struct Capacity {
     partitions: usize,
     replicas: usize,
+    replicas_per_broker: usize,
 }
 
 impl<'a> Placement<'a> {
@@ -81,6 +84,7 @@ impl<'a> Placement<'a> {
         let capacity = Capacity {
             partitions: MAX_PARTITIONS_PER_REQUEST,
             replicas: MAX_REPLICAS_PER_BROKER.saturating_mul(brokers.len()).saturating_sub(image.summary.replicas()),
+            replicas_per_broker: MAX_REPLICAS_PER_BROKER,
         };
         Self { brokers, capacity, of_prefixes: PartitionCounts::default(), next_replica: image.next_replica }
     }
@@ -91,6 +95,15 @@ impl<'a> Placement<'a> {
             broker.is_absent = avoided.absent.contains(&broker.node_id);
             broker.is_full = avoided.full.contains(&broker.node_id);
         }
+        self
+    }
+
+    /// Lowers the limit of replicas to what brokers with so much memory hold.
+    pub(super) fn within_memory(mut self, memory_bytes: usize) -> Self {
+        let per_broker = (memory_bytes / MEMORY_PER_REPLICA).min(MAX_REPLICAS_PER_BROKER);
+        let fewer = (MAX_REPLICAS_PER_BROKER - per_broker) * self.brokers.len();
+        self.capacity.replicas = self.capacity.replicas.saturating_sub(fewer);
+        self.capacity.replicas_per_broker = per_broker;
         self
     }
 
@@ -120,12 +133,15 @@ impl<'a> Placement<'a> {
 
         let left = self.capacity.replicas;
         let Some(replicas) = left.checked_sub(count.saturating_mul(replication_factor)) else {
-            let message =
-                format!("the limit is {MAX_REPLICAS_PER_BROKER} replicas per broker, which leaves room for {left}");
+            let limit = self.capacity.replicas_per_broker;
+            let mut message = format!("the limit is {limit} replicas per broker, which leaves room for {left}");
+            if limit < MAX_REPLICAS_PER_BROKER {
+                message.push_str(": give the smallest node more memory, or delete topics");
+            }
             return Err(Rejection::new(ErrorCode::PolicyViolation, message));
         };
 
-        self.capacity = Capacity { partitions, replicas };
+        self.capacity = Capacity { partitions, replicas, ..self.capacity };
         Ok(())
     }
 

@@ -10,6 +10,7 @@ use super::limits::CROWDED_EXPIRATION_MS;
 use super::producers::SequenceCheck;
 use super::{Acks, BadRecord, BatchTransaction, DataMachine, RETRY_WINDOW_MS, Reply};
 use crate::machine::{Append, LeaderContext, Outcome, Token, Until, Wait};
+use crate::memory::MemoryRoom;
 use crate::producer::ProducerIdAndEpoch;
 use crate::rejection::Rejection;
 use crate::txn::verification::Waiting;
@@ -141,6 +142,10 @@ impl DataMachine {
         }
 
         // Removing another producer now would let a retry of that one be written twice, so the new one has to wait.
+        if at.memory == MemoryRoom::Full && header.is_idempotent() && !self.producers.knows(header.producer_id) {
+            self.rejected_at = Some(at.now);
+            return reject(at_once, no_memory_for_producer(), Vec::new());
+        }
         if header.is_idempotent() && self.producers.is_crowded() {
             let limit = producer_limit(at);
             if !self.producers.has_room_for(header.producer_id, limit) {
@@ -284,6 +289,14 @@ fn too_many_producers(limit: usize) -> Rejection {
     let idle_seconds = CROWDED_EXPIRATION_MS / 1000;
     let message = format!(
         "the partition has reached its limit of {limit} idempotent producers, and removes those that send nothing for {idle_seconds} s: try again, and reuse producers"
+    );
+    Rejection::new(ErrorCode::NotEnoughReplicas, message)
+}
+
+fn no_memory_for_producer() -> Rejection {
+    let idle_seconds = CROWDED_EXPIRATION_MS / 1000;
+    let message = format!(
+        "a node has no memory for further idempotent producers, and removes those that send nothing for {idle_seconds} s: try again, and reuse producers"
     );
     Rejection::new(ErrorCode::NotEnoughReplicas, message)
 }

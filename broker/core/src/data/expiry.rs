@@ -10,6 +10,7 @@ use super::limits::{
 use super::producers::IdleRule;
 use super::{DataMachine, Reply};
 use crate::machine::{Append, LeaderContext, Outcome};
+use crate::memory::MemoryRoom;
 
 impl DataMachine {
     /// Whether this leader has lately rejected a new producer, because it could not remove any other yet.
@@ -27,13 +28,12 @@ impl DataMachine {
             expired_before: Timestamp(at.wall.0.saturating_sub_unsigned(at.config.producer_expiration_ms)),
         };
         let mut check_ms = EXPIRY_CHECK_MS;
-        let mut elapsed_ms = None;
-        if self.producers.is_crowded() {
+        if self.producers.is_crowded() || at.memory >= MemoryRoom::Short {
             rule.expiration_ms = rule.expiration_ms.min(CROWDED_EXPIRATION_MS);
             rule.old_below = self.time_marks.old_below();
             check_ms = CROWDED_CHECK_MS;
-            elapsed_ms = self.take_elapsed_ms(at);
         }
+        let elapsed_ms = if self.producers.is_crowded() { self.take_elapsed_ms(at) } else { None };
         let idle = self.producers.longest_idle(&self.transactions, rule, MAX_EXPIRED_PER_COMMAND);
 
         // If more producers are idle than one command takes, the machine stays due.
@@ -48,9 +48,13 @@ impl DataMachine {
     /// Schedules an early check for idle producers if there are many.
     pub(super) fn expire_soon_if_crowded(&mut self, now: Monotonic) {
         if self.producers.is_crowded() {
-            let soon = now.after_ms(CROWDED_CHECK_MS);
-            self.next_expiry = Some(self.next_expiry.map_or(soon, |next| next.min(soon)));
+            self.expire_soon(now);
         }
+    }
+
+    /// Schedules an early check for idle producers, if this machine leads.
+    pub fn expire_soon(&mut self, now: Monotonic) {
+        self.next_expiry = self.next_expiry.map(|next| next.min(now.after_ms(CROWDED_CHECK_MS)));
     }
 
     /// Returns the time for the next time mark, if one is due.

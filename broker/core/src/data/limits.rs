@@ -7,9 +7,12 @@ pub(super) const MAX_PRODUCERS_BEFORE_UPGRADE: usize = 20_000;
 /// From this number of producers on, a partition is *crowded*: it removes them after a shorter idle time.
 pub(super) const CROWDED_PRODUCERS: usize = 10_000;
 
+/// The memory of a producer with a full window, on the leader.
+pub(super) const PRODUCER_BYTES: usize = 360;
+
 /// How often the leader checks for idle producers.
 pub(super) const EXPIRY_CHECK_MS: u64 = 600_000;
-/// The same in a crowded partition.
+/// The same in a crowded partition, and while memory is short.
 pub(super) const CROWDED_CHECK_MS: u64 = 10_000;
 /// How long a producer must be idle to be removed from a crowded partition. Clients retry for less than that (Java for
 /// 2 minutes, librdkafka for 5).

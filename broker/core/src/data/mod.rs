@@ -41,6 +41,7 @@ use crate::controller::bucket::Beginning;
 use crate::effect::{VerificationId, WriteMarker};
 use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
 use crate::manifest::Manifest;
+use crate::memory::StateKind;
 use crate::producer::{OpenTransaction, ProducerIdAndEpoch};
 use crate::queue::{QueueError, QueueReply, QueueRequest};
 use crate::txn::partition::Transactions;
@@ -209,6 +210,7 @@ impl Machine for DataMachine {
     type Request = Request;
     type Reply = Reply;
     type View = View;
+    const STATE_KIND: Option<StateKind> = Some(StateKind::Producers);
 
     fn decide(&mut self, at: &LeaderContext<'_>, request: Request, token: Token, out: &mut Outcome<Reply>) {
         let mut takes_only_copies = self.is_restoring || self.is_mirrored(at.config);
@@ -359,6 +361,10 @@ impl Machine for DataMachine {
 
     fn batches_change_manifest(&self) -> bool {
         self.is_below_source_start()
+    }
+
+    fn state_bytes(&self) -> usize {
+        self.producers.bytes()
     }
 
     fn view(&self) -> View {

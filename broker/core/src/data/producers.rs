@@ -9,7 +9,7 @@ use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Monotonic, Offset, Ti
 use highwater_protocol::records::batch::{BatchHeader, sequence_after};
 
 use super::command::{SavedBatch, SavedProducer};
-use super::limits::{CROWDED_EXPIRATION_MS, CROWDED_PRODUCERS};
+use super::limits::{CROWDED_EXPIRATION_MS, CROWDED_PRODUCERS, PRODUCER_BYTES};
 use crate::txn::partition::Transactions;
 
 /// Number of batches by which a retry is recognized.
@@ -271,9 +271,17 @@ impl Producers {
         self.last_active.remove(&producer);
     }
 
+    pub(super) fn bytes(&self) -> usize {
+        self.known.len() * PRODUCER_BYTES
+    }
+
+    pub(super) fn knows(&self, producer: i64) -> bool {
+        self.known.contains_key(&producer)
+    }
+
     /// Whether a producer is known, or fewer than `limit` are.
     pub(super) fn has_room_for(&self, producer: i64, limit: usize) -> bool {
-        self.known.len() < limit || self.known.contains_key(&producer)
+        self.known.len() < limit || self.knows(producer)
     }
 
     /// Whether there are so many producers that idle ones are removed early.

@@ -1,9 +1,10 @@
 //! How records and markers change the replicated state.
 
+use highwater_protocol::coordinator_record::GroupMetadataValue;
 use highwater_protocol::ids::Offset;
 use highwater_protocol::records::marker::TransactionMarker;
 
-use super::consumer::{ConsumerGroup, ConsumerSoftState};
+use super::consumer::{ConsumerGroup, ConsumerRecord, ConsumerSoftState};
 use super::records::DecodedRecord;
 use super::{Group, GroupMachine, TypeChange};
 use crate::record::Change;
@@ -19,33 +20,41 @@ impl GroupMachine {
                 self.pending.replace(&key, Offset(i64::MAX));
                 self.offsets.fold(key, value);
             }
-            DecodedRecord::Group(id, Some(value)) => {
-                self.generations.insert(id, value);
-            }
-            DecodedRecord::Group(id, None) => {
-                self.generations.remove(&id);
-            }
-            DecodedRecord::Consumer(id, record) if record.deletes_group() => {
-                if matches!(self.groups.get(&id), Some(Group::Consumer(..))) {
-                    self.groups.remove(&id);
-                    self.schedule(&id);
-                }
+            DecodedRecord::Group(id, value) => {
+                self.fold_and_count(id, |machine, id| machine.fold_generation(id, value))
             }
             DecodedRecord::Consumer(id, record) => {
-                // A tombstone does not create a group.
-                if change.value.is_some() && !matches!(self.groups.get(&id), Some(Group::Consumer(..))) {
-                    let group = Group::Consumer(ConsumerGroup::new(&id), ConsumerSoftState::default());
-                    self.groups.insert(id.clone(), group);
-                }
-                if let Some(Group::Consumer(group, _)) = self.groups.get_mut(&id) {
-                    group.fold(record);
-                }
+                self.fold_and_count(id, |machine, id| machine.fold_consumer(&id, record, change.value.is_none()));
             }
             DecodedRecord::Share(id, record) => {
                 self.has_folded_share_record = true;
-                self.fold_share(id, record);
+                self.fold_and_count(id, |machine, id| machine.fold_share(id, record));
             }
             DecodedRecord::Other => {}
+        }
+    }
+
+    fn fold_generation(&mut self, id: String, value: Option<GroupMetadataValue>) {
+        match value {
+            Some(value) => self.generations.insert(id, value),
+            None => self.generations.remove(&id),
+        };
+    }
+
+    fn fold_consumer(&mut self, id: &str, record: ConsumerRecord, is_tombstone: bool) {
+        let exists = matches!(self.groups.get(id), Some(Group::Consumer(..)));
+        if exists && record.deletes_group() {
+            self.groups.remove(id);
+            self.schedule(id);
+            return;
+        }
+
+        if !exists && !is_tombstone {
+            let group = Group::Consumer(ConsumerGroup::new(id), ConsumerSoftState::default());
+            self.groups.insert(id.to_owned(), group);
+        }
+        if let Some(Group::Consumer(group, _)) = self.groups.get_mut(id) {
+            group.fold(record);
         }
     }
 

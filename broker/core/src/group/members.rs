@@ -31,6 +31,9 @@ impl GroupMachine {
         if self.is_share(&id, &at.cluster.image) {
             return reject_join(member, ErrorCode::InconsistentGroupProtocol, token, out);
         }
+        if let Err(rejection) = self.check_memory_for_member(&id, member, at.memory) {
+            return reject_join(member, rejection.code, token, out);
+        }
 
         match self.groups.get_mut(&id) {
             Some(Group::Classic(group)) => group.join(join, token, context(at), out),
@@ -168,6 +171,11 @@ impl GroupMachine {
             return Err(GroupError::new(ErrorCode::GroupIdNotFound, message));
         }
 
+        let is_joining = heartbeat.request.member_epoch == 0;
+        if is_joining {
+            self.check_memory_for_member(id, &heartbeat.request.member_id, at.memory)?;
+        }
+
         let mut changes = Vec::new();
         let classic = match self.groups.get_mut(id) {
             Some(Group::Consumer(group, soft)) => {
@@ -184,7 +192,6 @@ impl GroupMachine {
             None | Some(Group::Share(_)) => None,
         };
 
-        let is_joining = heartbeat.request.member_epoch == 0;
         if self.generations.contains_key(id) {
             changes.push(Change::group(id, None));
         }
@@ -245,6 +252,8 @@ impl GroupMachine {
         version: i16,
         at: &LeaderContext<'_>,
     ) -> Result<(), ErrorCode> {
+        self.check_memory_for_commit(request, at.memory)?;
+
         let OffsetCommitRequest { group_id, member_id, group_instance_id, .. } = request;
         let generation = request.generation_id_or_member_epoch;
         match self.groups.get_mut(group_id) {

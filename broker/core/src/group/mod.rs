@@ -19,6 +19,7 @@ mod consumer;
 mod embedded;
 mod fold;
 mod members;
+mod memory;
 mod migrate;
 mod mirror;
 mod offset_expiry;
@@ -59,6 +60,7 @@ use crate::config::share::ShareSettings;
 use crate::controller::image::{Image, ResourceType, Topic};
 use crate::effect::Effect;
 use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
+use crate::memory::StateKind;
 use crate::producer::{OpenTransaction, ProducerIdAndEpoch};
 use crate::queue::QueueId;
 use crate::record::{self, Change};
@@ -135,6 +137,8 @@ pub struct GroupMachine {
     groups: BTreeMap<String, Group>,
     /// The last completed generation of each classic group.
     generations: BTreeMap<String, GroupMetadataValue>,
+    /// The estimated memory of those generations, and of the members of other groups.
+    membership_bytes: usize,
     offsets: Offsets,
     queues: StoredQueues,
     transactions: Transactions,
@@ -167,6 +171,7 @@ impl Machine for GroupMachine {
     type Request = Request;
     type Reply = Reply;
     type View = View;
+    const STATE_KIND: Option<StateKind> = Some(StateKind::Groups);
     const READS_RECORDS: bool = true;
 
     fn decide(&mut self, at: &LeaderContext<'_>, request: Request, token: Token, out: &mut Outcome<Reply>) {
@@ -406,6 +411,10 @@ impl Machine for GroupMachine {
         self.transactions.all_open(term, self.next_offset)
     }
 
+    fn state_bytes(&self) -> usize {
+        self.estimated_bytes()
+    }
+
     fn view(&self) -> View {
         let last_stable_offset = self.transactions.last_stable_offset(LOG_START, self.next_offset);
         View { high_watermark: self.next_offset, last_stable_offset, log_start: LOG_START, is_restoring: false }
@@ -417,15 +426,14 @@ impl Machine for GroupMachine {
         let shares = self.groups.iter().filter_map(|(id, group)| Some(group.as_share()?.records(id))).flatten();
         let shares = shares.chain(self.queues.records());
         let changes = generations.chain(consumers).chain(shares).chain(self.offsets.all());
-        let records = changes.map(SavedRecord::of).collect();
 
-        let snapshot = Snapshot {
-            next_offset: self.next_offset.0,
-            records,
-            transactions: self.transactions.save(),
-            pending: self.pending.save(),
-        };
-        snapshot.encode(out).expect("writing to a vector cannot fail");
+        // Messages in a row decode as one. A list of all records would take more memory than the state itself.
+        let mut write = |part: Snapshot| part.encode(out).expect("writing to a vector cannot fail");
+        write(Snapshot { next_offset: self.next_offset.0, ..Snapshot::default() });
+        for change in changes {
+            write(Snapshot { records: vec![SavedRecord::of(change)], ..Snapshot::default() });
+        }
+        write(Snapshot { transactions: self.transactions.save(), pending: self.pending.save(), ..Snapshot::default() });
     }
 
     fn load(bytes: &[u8]) -> Result<Self, CorruptSnapshot> {
@@ -473,6 +481,22 @@ impl Group {
         match self {
             Self::Classic(_) | Self::Share(_) => None,
             Self::Consumer(group, _) => Some(group),
+        }
+    }
+
+    fn member_count(&self) -> usize {
+        match self {
+            Self::Classic(group) => group.members().count(),
+            Self::Consumer(group, _) => group.members.len(),
+            Self::Share(group) => group.members.len(),
+        }
+    }
+
+    fn has_member(&self, member_id: &str) -> bool {
+        match self {
+            Self::Classic(group) => group.members().any(|(id, _)| id == member_id),
+            Self::Consumer(group, _) => group.members.contains_key(member_id),
+            Self::Share(group) => group.members.contains_key(member_id),
         }
     }
 

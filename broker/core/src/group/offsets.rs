@@ -14,6 +14,7 @@ use highwater_protocol::message::offset_fetch_response::{
 };
 use uuid::Uuid;
 
+use super::memory::ID_COPIES;
 use super::mirror::COPIED;
 use super::offset_expiry::RetentionStart;
 use super::{ReportedOffset, SavedOffset, records};
@@ -21,50 +22,118 @@ use crate::controller::image::Image;
 use crate::machine::LeaderContext;
 use crate::record::Change;
 
-type TopicOffsets = BTreeMap<i32, OffsetCommitValue>;
+/// The memory of an offset without its metadata, of a topic in a group, and of a group.
+const OFFSET_BYTES: usize = 112;
+const TOPIC_BYTES: usize = 256;
+const GROUP_BYTES: usize = 704;
+/// Metadata may grow to this length while memory is full. Kafka Streams keeps a time there.
+const SMALL_METADATA_BYTES: usize = 64;
+
+/// The values are boxed, because a node of the map has room for eleven, and is seldom full.
+type TopicOffsets = BTreeMap<i32, Box<OffsetCommitValue>>;
 type GroupOffsets = BTreeMap<String, TopicOffsets>;
 
 /// Offsets by group, topic and partition. It has no empty groups or topics.
 #[derive(Default, Debug)]
-pub(super) struct Offsets(BTreeMap<String, GroupOffsets>);
+pub(super) struct Offsets {
+    by_group: BTreeMap<String, GroupOffsets>,
+    /// Their estimated memory.
+    bytes: usize,
+}
 
 impl Offsets {
     pub(super) fn fold(&mut self, key: OffsetCommitKey, value: Option<OffsetCommitValue>) {
-        if let Some(value) = value {
-            self.0.entry(key.group).or_default().entry(key.topic).or_default().insert(key.partition, value);
-            return;
+        match value {
+            Some(value) => self.insert(key, value),
+            None => self.remove(&key),
         }
-        let Some(group) = self.0.get_mut(&key.group) else { return };
+    }
+
+    fn insert(&mut self, key: OffsetCommitKey, value: OffsetCommitValue) {
+        let group = self.by_group.entry(key.group).or_insert_with_key(|id| {
+            self.bytes += group_bytes(id);
+            GroupOffsets::new()
+        });
+        let topic = group.entry(key.topic).or_insert_with_key(|name| {
+            self.bytes += topic_bytes(name);
+            TopicOffsets::new()
+        });
+
+        self.bytes += offset_bytes(&value);
+        if let Some(replaced) = topic.insert(key.partition, Box::new(value)) {
+            self.bytes -= offset_bytes(&replaced);
+        }
+    }
+
+    fn remove(&mut self, key: &OffsetCommitKey) {
+        let Some(group) = self.by_group.get_mut(&key.group) else { return };
         let Some(topic) = group.get_mut(&key.topic) else { return };
-        topic.remove(&key.partition);
+        if let Some(removed) = topic.remove(&key.partition) {
+            self.bytes -= offset_bytes(&removed);
+        }
         if topic.is_empty() {
             group.remove(&key.topic);
+            self.bytes -= topic_bytes(&key.topic);
         }
         if group.is_empty() {
-            self.0.remove(&key.group);
+            self.by_group.remove(&key.group);
+            self.bytes -= group_bytes(&key.group);
         }
+    }
+
+    pub(super) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    pub(super) fn group_count(&self) -> usize {
+        self.by_group.len()
+    }
+
+    /// Returns the number of a group's offsets.
+    pub(super) fn count(&self, group: &str) -> usize {
+        self.topics(group).map(|(_, count)| count).sum()
+    }
+
+    /// Returns the topics of a group, each with the number of its offsets.
+    pub(super) fn topics(&self, group: &str) -> impl Iterator<Item = (&str, usize)> {
+        let topics = self.by_group.get(group).into_iter().flatten();
+        topics.map(|(name, partitions)| (name.as_str(), partitions.len()))
+    }
+
+    /// Whether a commit has a new partition, or longer metadata.
+    pub(super) fn would_grow(&self, request: &OffsetCommitRequest) -> bool {
+        for topic in &request.topics {
+            for partition in &topic.partitions {
+                let stored = self.get(&key(&request.group_id, &topic.name, partition.partition_index));
+                let room = stored.map(|stored| stored.metadata.len().max(SMALL_METADATA_BYTES));
+                if room.is_none_or(|room| metadata(partition).len() > room) {
+                    return true;
+                }
+            }
+        }
+        false
     }
 
     /// Returns the groups that have offsets.
     pub(super) fn groups(&self) -> impl Iterator<Item = &String> {
-        self.0.keys()
+        self.by_group.keys()
     }
 
     /// Returns all offsets as records.
     pub(super) fn all(&self) -> impl Iterator<Item = Change> {
-        self.0.keys().flat_map(|group| self.of(group)).map(|(key, value)| Change::offset(&key, Some(value)))
+        self.by_group.keys().flat_map(|group| self.of(group)).map(|(key, value)| Change::offset(&key, Some(value)))
     }
 
     fn of<'a>(&'a self, group: &'a str) -> impl Iterator<Item = (OffsetCommitKey, &'a OffsetCommitValue)> {
-        let topics = self.0.get(group).into_iter().flatten();
+        let topics = self.by_group.get(group).into_iter().flatten();
         topics.flat_map(move |(topic, partitions)| {
-            partitions.iter().map(move |(partition, value)| (key(group, topic, *partition), value))
+            partitions.iter().map(move |(partition, value)| (key(group, topic, *partition), &**value))
         })
     }
 
     /// Returns the offsets that a request names, or all of the group.
     pub(super) fn fetch(&self, request: &OffsetFetchRequestGroup, image: &Image) -> OffsetFetchResponseGroup {
-        let group = self.0.get(&request.group_id);
+        let group = self.by_group.get(&request.group_id);
         let topics = match &request.topics {
             Some(topics) => topics.iter().map(|topic| fetch_requested(group, topic, image)).collect(),
             None => group.map(|group| fetch_all(group, image)).unwrap_or_default(),
@@ -112,18 +181,18 @@ impl Offsets {
     }
 
     pub(super) fn get(&self, key: &OffsetCommitKey) -> Option<&OffsetCommitValue> {
-        self.0.get(&key.group)?.get(&key.topic)?.get(&key.partition)
+        self.by_group.get(&key.group)?.get(&key.topic)?.get(&key.partition).map(Box::as_ref)
     }
 
     /// Whether a partition has an offset.
     pub(super) fn has(&self, group: &str, topic: &str, partition: i32) -> bool {
-        let partitions = self.0.get(group).and_then(|topics| topics.get(topic));
+        let partitions = self.by_group.get(group).and_then(|topics| topics.get(topic));
         partitions.is_some_and(|partitions| partitions.contains_key(&partition))
     }
 
     /// Returns tombstones for the offsets of a deleted topic, at most `limit`.
     pub(super) fn delete_topic(&self, topic: &str, id: Uuid, limit: usize) -> Vec<Change> {
-        let of_topic = self.0.iter().filter_map(|(group, topics)| Some((group, topics.get(topic)?)));
+        let of_topic = self.by_group.iter().filter_map(|(group, topics)| Some((group, topics.get(topic)?)));
         let all = of_topic.flat_map(|(group, partitions)| {
             let deleted = partitions.iter().filter(|(_, value)| value.topic_id.is_nil() || value.topic_id == id);
             deleted.map(move |(partition, _)| Change::offset(&key(group, topic, *partition), None))
@@ -175,6 +244,18 @@ impl Offsets {
         }
         (expired, remaining == 0)
     }
+}
+
+fn group_bytes(id: &str) -> usize {
+    GROUP_BYTES + ID_COPIES * id.len()
+}
+
+fn topic_bytes(name: &str) -> usize {
+    TOPIC_BYTES + name.len()
+}
+
+fn offset_bytes(value: &OffsetCommitValue) -> usize {
+    OFFSET_BYTES + value.metadata.len()
 }
 
 /// Decides an OffsetCommit: returns a result for each partition, and the records of the accepted ones.
@@ -244,7 +325,7 @@ fn fetch_requested(
     let offsets = group.and_then(|group| group.get(&topic.name));
     let mut partitions = Vec::with_capacity(topic.partition_indexes.len());
     for index in &topic.partition_indexes {
-        let stored = offsets.and_then(|offsets| offsets.get(index));
+        let stored = offsets.and_then(|offsets| offsets.get(index)).map(Box::as_ref);
         let current = stored.filter(|value| is_current(value, &topic.name, image));
         partitions.push(fetch_response(*index, current));
     }

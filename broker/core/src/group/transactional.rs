@@ -71,6 +71,7 @@ impl GroupMachine {
         decision: &mut Decision,
     ) {
         let verdict = self.check_transactional_commit(commit, &at.cluster.image);
+        let verdict = verdict.and_then(|()| self.check_memory_for_commit(&commit.request, at.memory));
         if verdict.is_ok() {
             let id = &commit.request.group_id;
             self.groups.entry(id.clone()).or_insert_with(|| Group::Classic(ClassicGroup::simple(id)));

@@ -15,6 +15,7 @@ use super::state::{Transaction, TxnPhase};
 use super::{MAX_PARTITIONS, TxnMachine};
 use crate::effect::ListedPartition;
 use crate::machine::LeaderContext;
+use crate::memory::MemoryRoom;
 use crate::producer::ProducerIdAndEpoch;
 
 /// The result of looking at a request.
@@ -85,6 +86,10 @@ impl TxnMachine {
         unused_id: Option<i64>,
     ) -> TxnVerdict {
         let Some(known) = self.transactions.get(&**id) else {
+            // Forgetting another id would fail its producer, so the new one has to ask again.
+            if at.memory == MemoryRoom::Full {
+                return rejected(ErrorCode::CoordinatorLoadInProgress);
+            }
             let Some(new_id) = unused_id else { return TxnVerdict::Reply(Reply::NeedsProducerId) };
             let producer = ProducerIdAndEpoch { id: new_id, epoch: 0 };
             let new = Transaction::new(producer, timeout_ms, at.wall);

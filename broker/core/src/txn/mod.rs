@@ -38,6 +38,7 @@ use self::soft::{TxnSoftState, WaitingRequest};
 use self::state::{Transaction, TxnPhase};
 use crate::effect::{Effect, WriteMarker, WriteMarkers};
 use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
+use crate::memory::StateKind;
 use crate::producer::ProducerIdAndEpoch;
 use crate::record::{self, Change};
 use crate::view::View;
@@ -52,12 +53,16 @@ const EXPIRY_CHECK_MS: u64 = 60_000;
 const MAX_RECORDS: usize = 1_000;
 /// Most partitions of one transaction, so that its record fits into an entry.
 const MAX_PARTITIONS: usize = 10_000;
+/// The memory of an id without its text, which the leader has twice.
+const ID_BYTES: usize = 512;
 
 /// The machine.
 #[derive(Default)]
 pub struct TxnMachine {
     next_offset: Offset,
     transactions: BTreeMap<String, Transaction>,
+    /// The estimated memory of all ids.
+    id_bytes: usize,
     soft: TxnSoftState,
 }
 
@@ -65,6 +70,7 @@ impl Machine for TxnMachine {
     type Request = Request;
     type Reply = Reply;
     type View = View;
+    const STATE_KIND: Option<StateKind> = Some(StateKind::Transactions);
     const READS_RECORDS: bool = true;
 
     fn decide(&mut self, at: &LeaderContext<'_>, request: Request, token: Token, out: &mut Outcome<Reply>) {
@@ -162,6 +168,10 @@ impl Machine for TxnMachine {
         true
     }
 
+    fn state_bytes(&self) -> usize {
+        self.id_bytes
+    }
+
     fn view(&self) -> View {
         View {
             high_watermark: self.next_offset,
@@ -211,6 +221,7 @@ impl TxnMachine {
             return;
         }
         let id = change.decoded_key::<TransactionLogKey>().transactional_id;
+        let bytes = ID_BYTES + 2 * id.len();
         match change.decoded_value() {
             Some(value) => {
                 let before = self.transactions.get(&id);
@@ -219,10 +230,14 @@ impl TxnMachine {
                     before.is_none_or(|before| !before.is_prepared() || before.decided == known.decided),
                     "a decision gets a second number (transaction rule 3)"
                 );
-                self.transactions.insert(id, known);
+                if self.transactions.insert(id, known).is_none() {
+                    self.id_bytes += bytes;
+                }
             }
             None => {
-                self.transactions.remove(&id);
+                if self.transactions.remove(&id).is_some() {
+                    self.id_bytes -= bytes;
+                }
                 self.soft.connections.forget(&id);
             }
         }

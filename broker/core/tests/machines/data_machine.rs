@@ -12,6 +12,7 @@ use highwater_core::config::{find, table};
 use highwater_core::data::{Acks, BatchTransaction, DataMachine, Reply, Request};
 use highwater_core::effect::{Effect, VerificationId, Verify, WriteMarker};
 use highwater_core::machine::{Append, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
+use highwater_core::memory::MemoryRoom;
 use highwater_core::producer::ProducerIdAndEpoch;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{DecisionNumber, EntryId, Index, LeaderEpoch, Monotonic, Offset, Timestamp};
@@ -46,6 +47,7 @@ struct TestPartition {
     settings: BTreeMap<String, String>,
     expiration_ms: u64,
     has_time_marks: bool,
+    memory: MemoryRoom,
     /// The request that was decided last.
     token: Token,
     /// The last verification of each producer.
@@ -65,6 +67,7 @@ impl TestPartition {
             settings: BTreeMap::new(),
             expiration_ms: 86_400_000,
             has_time_marks: true,
+            memory: MemoryRoom::Enough,
             token: Token(0),
             verifications: BTreeMap::new(),
         };
@@ -101,6 +104,7 @@ impl TestPartition {
             folded: self.last(),
             in_sync: self.caught_up,
             voters: self.voters,
+            memory: self.memory,
             config: &config,
             cluster: &Cluster::default(),
         };

@@ -18,6 +18,7 @@ use highwater_core::controller::{self, ControllerMachine};
 use highwater_core::effect::{Effect, VerificationId, WriteMarker};
 use highwater_core::group::{ConsumerHeartbeat, GroupMachine, Join, OffsetsTransaction, Reply, Request};
 use highwater_core::machine::{Append, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
+use highwater_core::memory::MemoryRoom;
 use highwater_core::producer::ProducerIdAndEpoch;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{DecisionNumber, EntryId, Index, LeaderEpoch, Monotonic, Timestamp};
@@ -58,6 +59,7 @@ struct TestGroup {
     now: u64,
     tokens: u64,
     ids: u128,
+    memory: MemoryRoom,
     /// Whether entries are lost, as during a leadership transfer.
     loses_entries: bool,
     /// The last verification of each producer.
@@ -81,6 +83,7 @@ impl TestGroup {
             now: 0,
             tokens: 0,
             ids: 0,
+            memory: MemoryRoom::Enough,
             loses_entries: false,
             verifications: BTreeMap::new(),
             controller_index: Index::default(),
@@ -108,7 +111,7 @@ impl TestGroup {
     fn ask(&mut self, act: impl FnOnce(&mut GroupMachine, &LeaderContext<'_>, &mut Outcome<Reply>)) -> (String, bool) {
         let config = TopicConfig::default();
         let cluster = Cluster::new(self.old_image.clone().unwrap_or_else(|| self.controller.view()), 1, &self.fixed);
-        let at = leading(self.now, self.term, self.last, &config, &cluster);
+        let at = LeaderContext { memory: self.memory, ..leading(self.now, self.term, self.last, &config, &cluster) };
         let mut out = Outcome::default();
         act(&mut self.machine, &at, &mut out);
         self.settle(out)
@@ -239,6 +242,7 @@ fn leading<'a>(
         folded,
         in_sync: 1,
         voters: 1,
+        memory: MemoryRoom::Enough,
         config,
         cluster,
     }
@@ -522,6 +526,14 @@ impl Script for TestGroup {
                 let partitions = vec![partition; count("times", 1)];
                 let topics = vec![OffsetDeleteRequestTopic { name: text(command.value("topic")), partitions }];
                 self.decide(Request::DeleteOffsets(OffsetDeleteRequest { group_id: group, topics }))
+            }
+            "memory" => {
+                self.memory = match command.words[..] {
+                    ["short"] => MemoryRoom::Short,
+                    ["full"] => MemoryRoom::Full,
+                    _ => MemoryRoom::Enough,
+                };
+                format!("the state has {} bytes\n", self.machine.state_bytes())
             }
             "update-cluster" => self.decide(Request::UpdateCluster),
             "wait" => {

@@ -6,6 +6,7 @@ use highwater_core::config::topic::{MirrorConfig, TopicConfig};
 use highwater_core::data::mirror::{Fetched, MirrorRequest, Position, Stop, StopReason};
 use highwater_core::data::{DataMachine, Reply, Request};
 use highwater_core::machine::{Append, Entry, LeaderContext, Machine, Outcome, Token};
+use highwater_core::memory::MemoryRoom;
 use highwater_protocol::ids::{EntryId, LeaderEpoch, Monotonic, Offset, Timestamp};
 use highwater_protocol::records::batch::{BatchHeader, stamp, stamp_last_offset_delta};
 use highwater_protocol::records::builder::BatchBuilder;
@@ -20,8 +21,17 @@ fn config(cleanup_policy: &str) -> TopicConfig {
 /// Decides a request and folds its entry. The machine then continues from its snapshot.
 fn decide(machine: &mut DataMachine, request: MirrorRequest) -> Reply {
     let (config, cluster, epoch, folded) = (&config("delete"), &Cluster::default(), LeaderEpoch(1), EntryId::default());
-    let at =
-        LeaderContext { now: Monotonic(0), wall: Timestamp(0), epoch, folded, in_sync: 1, voters: 1, config, cluster };
+    let at = LeaderContext {
+        now: Monotonic(0),
+        wall: Timestamp(0),
+        epoch,
+        folded,
+        in_sync: 1,
+        voters: 1,
+        memory: MemoryRoom::Enough,
+        config,
+        cluster,
+    };
     let mut out = Outcome::default();
     machine.decide(&at, Request::Mirror(epoch, request), Token(0), &mut out);
     match out.append {

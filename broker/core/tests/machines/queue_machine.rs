@@ -11,6 +11,7 @@ use highwater_core::config::{Settings, find, table};
 use highwater_core::data::{Acks, DataMachine, Reply, Request};
 use highwater_core::effect::Effect;
 use highwater_core::machine::{Append, Entry, LeaderContext, Machine, Outcome, Token, Until};
+use highwater_core::memory::MemoryRoom;
 use highwater_core::queue::*;
 use highwater_core::view::View;
 use highwater_protocol::ids::{EntryId, LeaderEpoch, Monotonic, Offset, Timestamp};
@@ -75,6 +76,7 @@ impl TestQueue {
             folded: EntryId::default(),
             in_sync: 1,
             voters: 1,
+            memory: MemoryRoom::Enough,
             config: &Self::config(),
             cluster: &Cluster::default(),
         };

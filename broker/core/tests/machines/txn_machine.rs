@@ -8,6 +8,7 @@ use highwater_core::cluster::Cluster;
 use highwater_core::config::topic::TopicConfig;
 use highwater_core::effect::{Effect, ListedPartition, WriteMarkers};
 use highwater_core::machine::{Append, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
+use highwater_core::memory::MemoryRoom;
 use highwater_core::producer::ProducerIdAndEpoch;
 use highwater_core::txn::{Reply, Request, TxnMachine};
 use highwater_protocol::error_code::ErrorCode;
@@ -29,6 +30,7 @@ struct Coordinator {
     now: u64,
     next_producer_id: i64,
     next_token: u64,
+    memory: MemoryRoom,
     replies: BTreeMap<Token, Reply>,
     /// Markers that have left, oldest first.
     sent: Vec<WriteMarkers>,
@@ -43,6 +45,7 @@ impl Coordinator {
             now: 0,
             next_producer_id: 7,
             next_token: 0,
+            memory: MemoryRoom::Enough,
             replies: BTreeMap::new(),
             sent: Vec::new(),
         };
@@ -71,6 +74,7 @@ impl Coordinator {
             folded: self.last,
             in_sync: 3,
             voters: 3,
+            memory: self.memory,
             config: &TopicConfig::default(),
             cluster: &Cluster::default(),
         };

@@ -32,6 +32,8 @@ pub struct NodeOptions {
     pub scrub_bytes_per_second: u64,
     /// The pause after each pass over them; usually [`SCRUB_PAUSE_MS`](crate::limits::SCRUB_PAUSE_MS).
     pub scrub_pause_ms: u64,
+    /// The memory that the process may use.
+    pub memory_bytes: usize,
     /// Where the node keeps the time on which most nodes agree.
     pub majority_time: Arc<MajorityTime>,
     /// Kafka's static broker configuration, by setting name.

@@ -244,6 +244,7 @@ mod tests {
             boot: None,
             scrub_bytes_per_second: 0,
             scrub_pause_ms: 0,
+            memory_bytes: usize::MAX,
             majority_time: Arc::default(),
             static_config: Arc::default(),
             registration: Registration::default(),

@@ -13,3 +13,4 @@ pub(crate) mod peer_clocks;
 pub(crate) mod progress;
 pub(crate) mod progress_file;
 pub(crate) mod reports;
+pub(crate) mod state_memory;

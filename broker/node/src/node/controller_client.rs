@@ -63,7 +63,10 @@ impl Node {
         let full = nodes.filter(|node_id| self.is_full(*node_id)).collect();
         let avoided = AvoidedNodes { absent: self.absent_nodes(), full };
 
-        self.controller().with_lock(|inner| inner.machine.set_avoided_nodes(avoided));
+        self.controller().with_lock(|inner| {
+            inner.machine.set_avoided_nodes(avoided);
+            inner.machine.set_least_memory(self.context.memory.least_node_bytes());
+        });
         self.controller().submit(request, clock, outbox)
     }
 

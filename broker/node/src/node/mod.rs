@@ -26,6 +26,7 @@ mod link_check;
 pub(crate) mod local_copies;
 pub(crate) mod local_retention;
 pub(crate) mod maintenance;
+mod memory_check;
 pub(crate) mod peer_input;
 pub(crate) mod peer_list;
 pub(crate) mod periodic;
@@ -86,6 +87,7 @@ use crate::node::disk_limits::DiskAccounts;
 use crate::node::hanging::HangingCheck;
 use crate::node::hosting::{Hosting, RecoveredLogs};
 use crate::node::journal_place::check_journal_place;
+use crate::node::memory_check::NextMemoryWarnings;
 use crate::node::peer_list::PeerList;
 use crate::node::periodic::PendingWork;
 use crate::node::producer_ids::ProducerIds;
@@ -139,6 +141,7 @@ pub struct Node {
     has_handed_over: AtomicBool,
     self_check: Mutex<SelfCheck>,
     clock_check: Mutex<ClockCheck>,
+    next_memory_warnings: Mutex<NextMemoryWarnings>,
 }
 
 /// Work that waits in the context holds replicas or the context itself. Nobody does it any more, and it would keep them alive.
@@ -219,6 +222,7 @@ impl Node {
             has_handed_over: AtomicBool::new(false),
             self_check: Mutex::default(),
             clock_check: Mutex::new(ClockCheck::new(clock)),
+            next_memory_warnings: Mutex::default(),
         });
 
         node.start_controller(clock, outbox)?;

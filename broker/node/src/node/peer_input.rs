@@ -162,6 +162,7 @@ impl Node {
             is_stopping: self.is_stopping(),
             has_stuck_disk: self.has_stuck_disk(self.identity.node_id),
             report: self.context.reports.of(self.identity.node_id).map(Box::new),
+            memory: Some(Box::new(self.context.memory.report())),
             ..Heartbeat::default()
         }
     }
@@ -203,6 +204,8 @@ impl Node {
             self.node_lost(from, clock, outbox);
         }
 
+        self.context.memory.set_peer(from, heartbeat.memory.as_deref());
+
         if heartbeat.asks_for_leaders {
             leaders.send_all(from, &self.context.peers, outbox);
         }
@@ -239,6 +242,7 @@ impl Node {
     /// Tells all replicas that a node is lost. Followers of its leaders start elections, and leaders check whether they
     /// still have a majority.
     pub(super) fn node_lost(&self, node_id: i32, clock: Clock, outbox: &mut dyn Outbox) {
+        self.context.memory.set_peer(node_id, None);
         for replica in self.hosting.raft_replicas() {
             replica.node_lost(node_id, clock, outbox);
         }

@@ -90,6 +90,7 @@ impl Node {
             self.context.peers.set_nodes(&others, self.parallelism(), self.options.least_peer_window_bytes);
             self.context.heartbeats.set_peers(own, &others, now);
             self.context.clocks.set_peers(&others);
+            self.context.memory.retain_peers(&others);
             list.addresses = Arc::new(addresses);
             outbox.notify_requests();
         }

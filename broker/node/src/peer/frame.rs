@@ -16,7 +16,7 @@ use uuid::Uuid;
 
 use crate::limits::PEER_FRAME_BYTES;
 use crate::peer::directories::DirectoryReport;
-use crate::peer::reports::{ClockReport, LinkReport, LinkTest, NodeReport};
+use crate::peer::reports::{ClockReport, LinkReport, LinkTest, MemoryReport, NodeReport};
 
 /// Size of the length field, which does not count itself.
 pub const LENGTH_BYTES: usize = 4;
@@ -190,9 +190,12 @@ pub struct Heartbeat {
     /// What delays the sender's responses. Older releases neither send nor read this.
     #[prost(message, optional, tag = "15")]
     pub delays: Option<DelayReport>,
-    /// The sender's wall clock. Older releases neither send nor read this.
+    /// The sender's wall clock. Older releases neither send nor read this and the next field.
     #[prost(message, optional, boxed, tag = "16")]
     pub clock: Option<Box<ClockReport>>,
+    /// How much memory the sender has left for the state of its replicas.
+    #[prost(message, optional, boxed, tag = "17")]
+    pub memory: Option<Box<MemoryReport>>,
 }
 
 /// What a heartbeat says about the time that responses take.

@@ -1,6 +1,7 @@
 //! What heartbeats say about the state of a node and of its links.
 
 use bytes::Bytes;
+use highwater_core::memory::MemoryRoom;
 use prost::Message;
 
 /// How a node is doing. Release 0.3 uses tag 1.
@@ -79,6 +80,17 @@ pub struct ClockReport {
     /// Its clock is too wrong to sign requests to the bucket.
     #[prost(bool, tag = "3")]
     pub(crate) cannot_sign: bool,
+}
+
+/// The memory of a node.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct MemoryReport {
+    /// What its process may use.
+    #[prost(uint64, tag = "1")]
+    pub(crate) bytes: u64,
+    /// The room for each kind of state, by its number. Empty if all have enough.
+    #[prost(enumeration = "MemoryRoom", repeated, tag = "2")]
+    pub(crate) rooms: Vec<i32>,
 }
 
 /// A frame whose arrival is reported at once.

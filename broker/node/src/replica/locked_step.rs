@@ -102,6 +102,7 @@ impl<M: Machine> Replica<M> {
             }
             done
         });
+        inner.count_state();
         self.update_deadline(&mut inner);
 
         // Unlock first, then look. The flusher writes first, then tries the lock. So one of the two always handles a

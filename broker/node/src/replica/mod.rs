@@ -22,6 +22,7 @@ pub(crate) mod in_sync;
 pub(crate) mod learners;
 pub(crate) mod locked_step;
 pub(crate) mod membership;
+mod memory;
 mod offline;
 pub(crate) mod open;
 pub(crate) mod page_cache_loss;
@@ -69,6 +70,7 @@ use crate::base::fetch_waiters::FetchWaiters;
 use crate::base::flush::FlushTarget;
 use crate::base::ids::ReplicaKey;
 use crate::base::outbox::Outbox;
+use crate::cluster::state_memory::StateAccount;
 use crate::context::NodeContext;
 use crate::error::ReplicaError;
 use crate::replica::backlog::EarlyAcknowledgement;
@@ -151,6 +153,8 @@ pub struct Replica<M: Machine> {
 pub(crate) struct Inner<M: Machine> {
     pub(crate) raw: RawNode<RaftStorage>,
     pub(crate) machine: M,
+    /// What the machine's state counts in the node's memory.
+    state_account: Option<StateAccount>,
     pub(crate) replies: Replies<M::Reply>,
     /// Views of entries that are not committed yet, ordered by index.
     pub(crate) views: VecDeque<PendingView<M::View>>,
@@ -243,6 +247,7 @@ impl<M: Machine> Replica<M> {
         let mut inner = Inner {
             raw,
             machine,
+            state_account: M::STATE_KIND.map(|kind| context.memory.open_account(kind)),
             replies: Replies::new(),
             views,
             folded,
@@ -280,6 +285,7 @@ impl<M: Machine> Replica<M> {
             unstable: UnstableBytes::default(),
         };
         inner.wake();
+        inner.count_state();
         Arc::new_cyclic(|this| Self {
             this: Weak::clone(this),
             is_internal: is_controller || is_internal(&key.topic),

@@ -16,7 +16,7 @@ use crate::base::bucket::{Bucket, BucketError};
 use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
 use crate::error::ReplicaError;
-use crate::limits::{BUCKET_LOG_MS, BUCKET_RETRY_MS, LARGE_UPLOADS};
+use crate::limits::{BUCKET_LOG_MS, BUCKET_RETRY_MS, LARGE_UPLOADS, MEMORY_PER_LARGE_UPLOAD};
 use crate::node::Node;
 
 /// Why a job has ended early.
@@ -138,7 +138,8 @@ impl Job {
     /// Waits until a further large upload may run. All jobs are polled again after each step of one of them.
     pub(super) async fn upload_slot(&self) -> UploadSlot<'_> {
         let running = &self.shared.large_uploads;
-        let most = LARGE_UPLOADS.max(self.node.parallelism());
+        let fitting = (self.node.options.memory_bytes / MEMORY_PER_LARGE_UPLOAD).max(1);
+        let most = LARGE_UPLOADS.max(self.node.parallelism()).min(fitting);
         std::future::poll_fn(|_| if running.get() < most { Poll::Ready(()) } else { Poll::Pending }).await;
         running.update(|count| count + 1);
         UploadSlot(&self.shared)

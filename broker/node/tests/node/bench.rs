@@ -177,6 +177,7 @@ impl Bench {
             least_peer_window_bytes: highwater_node::limits::LEAST_PEER_WINDOW_BYTES,
             scrub_bytes_per_second: SCRUBBED,
             scrub_pause_ms: highwater_node::limits::SCRUB_PAUSE_MS,
+            memory_bytes: usize::MAX,
             majority_time: Arc::default(),
             static_config: Arc::default(),
             registration: Registration {

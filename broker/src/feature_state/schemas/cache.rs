@@ -8,6 +8,7 @@ use highwater_schema::{Checks, Format, Schema};
 use parking_lot::Mutex;
 
 use super::sources;
+use crate::base::memory_limit::scaled;
 use crate::base::page::Page;
 use crate::feature_state::limits::SCHEMA_CACHE_BYTES;
 
@@ -71,7 +72,7 @@ impl SchemaCache {
 impl Generations {
     fn insert(&mut self, definition: &Arc<Definition>, schema: &Arc<Schema>) {
         let bytes = schema.memory_bytes() + size_of::<Entry>();
-        if self.recent_bytes + bytes > SCHEMA_CACHE_BYTES / 2 {
+        if self.recent_bytes + bytes > scaled(SCHEMA_CACHE_BYTES) / 2 {
             self.earlier = std::mem::take(&mut self.recent);
             self.recent_bytes = 0;
         }

@@ -504,6 +504,7 @@ impl World {
                 // If the disk fails, the partition goes offline.
                 self.with(host, |node, clock, effects| drop(node.apply_retention(clock, effects)));
                 self.with(host, |node, clock, effects| node.roll_for_compaction(clock.wall, effects));
+                self.with(host, |node, clock, effects| node.check_memory(clock.now, effects));
                 if self.now_us % ERASURE_US < RETENTION_US {
                     self.with(host, |node, _, _| node.store().erase_journal_soon());
                 }

@@ -44,6 +44,11 @@ impl World {
         self.hosts[host].release = release;
     }
 
+    /// Gives the next process on a host so much memory.
+    pub fn limit_memory(&mut self, host: usize, bytes: usize) {
+        self.hosts[host].memory_bytes = bytes;
+    }
+
     /// Sets the wall clock of a host forward.
     pub fn skew(&mut self, host: usize, ms: i64) {
         self.hosts[host].skew_ms += ms;

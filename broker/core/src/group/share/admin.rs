@@ -150,6 +150,7 @@ impl GroupMachine {
         at: &LeaderContext<'_>,
         out: &mut Decision,
     ) -> Result<(), GroupError> {
+        self.check_memory_for_group(id, at.memory)?;
         let image = &at.cluster.image;
         let generation = self.next_generation(at);
         let mut changes = Vec::new();

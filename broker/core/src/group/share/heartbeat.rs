@@ -81,6 +81,10 @@ impl GroupMachine {
             return rejection_response(rejection);
         }
 
+        if let Err(rejection) = self.check_memory_for_member(id, member_id, at.memory) {
+            return rejection_response(rejection);
+        }
+
         let response = ShareGroupHeartbeatResponse { member_id: Some(member_id.clone()), ..Default::default() };
         if *member_epoch == LEAVE_EPOCH {
             self.remove_share_members(id, &[member_id.clone()].into(), &at.cluster.image, out);

@@ -20,6 +20,11 @@ pub(in crate::group) const NO_FENCE: Fence = Fence { term: -1, sequence: 0 };
 /// The same for a queue that a mirror has set, and may set again.
 pub(super) const COPIED: Fence = Fence { term: -1, sequence: 1 };
 
+/// The memory of a group's maps, of a topic or a queue, and of a range or a delayed record.
+const GROUP_BYTES: usize = 2048;
+const QUEUE_BYTES: isize = 256;
+const RANGE_BYTES: isize = 128;
+
 /// The delayed records of one generation of a queue, by offset.
 pub(super) type DelayedByOffset = BTreeMap<i64, DelayedRecordValue>;
 
@@ -36,7 +41,11 @@ pub(super) struct Queue {
 
 /// The records of each group id that has any.
 #[derive(Default)]
-pub(in crate::group) struct StoredQueues(BTreeMap<String, GroupRecords>);
+pub(in crate::group) struct StoredQueues {
+    by_group: BTreeMap<String, GroupRecords>,
+    /// The estimated memory of the records.
+    record_bytes: usize,
+}
 
 #[derive(Default)]
 struct GroupRecords {
@@ -95,34 +104,47 @@ impl Queue {
 
 impl StoredQueues {
     pub(super) fn fold(&mut self, id: String, record: QueueRecord) {
-        let records = self.0.entry(id.clone()).or_default();
-        match record {
-            QueueRecord::Topic(topic_id, value) => set(&mut records.topics, topic_id, value),
-            QueueRecord::Queue(partition, value) => set(&mut records.queues, partition, value.map(Queue::from_value)),
+        let records = self.by_group.entry(id.clone()).or_default();
+        let growth = match record {
+            QueueRecord::Topic(topic_id, value) => QUEUE_BYTES * set(&mut records.topics, topic_id, value),
+            QueueRecord::Queue(partition, value) => {
+                QUEUE_BYTES * set(&mut records.queues, partition, value.map(Queue::from_value))
+            }
             QueueRecord::Range(partition, generation, first, range) => {
-                set_within(&mut records.ranges, (partition, generation), first, range)
+                RANGE_BYTES * set_within(&mut records.ranges, (partition, generation), first, range)
             }
             QueueRecord::Delayed(partition, generation, offset, value) => {
-                set_within(&mut records.delayed, (partition, generation), offset, value)
+                RANGE_BYTES * set_within(&mut records.delayed, (partition, generation), offset, value)
             }
-        }
+        };
+        self.record_bytes = self.record_bytes.saturating_add_signed(growth);
+
         if records.topics.is_empty()
             && records.queues.is_empty()
             && records.ranges.is_empty()
             && records.delayed.is_empty()
         {
-            self.0.remove(&id);
+            self.by_group.remove(&id);
         }
+    }
+
+    pub(in crate::group) fn bytes(&self) -> usize {
+        self.by_group.len() * GROUP_BYTES + self.record_bytes
+    }
+
+    /// Returns the number of a group's queues.
+    pub(in crate::group) fn count(&self, id: &str) -> usize {
+        self.by_group.get(id).map_or(0, |records| records.queues.len())
     }
 
     /// Returns the group ids that have records, also if all of them are leftovers.
     pub(super) fn ids(&self) -> impl Iterator<Item = &String> {
-        self.0.keys()
+        self.by_group.keys()
     }
 
     /// Returns all records, with the leftovers: those are still in the log, and need their tombstones.
     pub(in crate::group) fn records(&self) -> impl Iterator<Item = Change> {
-        self.0.iter().flat_map(|(id, records)| {
+        self.by_group.iter().flat_map(|(id, records)| {
             let topics = records.topics.iter().map(|(topic, value)| Change::share_topic(id, *topic, Some(value)));
             let queues = records.queues.iter().map(|(at, queue)| Change::queue(id, *at, Some(&queue.value())));
             let ranges = records.ranges.iter().flat_map(move |(queue, ranges)| {
@@ -143,7 +165,7 @@ impl StoredQueues {
             ranges: BTreeMap::new(),
             delayed: BTreeMap::new(),
         };
-        GroupQueues { records: self.0.get(id).unwrap_or(&NONE), generation: group.map(ShareGroup::generation) }
+        GroupQueues { records: self.by_group.get(id).unwrap_or(&NONE), generation: group.map(ShareGroup::generation) }
     }
 }
 
@@ -251,18 +273,25 @@ fn generation_of(topic: &ShareTopicValue) -> Generation {
     Generation { term: topic.generation_term, offset: topic.generation_offset }
 }
 
-fn set<K: Ord, V>(map: &mut BTreeMap<K, V>, key: K, value: Option<V>) {
+/// Sets or removes a value. Returns by how many entries the map has grown.
+fn set<K: Ord, V>(map: &mut BTreeMap<K, V>, key: K, value: Option<V>) -> isize {
     match value {
-        Some(value) => map.insert(key, value),
-        None => map.remove(&key),
-    };
+        Some(value) => isize::from(map.insert(key, value).is_none()),
+        None => -isize::from(map.remove(&key).is_some()),
+    }
 }
 
-/// Sets a value of an inner map, which exists only while it has any.
-fn set_within<K: Ord + Copy, V>(maps: &mut BTreeMap<K, BTreeMap<i64, V>>, key: K, offset: i64, value: Option<V>) {
+/// The same for an inner map, which exists only while it has any.
+fn set_within<K: Ord + Copy, V>(
+    maps: &mut BTreeMap<K, BTreeMap<i64, V>>,
+    key: K,
+    offset: i64,
+    value: Option<V>,
+) -> isize {
     let map = maps.entry(key).or_default();
-    set(map, offset, value);
+    let growth = set(map, offset, value);
     if map.is_empty() {
         maps.remove(&key);
     }
+    growth
 }

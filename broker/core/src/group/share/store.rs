@@ -12,6 +12,7 @@ use crate::controller::image::Image;
 use crate::group::consumer::GroupError;
 use crate::group::{Decision, GroupMachine};
 use crate::machine::LeaderContext;
+use crate::memory::MemoryRoom;
 use crate::queue::{
     DelayedRecord, Fence, Generation, Loaded, Origin, QueueId, Save, StoreAnswer, StoreOperation, StoreRequest,
     StoreResult,
@@ -30,6 +31,7 @@ const INLINE_RANGES: usize = 8;
 struct StoreDraft<'a> {
     machine: &'a GroupMachine,
     image: &'a Image,
+    memory: MemoryRoom,
     /// The generation of whatever is created.
     generation: Generation,
     groups: BTreeMap<String, ShareGroup>,
@@ -56,6 +58,7 @@ impl GroupMachine {
         let mut draft = StoreDraft {
             machine: self,
             image: &at.cluster.image,
+            memory: at.memory,
             generation: self.next_generation(at),
             groups: BTreeMap::new(),
             topics: BTreeMap::new(),
@@ -76,6 +79,7 @@ impl<'a> StoreDraft<'a> {
             return None;
         }
         match operation {
+            StoreOperation::Load(_) if !self.has_memory_for(&id) => None,
             StoreOperation::Load(origin) => {
                 let caller = Origin::try_from(origin).ok()?;
                 match self.find_or_create_group(&id, caller) {
@@ -89,6 +93,14 @@ impl<'a> StoreDraft<'a> {
                 Ok(_) => Some(StoreResult::Saved(())),
                 Err(rejection) => Some(rejection),
             },
+        }
+    }
+
+    fn has_memory_for(&self, id: &QueueId) -> bool {
+        match self.memory {
+            MemoryRoom::Enough => true,
+            MemoryRoom::Short => self.machine.groups.contains_key(&id.group),
+            MemoryRoom::Full => self.stored(&id.group).queue((id.topic_id, id.partition)).is_some(),
         }
     }
 

@@ -1,0 +1,49 @@
+//! Acts when the memory for the state of machines is short.
+
+use highwater_core::memory::{MemoryRoom, StateKind};
+use highwater_protocol::ids::Monotonic;
+
+use crate::base::outbox::Outbox;
+use crate::cluster::state_memory::StateUse;
+use crate::limits::STATE_MEMORY_LOG_MS;
+use crate::node::Node;
+
+/// When the log may next speak of each kind of state.
+pub(super) type NextMemoryWarnings = [Monotonic; StateKind::ALL.len()];
+
+impl Node {
+    /// Returns the memory that a kind of state takes on this node.
+    pub fn state_use(&self, kind: StateKind) -> StateUse {
+        self.context.memory.use_of(kind)
+    }
+
+    /// Has idle producers forgotten, and logs what is short. Call it about once a second.
+    pub fn check_memory(&self, now: Monotonic, outbox: &mut dyn Outbox) {
+        self.log_short_memory(now);
+        if self.context.memory.least_room(StateKind::Producers, |_| true) == MemoryRoom::Enough {
+            return;
+        }
+
+        // A partition without requests would not notice it for minutes.
+        for replica in self.hosting.all_data().into_iter().filter(|replica| replica.serving().is_some()) {
+            replica.locked_step(outbox, |_, inner, _| inner.machine.expire_soon(now));
+        }
+    }
+
+    fn log_short_memory(&self, now: Monotonic) {
+        let mut next_warnings = self.next_memory_warnings.lock();
+        for (kind, next) in StateKind::ALL.into_iter().zip(next_warnings.iter_mut()) {
+            let used = self.state_use(kind);
+            if used.room() == MemoryRoom::Enough || now < *next {
+                continue;
+            }
+            *next = now.after_ms(STATE_MEMORY_LOG_MS);
+            tracing::warn!(
+                kind = kind.name(),
+                bytes = used.bytes,
+                max_bytes = used.max_bytes,
+                "the memory for a kind of state is nearly used up, and new clients may have to wait; see `highwater cluster health`"
+            );
+        }
+    }
+}
