@@ -9,9 +9,10 @@ use parking_lot::Mutex;
 use tokio::time::timeout;
 
 use super::error::HttpError;
-use super::limits::PROBE_BYTES;
+use super::limits::{LEAST_PROBE_BYTES, PROBE_BYTES};
 use crate::base::budget::Budget;
 use crate::base::limits::READ_BYTES;
+use crate::base::memory_limit::scaled;
 use crate::base::sharing::{Hold, Party, Permit, Pool};
 use crate::server::limits::MEMORY_WAIT;
 
@@ -28,7 +29,8 @@ impl HttpMemory {
     }
 
     pub(super) fn for_probes(budget: &Budget) -> Arc<Self> {
-        Arc::new(Self { pools: vec![budget.pools.add("probe_bytes", PROBE_BYTES, Hold::Brief)] })
+        let bytes = scaled(PROBE_BYTES).max(LEAST_PROBE_BYTES);
+        Arc::new(Self { pools: vec![budget.pools.add("probe_bytes", bytes, Hold::Brief)] })
     }
 
     /// Whether a request waits for memory.

@@ -50,16 +50,16 @@ use tokio::time::Instant;
 
 use self::browser_sessions::BrowserSessions;
 use self::error::HttpError;
-use self::limits::METRICS_PAGES;
+use self::limits::{LEAST_METRICS_PAGES, METRICS_PAGES};
 use self::memory::HttpMemory;
 use self::queues::KeptQueues;
 use self::records::{RecordRoutes, rest_proxy};
 use crate::api::leaders::leaderless::leaderless_reason;
 use crate::base::budget::Budget;
-use crate::base::sharing::{Hold, Party, Pool};
+use crate::base::memory_limit::scaled;
+use crate::base::sharing::{Hold, Pool};
 use crate::config::{Config, HttpSettings, ProxySettings};
-use crate::metrics::lag::GroupLags;
-use crate::metrics::{self, transactions};
+use crate::metrics;
 use crate::peer::PeerPort;
 use crate::server::handshake::Entrance;
 use crate::shell::Shell;
@@ -116,7 +116,11 @@ impl Port {
             proxy: Arc::new(config.proxy.clone()),
             memory: HttpMemory::for_callers(&budget),
             probe_memory: HttpMemory::for_probes(&budget),
-            metrics_pages: budget.pools.add("metrics_pages", METRICS_PAGES, Hold::Brief),
+            metrics_pages: budget.pools.add(
+                "metrics_pages",
+                scaled(METRICS_PAGES).max(LEAST_METRICS_PAGES),
+                Hold::Brief,
+            ),
             metrics_threads: budget.pools.add("metrics_threads", 1, Hold::Brief),
             rejection_reported: Arc::default(),
             entrance: Arc::new(Entrance::new(None, None)),
@@ -194,15 +198,8 @@ fn guarded(routes: Router<Port>, port: &Port) -> Router {
 
 async fn metrics(State(port): State<Port>) -> Result<impl IntoResponse, (StatusCode, &'static str)> {
     let shell = Arc::clone(port.started.get().ok_or((StatusCode::SERVICE_UNAVAILABLE, STARTING))?);
-    let (groups, transactions) = tokio::join!(GroupLags::collect(&shell), transactions::collect(&shell));
-    // Callers have taken turns for their pages already.
-    let thread = port.metrics_threads.take(Party::new("", (), ()), 1).await;
-    // The age of a record may have to be read from the disk.
-    let text = tokio::task::spawn_blocking(move || {
-        let _thread = thread;
-        metrics::text(&shell, &groups, &transactions)
-    });
-    text.await
+    metrics::scrape(&shell, &port.metrics_threads)
+        .await
         .map(|text| ([(CONTENT_TYPE, "text/plain; version=0.0.4")], text))
         .map_err(|_| (StatusCode::INTERNAL_SERVER_ERROR, "failed to collect metrics: see the log\n"))
 }

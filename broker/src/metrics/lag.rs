@@ -1,31 +1,25 @@
 //! Metrics for the lag of consumer groups, in records and in seconds. Names are those of kafka_exporter.
 
 use std::collections::BTreeMap;
+#[cfg(feature = "console")]
 use std::sync::Arc;
+use std::time::Instant;
 
-use highwater_core::group::{GroupReport, Reply, Request};
+use highwater_core::group::GroupReport;
 use highwater_node::Lag;
 
+use super::coordinators::Coordinated;
+use super::limits::{LAG_TIME, PEER_LAG_WAIT};
 use crate::api::groups::lag::{Lags, offset_position, queue_positions};
-use crate::base::actions::Actions;
 use crate::base::page::Page;
 use crate::shell::Shell;
 
-/// Offsets and lag of all groups whose coordinators run on this node.
-pub(crate) struct GroupLags {
-    reports: Vec<GroupReport>,
-    lags: Lags,
-}
-
-impl GroupLags {
-    pub(crate) async fn collect(shell: &Arc<Shell>) -> Self {
-        let reports = group_reports(shell).await;
-        let offsets = reports.iter().flat_map(|group| &group.offsets).map(offset_position);
-        let queues = reports.iter().flat_map(|group| &group.queues).flat_map(queue_positions);
-        let positions = offsets.chain(queues).collect();
-        let lags = Lags::fetch(shell, positions).await;
-        Self { reports, lags }
-    }
+/// Asks other nodes for the lag of groups in the partitions that have no replica here.
+pub(super) async fn fetch(shell: &Shell, reports: &[GroupReport]) -> Lags {
+    let offsets = reports.iter().flat_map(|group| &group.offsets).map(offset_position);
+    let queues = reports.iter().flat_map(|group| &group.queues).flat_map(queue_positions);
+    let positions = offsets.chain(queues).collect();
+    Lags::fetch_within(shell, positions, PEER_LAG_WAIT).await
 }
 
 /// Returns the lag of each offset, whichever node coordinates its group.
@@ -41,22 +35,6 @@ pub(crate) async fn measure(
     // The age of a record may have to be read from the disk.
     let measure = move || offsets.iter().map(|offset| lags.of(&shell, &image, offset_position(offset))).collect();
     tokio::task::spawn_blocking(measure).await.unwrap_or_default()
-}
-
-/// Returns the groups of all coordinators on this node that serve.
-async fn group_reports(shell: &Arc<Shell>) -> Vec<GroupReport> {
-    let mut actions = Actions::default();
-    let serving = shell.node.groups().into_iter().filter(|coordinator| coordinator.serving().is_some());
-    let waiting: Vec<_> =
-        serving.map(|coordinator| coordinator.submit(Request::Report, shell.clock(), &mut actions)).collect();
-    actions.run(&shell.notifiers);
-    let mut reports = Vec::new();
-    for waiting in waiting {
-        if let Ok(Reply::Report(groups)) = waiting.await {
-            reports.extend(groups);
-        }
-    }
-    reports
 }
 
 /// A group's committed offset and lag in one partition.
@@ -84,29 +62,33 @@ impl PartitionLag {
     }
 }
 
-pub(crate) fn write(page: &mut Page, shell: &Shell, groups: &GroupLags) {
+pub(super) fn write(page: &mut Page, shell: &Shell, coordinated: &Coordinated, lags: &Lags) {
     let image = shell.image();
     let now = shell.clock().wall.0;
-    let reports = &groups.reports;
-    page.family("kafka_consumergroup_members", "gauge", "Members of a consumer group.");
-    for group in reports {
-        page.sample(
-            "kafka_consumergroup_members",
-            &format!("consumergroup=\"{}\"", escape_label(&group.id)),
-            group.members,
-        );
-    }
-
+    let started = Instant::now();
+    let mut omitted_groups = coordinated.omitted_groups;
+    // Many groups are at the same offset, and each measurement may read from the disk.
+    let mut measured = BTreeMap::new();
     let mut partitions = Vec::new();
     let mut topics = BTreeMap::new();
-    for group in reports {
-        let offsets = group.offsets.iter().map(offset_position).map(|at| (at, groups.lags.of(shell, &image, at)));
+
+    page.family("kafka_consumergroup_members", "gauge", "Members of a consumer group.");
+    for group in &coordinated.groups {
+        if started.elapsed() >= LAG_TIME {
+            omitted_groups += 1;
+            continue;
+        }
+        let group_label = format!("consumergroup=\"{}\"", escape_label(&group.id));
+        page.sample("kafka_consumergroup_members", &group_label, group.members);
+
+        let positions = group.offsets.iter().map(offset_position);
+        let offsets = positions.map(|at| (at, *measured.entry(at).or_insert_with(|| lags.of(shell, &image, at))));
         // The start of a queue counts as its committed offset.
         let queues = group.queues.iter().filter(|queue| queue.start >= 0).map(|queue| {
-            ((queue.topic.as_str(), queue.partition, queue.start, None), groups.lags.of_queue(shell, &image, queue))
+            ((queue.topic.as_str(), queue.partition, queue.start, None), lags.of_queue(shell, &image, queue))
         });
         for ((topic, partition, committed, _), lag) in offsets.chain(queues) {
-            let labels = format!("consumergroup=\"{}\",topic=\"{}\"", escape_label(&group.id), escape_label(topic));
+            let labels = format!("{group_label},topic=\"{}\"", escape_label(topic));
             let sum = topics.entry(labels.clone()).or_insert(TopicLag { committed: 0, records: Some(0) });
             sum.committed = sum.committed.saturating_add(committed);
             sum.records = sum.records.zip(lag).map(|(sum, lag)| sum + lag.records);
@@ -116,6 +98,8 @@ pub(crate) fn write(page: &mut Page, shell: &Shell, groups: &GroupLags) {
 
     write_partitions(page, &partitions, now);
     write_topics(page, &topics);
+    let help = "Groups that this page leaves out because of its limits: those that have been empty longest.";
+    page.gauge("highwater_metrics_omitted_groups", help, omitted_groups);
 }
 
 fn write_partitions(page: &mut Page, partitions: &[PartitionLag], now: i64) {

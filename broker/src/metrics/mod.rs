@@ -1,30 +1,56 @@
 //! The page for Prometheus: the counters of `base`, and what is computed when the page is asked for.
 
+mod coordinators;
 mod disk;
 pub(crate) mod lag;
+mod limits;
 mod mirrors;
 mod prefix_limits;
 mod process;
 mod queues;
 mod remote;
-pub(crate) mod transactions;
+mod transactions;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use highwater_core::controller::image::Image;
 use highwater_core::memory::StateKind;
-use highwater_core::txn::Description;
 use highwater_node::Partition;
+use tokio::task::JoinError;
 
-use self::lag::GroupLags;
+use self::coordinators::Coordinated;
+use crate::api::groups::lag::Lags;
 use crate::api::leaders::current::{PartitionLeader, ReplicaNodes};
 use crate::base::page::Page;
+use crate::base::sharing::{Party, Pool};
 use crate::registry::write::max_bytes;
 use crate::shell::Shell;
 
 /// Returns all metrics in Prometheus' text format.
-pub(crate) fn text(shell: &Shell, groups: &GroupLags, transactions: &[Description]) -> String {
+pub(crate) async fn scrape(shell: &Arc<Shell>, threads: &Arc<Pool>) -> Result<String, JoinError> {
+    let coordinated = on_thread(shell, threads, Coordinated::read).await?;
+    let lags = lag::fetch(shell, &coordinated.groups).await;
+    on_thread(shell, threads, move |shell| text(shell, &coordinated, &lags)).await
+}
+
+/// Runs a step that takes long, or reads from the disk.
+async fn on_thread<T: Send + 'static>(
+    shell: &Arc<Shell>,
+    threads: &Arc<Pool>,
+    step: impl FnOnce(&Shell) -> T + Send + 'static,
+) -> Result<T, JoinError> {
+    // Callers have taken turns for their pages already.
+    let thread = threads.take(Party::new("", (), ()), 1).await;
+    let shell = Arc::clone(shell);
+    let done = tokio::task::spawn_blocking(move || {
+        let _thread = thread;
+        step(&shell)
+    });
+    done.await
+}
+
+fn text(shell: &Shell, coordinated: &Coordinated, lags: &Lags) -> String {
     let mut page = Page::default();
     write_state(&mut page, shell);
     write_memory(&mut page, shell);
@@ -36,12 +62,14 @@ pub(crate) fn text(shell: &Shell, groups: &GroupLags, transactions: &[Descriptio
     write_nodes(&mut page, shell);
     write_partitions(&mut page, shell);
     shell.metrics.traffic.write(&mut page, &shell.node);
-    lag::write(&mut page, shell, groups);
+    lag::write(&mut page, shell, coordinated, lags);
     queues::write(&mut page, shell);
     remote::write(&mut page, shell);
     mirrors::write(&mut page, shell);
     prefix_limits::write(&mut page, shell);
-    transactions::write(&mut page, shell, transactions);
+    transactions::write(&mut page, shell, &coordinated.transactions);
+    let help = "Coordinators whose groups or transactions this page leaves out, because they wait for the disk.";
+    page.gauge("highwater_metrics_blocked_coordinators", help, coordinated.blocked_coordinators);
     shell.deliveries.write_metrics(&mut page);
     shell.buckets.write_metrics(&mut page);
     page.0
@@ -148,7 +176,7 @@ fn write_replicas(page: &mut Page, shell: &Shell, replicas: &[(String, Arc<dyn P
         "highwater_partition_lost_page_cache",
         "1 if this replica has lost records that were acknowledged from the page cache (flush.mode=os).",
         replicas,
-        |replica| Some(i64::from(Arc::clone(replica).state().has_lost_records)),
+        |replica| Some(i64::from(replica.has_lost_records())),
     );
     page.each("highwater_log_bytes", "Size of the partition's segments here.", replicas, |replica| {
         i64::try_from(replica.reader().bytes()).ok()
@@ -177,7 +205,7 @@ fn write_leadership(page: &mut Page, shell: &Shell, image: &Image, replicas: &[(
         }
     }
     for (labels, replica) in replicas {
-        let is_usable = i64::from(Arc::clone(replica).state().offline.is_none());
+        let is_usable = i64::from(!replica.is_offline());
         serving.entry(labels.clone()).or_insert(is_usable);
     }
     let serving: Vec<(String, i64)> = serving.into_iter().collect();

@@ -2,19 +2,10 @@
 
 use highwater_core::txn::Description;
 
-use crate::base::actions::Actions;
 use crate::base::page::Page;
 use crate::shell::Shell;
 
-/// Returns the transactions that are open, or wait for markers.
-pub(crate) async fn collect(shell: &Shell) -> Vec<Description> {
-    let mut actions = Actions::default();
-    let answers = shell.node.unfinished_transactions(shell.clock(), &mut actions);
-    actions.run(&shell.notifiers);
-    answers.await.into_iter().flat_map(|(_, unfinished)| unfinished).collect()
-}
-
-pub(crate) fn write(page: &mut Page, shell: &Shell, unfinished: &[Description]) {
+pub(super) fn write(page: &mut Page, shell: &Shell, unfinished: &[Description]) {
     let now = shell.clock().wall.0;
     let oldest = unfinished.iter().filter_map(|transaction| Some(transaction.started?.0)).fold(now, i64::min);
     let (open, decided): (Vec<_>, Vec<_>) = unfinished.iter().partition(|transaction| transaction.is_ongoing());

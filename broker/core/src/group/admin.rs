@@ -12,7 +12,7 @@ use highwater_protocol::message::offset_fetch_response::{OffsetFetchResponseGrou
 use highwater_protocol::message::{ListGroupsRequest, OffsetDeleteRequest, OffsetDeleteResponse};
 
 use super::classic::{CONSUMER, ClassicGroup, ClassicState};
-use super::{Decision, Group, GroupMachine, GroupReport, offsets, records};
+use super::{Decision, Group, GroupMachine, offsets, records};
 use crate::controller::image::Image;
 use crate::machine::LeaderContext;
 use crate::record::Change;
@@ -46,22 +46,6 @@ impl GroupMachine {
                 ..DescribedConsumerGroup::default()
             },
         }
-    }
-
-    pub(super) fn report(&self, at: &LeaderContext<'_>) -> Vec<GroupReport> {
-        let image = &at.cluster.image;
-        let mut reports = Vec::new();
-        for (id, group) in &self.groups {
-            let members = match group {
-                Group::Classic(group) => group.members().count(),
-                Group::Consumer(group, _) => group.members.len(),
-                Group::Share(group) => group.members.len(),
-            };
-            let offsets = self.offsets.report(id, image);
-            let queues = self.report_queues(id, image, at.wall);
-            reports.push(GroupReport { id: id.clone(), members, offsets, queues });
-        }
-        reports
     }
 
     pub(super) fn fetch_offsets(

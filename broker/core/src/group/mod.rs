@@ -27,6 +27,7 @@ mod offsets;
 mod pending_offsets;
 mod place;
 mod records;
+mod report;
 mod request;
 mod share;
 mod transactional;
@@ -50,6 +51,7 @@ use self::offsets::Offsets;
 use self::pending_offsets::{PendingOffsets, SavedPendingOffset};
 pub use self::place::partition_of;
 use self::records::DecodedRecord;
+pub use self::report::{GroupSummary, LastUse};
 pub use self::request::{GroupReport, Reply, ReportedOffset, ReportedQueue, Request};
 pub use self::share::ShareHeartbeat;
 use self::share::{ShareGroup, ShareSoftState, StoredQueues, Sweeps};
@@ -246,9 +248,6 @@ impl Machine for GroupMachine {
             }
             Request::Describe(group) => decision.reply(token, Reply::Describe(self.describe(group))),
             Request::List(request) => decision.reply(token, Reply::List(self.list(&request))),
-            Request::Report => {
-                decision.reply(token, Reply::Report(self.report(at)));
-            }
             Request::Delete(group) => {
                 let code = self.delete(&group, at, &mut decision);
                 decision.reply(token, Reply::Delete(code));

@@ -100,6 +100,12 @@ impl Offsets {
         topics.map(|(name, partitions)| (name.as_str(), partitions.len()))
     }
 
+    /// Returns when each offset of a group was committed.
+    pub(super) fn commit_times(&self, group: &str) -> impl Iterator<Item = i64> {
+        let topics = self.by_group.get(group).into_iter().flat_map(GroupOffsets::values);
+        topics.flat_map(TopicOffsets::values).map(|value| value.commit_timestamp)
+    }
+
     /// Whether a commit has a new partition, or longer metadata.
     pub(super) fn would_grow(&self, request: &OffsetCommitRequest) -> bool {
         for topic in &request.topics {

@@ -88,8 +88,6 @@ pub enum Request {
     Describe(String),
     /// ListGroups.
     List(ListGroupsRequest),
-    /// Members and committed offsets of all groups, for metrics.
-    Report,
     /// DeleteGroups, for the group of this id. Its offsets are deleted too.
     Delete(String),
     /// OffsetDelete.
@@ -143,8 +141,6 @@ pub enum Reply {
     Describe(DescribedGroup),
     /// To a ListGroups.
     List(Vec<ListedGroup>),
-    /// One report per group.
-    Report(Vec<GroupReport>),
     /// To a DeleteGroups.
     Delete(ErrorCode),
     /// To an OffsetDelete.

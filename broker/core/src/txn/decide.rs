@@ -35,6 +35,17 @@ fn rejected(code: ErrorCode) -> TxnVerdict {
 }
 
 impl TxnMachine {
+    /// Returns the transactions that are open, or wait for markers, as of the last folded entry.
+    pub fn unfinished(&self) -> Vec<Description> {
+        let mut unfinished = Vec::new();
+        for (id, known) in &self.transactions {
+            if matches!(known.phase, TxnPhase::Ongoing | TxnPhase::Prepared(_)) {
+                unfinished.push(self.description(id, known));
+            }
+        }
+        unfinished
+    }
+
     pub(super) fn verdict(&self, at: &LeaderContext<'_>, request: &Request) -> TxnVerdict {
         match request {
             Request::Init { id, timeout_ms, producer, unused_id } => {
@@ -62,15 +73,7 @@ impl TxnMachine {
                 let all = self.transactions.iter().map(|(id, known)| self.description(id, known));
                 TxnVerdict::Reply(Reply::Listed(all.collect()))
             }
-            Request::ListUnfinished => {
-                let mut unfinished = Vec::new();
-                for (id, known) in &self.transactions {
-                    if matches!(known.phase, TxnPhase::Ongoing | TxnPhase::Prepared(_)) {
-                        unfinished.push(self.description(id, known));
-                    }
-                }
-                TxnVerdict::Reply(Reply::Listed(unfinished))
-            }
+            Request::ListUnfinished => TxnVerdict::Reply(Reply::Listed(self.unfinished())),
             Request::MarkersWritten { .. } | Request::OnConnection(..) => unreachable!("`decide` handles these"),
         }
     }

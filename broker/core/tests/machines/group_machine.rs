@@ -202,6 +202,21 @@ impl TestGroup {
         (printed, has_appended)
     }
 
+    fn report(&self) -> String {
+        let image = self.controller.view();
+        let mut printed = String::new();
+        for summary in self.machine.summaries(&image) {
+            let group = self.machine.report(summary.id, &image, Timestamp(WALL)).expect("the group exists");
+            write!(printed, "{} with {} members, used {:?}:", group.id, group.members, summary.last_use)
+                .expect("prints");
+            for offset in group.offsets {
+                write!(printed, " {}-{} at {}", offset.topic, offset.partition, offset.committed).expect("prints");
+            }
+            printed.push('\n');
+        }
+        printed
+    }
+
     fn check_snapshot(&self) {
         let loaded = GroupMachine::load(&saved(&self.machine)).expect("a snapshot loads");
         assert_eq!(saved(&loaded), saved(&self.machine));
@@ -519,7 +534,7 @@ impl Script for TestGroup {
                 states_filter: list(command.value("state")),
                 types_filter: list(command.value("type")),
             })),
-            "report" => self.decide(Request::Report),
+            "report" => self.report(),
             "delete" => self.decide(Request::Delete(group)),
             "delete-offset" => {
                 let partition = OffsetDeleteRequestPartition { partition_index: int("partition", 0) };
@@ -661,16 +676,6 @@ fn reply_text(reply: &Reply, image: &Image) -> String {
         Reply::List(groups) => {
             let group = |group: &highwater_protocol::message::list_groups_response::ListedGroup| {
                 format!("{} {} {} {}", group.group_id, group.group_state, group.group_type, group.protocol_type)
-            };
-            groups.iter().map(group).collect::<Vec<_>>().join(", ")
-        }
-        Reply::Report(groups) => {
-            let group = |group: &highwater_core::group::GroupReport| {
-                let offset = |one: &highwater_core::group::ReportedOffset| {
-                    format!("{}-{} at {}", one.topic, one.partition, one.committed)
-                };
-                let offsets = group.offsets.iter().map(offset).collect::<Vec<_>>().join(" ");
-                format!("{} with {} members: {offsets}", group.id, group.members)
             };
             groups.iter().map(group).collect::<Vec<_>>().join(", ")
         }

@@ -48,7 +48,7 @@ impl Node {
     }
 
     /// Returns the transactions that are open or wait for markers, for each coordinator that has confirmed that it leads here.
-    pub fn unfinished_transactions(
+    fn unfinished_transactions(
         &self,
         clock: Clock,
         outbox: &mut dyn Outbox,

@@ -21,6 +21,7 @@
 //! Invariant after each Ready: applied ≤ committed ≤ folded = the last entry of the log.
 
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use highwater_core::controller::image::ReplicaId;
 use highwater_core::machine::Machine;
@@ -116,12 +117,23 @@ impl<M: Machine> Replica<M> {
     /// meanwhile. They are due at once, and the next tick takes them, unless another step comes first.
     pub(crate) fn with_lock<T>(self: &Arc<Self>, act: impl FnOnce(&mut Inner<M>) -> T) -> T {
         let done = act(&mut self.lock());
+        self.leave_mailbox_to_next_tick();
+        done
+    }
+
+    /// Reads the folded state, which may not be committed. Returns `None` if another thread keeps the lock for longer than `wait`.
+    pub fn peek<T>(self: &Arc<Self>, wait: Duration, read: impl FnOnce(&M) -> T) -> Option<T> {
+        let done = read(&self.inner.try_lock_for(wait)?.machine);
+        self.leave_mailbox_to_next_tick();
+        Some(done)
+    }
+
+    fn leave_mailbox_to_next_tick(self: &Arc<Self>) {
         if !self.mailbox.is_empty()
             && let Some(mut inner) = self.inner.try_lock()
         {
             self.set_deadline(&mut inner, Some(Monotonic(0)));
         }
-        done
     }
 
     /// Handles what is in the mailbox, unless another thread holds the lock. That thread does it after unlocking.

@@ -48,6 +48,8 @@ pub trait Partition: Send + Sync {
     fn waiters(&self) -> &FetchWaiters;
     /// See [`Replica::is_offline`].
     fn is_offline(&self) -> bool;
+    /// See [`ReplicaState::has_lost_records`]. This takes no lock.
+    fn has_lost_records(&self) -> bool;
     /// The state of this replica, for operators.
     fn state(self: Arc<Self>) -> ReplicaState;
     /// Handles a read error: see [`Replica::read_failed`].
@@ -121,6 +123,10 @@ impl<M: Machine<View = View>> Partition for Replica<M> {
 
     fn is_offline(&self) -> bool {
         self.is_offline()
+    }
+
+    fn has_lost_records(&self) -> bool {
+        self.has_lost
     }
 
     fn state(self: Arc<Self>) -> ReplicaState {

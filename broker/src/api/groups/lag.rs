@@ -1,6 +1,7 @@
 //! The lag of committed offsets and of queues, in partitions on any node.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use futures_util::future::join_all;
 use highwater_core::controller::image::Image;
@@ -20,6 +21,11 @@ pub(crate) struct Lags(BTreeMap<PartitionOffset, Lag>);
 impl Lags {
     /// Asks other nodes about the positions that this one cannot measure. Ignores nodes that do not answer in time.
     pub(crate) async fn fetch(shell: &Shell, positions: Vec<Position<'_>>) -> Self {
+        Self::fetch_within(shell, positions, LAG_WAIT).await
+    }
+
+    /// The same with another time for the answers.
+    pub(crate) async fn fetch_within(shell: &Shell, positions: Vec<Position<'_>>, wait: Duration) -> Self {
         let image = shell.image();
         let mut elsewhere = Vec::new();
         for position in positions {
@@ -27,11 +33,13 @@ impl Lags {
                 elsewhere.extend(by_id(&image, position));
             }
         }
+        elsewhere.sort_unstable();
+        elsewhere.dedup();
 
         let mut actions = Actions::default();
         let replies = shell.node.request_lags(elsewhere, &mut actions);
         actions.run(&shell.notifiers);
-        let answers = join_all(replies.into_iter().map(|reply| tokio::time::timeout(LAG_WAIT, reply))).await;
+        let answers = join_all(replies.into_iter().map(|reply| tokio::time::timeout(wait, reply))).await;
 
         let mut lags = BTreeMap::new();
         for answer in answers {

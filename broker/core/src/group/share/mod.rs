@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_protocol::coordinator_record::{ShareGroupValue, ShareMemberValue};
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::ids::Monotonic;
+use highwater_protocol::ids::{Monotonic, Timestamp};
 use uuid::Uuid;
 
 pub use self::heartbeat::ShareHeartbeat;
@@ -31,7 +31,7 @@ pub(super) use self::queues::StoredQueues;
 pub(super) use self::records::ShareRecord;
 pub(super) use self::sweep::Sweeps;
 use super::consumer::{FIRST_EPOCH, GroupError, Partitions};
-use super::{Group, GroupMachine};
+use super::{Group, GroupMachine, LastUse};
 use crate::controller::image::{Image, ImagePosition};
 use crate::machine::LeaderContext;
 use crate::queue::{Generation, MAX_GROUP_ID_BYTES, Origin};
@@ -83,6 +83,15 @@ impl ShareGroup {
     pub(super) fn records<'a>(&'a self, id: &'a str) -> impl Iterator<Item = Change> + 'a {
         let members = self.members.iter().map(move |(member, value)| Change::share_member(id, member, Some(value)));
         std::iter::once(Change::share_group(id, Some(&self.value))).chain(members)
+    }
+
+    /// The group does not store when its last member left, so its last assignment stands for that.
+    pub(super) fn last_use_without_members(&self) -> LastUse {
+        match Origin::try_from(self.value.origin).unwrap_or_default() {
+            Origin::Members => LastUse::At(Timestamp(self.value.assignment_timestamp)),
+            Origin::Http => LastUse::Unknown,
+            Origin::Subscription => LastUse::Now,
+        }
     }
 
     /// Returns where the group was created.
@@ -148,6 +157,12 @@ impl GroupMachine {
     /// Returns the queues of the share group with an id.
     fn queues_of(&self, id: &str) -> GroupQueues<'_> {
         self.queues.of(id, self.groups.get(id).and_then(Group::as_share))
+    }
+
+    /// Returns the topics of a share group, each with the number of its partitions.
+    pub(super) fn queue_topics<'a>(&'a self, id: &str, image: &'a Image) -> impl Iterator<Item = (&'a str, usize)> {
+        let topics = self.queues_of(id).topics().filter_map(|topic_id| image.topic_by_id(topic_id));
+        topics.map(|topic| (topic.name.as_str(), topic.partitions.len()))
     }
 
     /// Returns the generation of whatever the current decision creates or resets.

@@ -1,0 +1,58 @@
+//! What metrics show of groups. It is read from the leader's folded state, and waits for no commit.
+
+use highwater_protocol::ids::Timestamp;
+
+use super::{Group, GroupMachine, GroupReport};
+use crate::controller::image::Image;
+
+/// When a group was last used. The order is that of time.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum LastUse {
+    /// Its last member left, or it last got a commit, at this time.
+    At(Timestamp),
+    /// It belongs to workers over HTTP, who are no members.
+    Unknown,
+    /// It has members, or belongs to a subscription.
+    Now,
+}
+
+/// What decides whether a group is reported.
+pub struct GroupSummary<'a> {
+    /// Group id.
+    pub id: &'a str,
+    /// When it was last used.
+    pub last_use: LastUse,
+    /// Its topics, each with the number of its offsets or queues.
+    pub topics: Vec<(&'a str, usize)>,
+}
+
+impl GroupMachine {
+    /// Returns a summary of each group.
+    pub fn summaries<'a>(&'a self, image: &'a Image) -> impl Iterator<Item = GroupSummary<'a>> {
+        self.groups.iter().map(move |(id, group)| GroupSummary {
+            id,
+            last_use: self.last_use(id, group),
+            topics: self.offsets.topics(id).chain(self.queue_topics(id, image)).collect(),
+        })
+    }
+
+    /// Returns the members and positions of a group, if it exists.
+    pub fn report(&self, id: &str, image: &Image, wall: Timestamp) -> Option<GroupReport> {
+        let members = self.groups.get(id)?.member_count();
+        let offsets = self.offsets.report(id, image);
+        let queues = self.report_queues(id, image, wall);
+        Some(GroupReport { id: id.to_owned(), members, offsets, queues })
+    }
+
+    fn last_use(&self, id: &str, group: &Group) -> LastUse {
+        if group.member_count() > 0 {
+            return LastUse::Now;
+        }
+        let emptied_ms = match group {
+            Group::Classic(group) => group.state_since().0,
+            Group::Consumer(group, _) => group.assignment_timestamp,
+            Group::Share(group) => return group.last_use_without_members(),
+        };
+        LastUse::At(Timestamp(self.offsets.commit_times(id).fold(emptied_ms, i64::max)))
+    }
+}
