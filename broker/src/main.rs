@@ -1,8 +1,9 @@
 //! The `highwater` binary: `serve`, `dev`, and the commands of the command line.
 
-use std::backtrace::Backtrace;
+use std::backtrace::{Backtrace, BacktraceStatus};
 use std::ffi::OsString;
 use std::io::IsTerminal;
+use std::panic::PanicHookInfo;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -16,6 +17,7 @@ use highwater::commands::inspect::{self, InspectArguments};
 use highwater::commands::recover_cluster::{self, RecoverArguments};
 use highwater::config::{Config, ConfigError, RawConfig, ReservedPort};
 use highwater::events::log_fields::EscapedFields;
+use highwater::events::output::{LogWriter, STDERR, STDOUT};
 use highwater::events::{self, NodeRuntime, log_levels};
 use highwater::{Running, StartError, start};
 use tokio::signal::unix::{SignalKind, signal};
@@ -209,15 +211,20 @@ fn wait_until_may_stop(arguments: &ServeArguments, within: Duration) -> Result<(
 /// Runs one node, or several for `dev`. With JSON logs, an error that ends the process is logged as JSON, too.
 fn serve(arguments: &ServeArguments, trial: Option<u16>) -> Result<(), CommandError> {
     let mut is_json = arguments.json;
-    run(arguments, trial, &mut is_json).map_err(|error| {
-        if !is_json {
-            return error;
+    let done = run(arguments, trial, &mut is_json);
+    match &done {
+        Ok(()) => {}
+        Err(error) if is_json => {
+            // If the configuration is invalid, logging has not started yet.
+            log_to_stderr("info", true);
+            tracing::error!(%error, "exiting because of an error");
         }
-        // If the configuration is invalid, logging has not started yet.
-        log_to_stderr("info", true);
-        tracing::error!(%error, "exiting because of an error");
-        CommandError::Logged
-    })
+        Err(error) => STDERR.print(format!("highwater: {error}\n")),
+    }
+
+    STDOUT.drain();
+    STDERR.drain();
+    done.map_err(|_| CommandError::Logged)
 }
 
 fn run(arguments: &ServeArguments, trial: Option<u16>, is_json: &mut bool) -> Result<(), CommandError> {
@@ -340,24 +347,26 @@ fn flag_variables(command: &clap::Command) -> Vec<String> {
 fn print_banners(running: &[Running], json: bool, has_json_logs: bool, is_trial: bool) {
     for banner in running.iter().map(Running::banner) {
         if !has_json_logs {
-            eprint!("{}", banner.text());
+            STDERR.print(banner.text());
         }
         if json {
-            println!("{}", banner.json());
+            // A script that has read this line finds the log of the start complete.
+            STDERR.drain();
+            STDOUT.print(format!("{}\n", banner.json()));
         }
     }
     if is_trial
         && !has_json_logs
         && let Some(first) = running.first()
     {
-        eprint!("{}", first.banner().example_commands());
+        STDERR.print(first.banner().example_commands());
     }
 }
 
 /// Starts logging to standard error and to the events of the nodes, unless logging has started already.
 fn log_to_stderr(level: &str, is_json: bool) {
     let filter = log_levels::filter(level);
-    let lines = tracing_subscriber::fmt::layer().with_writer(std::io::stderr);
+    let lines = tracing_subscriber::fmt::layer().with_writer(LogWriter);
     let lines = if is_json {
         lines.json().boxed()
     } else {
@@ -366,12 +375,25 @@ fn log_to_stderr(level: &str, is_json: bool) {
     };
     let is_first =
         tracing_subscriber::registry().with(lines.with_filter(filter)).with(events::layer()).try_init().is_ok();
-    if is_first && is_json {
-        std::panic::set_hook(Box::new(|panic| {
-            let backtrace = Backtrace::capture();
-            tracing::error!(%backtrace, thread = std::thread::current().name(), "{panic}");
-        }));
+    if is_first {
+        std::panic::set_hook(Box::new(move |panic| log_panic(panic, is_json)));
     }
+}
+
+/// Replaces the default hook, which would wait for the reader of standard error without a limit.
+fn log_panic(panic: &PanicHookInfo<'_>, is_json: bool) {
+    let backtrace = Backtrace::capture();
+    let thread = std::thread::current();
+    if is_json {
+        tracing::error!(%backtrace, thread = thread.name(), "{panic}");
+    } else {
+        STDERR.print(format!("thread '{}' {panic}\n", thread.name().unwrap_or_default()));
+        if backtrace.status() == BacktraceStatus::Captured {
+            STDERR.print(format!("{backtrace}\n"));
+        }
+    }
+    // The process may end next.
+    STDERR.drain();
 }
 
 /// Raises the limit of open files to the allowed maximum: each partition keeps one or two files open.

@@ -1,4 +1,4 @@
-//! Fixed limits of the file of events, which no setting changes.
+//! Fixed limits of the log and of the file of events, which no setting changes.
 
 use std::time::Duration;
 
@@ -17,3 +17,7 @@ pub(super) const WARNINGS_OF_A_HOST: usize = 5;
 /// Pause between attempts to write events, and how long an ending process waits for its turn to write them.
 pub(super) const EVENT_RETRY: Duration = Duration::from_secs(5);
 pub(super) const EVENT_WRITE_WAIT: Duration = Duration::from_secs(1);
+/// Lines that wait for the reader of standard error, or of standard output.
+pub(super) const QUEUED_LINE_BYTES: usize = 1 << 20;
+/// How long the process waits for that reader when it is ready, and before it ends.
+pub(super) const LINE_FLUSH_WAIT: Duration = Duration::from_secs(2);

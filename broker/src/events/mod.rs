@@ -10,6 +10,7 @@ mod layer;
 mod limits;
 pub mod log_fields;
 pub mod log_levels;
+pub mod output;
 mod runtime;
 
 use std::io::ErrorKind;

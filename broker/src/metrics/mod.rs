@@ -24,6 +24,7 @@ use crate::api::groups::lag::Lags;
 use crate::api::leaders::current::{PartitionLeader, ReplicaNodes};
 use crate::base::page::Page;
 use crate::base::sharing::{Party, Pool};
+use crate::events::output::STDERR;
 use crate::registry::write::max_bytes;
 use crate::shell::Shell;
 
@@ -99,6 +100,7 @@ fn write_state(page: &mut Page, shell: &Shell) {
         "Free space on the disk of the journal.",
         store.journal_free_bytes(),
     );
+    page.counter("highwater_lost_log_lines_total", "Log lines that standard error did not take.", STDERR.lost_lines());
     page.gauge("highwater_fetch_sessions", "Fetch sessions (KIP-227).", shell.sessions.lock().len());
 
     shell.schemas.cache.write_metrics(page);

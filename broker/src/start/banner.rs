@@ -8,6 +8,7 @@ use serde::Serialize;
 
 use crate::config::address::joined;
 use crate::config::listeners::EXTERNAL;
+use crate::events::output::STDERR;
 use crate::shell::Shell;
 
 /// A client listener, as clients see it.
@@ -121,7 +122,8 @@ impl Banner {
         ];
         for line in lines {
             // Printed at every log level, because programs wait for it.
-            if as_json { eprintln!("{}", serde_json::json!({ "message": line })) } else { eprintln!("{line}") }
+            let line = if as_json { serde_json::json!({ "message": line }).to_string() } else { line };
+            STDERR.print(line + "\n");
         }
     }
 

@@ -25,3 +25,5 @@ pub(super) const REDIRECT_TIME: Duration = Duration::from_millis(500);
 pub(super) const INDEX_BYTES: usize = 128 << 20;
 /// How much longer a stop takes at most for records that it has acknowledged. The whole stop then fits into the usual 30 s.
 pub(super) const COMMIT_GRACE: Duration = Duration::from_secs(15);
+/// How long a stop waits for the output of the audit log.
+pub(super) const AUDIT_GRACE: Duration = Duration::from_secs(5);

@@ -160,6 +160,7 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
 
     let node_threads = NodeThreads::new(&shell, kafka_addresses);
     let threads = start_threads(&node_threads, &shell).map_err(StartError::Thread)?;
+    let audit_thread = shell.audit.start(shell.config.node_id).map_err(StartError::Thread)?;
 
     wait_until_ready(&shell.node).await?;
     check_security_level(&shell)?;
@@ -180,7 +181,17 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
 
     // Scripts connect as soon as they see this line, so all ports have to listen.
     log_ready(&banner, &shell.node);
-    Ok(Running { banner, shell, node_threads, threads, stopping, tasks, _own_clients: own_clients, _lock: lock })
+    Ok(Running {
+        banner,
+        shell,
+        node_threads,
+        threads,
+        audit_thread,
+        stopping,
+        tasks,
+        _own_clients: own_clients,
+        _lock: lock,
+    })
 }
 
 fn own_clients(delegate: Delegate, peers: Option<PeerPort>) -> Arc<OwnClients> {
@@ -256,7 +267,6 @@ async fn open_node(
 
 fn start_threads(node_threads: &NodeThreads, shell: &Shell) -> std::io::Result<Vec<std::thread::JoinHandle<()>>> {
     let mut threads = node_threads.start()?;
-    threads.push(shell.audit.start(shell.config.node_id)?);
     threads.push(shell.events.start(&shell.config.dir)?);
     Ok(threads)
 }

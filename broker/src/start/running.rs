@@ -10,7 +10,7 @@ use tokio::sync::watch;
 
 use super::Tasks;
 use super::banner::Banner;
-use super::limits::{COMMIT_GRACE, READY_CHECK, REDIRECT_TIME, REMOVAL_CHECK};
+use super::limits::{AUDIT_GRACE, COMMIT_GRACE, READY_CHECK, REDIRECT_TIME, REMOVAL_CHECK};
 use super::threads::NodeThreads;
 use crate::base::actions::Actions;
 use crate::server::limits::STOP_GRACE;
@@ -21,8 +21,9 @@ pub struct Running {
     pub(super) banner: Banner,
     pub(super) shell: Arc<Shell>,
     pub(super) node_threads: NodeThreads,
-    /// Those of the node, of the audit log and of events.
+    /// Those of the node and of events.
     pub(super) threads: Vec<std::thread::JoinHandle<()>>,
+    pub(super) audit_thread: std::thread::JoinHandle<()>,
     pub(super) stopping: watch::Sender<bool>,
     pub(super) tasks: Tasks,
     pub(super) _own_clients: Arc<OwnClients>,
@@ -71,7 +72,9 @@ impl Running {
         }
 
         let mut actions = Actions::default();
-        if let Err(error) = self.shell.node.stop(&mut actions) {
+        let stopped = self.shell.node.stop(&mut actions);
+        wait_for_audit(&self.audit_thread).await;
+        if let Err(error) = stopped {
             self.shell.events.write_last();
             return Err(error);
         }
@@ -101,5 +104,17 @@ impl Running {
         if has_led {
             tokio::time::sleep(REDIRECT_TIME).await;
         }
+    }
+}
+
+/// Waits until the audit log is written. Its reader may have stopped, and must not keep the process alive.
+async fn wait_for_audit(thread: &std::thread::JoinHandle<()>) {
+    let deadline = tokio::time::Instant::now() + AUDIT_GRACE;
+    while !thread.is_finished() {
+        if tokio::time::Instant::now() >= deadline {
+            tracing::error!("the last lines of the audit log are lost, because its output does not take them");
+            return;
+        }
+        tokio::time::sleep(READY_CHECK).await;
     }
 }

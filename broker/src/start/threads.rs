@@ -22,6 +22,7 @@ use crate::base::notifiers::Notifiers;
 use crate::base::stopwatch::ProcessorStopwatch;
 use crate::bucket::Buckets;
 use crate::events;
+use crate::events::output::STDERR;
 use crate::read::remote::RemoteReads;
 use crate::server::disconnect::ClosedPorts;
 use crate::shell::Shell;
@@ -426,7 +427,7 @@ impl NodeThreads {
         self.node.log_problems();
         tracing::error!(%error, "exiting after a fatal error");
         if !tracing::enabled!(tracing::Level::ERROR) {
-            eprintln!("highwater: {error}");
+            STDERR.print(format!("highwater: {error}\n"));
         }
         exit()
     }
@@ -488,5 +489,6 @@ fn exit() -> ! {
     if let Some(events) = events::current() {
         events.write_last();
     }
+    STDERR.drain();
     std::process::exit(EXIT_FATAL)
 }
