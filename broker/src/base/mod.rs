@@ -15,6 +15,7 @@ pub(crate) mod disk_load;
 pub(crate) mod fetch_wakeups;
 pub(crate) mod flush_pacer;
 pub(crate) mod heavy_tasks;
+pub(crate) mod inodes;
 pub(crate) mod limits;
 pub(crate) mod links;
 pub(crate) mod memory_limit;

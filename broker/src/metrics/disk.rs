@@ -3,12 +3,17 @@
 use highwater_storage::disk_queue::DiskWork;
 
 use crate::base::disk_load::name_of;
+use crate::base::inodes::Inodes;
 use crate::base::page::Page;
 use crate::shell::Shell;
 
 pub(super) fn write(page: &mut Page, shell: &Shell) {
     let help = "Share of the last 10 s in which producers or background work waited for the disk.";
     page.gauge("highwater_disk_saturation_ratio", help, shell.metrics.disk_load.saturation());
+
+    if let Some(inodes) = Inodes::of(&shell.config.dir) {
+        page.gauge("highwater_disk_free_inodes", "Free inodes on the disk of the data directory.", inodes.free);
+    }
 
     let admission = &shell.admission;
     let help = "Bytes that may wait for the next flush before large producers wait.";

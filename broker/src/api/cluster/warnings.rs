@@ -9,6 +9,7 @@ use highwater_protocol::user_group::TOKEN_GROUP;
 use highwater_text::terminal::escaped;
 
 use super::owner_warnings;
+use crate::base::inodes::Inodes;
 use crate::base::memory_limit;
 use crate::shell::Shell;
 
@@ -61,6 +62,8 @@ pub(crate) fn current(shell: &Shell) -> Vec<String> {
     warnings.extend(wrong_clock(shell));
     warnings.extend(overridden_bucket(shell));
     warnings.extend(shell.metrics.disk_load.warning());
+    warnings.extend(Inodes::warning(&config.dir));
+    warnings.extend(config.journal_dir.as_deref().and_then(Inodes::warning));
     warnings.extend(unwritten_dead_letters(shell));
     warnings.extend(waiting_producers(shell));
     warnings.extend(StateKind::ALL.into_iter().filter_map(|kind| short_memory(shell, kind)));
