@@ -587,6 +587,24 @@ fn unused_ids_are_forgotten() {
     assert_eq!(coordinator.ask(&Request::Describe(ID.into())), rejected(ErrorCode::TransactionalIdNotFound));
 }
 
+#[test]
+fn without_memory_only_a_new_id_waits() {
+    let mut coordinator = Coordinator { memory: MemoryRoom::Full, ..Coordinator::new() };
+    assert_eq!(coordinator.init(None), rejected(ErrorCode::CoordinatorLoadInProgress));
+
+    coordinator.memory = MemoryRoom::Short;
+    let first = coordinator.producer();
+    coordinator.memory = MemoryRoom::Full;
+    assert_eq!(coordinator.producer().id, first.id);
+    assert!(coordinator.machine.state_bytes() > 0);
+
+    coordinator.now += 604_800_000;
+    coordinator.change_leader();
+    coordinator.now += 60_000;
+    coordinator.settle();
+    assert_eq!(coordinator.machine.state_bytes(), 0, "a new leader soon forgets an old id");
+}
+
 /// A marker's number grows with each decision, also after a change of the leader.
 #[test]
 fn decisions_have_growing_numbers() {

@@ -46,6 +46,38 @@ fn a_crowded_partition_forgets_producers_once_they_no_longer_retry() {
     });
 }
 
+/// A follower has to remember all that its leader accepts.
+#[test]
+fn new_producers_wait_for_the_memory_of_a_follower() {
+    const SMALL: usize = 2;
+    check_run(&[], || {
+        let mut world = World::new(1, 3).scheduled()?;
+        ensure(world.configure_topic("topic0", &[("retention.ms", "-1")])?, "the setting is rejected")?;
+        let crowded = world.first_place();
+        let other = world.last_place();
+        world.limit_memory(SMALL, 256 << 10);
+        restart(&mut world, &[SMALL])?;
+        world.lead(crowded, 0)?;
+
+        let mut id = FIRST_ID;
+        while is_accepted(&mut world, crowded, id)? {
+            id += 1;
+            world.live(100)?;
+            ensure(id < FIRST_ID + 100, "the follower has more producers than fit")?;
+        }
+        ensure(id > FIRST_ID + 80, "producers wait early")?;
+        ensure(is_accepted(&mut world, other, id)?, "one partition locks out the others")?;
+
+        world.live(380_000)?;
+        ensure(is_accepted(&mut world, crowded, id)?, "idle producers make no room")
+    });
+}
+
+fn is_accepted(world: &mut World, place: PartitionId, producer_id: i64) -> Result<bool, Violation> {
+    let pending = submit(world, place, Producer::new(producer_id, place).request(0))?;
+    Ok(matches!(world.response(pending)?, Some(Reply::Appended { .. })))
+}
+
 /// Returns a cluster whose partitions were running when it reached the level of time marks.
 fn upgraded_cluster() -> Result<World, Violation> {
     let feature = "highwater.version".to_owned();

@@ -61,3 +61,12 @@ fn an_import_has_a_limit() {
     assert!(import(MAX_IMPORTED_USERS + 1).contains("1001 users, and the limit is 1000"));
     assert_eq!(import(MAX_IMPORTED_USERS).matches("created").count(), MAX_IMPORTED_USERS);
 }
+
+#[test]
+fn the_limit_of_replicas_follows_the_memory() {
+    let mut bench = TestController::new();
+    bench.run(&Command::parse("register 1"));
+    bench.machine.set_least_memory(240 << 10);
+    let answer = bench.run(&Command::parse("create a partitions=8 + b partitions=3"));
+    assert!(answer.contains("10 replicas per broker, which leaves room for 2: give the smallest node"), "{answer}");
+}

@@ -116,3 +116,31 @@ fn time_without_a_leader_makes_no_producer_idle() {
     partition.pass_seconds(300);
     assert_eq!(partition.send(0, 0), Ok(0));
 }
+
+#[test]
+fn without_memory_a_new_producer_waits_and_none_that_may_retry_is_forgotten() {
+    let mut partition = TestPartition::new();
+    partition.send_once_each(0..3);
+    partition.memory = MemoryRoom::Full;
+    partition.machine.expire_soon(Monotonic(0));
+
+    partition.pass_seconds(355);
+    assert_eq!(partition.send(3, 0), Err(ErrorCode::NotEnoughReplicas));
+    assert_eq!(partition.send(1, 0), Ok(1), "a retry is recognized");
+    partition.pass_seconds(5);
+    assert_eq!(partition.machine.state_bytes(), 0);
+}
+
+/// Each start began the day of all producers again.
+#[test]
+fn a_producer_expires_after_its_day_although_the_node_restarts_each_hour() {
+    let mut partition = TestPartition::new();
+    partition.send_once_each(0..1);
+    for hour in 0..=25 {
+        assert_eq!(partition.send(0, 0), Ok(0), "a retry in hour {hour} is recognized");
+        partition.restart_from_snapshot();
+        partition.pass_seconds(3600);
+        partition.wall += 3_600_000;
+    }
+    assert_eq!(partition.machine.state_bytes(), 0);
+}
