@@ -1,7 +1,9 @@
-//! What clients may cost a broker, however they behave. They are judged by memory, counts and processor time.
+//! What clients and its host may cost a broker, however they behave. They are judged by memory, counts and processor time.
 
 mod greedy;
 mod hostile;
 mod http_limits;
 mod open_files;
 mod quotas;
+mod small_memory;
+mod surroundings;
