@@ -25,6 +25,20 @@ tests:
       - expr: count by (alertname, peer) (ALERTS{alertstate="firing"})
         eval_time: 25m
         exp_samples: [{ labels: '{alertname="HighwaterPeerSilent",peer="2"}', value: 1 }]
+  # A clock that is behind, and memory that groups have nearly used up, each name their node.
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="highwater",instance="a"}', values: 1x10 }
+      - { series: 'highwater_clock_skew_seconds{job="highwater",instance="a"}', values: 0x10 }
+      - { series: 'highwater_clock_skew_seconds{job="highwater",instance="b"}', values: -600x10 }
+      - { series: 'highwater_state_bytes{job="highwater",instance="a",kind="groups"}', values: 85x10 }
+      - { series: 'highwater_state_max_bytes{job="highwater",instance="a",kind="groups"}', values: 100x10 }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - { labels: '{alertname="HighwaterClockWrong",instance="b"}', value: 1 }
+          - { labels: '{alertname="HighwaterStateMemoryShort",instance="a"}', value: 1 }
   # The first dead letter of a group is an alert, which ends if no further one follows.
   - interval: 1m
     input_series:

@@ -30,3 +30,4 @@ mod tiering;
 mod tls_between_nodes;
 mod upgrade;
 mod users_of_a_cluster;
+mod wrong_clock;

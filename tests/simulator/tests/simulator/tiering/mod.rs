@@ -1,6 +1,7 @@
 //! Exact schedules for the rules in `docs/internals/tiering.md`. Each runs as it is, and again with its rule switched off.
 
 mod backups;
+mod clocks;
 mod deleting;
 mod histories;
 mod losses;
