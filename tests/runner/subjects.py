@@ -54,6 +54,8 @@ SUBJECTS = [
         [f"nice -n -10 tests/binaries {EVERYTHING}"],
         install="tests/archive/install",
     ),
+    # It waits for its clocks and for idle nodes, which takes too long for a short form.
+    Subject("age", [], ["tests/age/run"]),
     same("operations", f"tests/binaries {OTHER_CLUSTERS}"),
     Subject(
         "cluster",

@@ -1,0 +1,139 @@
+"""Three nodes, each in a cgroup of its own, whose wall clocks move together. The clock of the host stays as it is."""
+
+import contextlib
+import os
+import subprocess
+import time
+import urllib.request
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+IDS = (1, 2, 3)
+BOOTSTRAP = ",".join(f"127.0.0.{node_id}:9092" for node_id in IDS)
+MEMORY_BYTES = 256 << 20
+DEADLINE_SECONDS = 120
+HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+# The monotonic clock keeps its speed, or heartbeats and requests would time out. So what runs by it is shortened here.
+SETTINGS = [
+    "log.retention.check.interval.ms=1000",
+    "offsets.retention.check.interval.ms=1000",
+    "log.cleaner.backoff.ms=2000",
+    "producer.id.expiration.ms=10000",
+    "group.initial.rebalance.delay.ms=0",
+    # Clients have the host's clock.
+    "log.message.timestamp.type=LogAppendTime",
+    # With 50, some would get their first group only after months.
+    "offsets.topic.num.partitions=3",
+    "transaction.state.log.num.partitions=3",
+]
+
+
+def wait_until(what: str, holds: Callable[[], bool]) -> None:
+    deadline = time.monotonic() + DEADLINE_SECONDS
+    while not holds():
+        if time.monotonic() > deadline:
+            raise TimeoutError(f"waited {DEADLINE_SECONDS} s for {what}")
+        time.sleep(0.05)
+
+
+class Node:
+    def __init__(self, node_id: int, binary: Path, folder: Path, group: Path) -> None:
+        self.host = f"127.0.0.{node_id}"
+        self.dir = folder / f"node-{node_id}"
+        self.log = folder / f"node-{node_id}.log"
+
+        self.command = ["sh", "-c", 'echo $$ > "$0/cgroup.procs" && exec env "$@"', str(group)]
+        self.command += [f"LD_PRELOAD={next(Path('/usr/lib').glob('*/faketime/libfaketimeMT.so.1'))}", "NO_FAKE_STAT=1"]
+        self.command += [f"FAKETIME_TIMESTAMP_FILE={folder}/clock", "FAKETIME_CACHE_DURATION=1", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
+        self.command += [str(binary), "serve", "--id", str(node_id), "--dir", str(self.dir), "--http", f"{self.host}:8080"]
+        self.command += ["--nodes", ",".join(f"{other}=127.0.0.{other}:9093" for other in IDS)]
+        for setting in [*SETTINGS, f"listeners=PLAINTEXT://{self.host}:9092,SASL_PLAINTEXT://{self.host}:9094"]:
+            self.command += ["-D", setting]
+        self.start()
+
+    def start(self) -> None:
+        with self.log.open("a") as log:
+            self.process = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def stop(self) -> None:
+        self.process.terminate()
+        assert self.process.wait(DEADLINE_SECONDS) == 0, self.log.read_text()[-2000:]
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+    def is_ready(self) -> bool:
+        assert self.process.poll() is None, f"{self.host} ended with {self.process.returncode}: {self.log.read_text()[-2000:]}"
+        try:
+            return bool(self.get("/readyz"))
+        except OSError:
+            return False
+
+    def get(self, path: str) -> bytes:
+        with HTTP.open(f"http://{self.host}:8080{path}", timeout=DEADLINE_SECONDS) as answer:
+            return bytes(answer.read())
+
+    def memory_kib(self) -> int:
+        """Leaves out what the kernel can reclaim."""
+        lines = Path(f"/proc/{self.process.pid}/status").read_text().splitlines()
+        return next(int(line.split()[1]) for line in lines if line.startswith("RssAnon"))
+
+    def open_files(self) -> int:
+        return len(os.listdir(f"/proc/{self.process.pid}/fd"))
+
+    def processor_ms(self) -> float:
+        fields = Path(f"/proc/{self.process.pid}/stat").read_text().rsplit(") ", 1)[1].split()
+        user_ticks, system_ticks = fields[11:13]
+        return (int(user_ticks) + int(system_ticks)) * 1000 / os.sysconf("SC_CLK_TCK")
+
+
+class Cluster:
+    def __init__(self, binary: Path, folder: Path) -> None:
+        self.binary = binary
+        self.folder = folder
+        self.nodes: list[Node] = []
+
+    def set_day(self, day: int) -> None:
+        new = self.folder / "next-clock"
+        new.write_text(f"+{day}d\n")
+        new.replace(self.folder / "clock")
+
+    def run(self, *arguments: str, text: str = "") -> None:
+        done = subprocess.run([self.binary, *arguments, "-b", BOOTSTRAP], input=text, capture_output=True, text=True)
+        assert done.returncode == 0, f"{arguments}: {done.stdout}{done.stderr}"
+
+    def wait_until_healthy(self) -> None:
+        wait_until("all nodes", lambda: all(node.is_ready() for node in self.nodes))
+        self.run("cluster", "health", "--wait", str(DEADLINE_SECONDS))
+
+
+@contextlib.contextmanager
+def started(binary: Path, folder: Path) -> Iterator[Cluster]:
+    cluster = Cluster(binary, folder)
+    cluster.set_day(0)
+    with contextlib.ExitStack() as stack:
+        for node_id in IDS:
+            node = Node(node_id, binary, folder, stack.enter_context(cgroup(node_id)))
+            stack.callback(node.kill)
+            cluster.nodes.append(node)
+        cluster.wait_until_healthy()
+        yield cluster
+
+
+@contextlib.contextmanager
+def cgroup(node_id: int) -> Iterator[Path]:
+    """With version 1, it is below the cgroup of this process. Version 2 allows no limits there."""
+    name = f"highwater-age-{os.getpid()}-{node_id}"
+    limit = Path("/sys/fs/cgroup", name, "memory.max")
+    for line in Path("/proc/self/cgroup").read_text().splitlines():
+        if ":memory:" in line:
+            limit = Path("/sys/fs/cgroup/memory" + line.split(":", 2)[2], name, "memory.limit_in_bytes")
+
+    limit.parent.mkdir()
+    try:
+        limit.write_text(str(MEMORY_BYTES))
+        yield limit.parent
+    finally:
+        limit.parent.rmdir()
