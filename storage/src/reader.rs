@@ -6,6 +6,7 @@ pub mod unread;
 
 use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use highwater_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use highwater_protocol::records::batch::{Batch, BatchHeader, RecordsError, verify_crc};
@@ -202,6 +203,11 @@ impl LogReader {
     /// The offset below which compaction may have removed records.
     pub fn compacted_below(&self) -> Offset {
         self.0.compaction_progress().rewritten
+    }
+
+    /// A number that rises after each rewrite of a segment.
+    pub fn rewrites(&self) -> u64 {
+        self.0.rewrites.load(Ordering::Acquire)
     }
 
     /// Opens the files of the segments below an offset. If they are trimmed meanwhile, their space is freed when the result is

@@ -62,6 +62,8 @@ pub(crate) struct SharedLog {
     /// Whether the last compaction failed or made no progress.
     pub(crate) compaction_failed: AtomicBool,
     pub(crate) last_pass: Mutex<Option<LastPass>>,
+    /// How often this process has rewritten a segment.
+    pub(crate) rewrites: AtomicU64,
 }
 
 #[derive(Default)]
@@ -100,6 +102,7 @@ impl SharedLog {
             compaction_progress: Mutex::new(None),
             compaction_failed: AtomicBool::new(false),
             last_pass: Mutex::new(None),
+            rewrites: AtomicU64::new(0),
         }
     }
 

@@ -1,11 +1,12 @@
-//! Removes records from a batch, for compaction.
+//! Removes records from a batch, for compaction and trims.
 
 use bytes::BytesMut;
 
-use super::batch::{Batch, RecordsError};
+use super::batch::{Batch, BatchHeader, RecordsError};
 use super::builder::assemble;
 use super::compression::{Compression, compress};
 use super::record::{Record, records};
+use crate::ids::Offset;
 
 /// Attribute of a batch whose base timestamp is the time from which its tombstones may be deleted.
 const DELETE_HORIZON: i16 = 1 << 6;
@@ -57,12 +58,37 @@ pub fn filtered(
         header.attributes |= DELETE_HORIZON;
         header.base_timestamp = horizon;
     }
+    with_records(header, &left)
+}
+
+/// Removes the records below a log start. Tombstones get no delete horizon, so the result depends on nothing else.
+pub fn trimmed(batch: &Batch, inflated: usize, log_start: Offset) -> Result<Filtered, RecordsError> {
+    if batch.header.base_offset >= log_start.0 {
+        return Ok(Filtered::Unchanged);
+    }
+    if batch.header.next_offset() <= log_start {
+        return Ok(Filtered::Nothing);
+    }
+
+    let mut left = records(batch, inflated)?.collect::<Result<Vec<_>, _>>()?;
+    let all = left.len();
+    left.retain(|record| record.offset >= log_start.0);
+    if left.len() == all {
+        return Ok(Filtered::Unchanged);
+    }
+    if left.is_empty() {
+        return Ok(Filtered::Nothing);
+    }
+    with_records(batch.header, &left)
+}
+
+fn with_records(mut header: BatchHeader, left: &[Record]) -> Result<Filtered, RecordsError> {
     if !header.is_log_append_time() {
         header.max_timestamp = left.iter().map(|record| record.timestamp).max().unwrap_or(-1);
     }
     header.count = i32::try_from(left.len()).unwrap_or(i32::MAX);
     let mut body = BytesMut::new();
-    for record in &left {
+    for record in left {
         let delta = record.timestamp.wrapping_sub(header.base_timestamp);
         record.encode(record.offset.saturating_sub(header.base_offset), delta, &mut body);
     }
@@ -78,7 +104,7 @@ mod tests {
     use bytes::Bytes;
 
     use super::*;
-    use crate::ids::{LeaderEpoch, Offset};
+    use crate::ids::LeaderEpoch;
     use crate::records::batch::{stamp, verify_crc};
     use crate::records::builder::BatchBuilder;
 

@@ -16,6 +16,7 @@
 mod key_map;
 mod lag;
 mod rewrite;
+mod trimmed;
 
 use std::collections::BTreeMap;
 use std::path::Path;

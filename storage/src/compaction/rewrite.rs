@@ -9,11 +9,12 @@
 use std::cell::Cell;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use highwater_protocol::ids::{EntryId, Offset};
 use highwater_protocol::records::batch::Batch;
-use highwater_protocol::records::filter::{Filtered, delete_horizon, filtered};
+use highwater_protocol::records::filter::{Filtered, delete_horizon, filtered, trimmed};
 use highwater_protocol::records::record::Record;
 
 use super::key_map::KeyMap;
@@ -22,6 +23,7 @@ use crate::disk::{DiskFile, OpenMode, remove_if_there};
 use crate::disk_queue::DiskWork;
 use crate::entry::{Frame, FrameKind, INTERNAL_HEADER, internal_frame, parse_trusted};
 use crate::error::{Context, StorageError};
+use crate::limits::INFLATED_BYTES;
 use crate::segment::{Segment, index_path};
 use crate::shared_log::SharedLog;
 use crate::terms::Terms;
@@ -42,6 +44,8 @@ pub(super) struct Rules<'a> {
     pub(super) first_skipped: Option<Offset>,
     /// When the first of the tombstones that were kept so far may be removed.
     pub(super) next_horizon: Cell<i64>,
+    /// Whether `until` is the log start, so that no record below it stays.
+    pub(super) is_trim: bool,
 }
 
 /// A new segment made from one or more old ones, not renamed yet.
@@ -61,7 +65,7 @@ pub(super) struct SegmentRewrite {
 
 impl<'a> Rules<'a> {
     pub(super) fn new(newest: &'a KeyMap, until: Offset, options: &'a CompactionOptions) -> Self {
-        Self { newest, until, options, first_skipped: None, next_horizon: Cell::new(i64::MAX) }
+        Self { newest, until, options, first_skipped: None, next_horizon: Cell::new(i64::MAX), is_trim: false }
     }
 
     /// Removes internal frames, markers, aborted records and obsolete records.
@@ -69,6 +73,7 @@ impl<'a> Rules<'a> {
         match frame {
             Frame::Internal { .. } => Filtered::Nothing,
             Frame::Batch(header, _) if Offset(header.base_offset) >= self.until => Filtered::Unchanged,
+            Frame::Batch(header, _) if self.is_trim => trim_batch(&Batch { header, bytes: bytes.clone() }, self.until),
             Frame::Batch(header, _) if header.is_control() && self.first_skipped.is_some() => Filtered::Unchanged,
             Frame::Batch(header, _) if header.is_control() => Filtered::Nothing,
             Frame::Batch(header, _) => {
@@ -234,6 +239,7 @@ impl SegmentRewrite {
                 state.segments.splice(place..place + self.old_segments.len(), [Arc::clone(&new)]);
             }
         }
+        shared.rewrites.fetch_add(1, Ordering::Release);
 
         // A merged segment that stayed behind would look like part of the log once the new one is trimmed.
         shared.note_failure(remove_merged(shared, merged))?;
@@ -290,6 +296,11 @@ impl SegmentRewrite {
         self.bytes = 0;
         Ok(())
     }
+}
+
+/// An unreadable batch stays as the producer sent it.
+pub(super) fn trim_batch(batch: &Batch, log_start: Offset) -> Filtered {
+    trimmed(batch, INFLATED_BYTES, log_start).unwrap_or(Filtered::Unchanged)
 }
 
 /// Returns the length that a segment would have after its rewrite, without writing anything. `None` if it would lose no record.

@@ -101,6 +101,11 @@ impl RemoteConfig {
             lookup_timeout_ms: number("remote.list.offsets.request.timeout.ms").unwrap_or(0),
         }
     }
+
+    /// Returns how long deleted records may wait in a file or an object that has to be written again without them.
+    pub fn erasure_pause_ms(&self) -> u64 {
+        self.delete_delay_ms / 2
+    }
 }
 
 /// Whether a checked value is `true`.

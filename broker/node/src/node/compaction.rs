@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 
 use highwater_core::config::cleaner::CleanerConfig;
+use highwater_core::config::topic::TopicConfig;
 use highwater_protocol::ids::Timestamp;
 use highwater_storage::compaction::{CompactionOptions, CompactionResult, Dirtiness, Throttle};
 use highwater_storage::error::StorageError;
@@ -60,19 +61,11 @@ impl Node {
             self.partitions().into_iter().filter_map(|partition| self.candidate(partition, &cleaner, wall)).collect();
         due.sort_by(|left, right| right.priority().partial_cmp(&left.priority()).unwrap_or(Ordering::Equal));
 
-        // Other writes use the same free space, so check it as compaction goes on.
-        let space = self.store.check_space();
-        let least_bytes = kept_bytes(&space).min(space.floor / 2);
-        let throttle: Throttle<'_> = &mut |bytes| {
-            if self.store.check_space().usable() <= least_bytes {
-                return Err(StorageError::Interrupted);
-            }
-            throttle(bytes)
-        };
+        let throttle: Throttle<'_> = &mut self.watching_space(throttle);
         for next in due {
             let Some(handle) = self.store.handle(next.partition.log_id()) else { continue };
             let key = next.partition.key();
-            if !self.claim(&next, &cleaner) {
+            if !self.claim(&next.partition, &next.bounds, &cleaner) {
                 continue;
             }
             let compacted = handle.compact(&next.bounds, throttle);
@@ -103,20 +96,37 @@ impl Node {
         self.compacting.lock().len()
     }
 
+    /// Other writes use the same free space, so the result checks it as a rewrite goes on.
+    pub(super) fn watching_space(&self, throttle: Throttle<'_>) -> impl FnMut(u64) -> Result<(), StorageError> {
+        let space = self.store.check_space();
+        let least_bytes = kept_bytes(&space).min(space.floor / 2);
+        move |bytes| {
+            if self.store.check_space().usable() <= least_bytes {
+                return Err(StorageError::Interrupted);
+            }
+            throttle(bytes)
+        }
+    }
+
     /// How many logs may be compacted at a time. They divide the memory for keys.
     fn most_compactions(&self, cleaner: &CleanerConfig) -> usize {
         (cleaner.map_bytes / LEAST_KEY_MAP_BYTES).clamp(1, self.parallelism())
     }
 
     /// Reserves a log for the caller, unless another thread has it, or memory or disk have no room for a further pass.
-    fn claim(&self, log: &DirtyLog, cleaner: &CleanerConfig) -> bool {
+    pub(super) fn claim(
+        &self,
+        partition: &Arc<dyn Partition>,
+        bounds: &CompactionOptions,
+        cleaner: &CleanerConfig,
+    ) -> bool {
         let most = self.most_compactions(cleaner);
-        let segment_bytes = Arc::clone(&log.partition).topic_config().segment_bytes;
-        let has_room_for_all = log.bounds.free_bytes / most as u64 >= segment_bytes;
+        let segment_bytes = Arc::clone(partition).topic_config().segment_bytes;
+        let has_room_for_all = bounds.free_bytes / most as u64 >= segment_bytes;
 
         let mut running = self.compacting.lock();
         let may_begin = running.is_empty() || (running.len() < most && has_room_for_all);
-        may_begin && running.insert(log.partition.log_id())
+        may_begin && running.insert(partition.log_id())
     }
 
     fn candidate(&self, partition: Arc<dyn Partition>, cleaner: &CleanerConfig, wall: Timestamp) -> Option<DirtyLog> {
@@ -128,8 +138,7 @@ impl Node {
         // If a segment cannot be read, the pass reports that.
         let is_overdue = log.overdue(wall, config.max_compaction_lag_ms).map_or(true, |found| found.is_sealed_overdue);
 
-        let space = self.store.check_space();
-        let is_full = !space.is_enough();
+        let is_full = !self.store.check_space().is_enough();
         let is_at_limit = self.is_at_disk_limit(&config);
         let kept_for = if is_full {
             KeptFor::Nobody
@@ -138,20 +147,7 @@ impl Node {
         } else {
             KeptFor::All
         };
-        let (raft_first_index, last_stable_offset) = Arc::clone(&partition).compaction_input(kept_for)?;
-        let bounds = CompactionOptions {
-            raft_first_index,
-            last_stable_offset,
-            now: wall,
-            min_lag_ms: config.min_compaction_lag_ms,
-            delete_retention_ms: config.delete_retention_ms,
-            map_bytes: cleaner.map_bytes / self.most_compactions(cleaner),
-            inflated_bytes: config.max_decompressed_bytes,
-            // Retention deletes whole segments, which are as old as their newest record. So where it applies, segments
-            // are not merged.
-            segment_bytes: if config.deletes() { 0 } else { config.segment_bytes },
-            free_bytes: space.usable() - kept_bytes(&space),
-        };
+        let bounds = self.compaction_options(&partition, &config, kept_for, cleaner, wall)?;
 
         if config.min_compaction_lag_ms > 0 {
             // This limit goes by the timestamps of the records, not by what their headers claim.
@@ -163,6 +159,32 @@ impl Node {
         let is_due =
             (dirtiness.dirty_bytes > 0 && is_worth_a_pass) || (drops_promptly && dirtiness.may_drop_tombstones);
         is_due.then_some(DirtyLog { partition, bounds, dirtiness, is_overdue })
+    }
+
+    /// Lets Raft forget the entries that may be rewritten, and returns the limits of a pass.
+    pub(super) fn compaction_options(
+        &self,
+        partition: &Arc<dyn Partition>,
+        config: &TopicConfig,
+        kept_for: KeptFor,
+        cleaner: &CleanerConfig,
+        wall: Timestamp,
+    ) -> Option<CompactionOptions> {
+        let (raft_first_index, last_stable_offset) = Arc::clone(partition).compaction_input(kept_for)?;
+        let space = self.store.check_space();
+        Some(CompactionOptions {
+            raft_first_index,
+            last_stable_offset,
+            now: wall,
+            min_lag_ms: config.min_compaction_lag_ms,
+            delete_retention_ms: config.delete_retention_ms,
+            map_bytes: cleaner.map_bytes / self.most_compactions(cleaner),
+            inflated_bytes: config.max_decompressed_bytes,
+            // Retention deletes whole segments, which are as old as their newest record. So where it applies, segments
+            // are not merged.
+            segment_bytes: if config.deletes() { 0 } else { config.segment_bytes },
+            free_bytes: space.usable() - kept_bytes(&space),
+        })
     }
 }
 

@@ -44,6 +44,7 @@ mod stuck_disks;
 pub(crate) mod tiering_status;
 pub(crate) mod transfer;
 pub(crate) mod trim;
+mod trimmed_records;
 pub(crate) mod usage;
 
 use std::collections::BTreeSet;
@@ -115,6 +116,7 @@ pub struct Node {
     at_producer_limit: Mutex<BTreeSet<String>>,
     /// The logs that are being compacted.
     compacting: Mutex<BTreeSet<LogId>>,
+    cut_segments: Mutex<trimmed_records::CutSegments>,
     /// From when the rate of the scrub counts: its last step, or the end of its pause.
     pub(crate) scrub_budget_since: Mutex<Monotonic>,
     /// When the periodic tasks run next.
@@ -202,6 +204,7 @@ impl Node {
             random: Mutex::new(random),
             at_producer_limit: Mutex::default(),
             compacting: Mutex::default(),
+            cut_segments: Mutex::default(),
             scrub_budget_since: Mutex::new(clock.now),
             next_tasks: Mutex::new(clock.now),
             registration: Mutex::default(),

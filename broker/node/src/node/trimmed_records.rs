@@ -1,0 +1,111 @@
+//! Erases trimmed records whose segment also has later ones, and so may never be deleted.
+//!
+//! Such a *cut* segment waits for a pause first. Stream processors trim all the time, and their segments are gone by then.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use highwater_protocol::ids::{Monotonic, Offset, Timestamp};
+use highwater_storage::compaction::Throttle;
+use highwater_storage::error::StorageError;
+
+use super::{LogId, Node};
+use crate::base::clock::Clock;
+use crate::base::outbox::Outbox;
+use crate::limits::ROLL_FREE_BYTES;
+use crate::replica::partition::Partition;
+use crate::replica::release::KeptFor;
+
+/// Since when each has waited, by its log and base offset.
+pub(super) type CutSegments = BTreeMap<(LogId, Offset), Monotonic>;
+
+struct CutSegment {
+    partition: Arc<dyn Partition>,
+    base_offset: Offset,
+    log_start: Offset,
+    is_sealed: bool,
+}
+
+impl Node {
+    /// Seals or rewrites the cut segments that are due. Several threads may call it.
+    pub fn erase_trimmed(&self, clock: Clock, throttle: Throttle<'_>, outbox: &mut dyn Outbox) {
+        for segment in self.due_cut_segments(clock.now) {
+            let partition = Arc::clone(&segment.partition);
+            let key = (partition.log_id(), segment.base_offset);
+            match self.erase_in(&segment, clock.wall, throttle, outbox) {
+                Ok(true) => {}
+                Ok(false) | Err(StorageError::Interrupted) => continue,
+                Err(error @ StorageError::Corrupt { .. }) => partition.read_failed(error, outbox),
+                Err(error) => tracing::warn!(replica = %partition.key(), %error, "failed to erase trimmed records"),
+            }
+            self.cut_segments.lock().insert(key, clock.now);
+        }
+    }
+
+    fn due_cut_segments(&self, now: Monotonic) -> Vec<CutSegment> {
+        let mut segments = Vec::new();
+        for replica in self.hosting.all_data() {
+            let Some(log_start) = replica.committed().map(|view| view.log_start) else { continue };
+            // A tiered file has to give the bytes of its object again (tiering rule 16).
+            if log_start <= replica.reader().first_offset() || replica.config().tiering.is_enabled {
+                continue;
+            }
+            let first_kept = replica.reader().segments().into_iter().find(|segment| segment.next_offset > log_start);
+            if let Some(segment) = first_kept.filter(|segment| segment.base_offset < log_start) {
+                let base_offset = segment.base_offset;
+                segments.push(CutSegment { partition: replica, base_offset, log_start, is_sealed: segment.sealed });
+            }
+        }
+
+        let pause_ms = self.remote_config().erasure_pause_ms();
+        let mut waiting = self.cut_segments.lock();
+        let before = std::mem::take(&mut *waiting);
+        segments.retain(|segment| {
+            let key = (segment.partition.log_id(), segment.base_offset);
+            let since = before.get(&key).copied().unwrap_or(now);
+            waiting.insert(key, since);
+            since.after_ms(pause_ms) <= now
+        });
+        segments
+    }
+
+    /// Takes the next step. Returns whether another pause begins.
+    fn erase_in(
+        &self,
+        segment: &CutSegment,
+        wall: Timestamp,
+        throttle: Throttle<'_>,
+        outbox: &mut dyn Outbox,
+    ) -> Result<bool, StorageError> {
+        let partition = &segment.partition;
+        if !segment.is_sealed {
+            // On a full disk, failing to create the next segment would take the partition offline.
+            if partition.serving().is_some() && self.store.check_space().free >= ROLL_FREE_BYTES {
+                Arc::clone(partition).seal(outbox);
+            }
+            return Ok(false);
+        }
+        let Some(log) = self.store.handle(partition.log_id()) else { return Ok(false) };
+        if !log.has_trimmed_records(segment.log_start)? {
+            return Ok(true);
+        }
+
+        let cleaner = self.cleaner_config();
+        let config = Arc::clone(partition).topic_config();
+        let Some(options) = self.compaction_options(partition, &config, KeptFor::All, &cleaner, wall) else {
+            return Ok(false);
+        };
+        if !self.claim(partition, &options, &cleaner) {
+            return Ok(false);
+        }
+        let erased = log.erase_trimmed(segment.log_start, &options, &mut self.watching_space(throttle));
+        self.compacting.lock().remove(&log.id());
+
+        let erased = erased?;
+        if let Some(needed_bytes) = erased.needed_bytes {
+            tracing::warn!(replica = %partition.key(), needed_bytes, "cannot erase trimmed records: the new segment does not fit on the disk; free space");
+            return Ok(true);
+        }
+        Ok(erased.segments > 0)
+    }
+}
