@@ -3,13 +3,15 @@
 use std::ops::Range;
 
 use bytes::Bytes;
-use highwater_protocol::ids::{Offset, Timestamp};
-use highwater_protocol::records::batch::Batch;
+use highwater_protocol::ids::{LeaderEpoch, Offset, Timestamp};
+use highwater_protocol::records::batch::{Batch, stamp};
+use highwater_protocol::records::builder::BatchBuilder;
+use highwater_protocol::records::filter::{Filtered, trimmed};
 
 use super::{BlockInfo, Trailer};
 use crate::entry::Frame;
 use crate::error::StorageError;
-use crate::limits::BLOCK_BYTES;
+use crate::limits::{BLOCK_BYTES, INFLATED_BYTES};
 use crate::reader::{Isolation, LogReader, Slice};
 use crate::segment::max_timestamp_of;
 
@@ -18,6 +20,7 @@ pub struct ObjectWriter {
     reader: LogReader,
     /// What is left to read.
     offsets: Range<Offset>,
+    log_start: Offset,
     trailer: Trailer,
     /// The first batch, with its highest timestamp.
     first: Option<(Offset, Timestamp)>,
@@ -42,7 +45,12 @@ pub struct ObjectSummary {
 impl ObjectWriter {
     /// Begins an object.
     pub fn new(reader: LogReader, offsets: Range<Offset>) -> Self {
-        Self { reader, offsets, trailer: Trailer::default(), first: None }
+        Self { reader, offsets, log_start: Offset(0), trailer: Trailer::default(), first: None }
+    }
+
+    /// Leaves out the records of the first batch that are below a log start.
+    pub fn trimmed_to(self, log_start: Offset) -> Self {
+        Self { log_start, ..self }
     }
 
     /// Reads and checks the next block, and returns it in two pieces. May wait for the disk. Fails with
@@ -57,7 +65,7 @@ impl ObjectWriter {
         if planted!(OnlyOwnMarkersListed) {
             slice.aborted.retain(|aborted| aborted.marker < end);
         }
-        let batches = read_past_cache(&slice)?;
+        let batches = trim_first(read_past_cache(&slice)?, self.log_start);
         let aborted: Bytes = slice.aborted.iter().flat_map(|aborted| aborted.encode()).collect();
 
         let mut rest = batches.clone();
@@ -99,6 +107,22 @@ impl ObjectWriter {
             crc,
         })
     }
+}
+
+/// The first batch keeps its offsets. If it is unreadable, it stays as the producer sent it.
+fn trim_first(batches: Bytes, log_start: Offset) -> Bytes {
+    let mut rest = batches.clone();
+    let Ok(first) = Batch::split_off(&mut rest) else { return batches };
+    let left = match trimmed(&first, INFLATED_BYTES, log_start) {
+        Ok(Filtered::Unchanged) | Err(_) => return batches,
+        Ok(Filtered::Batch(left)) => left,
+        Ok(Filtered::Nothing) => {
+            let mut empty = BatchBuilder::empty(first.header.last_offset_delta.saturating_add(1));
+            stamp(&mut empty, Offset(first.header.base_offset), LeaderEpoch(first.header.leader_epoch));
+            empty
+        }
+    };
+    [&left[..], &rest[..]].concat().into()
 }
 
 /// Reads a slice, and leaves the page cache to the records that were in it.

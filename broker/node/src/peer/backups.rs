@@ -25,6 +25,8 @@ pub enum TaskKind {
     BackUpLast = 5,
     /// Each replica uploads the lost objects whose files it has.
     UploadAgain = 6,
+    /// Verify it, and replace the pieces that have deleted records.
+    Renew = 7,
 }
 
 /// Begins a task, or asks how far it is.

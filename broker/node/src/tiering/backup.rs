@@ -15,6 +15,7 @@ use super::lineage::{Lineage, Listing};
 use super::log_ends::LogEnds;
 use super::names::BackupName;
 use super::owner::confirm_owner;
+use super::renewal::Renewals;
 use super::upload::upload;
 use crate::base::bucket::BucketError;
 use crate::limits::{MERGED_PIECE_BYTES, STALE_BACKUP_BYTES};
@@ -53,6 +54,7 @@ pub(super) struct Backups {
     /// Before `highwater.version` 11: the manifests of higher terms, which a restore would prefer to this leader's.
     usurpers: Vec<String>,
     cut_search: CutSearch,
+    pub(super) renewals: Renewals,
 }
 
 #[derive(Clone, Copy)]
@@ -95,6 +97,12 @@ impl Backups {
             // After a recovery, a tiered partition may lack rows that the bucket has.
             let is_tiered = !manifest.rows().is_empty() || leader.replica.config().tiering.is_enabled;
             return interval_ms(job, leader).is_some() || is_tiered || self.saved.is_some();
+        }
+        if self.renewals.is_requested() && self.is_behind_compaction(leader) {
+            self.hurry();
+        }
+        if self.is_renewal_due(job, leader) {
+            return true;
         }
         if !self.is_round_due(job, leader) {
             return self.needs_manifest(job, leader, &manifest);
@@ -190,6 +198,7 @@ impl Backups {
     /// Has all pieces uploaded again at once. Until then, the partition counts as having no backup.
     pub(super) fn note_bad_piece(&mut self, bad: &Row) {
         self.is_broken = true;
+        self.renewals.cancel();
         // A round that has already started again goes on, or repeated checks would never let it end.
         self.round.take_if(|round| round.backup.pieces.contains(bad));
         self.next_round = None;
@@ -199,7 +208,8 @@ impl Backups {
 
     /// Returns the pieces that a manifest names, or will name.
     pub(super) fn pieces(&self) -> impl Iterator<Item = &Row> {
-        self.backup.pieces.iter().chain(self.round.iter().flat_map(|round| &round.backup.pieces))
+        let of_round = self.round.iter().flat_map(|round| &round.backup.pieces);
+        self.backup.pieces.iter().chain(of_round).chain(self.renewals.pieces())
     }
 
     /// Whether this leader's last manifest is as new as a committed one, and has replaced all others.
@@ -255,7 +265,7 @@ impl Backups {
         if let Some((kept, offsets)) = next_piece(leader, &round.backup, round.until) {
             self.is_unused = false;
             debug_assert!(offsets.end <= round.until, "a piece passes the end of its round (tiering rule 4)");
-            let piece = upload(job, leader, offsets.clone()).await?;
+            let piece = upload(job, leader, offsets.clone(), view.log_start).await?;
             round.backup.pieces.truncate(kept);
             round.backup.pieces.extend(piece);
             round.backup.to = offsets.end.0;
@@ -273,6 +283,28 @@ impl Backups {
             self.has_finished_round = true;
         }
         Ok(())
+    }
+
+    /// Takes the next step of a renewal, if one is due.
+    pub(super) async fn renew_piece(&mut self, job: &Job, leader: &LeadingReplica) -> Result<(), JobError> {
+        if interval_ms(job, leader).is_none() {
+            self.renewals.cancel();
+        }
+        if self.is_renewal_due(job, leader) && self.renewals.step(job, leader, &mut self.backup.pieces).await? {
+            self.saved = None;
+        }
+        Ok(())
+    }
+
+    /// New records come first. And a piece may lose a value only if the backup has the newer one (tiering rule 18).
+    fn is_renewal_due(&mut self, job: &Job, leader: &LeadingReplica) -> bool {
+        let needs_round = self.round.is_some() || self.is_broken || self.is_final || self.is_behind_compaction(leader);
+        let gets_backups = interval_ms(job, leader).is_some() && self.closed_end(job).is_none();
+        gets_backups && self.renewals.is_due(job, leader, &self.backup.pieces) && !needs_round
+    }
+
+    fn is_behind_compaction(&self, leader: &LeadingReplica) -> bool {
+        leader.replica.reader().compacted_below().0 > self.backup.to
     }
 
     /// Writes a manifest, if anything has changed.
@@ -399,7 +431,7 @@ impl Backups {
         }
         if leader.replica.config().compacts() {
             // Compaction may have removed the tombstone of a key that the pieces have (tiering rule 9).
-            let mut has_missed = reader.compacted_below().0 > self.backup.to;
+            let mut has_missed = self.is_behind_compaction(leader);
             if planted!(MissedTombstoneIgnored) {
                 has_missed = false;
             }

@@ -44,7 +44,7 @@ pub(super) async fn continues(
         return Ok(true);
     }
     let reader = leader.replica.reader();
-    let may_be_rewritten = leader.replica.config().compacts() || reader.compacted_below().0 > 0;
+    let may_be_rewritten = leader.may_be_compacted() || last.base_offset < manifest.log_start.0;
     if saved.backup.last_crc.is_some() && reader.first_offset() < end && !may_be_rewritten {
         return Ok(false);
     }

@@ -59,6 +59,11 @@ impl LeadingReplica {
         self.replica.manifest().unwrap_or_default()
     }
 
+    /// Whether compaction may have removed records above the log start.
+    pub(super) fn may_be_compacted(&self) -> bool {
+        self.replica.config().compacts() || self.replica.reader().compacted_below() > self.manifest().log_start
+    }
+
     /// Returns the committed manifest, once a majority has confirmed that this replica still leads.
     pub(super) async fn confirmed_manifest(&self, job: &Job) -> Result<Arc<Manifest>, JobError> {
         match self.submit(job, vec![TieringRequest::Manifest]).await? {
@@ -189,7 +194,7 @@ impl LedPartition {
         self.backups.doubts_rows || self.losses.is_check_due(job)
     }
 
-    /// Uploads at most one object, so that partitions take turns.
+    /// Uploads at most one new object and one renewed piece, so that partitions take turns.
     async fn work(&mut self, job: &Job) -> Result<(), JobError> {
         let leader = &self.leader;
         let view = self.leader.view()?;
@@ -226,7 +231,7 @@ impl LedPartition {
         if is_sweep_due {
             self.sweeps.run(job, leader, &mut self.backups).await;
         }
-        Ok(())
+        self.backups.renew_piece(job, leader).await
     }
 }
 

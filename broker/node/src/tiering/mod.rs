@@ -22,6 +22,7 @@ mod names;
 mod object_check;
 mod owner;
 mod plan;
+mod renewal;
 mod restore;
 mod sweep;
 mod tasks;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use highwater_core::view::View;
 use highwater_protocol::ids::Offset;
 
-use super::backup::Backups;
+use super::backup::{Backups, interval_ms};
 use super::job::{Job, JobError};
 use super::led::LeadingReplica;
 use super::verification::{Losses, Reading, Verification, known_objects};
@@ -20,6 +20,8 @@ struct RunningTask {
     verification: Verification,
     /// The offset that the backup must reach.
     until: Offset,
+    /// Its request for a renewal.
+    renewal: Option<u64>,
 }
 
 /// What the tasks of a partition need next. A later one is more urgent.
@@ -58,7 +60,7 @@ impl RunningTasks {
             report.obstacle = failure.map(|why| format!("{why:.500}"));
             match self.0.get(&task_id).filter(|task| task.verification.is_finished()) {
                 None => need = Need::Job,
-                Some(task) if kind == TaskKind::Close || backups.has_reached(job, leader, task.until) => {
+                Some(task) if kind == TaskKind::Close || task.is_done(job, leader, backups) => {
                     report.reach = backups.reach();
                     for row in known_objects(job, leader, &leader.manifest(), backups) {
                         report.objects += 1;
@@ -68,6 +70,9 @@ impl RunningTasks {
                 }
                 Some(task) => {
                     need = need.max(Need::Backup);
+                    if kind == TaskKind::Renew && interval_ms(job, leader).is_none() {
+                        report.obstacle = Some("its backups were switched off".to_owned());
+                    }
                     let is_held_back = leader.view().is_ok_and(|view| view.last_stable_offset < task.until);
                     if is_held_back && kind == TaskKind::BackUp {
                         report.obstacle = Some(
@@ -127,9 +132,17 @@ impl RunningTask {
         match kind {
             TaskKind::BackUp => backups.hurry(),
             TaskKind::BackUpLast => backups.hurry_to_end(end, closed_until),
-            _ => return Ok(Self { verification, until: Offset(0) }),
+            TaskKind::Renew => {
+                return Ok(Self { verification, until: Offset(0), renewal: Some(backups.renewals.request()) });
+            }
+            _ => return Ok(Self { verification, until: Offset(0), renewal: None }),
         }
-        Ok(Self { verification, until: end })
+        Ok(Self { verification, until: end, renewal: None })
+    }
+
+    fn is_done(&self, job: &Job, leader: &LeadingReplica, backups: &Backups) -> bool {
+        self.renewal.is_none_or(|request| backups.renewals.has_served(request))
+            && backups.has_reached(job, leader, self.until)
     }
 
     fn finish(&self, losses: &Losses, log_start: Offset, report: &mut TaskReport) {

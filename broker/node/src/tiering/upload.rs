@@ -74,7 +74,8 @@ pub(super) async fn tier(job: &Job, leader: &LeadingReplica, offsets: Range<Offs
     let untiered_from = manifest.untiered_from();
     drop(manifest);
 
-    let row = upload(job, leader, offsets.clone()).await?;
+    // It has whole batches, so that any replica can upload it again (tiering rule 16).
+    let row = upload(job, leader, offsets.clone(), Offset(0)).await?;
     // The row lets replicas delete their files, so the folder must still be this cluster's (tiering rule 8).
     confirm_owner(job).await?;
 
@@ -94,10 +95,12 @@ pub(super) async fn tier(job: &Job, leader: &LeadingReplica, offsets: Range<Offs
 }
 
 /// Uploads offsets of one segment under a new name, and reads the trailer back. `None` if compaction has left no batch of them.
+/// The first batch loses its records below `log_start`.
 pub(super) async fn upload(
     job: &Job,
     leader: &LeadingReplica,
     offsets: Range<Offset>,
+    log_start: Offset,
 ) -> Result<Option<Row>, JobError> {
     let reader = leader.replica.reader();
     let first = reader.read(offsets.start, offsets.end, SMALL_UPLOAD_BYTES, true, Isolation::ReadUncommitted);
@@ -111,7 +114,7 @@ pub(super) async fn upload(
     let terms = terms.into_iter().map(|(term, offset)| TermStart { term: term.0, offset: offset.0 }).collect();
     let row = Row { base_offset: base_offset.0, name: job.random(), terms, ..Row::default() };
     let key = leader.folder.key_of(&row);
-    let writer = ObjectWriter::new(reader.clone(), offsets);
+    let writer = ObjectWriter::new(reader.clone(), offsets).trimmed_to(log_start);
     store(job, &leader.replica, Some(leader), writer, &key, row).await.map(Some)
 }
 
@@ -125,17 +128,26 @@ pub(super) async fn upload_again(
     let new_writer = || ObjectWriter::new(replica.reader().clone(), row.offsets());
 
     // Other bytes under this key would replace a good copy that another replica uploads meanwhile.
-    let mut trial = new_writer();
-    while unless_unreadable(job, replica, trial.next_block()).await?.is_some() {
-        job.let_others_run().await;
-    }
-    if trial.finish().is_none_or(|object| object.crc != row.crc) {
+    if !gives_object(job, replica, new_writer(), row).await? {
         return Err(JobError::Stuck(format!(
             "the bucket lacks {key}, and this replica's file differs from it: see `highwater backup verify`"
         )));
     }
 
     store(job, replica, None, new_writer(), key, row.clone()).await.map(drop)
+}
+
+/// Whether a writer gives the bytes that the object of a row has. Asks only the disk.
+pub(super) async fn gives_object(
+    job: &Job,
+    replica: &Arc<Replica<DataMachine>>,
+    mut writer: ObjectWriter,
+    row: &Row,
+) -> Result<bool, JobError> {
+    while unless_unreadable(job, replica, writer.next_block()).await?.is_some() {
+        job.let_others_run().await;
+    }
+    Ok(writer.finish().is_some_and(|object| object.crc == row.crc))
 }
 
 /// Uploads an object, and reads its trailer back. The upload of a leader ends with its term.

@@ -1,0 +1,143 @@
+//! Replaces the pieces of a backup that have records which compaction or a trim has deleted since (tiering rule 18).
+//!
+//! A *renewal* compares pieces with the disk, one in each job, and uploads those that differ. So it needs nothing that an earlier
+//! leader knew.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use highwater_core::manifest::Row;
+use highwater_protocol::ids::{Monotonic, Offset};
+use highwater_storage::object::ObjectWriter;
+
+use super::job::{Job, JobError};
+use super::led::LeadingReplica;
+use super::upload::{gives_object, upload};
+
+/// The renewals of one leader.
+#[derive(Default)]
+pub(super) struct Renewals {
+    /// When the last one began, or the term.
+    paused_at: Option<Monotonic>,
+    /// The log at the start of the last finished one.
+    compared: Option<Deletions>,
+    running: Option<Renewal>,
+    /// The number of the last request of an operator, and of the last one that is served.
+    requested: u64,
+    served: u64,
+}
+
+/// Changes whenever a log loses records.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Deletions {
+    log_start: Offset,
+    rewrites: u64,
+}
+
+struct Renewal {
+    deletions: Deletions,
+    request: u64,
+    /// The names of the pieces that are left to compare.
+    unread: VecDeque<u64>,
+    /// By the name of the old piece. `None` if no record of it is left.
+    replacements: BTreeMap<u64, Option<Row>>,
+}
+
+impl Renewals {
+    /// Lets one begin without its pause. Returns the number for [`Self::has_served`].
+    pub(super) fn request(&mut self) -> u64 {
+        self.requested += 1;
+        self.requested
+    }
+
+    pub(super) fn has_served(&self, request: u64) -> bool {
+        self.served >= request
+    }
+
+    pub(super) fn is_requested(&self) -> bool {
+        !self.has_served(self.requested)
+    }
+
+    /// Returns the pieces that wait for the end of the renewal.
+    pub(super) fn pieces(&self) -> impl Iterator<Item = &Row> {
+        self.running.iter().flat_map(|renewal| renewal.replacements.values().flatten())
+    }
+
+    /// Gives up the running one.
+    pub(super) fn cancel(&mut self) {
+        self.running = None;
+    }
+
+    pub(super) fn is_due(&mut self, job: &Job, leader: &LeadingReplica, pieces: &[Row]) -> bool {
+        if self.running.is_some() || self.is_requested() {
+            return true;
+        }
+        let now = job.clock().now;
+        let has_paused = self.paused_at.get_or_insert(now).after_ms(job.config().erasure_pause_ms()) <= now;
+        has_paused && self.plan(leader, pieces).is_ok_and(|renewal| !renewal.unread.is_empty())
+    }
+
+    /// Compares the next piece, or ends the renewal. Returns whether that has changed the pieces.
+    pub(super) async fn step(
+        &mut self,
+        job: &Job,
+        leader: &LeadingReplica,
+        pieces: &mut Vec<Row>,
+    ) -> Result<bool, JobError> {
+        if self.running.is_none() {
+            self.running = Some(self.plan(leader, pieces)?);
+            self.paused_at = Some(job.clock().now);
+        }
+        let renewal = self.running.as_mut().expect("a renewal is running");
+
+        if let Some(&name) = renewal.unread.front() {
+            // A round may have replaced it meanwhile.
+            if let Some(piece) = pieces.iter().find(|piece| piece.name == name) {
+                renewal.compare(job, leader, piece).await?;
+            }
+            renewal.unread.pop_front();
+            return Ok(false);
+        }
+
+        // All at once: this disk may still have a value whose tombstone the pieces of an earlier leader already lack.
+        let has_changes = !renewal.replacements.is_empty();
+        for piece in std::mem::take(pieces) {
+            pieces.extend(renewal.replacements.remove(&piece.name).unwrap_or(Some(piece)));
+        }
+        self.compared = Some(renewal.deletions);
+        self.served = renewal.request;
+        self.running = None;
+        Ok(has_changes)
+    }
+
+    fn plan(&self, leader: &LeadingReplica, pieces: &[Row]) -> Result<Renewal, JobError> {
+        let reader = leader.replica.reader();
+        let deletions = Deletions { log_start: leader.view()?.log_start, rewrites: reader.rewrites() };
+        let deleted_below = deletions.log_start.max(reader.compacted_below());
+        let may_differ = |piece: &Row| piece.base_offset < deleted_below.0;
+
+        let mut unread = VecDeque::new();
+        if self.compared != Some(deletions) && pieces.first().is_some_and(may_differ) {
+            let needs_all = leader.may_be_compacted();
+            unread.extend(pieces.iter().take_while(|piece| needs_all || may_differ(piece)).map(|piece| piece.name));
+        }
+        Ok(Renewal { deletions, request: self.requested, unread, replacements: BTreeMap::new() })
+    }
+}
+
+impl Renewal {
+    async fn compare(&mut self, job: &Job, leader: &LeadingReplica, piece: &Row) -> Result<(), JobError> {
+        let reader = leader.replica.reader();
+        let log_start = leader.view()?.log_start;
+        let offsets = log_start.max(piece.offsets().start)..piece.offsets().end;
+        if offsets.start < reader.first_offset() {
+            // The piece may be the only copy.
+            return Ok(());
+        }
+
+        let writer = ObjectWriter::new(reader.clone(), offsets.clone()).trimmed_to(log_start);
+        if !gives_object(job, &leader.replica, writer, piece).await? {
+            self.replacements.insert(piece.name, upload(job, leader, offsets, log_start).await?);
+        }
+        Ok(())
+    }
+}
