@@ -127,7 +127,7 @@ SUBJECTS = [
         install="INSTALL_ONLY=1 tests/pipelines/functions/run",
     ),
     Subject("archive", ["tests/archive/run minio changes current"], [f"tests/archive/run {check}" for check in ARCHIVE_CHECKS]),
-    same("bucket", "tests/bucket/run", install="tests/bucket/install"),
+    Subject("bucket", ["tests/bucket/run"], ["tests/bucket/run", "tests/bucket/erasure"], install="tests/bucket/install"),
     Subject("generated", ["tests/generated/run --short"], ["tests/generated/run"], install="INSTALL_ONLY=1 tests/generated/run --short"),
     Subject(
         "kubernetes",

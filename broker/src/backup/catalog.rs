@@ -110,6 +110,12 @@ impl Restore {
         Ok((clusters, report))
     }
 
+    /// Returns the clusters that have a folder in the bucket, as many as a listing shows.
+    pub(super) async fn cluster_ids(&self) -> Result<Vec<Uuid>, BucketError> {
+        let folders = self.bucket.list_folders("").await?;
+        Ok(folders.iter().filter_map(|name| Uuid::try_parse(name).ok()).take(LISTED_BACKUPS).collect())
+    }
+
     /// Returns the row of a cluster, and its origins.
     async fn describe(&self, cluster_id: Uuid) -> Result<(BackedUpCluster, Vec<Uuid>), BucketError> {
         let index = Index::list(&*self.bucket, cluster_id).await?;

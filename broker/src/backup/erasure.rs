@@ -2,20 +2,25 @@
 
 use std::collections::BTreeSet;
 
+use highwater_common::wording::count;
 use highwater_node::bucket::BucketError;
+use highwater_node::peer::backups::TaskKind;
 use highwater_node::tiering::{BackupName, Contents, Folder, Holder, Marker, SavedManifest};
 use uuid::Uuid;
 
 use super::kept::owned_clusters;
 use super::last_backup::last_backup_key;
 use super::report::{Report, time};
+use super::tasks::{Task, name_of, partitions_of};
 use super::topic::choose;
-use super::{Rejection, Restore, bucket_failed};
+use super::{Rejection, Restore, bucket_failed, is_copy_disabled};
 
 /// What becomes of the manifests of a topic.
 #[derive(Default)]
 struct Erasure {
     deleted: usize,
+    /// The number of those that are not old enough.
+    later: usize,
     /// The markers of the holds on the deleted ones, and of all other holds.
     ended: BTreeSet<Marker>,
     remaining: BTreeSet<Marker>,
@@ -26,12 +31,17 @@ struct Erasure {
 impl Restore {
     /// Deletes the manifests that were written before a time, in all histories. The objects that only they named become garbage.
     pub(crate) async fn erase(&self, (name, id): (&str, Uuid), before_ms: i64) -> Result<Report, Rejection> {
-        let _turn = self.take_turn().await?;
+        let turn = self.take_turn().await?;
         self.wait_for_own_folder().await?;
         let image = self.shell.image();
         image.check_histories()?;
         let candidate = choose(self.own_topics(), image.cluster_id, name, id, "the id")?;
         let topic_id = candidate.topic.uuid();
+
+        // The uploads may take long, and must not hold up a restore.
+        drop(turn);
+        let unfinished = self.renew_newest(topic_id).await;
+        let _turn = self.take_turn().await?;
 
         let mut erasure = Erasure::default();
         for cluster_id in owned_clusters(&self.shell) {
@@ -39,16 +49,17 @@ impl Restore {
                 self.erase_in(folder, before_ms, &mut erasure).await.map_err(bucket_failed)?;
             }
         }
-        for origin in self.shell.node.bucket_status().foreign_origins {
-            erasure.exceptions.insert(format!("those of cluster {origin}, which this one has not taken over"));
+        erasure.exceptions.extend(self.copies_of_others(topic_id).await.map_err(bucket_failed)?);
+        if erasure.later > 0 {
+            erasure.exceptions.insert(format!("{} from that time on", count(erasure.later, "backup")));
         }
 
         let mut report = Report::default();
         report.warn(
             "deleted",
             format!(
-                "{} backups of its partitions are from before {}, and are deleted. Their records leave the bucket after \
-                 remote.delete.delay.ms, unless a later backup has the same objects",
+                "{} backups of its partitions are from before {}, and are deleted. Records that no other backup has leave the \
+                 bucket after remote.delete.delay.ms, or up to half of that later",
                 erasure.deleted,
                 time(before_ms.min(self.shell.clock().wall.0))
             ),
@@ -60,10 +71,71 @@ impl Restore {
         let message = "These left histories lose the topic. They have the only copy of some of its records";
         report.warn_about("histories", message, histories.collect::<BTreeSet<_>>());
         report.warn_about("not_deleted", "These backups stay", erasure.exceptions);
+        let message =
+            "The newest backups of these may still have deleted records. Remove the cause, and run this again";
+        report.warn_about("unfinished", message, unfinished);
         if !self.is_dry_run {
             self.delete_markers(&Vec::from_iter(&erasure.ended - &erasure.remaining)).await?;
         }
         Ok(report)
+    }
+
+    /// Has the leaders write backups without the records that their logs have lost. Names the partitions where that fails.
+    async fn renew_newest(&self, topic_id: Uuid) -> Vec<String> {
+        let image = self.shell.image();
+        let Some(topic) = image.topic_by_id(topic_id) else { return Vec::new() };
+        if self.is_dry_run || !self.is_renewed(&topic.name) {
+            return Vec::new();
+        }
+
+        let mut unfinished = Vec::new();
+        for (id, report) in Task::new(TaskKind::Renew).run(&self.shell, partitions_of(topic)).await {
+            unfinished.extend(report.obstacle.map(|why| format!("{}: {why}", name_of(&image, id))));
+        }
+        unfinished
+    }
+
+    fn is_renewed(&self, topic: &str) -> bool {
+        let image = self.shell.image();
+        let has_backups = self.shell.node.remote_config().backup_ms.is_some() && image.has_backup_tasks();
+        has_backups && !is_copy_disabled(&self.shell, &image, topic)
+    }
+
+    /// Names the folders with this topic in which this cluster may delete no objects.
+    async fn copies_of_others(&self, topic_id: Uuid) -> Result<Vec<String>, BucketError> {
+        let owned = owned_clusters(&self.shell);
+        let mut copies = Vec::new();
+        let cluster_ids = self.cluster_ids().await.unwrap_or_else(|error| {
+            copies.push(format!("any of other clusters, which cannot be listed: {error}"));
+            owned.clone()
+        });
+        for cluster_id in cluster_ids {
+            if Folder::of_topic(&*self.bucket, cluster_id, topic_id).await.is_ok_and(|folders| folders.is_empty()) {
+                continue;
+            }
+            if !owned.contains(&cluster_id) {
+                copies.push(format!("those of cluster {cluster_id}, which this one has not taken over"));
+            } else if Marker::is_whole_folder_pinned(&*self.bucket, cluster_id).await? {
+                copies.push(format!(
+                    "the objects of cluster {cluster_id}, whose folder is pinned: see `highwater backup list`"
+                ));
+            }
+        }
+        Ok(copies)
+    }
+
+    /// Names the trimmed records that share a tiered object with later ones.
+    async fn cut_object(&self, contents: &Contents) -> Result<Option<String>, BucketError> {
+        let Some(&name) = contents.manifests.last() else { return Ok(None) };
+        let Some(saved) = SavedManifest::read(&*self.bucket, contents.folder, name).await? else { return Ok(None) };
+        let Some(row) = saved.rows.first().filter(|row| row.base_offset < saved.log_start) else { return Ok(None) };
+        Ok(Some(format!(
+            "the trimmed offsets {} to {} of partition {}, until the rest of their tiered object is deleted, as by a trim to {}",
+            row.base_offset,
+            saved.log_start - 1,
+            contents.folder.partition,
+            row.next_offset
+        )))
     }
 
     async fn erase_in(&self, folder: Folder, before_ms: i64, erasure: &mut Erasure) -> Result<(), BucketError> {
@@ -72,6 +144,7 @@ impl Restore {
         let mut holds = Vec::new();
         for &name in &contents.manifests {
             let mut is_deleted = self.time_of(contents, name).await? < before_ms;
+            erasure.later += usize::from(!is_deleted);
             if is_deleted && let Some(exception) = self.exception(contents, name).await? {
                 erasure.exceptions.insert(exception);
                 is_deleted = false;
@@ -91,6 +164,9 @@ impl Restore {
         }
 
         erasure.deleted += keys.len();
+        if keys.len() < contents.manifests.len() {
+            erasure.exceptions.extend(self.cut_object(contents).await?);
+        }
         if keys.len() == contents.manifests.len() && self.shell.image().topic_by_id(folder.topic_id).is_none() {
             // A deleted topic could also come back by the plan from which it was restored.
             keys.push(folder.plan_key());
@@ -113,9 +189,16 @@ impl Restore {
     async fn exception(&self, contents: &Contents, name: BackupName) -> Result<Option<String>, BucketError> {
         let folder = contents.folder;
         let image = self.shell.image();
-        let is_live = folder.cluster_id == image.cluster_id && image.topic_by_id(folder.topic_id).is_some();
-        if is_live && contents.manifests.last() == Some(&name) {
-            return Ok(Some("the newest of each partition; after `topic trim`, it takes seconds to follow".to_owned()));
+        if folder.cluster_id == image.cluster_id
+            && contents.manifests.last() == Some(&name)
+            && let Some(topic) = image.topic_by_id(folder.topic_id)
+        {
+            let records = if self.is_renewed(&topic.name) {
+                "only what its log still has, such as values that wait for compaction"
+            } else {
+                "records that were deleted since. To erase those, switch the topic's backups on, and run this again"
+            };
+            return Ok(Some(format!("the newest of each partition, with {records}")));
         }
         for &(held, holder) in &contents.holds {
             if let Holder::Cluster(other) = holder

@@ -4,7 +4,6 @@ use highwater_core::controller::backup::{SavedState, UsedIds};
 use highwater_node::bucket::BucketError;
 use uuid::Uuid;
 
-use super::limits::LISTED_BACKUPS;
 use super::objects::{Index, StateObject, last_of_each_history, newest_state, read, state_key};
 use super::{Restore, compute};
 
@@ -28,10 +27,7 @@ impl Restore {
         }
 
         let family = [vec![source], state.origins()].concat();
-        let folders = self.bucket.list_folders("").await?;
-        let ids: Vec<Uuid> =
-            folders.iter().filter_map(|name| Uuid::try_parse(name).ok()).take(LISTED_BACKUPS).collect();
-        for other in ids.into_iter().filter(|other| *other != source) {
+        for other in self.cluster_ids().await?.into_iter().filter(|other| *other != source) {
             // A backup that cannot be read must not keep anybody from a good one.
             let Ok(Some(object)) = newest_state(&*self.bucket, other).await else { continue };
             if family.contains(&other) || object.state.origins().iter().any(|origin| family.contains(origin)) {

@@ -43,6 +43,15 @@ pub(crate) async fn run(
         waiting::until_served(client, &report.topics).await?;
     }
 
+    if matches!(restore, Restore::DeleteBackups { .. }) && !report.is_complete() {
+        if flags.json {
+            show::object(&report, "incomplete")?;
+        }
+        return Err(Failure::error(
+            "the earlier backups are deleted, but the newest may have deleted records: see the warnings",
+        ));
+    }
+
     let (result, sentence) = outcome(&restore, &report, flags.no_wait);
     if flags.json {
         return show::object(&report, result);
