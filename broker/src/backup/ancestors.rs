@@ -27,8 +27,8 @@ impl Restore {
         Ok(self.successor(origin).await? != Some(owner))
     }
 
-    /// Warns if the cluster that is to be restored is a rehearsal, or if its ancestors have more of all topics or of one.
-    pub(super) async fn report_ancestors(
+    /// Warns if the cluster that is to be restored is a rehearsal, or if related clusters have more of all topics or of one.
+    pub(super) async fn report_relatives(
         &self,
         cluster_id: Uuid,
         origins: &[Uuid],
@@ -36,15 +36,12 @@ impl Restore {
         report: &mut Report,
     ) {
         // A folder that cannot be read must not keep anybody from a good backup.
-        if let Err(error) = self.compare_ancestors(cluster_id, origins, topic_id, report).await {
-            report.warn(
-                "newer_backup",
-                format!("The clusters that this backup descends from may have newer ones, but {error}"),
-            );
+        if let Err(error) = self.compare_relatives(cluster_id, origins, topic_id, report).await {
+            report.warn("newer_backup", format!("Related clusters may have newer backups, but {error}"));
         }
     }
 
-    async fn compare_ancestors(
+    async fn compare_relatives(
         &self,
         cluster_id: Uuid,
         origins: &[Uuid],
@@ -80,12 +77,15 @@ impl Restore {
                 }
             }
         }
+        // What the ancestors have is reported even if this fails.
+        let in_descendants = self.newer_in_descendants(cluster_id, origins, topic_id).await;
+        newer.extend(in_descendants.iter().flatten().cloned());
         report.warn_about(
             "newer_backup",
             "These backups have newer records than this one. You may want one of them instead",
             newer,
         );
-        Ok(())
+        in_descendants.map(drop)
     }
 
     /// Compares each origin with the cluster that was restored from it, unless a take-over has done that. The newest origin is first.

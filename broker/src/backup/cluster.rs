@@ -83,7 +83,7 @@ impl Restore {
         let newest = self.state_of(source, &index, RestorePoint::default()).await?;
         let mut backup = self.read_backup(source, &index, &newest, &mut report).await?;
         let successor = self.check_successor(source, &newest, &mut report).await?;
-        self.report_ancestors(source, &newest.state.origins(), None, &mut report).await;
+        self.report_relatives(source, &newest.state.origins(), None, &mut report).await;
         let used_ids = self.used_ids(source, &index, &backup.state).await.map_err(bucket_failed)?;
         backup.state.raise_ids(used_ids);
         let groups = index.groups(&*self.bucket, self.point).await.map_err(bucket_failed)?;
@@ -110,6 +110,7 @@ impl Restore {
         Evidence { reaches, state: Some(last), at_ms }.report(&survey, &topics, &mut report);
         report_old_groups(groups.as_ref(), backup.old_ms(), &mut report);
         let groups = groups::fit(groups.unwrap_or_default().into_groups(), &survey, &mut report);
+        self.report_running_members(&groups, &mut report).await;
         self.report_state(&backup.state, &after, skipped, session, &mut report);
         if self.is_dry_run {
             return Ok(report);

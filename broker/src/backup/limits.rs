@@ -38,3 +38,8 @@ pub(super) const LAST_BACKUP_TIME: Duration = Duration::from_secs(15);
 pub(super) const LAST_BACKUP_PATIENCE: Duration = Duration::from_secs(3);
 /// How long a trim waits for its backup.
 pub(super) const TRIM_BACKUP_TIME: Duration = Duration::from_secs(10);
+/// The manifests that a restore reads in search of deleted records: in all, and at least and at most for each partition.
+pub(super) const SEARCHED_MANIFESTS: usize = 4096;
+pub(super) const SEARCHED_MANIFESTS_EACH: (usize, usize) = (2, 32);
+/// How long a restore tries to find out which groups have members.
+pub(super) const MEMBER_CHECK_TIME: Duration = Duration::from_secs(3);

@@ -6,6 +6,8 @@
 mod ancestors;
 mod catalog;
 mod cluster;
+mod descendants;
+mod earlier_records;
 mod erasure;
 pub(crate) mod groups;
 mod kept;
@@ -20,6 +22,7 @@ mod partitions;
 mod positions;
 mod report;
 mod room;
+mod running_members;
 mod take_over;
 mod tasks;
 mod times;
@@ -36,7 +39,7 @@ use highwater_core::controller::restore::Step;
 use highwater_core::controller::{Reply, Request};
 use highwater_core::rejection::Rejection;
 use highwater_node::bucket::{Bucket, BucketError};
-use highwater_node::tiering::{Ownership, RestorePoint};
+use highwater_node::tiering::{Ownership, RestorePoint, read_owner};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
 use tokio::time::{Instant, sleep};
@@ -101,6 +104,7 @@ impl Restore {
 
     /// Waits until the cluster may write into its own folder. A new cluster needs a moment for that.
     async fn wait_for_own_folder(&self) -> Result<(), Rejection> {
+        self.check_owner_exists().await?;
         let deadline = Instant::now() + OWNER_WAIT;
         while !matches!(self.shell.node.bucket_status().ownership, Ownership::Ours) {
             if Instant::now() >= deadline {
@@ -111,6 +115,22 @@ impl Restore {
                 )));
             }
             sleep(CONTROLLER_CHECK).await;
+        }
+        Ok(())
+    }
+
+    /// Fails if the bucket was emptied. The nodes notice that only at their next look, and no waiting cures it.
+    async fn check_owner_exists(&self) -> Result<(), Rejection> {
+        let image = self.shell.image();
+        let url = self.bucket.url();
+        let was_written = image.bucket.owner.as_ref().is_some_and(|owner| !owner.is_new && !owner.takes_over);
+        if was_written && !image.may_claim(url) && matches!(read_owner(&*self.bucket, image.cluster_id).await, Ok(None))
+        {
+            return Err(invalid(format!(
+                "{url} lacks {}/owner. If it is the wrong bucket or is not mounted, correct that. If it was emptied or is new, run \
+                 `highwater backup take-over` and then `highwater backup now`, which uploads all that the disks have",
+                image.cluster_id
+            )));
         }
         Ok(())
     }

@@ -16,7 +16,8 @@ use highwater_node::tiering::{Contents, Folder, Holder, RestorePlan, RestorePoin
 use highwater_protocol::ids::Offset;
 use uuid::Uuid;
 
-use super::limits::RESTORE_REQUESTS;
+use super::earlier_records::{self, EarlierBackup};
+use super::limits::{RESTORE_REQUESTS, SEARCHED_MANIFESTS, SEARCHED_MANIFESTS_EACH};
 use super::report::{Report, ReportedTopic};
 use super::{Rejection, Restore, bucket_failed};
 
@@ -66,6 +67,7 @@ pub(super) struct PartitionBackup {
     /// Whether it could not be pinned.
     lacks_pin: bool,
     cuts_transaction: bool,
+    earlier: Option<EarlierBackup>,
 }
 
 /// How much of a partition a plan has.
@@ -92,10 +94,12 @@ impl Restore {
             partitions.extend((0..topic.partitions.cast_signed()).map(|partition| (topic_index, partition)));
         }
 
+        let (least, most) = SEARCHED_MANIFESTS_EACH;
+        let searched_manifests = (SEARCHED_MANIFESTS / partitions.len().max(1)).clamp(least, most);
         let searches = stream::iter(partitions).map(|(topic_index, partition): (usize, i32)| {
             let (source, topic) = &topics[topic_index];
             let target = Folder { cluster_id: image.cluster_id, topic_id: topic.uuid(), partition };
-            self.find(source, target, &configs[topic_index])
+            self.find(source, target, &configs[topic_index], searched_manifests)
         });
         let backups: Vec<_> = searches.buffered(RESTORE_REQUESTS).try_collect().await.map_err(bucket_failed)?;
 
@@ -112,12 +116,15 @@ impl Restore {
         source: &TopicSource,
         target: Folder,
         config: &TopicConfig,
+        searched_manifests: usize,
     ) -> Result<Option<PartitionBackup>, BucketError> {
         debug_assert_eq!(target.cluster_id, self.shell.image().cluster_id, "other clusters' folders get only pins");
 
         let Some((contents, mut plan)) = self.plan(source, target.partition).await? else { return Ok(None) };
         let folder = contents.folder;
         let confirmed_until = plan.confirmed_until(&*self.bucket, &contents).await;
+        let earlier =
+            earlier_records::search(&*self.bucket, &contents, self.point, plan.log_start().0, searched_manifests).await;
         drop(contents);
 
         let mut lacks_pin = false;
@@ -151,6 +158,7 @@ impl Restore {
             missing: plan.missing(),
             completeness,
             lacks_pin,
+            earlier,
             cuts_transaction: plan.cuts_transaction(),
             expires: config.cleanup_policy.contains("delete") && (is_too_old || is_too_large),
         }))
@@ -243,6 +251,10 @@ impl Survey {
             "No backup of these had finished. They come back with their tiered records, or as they were last restored";
         report.warn_until_dismissed("unfinished_backup", message, partly);
 
+        let message = "Earlier backups have records of these that were trimmed or have expired since. To get them, restore that time, \
+                       too, under another name, before remote.delete.delay.ms has passed since then";
+        report.warn_about("earlier_backup", message, topics.iter().flat_map(|topic| self.earlier(topic)));
+
         let cut = self.names(topics, |backup| backup.is_some_and(|backup| backup.cuts_transaction));
         report.warn_about(
             "transactions",
@@ -300,6 +312,14 @@ impl Survey {
         } else {
             Some(format!("{} [{}]", topic.name, ranges(&numbers)))
         }
+    }
+
+    /// Names the times at which a topic had records that it lacks now.
+    fn earlier(&self, topic: &SavedTopic) -> Vec<String> {
+        let partitions = (0..).zip(&self.0[&topic.uuid()]);
+        let backups =
+            partitions.filter_map(|(partition, backup)| Some((partition, backup.as_ref()?.earlier.as_ref()?)));
+        earlier_records::describe(&topic.name, backups.collect())
     }
 
     /// Names the offsets of a topic whose objects are gone.

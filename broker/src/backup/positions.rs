@@ -118,6 +118,7 @@ impl Restore {
         let consumers = groups::fit(positions.consumers, survey, report);
         let resumed = consumers.iter().chain(&positions.queues).map(|group| group.id.clone());
         report.warn_about("groups", "These groups and subscriptions get their positions back", resumed);
+        self.report_running_members(&consumers, report).await;
 
         let mut unsure = subscriptions_of(&self.shell.image(), topic);
         unsure.retain(|subscription| !positions.exact_subscriptions.contains(&subscription.name));

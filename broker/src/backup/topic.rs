@@ -70,9 +70,7 @@ impl Restore {
         let may_be_older = deleted_at.is_some() || self.point.at_ms.is_some();
         let source = TopicSource::of(cluster_id, topic.uuid(), may_be_older, &origins);
         self.check_history(cluster_id, Some(source.topic_id), &mut report).await?;
-        if cluster_id != image.cluster_id {
-            self.report_ancestors(cluster_id, &origins, Some(source.topic_id), &mut report).await;
-        }
+        self.report_relatives(cluster_id, &origins, Some(source.topic_id), &mut report).await;
 
         let mark = mark_of(source.topic_id, self.point);
         if let Some(report) = restored_before(&image, cluster_id, mark, &new_name) {
