@@ -44,7 +44,9 @@ export function testTopics(node) {
       await see(dialog.getByRole("alert"), "<img src=x onerror=alert(1)>");
       await button(dialog, "Cancel").click();
       const confirmation = { "Type “refunds” to confirm": "refunds" };
+      await produce(node, "refunds", [{ value: "a" }, { value: "b" }]);
       await submit(page, "Edit retention.ms", { Value: "7" });
+      await see(dialog, "This deletes up to 2 of 2 records in refunds");
       await see(dialog, "7 ms: older records are deleted");
       await inspect(page, "lower-retention");
       assert.match(await node.run("topic describe refunds"), /172800000/);

@@ -271,6 +271,7 @@ export type Answers = {
   topics: Incomplete & { topics: Topic[]; time: number };
   partitions: Incomplete & TopicDetails;
   settings: Setting[];
+  "setting-warnings": string[];
   /** `topic` is there if the subject has the ACLs of one that exists. */
   subject: { allowed: Operations; topic: string | null };
   groups: Incomplete & { groups: Group[] };

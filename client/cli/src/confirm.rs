@@ -10,7 +10,7 @@ pub(crate) fn destruction(what: &str, yes: bool) -> Result<(), Failure> {
         return Ok(());
     }
     let what = crate::output::escaped(what);
-    if !std::io::stdin().is_terminal() || !std::io::stderr().is_terminal() {
+    if !has_terminal() {
         return Err(Failure::Usage(format!("add --yes to {what} without a confirmation prompt")));
     }
     eprint!("Really {what}? [y/N] ");
@@ -21,4 +21,20 @@ pub(crate) fn destruction(what: &str, yes: bool) -> Result<(), Failure> {
     } else {
         Err(Failure::error("not confirmed: nothing was changed"))
     }
+}
+
+/// Prints warnings that records will be deleted. If there are any, a terminal asks, and a script goes on.
+pub(crate) fn despite(warnings: &[String], what: &str, yes: bool) -> Result<(), Failure> {
+    warn(warnings);
+    destruction(what, yes || warnings.is_empty() || !has_terminal())
+}
+
+pub(crate) fn warn(warnings: &[String]) {
+    for warning in warnings {
+        eprintln!("highwater: warning: {}", crate::output::escaped(warning));
+    }
+}
+
+fn has_terminal() -> bool {
+    std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
 }

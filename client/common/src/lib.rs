@@ -8,6 +8,7 @@
 
 pub mod archive;
 pub mod assignment;
+pub mod cleanup;
 pub mod dead_letters;
 #[cfg(test)]
 mod differences;

@@ -111,6 +111,13 @@ pub fn rate(text: &str) -> Result<f64, String> {
     }
 }
 
+/// Formats milliseconds in the largest unit that divides them, such as `7 days` or `30 milliseconds`.
+pub fn exact_duration(ms: i64) -> String {
+    let units = [(86_400_000, "day"), (3_600_000, "hour"), (60_000, "minute"), (1000, "second")];
+    let (unit_ms, name) = units.into_iter().find(|(unit_ms, _)| ms % unit_ms == 0).unwrap_or((1, "millisecond"));
+    crate::wording::count(ms / unit_ms, name)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -157,6 +157,36 @@ impl Admin {
         Ok(results.into_iter().zip(&resources).map(|(result, resource)| self.entries(resource, result?)).collect())
     }
 
+    /// Returns some settings of each topic as one broker sees them: first the value in force, and then that of each source, the
+    /// nearest first and under its name there.
+    #[doc(hidden)]
+    pub async fn describe_topic_synonyms(
+        &self,
+        broker: i32,
+        topics: &[String],
+        keys: &[String],
+    ) -> Result<Vec<Result<Vec<ConfigEntry>>>> {
+        let resources: Vec<ConfigResource> = topics.iter().cloned().map(ConfigResource::Topic).collect();
+        let request = DescribeConfigsRequest {
+            resources: resources.iter().map(|resource| resource.to_describe(Some(keys))).collect(),
+            include_synonyms: true,
+            include_documentation: false,
+        };
+        let mut response = self.client.call(broker, &request).await?;
+
+        for result in &mut response.results {
+            let synonyms: Vec<_> = result.configs.iter().flat_map(|config| config.synonyms.clone()).collect();
+            result.configs.extend(synonyms.into_iter().map(|synonym| DescribeConfigsResourceResult {
+                name: synonym.name,
+                value: synonym.value,
+                config_source: synonym.source,
+                ..DescribeConfigsResourceResult::default()
+            }));
+        }
+        let results = in_order(topics, response.results, |result| result.resource_name.clone());
+        Ok(results.into_iter().zip(&resources).map(|(result, resource)| self.entries(resource, result?)).collect())
+    }
+
     pub(super) fn entries(&self, resource: &impl Display, result: DescribeConfigsResult) -> Result<Vec<ConfigEntry>> {
         let checked =
             check_code(result.error_code, || format!("settings of {resource}"), result.error_message.as_deref());

@@ -58,15 +58,35 @@ const ROUTES = { topic: "settings", group: "group-settings" } as const;
 const change = ({ kind, owner, setting: { name } }: Props, value: string | null) =>
   send("POST", `api/${ROUTES[kind]}`, { [kind]: owner, name, value });
 
+/** Shows how many records a change deletes. */
+function Counts({ sentences }: { sentences: string[] }) {
+  return (
+    <>
+      {sentences.map((sentence) => (
+        <p key={sentence}>
+          <strong>{sentence.charAt(0).toUpperCase() + sentence.slice(1)}.</strong>
+        </p>
+      ))}
+    </>
+  );
+}
+
+function CountsOfReset({ owner, setting: { name } }: Props) {
+  const counts = useLoad("setting-warnings", { topic: owner, name });
+  return <Answer of={counts}>{(sentences) => <Counts sentences={sentences} />}</Answer>;
+}
+
 /** Saves a value at once, unless it makes the topic delete more. */
 function Edit({ close, ...props }: Props & { close: () => void }) {
   const { name, value, documentation } = props.setting;
-  const [asked, setAsked] = useState<{ wanted: string; warning: string }>();
+  const [asked, setAsked] = useState<{ wanted: string; warning?: string; counts: string[] }>();
   const save = (wanted: string) => change(props, wanted).then(close);
   const check = async ({ value }: Values) => {
     const wanted = await get<string>(`api/setting${queryText({ name, value })}`);
     const warning = loss(props.setting, wanted);
-    return warning ? setAsked({ wanted, warning }) : save(wanted);
+    const query = queryText({ topic: props.owner, name, value: wanted });
+    const counts = props.kind === "topic" && wanted ? await get<string[]>(`api/setting-warnings${query}`) : [];
+    return warning || counts.length > 0 ? setAsked({ wanted, warning, counts }) : save(wanted);
   };
   const now = meaning(name, value) ?? value;
   const units = name.endsWith(".ms")
@@ -90,9 +110,12 @@ function Edit({ close, ...props }: Props & { close: () => void }) {
           cancelVerb="Back"
         >
           <Notice tone="warning">
-            <p>
-              <strong>{asked.warning}.</strong>
-            </p>
+            {asked.warning && (
+              <p>
+                <strong>{asked.warning}.</strong>
+              </p>
+            )}
+            <Counts sentences={asked.counts} />
             That cannot be undone. The value is now {now}.
           </Notice>
         </Form>
@@ -119,6 +142,7 @@ function Buttons(props: Props) {
             The {props.kind} will use the cluster's value.
             {mayDelete && " If that keeps fewer records, the others are deleted. That cannot be undone."}
           </p>
+          {props.kind === "topic" && <CountsOfReset {...props} />}
         </FormAction>
       )}
       <Action label="Edit" title={`Edit ${name}`} look="small">

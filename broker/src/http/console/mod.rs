@@ -62,6 +62,7 @@ pub(super) fn router(port: &Port) -> Router<Port> {
         .route("/records", delete(topics::empty))
         .route("/settings", get(topics::settings).post(topics::change_setting))
         .route("/setting", get(topics::preview_setting))
+        .route("/setting-warnings", get(topics::setting_warnings))
         .route("/groups", get(groups::list))
         .route("/group", get(groups::describe).delete(groups::delete))
         .route("/offsets", get(groups::preview_reset).post(groups::reset))

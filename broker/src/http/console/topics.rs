@@ -10,7 +10,7 @@ use highwater_client::admin::{
 use highwater_client::{Isolation, StartFrom, Topic};
 use highwater_common::json::status;
 use highwater_common::remote::Remote;
-use highwater_common::units;
+use highwater_common::{cleanup, units};
 use highwater_core::config::schema::SchemaRules;
 use highwater_core::controller::image;
 use highwater_protocol::error_code::ErrorCode;
@@ -253,6 +253,14 @@ pub(super) fn describe_settings(settings: Vec<ConfigEntry>) -> Json<Value> {
 pub(super) async fn preview_setting(_: Caller, query: Query) -> Answer {
     let value = units::setting(required(&query, "name")?, query.get("value").unwrap_or_default());
     Ok(Json(value.map_err(HttpError::invalid)?.into()))
+}
+
+/// Says how many records a topic deletes with a new value, or without one by the default.
+pub(super) async fn setting_warnings(caller: Caller, query: Query) -> Answer {
+    let topic = ConfigResource::Topic(required(&query, "topic")?.to_owned());
+    let changes = [config_change(required(&query, "name")?.to_owned(), query.get("value").map(str::to_owned))?];
+    let admin = caller.client().await?.admin();
+    Ok(Json(cleanup::warnings(&admin, &[(&topic, &changes)], caller.shell.clock().wall.0).await.into()))
 }
 
 #[derive(Deserialize)]

@@ -19,15 +19,15 @@ mod user_groups;
 use std::path::PathBuf;
 
 use highwater_client::admin::Admin;
-use highwater_common::wording;
+use highwater_common::{cleanup, wording};
 
-use self::change::{Action, ClusterChange};
+use self::change::{Action, ClusterChange, Step};
 pub(crate) use self::export::{ExportArguments, run as export};
 use self::file::WantedCluster;
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::registry::RegistryFlags;
-use crate::{confirm, input};
+use crate::{confirm, input, now_ms};
 
 /// Arguments of `apply`.
 #[derive(clap::Args, Clone, Debug)]
@@ -96,6 +96,7 @@ pub(crate) async fn run(mut arguments: ApplyArguments) -> Result<(), Failure> {
     let of_schemas = schemas.as_ref().map_or(&[][..], |(_, plan)| &plan.changes);
     crate::change::show(of_schemas, arguments.json, arguments.dry_run)?;
     crate::change::show(&changes, arguments.json, arguments.dry_run)?;
+    warn_of_deleted_records(&admin, &changes).await;
     let total = of_schemas.len() + changes.len();
     let count = wording::count(total, "change");
     if total == 0 {
@@ -122,6 +123,16 @@ pub(crate) async fn run(mut arguments: ApplyArguments) -> Result<(), Failure> {
     make(&admin, &others, total - others.len(), total).await?;
     eprintln!("made {count}");
     Ok(())
+}
+
+async fn warn_of_deleted_records(admin: &Admin, changes: &[ClusterChange]) {
+    let mut alterations = Vec::new();
+    for change in changes {
+        if let Step::AlterSettings(resource, settings) = &change.step {
+            alterations.push((resource, &settings[..]));
+        }
+    }
+    confirm::warn(&cleanup::warnings(admin, &alterations, now_ms()).await);
 }
 
 /// Makes the changes, and stops after the first request in which one fails. `earlier` others are made already.

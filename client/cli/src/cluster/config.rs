@@ -25,6 +25,9 @@ pub struct ConfigArguments {
     /// Check the changes without making them.
     #[arg(long, requires = "changes")]
     dry_run: bool,
+    /// Skip the confirmation prompt of a change that deletes records.
+    #[arg(short, long, requires = "changes")]
+    yes: bool,
     /// Print JSON: one object per node, or one for the changes.
     #[arg(long)]
     json: bool,
@@ -50,7 +53,7 @@ pub(super) async fn run(arguments: ConfigArguments) -> Result<(), Failure> {
     };
     if !arguments.changes.is_empty() {
         let brokers = Brokers { ids: &wanted, are_named };
-        return arguments.changes.apply(&admin, brokers, arguments.dry_run, arguments.json).await;
+        return arguments.changes.apply(&admin, brokers, arguments.dry_run, arguments.yes, arguments.json).await;
     }
     let mut rows = Vec::new();
     for broker in wanted {

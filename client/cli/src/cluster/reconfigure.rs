@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 
 use highwater_client::admin::{Admin, ConfigChange, ConfigEntry, ConfigResource};
 use highwater_client::suggestion;
+use highwater_common::cleanup;
 use serde_json::json;
 
 use crate::failure::Failure;
 use crate::kinds::SettingSource;
-use crate::{output, topic};
+use crate::{confirm, now_ms, output, topic};
 
 /// The key of the configuration that is the level of the log.
 const LOG_LEVEL: &str = "log.level";
@@ -45,6 +46,7 @@ impl BrokerChanges {
         admin: &Admin,
         brokers: Brokers<'_>,
         dry_run: bool,
+        yes: bool,
         is_json: bool,
     ) -> Result<(), Failure> {
         let set = self.set.into_iter().map(|(name, value)| (name, Some(value)));
@@ -75,6 +77,11 @@ impl BrokerChanges {
                 for (_, level) in &levels {
                     admin.set_log_level(*broker, level.as_deref(), validate_only).await?;
                 }
+            }
+            if validate_only {
+                let alterations: Vec<_> = resources.iter().map(|resource| (resource, &changes[..])).collect();
+                let warnings = cleanup::warnings(admin, &alterations, now_ms()).await;
+                confirm::despite(&warnings, "change these settings", yes || dry_run)?;
             }
         }
 

@@ -2,13 +2,14 @@
 
 use highwater_client::Client;
 use highwater_client::admin::{ConfigChange, ConfigResource};
+use highwater_common::cleanup;
 use serde_json::json;
 
 use super::{pair, setting};
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::names::TopicNames;
-use crate::output;
+use crate::{confirm, now_ms, output};
 
 /// Arguments of `topic alter`.
 #[derive(clap::Args, Clone, Debug)]
@@ -22,6 +23,9 @@ pub struct AlterArguments {
     /// Check the changes without making them.
     #[arg(long)]
     dry_run: bool,
+    /// Skip the confirmation prompt of a change that deletes records.
+    #[arg(short, long)]
+    yes: bool,
     /// Print JSON, one object per topic.
     #[arg(long)]
     json: bool,
@@ -51,6 +55,13 @@ pub(super) async fn run(arguments: AlterArguments) -> Result<(), Failure> {
     for name in &arguments.topics.all() {
         let resource = ConfigResource::Topic(name.clone());
         check_names(&client, &resource, &changes).await?;
+        let warnings = cleanup::warnings(&client.admin(), &[(&resource, &changes)], now_ms()).await;
+        if !warnings.is_empty() {
+            // A change that the cluster rejects deletes nothing.
+            client.admin().alter_configs(&resource, &changes, true).await?;
+        }
+        confirm::despite(&warnings, &format!("change topic {name}"), arguments.yes || arguments.dry_run)?;
+
         client.admin().alter_configs(&resource, &changes, arguments.dry_run).await?;
         let object = json!({ "topic": name, "result": "changed", "dry_run": arguments.dry_run });
         let sentence = format!("{} {name}", if arguments.dry_run { "could change" } else { "changed" });

@@ -1,0 +1,115 @@
+//! Says how many records a change of settings deletes, before it is made. It reads offsets and sizes, and no records.
+//!
+//! Invariant: what cannot be counted gets a warning, too.
+
+mod count;
+mod settings;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use highwater_client::admin::{Admin, ConfigChange, ConfigResource};
+use highwater_client::{Result, Topic};
+
+use self::count::Tightening;
+pub use self::settings::Cleanup;
+use self::settings::{Layers, SETTINGS};
+use crate::wording;
+
+/// Records that expire within this time count as deleted at once. By default, retention is checked so often.
+pub const SOON_MS: i64 = 300_000;
+/// The change may be what frees a full disk, so it waits no longer for the numbers.
+const COUNT_TIME: Duration = Duration::from_secs(8);
+const TOPICS_PER_REQUEST: usize = 500;
+
+/// The changes of one topic, one broker or the cluster.
+pub type Alteration<'a> = (&'a ConfigResource, &'a [ConfigChange]);
+
+/// Returns a sentence for each topic and each way in which all these changes together delete its records.
+pub async fn warnings(admin: &Admin, alterations: &[Alteration<'_>], now_ms: i64) -> Vec<String> {
+    let mut alterations = alterations.to_vec();
+    alterations.retain(|(_, changes)| changes.iter().any(settings::is_about_cleanup));
+    if alterations.is_empty() {
+        return Vec::new();
+    }
+
+    let why = match tokio::time::timeout(COUNT_TIME, compare(admin, &alterations, now_ms)).await {
+        Ok(Ok(warnings)) => return warnings,
+        Ok(Err(error)) => wording::client_error(&error),
+        Err(_) => format!("no answer within {COUNT_TIME:?}"),
+    };
+    vec![format!("this may delete records, which cannot be counted: {why}")]
+}
+
+async fn compare(admin: &Admin, alterations: &[Alteration<'_>], now_ms: i64) -> Result<Vec<String>> {
+    let topics = affected_topics(admin, alterations).await?;
+    let mut warnings = BTreeSet::new();
+    let mut by_broker: BTreeMap<i32, Vec<&Topic>> = BTreeMap::new();
+    for topic in &topics {
+        let brokers = deciding_brokers(topic, alterations);
+        if brokers.is_empty() {
+            warnings.insert(uncounted(topic, "it has no leader"));
+        }
+        for broker in brokers {
+            by_broker.entry(broker).or_default().push(topic);
+        }
+    }
+
+    let keys = SETTINGS.map(|(name, _)| name.to_owned());
+    let mut tightenings = BTreeMap::new();
+    for (&broker, topics) in &by_broker {
+        for topics in topics.chunks(TOPICS_PER_REQUEST) {
+            let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
+            for (&topic, entries) in topics.iter().zip(admin.describe_topic_synonyms(broker, &names, &keys).await?) {
+                match entries {
+                    Ok(entries) => {
+                        let before = Cleanup::of(&entries);
+                        let after = Layers::of(&entries).after(alterations, &topic.name, broker);
+                        for rule in after.rules_beyond(before) {
+                            tightenings.insert((&topic.name, rule), Tightening { topic, rule });
+                        }
+                    }
+                    Err(error) => warnings.extend([uncounted(topic, &wording::client_error(&error))]),
+                }
+            }
+        }
+    }
+
+    let tightenings: Vec<_> = tightenings.into_values().collect();
+    let mut counted = count::describe(admin, &tightenings, now_ms).await?;
+    counted.extend(warnings);
+    Ok(counted)
+}
+
+async fn affected_topics(admin: &Admin, alterations: &[Alteration<'_>]) -> Result<Vec<Topic>> {
+    if let [(ConfigResource::Topic(name), _)] = alterations {
+        return Ok(vec![admin.describe_topic(name).await?]);
+    }
+    let mut topics = admin.list_topics().await?;
+    topics.retain(|topic| {
+        alterations.iter().any(|(resource, _)| match resource {
+            ConfigResource::Topic(name) => *name == topic.name,
+            ConfigResource::Broker(id) => {
+                !topic.is_internal && topic.partitions.iter().any(|partition| partition.replicas.contains(id))
+            }
+            ConfigResource::Cluster => !topic.is_internal,
+        })
+    });
+    Ok(topics)
+}
+
+/// Each broker may have defaults of its own. Those of the leaders count, and those of an altered broker as soon as it leads.
+fn deciding_brokers(topic: &Topic, alterations: &[Alteration<'_>]) -> BTreeSet<i32> {
+    let mut brokers: BTreeSet<i32> = topic.partitions.iter().map(|partition| partition.leader).collect();
+    brokers.retain(|leader| *leader >= 0);
+    for (resource, _) in alterations {
+        if let ConfigResource::Broker(id) = resource {
+            brokers.insert(*id);
+        }
+    }
+    brokers
+}
+
+fn uncounted(topic: &Topic, why: &str) -> String {
+    format!("this may delete records of {}, which cannot be counted: {why}", topic.name)
+}
