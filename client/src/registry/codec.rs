@@ -145,6 +145,13 @@ impl Codec {
         self.caches.key_ids.get((self.context.clone(), id), fetch, keep_if_true).await
     }
 
+    /// Returns the subjects that have a schema, as far as this client may see them.
+    #[doc(hidden)]
+    pub async fn subjects(&self, name: SchemaId) -> Result<Vec<String>> {
+        let (id, _) = self.find(name).await?;
+        self.visible_subjects(id).await
+    }
+
     /// Returns the subjects that have an id, as far as this client may see them.
     async fn visible_subjects(&self, id: i32) -> Result<Vec<String>> {
         match self.registry.subjects_of(self.context.as_deref(), id).await {

@@ -5,6 +5,7 @@ use highwater_common::wording;
 use serde_json::{Value, json};
 
 use super::encoding::Encoders;
+use super::fit::TopicChecks;
 use super::{ProduceArguments, next_record, with_arguments};
 use crate::failure::Failure;
 use crate::input::{Plan, Records};
@@ -16,19 +17,23 @@ const SHOWN_CHARACTERS: usize = 2_000;
 /// What the producer adds to the size of a record, and of each header.
 const OVERHEAD_BYTES: usize = 48;
 
-pub(super) struct Checker<'a> {
+pub(super) struct Checker<'a, 'b> {
     pub arguments: &'a ProduceArguments,
     pub encoders: Option<&'a mut Encoders>,
+    /// A dry run may have no cluster.
+    pub topics: Option<&'a mut TopicChecks<'b>>,
     pub max_record_bytes: usize,
 }
 
-impl Checker<'_> {
+impl Checker<'_, '_> {
     /// In a dry run, it also prints what it has read.
     pub(super) async fn check(&mut self, records: &mut Records<'_>) -> Result<(), Failure> {
         let mut input = records.read()?;
-        let room = self.max_record_bytes.saturating_sub(size(&with_arguments(self.arguments, CliRecord::default())));
-        let is_proven = records.plan.as_ref().is_some_and(|plan| plan.proves_records(room));
-        if is_proven && self.encoders.is_none() && !self.arguments.dry_run {
+        if let Some(plan) = &records.plan
+            && self.encoders.is_none()
+            && !self.arguments.dry_run
+            && plan.proves_records(self.unchecked_bytes().await?)
+        {
             return Ok(());
         }
 
@@ -49,6 +54,16 @@ impl Checker<'_> {
         }
     }
 
+    /// Returns up to which size keys and values need no check.
+    async fn unchecked_bytes(&mut self) -> Result<usize, Failure> {
+        let empty = with_arguments(self.arguments, CliRecord::default());
+        let mut bytes = self.max_record_bytes;
+        if let Some(topics) = &mut self.topics {
+            bytes = bytes.min(topics.unchecked_bytes(&empty).await?);
+        }
+        Ok(bytes.saturating_sub(size(&empty)))
+    }
+
     async fn check_record(&mut self, mut record: CliRecord) -> Result<(), Failure> {
         if record.topic.is_empty() {
             return Err(Failure::error("the record names no topic: name one in place of -"));
@@ -67,11 +82,14 @@ impl Checker<'_> {
                 "the record has {bytes} bytes, but max.request.size allows {limit}: raise that setting with -X"
             )));
         }
+        if let Some(topics) = &mut self.topics {
+            topics.check(&record).await?;
+        }
         Ok(())
     }
 }
 
-fn size(record: &CliRecord) -> usize {
+pub(super) fn size(record: &CliRecord) -> usize {
     let length = |bytes: Option<&[u8]>| bytes.map_or(0, <[u8]>::len);
     let headers =
         record.headers.iter().map(|header| header.key.len() + length(header.value.as_deref()) + OVERHEAD_BYTES);

@@ -33,7 +33,7 @@ pub(super) struct Schemas {
     #[arg(long, value_name = "NAME", requires = "key_schema")]
     key_message: Option<String>,
     #[command(flatten)]
-    registry: RegistryFlags,
+    pub(super) registry: RegistryFlags,
 }
 
 /// The encoders of keys and of values, for each topic.

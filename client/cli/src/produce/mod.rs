@@ -3,6 +3,7 @@
 mod check;
 mod delay;
 mod encoding;
+mod fit;
 mod resume;
 mod topics;
 
@@ -17,6 +18,7 @@ use bytes::Bytes;
 use check::Checker;
 use delay::{Delay, DelayingTopics};
 use encoding::{Encoders, Schemas};
+use fit::TopicChecks;
 use futures_util::FutureExt;
 use highwater_client::admin::{Admin, Operation};
 use highwater_client::{
@@ -33,8 +35,8 @@ use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::format::{Format, InputFormat};
 use crate::input::{CsvFlags, CsvOptions, Input, Layout, RecordName, Records};
-use crate::output;
 use crate::progress::Progress;
+use crate::{confirm, output};
 
 /// The most records that wait for acknowledgement. The producer limits their bytes.
 const MAX_PENDING: usize = 100_000;
@@ -43,6 +45,8 @@ const BUFFER_BYTES: usize = 16 << 20;
 const REQUEST_BYTES: usize = 1 << 20;
 /// How long to wait for the topic's offsets, which only the advice after a failure needs.
 const OFFSETS_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a dry run tries to reach a cluster that it can do without.
+const DRY_RUN_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a record may wait for its acknowledgement before the reason is reported.
 const REPORT_DELAY: Duration = Duration::from_secs(2);
 /// Failed records that are reported one by one.
@@ -127,6 +131,9 @@ pub struct ProduceArguments {
     /// Skip the records that a failed run has written; its message names the point.
     #[arg(long, value_name = "POINT", value_parser = ResumePoint::parse, conflicts_with = "dry_run")]
     resume: Option<ResumePoint>,
+    /// Skip the confirmation prompt for records that the topic would not keep.
+    #[arg(short, long)]
+    yes: bool,
     /// Omit the summary.
     #[arg(short, long)]
     quiet: bool,
@@ -216,7 +223,8 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
 
     let producer = build_producer(&arguments, &client)?;
     let layout = arguments.layout(encoders.as_mut()).await?;
-    let files = check_files(&arguments, &layout, encoders.as_mut()).await;
+    let mut checks = TopicChecks::new(&arguments, &client)?;
+    let files = check_files(&arguments, &layout, encoders.as_mut(), Some(&mut checks)).await;
     if files.is_err() {
         Report::default().print(&arguments)?;
     }
@@ -243,6 +251,7 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
         topics,
         delaying,
         encoders,
+        checks,
         earlier,
         has_outage,
         sent,
@@ -263,14 +272,21 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
     report.result()
 }
 
-/// It needs a cluster only for schemas.
+/// Without schemas, it also works without a cluster.
 async fn dry_run(arguments: &ProduceArguments) -> Result<(), Failure> {
     let mut encoders = None;
-    if arguments.schemas.is_used() {
-        encoders = arguments.schemas.encoders(&arguments.connect, &arguments.connect.client().await?).await?;
-    }
+    let client = if arguments.schemas.is_used() {
+        let client = arguments.connect.client().await?;
+        encoders = arguments.schemas.encoders(&arguments.connect, &client).await?;
+        Some(client)
+    } else {
+        let connected = tokio::time::timeout(DRY_RUN_TIMEOUT, arguments.connect.client()).await;
+        let client = connected.unwrap_or_else(|_| Err(Failure::error("the cluster does not answer")));
+        client.inspect_err(|why| fit::warn_unchecked("the topic's settings", &why.to_string())).ok()
+    };
+    let mut checks = client.as_ref().map(|client| TopicChecks::new(arguments, client)).transpose()?;
     let layout = arguments.layout(encoders.as_mut()).await?;
-    check_files(arguments, &layout, encoders.as_mut()).await.map(drop)
+    check_files(arguments, &layout, encoders.as_mut(), checks.as_mut()).await.map(drop)
 }
 
 /// Finds all files, and checks those that can be read twice, or need not be.
@@ -278,14 +294,17 @@ async fn check_files<'a>(
     arguments: &ProduceArguments,
     layout: &'a Layout,
     encoders: Option<&mut Encoders>,
+    topics: Option<&mut TopicChecks<'_>>,
 ) -> Result<Vec<Records<'a>>, Failure> {
     let files = arguments.files().into_iter().map(|path| Records::find(path, layout, arguments.quiet));
     let mut files = files.collect::<Result<Vec<_>, _>>()?;
 
-    let mut checker = Checker { arguments, encoders, max_record_bytes: arguments.max_record_bytes()? };
+    let mut checker = Checker { arguments, encoders, topics, max_record_bytes: arguments.max_record_bytes()? };
     for records in files.iter_mut().filter(|records| records.file.is_regular() || arguments.dry_run) {
         checker.check(records).await?;
     }
+    let warnings = checker.topics.map(TopicChecks::finish).unwrap_or_default();
+    confirm::despite(&warnings, "send these records", arguments.yes || arguments.dry_run)?;
     Ok(files)
 }
 
@@ -406,6 +425,7 @@ struct RecordSender<'a> {
     delaying: Option<DelayingTopics>,
     /// With a schema.
     encoders: Option<Encoders>,
+    checks: TopicChecks<'a>,
     earlier: EarlierRun,
     /// Whether the cluster has failed. Each further record would wait for it, and then be in doubt, too.
     has_outage: Arc<AtomicBool>,
@@ -438,6 +458,7 @@ impl RecordSender<'_> {
                 if let Some(delaying) = &mut self.delaying {
                     delaying.check(&record.topic).await?;
                 }
+                self.checks.watch(&record).await;
                 if let Some(encoders) = &mut self.encoders {
                     encoders.encode(&mut record).await.map_err(|failure| failure.about(input.line_name()))?;
                 }
