@@ -236,6 +236,11 @@ impl Input {
         {
             self.warn_of_wrong_layout(record);
         }
+        if matches!(read, Ok(None)) {
+            for remark in self.table.iter().flat_map(Table::remarks) {
+                eprintln!("highwater: {}: {remark}", self.name);
+            }
+        }
         read.map_err(|why| Failure::Error(format!("{}: {why}", self.record_name())))
     }
 }

@@ -48,9 +48,10 @@ pub(super) fn detect(head: &[u8], named: Option<u8>, flags: &CsvFlags) -> Result
     let mut has_unclear_title = false;
     for separator in named.map_or(SEPARATORS.to_vec(), |named| vec![named]) {
         let shapes = shapes(head, separator, flags.header_row.unwrap_or(0));
-        let table = &shapes[if flags.header_row.is_some() { 0 } else { title_rows(&shapes) }..];
+        let shapes = without_notes(&shapes);
+        let table = &shapes[if flags.header_row.is_some() { 0 } else { title_rows(shapes) }..];
         let header_row = flags.header_row.or(table.first().map(|header| header.number)).unwrap_or(0);
-        let dialect = Dialect { separator, header_row, pads_rows: flags.pad_rows };
+        let dialect = Dialect { separator, header_row, footer_rows: flags.footer_rows, pads_rows: flags.pad_rows };
 
         undivided.get_or_insert(dialect);
         match table {
@@ -82,6 +83,16 @@ fn shapes(head: &[u8], separator: u8, first_row: u64) -> Vec<Shape> {
     let rows = rows::reader(Box::new(head), separator).into_records().map_while(|row| row.ok());
     let numbered = (1..).zip(rows).filter(|(number, _)| *number >= first_row);
     numbered.filter_map(|(number, row)| Shape::of(number, &row)).take(SAMPLE_ROWS).collect()
+}
+
+/// Leaves out single cells at the end that an empty row sets apart. They may be more than the rows of a short table.
+fn without_notes(shapes: &[Shape]) -> &[Shape] {
+    match shapes.iter().rposition(|row| row.filled > 1) {
+        Some(last) if shapes.get(last + 1).is_some_and(|next| next.number > shapes[last].number + 1) => {
+            &shapes[..=last]
+        }
+        _ => shapes,
+    }
 }
 
 /// Counts the rows above the header. In doubt there are none.

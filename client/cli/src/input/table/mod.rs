@@ -3,11 +3,13 @@
 //! A [`Plan`] says how to read a file. It comes from all of a regular file, or from the start of a pipe. What it cannot know for
 //! sure is an error or a warning that names a flag.
 
+mod amount;
 mod cell;
 mod columns;
 mod dialect;
 mod encoding;
 mod flags;
+mod notes;
 mod number;
 mod quotes;
 mod rows;
@@ -16,6 +18,7 @@ mod survey;
 mod tally;
 #[cfg(test)]
 mod tests;
+mod totals;
 
 use std::io::{BufRead, Cursor, Error, Read, Result};
 
@@ -31,6 +34,7 @@ pub(crate) use self::flags::CsvFlags;
 use self::rows::{Dialect, Rows};
 pub(crate) use self::schema::SchemaTypes;
 use self::survey::{Findings, Survey};
+use self::totals::Totals;
 
 /// The start of a file that chooses its dialect, and that of a pipe that chooses everything.
 const HEAD_BYTES: u64 = 1 << 20;
@@ -54,6 +58,8 @@ pub(crate) struct Plan {
     columns: Columns,
     longest_row_bytes: usize,
     findings: Findings,
+    /// Whether it comes from all rows.
+    is_whole: bool,
 }
 
 pub(super) struct Table {
@@ -95,14 +101,24 @@ impl Plan {
             findings.detected.push(format!("skipped {rows} above the header (--header-row)"));
         }
 
-        let mut survey = Survey::new(open_rows(open()?, encoding, skipped_bytes, dialect)?, options)?;
+        let mut rows = open_rows(open()?, encoding, skipped_bytes, dialect)?;
+        rows.totals = is_whole.then(Totals::default);
+        let mut survey = Survey::new(rows, options)?;
         match survey.read() {
             // The start of a pipe may end within quotes.
             Err(error) if !is_whole && error.kind() == std::io::ErrorKind::UnexpectedEof => {}
             read => read?,
         }
         let columns = survey.columns(dialect.separator, &mut findings)?;
-        Ok(Self { encoding, skipped_bytes, dialect, columns, longest_row_bytes: survey.longest_row_bytes, findings })
+        Ok(Self {
+            encoding,
+            skipped_bytes,
+            dialect,
+            columns,
+            longest_row_bytes: survey.longest_row_bytes,
+            findings,
+            is_whole,
+        })
     }
 
     /// Returns one line with what was detected and skipped, and the warnings. With `is_quiet`, a separator alone gets no line.
@@ -136,7 +152,8 @@ impl Plan {
     }
 
     pub(super) fn open(&self, source: Box<dyn BufRead>) -> Result<Table> {
-        let rows = open_rows(source, self.encoding, self.skipped_bytes, self.dialect)?;
+        let mut rows = open_rows(source, self.encoding, self.skipped_bytes, self.dialect)?;
+        rows.totals = (!self.is_whole).then(Totals::default);
         if rows.header.len() != self.columns.all.len() {
             return Err(Error::other("its header has changed meanwhile, or ends after the first MiB of a pipe"));
         }
@@ -150,6 +167,11 @@ impl Table {
             return Ok(None);
         }
         self.columns.record(&self.rows.row, self.rows.number()).map(Some)
+    }
+
+    /// After the last row of a long pipe, returns what its plan could not say.
+    pub(super) fn remarks(&self) -> Vec<String> {
+        self.rows.remarks()
     }
 
     /// Returns the number of the last row, as a spreadsheet counts.

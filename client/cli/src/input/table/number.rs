@@ -57,12 +57,35 @@ impl<'a> Number<'a> {
         (exponent.is_empty() || is_exponent(exponent)).then_some(Self { sign, whole, group_mark, fraction, exponent })
     }
 
-    /// Whether it is such as `007`, `+49` or `12E3`, which are numbers only if the user says so.
+    /// Whether it is such as `007` or `12E3`, which are numbers only if the user says so.
     pub(super) fn is_code(&self) -> bool {
         let has_leading_zero = matches!(self.whole.as_bytes(), [b'0', _, ..]);
         let has_bare_exponent = self.fraction.is_empty() && matches!(self.exponent.as_bytes(), [_, b'0'..=b'9', ..]);
         let is_too_large = self.exponent.len() > "e+308".len();
-        has_leading_zero || has_bare_exponent || is_too_large || self.sign == Some('+')
+        has_leading_zero || has_bare_exponent || is_too_large
+    }
+
+    /// Whether it is such as `+49`, which may be a telephone number.
+    pub(super) fn may_be_dialled(&self) -> bool {
+        self.sign == Some('+') && !self.is_quantity()
+    }
+
+    /// Whether it is written as no telephone number is.
+    pub(super) fn is_quantity(&self) -> bool {
+        matches!(self.sign, Some('-' | '−')) || !self.fraction.is_empty() || self.group_mark == Some(',')
+    }
+
+    /// Whether its fraction is no part of a list, as that of `1,2` may be.
+    pub(super) fn has_clear_fraction(&self) -> bool {
+        let has_zero = self.fraction.starts_with('0') || self.fraction.ends_with('0');
+        !self.fraction.is_empty() && (has_zero || self.group_mark.is_some())
+    }
+
+    /// Returns it as nearly as a float can.
+    pub(super) fn value(&self) -> f64 {
+        let mut json = Vec::new();
+        self.write(&mut json);
+        String::from_utf8_lossy(&json).parse().expect("each number of JSON is a float")
     }
 
     /// Whether it may as well be a telephone number or an IP address.
@@ -95,7 +118,7 @@ impl<'a> Number<'a> {
 pub(super) fn is_number(text: &str) -> bool {
     let mut readings =
         [DecimalMark::Point, DecimalMark::Comma].into_iter().filter_map(|mark| Number::parse(text, mark));
-    readings.any(|number| !number.is_code())
+    readings.any(|number| !number.is_code() && !number.may_be_dialled())
 }
 
 pub(super) fn is_missing(text: &str) -> bool {

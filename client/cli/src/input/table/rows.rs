@@ -1,10 +1,15 @@
-//! The rows below the header, each with as many cells as that has.
+//! The rows between the header and any notes, each with as many cells as the header has.
 
+use std::collections::VecDeque;
 use std::io::{BufRead, Error, Result};
 
 use csv::{ErrorKind, ReaderBuilder, StringRecord};
+use highwater_common::wording::count;
 
+use super::cell::shown;
+use super::notes::{self, Habits, MAX_NOTES};
 use super::quotes::StrictQuotes;
+use super::totals::Totals;
 
 /// Ctrl-Z, with which old programs end a file.
 const END_OF_FILE: &str = "\u{1a}";
@@ -15,6 +20,8 @@ pub(super) struct Dialect {
     pub separator: u8,
     /// Counted from 1, or 0 for a file without a header.
     pub header_row: u64,
+    /// `None` skips the rows that are notes.
+    pub footer_rows: Option<u8>,
     pub pads_rows: bool,
 }
 
@@ -25,8 +32,14 @@ pub(super) struct Rows<'a> {
     pub header: StringRecord,
     /// The row that [`Rows::advance`] has read.
     pub row: StringRecord,
-    /// Whether `row` was read ahead.
-    is_ahead: bool,
+    number: u64,
+    /// The rows that were read ahead, with their numbers. At the end, these are the skipped ones.
+    ahead: VecDeque<(u64, StringRecord)>,
+    /// The memory for the next of them.
+    spare: StringRecord,
+    habits: Habits,
+    /// Only for a reading whose remarks are shown.
+    pub totals: Option<Totals>,
     /// The skipped rows that had only separators.
     pub empty_rows: u64,
 }
@@ -43,12 +56,15 @@ impl<'a> Rows<'a> {
             dialect,
             header: StringRecord::new(),
             row: StringRecord::new(),
-            is_ahead: false,
+            number: 0,
+            ahead: VecDeque::new(),
+            spare: StringRecord::new(),
+            habits: Habits::default(),
+            totals: None,
             empty_rows: 0,
         };
         if dialect.header_row == 0 {
-            rows.is_ahead = rows.read_filled()?;
-            rows.header = rows.row.iter().map(|_| "").collect();
+            rows.header = rows.peek(0)?.into_iter().flatten().map(|_| "").collect();
             return Ok(rows);
         }
 
@@ -60,30 +76,78 @@ impl<'a> Rows<'a> {
                 )));
             }
         }
-        rows.header = rows.row.clone();
+        rows.header = rows.spare.clone();
         Ok(rows)
     }
 
     /// Returns the number of the last row.
     pub(super) fn number(&self) -> u64 {
-        self.reader.position().record()
+        self.number
     }
 
     /// Reads the next row, and returns whether there is one.
     pub(super) fn advance(&mut self) -> Result<bool> {
-        if !std::mem::take(&mut self.is_ahead) && !self.read_filled()? {
+        if self.has_ended()? {
             return Ok(false);
         }
+        let (number, row) = self.ahead.pop_front().expect("a row was read ahead");
+        self.number = number;
+        self.spare = std::mem::replace(&mut self.row, row);
+
         if self.row.len() != self.header.len() {
             self.fit_to_header()?;
         }
         if self.repeats_header() {
-            let number = self.number();
             return Err(Error::other(format!(
                 "row {number} repeats the header: name each of the joined files on its own, or add --header-row 0 if there is none"
             )));
         }
+
+        self.habits.add(&self.row, number);
+        if let Some(totals) = &mut self.totals {
+            totals.add(&self.row, number);
+        }
         Ok(true)
+    }
+
+    /// After the last row, says which were skipped as notes, and which may be no data.
+    pub(super) fn remarks(&self) -> Vec<String> {
+        let Some(totals) = &self.totals else { return Vec::new() };
+        let mut remarks = Vec::new();
+        if self.dialect.footer_rows.is_none() {
+            if let Some((number, row)) = self.ahead.front() {
+                let first = shown(notes::filled(row).next().unwrap_or_default());
+                let rows = count(self.ahead.len(), "row");
+                remarks.push(format!(
+                    "skipped {rows} of notes below the table, from {first} in row {number} on (--footer-rows)"
+                ));
+            }
+            remarks.extend(self.habits.doubt());
+        }
+        remarks.extend(totals.warning());
+        remarks
+    }
+
+    /// Whether all rows that are left are to be skipped.
+    fn has_ended(&mut self) -> Result<bool> {
+        if let Some(skipped) = self.dialect.footer_rows {
+            return Ok(self.peek(skipped.into())?.is_none());
+        }
+
+        self.peek(0)?;
+        let width = self.header.len();
+        let Some((number, next)) = self.ahead.front() else { return Ok(true) };
+        if !self.habits.may_begin_notes(next, *number, width) {
+            return Ok(false);
+        }
+        for distance in 1..=MAX_NOTES {
+            match self.peek(distance)? {
+                None => return Ok(true),
+                Some(row) if notes::may_continue(row, width) => {}
+                Some(_) => break,
+            }
+        }
+        Ok(false)
     }
 
     /// Each of several joined files may have a byte-order mark.
@@ -109,25 +173,29 @@ impl<'a> Rows<'a> {
 
         let padding = if has_empty_end { "add --pad-rows if only empty cells at its end differ, " } else { "" };
         Err(Error::other(format!(
-            "row {} has {cells} cells, and the header has {width}: correct it, {padding}or name another --separator or --header-row",
+            "row {} has {cells} cells, and the header has {width}: correct it, {padding}or name another --separator or --header-row. \
+             If it is a note below the table, add --footer-rows",
             self.number()
         )))
     }
 
-    fn read_filled(&mut self) -> Result<bool> {
-        while self.read()? {
-            if !matches!(self.row.as_slice().trim_start(), "" | END_OF_FILE) {
-                return Ok(true);
+    /// Returns a row that is not empty, after so many others.
+    fn peek(&mut self, distance: usize) -> Result<Option<&StringRecord>> {
+        while self.ahead.len() <= distance && self.read()? {
+            if matches!(self.spare.as_slice().trim_start(), "" | END_OF_FILE) {
+                self.empty_rows += u64::from(self.spare.len() > 1);
+            } else {
+                self.ahead.push_back((self.reader.position().record(), std::mem::take(&mut self.spare)));
             }
-            self.empty_rows += u64::from(self.row.len() > 1);
         }
-        Ok(false)
+        Ok(self.ahead.get(distance).map(|(_, row)| row))
     }
 
     fn read(&mut self) -> Result<bool> {
-        self.reader.read_record(&mut self.row).map_err(|error| match error.kind() {
+        self.reader.read_record(&mut self.spare).map_err(|error| match error.kind() {
             ErrorKind::Utf8 { .. } => {
-                Error::other(format!("row {} is not UTF-8: name its --encoding, such as windows-1252", self.number()))
+                let number = self.reader.position().record();
+                Error::other(format!("row {number} is not UTF-8: name its --encoding, such as windows-1252"))
             }
             ErrorKind::Io(cause) => Error::new(cause.kind(), cause.to_string()),
             _ => Error::other(error.to_string()),

@@ -64,6 +64,7 @@ impl<'a> Survey<'a> {
         let mark = flags.decimal.or_else(|| proven_mark(&self.tallies, separator));
         self.describe(mark, &mut findings.detected);
         findings.warnings.extend(self.doubt_about_header());
+        findings.warnings.extend(self.rows.remarks());
         findings.warnings.extend(self.doubts_about_types(mark, separator));
 
         let mut all = Vec::new();
@@ -104,7 +105,7 @@ impl<'a> Survey<'a> {
 
         let numeric = || self.tallies.iter().filter(|tally| tally.format(mark).kind == CellType::Number);
         if self.options.flags.decimal.is_none() {
-            if mark == Some(DecimalMark::Comma) {
+            if mark == Some(DecimalMark::Comma) && numeric().next().is_some() {
                 detected.push("read decimal commas, as in 1.234,5 (--decimal)".to_owned());
             } else if numeric().any(|tally| tally.has_thousands) {
                 detected.push("read marks between thousands, as in 1,234.5 (--decimal)".to_owned());
@@ -133,7 +134,12 @@ impl<'a> Survey<'a> {
     }
 
     fn doubts_about_types(&self, mark: Option<DecimalMark>, separator: u8) -> Vec<String> {
-        let suspects_commas = separator != b',' || self.tallies.iter().any(Tally::may_have_decimal_commas);
+        let has_signs = self.tallies.iter().any(Tally::suggests_decimal_commas);
+        let suspects_commas = match mark {
+            None => has_signs || separator != b',' || self.tallies.iter().any(Tally::has_unclear_commas),
+            Some(DecimalMark::Point) => has_signs && self.options.flags.decimal.is_none(),
+            Some(DecimalMark::Comma) => false,
+        };
         let mut doubts = Vec::new();
         for (name, tally) in self.names.iter().zip(&self.tallies) {
             doubts

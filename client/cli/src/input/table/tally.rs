@@ -1,22 +1,35 @@
 //! Counts what the cells of a column can be read as. That chooses its type, and the decimal mark of the file.
 
+use super::amount::Amount;
 use super::cell::{self, CellFormat, CellType, shown};
 use super::number::{self, DecimalMark, Number};
 
-/// After so many texts in the majority, a column is text beyond doubt.
+/// After so many different texts in the majority, a column is text beyond doubt.
 const ENOUGH_TEXTS: u64 = 100;
 
 #[derive(Default)]
 pub(super) struct Tally {
     pub declared: Option<CellType>,
     pub has_cells: bool,
-    booleans: u64,
+    booleans: Cells,
     /// With either decimal mark.
     numbers: u64,
     /// The numbers that may as well be telephone numbers or IP addresses.
-    addresses: u64,
-    has_codes: bool,
+    addresses: Cells,
+    codes: Cells,
+    /// Such as `+49`. They are numbers beside one that can only be a quantity.
+    dialled: Cells,
+    has_quantities: bool,
     texts: Cells,
+    /// One text that is repeated may stand for a missing number.
+    first_text: Option<String>,
+    has_different_texts: bool,
+    /// The texts that are a number with a unit.
+    amounts: Cells,
+    /// Whether any of them has a decimal comma, and which marks those with a known unit have.
+    has_comma_in_amount: bool,
+    has_comma_beside_unit: bool,
+    has_point_beside_unit: bool,
     pub missing: Cells,
     /// Numbers with only this decimal mark.
     with_point: Cells,
@@ -24,6 +37,9 @@ pub(super) struct Tally {
     /// Such as `1.200` and `1,200`.
     unclear_points: Cells,
     unclear_commas: Cells,
+    /// A program that writes `950` does not write the fraction `1.200`.
+    has_whole_numbers: bool,
+    has_unclear_zero: bool,
     has_decimal_comma: bool,
     /// Whether such a number is no list, as `1,2` may be.
     has_clear_decimal_comma: bool,
@@ -39,7 +55,7 @@ pub(super) struct Cells {
 }
 
 impl Cells {
-    fn add(&mut self, cell: &str, row: u64) {
+    pub(super) fn add(&mut self, cell: &str, row: u64) {
         self.count += 1;
         self.first.get_or_insert_with(|| format!("{} in row {row}", shown(cell)));
     }
@@ -52,9 +68,8 @@ impl Tally {
 
     pub(super) fn add(&mut self, cell: &str, row: u64) {
         self.has_cells |= !cell.is_empty();
-        if matches!(self.declared, Some(CellType::String | CellType::Boolean))
-            || self.texts.count > self.numbers + ENOUGH_TEXTS
-        {
+        let plain_texts = self.texts.count - self.amounts.count;
+        if self.has_different_texts && plain_texts > self.numbers + self.amounts.count + ENOUGH_TEXTS {
             return;
         }
         let cell = cell.trim();
@@ -65,12 +80,23 @@ impl Tally {
         if number::special(cell).is_some() {
             self.numbers += 1;
         } else if cell::boolean(cell, false).is_some() {
-            self.booleans += 1;
+            self.booleans.add(cell, row);
         } else if number::is_missing(cell) {
             self.missing.add(cell, row);
         } else {
-            self.texts.add(cell, row);
+            self.add_text(cell, row);
         }
+    }
+
+    fn add_text(&mut self, cell: &str, row: u64) {
+        self.texts.add(cell, row);
+        self.has_different_texts |= self.first_text.get_or_insert_with(|| cell.to_owned()) != cell;
+
+        let Some(Amount { mark, has_known_unit }) = Amount::parse(cell) else { return };
+        self.amounts.add(cell, row);
+        self.has_comma_in_amount |= mark == Some(DecimalMark::Comma);
+        self.has_comma_beside_unit |= has_known_unit && mark == Some(DecimalMark::Comma);
+        self.has_point_beside_unit |= has_known_unit && mark == Some(DecimalMark::Point);
     }
 
     /// Returns whether the cell is a number.
@@ -79,9 +105,12 @@ impl Tally {
             Some(number) => {
                 let is_unclear = || Number::parse(cell, DecimalMark::Comma).is_some();
                 match (number.group_mark == Some(','), number.fraction.len()) {
-                    (false, 0) => {}
+                    (false, 0) => self.has_whole_numbers |= cell != "0",
                     (true, 0) if is_unclear() => self.unclear_commas.add(cell, row),
-                    (false, 3) if is_unclear() => self.unclear_points.add(cell, row),
+                    (false, 3) if is_unclear() => {
+                        self.unclear_points.add(cell, row);
+                        self.has_unclear_zero |= cell.ends_with('0');
+                    }
                     _ => self.with_point.add(cell, row),
                 }
                 number
@@ -89,17 +118,22 @@ impl Tally {
             None => {
                 let Some(number) = Number::parse(cell, DecimalMark::Comma) else { return false };
                 self.with_comma.add(cell, row);
-                if !number.fraction.is_empty() {
-                    let has_zero = number.fraction.starts_with('0') || number.fraction.ends_with('0');
-                    self.has_decimal_comma = true;
-                    self.has_clear_decimal_comma |= has_zero || number.group_mark.is_some();
-                }
+                self.has_decimal_comma |= !number.fraction.is_empty();
+                self.has_clear_decimal_comma |= number.has_clear_fraction();
                 number
             }
         };
         self.numbers += 1;
-        self.addresses += u64::from(number.may_be_address());
-        self.has_codes |= number.is_code();
+        if number.may_be_address() {
+            self.addresses.add(cell, row);
+        }
+        if number.is_code() {
+            self.codes.add(cell, row);
+        }
+        if number.may_be_dialled() {
+            self.dialled.add(cell, row);
+        }
+        self.has_quantities |= number.is_quantity();
         self.has_thousands |= number.group_mark.is_some();
         true
     }
@@ -107,7 +141,7 @@ impl Tally {
     /// `mark` is that of the file.
     pub(super) fn format(&self, mark: Option<DecimalMark>) -> CellFormat {
         let mark = self.own_mark(mark);
-        let has_only_booleans = self.booleans > 0 && self.numbers + self.missing.count + self.texts.count == 0;
+        let has_only_booleans = self.booleans.count > 0 && self.numbers + self.missing.count + self.texts.count == 0;
         let kind = match self.declared {
             Some(kind) => kind,
             None if has_only_booleans => CellType::Boolean,
@@ -121,13 +155,7 @@ impl Tally {
     pub(super) fn doubt(&self, mark: Option<DecimalMark>, suspects_commas: bool) -> Option<String> {
         let mark = self.own_mark(mark);
         if !self.is_numeric() {
-            if self.numbers <= self.texts.count || self.has_codes {
-                return None;
-            }
-            let text = self.texts.first.as_ref()?;
-            return Some(format!(
-                "is text, because it has {text} beside its numbers: correct that, or name its --type"
-            ));
+            return self.why_text();
         }
         if let Some(misfit) = self.misfit(mark) {
             let doubt = format!(
@@ -137,13 +165,46 @@ impl Tally {
             return self.declared.is_none().then_some(doubt);
         }
         let unclear = self.unclear_points.first.as_ref()?;
-        (mark.is_none() && suspects_commas).then(|| {
+        (self.with_point.count == 0 && suspects_commas).then(|| {
             format!("has {unclear}, which is read as a fraction: add --decimal comma if that is wrong, or else --decimal point")
         })
     }
 
-    pub(super) fn may_have_decimal_commas(&self) -> bool {
-        self.is_numeric() && self.misfit(None).is_some()
+    /// Completes "the column …" if it is text although it has many numbers.
+    fn why_text(&self) -> Option<String> {
+        if self.declared.is_some() {
+            return None;
+        }
+        let others = self.texts.count + self.booleans.count;
+        if self.amounts.count >= self.numbers && 2 * self.amounts.count > others {
+            let amount = self.amounts.first.as_ref()?;
+            return Some(format!(
+                "is text, because {amount} is no plain number: save it without that format, or name its --type"
+            ));
+        }
+
+        let has_few_numbers = self.numbers < others && self.has_different_texts;
+        if has_few_numbers || self.numbers <= 2 * self.codes.count {
+            return None;
+        }
+        if let Some(text) = self.texts.first.as_ref().or(self.booleans.first.as_ref()) {
+            return Some(format!(
+                "is text, because it has {text} beside its numbers: correct that, or name its --type"
+            ));
+        }
+        let code = [&self.codes, &self.dialled, &self.addresses].into_iter().find_map(|cells| cells.first.as_ref())?;
+        Some(format!("is text, because {code} may be a code: if it is a number, name its --type"))
+    }
+
+    /// Whether any cell suggests that points stand between thousands, also in a column of text.
+    pub(super) fn suggests_decimal_commas(&self) -> bool {
+        let has_commas =
+            self.has_decimal_comma || self.with_comma.count > self.addresses.count || self.has_comma_in_amount;
+        has_commas || self.has_whole_numbers && self.has_unclear_zero && self.with_point.count == 0
+    }
+
+    pub(super) fn has_unclear_commas(&self) -> bool {
+        self.unclear_commas.count > 0
     }
 
     /// If the columns of a file contradict each other, those with points keep them.
@@ -152,9 +213,11 @@ impl Tally {
     }
 
     fn is_numeric(&self) -> bool {
-        let has_only_numbers =
-            self.numbers > self.addresses && self.texts.count + self.booleans == 0 && !self.has_codes;
-        has_only_numbers || self.declared == Some(CellType::Number)
+        if let Some(kind) = self.declared {
+            return kind == CellType::Number;
+        }
+        let has_codes = self.codes.count > 0 || self.dialled.count > 0 && !self.has_quantities;
+        self.numbers > self.addresses.count && self.texts.count + self.booleans.count == 0 && !has_codes
     }
 
     /// Quotes a number that cannot be read with this mark.
@@ -175,6 +238,19 @@ pub(super) fn proven_mark(tallies: &[Tally], separator: u8) -> Option<DecimalMar
         let may_have_lists = separator == b',' && tally.declared.is_none();
         if may_have_lists { tally.has_clear_decimal_comma } else { tally.has_decimal_comma }
     });
+    match (has_points, has_commas) {
+        (true, false) => Some(DecimalMark::Point),
+        (false, true) => Some(DecimalMark::Comma),
+        (true, true) => None,
+        (false, false) => mark_of_amounts(tallies),
+    }
+}
+
+/// A column of prices or percentages proves the mark where no column of numbers does.
+fn mark_of_amounts(tallies: &[Tally]) -> Option<DecimalMark> {
+    let of_amounts = || tallies.iter().filter(|tally| 2 * tally.amounts.count > tally.texts.count);
+    let has_points = of_amounts().any(|tally| tally.has_point_beside_unit);
+    let has_commas = of_amounts().any(|tally| tally.has_comma_beside_unit);
     match (has_points, has_commas) {
         (true, false) => Some(DecimalMark::Point),
         (false, true) => Some(DecimalMark::Comma),

@@ -53,7 +53,7 @@ fn titles_and_empty_rows_are_skipped() {
 
 #[test]
 fn a_header_with_empty_cells_is_no_title() {
-    check(",name\nx,Tea\ny,7\n", "", "{'column0':'x','name':'Tea'}{'column0':'y','name':'7'}", "");
+    check(",name\nx,Tea\ny,7\n", "", "{'column0':'x','name':'Tea'}{'column0':'y','name':'7'}", "is text");
     check("a,\nx,1\ny,2\n", "", "{'a':'x','column1':1}{'a':'y','column1':2}", "--header-row");
     rejects("name\nDoe, Jane\nRoe, Jim\n", "", "--header-row");
 }
@@ -80,6 +80,65 @@ fn decimal_commas_need_proof_or_a_flag() {
     check("a,b\n\"1,2\",\"1,200\"\n", "", "{'a':'1,2','b':'1,200'}", "--decimal");
     check("a;b\n1,5;2.5\n", "", "{'a':'1,5','b':2.5}", "--decimal");
     rejects("a;b\n1,200;x\n", "--type a:number", "--decimal");
+}
+
+/// Beside "9,50 €", the quantity 1.200 was 1.2.
+#[test]
+fn numbers_with_units_show_the_decimal_mark() {
+    let file = |price: &str| format!("a,b\n1.200,\"{price}\"\n");
+    for price in ["9,50 €", "0,24%", "R$ 9,5", "-1.009,50\u{a0}EUR", "(€9,50)"] {
+        check(file(price), "", &format!("{{'a':1200,'b':'{price}'}}"), "decimal commas");
+    }
+    for price in ["9,5 kg", "kr 9,50", "9,50-"] {
+        check(file(price), "", &format!("{{'a':1.200,'b':'{price}'}}"), "--decimal comma");
+    }
+    check(file("9,50"), "--type b:string", "{'a':1.200,'b':'9,50'}", "--decimal comma");
+    check("a,b,c\n1.200,\"9,50 €\",0.5\n", "", "{'a':1.200,'b':'9,50 €','c':0.5}", "--decimal comma");
+    check("a\n950\n1.200\n", "", "{'a':950}{'a':1.200}", "--decimal comma");
+    check("a,b\n\"1,200\",$9.50\n", "", "{'a':1200,'b':'$9.50'}", "thousands");
+}
+
+#[test]
+fn numbers_stay_text_only_with_a_warning() {
+    check("a;b\n+2.400,00;+5\n12,50;-3\n", "", "{'a':2400.00,'b':5}{'a':12.50,'b':-3}", "decimal commas");
+    for cell in ["+49", "007", "5%", "(12)", "12-", "1,23,456", ":", "true"] {
+        let file = format!("a\n1\n2\n\"{cell}\"\n");
+        let expected = format!("{{'a':'1'}}{{'a':'2'}}{{'a':'{cell}'}}");
+        check(&file, "", &expected, &format!("{cell:?} in row 4"));
+        check(&file, "--type a:string", &expected, "");
+    }
+    check("a,b\n007,Room 12\n", "", "{'a':'007','b':'Room 12'}", "");
+}
+
+/// The file was rejected, and `--pad-rows` sent each note as a record.
+#[test]
+fn notes_below_a_table_are_skipped() {
+    let table = "town,year,people\nUlm,2025,7\n";
+    let record = "{'town':'Ulm','year':2025,'people':7}";
+    for notes in [
+        "\nFigures are provisional\nSource: office\n",
+        ",,\nProvisional,,\nOffice,,\n,,\n",
+        "Source: office, Ulm, 2025\n* estimated",
+        "Footnotes:\n1,Without visitors\n",
+    ] {
+        check(format!("{table}{notes}"), "", record, "skipped 2 rows of notes");
+        check(format!("{table}{notes}"), "--pad-rows", record, "skipped 2 rows of notes");
+    }
+    check(format!("Towns\n\n{table}\na\nb\nc\nd\n"), "", record, "from \"a\" in row 6");
+
+    for no_notes in ["Bonn", "Bonn,2025", "\nNorth\nKiel,2025,3\n"] {
+        rejects(format!("{table}{no_notes}"), "", "--footer-rows");
+    }
+    let with_bonn = format!("{record}{{'town':'Bonn','year':null,'people':null}}");
+    check(format!("{table}Bonn,,\n"), "", &with_bonn, "");
+    check(format!("{table}\nBonn,,\n"), "--footer-rows 0", &with_bonn, "");
+}
+
+#[test]
+fn a_row_of_totals_is_pointed_out() {
+    check("a,b\nx,1\nTotal,1\n", "", "{'a':'x','b':1}{'a':'Total','b':1}", "\"Total\" in row 3");
+    check("a,b\nx,1\nTotal,1\n", "--footer-rows 1", "{'a':'x','b':1}", "");
+    check("a\n0.1\n0.2\n4\n4.3\n", "", "{'a':0.1}{'a':0.2}{'a':4}{'a':4.3}", "row 5 may have totals");
 }
 
 /// One `NA` made text of all prices.

@@ -1,0 +1,93 @@
+//! Notices rows of totals, by their label or by their sums. They are sent, because only a person can be sure.
+
+use csv::StringRecord;
+use highwater_common::wording::count;
+
+use super::notes::filled;
+use super::number::{DecimalMark, Number};
+use super::tally::Cells;
+
+/// In any case of ASCII letters.
+const LABELS: [&str; 22] = [
+    "total",
+    "totals",
+    "grand total",
+    "subtotal",
+    "sum",
+    "summe",
+    "gesamt",
+    "insgesamt",
+    "gesamtsumme",
+    "gesamtergebnis",
+    "zusammen",
+    "totaal",
+    "totale",
+    "totalt",
+    "total général",
+    "total general",
+    "suma",
+    "razem",
+    "Итого",
+    "Всего",
+    "合計",
+    "合计",
+];
+/// Longer tables are not added up, which would slow them down.
+const SUMMED_ROWS: u64 = 10_000;
+/// Fewer numbers add up to the next one by chance.
+const LEAST_ADDENDS: u64 = 3;
+const MARKS: [DecimalMark; 2] = [DecimalMark::Point, DecimalMark::Comma];
+
+#[derive(Default)]
+pub(super) struct Totals {
+    labelled: Cells,
+    rows: u64,
+    /// For each column and decimal mark.
+    sums: Vec<[Sum; 2]>,
+    /// The number of the last row, if it has the sum of a column.
+    summing_row: Option<u64>,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Sum {
+    value: f64,
+    addends: u64,
+}
+
+impl Totals {
+    pub(super) fn add(&mut self, row: &StringRecord, number: u64) {
+        if let Some(label) = filled(row).take(2).find(|cell| is_label(cell)) {
+            self.labelled.add(label, number);
+        }
+
+        self.rows += 1;
+        self.summing_row = None;
+        if self.rows > SUMMED_ROWS {
+            return;
+        }
+        self.sums.resize(row.len(), Default::default());
+        for (sums, cell) in self.sums.iter_mut().zip(row) {
+            for (sum, mark) in sums.iter_mut().zip(MARKS) {
+                let Some(value) = Number::parse(cell.trim(), mark).map(|number| number.value()) else { continue };
+                if sum.addends >= LEAST_ADDENDS && (sum.value - value).abs() < value.abs() * 1e-9 {
+                    self.summing_row = Some(number);
+                }
+                sum.value += value;
+                sum.addends += u64::from(value != 0.0);
+            }
+        }
+    }
+
+    pub(super) fn warning(&self) -> Option<String> {
+        let finding = match &self.labelled.first {
+            Some(first) => format!("{} may have totals, as {first} suggests", count(self.labelled.count, "row")),
+            None => format!("row {} may have totals, since it has the sum of a column", self.summing_row?),
+        };
+        Some(format!("{finding}. Such a row is sent as a record, unless --footer-rows skips it and all below"))
+    }
+}
+
+fn is_label(cell: &str) -> bool {
+    let word = cell.trim().trim_end_matches(':');
+    LABELS.iter().any(|label| word.eq_ignore_ascii_case(label))
+}
