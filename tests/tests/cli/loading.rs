@@ -7,6 +7,8 @@ use highwater_tests::node::TestNode;
 use highwater_tests::wait;
 use serde_json::json;
 
+use crate::restore::{fails, run};
+
 fn with_topic() -> TestNode {
     let broker = TestNode::start(&[]);
     broker.ok(&["topic", "create", "t", "-p", "3"], "");
@@ -96,4 +98,80 @@ fn a_dry_run_shows_the_records_that_a_real_one_sends() {
     assert!(broker.run(&command, "id,at\n7,01/02/2026\n").stderr.contains("is no time"));
     broker.ok(&command, input);
     assert_eq!(sorted_lines(&broker, "%k %d %v\n"), [format!("7 1793491200000 {value}")]);
+}
+
+#[test]
+fn a_file_with_a_record_that_its_topic_rejects_is_not_sent() {
+    let broker = TestNode::start(&[]);
+    let large = json!({ "value": "x".repeat(5000) });
+    let schema = file(&broker, "other.avsc", r#""string""#);
+    run(&broker, &format!("schema register {schema} --topic other"), "");
+    let cases = [
+        ("cleanup.policy=compact", json!({ "value": "v" }), "has no key"),
+        ("max.message.bytes=1000", large.clone(), "max.message.bytes"),
+        (
+            "message.timestamp.before.max.ms=1d",
+            json!({ "value": "v", "timestamp": 1_000_000_000_000_i64 }),
+            "before.max.ms",
+        ),
+        ("retention.ms=-1", json!({ "value": "v", "timestamp": 9_000_000_000_000_i64 }), "after.max.ms"),
+        ("retention.ms=-1", json!({ "value": "v", "partition": 7 }), "no partition 7"),
+        ("value.schema.validation=id", json!({ "value": "v" }), "--schema"),
+        ("value.schema.validation=id", json!({ "value": "\0\0\0\0\u{1}\0" }), "no version of t6-value"),
+    ];
+    for (number, (setting, record, cause)) in cases.into_iter().enumerate() {
+        let topic = format!("t{number}");
+        run(&broker, &format!("topic create {topic} -p 1 -c {setting}"), "");
+        let path = file(&broker, "records", format!("{}{record}", json!({ "key": "k", "value": null })));
+        for flags in ["-q", "--dry-run"] {
+            fails(&broker, ERROR, &format!("produce {topic} {path} --input json -z none {flags}"), cause);
+        }
+        assert_eq!(broker.consumed(&[&topic]), "");
+    }
+
+    run(&broker, &format!("produce t1 {} --input json", file(&broker, "compressible", large.to_string())), "");
+    fails(
+        &broker,
+        ERROR,
+        &format!("produce t0 {} --input csv --key-column a", file(&broker, "rows", "a,b\n1,2\n,3\n")),
+        "row 3",
+    );
+    run(&broker, "topic create other -c value.schema.validation=full -c delivery.delay.enable=true", "");
+    let command = format!("produce other {} --schema other-value -q", file(&broker, "texts", "\"a\"\n"));
+    assert_eq!(run(&broker, &command, "").stderr, "");
+    fails(&broker, ERROR, &format!("{command} --delay 30d --dry-run"), "nine tenths");
+}
+
+/// The manual's example loaded 500 rows, which retention deleted at once.
+#[test]
+fn a_load_says_what_its_topic_will_delete() {
+    let broker = with_topic();
+    let rows = "sku,counted\nA,2020-01-01\nA,2020-01-02\n";
+    let path = file(&broker, "stock.csv", rows);
+    let load = |target: &str, input| {
+        run(&broker, &format!("produce {target} --input csv --key-column sku --timestamp-column counted -q"), input)
+            .stderr
+    };
+    for target in ["t", "t --dry-run", "new --create"] {
+        let stderr = load(&format!("{target} {path}"), "");
+        assert!(stderr.contains("retention may delete 2 of 2 records") && stderr.lines().count() == 1, "{stderr}");
+    }
+    assert!(load("t", rows).contains("retention may delete records"));
+
+    for (topic, settings, warning) in [
+        ("kept", "retention.ms=-1", ""),
+        ("stamped", "message.timestamp.type=LogAppendTime", ""),
+        ("keyed", "cleanup.policy=compact", "will delete 1 of 2 records"),
+        ("small", "retention.ms=-1 -c retention.bytes=50", "retention.bytes=50"),
+    ] {
+        run(&broker, &format!("topic create {topic} -p 1 -c {settings}"), "");
+        let stderr = load(&format!("{topic} {path}"), "");
+        assert!(stderr.contains(warning) && stderr.is_empty() == warning.is_empty(), "{stderr}");
+    }
+}
+
+#[test]
+fn notes_at_the_end_of_a_long_pipe_are_named() {
+    let stderr = with_topic().ok(&["produce", "t", "--input", "csv"], long_csv(b"\nSource: a list\n")).stderr;
+    assert!(stderr.contains("skipped 1 row of notes") && stderr.contains("produced 300 records"), "{stderr}");
 }

@@ -1,0 +1,47 @@
+//! A change of settings says how many records it deletes.
+
+use highwater_tests::clock::now_ms;
+use highwater_tests::node::TestNode;
+use serde_json::json;
+
+use crate::restore::run;
+
+/// Writes three records that are two days old, and a new one.
+fn fill(broker: &TestNode, topic: &str) {
+    let records = [2, 2, 2, 0]
+        .map(|days| json!({ "key": "k", "value": "v", "timestamp": now_ms() - days * 86_400_000 }).to_string());
+    run(broker, &format!("produce {topic} --input json"), &records.concat());
+}
+
+/// `retention.ms=30` answered "changed", and emptied the topic.
+#[test]
+fn each_way_to_a_stricter_cleanup_counts_its_records() {
+    let broker = TestNode::start(&[("log.retention.hours", "24")]);
+    run(&broker, "cluster config --set log.retention.ms=5d", "");
+    run(&broker, "topic create plain -p 1", "");
+    run(&broker, "topic create keyed -p 1 -c cleanup.policy=compact -c retention.ms=1h", "");
+    run(&broker, "topic create kept -p 1 -c retention.ms=-1", "");
+    for topic in ["plain", "keyed", "kept"] {
+        fill(&broker, topic);
+    }
+
+    let check = |command: &str, input: &str, expected: &[&str]| {
+        let stderr = run(&broker, command, input).stderr;
+        let counts = stderr.lines().filter_map(|line| line.strip_prefix("highwater: warning: ")?.split(':').next());
+        let expected: Vec<_> = expected.iter().map(|count| format!("this deletes up to {count}")).collect();
+        assert_eq!(Vec::from_iter(counts), expected, "{command}: {stderr}");
+    };
+    check("topic alter plain --set retention.ms=3d --dry-run", "", &[]);
+    check("topic alter plain keyed --set retention.ms=1d --dry-run", "", &["3 of 4 records in plain"]);
+    check("topic alter plain --set retention.bytes=1GiB --dry-run", "", &[]);
+    check("topic alter plain --set retention.bytes=1 --dry-run", "", &["4 of 4 records in plain"]);
+    check("topic alter plain --append cleanup.policy=compact --dry-run", "", &["4 of 4 records in plain"]);
+    check("topic alter keyed --unset cleanup.policy --dry-run", "", &["3 of 4 records in keyed"]);
+    check("topic alter kept --unset retention.ms --dry-run", "", &[]);
+    check("cluster config --unset log.retention.ms --dry-run", "", &["3 of 4 records in plain"]);
+    check("cluster config 1 --set log.retention.ms=1d --dry-run", "", &["3 of 4 records in plain"]);
+    check("apply - --dry-run", "[topics.kept.settings]\n\"retention.ms\" = \"1d\"\n", &["3 of 4 records in kept"]);
+
+    check("topic alter kept --set retention.ms=30", "", &["4 of 4 records in kept"]);
+    check("cluster config --set log.retention.ms=30", "", &["4 of 4 records in plain"]);
+}
