@@ -174,8 +174,12 @@ Kafka's clients and tools work with Highwater unchanged. This page lists what di
 
 ## Differences of single answers
 
-Highwater serves every version of a request that Kafka 3.9 served, also those that Kafka 4.0 removed. In the names of fields, `*` stands
-for any text. `tests/agreement/src/accepted.rs` has the cases that show each difference, and both answers.
+Highwater serves the versions of a request that Kafka 3.9 served, also those that Kafka 4.0 removed, except Produce 0 to 2 and Fetch 0 to 3,
+which carry the old message formats, and OffsetCommit 0 and OffsetFetch 0, which keep offsets in ZooKeeper.
+
+Burrow 1.2 cannot read the records of `__consumer_offsets`, just as with Kafka 4.4. Take the lag of groups from the [metrics](metrics.md).
+
+In the names of fields, `*` stands for any text. `tests/agreement/src/accepted.rs` has the cases that show each difference, and both answers.
 
 A transaction marker has the record header `highwater.ended`, which those of Kafka lack. Consumers ignore it.
 ";
