@@ -180,6 +180,32 @@ class Rehearsal:
         counts = " and ".join(f"{len(values)} records of {topic}" for topic, values in written.items())
         say(f"each of {len(self.protocols)} groups has read {counts} once; the totals and {len(prices)} prices are exact")
 
+    def go_back(self) -> None:
+        """Takes the steps of "Copy the new records back" for the orders, whose transactions leave gaps."""
+        topic, admin, highwater = "shop.orders", self.kafka.admin, self.run.highwater
+        for broker in self.kafka.brokers.values():
+            broker.start()
+        self.run.wait_for("Kafka", lambda: self.succeeds_on_kafka(*consume(topic)), interval=2)
+        highwater("group", "reset", "shop-back", "--topic", topic, "--to", "-5", "--yes")
+
+        (mirror,) = records(highwater("mirror", "status", "old", "--partitions", "--json"))
+        (mirrored,) = (each for each in mirror["topics"] if each["topic"] == topic)
+        copied_ends = {each["partition"]: each["copied_end"] for each in mirrored["partitions"]}
+        check_equal("Kafka's ends", ends(admin("topic", "offsets", topic, "--json")), copied_ends)
+
+        for partition, end in ends(highwater("topic", "offsets", topic, "--json")).items():
+            first = copied_ends[partition]
+            saved = highwater("consume", topic, "--partitions", partition, "--offset", first, "--exit", "--committed", "--output", "json")
+            (self.run.folder / "orders.json").write_text(saved)
+            admin("produce", topic, "orders.json", "--input", "json")
+            offset = min(first, end - 5) + sum(record["offset"] < end - 5 for record in records(saved))
+            admin("group", "reset", "shop-back", "--topic", topic, "--partitions", partition, "--to", offset, "--yes")
+
+        for flags in [], ["--group", "shop-back"]:
+            ours = contents(highwater(*consume(topic), *flags))
+            check_equal(f"the orders in Kafka {flags}", contents(admin(*consume(topic), *flags)), ours)
+            say(f"back on Kafka, {'the group' if flags else 'a new reader'} gets the same {sum(map(len, ours.values()))} orders")
+
     def read(self, protocol: str, topic: str) -> collections.Counter[str]:
         return collections.Counter(value for (value,) in self.readers.reports(protocol, topic))
 
@@ -195,6 +221,18 @@ def consume(topic: str) -> list[str]:
 
 def records(lines: str) -> list[Any]:
     return [json.loads(line) for line in lines.splitlines()]
+
+
+def ends(lines: str) -> dict[int, int]:
+    return {each["partition"]: each["end_offset"] for each in records(lines)}
+
+
+def contents(lines: str) -> dict[int, list[Any]]:
+    """Returns the records of each partition without their offsets."""
+    partitions = collections.defaultdict(list)
+    for record in records(lines):
+        partitions[record["partition"]].append([record.get(field) for field in ("key", "value", "headers", "timestamp")])
+    return partitions
 
 
 def rehearse(release: str, tls: Path) -> None:
@@ -217,6 +255,7 @@ def rehearse(release: str, tls: Path) -> None:
 
         rehearsal.start_clients(run.address)
         rehearsal.check_results()
+        rehearsal.go_back()
 
 
 def main(releases: list[str]) -> None:
