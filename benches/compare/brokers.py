@@ -43,6 +43,8 @@ class Broker:
     port: int
     directory: pathlib.Path
     is_profiled = False
+    # Whether nodes without `has_tls` also listen at `tls_addresses`.
+    adds_tls = False
     # The topic that `load.topic` creates.
     topic = "bench"
     topic_settings: tuple[str, ...] = ()
@@ -54,8 +56,8 @@ class Broker:
         self.pids: list[int] = []
         self.topics: set[str] = set()
         # Kafka's nodes have a listener without TLS, too.
-        first = self.port + 50 if has_tls else self.port
-        self.addresses = [f"127.0.0.1:{first + number}" for number in range(nodes)]
+        self.tls_addresses = [f"127.0.0.1:{self.port + 50 + number}" for number in range(nodes)]
+        self.addresses = self.tls_addresses if has_tls else [f"127.0.0.1:{self.port + number}" for number in range(nodes)]
         self.address = ",".join(self.addresses)
         self.client = ["-b", self.address, *(["--tls", str(TLS)] if has_tls else [])]
 
@@ -139,8 +141,9 @@ class Highwater(Process):
         data = self.node_directories[node - 1] if self.node_directories else directory / str(node)
         command = [self.program(), "serve", "--json", "--dir", str(data), "--http", "127.0.0.1:0"]
         command += [word for setting in self.settings for word in ("-D", setting)]
-        if self.has_tls:
-            settings = [f"listeners=SSL://{address}", f"ssl.keystore.location={TLS}/localhost", f"ssl.cipher.suites={CIPHER}"]
+        if self.has_tls or self.adds_tls:
+            listeners = f"SSL://{address}" if self.has_tls else f"PLAINTEXT://{address},SSL://{self.tls_addresses[node - 1]}"
+            settings = [f"listeners={listeners}", f"ssl.keystore.location={TLS}/localhost", f"ssl.cipher.suites={CIPHER}"]
             command += [word for setting in settings for word in ("-D", setting)]
         else:
             command += ["--kafka", address]
@@ -207,17 +210,21 @@ class Kafka(Broker):
         if self.directory != Kafka.directory:
             assert self.nodes == 1, "the nodes would share the directory"
             settings.append(f"log.dirs={self.directory}")
-        self.tool("start", str(self.nodes), *self.settings, *settings, *(self.tls_settings() if self.has_tls else []))
+        self.tool("start", str(self.nodes), *self.settings, *settings, *(self.tls_settings() if self.has_tls or self.adds_tls else []))
         self.pids = [int(line.split()[1]) for line in self.tool("pids").splitlines()]
 
     def tls_settings(self):
-        """Adds a listener to a single node."""
-        plain, controller = f"PLAINTEXT://127.0.0.1:{self.port}", f"CONTROLLER://127.0.0.1:{self.port + 100}"
+        """Adds a listener to each node."""
+        listeners = []
+        for node, address in enumerate(self.tls_addresses, start=1):
+            advertised = f"PLAINTEXT://127.0.0.1:{self.port - 1 + node},SSL://{address}"
+            listeners.append(f"{node}:listeners={advertised},CONTROLLER://127.0.0.1:{self.port + 99 + node}")
+            listeners.append(f"{node}:advertised.listeners={advertised}")
+
         store = TLS / "localhost.pem"
         store.write_text((TLS / "localhost" / "tls.key").read_text() + (TLS / "localhost" / "tls.crt").read_text())
         return [
-            f"listeners={plain},SSL://{self.address},{controller}",
-            f"advertised.listeners={plain},SSL://{self.address}",
+            *listeners,
             "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
             "ssl.keystore.type=PEM", f"ssl.keystore.location={store}", f"ssl.cipher.suites={CIPHER}",
         ]  # fmt: skip
