@@ -17,6 +17,7 @@ import many_clients
 import slow_disk
 from brokers import FLUSHED_KAFKA
 from case import CPU, MB_S, P99, Case, Results, Row
+from small_records import cases as small
 
 
 class Panel(NamedTuple):
@@ -26,6 +27,8 @@ class Panel(NamedTuple):
 
 
 PANELS = [
+    Panel("Small records on three nodes, highest rate", small.HIGHEST, small.RATE),
+    Panel(f"The same at {small.QUIET.name.removeprefix(small.PREFIX)}", small.QUIET, small.ARRIVAL_P50),
     Panel("Kafka's producer tool, with a consumer", java_clients.TOOLS, MB_S),
     Panel("The broker's processor time for it", java_clients.TOOLS, CPU),
     Panel("Producer to consumer, 100 partitions", java_clients.OPEN_MESSAGING, P99),

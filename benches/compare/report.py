@@ -19,10 +19,13 @@ HEADINGS = {
 
 
 def tables(finished: list[Rounds]) -> str:
+    return f"{figure_table(finished)}\n\n{verdicts(finished)}".strip()
+
+
+def verdicts(finished: list[Rounds]) -> str:
     goals = [cells for rounds in finished for cells in goal_rows(rounds)]
     failures = [[rounds.case.title, name, reason.replace("|", "/")] for rounds in finished for name, reason in rounds.failures.items()]
     parts = [
-        figure_table(finished),
         table(["case", "figure", "goal", "limit", "Highwater", "met"], goals),
         table(["case", "failed", "reason"], failures),
     ]

@@ -115,7 +115,7 @@ class Rounds:
             begun = time.monotonic()
             with threads.timed(broker.pids) as used:
                 self.case.run(broker)
-            share = sum(seconds for name, seconds in used.items() if "Compiler" in name) / (time.monotonic() - begun)
+            share = threads.compiler_seconds(used) / (time.monotonic() - begun)
         print(f"  {self.case.title} {broker.name}: its compilers took {share:.1%} of a core at the end of the warm-up", file=sys.stderr)
 
     def fill_cache(self) -> None:

@@ -2,8 +2,14 @@
 
 import collections
 import contextlib
+import os
 import pathlib
 from collections.abc import Iterator
+
+# Part of the name of each thread in which a JVM compiles.
+COMPILER = "Compiler"
+# By how much `preferred` lowers the niceness.
+PREFERENCE = 10
 
 
 @contextlib.contextmanager
@@ -14,6 +20,31 @@ def timed(pids: list[int]) -> Iterator[dict[str, float]]:
     yield used
     for (name, thread), seconds in seconds_so_far(pids).items():
         used[name] += seconds - before.get((name, thread), 0)
+
+
+def compiler_seconds(used: dict[str, float]) -> float:
+    return sum(seconds for name, seconds in used.items() if COMPILER in name)
+
+
+def compilers(pids: list[int]) -> list[int]:
+    return [int(thread) for name, thread in seconds_so_far(pids) if COMPILER in name]
+
+
+@contextlib.contextmanager
+def preferred(thread_ids: list[int]) -> Iterator[None]:
+    """Lets these threads run before others on full cores, and then gives them the caller's priority. Does nothing without root."""
+
+    def set_niceness(niceness: int) -> None:
+        for thread in thread_ids:
+            with contextlib.suppress(PermissionError, ProcessLookupError):
+                os.setpriority(os.PRIO_PROCESS, thread, niceness)
+
+    usual = os.nice(0)
+    set_niceness(usual - PREFERENCE)
+    try:
+        yield
+    finally:
+        set_niceness(usual)
 
 
 def seconds_so_far(pids: list[int]) -> dict[tuple[str, str], float]:
