@@ -8,6 +8,7 @@ use tokio::sync::mpsc;
 
 use super::fetcher::Fetcher;
 use super::membership::Membership;
+use super::whole_topics::WholeTopics;
 use super::{Consumer, Fetch, Isolation, StartFrom};
 use crate::cluster::Client;
 use crate::error::{Error, Kind, Result};
@@ -77,8 +78,8 @@ impl ConsumerBuilder {
         }
     }
 
-    /// Reads a topic: all partitions that it has when the consumer is built, or, in a group, those that the group
-    /// assigns.
+    /// Reads a topic: all its partitions, or, in a group, those that the group assigns. Without a group, the consumer
+    /// finds added partitions within five seconds, and reads them from their first record.
     pub fn topic(mut self, topic: impl Into<String>) -> Self {
         self.assigned.push((topic.into(), None));
         self
@@ -295,11 +296,15 @@ impl ConsumerBuilder {
             return self.build_member();
         }
         let partitions = self.start_positions().await?;
-        let client = self.client;
-        let fetch = self.fetch;
         let shared = Arc::new(Shared::new(partitions));
         let (sender, found) = mpsc::unbounded_channel();
-        let task = tokio::spawn(Fetcher::new(client, Arc::clone(&shared), fetch, self.isolation, sender).run());
+        let fetcher = Fetcher::new(self.client.clone(), Arc::clone(&shared), self.fetch, self.isolation, sender);
+
+        let whole = self.assigned.into_iter().filter(|(_, partitions)| partitions.is_none());
+        let names = whole.map(|(name, _)| name).collect();
+        let topics = WholeTopics { client: self.client, shared: Arc::clone(&shared), names, starts: self.starts };
+        let following = topics.follow(self.settings.metadata_max_age);
+        let task = tokio::spawn(async { tokio::join!(fetcher.run(), following) });
         Ok(Consumer::new(shared, found, None, task.abort_handle()))
     }
 

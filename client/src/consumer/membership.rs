@@ -46,7 +46,7 @@ impl Membership {
 }
 
 impl Consumer {
-    /// Returns the partitions that the group has assigned, or, without a group, those that were configured.
+    /// Returns the partitions that the group has assigned, or, without a group, those that the consumer reads.
     pub fn assignment(&self) -> Vec<TopicPartition> {
         self.shared.owned()
     }

@@ -7,6 +7,7 @@ mod fetcher;
 mod membership;
 #[cfg(test)]
 mod tests;
+mod whole_topics;
 mod worker;
 
 use std::future::poll_fn;

@@ -4,6 +4,7 @@
 mod librdkafka;
 mod losses;
 mod stalls;
+mod tails;
 mod traces;
 mod typed;
 mod workers;

@@ -1,0 +1,30 @@
+//! Consumers without a group.
+
+use std::time::Duration;
+
+use highwater_client::StartFrom;
+
+use super::{Stand, in_time};
+
+/// A consumer of a whole topic never read added partitions, and reported neither an error nor a lag.
+#[tokio::test]
+async fn only_the_consumer_of_a_whole_topic_reads_added_partitions() -> highwater_client::Result<()> {
+    let stand = Stand::with_partitions(1).await;
+    stand.write([stand.record()]).await;
+    let named = stand.client.consumer().assign(&stand.name, [0]).set("metadata.max.age.ms", "100")?.build().await?;
+    let whole = stand.client.consumer().topic(&stand.name).start_from(StartFrom::Latest);
+    let mut whole = whole.set("metadata.max.age.ms", "1000")?.build().await?;
+
+    stand.client.admin().create_partitions(&stand.name, 3, false).await?;
+    stand.write([0, 1, 2, 2].map(|partition| stand.record().partition(partition))).await;
+    let mut read = Vec::new();
+    while read.len() < 4 {
+        let records = in_time(whole.poll(10, Duration::MAX)).await?;
+        read.extend(records.iter().map(|record| (record.partition, record.offset)));
+    }
+
+    read.sort_unstable();
+    assert_eq!(read, [(0, 1), (1, 0), (2, 0), (2, 1)]);
+    assert_eq!((whole.lag().len(), named.assignment().len()), (3, 1));
+    Ok(())
+}
