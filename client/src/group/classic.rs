@@ -113,26 +113,37 @@ impl ClassicMember {
     async fn join_and_heartbeat(&mut self) -> Result<Next> {
         let group = Arc::clone(&self.group);
         if !group.settings.is_cooperative() {
-            // `revoke` logs a failed commit. The rebalance continues.
-            let _logged = self.with_heartbeats(group.revoke(&group.owned(), TIMEOUT)).await;
+            self.with_heartbeats(group.revoke_or_keep(&group.owned())).await;
         }
         let (counts, errors) = self.with_heartbeats(self.subscribed_topics()).await?;
         self.counts = counts;
         self.report_topic_errors(errors);
-        let joined = group.wait_for("the coordinator, or for other members to join", self.join()).await?;
-        let assigned = group.wait_for("the assignment", self.sync(joined)).await?;
-        self.backoff = Backoff::new();
-        let owned = group.owned();
-        let revoked: PartitionSet = owned.difference(&assigned).cloned().collect();
-        let added: PartitionSet = assigned.difference(&owned).cloned().collect();
-        // `revoke` logs a failed commit. The rebalance continues.
-        let _logged = self.with_heartbeats(group.revoke(&revoked, TIMEOUT)).await;
-        self.with_heartbeats(group.assign(&added)).await?;
-        if !revoked.is_empty() {
-            // Joining again lets the group assign the revoked partitions to other members.
+        let joined = group.wait_for("the coordinator, or for other members to join", self.join()).await;
+        let is_inconsistent = |error: &Error| error.code() == Some(ErrorCode::InconsistentGroupProtocol);
+        if joined.as_ref().is_err_and(is_inconsistent) && !group.kept().is_empty() {
+            // Another member lacks `cooperative-sticky`, so the whole group waits for the calls. `revoke` logs a failed commit.
+            let _logged = self.with_heartbeats(group.revoke(&group.kept(), TIMEOUT)).await;
             return Ok(Next::Join);
         }
-        self.heartbeat_until_change().await
+
+        let assigned = group.wait_for("the assignment", self.sync(joined?)).await?;
+        self.backoff = Backoff::new();
+        if self.apply(&assigned).await? {
+            return Ok(Next::Join);
+        }
+        self.heartbeat_until_change(&assigned).await
+    }
+
+    /// Revokes and adds partitions. Returns whether to join again, so that other members get the revoked ones.
+    async fn apply(&self, assigned: &PartitionSet) -> Result<bool> {
+        let group = &self.group;
+        let mut ending = &group.owned() - assigned;
+        ending.extend(group.kept());
+        let revoked = self.with_heartbeats(group.revoke_or_keep(&ending)).await;
+
+        let added = assigned - &group.owned();
+        self.with_heartbeats(group.assign(&added)).await?;
+        Ok(!revoked.is_subset(assigned))
     }
 
     /// Returns the subscribed topics that exist with their partition counts, and the errors of the others.
@@ -170,12 +181,15 @@ impl ClassicMember {
     async fn join(&self) -> Result<JoinGroupResponse> {
         let settings = &self.group.settings;
         let within = settings.max_poll_interval + RESPONSE_GRACE;
+        // Any other assignor could give an owned partition to a second member.
+        let assignors =
+            if self.group.owned().is_empty() { &settings.assignors[..] } else { &[Assignor::CooperativeSticky] };
         let mut has_member_id = false;
         loop {
             let identity = self.group.identity.lock().clone();
             let is_new = identity.member.is_empty() && settings.instance.is_none();
             let _member_id_lock = if is_new { Some(self.group.member_id_lock.lock().await) } else { None };
-            let protocols = settings.assignors.iter().map(|assignor| self.subscription_for(*assignor, identity.epoch));
+            let protocols = assignors.iter().map(|assignor| self.subscription_for(*assignor, identity.epoch));
             let request = JoinGroupRequest {
                 group_id: settings.group.clone(),
                 session_timeout_ms: milliseconds(settings.session_timeout),
@@ -220,7 +234,7 @@ impl ClassicMember {
         let subscription = MemberSubscription {
             topics: self.topics(),
             user_data: is_sticky.then(|| generation.to_be_bytes().to_vec().into()),
-            owned: if self.group.settings.is_cooperative() { self.group.owned() } else { PartitionSet::new() },
+            owned: self.group.owned(),
             generation,
             rack: self.group.settings.rack.clone(),
         };
@@ -306,7 +320,7 @@ impl ClassicMember {
     }
 
     /// Sends heartbeats until members or topics change, or the application exceeds `max.poll.interval.ms`.
-    async fn heartbeat_until_change(&self) -> Result<Next> {
+    async fn heartbeat_until_change(&self, assigned: &PartitionSet) -> Result<Next> {
         let mut backoff = Backoff::new();
         let mut next_heartbeat = Instant::now() + self.group.settings.heartbeat_interval;
         let mut next_check = Instant::now() + self.topic_check_interval();
@@ -339,6 +353,9 @@ impl ClassicMember {
                 }
                 Err(error) => return Err(error),
             };
+            if self.with_heartbeats(self.group.can_revoke_kept()).await && self.apply(assigned).await? {
+                return Ok(Next::Join);
+            }
         }
     }
 

@@ -10,6 +10,7 @@ mod assignor;
 mod classic;
 mod consumer_protocol;
 mod heartbeat;
+mod kept;
 mod listener;
 mod losses;
 mod member;
@@ -29,6 +30,7 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 pub use assignor::Assignor;
+pub(crate) use kept::DrainRequest;
 #[allow(deprecated, reason = "programs written for earlier versions use this name")]
 pub use listener::Heard;
 pub use listener::{ListenerFuture, Rebalance, RebalanceListener};

@@ -4,11 +4,16 @@ use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::sync::mpsc;
+
 use super::assignor::Assignor;
+use super::kept::DrainRequest;
 use super::listener::RebalanceListener;
 use crate::error::{Error, Kind, Result};
 use crate::property;
 use crate::read_options::{Isolation, StartFrom};
+
+const DEFAULT_ASSIGNORS: [Assignor; 2] = [Assignor::Range, Assignor::CooperativeSticky];
 
 /// The protocol between members and coordinator.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -72,6 +77,8 @@ pub(crate) struct GroupSettings {
     pub(crate) metadata_max_age: Duration,
     pub(crate) rack: Option<String>,
     pub(crate) listener: Listener,
+    /// Reaches the worker, if the member belongs to one.
+    pub(crate) worker: Option<mpsc::Sender<DrainRequest>>,
 }
 
 impl GroupSettings {
@@ -81,7 +88,7 @@ impl GroupSettings {
             group: String::new(),
             instance: None,
             protocol: GroupProtocol::default(),
-            assignors: vec![Assignor::Range, Assignor::CooperativeSticky],
+            assignors: DEFAULT_ASSIGNORS.to_vec(),
             remote_assignor: None,
             topics: Vec::new(),
             pattern: None,
@@ -94,6 +101,7 @@ impl GroupSettings {
             metadata_max_age: Duration::from_secs(300),
             rack: None,
             listener: Listener::default(),
+            worker: None,
         }
     }
 

@@ -1,4 +1,4 @@
-//! Holds up a rebalance until the worker's calls for its partitions have ended, so that no key is in two workers at once.
+//! Holds up a revocation until the worker's calls for its partitions have ended, so that no key is in two workers at once.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -23,7 +23,7 @@ use super::{Consumer, ConsumerBuilder};
 use crate::error::{Error, Kind, Result};
 use crate::fetched::partitions::ConsumerEvent;
 use crate::group::offsets::Offsets;
-use crate::group::{Commit, Group, OffsetAndMetadata, TopicPartition};
+use crate::group::{Commit, DrainRequest, Group, OffsetAndMetadata, PartitionSet, TopicPartition};
 use crate::handler::{Attempt, Handler, WorkError, ends_worker, lost_task, pause_after};
 use crate::record::ConsumerRecord;
 use crate::supervision::Supervisor;
@@ -42,7 +42,7 @@ impl ConsumerBuilder {
     /// Each call gets a clone of the function and a task.
     ///
     /// On `stop`, the worker finishes the running calls and all records before those that it has started, commits, and
-    /// leaves the group. A rebalance waits only for the running calls.
+    /// leaves the group. A partition moves to another worker once its running calls have ended.
     ///
     /// ```no_run
     /// # use std::time::Duration;
@@ -73,6 +73,8 @@ impl ConsumerBuilder {
             time_limit: self.settings.max_poll_interval,
             of_application: self.settings.listener.0.take(),
         };
+        let (drain, drain_requests) = mpsc::channel(1);
+        self.settings.worker = Some(drain);
         let settings = self.worker.clone();
         let buffer_bytes = self.fetch.max_buffered_bytes;
         let consumer = self.commit(Commit::Manual).listener(listener).build().await?;
@@ -86,6 +88,8 @@ impl ConsumerBuilder {
             backlog: Backlog::default(),
             tasks: JoinSet::new(),
             revocation: None,
+            drain_requests,
+            draining: BTreeMap::new(),
             owned: BTreeMap::new(),
             blocked: BTreeSet::new(),
             without_records: BTreeSet::new(),
@@ -117,6 +121,9 @@ struct Worker {
     tasks: JoinSet<(Job, JobOutcome)>,
     /// It waits for the running calls of these slots.
     revocation: Option<(Handover, Vec<usize>)>,
+    drain_requests: mpsc::Receiver<DrainRequest>,
+    /// Since when the group has waited for the calls of each slot.
+    draining: BTreeMap<usize, Instant>,
     /// The slots of the partitions that the worker may commit. Other members may have continued the others.
     owned: BTreeMap<TopicPartition, usize>,
     /// Slots that are assigned again while a call of an earlier assignment runs. They wait for it, to keep the order of keys.
@@ -159,6 +166,7 @@ impl Worker {
                 biased;
                 _ = &mut stop, if !self.is_stopping => self.stop(),
                 Some(handover) = handovers.recv() => self.begin_handover(handover),
+                Some(request) = self.drain_requests.recv() => self.answer_drain(request),
                 _ = ticks.tick() => self.tick(),
                 Some(committed) = self.commit.join_next() => self.note_commit(committed.map_err(lost_task)?),
                 event = self.consumer.events.recv(), if !self.is_stopping => self.receive(event),
@@ -172,6 +180,7 @@ impl Worker {
         // The commit takes its place in line first. A rebalance may then go on, and waits behind it.
         let committed = self.consumer.commit_async(self.finished_offsets())?;
         drop(handovers);
+        drop(self.drain_requests);
         drop(self.revocation);
         let closing = async {
             let committed = committed.await;
@@ -266,14 +275,40 @@ impl Worker {
             Direction::Revoked => {
                 // One rebalance has waited for the call of a blocked partition already.
                 slots.retain(|slot| !self.blocked.remove(slot));
-                // Workers often stop together, and the first that leaves must not cut the stops of the others short.
-                if !self.is_stopping {
-                    slots.iter().for_each(|slot| self.backlog.stop(*slot));
-                }
+                slots.iter().for_each(|slot| self.drain(*slot));
                 self.revocation = Some((handover, slots));
             }
             Direction::Lost => self.release(&handover.partitions),
         }
+    }
+
+    fn answer_drain(&mut self, request: DrainRequest) {
+        let mut busy = PartitionSet::new();
+        for slot in self.slots_of(&request.partitions) {
+            if self.blocked.contains(&slot) {
+                continue;
+            }
+            self.drain(slot);
+            if self.has_awaited_calls(slot) {
+                busy.insert(self.consumer.shared.partitions.lock()[slot].name());
+            }
+        }
+        let _gone = request.busy.send(busy);
+    }
+
+    /// Prepares a partition for its revocation.
+    fn drain(&mut self, slot: usize) {
+        self.draining.entry(slot).or_insert_with(Instant::now);
+        self.intake.evict(slot);
+        // Workers often stop together, and the first that leaves must not cut the stops of the others short.
+        if !self.is_stopping {
+            self.backlog.stop(slot);
+        }
+    }
+
+    fn has_awaited_calls(&self, slot: usize) -> bool {
+        let time_limit = self.group.settings.max_poll_interval;
+        self.backlog.is_busy(slot) && self.draining.get(&slot).is_some_and(|since| since.elapsed() < time_limit)
     }
 
     /// Starts to work on an assigned partition, unless it has to wait for a call.
@@ -292,10 +327,13 @@ impl Worker {
     }
 
     fn finish_revocation(&mut self) {
-        let ended = self.revocation.take_if(|(handover, slots)| {
-            handover.done.is_closed() || !slots.iter().any(|slot| self.backlog.is_busy(*slot))
-        });
-        let Some((Handover { partitions, done, .. }, _)) = ended else { return };
+        if let Some((handover, slots)) = &self.revocation
+            && !handover.done.is_closed()
+            && slots.iter().any(|slot| self.has_awaited_calls(*slot))
+        {
+            return;
+        }
+        let Some((Handover { partitions, done, .. }, _)) = self.revocation.take() else { return };
         if !done.is_closed() {
             let mut all = self.finished_offsets();
             let finished = partitions.iter().filter_map(|partition| all.remove_entry(partition)).collect();
@@ -311,6 +349,7 @@ impl Worker {
         }
         for slot in self.slots_of(partitions) {
             self.blocked.remove(&slot);
+            self.draining.remove(&slot);
             self.backlog.stop(slot);
             self.intake.evict(slot);
         }

@@ -75,6 +75,19 @@ async fn committed(stand: &Stand) -> Option<i64> {
     offsets.iter().find(|committed| committed.partition == 0).map(|committed| committed.offset)
 }
 
+/// Waits until the members have these numbers of partitions, in ascending order.
+async fn until_assigned(stand: &Stand, expected: &[usize]) {
+    wait::until_async("the partitions are assigned", DEADLINE, async || {
+        let mut counts = Vec::new();
+        for member in stand.client.admin().describe_group(&stand.name).await.expect("exists").members {
+            counts.push(member.partitions.iter().flat_map(|(_, numbers)| numbers).count());
+        }
+        counts.sort_unstable();
+        counts == expected
+    })
+    .await;
+}
+
 #[tokio::test]
 async fn a_queue_worker_settles_each_record_by_its_result() {
     let stand = Stand::new().await;
@@ -247,6 +260,64 @@ async fn a_hung_call_holds_back_only_its_partition_after_a_rebalance() {
     hung.end(Ok(()));
     let [again] = worker.calls([0]).await;
     worker.stop_during([other, again]).await;
+}
+
+/// With one hung call, a worker that joined stopped all partitions of the group for `max_poll_interval`.
+#[tokio::test]
+async fn a_rebalance_continues_without_the_partition_of_a_hung_call() {
+    let kinds: [fn(ConsumerBuilder) -> ConsumerBuilder; 2] =
+        [|eager| eager, |member| member.assignors([Assignor::CooperativeSticky])];
+    futures_util::future::join_all(kinds.map(async |kind| {
+        let stand = Stand::with_partitions(4).await;
+        // The cooperative assignor moves the last partitions.
+        stand.write(vec![stand.record().key("a").partition(3); 2]).await;
+        let mut first = Worker::of_group(kind(stand.member()), 10);
+        let [hung] = first.calls([0]).await;
+        let mut second = Worker::of_group(kind(stand.member()), 10);
+        wait::until_async("both have partitions", DEADLINE, async || {
+            let members = stand.client.admin().describe_group(&stand.name).await.expect("exists").members;
+            members.iter().filter(|member| !member.partitions.is_empty()).count() == 2
+        })
+        .await;
+
+        let mut finish_next = async || {
+            let call = tokio::select! {
+                call = in_time(first.calls.recv()) => call.expect("the worker runs"),
+                call = second.calls.recv() => call.expect("the worker runs"),
+            };
+            let place = (call.record.partition, call.record.offset);
+            call.end(Ok(()));
+            place
+        };
+        for partition in 0..3 {
+            stand.write([stand.record().partition(partition)]).await;
+            assert_eq!(finish_next().await, (partition, 0));
+        }
+        hung.end(Ok(()));
+        assert_eq!(finish_next().await, (3, 1));
+        until_assigned(&stand, &[2, 2]).await;
+    }))
+    .await;
+}
+
+#[tokio::test]
+async fn a_kept_partition_moves_after_max_poll_interval() {
+    let stand = Stand::new().await;
+    stand.write([0, 1].map(|partition| stand.record().partition(partition))).await;
+    let mut first = Worker::of_group(stand.member().max_poll_interval(Duration::from_secs(5)), 10);
+    let _hung = [first.calls([0]).await, first.calls([0]).await];
+    Worker::of_group(stand.member(), 10).calls([0]).await;
+}
+
+#[tokio::test]
+async fn a_worker_with_a_hung_call_stays_in_a_group_that_has_only_range() {
+    let stand = Stand::new().await;
+    stand.write([stand.record()]).await;
+    let mut worker = Worker::of_group(stand.member().max_poll_interval(Duration::from_secs(5)), 10);
+    let _hung = worker.calls([0]).await;
+    let _other = stand.member().assignors([Assignor::Range]).build().await.expect("joins");
+    until_assigned(&stand, &[1, 1]).await;
+    assert!(!worker.ended.is_finished());
 }
 
 /// A stop left the records behind a slow key unfinished, so all that were done after them came again.
