@@ -43,6 +43,11 @@ pub(crate) fn invalid_value(key: &str, value: &str, wanted: &str) -> Error {
     Error::new(Kind::Config, format!("property {key} must be {wanted}, not {value}"))
 }
 
+/// Warns that a property has no effect, because another one contradicts it.
+pub(crate) fn warn_of_override(ignored: &str, used: &str) {
+    tracing::warn!(ignored, used, "two properties contradict each other; change one of them");
+}
+
 pub(crate) fn number<T: std::str::FromStr>(key: &str, value: &str) -> Result<T> {
     value.parse().map_err(|_| invalid_value(key, value, "a number"))
 }

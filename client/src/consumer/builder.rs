@@ -320,6 +320,7 @@ impl ConsumerBuilder {
             return Err(Error::new(Kind::Config, message));
         }
         settings.check()?;
+        settings.warn_of_contradictions();
         let shared = Arc::new(Shared::new(Vec::new()));
         let (sender, found) = mpsc::unbounded_channel();
         let group = Membership::start(self.client.clone(), settings, Arc::clone(&shared), sender.clone())?;

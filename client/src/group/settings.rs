@@ -141,6 +141,15 @@ impl GroupSettings {
         Ok(())
     }
 
+    pub(crate) fn warn_of_contradictions(&self) {
+        if self.protocol == GroupProtocol::Classic && self.remote_assignor.is_some() {
+            property::warn_of_override("group.remote.assignor", "group.protocol=classic");
+        }
+        if self.protocol == GroupProtocol::Consumer && self.assignors != DEFAULT_ASSIGNORS {
+            property::warn_of_override("partition.assignment.strategy", "group.protocol=consumer");
+        }
+    }
+
     /// Returns whether the member keeps its partitions during a rebalance. Every assignor that the group may choose
     /// must support that.
     pub(crate) fn is_cooperative(&self) -> bool {

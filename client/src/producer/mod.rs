@@ -37,6 +37,7 @@ pub use transaction::{Transaction, TransactionalProducer, TransactionalProducerB
 
 /// Brokers remember the last five batches of a producer. With more in flight, they could not recognise a retry.
 const MAX_IN_FLIGHT: usize = 5;
+const IDEMPOTENCE: &str = "enable.idempotence=true";
 
 /// The replicas that must have a record before it is acknowledged.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -47,6 +48,16 @@ pub enum Acks {
     Leader,
     /// All in-sync replicas.
     All,
+}
+
+impl Acks {
+    fn property(self) -> &'static str {
+        match self {
+            Self::None => "acks=0",
+            Self::Leader => "acks=1",
+            Self::All => "acks=all",
+        }
+    }
 }
 
 /// Configures a [`Producer`].
@@ -73,6 +84,8 @@ pub enum Acks {
 pub struct ProducerBuilder {
     client: Client,
     acks: Acks,
+    /// Idempotence is on because the application has asked for it, and not by default.
+    wants_idempotence: bool,
     batch_settings: BatchSettings,
     max_request_bytes: usize,
     max_buffered_bytes: usize,
@@ -95,6 +108,7 @@ impl ProducerBuilder {
             creates_topics: client.creates_topics(),
             client,
             acks: Acks::All,
+            wants_idempotence: false,
             batch_settings: BatchSettings::default(),
             max_request_bytes: 1 << 20,
             max_buffered_bytes: 64 << 20,
@@ -107,6 +121,9 @@ impl ProducerBuilder {
     /// Sets the replicas that must have a record before it is acknowledged. Anything less than [`Acks::All`] disables
     /// idempotence.
     pub fn acks(mut self, acks: Acks) -> Self {
+        if acks != Acks::All && std::mem::take(&mut self.wants_idempotence) {
+            property::warn_of_override(IDEMPOTENCE, acks.property());
+        }
         self.acks = acks;
         self.batch_settings.idempotent &= acks == Acks::All;
         self
@@ -116,7 +133,9 @@ impl ProducerBuilder {
     /// [`Acks::All`].
     pub fn idempotent(mut self, idempotent: bool) -> Self {
         self.batch_settings.idempotent = idempotent;
-        if idempotent {
+        self.wants_idempotence = idempotent;
+        if idempotent && self.acks != Acks::All {
+            property::warn_of_override(self.acks.property(), IDEMPOTENCE);
             self.acks = Acks::All;
         }
         self
@@ -283,8 +302,17 @@ impl ProducerBuilder {
             &mut self.max_block,
             &mut self.metadata_max_age,
         ]);
-        if self.batch_settings.idempotent {
-            self.batch_settings.max_in_flight = self.batch_settings.max_in_flight.min(MAX_IN_FLIGHT);
+        let BatchSettings { idempotent, max_in_flight, linger, delivery_timeout, .. } = self.batch_settings;
+        if idempotent && max_in_flight > MAX_IN_FLIGHT {
+            property::warn_of_override(&format!("max.in.flight.requests.per.connection={max_in_flight}"), IDEMPOTENCE);
+            self.batch_settings.max_in_flight = MAX_IN_FLIGHT;
+        }
+        if linger >= delivery_timeout {
+            tracing::warn!(
+                ?linger,
+                ?delivery_timeout,
+                "records can expire unsent; set linger.ms below delivery.timeout.ms"
+            );
         }
         self.max_buffered_bytes = self.max_buffered_bytes.min(Semaphore::MAX_PERMITS);
         let room = Arc::new(Semaphore::new(self.max_buffered_bytes));

@@ -1,6 +1,7 @@
 //! What services use of the client: types, checked flushes, workers and traces. With `KAFKA_BOOTSTRAP`, these tests use that
 //! broker, as `tests/client/on-kafka` has them do.
 
+mod contradictions;
 mod librdkafka;
 mod losses;
 mod stalls;
