@@ -8,6 +8,7 @@ mod encoder;
 mod losses;
 pub mod partitioner;
 mod process;
+mod record_limit;
 mod request;
 mod sender;
 mod session;

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_protocol::error_code::ErrorCode;
+use tokio::time::Instant;
 
+use super::record_limit::RecordLimit;
 use super::{Transaction, TransactionalProducer};
 use crate::cluster::RETRY_BACKOFF;
 use crate::consumer::{Consumer, Isolation};
@@ -20,7 +22,8 @@ impl TransactionalProducer {
     ///
     /// After a rebalance, a timeout or the loss of a broker, `work` gets the uncommitted records again. An error of
     /// `work`, or one that retries do not solve, aborts the transaction and ends the loop. Another call continues with
-    /// the same records, and so it does after this future was dropped.
+    /// the same records, and so it does after this future was dropped. After a timeout, `work` gets fewer records
+    /// at a time, until transactions are quick again.
     ///
     /// The consumer needs a group, [`Isolation::ReadCommitted`] and [`Commit::Manual`](crate::Commit::Manual).
     ///
@@ -49,31 +52,28 @@ impl TransactionalProducer {
         mut work: impl AsyncFnMut(Vec<ConsumerRecord>, &Transaction<'_>) -> Result<(), E>,
     ) -> Result<(), E> {
         check(consumer, limit)?;
+        let mut limit = RecordLimit::new(limit, self.timeout);
         let mut stop = pin!(stop);
         let group = Arc::clone(consumer.group()?);
         loop {
             let next = tokio::select! {
                 biased;
                 _ = &mut stop => return Ok(()),
-                next = self.begin_with_records(consumer, limit) => next,
+                next = self.begin_with_records(consumer, limit.current()) => next,
             };
             let result = match next {
                 Err(error) => Err(error),
-                Ok((transaction, records)) => match warn_if_slow(&group, work(records, &transaction)).await {
-                    Ok(()) => {
-                        // The commit reports a failure.
-                        let _failed = tokio::join!(transaction.flush(), transaction.add_offsets(consumer));
-                        transaction.commit().await
+                Ok((transaction, records)) => {
+                    let count = records.len();
+                    let begun = Instant::now();
+                    let worked = warn_if_slow(&group, work(records, &transaction)).await;
+                    let committed = finish(transaction, consumer, worked).await?;
+                    match &committed {
+                        Ok(()) => limit.note_commit(count, begun.elapsed()),
+                        Err(_) => limit.note_failure(count, begun.elapsed()),
                     }
-                    Err(error) => match transaction.failure().filter(|failure| failure.kind() == Kind::Aborted) {
-                        Some(failure) => Err(failure),
-                        None => {
-                            // The error of `work` says more. A failed abort continues in the background.
-                            let _failed = transaction.abort().await;
-                            return Err(error);
-                        }
-                    },
-                },
+                    committed
+                }
             };
             match result {
                 Ok(()) => {}
@@ -102,6 +102,26 @@ impl TransactionalProducer {
             }
         }
     }
+}
+
+/// Ends a transaction by the result of its work. The outer error is the application's own, the inner one that of the transaction.
+async fn finish<E>(
+    transaction: Transaction<'_>,
+    consumer: &Consumer,
+    worked: Result<(), E>,
+) -> Result<Result<(), Error>, E> {
+    let Err(error) = worked else {
+        // The commit reports a failure.
+        let _failed = tokio::join!(transaction.flush(), transaction.add_offsets(consumer));
+        return Ok(transaction.commit().await);
+    };
+    if let Some(failure) = transaction.failure().filter(|failure| failure.kind() == Kind::Aborted) {
+        return Ok(Err(failure));
+    }
+
+    // The error of the work says more. A failed abort continues in the background.
+    let _failed = transaction.abort().await;
+    Err(error)
 }
 
 async fn warn_if_slow<T>(group: &Group, call: impl Future<Output = T>) -> T {

@@ -44,7 +44,13 @@ impl TransactionalProducerBuilder {
         let shared = self.producer.prepare();
         let session = Arc::new(Session::start(&self.producer, Arc::clone(&shared), self.id, self.timeout).await?);
         let producer = self.producer.start(shared, Some(Arc::clone(&session)));
-        Ok(TransactionalProducer { producer, session, runtime: Handle::current(), finishing: None })
+        Ok(TransactionalProducer {
+            producer,
+            session,
+            timeout: self.timeout,
+            runtime: Handle::current(),
+            finishing: None,
+        })
     }
 }
 
@@ -65,6 +71,7 @@ impl TransactionalProducerBuilder {
 pub struct TransactionalProducer {
     producer: Producer,
     session: Arc<Session>,
+    pub(super) timeout: Duration,
     runtime: Handle,
     /// The task that ends a dropped transaction.
     finishing: Option<JoinHandle<()>>,

@@ -289,6 +289,29 @@ async fn the_loop_repeats_a_transaction_that_timed_out_unless_that_fenced_it() {
     .await;
 }
 
+/// `process` took the same number of records again and again, and committed nothing.
+#[tokio::test]
+async fn the_loop_takes_fewer_records_after_a_timeout() {
+    let stand = Stand::new(NEWER).await;
+    stand.write_input(0..10).await;
+    let builder = stand.client.producer().transactional("slow").transaction_timeout(Duration::from_secs(2));
+    let mut producer = builder.build().await.expect("builds");
+    let mut consumer = stand.member().build().await.expect("builds");
+
+    let mut counts = Vec::new();
+    let processing = producer.process(&mut consumer, 10, stand.until_processed(10), async |records, transaction| {
+        counts.push(records.len());
+        copy(records, transaction).await?;
+        if counts.len() == 1 {
+            stand.until_aborted("slow").await;
+        }
+        Result::Ok(())
+    });
+    processing.await.expect("continues");
+    assert!(counts[1] <= counts[0] / 2, "{counts:?}");
+    stand.assert_committed(0..10).await;
+}
+
 #[tokio::test]
 async fn lost_responses_and_errors_of_the_application_neither_lose_nor_repeat_a_record() {
     in_both_protocols(async |stand| {
