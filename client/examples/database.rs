@@ -5,7 +5,9 @@
 //! cargo run -p highwater-client --features json --example database -- localhost:9092 totals.db
 //! ```
 //!
-//! It needs no group, so run only one for each database. Partitions that are added later are read after its next start.
+//! It needs no group, so run only one for each database.
+
+mod stop;
 
 use std::time::Duration;
 
@@ -37,8 +39,13 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     }
     let mut consumer = orders.build().await?;
 
+    let mut stop = std::pin::pin!(stop::signal()?);
     loop {
-        match consumer.poll(500, Duration::MAX).await {
+        let polled = tokio::select! {
+            () = &mut stop => return Ok(()),
+            polled = consumer.poll(500, Duration::MAX) => polled,
+        };
+        match polled {
             Ok(records) => tokio::task::block_in_place(|| store(&mut database, &records))?,
             // The consumer retries by itself.
             Err(error) => eprintln!("{error}"),

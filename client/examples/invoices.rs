@@ -6,6 +6,8 @@
 //!
 //! It keeps nothing on disk: its position is committed together with the invoices. Instances with other names share the work.
 
+mod stop;
+
 use highwater_client::{Client, Commit, Isolation, Record, StartFrom};
 
 const ORDERS_PER_TRANSACTION: usize = 100;
@@ -23,7 +25,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut consumer = orders.isolation(Isolation::ReadCommitted).commit(Commit::Manual).build().await?;
 
     producer
-        .process(&mut consumer, ORDERS_PER_TRANSACTION, tokio::signal::ctrl_c(), async |orders, transaction| {
+        .process(&mut consumer, ORDERS_PER_TRANSACTION, stop::signal()?, async |orders, transaction| {
             for order in orders {
                 let invoice = [b"invoice for ", order.value.as_deref().unwrap_or_default()].concat();
                 transaction.enqueue(Record::new("invoices").value(invoice)).await?;

@@ -5,6 +5,8 @@
 //! curl -X POST localhost:3000/orders/ann/1200
 //! ```
 
+mod stop;
+
 use std::time::Duration;
 
 use axum::Router;
@@ -34,7 +36,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let routes = Router::new().route("/orders/{customer}/{cents}", post(take_order)).with_state(producer.clone());
     let listener = TcpListener::bind(address).await?;
     println!("{}", listener.local_addr()?);
-    axum::serve(listener, routes).with_graceful_shutdown(async { drop(tokio::signal::ctrl_c().await) }).await?;
+    axum::serve(listener, routes).with_graceful_shutdown(stop::signal()?).await?;
     Ok(producer.close_checked(TIMEOUT).await?)
 }
 

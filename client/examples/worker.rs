@@ -1,9 +1,11 @@
-//! Takes orders from a queue, a hundred at a time, until Ctrl-C. Start as many as you like:
+//! Takes orders from a queue, a hundred at a time, until Ctrl-C or SIGTERM. Start as many as you like:
 //!
 //! ```text
 //! highwater group alter receipts --set share.auto.offset.reset=earliest --dead-letter dlq.orders
 //! cargo run -p highwater-client --features json --example worker -- localhost:9092
 //! ```
+
+mod stop;
 
 use std::time::Duration;
 
@@ -23,7 +25,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let client = Client::builder(bootstrap).connect().await?;
     let orders = client.share_consumer("receipts").topic("orders");
     let orders = orders.call_timeout(Duration::from_secs(30)).stop_timeout(Duration::from_secs(20));
-    Ok(orders.work(100, tokio::signal::ctrl_c(), send_receipt).await?)
+    Ok(orders.work(100, stop::signal()?, send_receipt).await?)
 }
 
 async fn send_receipt(record: ConsumerRecord) -> Result<(), WorkError> {

@@ -31,8 +31,8 @@ impl Example {
         self.lines.recv_timeout(DEADLINE).expect("prints a line")
     }
 
-    fn interrupt(mut self) {
-        kill_process(Pid::from_child(&self.child), Signal::INT).expect("runs");
+    fn stop(mut self, signal: Signal) {
+        kill_process(Pid::from_child(&self.child), signal).expect("runs");
         assert!(wait::until_some("it ends", DEADLINE, || self.child.try_wait().expect("is a child")).success());
     }
 }
@@ -58,15 +58,19 @@ async fn orders_from_the_web_reach_the_worker_and_the_database_once() {
     let address = web.line();
     let worker = Example::start("worker", &[&bootstrap]);
     let file = dir.path().join("totals.db").display().to_string();
-    for (cents, total) in [(100, 100), (20, 120), (3, 123)] {
+    for (cents, total, signal) in [(100, 100, None), (20, 120, Some(Signal::INT)), (3, 123, Some(Signal::TERM))] {
         let mut post = std::net::TcpStream::connect(&address).expect("listens");
         let request = format!("POST /orders/ann/{cents} HTTP/1.0\r\n\r\n");
         std::io::Write::write_all(&mut post, request.as_bytes()).expect("is open");
         assert!(std::io::read_to_string(post).expect("answers").contains("201 Created"));
 
         assert_eq!(worker.line(), format!("ann has paid {cents} cents"));
-        assert_eq!(Example::start("database", &[&bootstrap, &file]).line(), format!("ann: {total}"));
+        let database = Example::start("database", &[&bootstrap, &file]);
+        assert_eq!(database.line(), format!("ann: {total}"));
+        if let Some(signal) = signal {
+            database.stop(signal);
+        }
     }
-    web.interrupt();
-    worker.interrupt();
+    web.stop(Signal::TERM);
+    worker.stop(Signal::TERM);
 }
