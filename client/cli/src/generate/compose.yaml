@@ -13,6 +13,8 @@ x-node: &node
   stop_grace_period: 30s
 x-environment: &environment
   HIGHWATER_NODES: <hosts><bucket>
+  # There are no logins, so the ports are published on loopback only. For a node, this host is another one. #if open
+  HIGHWATER_HTTP__OPEN: all #if open
   HIGHWATER_TLS: /run/tls #if tls
   AWS_ACCESS_KEY_ID: ${AWS_ACCESS_KEY_ID:-} #if keys
   AWS_SECRET_ACCESS_KEY: ${AWS_SECRET_ACCESS_KEY:-} #if keys

@@ -187,6 +187,8 @@ fn systemd(SystemdArguments { nodes, tls, bucket }: &SystemdArguments) -> Result
 fn compose(ComposeArguments { nodes, image, name, tls, bucket }: &ComposeArguments) -> String {
     warn_about_two(usize::from(*nodes));
     let folder = bucket.folder().map(|path| format!(", \"{path}:{path}\"")).unwrap_or_default();
+    // Without logins, every client that reaches a port may do everything.
+    let address = if *tls { "" } else { "127.0.0.1:" };
 
     let mut hosts = Vec::new();
     let mut inside = Vec::new();
@@ -197,11 +199,11 @@ fn compose(ComposeArguments { nodes, image, name, tls, bucket }: &ComposeArgumen
         let host = format!("{name}-{id}");
         // 69092 is no port.
         let port = if id <= 5 { id * 10_000 + 9092 } else { 19_092 + id };
-        let http = if id == 1 { ", \"${HTTP_PORT:-8080}:8080\"" } else { "" };
+        let http = if id == 1 { format!(", \"{address}${{HTTP_PORT:-8080}}:8080\"") } else { String::new() };
         let certificate = if *tls { format!(", \"${{TLS:-./tls}}/{host}:/run/tls:ro\"") } else { String::new() };
         services.push(format!(
             "  {host}: {{ <<: *node, hostname: {host}, volumes: [\"{host}:/var/lib/highwater\"{certificate}{folder}], \
-             ports: [\"{port}:{port}\"{http}], environment: {{ <<: *environment, HIGHWATER_EXTERNAL: \"localhost:{port}\" }} }}"
+             ports: [\"{address}{port}:{port}\"{http}], environment: {{ <<: *environment, HIGHWATER_EXTERNAL: \"localhost:{port}\" }} }}"
         ));
         inside.push(format!("{host}:9092"));
         outside.push(format!("localhost:{port}"));
@@ -219,7 +221,8 @@ fn compose(ComposeArguments { nodes, image, name, tls, bucket }: &ComposeArgumen
         ("bucket", &bucket.variables(|name, value| format!("  {name}: \"{value}\""))),
         ("folder", bucket.folder().unwrap_or_default()),
     ];
-    let conditions = [("tls", *tls), ("keys", bucket.needs_keys()), ("folder", bucket.folder().is_some())];
+    let conditions =
+        [("tls", *tls), ("open", !*tls), ("keys", bucket.needs_keys()), ("folder", bucket.folder().is_some())];
     fill(include_str!("compose.yaml"), &values, &conditions)
 }
 
