@@ -1,5 +1,7 @@
 //! What the load programs in `bin` share. `compare/run` uses them and `highwater bench` to compare brokers.
 
+pub mod platform;
+
 use std::net::SocketAddr;
 use std::process::ExitCode;
 use std::time::Duration;

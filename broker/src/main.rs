@@ -26,6 +26,7 @@ use tracing_subscriber::Layer;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 
+#[cfg(target_os = "linux")]
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
@@ -257,7 +258,6 @@ fn run(arguments: &ServeArguments, trial: Option<u16>, is_json: &mut bool) -> Re
             configs.iter_mut().for_each(|config| config.use_own_bucket(count > 1));
         }
         let is_for_kafka = configs.iter().any(|config| config.foreign.is_present);
-        raise_open_file_limit();
         // Start all nodes at once, because each of them waits for the others.
         let starts = runtimes.iter().zip(configs).map(|(runtime, config)| runtime.run(start(config)));
         let running = tokio::select! {
@@ -394,14 +394,4 @@ fn log_panic(panic: &PanicHookInfo<'_>, is_json: bool) {
     }
     // The process may end next.
     STDERR.drain();
-}
-
-/// Raises the limit of open files to the allowed maximum: each partition keeps one or two files open.
-fn raise_open_file_limit() {
-    use rustix::process::{Resource, getrlimit, setrlimit};
-    let mut limit = getrlimit(Resource::Nofile);
-    limit.current = limit.maximum;
-    if let Err(error) = setrlimit(Resource::Nofile, limit) {
-        tracing::warn!(%error, "failed to raise the limit of open files");
-    }
 }

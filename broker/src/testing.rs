@@ -21,7 +21,7 @@ const SETTINGS: [(&str, &str); 4] = [
 ///
 /// It runs on threads of its own, so a test may use any runtime, or none. Dropping it stops the node and deletes its
 /// data. Its bucket is a folder in its directory. It reads no environment variables, except those of AWS for another
-/// `remote.bucket`.
+/// `remote.bucket`. It raises the process's limit of open files.
 #[derive(Debug)]
 pub struct Broker {
     address: String,

@@ -150,6 +150,8 @@ SUBJECTS = [
             *(f"{OTHER_CHECKOUT} broker/package/try {way}" for way in ("install", "client", "crates")),
         ],
     ),
+    # Each needs a build of its own.
+    Subject("posix", [], ["CARGO_TARGET_DIR=$PWD/target/posix tests/portable/posix"]),
     # It measures rates and times, so it needs an optimized build, and the processors before other tests.
     Subject(
         "sweep",
@@ -165,7 +167,14 @@ SUBJECTS = [
     Subject("crashes", ["tests/binaries storage"], ["tests/binaries --optimized storage"], computes=True),
     same("units", f"tests/binaries --all-but {OF_OTHER_SUBJECTS}", computes=True),
     same("examples", "tests/cargo test --doc", computes=True),
-    Subject("api", ["tests/client/api-pages"], ["tests/client/api-pages", "tests/client/other-systems"], computes=True),
+    same("api", "tests/client/api-pages", computes=True),
+    Subject(
+        "macos",
+        ["tests/portable/other-systems"],
+        ["tests/portable/other-systems --all"],
+        computes=True,
+        install="INSTALL_ONLY=1 tests/portable/other-systems",
+    ),
     Subject(
         "simulation",
         ["target/debug/highwater-sim --seeds 1 --seconds 600"],

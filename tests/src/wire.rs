@@ -2,13 +2,14 @@
 
 use std::io::{self, Read, Write};
 use std::net::{IpAddr, SocketAddr, TcpStream};
+use std::os::fd::AsFd;
 use std::time::Duration;
 
 use bytes::BytesMut;
 use highwater_protocol::frame::{self, concatenated};
 use highwater_protocol::message::{Message, Request};
 use highwater_protocol::wire::Reader;
-use rustix::net::{AddressFamily, SocketFlags, SocketType, bind, connect, socket_with};
+use rustix::net::{bind, connect};
 
 /// How long a test waits for an answer.
 const DEADLINE: Duration = Duration::from_secs(30);
@@ -28,7 +29,9 @@ impl Wire {
 
     /// Connects to a broker from one of this host's addresses.
     pub fn connect_from(host: IpAddr, address: SocketAddr) -> io::Result<Self> {
-        let socket = socket_with(AddressFamily::INET, SocketType::STREAM, SocketFlags::CLOEXEC, None)?;
+        // Tokio closes it in child processes on every system.
+        let socket = tokio::net::TcpSocket::new_v4()?.as_fd().try_clone_to_owned()?;
+        rustix::io::ioctl_fionbio(&socket, false)?;
         bind(&socket, &SocketAddr::new(host, 0))?;
         connect(&socket, &address)?;
         Self::over(TcpStream::from(socket))

@@ -18,8 +18,8 @@ use std::thread::Thread;
 use std::time::{Duration, Instant};
 
 use clap::Parser;
+use highwater_benches::platform::{sendfile, set_tcp_congestion};
 use highwater_benches::{Failure, Greeting, block_on, report};
-use rustix::net::sockopt::set_tcp_congestion;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, Interest};
 use tokio::net::{TcpSocket, TcpStream};
@@ -175,7 +175,7 @@ async fn serve_reads(stream: TcpStream, log: &Log, greeting: Greeting) -> Result
         }
         let (socket, end) = (stream.get_ref(), at + length);
         while let left @ 1.. = usize::try_from(end - at)? {
-            let send = || Ok(rustix::fs::sendfile(socket.as_fd(), &log.file, Some(&mut at), left)?);
+            let send = || Ok(sendfile(socket.as_fd(), &log.file, Some(&mut at), left)?);
             socket.async_io(Interest::WRITABLE, send).await?;
         }
     }

@@ -12,8 +12,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use clap::Parser;
+use highwater_benches::platform::set_tcp_congestion;
 use highwater_benches::{Failure, report};
-use rustix::net::sockopt::set_tcp_congestion;
 use serde_json::{Value, json};
 
 const READ_BYTES: usize = 64 << 10;

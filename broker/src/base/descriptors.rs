@@ -1,7 +1,9 @@
 //! Divides the process's limit of open files between segments, connections, and a reserve. The reserve is for what must
 //! never fail for lack of a descriptor: the journal, health checks, peers, and files that are open for a moment.
 
-use rustix::process::{Resource, getrlimit};
+use rustix::process::{Resource, getrlimit, setrlimit};
+
+use super::platform;
 
 /// The reserve is an eighth of the limit, within these bounds.
 const MIN_RESERVED: usize = 64;
@@ -9,6 +11,15 @@ const MAX_RESERVED: usize = 1024;
 /// Bounds for the number of segment files that stay open.
 const MIN_SEGMENT_FILES: usize = 64;
 const MAX_SEGMENT_FILES: usize = 65_536;
+
+/// Raises the limit of open files as far as allowed: each partition keeps one or two files open.
+pub(crate) fn raise_open_file_limit() {
+    let mut limit = getrlimit(Resource::Nofile);
+    limit.current = platform::max_open_files(limit);
+    if let Err(error) = setrlimit(Resource::Nofile, limit) {
+        tracing::warn!(%error, "failed to raise the limit of open files");
+    }
+}
 
 /// The process's limit of open files.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -23,6 +23,7 @@ pub(crate) mod meters;
 pub(crate) mod notifiers;
 pub(crate) mod owned_task;
 pub(crate) mod page;
+pub(crate) mod platform;
 pub(crate) mod sharing;
 pub(crate) mod stopwatch;
 pub(crate) mod traffic;

@@ -416,8 +416,7 @@ fn parse_node_id(id: &str) -> Result<i32, ConfigError> {
 
 /// Returns this host's name.
 fn host_name() -> String {
-    std::fs::read_to_string("/proc/sys/kernel/hostname")
-        .map_or_else(|_| "localhost".to_owned(), |name| name.trim().to_owned())
+    crate::base::platform::host_name().unwrap_or_else(|| "localhost".to_owned())
 }
 
 /// Rejects Kafka's nodes that are only a broker or only a controller.

@@ -33,6 +33,7 @@ use self::tls::PeerTls;
 use crate::base::budget::Budget;
 use crate::base::clocks::Clocks;
 use crate::base::notifiers::Notifiers;
+use crate::base::platform;
 use crate::config::PeerAddress;
 
 /// How often a node without a cluster asks its peers.
@@ -47,7 +48,7 @@ const PEER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Disables delays, and detects dead connections.
 fn set_socket_options(stream: &TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
-    sockopt::set_tcp_user_timeout(stream, u32::try_from(PEER_TIMEOUT.as_millis()).unwrap_or(u32::MAX))?;
+    platform::limit_retransmission(stream, PEER_TIMEOUT)?;
     sockopt::set_tcp_keepidle(stream, PEER_TIMEOUT)?;
     sockopt::set_tcp_keepintvl(stream, PEER_TIMEOUT)?;
     Ok(sockopt::set_socket_keepalive(stream, true)?)

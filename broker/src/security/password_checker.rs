@@ -18,6 +18,7 @@ use zeroize::Zeroizing;
 use super::limits::{KNOWN_PASSWORD_TIME, KNOWN_PASSWORDS};
 use super::password;
 use crate::base::budget::counted_as;
+use crate::base::platform;
 use crate::base::sharing::{Hold, Party, Pool, Pools};
 
 /// Niceness of the threads: somebody who guesses passwords must not slow down those who have logged in.
@@ -116,8 +117,7 @@ impl PasswordChecker {
 async fn in_thread<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
     let (done, result) = oneshot::channel();
     let run = move || {
-        // This thread only. Without it, the work is merely less polite.
-        let _ = rustix::process::setpriority_process(None, NICENESS);
+        platform::set_thread_niceness(NICENESS);
         done.send(work())
     };
     std::thread::Builder::new().name("password".to_owned()).spawn(run).ok()?;

@@ -8,6 +8,7 @@ use filedescriptor::FileDescriptor;
 use socket2::Socket;
 
 use super::limits::LISTEN_BACKLOG;
+use crate::base::platform;
 
 /// Listeners whose clients are turned away.
 #[derive(Default)]
@@ -19,14 +20,14 @@ impl ClosedPorts {
     /// Shuts down the connections that were accepted at these addresses. Their tasks notice that when they run again.
     pub(crate) fn close(addresses: &[SocketAddr]) -> io::Result<Self> {
         let mut listeners = Vec::new();
-        for entry in std::fs::read_dir("/proc/self/fd")?.flatten() {
+        for entry in std::fs::read_dir(platform::DESCRIPTORS)?.flatten() {
             // Closing a duplicate of a file could wait for its disk.
-            if !entry.path().read_link().is_ok_and(|target| target.to_string_lossy().starts_with("socket:")) {
+            if !platform::is_socket(&entry) {
                 continue;
             }
             let Ok(number) = entry.file_name().to_string_lossy().parse() else { continue };
             let Some(socket) = socket_at(number, addresses) else { continue };
-            if rustix::net::sockopt::socket_acceptconn(&socket)? {
+            if platform::is_listener(&socket)? {
                 listeners.push(socket);
             } else if socket.peer_addr().is_ok() {
                 // It fails only if the client has left.

@@ -16,6 +16,7 @@ use super::{connection, neighbour, proxy};
 use crate::base::budget::{Claim, ConnectionLimit, PortKind, Socket, counted_as};
 use crate::base::counters::Metrics;
 use crate::base::meters::BURST;
+use crate::base::platform;
 use crate::shell::{RemoteClient, Shell};
 
 /// Counts the connections of all listeners.
@@ -193,10 +194,8 @@ fn set_socket_options(stream: &TcpStream, address: IpAddr) {
 }
 
 fn avoid_pacing(socket: impl std::os::fd::AsFd, address: IpAddr) {
-    // Without privileges, only Reno may be allowed.
-    let choose = |name| rustix::net::sockopt::set_tcp_congestion(&socket, name);
     if address.is_loopback()
-        && let Err(error) = choose("cubic").or_else(|_| choose("reno"))
+        && let Err(error) = platform::avoid_pacing(socket)
     {
         tracing::debug!(%error, "failed to set the congestion control of a loopback connection");
     }

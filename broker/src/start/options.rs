@@ -14,6 +14,7 @@ use super::ports::KafkaPorts;
 use crate::base::clocks::Clocks;
 use crate::base::descriptors::Descriptors;
 use crate::base::memory_limit::{available_bytes, scaled};
+use crate::base::platform;
 use crate::base::workers::Workers;
 use crate::config::Config;
 use crate::config::address::joined;
@@ -91,8 +92,7 @@ fn settings_in_use(config: &Config, KafkaPorts { sockets, advertised }: &KafkaPo
 
 /// Returns the current boot of the operating system, and the device of the data directory.
 fn current_boot(dir: &std::path::Path) -> Option<Boot> {
-    let id = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
-    let id = uuid::Uuid::parse_str(id.trim()).ok()?.into_bytes();
+    let id = uuid::Uuid::parse_str(&platform::boot_id()?).ok()?.into_bytes();
     let device = std::fs::metadata(dir).ok()?.dev();
     Some(Boot { id, device })
 }

@@ -19,6 +19,7 @@ use crate::base::clocks::Clocks;
 use crate::base::counters::Metrics;
 use crate::base::flush_pacer::{FlushPacer, let_flush_grow};
 use crate::base::notifiers::Notifiers;
+use crate::base::platform;
 use crate::base::stopwatch::ProcessorStopwatch;
 use crate::bucket::Buckets;
 use crate::events;
@@ -323,8 +324,7 @@ impl NodeThreads {
 
     /// Finds the timestamps of compressed records after they were appended.
     fn timestamps(&self) {
-        // This changes the priority of the current thread only. A failure does no harm.
-        let _ = rustix::process::setpriority_process(None, TIMESTAMP_NICENESS);
+        platform::set_thread_niceness(TIMESTAMP_NICENESS);
         while !self.is_stopping() {
             self.notifiers.timestamps.wait(TIMESTAMP_INTERVAL);
             self.node.store().compute_timestamps();

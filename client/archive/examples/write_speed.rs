@@ -9,6 +9,7 @@ use highwater_archive::rows::{Format, Record, propose};
 use highwater_protocol::random::Random;
 
 /// As in the program.
+#[cfg(target_os = "linux")]
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 

@@ -41,6 +41,7 @@ mod names;
 mod output;
 mod partition;
 mod password;
+mod platform;
 mod produce;
 mod progress;
 mod quota;

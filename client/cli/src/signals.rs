@@ -4,6 +4,7 @@ use futures_util::FutureExt;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use crate::failure::Failure;
+use crate::platform::is_hangup_ignored;
 
 /// SIGINT, SIGTERM and SIGHUP. Once this exists, they no longer end the process by themselves.
 pub(crate) struct StopSignals(Vec<(SignalKind, Signal)>);
@@ -29,13 +30,4 @@ impl StopSignals {
             self.0.iter_mut().map(|(kind, signal)| Box::pin(signal.recv().map(|_| kind.as_raw_value() as u8)));
         futures_util::future::select_all(arrivals).await.0
     }
-}
-
-/// Whether this process was started to survive its terminal, as `nohup` does.
-fn is_hangup_ignored() -> bool {
-    /// The first bit of the mask stands for signal 1.
-    const HANGUP: u64 = 1;
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    ignored.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok()).is_some_and(|mask| mask & HANGUP != 0)
 }

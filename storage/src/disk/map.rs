@@ -2,22 +2,19 @@
 //!
 //! The code never touches a byte of a mapped file. If the device could not read it, or the file had become shorter, the
 //! kernel would send SIGBUS and end the process. The kernel copies the bytes instead, and then returns an error.
-#![allow(
-    unsafe_code,
-    reason = "no safe function copies from a map or asks for its pages; this file is their one address"
-)]
+#![allow(unsafe_code, reason = "no safe function asks for the pages of a map")]
 
 use std::fs::File;
 use std::io;
-use std::os::fd::{AsRawFd, BorrowedFd};
+use std::os::fd::BorrowedFd;
 use std::sync::OnceLock;
 
 use memmap2::{MmapOptions, MmapRaw};
 
+use super::platform;
+
 /// The kernel's default for `vm.max_map_count`.
 const DEFAULT_MAX_MAPS: usize = 65_530;
-/// The number of `cachestat`, which is the same on x86-64 and ARM64.
-const SYS_CACHESTAT: libc::c_long = 451;
 
 /// A read-only map of a file. It outlives the file's descriptor and name.
 #[derive(Debug)]
@@ -27,7 +24,7 @@ pub(crate) struct Map {
 }
 
 impl Map {
-    /// Maps the first `length` bytes of a file. Fails also if a sandbox forbids the call that copies from a map.
+    /// Maps the first `length` bytes of a file. Fails also if the system lacks or forbids the call that copies from a map.
     pub(crate) fn new(file: BorrowedFd<'_>, length: usize) -> io::Result<Self> {
         let map = MmapOptions::new().len(length).map_raw_read_only(&file)?;
         let map = Self { map, process: rustix::process::getpid().as_raw_nonzero().get() };
@@ -37,13 +34,7 @@ impl Map {
 
     /// Copies bytes and returns their number. It is too low if the map ends, or if a later page cannot be read.
     pub(crate) fn copy(&self, buffer: &mut [u8], position: usize) -> io::Result<usize> {
-        let length = buffer.len().min(self.map.len().saturating_sub(position));
-        let to = libc::iovec { iov_base: buffer.as_mut_ptr().cast(), iov_len: length };
-        let from = libc::iovec { iov_base: self.map.as_mut_ptr().wrapping_add(position).cast(), iov_len: length };
-        // SAFETY: the kernel writes at most `length` bytes to `buffer`, which has as many and is borrowed exclusively. It
-        // only reads the other range, which lies within the map, and checks each of its pages.
-        let copied = unsafe { libc::process_vm_readv(self.process, &to, 1, &from, 1, 0) };
-        usize::try_from(copied).map_err(|_| io::Error::last_os_error())
+        platform::copy_from_map(self.process, &self.map, buffer, position)
     }
 }
 
@@ -73,18 +64,6 @@ pub(crate) fn is_resident(file: &File, position: u64, length: u64) -> io::Result
         return Err(io::Error::last_os_error());
     }
     Ok(pages.iter().all(|page| page & 1 == 1))
-}
-
-/// Whether the kernel counts all pages of a range as cached, which takes one call and no map. `false` says nothing: Linux
-/// before 6.5 lacks the call, a sandbox may forbid it, and some file systems count no pages.
-pub(crate) fn is_surely_cached(file: &File, position: u64, length: u64) -> bool {
-    let range = [position, length];
-    // The first is the number of cached pages.
-    let mut counts = [0_u64; 5];
-    // SAFETY: the kernel reads two numbers of 64 bits and writes five, and both arrays outlive the call.
-    let answer = unsafe { libc::syscall(SYS_CACHESTAT, file.as_raw_fd(), range.as_ptr(), counts.as_mut_ptr(), 0) };
-    let page = rustix::param::page_size() as u64;
-    answer == 0 && counts[0] == (position + length).div_ceil(page) - position / page
 }
 
 #[cfg(test)]
@@ -126,6 +105,6 @@ mod tests {
             assert!(is_resident(&file, position, length).expect("asks"), "{length} bytes at {position}");
         }
         assert!(!is_resident(&file, 90_000, 100_000).expect("asks"), "there are no pages after the end");
-        assert!(!is_surely_cached(&file, 90_000, 100_000));
+        assert!(!platform::is_surely_cached(&file, 90_000, 100_000));
     }
 }

@@ -7,9 +7,9 @@
 
 pub(crate) mod map;
 pub mod os;
+mod platform;
 pub mod scratch;
 pub mod sim;
-mod write_back;
 
 use std::io;
 use std::ops::Range;

@@ -2,7 +2,6 @@
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
-use std::num::NonZeroU64;
 use std::ops::Range;
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::fs::FileExt;
@@ -12,11 +11,9 @@ use std::sync::{Arc, Once, OnceLock};
 use std::time::UNIX_EPOCH;
 
 use highwater_protocol::ids::Timestamp;
-use rustix::fs::{Advice, FlockOperation, fadvise, fdatasync, flock, fstatfs, statfs, statvfs};
-use rustix::io::{Errno, ReadWriteFlags};
+use rustix::fs::{FlockOperation, flock, statvfs};
 
-use super::write_back::write_back;
-use super::{DirEntry, Disk, DiskFile, OpenMode, Space, WriteBack, map};
+use super::{DirEntry, Disk, DiskFile, OpenMode, Space, WriteBack, map, platform};
 
 /// Distance of the bytes that are probed to see whether a range is in memory.
 const PROBE_STEP: u64 = 64 * 1024;
@@ -24,9 +21,6 @@ const PROBE_STEP: u64 = 64 * 1024;
 /// The lengths of requests for cold bytes. Large ones need the fewest delays. But the kernel cuts a request to what the device takes
 /// at once, so small ones then fetch what is left. A cloud's volume counts such a one as one operation.
 const COLD_REQUEST_BYTES: [usize; 2] = [1 << 20, 256 << 10];
-
-/// `TMPFS_MAGIC` in linux/magic.h.
-const TMPFS: i64 = 0x0102_1994;
 
 /// Parallel syncs share commits of the file system's own journal.
 const PARALLEL_SYNCS: usize = 8;
@@ -37,18 +31,13 @@ const FLUSH_THREADS: usize = 32;
 /// Syncing the whole file system also writes the data of other programs, so it has to save many single syncs.
 const MIN_FILES_FOR_BULK_SYNC: usize = 256;
 
-/// The first Linux version in which syncfs reports both failed write-backs and failures of the file system's own sync.
-const SYNCFS_REPORTS_ERRORS: (u32, u32) = (5, 17);
-/// ext4 and XFS, by their numbers in linux/magic.h. On overlayfs, syncfs hides failed writes, and on FUSE it may do nothing.
-const SYNCFS_IS_RELIABLE: [i64; 2] = [0xef53, 0x5846_5342];
-
 /// The file system of this host.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct OsDisk;
 
 /// Whether a directory is on tmpfs, which a restart of the host empties.
 pub fn is_in_memory(dir: &Path) -> bool {
-    statfs(dir).is_ok_and(|found| found.f_type == TMPFS)
+    File::open(dir).is_ok_and(|dir| platform::is_on_tmpfs(&dir))
 }
 
 /// Locks a data directory for this process.
@@ -169,10 +158,7 @@ impl OsFile {
 
     /// The kernel would read megabytes ahead in each file, past the queue, and flushes would wait behind them.
     fn stop_read_ahead(&self) {
-        self.stopped_read_ahead.call_once(|| {
-            // This is only advice.
-            let _ = fadvise(&self.file, 0, None, Advice::Random);
-        });
+        self.stopped_read_ahead.call_once(|| platform::stop_read_ahead(&self.file));
     }
 
     /// Reads only bytes that are in memory. `None` if the file system does not support that.
@@ -181,20 +167,16 @@ impl OsFile {
         if self.lacks_nowait.load(Ordering::Relaxed) {
             return None;
         }
-        let vector = &mut [io::IoSliceMut::new(buffer)];
-        match rustix::io::preadv2(&self.file, vector, position, ReadWriteFlags::NOWAIT) {
-            Ok(count) => Some(count),
-            Err(Errno::OPNOTSUPP | Errno::INVAL | Errno::NOSYS) => {
-                self.lacks_nowait.store(true, Ordering::Relaxed);
-                None
-            }
-            Err(_) => Some(0),
+        let count = platform::read_nowait(&self.file, buffer, position);
+        if count.is_none() {
+            self.lacks_nowait.store(true, Ordering::Relaxed);
         }
+        count
     }
 
     /// Answers the same question by looking at the pages. Slower, but works on every file system.
     fn has_pages(&self, position: u64, length: u64) -> bool {
-        let is_tmpfs = || fstatfs(&self.file).is_ok_and(|found| found.f_type == TMPFS);
+        let is_tmpfs = || platform::is_on_tmpfs(&self.file);
         *self.is_tmpfs.get_or_init(is_tmpfs) || map::is_resident(&self.file, position, length).unwrap_or(false)
     }
 }
@@ -226,8 +208,7 @@ impl DiskFile for OsFile {
         for request_bytes in COLD_REQUEST_BYTES {
             for start in range.clone().step_by(request_bytes) {
                 let length = (range.end - start).min(request_bytes as u64);
-                // This is only advice: without it, the next read fetches the bytes.
-                let _ = fadvise(&self.file, start, NonZeroU64::new(length), Advice::WillNeed);
+                platform::prefetch(&self.file, start, length);
             }
         }
         self.stop_read_ahead();
@@ -272,23 +253,19 @@ impl DiskFile for OsFile {
     }
 
     fn write_back(&self, step: WriteBack, range: Range<u64>) -> io::Result<()> {
-        write_back(&self.file, step, range)
+        platform::write_back(&self.file, step, range)
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        Ok(fdatasync(&self.file)?)
+        platform::sync_data(&self.file)
     }
 
     fn sync_file_system(&self) -> io::Result<()> {
-        if kernel_version() < Some(SYNCFS_REPORTS_ERRORS) || !SYNCFS_IS_RELIABLE.contains(&fstatfs(&self.file)?.f_type)
-        {
-            return Err(io::ErrorKind::Unsupported.into());
-        }
-        Ok(rustix::fs::syncfs(&self.file)?)
+        platform::sync_file_system(&self.file)
     }
 
     fn is_resident(&self, position: u64, length: u64) -> bool {
-        if length > 2 * PROBE_STEP && map::is_surely_cached(&self.file, position, length) {
+        if length > 2 * PROBE_STEP && platform::is_surely_cached(&self.file, position, length) {
             return true;
         }
         let mut byte = [0];
@@ -305,28 +282,10 @@ impl DiskFile for OsFile {
     }
 
     fn drop_from_cache(&self, position: u64, length: u64) {
-        // This is only advice: if the kernel ignores it, memory stays in use.
-        let _ = fadvise(&self.file, position, NonZeroU64::new(length), Advice::DontNeed);
+        platform::drop_from_cache(&self.file, position, length);
     }
 
     fn descriptor(&self) -> Option<BorrowedFd<'_>> {
         Some(self.file.as_fd())
-    }
-}
-
-fn kernel_version() -> Option<(u32, u32)> {
-    let release = fs::read_to_string("/proc/sys/kernel/osrelease").ok()?;
-    let mut numbers = release.split(|other: char| !other.is_ascii_digit()).map_while(|digits| digits.parse().ok());
-    Some((numbers.next()?, numbers.next()?))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_unknown_file_system_is_not_synced_as_a_whole() {
-        let file = OsDisk.open(Path::new("/proc/self/status"), OpenMode::Read).expect("opens");
-        assert_eq!(file.sync_file_system().expect_err("is not trusted").kind(), io::ErrorKind::Unsupported);
     }
 }

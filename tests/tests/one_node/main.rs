@@ -17,6 +17,7 @@ mod consumer_groups;
 mod coordinator;
 mod events;
 mod fetch;
+mod file_names;
 mod foreign_certificates;
 mod groups;
 mod http;

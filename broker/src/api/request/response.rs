@@ -2,17 +2,17 @@
 
 use std::io;
 use std::ops::Range;
-use std::os::fd::{AsFd, BorrowedFd};
+use std::os::fd::BorrowedFd;
 
 use bytes::Bytes;
 use highwater_protocol::wire::Chunk;
 use highwater_storage::reader::Slice;
-use rustix::net::sockopt::set_tcp_cork;
 use tokio::io::Interest;
 use tokio::net::TcpStream;
 
 use crate::api::limits::COPY_BYTES;
 use crate::base::limits::{SENDFILE_BYTES, WRITE_STALL, WRITE_YIELD_BYTES};
+use crate::base::platform;
 use crate::base::sharing::Permit;
 
 /// Maximum number of buffers in one system call.
@@ -39,7 +39,7 @@ pub(crate) async fn write_all(stream: &TcpStream, responses: Vec<Response>) -> i
     // Otherwise the few bytes before and after each range would be packets of their own, and wake the client.
     let has_ranges = responses.iter().any(|response| !response.slices.is_empty());
     if has_ranges {
-        set_tcp_cork(stream, true)?;
+        platform::set_cork(stream, true)?;
     }
     let mut written = 0;
     let mut run: Vec<Bytes> = Vec::new();
@@ -60,7 +60,7 @@ pub(crate) async fn write_all(stream: &TcpStream, responses: Vec<Response>) -> i
     }
     write_bytes(stream, run).await?;
     if has_ranges {
-        set_tcp_cork(stream, false)?;
+        platform::set_cork(stream, false)?;
     }
     Ok(written)
 }
@@ -120,8 +120,7 @@ async fn send_range(stream: &TcpStream, file: BorrowedFd<'_>, range: Range<u64>)
     let Range { start: mut at, end } = range;
     while at < end {
         let left = usize::try_from(end - at).unwrap_or(usize::MAX);
-        let sent =
-            stream.try_io(Interest::WRITABLE, || Ok(rustix::fs::sendfile(stream.as_fd(), file, Some(&mut at), left)?));
+        let sent = stream.try_io(Interest::WRITABLE, || platform::send_file(stream, file, &mut at, left));
         match sent {
             Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
             Ok(_) => {}

@@ -2,7 +2,6 @@
 //! from starting.
 
 use std::fs;
-use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 /// Whether a process uses a data directory.
@@ -18,11 +17,11 @@ pub(super) enum DirectoryUsage {
 
 /// Looks up the directory's lock in the kernel's list.
 pub(super) fn usage(dir: &Path) -> DirectoryUsage {
-    let Ok(lock) = fs::metadata(dir.join("lock")) else { return DirectoryUsage::Free };
+    let Ok(lock) = rustix::fs::stat(dir.join("lock")) else { return DirectoryUsage::Free };
     let Ok(locks) = fs::read_to_string("/proc/locks") else { return DirectoryUsage::Unknown };
-    let major = rustix::fs::major(lock.dev());
-    let minor = rustix::fs::minor(lock.dev());
-    let name = format!("{major:02x}:{minor:02x}:{}", lock.ino());
+    let major = rustix::fs::major(lock.st_dev);
+    let minor = rustix::fs::minor(lock.st_dev);
+    let name = format!("{major:02x}:{minor:02x}:{}", lock.st_ino);
     match locks.lines().find_map(|line| holder(line, &name)) {
         Some(process) => DirectoryUsage::By(process),
         None => DirectoryUsage::Free,

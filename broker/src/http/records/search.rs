@@ -23,6 +23,7 @@ use super::reader::{self, Chunk, LocatedOffset, RecordReader, TopicPartition};
 use super::scan::{Scan, ScanDirection};
 use super::{RecordRoutes, no_topic};
 use crate::base::limits::WRITE_STALL;
+use crate::base::platform;
 use crate::http::Port;
 use crate::http::error::HttpError;
 use crate::http::events::{EventBuffer, EventStream};
@@ -84,8 +85,7 @@ pub(in crate::http) async fn search(
     let (stream, response) = EventStream::open(&search.reader.caller);
     let runtime = tokio::runtime::Handle::current();
     let run = move || {
-        // This thread only. Without it, the search is merely less polite.
-        let _ = rustix::process::setpriority_process(None, NICENESS);
+        platform::set_thread_niceness(NICENESS);
         let caller = search.reader.caller.clone();
         runtime.block_on(stream.run(&caller, slot, async {
             search.locate(partitions, from, cursor).await;

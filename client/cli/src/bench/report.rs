@@ -129,14 +129,8 @@ fn rounded(number: f64) -> f64 {
 
 /// Returns the processor time of this process.
 fn cpu_seconds() -> f64 {
-    /// The kernel reports hundredths of a second, independent of its own tick.
-    const TICKS_PER_SECOND: f64 = 100.0;
-    let stat = std::fs::read_to_string("/proc/self/stat").unwrap_or_default();
-    // The command name is in parentheses and may contain spaces. User and system time are the 12th and 13th field after it.
-    let after_name = stat.rsplit(')').next().unwrap_or_default();
-    let times = after_name.split_whitespace().skip(11).take(2);
-    let ticks: f64 = times.filter_map(|field| field.parse::<f64>().ok()).sum();
-    ticks / TICKS_PER_SECOND
+    let time = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
+    time.tv_sec as f64 + time.tv_nsec as f64 / 1e9
 }
 
 fn text(bench: &str, report: &Map<String, Value>) -> String {

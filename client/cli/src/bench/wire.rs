@@ -40,9 +40,7 @@ impl Wire {
         let socket = stream.socket();
         socket.set_read_timeout(Some(IO_TIMEOUT))?;
         socket.set_write_timeout(Some(IO_TIMEOUT))?;
-        // Pacing algorithms such as BBR throttle the loopback interface. If neither of these is available, the default stays.
-        let _chosen =
-            ["reno", "cubic"].iter().any(|name| rustix::net::sockopt::set_tcp_congestion(socket, name).is_ok());
+        crate::platform::avoid_pacing(socket);
         let reader = BufReader::with_capacity(64 << 10, stream);
         let mut wire = Self { reader, versions: HashMap::new(), correlation_id: 0 };
         wire.versions = wire.ask_versions()?;
