@@ -151,6 +151,7 @@ SUBJECTS = [
         ],
     ),
     # Each needs a build of its own.
+    Subject("compose", [], ["nice tests/compose/run"]),
     Subject("posix", [], ["CARGO_TARGET_DIR=$PWD/target/posix tests/portable/posix"]),
     # It measures rates and times, so it needs an optimized build, and the processors before other tests.
     Subject(

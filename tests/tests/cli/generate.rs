@@ -16,6 +16,21 @@ fn generate(arguments: &[&str]) -> String {
 fn the_compose_file_of_the_repository_is_the_generated_one() {
     let file = include_str!("../../../broker/container/compose.yaml");
     assert!(generate(&["compose"]) == file, "run `highwater generate compose > broker/container/compose.yaml`");
+
+    let (_, after_image) = file.split_once("  restart:").expect("a setting");
+    assert!(include_str!("../../../compose.yaml").ends_with(after_image), "change compose.yaml in the same way");
+}
+
+/// The host got 403 from the console and the registry, while every other host could use the Kafka ports.
+#[test]
+fn a_compose_cluster_without_logins_is_open_to_its_host_only() {
+    let open = generate(&["compose"]);
+    assert!(open.contains("\n  HIGHWATER_HTTP__OPEN: all\n"), "{open}");
+    let lists = open.lines().filter_map(|line| line.split_once("ports: [")?.1.split(']').next());
+    let ports: Vec<&str> = lists.flat_map(|list| list.split(", ")).collect();
+    assert!(ports.len() == 4 && ports.iter().all(|port| port.starts_with("\"127.0.0.1:")), "{ports:?}");
+
+    assert!(!generate(&["compose", "--tls"]).contains("HTTP__OPEN"));
 }
 
 #[test]

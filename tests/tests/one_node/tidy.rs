@@ -80,6 +80,14 @@ fn every_dependency_has_a_reason() {
     }
 }
 
+#[test]
+fn images_have_the_version_of_the_toolchain() {
+    let version = include_str!("../../../rust-toolchain.toml").split('"').nth(1).expect("a channel");
+    for file in [include_str!("../../../Dockerfile"), include_str!("../../../.github/workflows/release.yml")] {
+        assert!(file.contains(&format!(" rust:{version}-")), "Rust {version} is not in {file}");
+    }
+}
+
 /// The profile `long` took these settings from `release`, so the longest runs checked the least.
 #[test]
 fn optimized_tests_keep_assertions_and_overflow_checks() {
