@@ -7,10 +7,29 @@ on:
     tags: ["v*"]
 
 permissions:
-  contents: write
+  contents: read
 
 jobs:
+  checks:
+    uses: ./.github/workflows/checks.yml
+
+  macos:
+    needs: checks
+    runs-on: macos-15
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+      - run: rustup toolchain install
+      - run: broker/package/macos
+      - uses: actions/upload-artifact@v4
+        with:
+          name: macos
+          path: target/package/highwater*
+
   release:
+    needs: [checks, macos]
+    permissions:
+      contents: write
     runs-on: ubuntu-24.04
     container:
       # The image gets its shells and libraries from Debian.
@@ -27,6 +46,8 @@ jobs:
           init-shell: none
       - name: Check the tag against the version
         run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
+      - name: Take the notes from the changelog
+        run: broker/package/notes "${GITHUB_REF_NAME#v}" "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME" > /tmp/notes.md
       - name: Install the tools
         run: |
           git config --global --add safe.directory "$PWD"
@@ -36,6 +57,10 @@ jobs:
         run: |
           broker/package/build --all
           broker/package/try tarball deb
+      - uses: actions/download-artifact@v4
+        with:
+          name: macos
+          path: target/package
       - name: Push the image
         if: vars.IMAGE != ''
         env:
@@ -49,4 +74,4 @@ jobs:
       - name: Publish the files
         env:
           GH_TOKEN: ${{ github.token }}
-        run: gh release create "$GITHUB_REF_NAME" --generate-notes target/package/highwater*
+        run: gh release create "$GITHUB_REF_NAME" --notes-file /tmp/notes.md target/package/highwater*
