@@ -79,7 +79,14 @@ pub(crate) fn create(
     let (temporary, files) = write_aside(disk, logs, name, id, first)?;
     sync_aside(disk, &temporary, &files)?;
     disk.rename(&temporary, &logs.join(name)).context("rename", &temporary)?;
-    sync_new_logs(disk, logs).context("sync the directory", logs)
+    sync_new_logs(disk, logs)
+        .inspect_err(|_| free_name(disk, logs, name, &temporary))
+        .context("sync the directory", logs)
+}
+
+/// Takes back the name of a new log that has failed, because the next attempt needs it. That one reports it if this fails too.
+fn free_name(disk: &dyn Disk, logs: &Path, name: &str, temporary: &Path) {
+    drop(disk.rename(&logs.join(name), temporary));
 }
 
 /// Makes the files of a new directory and their names durable, before the directory gets its real name.
@@ -134,7 +141,8 @@ fn rename_all(
     }
 
     if let Err(error) = sync_new_logs(disk, logs) {
-        for result in results.iter_mut().filter(|result| result.is_ok()) {
+        for (number, result) in results.iter_mut().enumerate().filter(|(_, result)| result.is_ok()) {
+            free_name(disk, logs, new[number].name, &written[number]);
             let copy = io::Error::new(error.kind(), error.to_string());
             *result = Err(copy).context("sync the directory", logs);
         }
@@ -220,6 +228,11 @@ fn rename_aside(disk: &dyn Disk, logs: &Path, name: &str) -> Result<Option<PathB
         Err(error) if error.kind() == std::io::ErrorKind::CrossesDevices => {
             remove_in_place(disk, logs, &dir)?;
             return Ok(None);
+        }
+        // Left over from a failed deletion.
+        Err(error) if error.kind() == std::io::ErrorKind::DirectoryNotEmpty => {
+            remove_tree(disk, &temporary)?;
+            disk.rename(&dir, &temporary).context("rename", &dir)?;
         }
         renamed => renamed.context("rename", &dir)?,
     }

@@ -17,7 +17,7 @@ mod flush;
 mod maintenance;
 mod write_back;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -181,6 +181,8 @@ pub struct Store {
     scrub: Scrub,
     /// Idle logs that maintenance still has to sync.
     idle: Mutex<Vec<LogHandle>>,
+    /// Deleted logs whose directories could not be removed, and may be in the way of new ones.
+    left_behind: Mutex<BTreeSet<String>>,
 }
 
 impl Store {
@@ -243,6 +245,7 @@ impl Store {
             is_write_back_behind: AtomicBool::new(false),
             scrub: Scrub::default(),
             idle: Mutex::default(),
+            left_behind: Mutex::default(),
         });
         store.measure_space()?;
         store.note_journal_progress();
@@ -259,6 +262,7 @@ impl Store {
     /// Creates several logs at once, as [`Self::create_log`] does, and returns the result for each name.
     pub fn create_logs(&self, new: &BTreeMap<String, Snapshot>) -> BTreeMap<String, Result<Log, StorageError>> {
         let logs = self.root.join("logs");
+        self.left_behind.lock().retain(|name| log_dir::delete(self.disk.as_ref(), &logs, name).is_err());
         let dirs: Vec<NewLogDir<'_>> =
             new.iter().map(|(name, first)| NewLogDir { name, id: self.next_id(), first }).collect();
 
@@ -279,6 +283,8 @@ impl Store {
 
     /// Adds a log whose directory was just created.
     fn add_new(&self, id: LogId, name: &str, first: &Snapshot) -> Log {
+        // The directory with this name is in use again.
+        self.left_behind.lock().remove(name);
         self.add(id, name, State { last: first.id, next_offset: first.next_offset, ..State::default() })
     }
 
@@ -389,13 +395,21 @@ impl Store {
     }
 
     /// Reopens a log for a new replica, after its previous owner has dropped it. All of it is durable on return, so no
-    /// entry depends on the page cache any more. The old vote no longer counts.
+    /// entry depends on the page cache any more. The old vote no longer counts. A log that cannot be synced is returned
+    /// as damaged, so that its new replica is replaced in turn.
     pub fn reuse_log(&self, log: &LogHandle) -> Result<OpenedLog, StorageError> {
         let known = self.journal_state(log.id()).unwrap_or_default();
         // The previous owner may have journalled a truncation without carrying it out. Then those entries stay.
         log.skip_truncations(known.truncations);
-        let checkpoint = log.sync()?;
         let hard_state = HardState { vote: 0, ..known.hard_state };
+        let checkpoint = match log.sync() {
+            Ok(checkpoint) => checkpoint,
+            Err(error) => {
+                let damage = Some(Damage::unreadable(&log.0.dir, error, known.last));
+                let unsynced_since = known.unsynced_since;
+                return Ok(OpenedLog { log: Log::with_new_owner(log), hard_state, unsynced_since, damage });
+            }
+        };
         let changes = vec![Change::Checkpoint(checkpoint), Change::HardState(hard_state), Change::Synced];
         self.write_journal(&[LogChanges { log: log.id(), changes }])?;
         Ok(OpenedLog { log: Log::with_new_owner(log), hard_state, unsynced_since: None, damage: None })
@@ -417,7 +431,11 @@ impl Store {
         };
         self.write_journal(&[LogChanges { log: id, changes: vec![Change::Drop] }])?;
         let _alone = self.detach(&handle);
-        log_dir::delete(self.disk.as_ref(), &self.root.join("logs"), &handle.0.name)
+        let deleted = log_dir::delete(self.disk.as_ref(), &self.root.join("logs"), &handle.0.name);
+        if deleted.is_err() {
+            self.left_behind.lock().insert(handle.0.name.clone());
+        }
+        deleted
     }
 
     /// Writes one journal record and syncs it. After a failure nothing is retried and the process has to end. Changes
