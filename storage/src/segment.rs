@@ -436,7 +436,7 @@ impl Segment {
         content.index.truncate(position, end.next_offset);
         content.truncate_timestamps(self.start(), position);
         drop(content);
-        self.trust.lock().truncate(position);
+        self.trust.lock().remove(position, u64::MAX);
         self.slot.mark_synced();
         // Reads what follows the last row: a single batch, or a few small ones.
         self.compute_timestamps(i64::MAX, &mut { ROW_EVERY })

@@ -265,6 +265,7 @@ impl DiskFile for OsFile {
     }
 
     fn is_resident(&self, position: u64, length: u64) -> bool {
+        self.stop_read_ahead();
         if length > 2 * PROBE_STEP && platform::is_surely_cached(&self.file, position, length) {
             return true;
         }

@@ -223,8 +223,15 @@ impl DiskQueue {
         Turn { queue: self, work, bytes, began }
     }
 
-    /// Reads bytes that are not in the page cache. Returns fewer only at the end of the file.
-    pub(crate) fn read(&self, file: &dyn DiskFile, buffer: &mut [u8], position: u64) -> io::Result<usize> {
+    /// Reads bytes that are not in the page cache. Returns fewer only at the end of the file. `before_fetch` gets each range
+    /// that the device is asked for, which may reach further.
+    pub(crate) fn read(
+        &self,
+        file: &dyn DiskFile,
+        buffer: &mut [u8],
+        position: u64,
+        before_fetch: &dyn Fn(Range<u64>),
+    ) -> io::Result<usize> {
         self.scheduler.block(Blocking::Device, || {
             let mut done = 0;
             while done < buffer.len() {
@@ -234,6 +241,7 @@ impl DiskQueue {
                 let fetched = self.estimate().least_read_bytes().min(rest_of_file).max(length as u64);
 
                 let _turn = self.turn(DiskWork::of_reads(), fetched);
+                before_fetch(start..start + fetched);
                 file.prefetch(start..start + fetched);
                 let count = file.read_at(&mut buffer[done..done + length], start)?;
                 done += count;

@@ -145,7 +145,7 @@ fn a_read_in_pieces_ends_with_the_file() {
     file.write_at(&[&content], 0).unwrap();
     for (position, count) in [(3, 45), (70, 30), (77, 23), (100, 0)] {
         let mut buffer = [0; 45];
-        assert_eq!(queue.read(file.as_ref(), &mut buffer, position as u64).unwrap(), count);
+        assert_eq!(queue.read(file.as_ref(), &mut buffer, position as u64, &|_| ()).unwrap(), count);
         assert_eq!(buffer[..count], content[position..position + count]);
     }
 }

@@ -80,12 +80,14 @@ impl Slice {
     pub fn prefetch(&self, following: usize) {
         let file = self.file.as_ref();
         let step = LEAST_COLD_READ_BYTES;
-        // A missing page ends the trust in all that follows it, so these bytes are checked before they are sent.
         let is_missing = |at: &u64| !self.segment.is_resident(file, *at, (self.end - at).min(step as u64));
         if let Some(start) = (self.position..self.end).step_by(step).find(is_missing) {
-            let end = self.segment.content.read().end.clamp(self.end, self.end + following as u64);
+            let wanted_end = self.segment.content.read().end.clamp(self.end, self.end + following as u64);
             let queue = &self.segment.files().queue;
-            if start + queue.piece_bytes() > self.end {
+            let end = wanted_end.min(start + queue.piece_bytes());
+            // A hole among cached pages is left to the read of this slice.
+            if end > self.end && !self.segment.is_resident(file, self.end, (end - self.end).min(step as u64)) {
+                self.segment.distrust(start..end);
                 queue.prefetch(file, start..end);
             }
         }

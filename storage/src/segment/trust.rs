@@ -1,13 +1,19 @@
 //! The bytes of a segment that may be sent without reading them: this process wrote or checked them, and the page cache
 //! has held them since.
 //!
-//! The kernel does not report that a page was dropped and read again from the device. So trust ends as soon as a page
-//! is found missing: for that page and for everything after it, because the kernel reads ahead. Another program may
-//! bring pages back unnoticed. Therefore all trust also expires, after two rounds at the latest.
+//! The kernel does not report that a page was dropped and read again from the device. So trust ends for each range in which
+//! a page is found missing, and for all that this process asks the device for. That is enough only because the kernel's own
+//! read-ahead is off. Another program may bring pages back unnoticed. Therefore all trust also expires, after two rounds at
+//! the latest.
+
+use std::ops::Range;
 
 use super::Segment;
 use crate::disk::DiskFile;
 use crate::error::{Context, StorageError};
+
+/// The kernel reads whole pages, which have at most this size.
+const LARGEST_PAGE_BYTES: u64 = 64 << 10;
 
 /// Ascending ranges of bytes that do not touch.
 #[derive(Default)]
@@ -35,10 +41,10 @@ impl Trust {
         self.new.covers(start, end) || self.old.covers(start, end)
     }
 
-    /// Ends the trust from a position on: a page there was not in memory, or the bytes were removed.
-    pub(crate) fn truncate(&mut self, position: u64) {
-        self.new.truncate(position);
-        self.old.truncate(position);
+    /// Ends the trust in bytes that may come from the device, or were removed.
+    pub(crate) fn remove(&mut self, start: u64, end: u64) {
+        self.new.remove(start, end);
+        self.old.remove(start, end);
     }
 
     fn age(&mut self, round: u64) {
@@ -55,6 +61,11 @@ impl Trust {
 
 impl Ranges {
     fn add(&mut self, start: u64, end: u64) {
+        if let Some(last) = self.0.last_mut().filter(|last| (last.0..=last.1).contains(&start)) {
+            last.1 = last.1.max(end);
+            return;
+        }
+
         let mut merged = (start, end);
         self.0.retain(|range| {
             let is_apart = range.1 < merged.0 || range.0 > merged.1;
@@ -71,11 +82,13 @@ impl Ranges {
         self.0.iter().any(|range| range.0 <= start && end <= range.1)
     }
 
-    fn truncate(&mut self, position: u64) {
-        self.0.retain_mut(|range| {
-            range.1 = range.1.min(position);
-            range.0 < range.1
-        });
+    fn remove(&mut self, start: u64, end: u64) {
+        let first = self.0.partition_point(|range| range.1 <= start);
+        let after = self.0.partition_point(|range| range.0 < end);
+        if start < end && first < after {
+            let rests = [(self.0[first].0, start), (end, self.0[after - 1].1)];
+            self.0.splice(first..after, rests.into_iter().filter(|rest| rest.0 < rest.1));
+        }
     }
 }
 
@@ -85,15 +98,14 @@ impl Segment {
         if self.read_resident(file, buffer, position) {
             return Ok(buffer.len());
         }
-        self.files.queue.read(file, buffer, position).context("read", &self.path)
+        self.files.queue.read(file, buffer, position, &|fetched| self.distrust(fetched)).context("read", &self.path)
     }
 
-    /// Fills a buffer if that does not wait for the device. Otherwise ends the trust in those bytes and everything
-    /// after them, because the kernel's read-ahead may begin at any time.
+    /// Fills a buffer if that does not wait for the device. Otherwise ends the trust in those bytes.
     pub(crate) fn read_resident(&self, file: &dyn DiskFile, buffer: &mut [u8], position: u64) -> bool {
         let is_read = file.read_resident(buffer, position);
         if !is_read {
-            self.trust.lock().truncate(position);
+            self.distrust(position..position + buffer.len() as u64);
         }
         is_read
     }
@@ -101,6 +113,11 @@ impl Segment {
     /// Trusts bytes that were just written or checked.
     pub(crate) fn trust(&self, start: u64, end: u64) {
         self.trust.lock().add(self.files().trust_round(), start, end);
+    }
+
+    /// Ends the trust in bytes that may come from the device.
+    pub(crate) fn distrust(&self, range: Range<u64>) {
+        self.trust.lock().remove(range.start, range.end.next_multiple_of(LARGEST_PAGE_BYTES));
     }
 
     pub(crate) fn is_trusted(&self, start: u64, end: u64) -> bool {
@@ -111,7 +128,7 @@ impl Segment {
     pub(crate) fn is_resident(&self, file: &dyn DiskFile, position: u64, length: u64) -> bool {
         let is_resident = file.is_resident(position, length);
         if !is_resident {
-            self.trust.lock().truncate(position);
+            self.distrust(position..position + length);
         }
         is_resident
     }
@@ -130,14 +147,16 @@ mod tests {
     }
 
     #[test]
-    fn missing_page_ends_the_trust_in_everything_after_it() {
+    fn missing_bytes_end_the_trust_only_in_themselves() {
         let mut trust = Trust::default();
         trust.add(0, 0, 100);
         trust.add(1, 100, 200);
-        trust.truncate(50);
-        assert!(trust.covers(1, 0, 50));
-        assert!(!trust.covers(1, 0, 51));
-        assert!(!trust.covers(1, 150, 160));
+        trust.remove(50, 120);
+        trust.remove(10, 20);
+        for byte in 0..200 {
+            let is_missing = (10..20).contains(&byte) || (50..120).contains(&byte);
+            assert_eq!(trust.covers(1, byte, byte + 1), !is_missing, "byte {byte}");
+        }
     }
 
     #[test]
