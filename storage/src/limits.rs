@@ -14,6 +14,8 @@ pub const FREE_JOURNAL_FILES: usize = 3;
 pub const FULL_JOURNAL_FILES: usize = 8;
 /// Bytes of a journal file that one round of maintenance overwrites with zeros. A flush may have to wait for them.
 pub const ERASED_PIECE_BYTES: u64 = 256 << 10;
+/// A log remembers where so many of its last batches begin. Each takes 16 bytes.
+pub const TAIL_BATCHES: usize = 32;
 /// Bytes per read when frames are read one after the other.
 pub const WALK_BYTES: usize = 256 * 1024;
 /// A log with this many unsynced bytes is synced in the background.

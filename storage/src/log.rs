@@ -268,6 +268,7 @@ impl Log {
         let (next_offset, truncations) = {
             let mut state = self.shared.state.write();
             let mut content = segment.content.write();
+            content.extend_tail(frame);
             content.add_frame_with_timestamp(start, entry.frame.len(), entry.id, frame, newest);
             segment.trust(start, start + length);
             if ends_write {
@@ -341,7 +342,9 @@ impl Log {
             Arc::new(Segment::new(Arc::clone(&self.shared.files), path, base_offset, first_index, Some(file)));
         let mut state = self.shared.state.write();
         if let Some(before) = state.segments.last() {
-            before.content.write().is_sealed = true;
+            let mut content = before.content.write();
+            content.is_sealed = true;
+            content.forget_tail();
         }
         state.segments.push(Arc::clone(&segment));
         self.shared.has_new_names.store(true, Ordering::Release);

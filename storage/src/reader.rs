@@ -247,6 +247,12 @@ fn read_with(
     max_bytes: usize,
     at_least_one: bool,
 ) -> Result<Option<Slice>, StorageError> {
+    if let Some(segment) = segment_of(from)
+        && let Some(slice) = read_tail(segment, from..below, max_bytes)?
+    {
+        return Ok(Some(slice));
+    }
+
     let Some(first) = batch_at(segment_of, from, below)? else { return Ok(None) };
     let limit = first.start.position.saturating_add(max_bytes as u64);
     if first.end > limit && !at_least_one {
@@ -268,6 +274,20 @@ fn read_with(
     let file = segment.file()?;
     let position = start.position;
     Ok(Some(Slice { segment, file, skipped, first: start.offset, position, end, length, next, aborted: Vec::new() }))
+}
+
+/// Returns all batches of these offsets without a look into the file, if they are among the last ones and fit.
+fn read_tail(segment: Arc<Segment>, offsets: Range<Offset>, max_bytes: usize) -> Result<Option<Slice>, StorageError> {
+    let Some(Range { start: position, end }) = segment.content.read().find_in_tail(offsets.clone()) else {
+        return Ok(None);
+    };
+    let length = (end - position) as usize;
+    if length > max_bytes {
+        return Ok(None);
+    }
+    let file = segment.file()?;
+    let Range { start: first, end: next } = offsets;
+    Ok(Some(Slice { segment, file, skipped: Vec::new(), first, position, end, length, next, aborted: Vec::new() }))
 }
 
 /// Returns the position up to which a read may go, and the internal frames before it. They do not count for `limit`.

@@ -6,6 +6,7 @@
 
 mod dirty;
 mod rows;
+mod tail;
 mod timestamps;
 mod trust;
 
@@ -32,6 +33,7 @@ use crate::limits::{REWRITE_BYTES, WALK_BYTES};
 use crate::open_files::{OpenFiles, Slot};
 use crate::scheduler::Blocking;
 use crate::segment::rows::SegmentIndex;
+use crate::segment::tail::Tail;
 use crate::segment::timestamps::SegmentTimestamps;
 pub(crate) use crate::segment::timestamps::{cheap_max_timestamp, max_timestamp_of};
 use crate::segment::trust::Trust;
@@ -77,6 +79,7 @@ pub(crate) struct SegmentContent {
     /// Whether it has lost its name, or is about to.
     is_replaced: bool,
     index: SegmentIndex,
+    tail: Tail,
 }
 
 /// A frame that was read, and where the next one has to begin.
@@ -433,6 +436,7 @@ impl Segment {
         content.next_offset = end.next_offset;
         content.terms.truncate(end.last.index.next());
         content.is_sealed = false;
+        content.forget_tail();
         content.index.truncate(position, end.next_offset);
         content.truncate_timestamps(self.start(), position);
         drop(content);
@@ -466,6 +470,7 @@ impl SegmentContent {
             is_sealed: false,
             is_replaced: false,
             index: SegmentIndex::default(),
+            tail: Tail::default(),
         }
     }
 
