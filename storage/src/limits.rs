@@ -44,6 +44,8 @@ pub const LARGEST_WINDOW_BYTES: u64 = 64 << 20;
 pub const OPERATION_BYTES: u64 = 32 << 10;
 /// It also leaves those with less than this part of a piece. On a fast disk, short writes only cost processor time.
 pub const RANGES_PER_PIECE: u64 = 16;
+/// Write-back looks at all logs again after one piece for so many dirty ones.
+pub const SORTED_LOGS_PER_PIECE: usize = 64;
 /// A read from the device fetches at least so many bytes, because the next ones are usually wanted too.
 pub const LEAST_COLD_READ_BYTES: usize = 128 << 10;
 /// On a disk with a long delay, it fetches up to this: what a consumer usually asks of one partition.

@@ -370,7 +370,7 @@ impl LogHandle {
     /// Takes a step ahead of [`Self::sync`], which reports all errors.
     pub(crate) fn write_back(&self, step: WriteBack) {
         let newest = self.0.state.read().segments.last().cloned();
-        if let Some(segment) = newest.filter(|segment| segment.unsynced() > 0) {
+        if let Some(segment) = newest.filter(|segment| !segment.dirty().is_empty()) {
             segment.write_back(step, WHOLE_FILE);
         }
     }
@@ -380,7 +380,10 @@ impl LogHandle {
         if self.is_poisoned() {
             return 0;
         }
-        self.0.state.read().segments.iter().map(|segment| segment.dirty()).map(|dirty| dirty.end - dirty.start).sum()
+        let state = self.0.state.read();
+        let bytes = state.segments.iter().map(|segment| segment.dirty()).map(|dirty| dirty.end - dirty.start).sum();
+        self.0.dirty_estimate.store(bytes, Ordering::Relaxed);
+        bytes
     }
 
     /// The segments with such bytes, oldest first.

@@ -49,6 +49,8 @@ pub(crate) struct SharedLog {
     unsynced: Arc<AtomicU64>,
     /// This log's part of them. It lacks the bytes that a start found in a damaged log, which are never marked as synced.
     counted: AtomicU64,
+    /// Its dirty bytes when they were last counted, and all that was appended since.
+    pub(crate) dirty_estimate: AtomicU64,
     /// The last index covered by a durable checkpoint record; 0 after a truncation until the next checkpoint.
     pub(crate) checkpointed_index: AtomicU64,
     /// Identifies the last entry and truncation as of the previous idle check.
@@ -95,6 +97,7 @@ impl SharedLog {
             has_new_names: AtomicBool::new(false),
             unsynced: Arc::clone(unsynced),
             counted: AtomicU64::new(0),
+            dirty_estimate: AtomicU64::new(0),
             checkpointed_index: AtomicU64::new(0),
             idle_marker: AtomicU64::new(0),
             poison: OnceLock::new(),
@@ -134,12 +137,13 @@ impl SharedLog {
         done
     }
 
-    /// The unsynced bytes that this process has written. Takes no lock.
-    pub(crate) fn counted_bytes(&self) -> u64 {
-        self.counted.load(Ordering::Acquire)
+    /// The most dirty bytes that it can have, apart from an append that runs. Takes no lock.
+    pub(crate) fn most_dirty_bytes(&self) -> u64 {
+        self.dirty_estimate.load(Ordering::Relaxed).min(self.counted.load(Ordering::Acquire))
     }
 
     pub(crate) fn count_unsynced(&self, bytes: u64) {
+        self.dirty_estimate.fetch_add(bytes, Ordering::Relaxed);
         self.unsynced.fetch_add(bytes, Ordering::AcqRel);
         self.counted.fetch_add(bytes, Ordering::AcqRel);
     }

@@ -156,6 +156,8 @@ pub struct Store {
     /// Checkpoints of the last flush, for the next record.
     deferred: Mutex<Vec<LogChanges>>,
     sync_threads: SyncThreads,
+    /// A flush must not wait behind the syncs of maintenance, so those have threads of their own.
+    background_threads: SyncThreads,
     /// The sequence number of the journal's newest durable record.
     durable_sequence: AtomicU64,
     /// The first write or sync of the journal that failed.
@@ -218,6 +220,7 @@ impl Store {
         let handles = logs.iter().map(|opened| (opened.log.id(), opened.log.handle())).collect();
         let store = Arc::new(Self {
             sync_threads: SyncThreads::new(disk.flush_threads()),
+            background_threads: SyncThreads::new(disk.parallel_syncs() - 1),
             disk,
             files,
             root: root.to_owned(),

@@ -1,4 +1,4 @@
-//! Threads that sync the logs of a flush in parallel. They start when they are first needed and then stay: starting one for
+//! Threads that sync logs in parallel. They start when they are first needed and then stay: starting one for
 //! each sync would take as long as a fast disk needs for it.
 
 use std::sync::Arc;
@@ -78,7 +78,7 @@ impl Work {
 
 /// Writes the bytes of all logs before any is synced, so that one commit of the file system stores all their lengths. Otherwise
 /// the first log starts a commit, and the others wait for that and for another one.
-pub(crate) fn write_back_together(logs: &[LogHandle]) {
+fn write_back_together(logs: &[LogHandle]) {
     if logs.len() > 1 {
         for step in [WriteBack::Start, WriteBack::Wait] {
             logs.iter().for_each(|log| log.write_back(step));

@@ -2,7 +2,7 @@
 //! once. This makes nothing durable: only the sync afterwards does, and it reports the errors of both (safety rule 23).
 //!
 //! This is write-behind with a threshold. Below `DIRTY_PIECES` nothing is written, so small appends can grow into long
-//! ranges. Above it, each call writes one piece, from the dirtiest logs first. A piece takes one turn in the disk's
+//! ranges. Above it, it is written in pieces, from the dirtiest logs first. A piece takes one turn in the disk's
 //! queue, and grows in proportion to the unsynced bytes, so write-back gets more of the disk before producers have to
 //! wait for it.
 //!
@@ -20,13 +20,11 @@ use crate::disk_queue::DiskWork;
 use crate::error::StorageError;
 use crate::journal::record::Checkpoint;
 use crate::limits::{
-    BEHIND_PIECES, DIRTY_PIECES, LAGGING_PIECES, OPERATION_BYTES, PARALLEL_SYNC_LOGS, RANGES_PER_PIECE, URGENT_PIECES,
-    WRITE_BACK_PASSES,
+    BEHIND_PIECES, DIRTY_PIECES, LAGGING_PIECES, OPERATION_BYTES, PARALLEL_SYNC_LOGS, RANGES_PER_PIECE,
+    SORTED_LOGS_PER_PIECE, URGENT_PIECES, WRITE_BACK_PASSES,
 };
 use crate::log::LogHandle;
-use crate::parallel::map_in_parallel;
 use crate::segment::Segment;
-use crate::sync_threads::write_back_together;
 
 /// Ranges of segments that go to the device together.
 #[derive(Default)]
@@ -37,7 +35,7 @@ struct Piece {
 }
 
 impl Store {
-    /// Writes back a piece of the logs with the most dirty bytes, if there are more than a few pieces. `unflushed_bytes` do not
+    /// Writes back some of the logs with the most dirty bytes, if there are more than a few pieces. `unflushed_bytes` do not
     /// count, because their flush may sync them, and neither do logs with fewer than `least_bytes`. Returns whether it has
     /// written anything.
     pub fn write_back(&self, unflushed_bytes: u64, least_bytes: u64) -> bool {
@@ -56,15 +54,18 @@ impl Store {
 
         // Long ranges need the fewest operations, of which a cloud's volume allows only some thousand a second.
         logs.sort_by_key(|(bytes, _)| Reverse(*bytes));
-        let most = self.write_back_bytes();
-        let mut piece = Piece::default();
-        for segment in logs.iter().flat_map(|(_, log)| log.dirty_segments()) {
-            piece.add(&segment, most);
-            if piece.cost >= most {
-                break;
+        // Finding and sorting thousands of logs costs more than a piece, so several pieces share that.
+        let mut segments = logs.iter().flat_map(|(_, log)| log.dirty_segments());
+        for _ in 0..logs.len().div_ceil(SORTED_LOGS_PER_PIECE) {
+            let most = self.write_back_bytes();
+            let mut piece = Piece::default();
+            while piece.cost < most
+                && let Some(segment) = segments.next()
+            {
+                piece.add(&segment, most);
             }
+            self.write_piece(piece);
         }
-        self.write_piece(piece);
         true
     }
 
@@ -85,8 +86,8 @@ impl Store {
                 }
                 self.write_back_whole(group);
             }
-            write_back_together(group);
-            synced.extend(map_in_parallel(self.disk.parallel_syncs(), group, LogHandle::sync));
+            let (of_group, ()) = self.background_threads.sync_during(group, || ());
+            synced.extend(of_group);
             logs = rest;
         }
         synced
@@ -95,9 +96,10 @@ impl Store {
     /// Returns the logs that have at least so many dirty bytes, with that number.
     fn dirty_logs(&self, least: u64) -> Vec<(u64, LogHandle)> {
         let logs = self.logs.read();
-        let unsynced: Vec<LogHandle> = logs.values().filter(|log| log.0.counted_bytes() >= least).cloned().collect();
+        let candidates: Vec<LogHandle> =
+            logs.values().filter(|log| log.0.most_dirty_bytes() >= least).cloned().collect();
         drop(logs);
-        unsynced.into_iter().map(|log| (log.dirty_bytes(), log)).filter(|(bytes, _)| *bytes >= least).collect()
+        candidates.into_iter().map(|log| (log.dirty_bytes(), log)).filter(|(bytes, _)| *bytes >= least).collect()
     }
 
     /// How many of the first logs to sync together, so that they share a commit of the file system. Their write-back has to be
