@@ -8,6 +8,8 @@ pub const BLOCK: usize = 4096;
 pub const FIRST_JOURNAL_BYTES: u64 = 1 << 20;
 /// A journal file takes at most this fraction of the file system. There may be a dozen files.
 pub const JOURNAL_FILE_PART: u64 = 32;
+/// A journal file gets its zeros in writes of this size. Each later flush goes over all blocks of the large page that it touches.
+pub const JOURNAL_PAGE_BYTES: u64 = 16 << 10;
 /// How many unused journal files to keep. Others are deleted.
 pub const FREE_JOURNAL_FILES: usize = 3;
 /// Callers should stop accepting records above this number of journal files that wait for checkpoints.

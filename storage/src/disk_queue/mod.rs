@@ -20,7 +20,7 @@ pub use self::estimate::DiskEstimate;
 use self::estimate::DiskMeter;
 pub use self::work::DiskWork;
 use crate::disk::{DiskFile, WriteBack};
-use crate::limits::{LARGEST_WINDOW_BYTES, LEAST_WINDOW_BYTES, OPERATION_BYTES};
+use crate::limits::{JOURNAL_PAGE_BYTES, LARGEST_WINDOW_BYTES, LEAST_WINDOW_BYTES, OPERATION_BYTES};
 use crate::scheduler::{Blocking, PlainThreads, Scheduler};
 
 const KINDS: usize = DiskWork::ALL.len();
@@ -265,8 +265,9 @@ impl DiskQueue {
     /// Writes bytes of a new file to the device. After an error the file must be given up, because its sync would succeed.
     pub(crate) fn write(&self, work: DiskWork, file: &dyn DiskFile, bytes: &[u8], position: u64) -> io::Result<()> {
         // The kernel may keep all bytes of a write in one large page, and cannot write back a part of that.
+        let page_bytes = if work == DiskWork::JournalFile { JOURNAL_PAGE_BYTES } else { LEAST_WINDOW_BYTES / PIECES };
         let mut range = position..position;
-        for chunk in bytes.chunks((LEAST_WINDOW_BYTES / PIECES) as usize) {
+        for chunk in bytes.chunks(page_bytes as usize) {
             file.write_at(&[chunk], range.end)?;
             range.end += chunk.len() as u64;
         }
