@@ -114,8 +114,11 @@ pub const PEER_FRAME_BYTES: usize = 256 * 1024 * 1024;
 /// Time between two Raft ticks of a replica that has peers.
 pub const RAFT_TICK_MS: u64 = 50;
 
-/// The same while it exchanges entries with all of them.
-pub const BUSY_TICK_MS: u64 = 200;
+/// The same while its group is in order.
+pub const RARE_TICK_MS: u64 = 200;
+
+/// A leader that ticks rarely sends its next message within so many ticks.
+pub const RARE_TICKS: u64 = 2;
 
 /// Ticks without a message from the leader after which a follower starts an election.
 pub const ELECTION_TICKS: usize = 20;
@@ -290,8 +293,8 @@ const _: () =
 const _: () = assert!(HEARTBEAT_TICKS * 3 <= ELECTION_TICKS, "one or two lost heartbeats must not start an election");
 
 const _: () = assert!(
-    2 * HEARTBEAT_TICKS as u64 * BUSY_TICK_MS < ELECTION_TICKS as u64 * RAFT_TICK_MS,
-    "the heartbeats of a busy leader must be enough for a follower whose entries are late"
+    2 * RARE_TICKS * RARE_TICK_MS < ELECTION_TICKS as u64 * RAFT_TICK_MS,
+    "a follower that ticks at the usual interval must not give up a leader that ticks rarely"
 );
 
 const _: () = assert!(3 * SLOWEST_HEARTBEAT_MS < FENCE_MS, "a late heartbeat must not get a broker fenced");

@@ -95,8 +95,7 @@ pub enum PeerMessage {
     LinkTest(LinkTest),
 }
 
-/// The leader of an idle Raft group lets a follower hibernate. The follower has the whole log and knows that it is
-/// committed.
+/// The leader of an idle Raft group lets a follower hibernate. The follower has the whole log, which is committed.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 pub struct Hibernate {
     /// The topic; nil for the controller.

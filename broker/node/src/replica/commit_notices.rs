@@ -1,36 +1,39 @@
 //! When a follower learns of a commit.
 //!
-//! Each append carries the commit index. An append only for that, and its response, would double the messages of a busy partition.
-//! So the index waits for the next entries or the next tick, if the follower has said that no consumer waits there.
+//! Each append carries the commit index. An append only for that, and its response, would double the messages of a batch. So the
+//! index waits for the next entries or for hibernation, if the follower has said that nobody reads there.
 
 use bytes::Bytes;
 use highwater_core::machine::Machine;
 use raft::eraftpb::{Message, MessageType};
 
-use crate::replica::Replica;
-use crate::replica::pipelines::Pipeline;
+use crate::replica::{Inner, Replica};
 
-/// The context of a confirmation from a follower without consumers. Older releases neither send nor read it.
-const NO_CONSUMERS: &[u8] = &[1];
+/// The context of a confirmation from a follower without consumers. Release 0.3 sends 1, and takes no commit index from
+/// hibernation. So it counts as one with consumers, like the releases that send nothing.
+const NO_CONSUMERS: &[u8] = &[2];
 
 impl<M: Machine> Replica<M> {
     /// Says in a confirmation whether the commit index may wait.
     pub(super) fn report_consumers(&self, message: &mut Message) {
+        if message.get_msg_type() != MessageType::MsgAppendResponse || self.is_internal {
+            return;
+        }
         let mut has_consumers = self.waiters().was_used_lately();
         if planted!(CommitWaitsDespiteConsumer) {
             has_consumers = false;
         }
-        if message.get_msg_type() == MessageType::MsgAppendResponse && !has_consumers {
+        if !has_consumers {
             message.context = Bytes::from_static(NO_CONSUMERS);
         }
     }
 }
 
-impl Pipeline {
-    /// Whether a new commit index can wait for something that goes to this follower anyway.
-    pub(super) fn commit_can_wait(&self) -> bool {
-        let expects_entries = self.appends_since_tick > 1;
-        !self.in_flight.is_empty() || (expects_entries && !self.has_consumers)
+impl<M: Machine> Inner<M> {
+    /// The last entry of whose commit a follower has to learn without delay.
+    pub(super) fn urgent_commit(&self, follower: u64) -> u64 {
+        let has_consumers = self.pipelines.by_follower.get(&follower).is_none_or(|pipeline| pipeline.has_consumers);
+        if has_consumers { self.folded.index.0 } else { self.last_internal.0 }
     }
 }
 

@@ -71,6 +71,9 @@ impl<M: Machine> Inner<M> {
             Frame::Internal { kind, .. } => (self.machine.fold(entry.id, Entry::Other), kind == FrameKind::Roll),
         };
         self.folded = entry.id;
+        if !is_batch(&entry.frame) {
+            self.last_internal = entry.id.index;
+        }
 
         // View and snapshot are taken now, because the machine moves on. Both wait until this entry is committed
         // (safety rules 9 and 10).

@@ -1,8 +1,8 @@
 //! Hibernation: stops the Raft clock of an idle partition. The heartbeats between nodes watch over it instead.
 //!
-//! The leader starts it once every replica has the last entry and knows that it is committed. Any Raft message wakes a
-//! replica, sent or received. When a node is lost or restarts, all partitions that it led wake up, and all that are led
-//! here.
+//! The leader starts it once every replica has the last entry, and a tick has passed without a new one. Its message also says
+//! that this entry is committed. Any Raft message wakes a replica, sent or received. When a node is lost or restarts, all
+//! partitions that it led wake up, and all that are led here.
 
 use highwater_core::machine::Machine;
 use highwater_protocol::ids::{Index, Monotonic};
@@ -33,6 +33,25 @@ impl<M: Machine> Replica<M> {
         }
         inner.next_tick = None;
     }
+
+    /// Takes the leader's commit index and stops the Raft clock, unless something has happened in between.
+    pub(super) fn follow_into_hibernation(&self, inner: &mut Inner<M>, message: &Hibernate, outbox: &mut dyn Outbox) {
+        let raft = &inner.raw.raft;
+        let is_from_leader = raft.id == message.to && raft.leader_id == message.from && raft.term == message.term;
+        // A leader sends this only after this replica has compared and confirmed that entry (safety rule 22).
+        let has_same_log = raft.raft_log.last_index() == message.last && raft.raft_log.last_term() == message.term;
+        if !is_from_leader || !has_same_log || raft.state != StateRole::Follower || !inner.takes_input() {
+            return;
+        }
+
+        inner.raw.raft.raft_log.commit_to(message.last);
+        self.handle_readys(inner, outbox);
+        self.queue_commit_index(inner);
+        if inner.unpersisted.is_empty() {
+            inner.next_tick = None;
+            inner.leader_held_by_all = Index(message.last);
+        }
+    }
 }
 
 impl<M: Machine> Inner<M> {
@@ -43,24 +62,8 @@ impl<M: Machine> Inner<M> {
         }
     }
 
-    /// Stops the Raft clock because the leader says so, unless something has happened in between.
-    pub(crate) fn hibernate(&mut self, message: &Hibernate) {
-        let raft = &self.raw.raft;
-        let is_from_leader = raft.id == message.to && raft.leader_id == message.from && raft.term == message.term;
-        let has_same_log = raft.raft_log.last_index() == message.last && raft.raft_log.committed == message.last;
-        if is_from_leader
-            && has_same_log
-            && raft.state == StateRole::Follower
-            && self.takes_input()
-            && self.unpersisted.is_empty()
-        {
-            self.next_tick = None;
-            self.leader_held_by_all = Index(message.last);
-        }
-    }
-
-    /// Whether this replica leads, no request waits, and all replicas know everything that it knows.
-    fn is_idle(&self) -> bool {
+    /// Whether this replica leads, no request waits, and all replicas have everything that they need.
+    pub(super) fn is_idle(&self) -> bool {
         let raft = &self.raw.raft;
         let last = raft.raft_log.last_index();
         raft.state == StateRole::Leader
@@ -68,10 +71,9 @@ impl<M: Machine> Inner<M> {
             && raft.lead_transferee.is_none()
             && self.read_indexes.is_idle()
             && self.unpersisted.is_empty()
-            && raft
-                .prs()
-                .iter()
-                .all(|(id, progress)| progress.matched == last && (*id == raft.id || progress.committed_index == last))
+            && raft.prs().iter().all(|(id, progress)| {
+                progress.matched == last && (*id == raft.id || progress.committed_index >= self.urgent_commit(*id))
+            })
     }
 
     /// Whether most voters are on this node or on nodes that are alive.

@@ -6,7 +6,6 @@
 //! Invariant: applied <= committed <= folded == the last entry of the log, or the last batch that is [`held`].
 
 mod backlog;
-mod busy_ticks;
 pub(crate) mod catch_up;
 mod commit_notices;
 pub(crate) mod conf_change;
@@ -40,6 +39,7 @@ pub(crate) mod replies;
 mod rivals;
 mod slow_disk;
 pub(crate) mod status;
+mod tick_pace;
 pub(crate) mod tiering;
 pub(crate) mod unpersisted_readies;
 pub(crate) mod unstable_bytes;
@@ -85,6 +85,7 @@ use crate::replica::raft_storage::{RaftStorage, term_number};
 use crate::replica::read_index::ReadIndexes;
 use crate::replica::replies::{Replies, Sender};
 use crate::replica::rivals::Yields;
+use crate::replica::tick_pace::TickPace;
 use crate::replica::unpersisted_readies::UnpersistedReadies;
 use crate::replica::unstable_bytes::UnstableBytes;
 use crate::replica::view::{PublishedView, Serving};
@@ -159,6 +160,8 @@ pub(crate) struct Inner<M: Machine> {
     /// Views of entries that are not committed yet, ordered by index.
     pub(crate) views: VecDeque<PendingView<M::View>>,
     pub(crate) folded: EntryId,
+    /// The last folded entry that is not a batch. Followers act on its commit, so they learn of that at once.
+    last_internal: Index,
     pub(crate) held: HeldBatches<M::Reply>,
     /// Readys that are not durable yet.
     pub(crate) unpersisted: UnpersistedReadies,
@@ -166,8 +169,7 @@ pub(crate) struct Inner<M: Machine> {
     pub(crate) stalled: Option<StalledReady>,
     /// Time of the next Raft tick. `None` for a single replica and during hibernation.
     pub(crate) next_tick: Option<Monotonic>,
-    /// The index of the last entry when Raft last ticked.
-    end_at_last_tick: u64,
+    pace: TickPace,
     waits: Waits,
     yields: Yields,
     /// When the node wakes this replica.
@@ -251,11 +253,12 @@ impl<M: Machine> Replica<M> {
             replies: Replies::new(),
             views,
             folded,
+            last_internal: folded.index,
             held: HeldBatches::default(),
             unpersisted: UnpersistedReadies::default(),
             stalled: None,
             next_tick: None,
-            end_at_last_tick: folded.index.0,
+            pace: TickPace::new(folded.index.0),
             waits: Waits::default(),
             yields: Yields::default(),
             registered_deadline: None,

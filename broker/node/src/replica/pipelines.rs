@@ -42,8 +42,6 @@ pub(super) struct Pipeline {
     pub(super) has_asked: bool,
     /// The commit index that it can know from its appends.
     pub(super) sent_commit: u64,
-    /// Only those with entries count.
-    pub(super) appends_since_tick: u64,
     pub(super) has_consumers: bool,
     /// It was sent all of the log at some time.
     pub(super) was_sent_all: bool,
@@ -172,7 +170,6 @@ impl<M: Machine> Replica<M> {
         pipelines.committed = log.committed;
 
         for (follower, pipeline) in &mut pipelines.by_follower {
-            pipeline.appends_since_tick = 0;
             pipeline.silent_ticks = pipeline.silent_ticks.saturating_add(1);
             // Its replica may be offline or deleted, while the others on its node need the window.
             let mut is_silent = pipeline.silent_ticks >= SILENT_FOLLOWER_TICKS;

@@ -80,8 +80,9 @@ impl<M: Machine> Replica<M> {
                 replica.measure_flush_wait(inner, clock.now);
             }
             if is_due && inner.takes_input() {
+                let plan = replica.plan_tick(inner);
                 // After a pause, tick only once, so that queued messages are handled before an election.
-                inner.next_tick = Some(clock.now.after_ms(inner.next_tick_in_ms()));
+                inner.next_tick = Some(clock.now.after_ms(plan.next_in_ms));
                 replica.avoid_leading_if_unfit(inner);
                 replica.tick_pipelines(inner);
                 replica.waiters().tick();
@@ -89,6 +90,9 @@ impl<M: Machine> Replica<M> {
                 replica.adjust_election_clock(inner, clock.now);
                 let next = inner.raw.raft.lead_transferee;
                 inner.raw.tick();
+                if !plan.needs_heartbeats {
+                    inner.drop_heartbeats();
+                }
                 if planted!(HandoverNeverEnds) && inner.raw.raft.state == StateRole::Leader {
                     inner.raw.raft.lead_transferee = next;
                 }
@@ -96,7 +100,9 @@ impl<M: Machine> Replica<M> {
                 replica.handle_readys(inner, outbox);
                 replica.report_followers(inner, clock.now, outbox);
                 replica.queue_commit_index(inner);
-                replica.hibernate_if_idle(inner, outbox);
+                if plan.may_hibernate {
+                    replica.hibernate_if_idle(inner, outbox);
+                }
             }
             replica.expire_machine(inner, clock, outbox);
         });
@@ -256,10 +262,7 @@ impl<M: Machine> RaftReplica for Replica<M> {
         if self.is_blocked() {
             return;
         }
-        self.locked_step(outbox, |replica, inner, _| {
-            replica.queue_commit_index(inner);
-            inner.hibernate(message);
-        });
+        self.locked_step(outbox, |replica, inner, outbox| replica.follow_into_hibernation(inner, message, outbox));
     }
 
     fn node_lost(self: Arc<Self>, node_id: i32, clock: Clock, outbox: &mut dyn Outbox) {

@@ -66,11 +66,14 @@ impl<M: Machine> Replica<M> {
         let last_sent = inner.next_index(follower) - 1;
         let commit = inner.raw.raft.raft_log.committed.min(last_sent);
         let is_all = last_sent == inner.folded.index.0;
-        let is_commit_urgent = self.is_internal || inner.raw.raft.has_pending_conf();
+        let never_waits = self.is_internal || inner.raw.raft.has_pending_conf();
+        let urgent_commit = inner.urgent_commit(follower);
         let pipeline = inner.pipeline(follower);
         pipeline.was_sent_all |= is_all;
 
-        let is_commit_due = pipeline.sent_commit < commit && (is_commit_urgent || !pipeline.commit_can_wait());
+        // Entries on their way bring a confirmation, and with it the next look at this.
+        let can_wait = !pipeline.in_flight.is_empty() || pipeline.sent_commit >= urgent_commit;
+        let is_commit_due = pipeline.sent_commit < commit && (never_waits || !can_wait);
         if pipeline.must_ask || is_commit_due {
             self.send_append(inner, follower, Vec::new(), outbox);
         }
@@ -156,9 +159,7 @@ impl<M: Machine> Replica<M> {
         self.charge_throttle(inner, follower, bytes);
         self.send_append(inner, follower, entries, outbox);
 
-        let pipeline = inner.pipeline(follower);
-        pipeline.in_flight.push_back((last, credit));
-        pipeline.appends_since_tick += 1;
+        inner.pipeline(follower).in_flight.push_back((last, credit));
         if let Some(progress) = inner.raw.raft.mut_prs().get_mut(follower) {
             progress.optimistic_update(last);
         }

@@ -303,8 +303,8 @@ fn only_a_follower_with_a_consumer_learns_of_each_commit_at_once() {
             ensure(end(1) == end(0), "the consumer waits")?;
             saved_messages += usize::from(end(2) < end(0));
         }
-        ensure(saved_messages > 20, &format!("only {saved_messages} commits went with the next entries"))?;
-        ensure(world.wait(300, |_| end(2) == end(0))?, "the last commit never arrives")
+        ensure(saved_messages > 90, &format!("only {saved_messages} commits went with the next entries"))?;
+        ensure(world.wait(600, |_| end(2) == end(0))?, "the last commit never arrives")
     });
 }
 
@@ -323,5 +323,28 @@ fn a_busy_partition_sends_little_besides_its_entries() {
         // heartbeats of Raft and 200 commit indexes or more.
         let frames = world.frames()[2] - before;
         ensure(frames < 1450, &format!("a follower sends {frames} frames"))
+    });
+}
+
+/// Most partitions of a wide topic are like this. A batch took 12 to 15 messages, where four carry and confirm it.
+#[test]
+fn a_partition_that_is_neither_idle_nor_busy_sends_only_what_it_needs() {
+    check_run(&[], || {
+        let (mut world, places) = cluster()?;
+        world.be_quiet(true);
+        world.live(20_000)?;
+        let frames = |world: &World| world.frames().iter().sum::<u64>();
+        for (pause_ms, most_per_batch) in [(150, 4.5), (600, 6.5)] {
+            let start = frames(&world);
+            world.live(40 * pause_ms)?;
+            let of_idle_nodes = frames(&world) - start;
+            for _ in 0..40 {
+                write(&mut world, places[0], 100, Acks::All)?;
+                world.live(pause_ms)?;
+            }
+            let per_batch = (frames(&world) - start - 2 * of_idle_nodes) as f64 / 40.0;
+            ensure(per_batch <= most_per_batch, &format!("{per_batch} messages for a batch every {pause_ms} ms"))?;
+        }
+        Ok(())
     });
 }
