@@ -45,6 +45,8 @@ pub enum Batches {
 pub struct Log {
     pub(crate) shared: Arc<SharedLog>,
     pub(crate) changes: Vec<Change>,
+    /// A copy of the newest entry's id, which Raft asks for many times in each step. Only the owner changes it.
+    last: EntryId,
 }
 
 /// A log as the flusher and maintenance see it.
@@ -60,13 +62,14 @@ impl Log {
         unsynced: &Arc<AtomicU64>,
         state: State,
     ) -> Self {
+        let last = state.last;
         let shared = SharedLog::new(files, id, dir, name, unsynced, state);
-        Self { shared: Arc::new(shared), changes: Vec::new() }
+        Self { shared: Arc::new(shared), changes: Vec::new(), last }
     }
 
     /// The same log for its next owner.
     pub(crate) fn with_new_owner(log: &LogHandle) -> Self {
-        Self { shared: Arc::clone(&log.0), changes: Vec::new() }
+        Self { shared: Arc::clone(&log.0), changes: Vec::new(), last: log.0.state.read().last }
     }
 
     /// Takes the log offline: no more writes.
@@ -96,7 +99,7 @@ impl Log {
 
     /// The newest entry.
     pub fn last(&self) -> EntryId {
-        self.shared.state.read().last
+        self.last
     }
 
     /// The first entry from which on all entries are as they were appended. Compaction may have rewritten earlier ones.
@@ -140,17 +143,17 @@ impl Log {
 
     /// Length of the active segment.
     pub fn active_segment_bytes(&self) -> u64 {
-        self.active().map_or(0, |segment| segment.content.read().end)
+        self.of_active(|segment| segment.content.read().end).unwrap_or(0)
     }
 
     /// Whether the active segment holds user records.
     pub fn active_segment_has_records(&self) -> bool {
-        self.active().is_some_and(|segment| segment.content.read().has_records(segment.base_offset))
+        self.of_active(|segment| segment.content.read().has_records(segment.base_offset)).unwrap_or(false)
     }
 
     /// Milliseconds from the first timestamp in the active segment to its highest one.
     pub fn active_segment_span(&self) -> i64 {
-        self.active().and_then(|segment| segment.content.read().timestamp_span()).unwrap_or(0)
+        self.of_active(|segment| segment.content.read().timestamp_span()).flatten().unwrap_or(0)
     }
 
     /// The segments, oldest first.
@@ -228,6 +231,10 @@ impl Log {
         self.shared.state.read().segments.last().cloned()
     }
 
+    fn of_active<T>(&self, look: impl FnOnce(&Arc<Segment>) -> T) -> Option<T> {
+        self.shared.state.read().segments.last().map(look)
+    }
+
     /// Appends one internal entry, or batches.
     fn append_run(&mut self, run: &[LogEntry]) -> Result<(), StorageError> {
         let (mut last, mut next_offset) = {
@@ -280,6 +287,7 @@ impl Log {
             state.next_offset = content.next_offset;
             (content.next_offset, state.truncations)
         };
+        self.last = entry.id;
         self.push_run(segment, start, entry, next_offset, truncations);
     }
 

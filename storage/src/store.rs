@@ -471,7 +471,8 @@ impl Store {
 
         // A log learns of its checkpoint only once that is durable, because it then trims and compacts below it.
         for changed in changes {
-            if let Some(log) = self.handle(changed.log) {
+            let has_checkpoint = changed.changes.iter().any(|change| matches!(change, Change::Checkpoint(_)));
+            if has_checkpoint && let Some(log) = self.handle(changed.log) {
                 log.note_journalled(&changed.changes);
             }
         }

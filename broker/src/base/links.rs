@@ -87,7 +87,7 @@ impl LinkWriter {
             }
             if self.pieces.is_empty() {
                 queue.take(lane, BATCH_BYTES, &mut frames);
-                self.pieces.extend(frames.drain(..).flat_map(|frame| frame.pieces().to_vec()));
+                self.pieces.extend(frames.drain(..).flat_map(Frame::into_pieces));
             }
             if self.pieces.is_empty() {
                 return Ok(());

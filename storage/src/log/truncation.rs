@@ -90,6 +90,7 @@ impl Log {
         // A power cut may bring the removed names back until the directory is synced.
         self.shared.has_new_names.store(true, Ordering::Release);
         state.truncate_after(plan)?;
+        self.last = state.last;
         self.shared.discount_unsynced(unsynced - state.unsynced());
         // Journal records about the removed entries must stay until a later checkpoint is journalled.
         self.shared.checkpointed_index.store(0, Ordering::Release);

@@ -358,16 +358,21 @@ impl QueuedLog {
 }
 
 /// Merges the requests of each log. Its changes keep their order, in which replay applies them.
-fn group_by_log(taken: Vec<FlushRequest>) -> Vec<QueuedLog> {
-    let mut groups: BTreeMap<LogId, QueuedLog> = BTreeMap::new();
+fn group_by_log(mut taken: Vec<FlushRequest>) -> Vec<QueuedLog> {
+    taken.sort_by_cached_key(|unflushed| unflushed.log.id());
+    let mut groups: Vec<QueuedLog> = Vec::with_capacity(taken.len());
     for unflushed in taken {
         let FlushRequest { target, log, changes, waiter, bytes, sync_segments } = unflushed;
-        let group = groups.entry(log.id()).or_insert_with(|| QueuedLog {
-            waiting: Waiting { log: log.id(), target, ready: 0, has_truncation: false },
-            flush: LogFlush { log, changes: Vec::new(), route: Route::Journal },
-            bytes: 0,
-        });
-        group.flush.changes.extend(changes);
+        match groups.last_mut().filter(|group| group.waiting.log == log.id()) {
+            Some(group) => group.flush.changes.extend(changes),
+            None => groups.push(QueuedLog {
+                waiting: Waiting { log: log.id(), target, ready: 0, has_truncation: false },
+                flush: LogFlush { log, changes, route: Route::Journal },
+                bytes: 0,
+            }),
+        }
+
+        let group = groups.last_mut().expect("the request has a group");
         match waiter {
             FlushWaiter::Nobody => {}
             FlushWaiter::Ready(ready) => group.waiting.ready = group.waiting.ready.max(ready),
@@ -379,5 +384,5 @@ fn group_by_log(taken: Vec<FlushRequest>) -> Vec<QueuedLog> {
             group.flush.route = Route::SegmentsFirst;
         }
     }
-    groups.into_values().collect()
+    groups
 }

@@ -9,8 +9,6 @@ use highwater_core::controller::image::{Image, ResourceType, Topic};
 use highwater_core::internal_topics::OFFSETS_TOPIC;
 use uuid::Uuid;
 
-use crate::base::ids::PartitionId;
-
 /// The difference between two images.
 pub(crate) struct ChangedTopics<'a> {
     /// New topics, and topics whose partitions or settings have changed. The offsets topic is always included, because
@@ -52,11 +50,11 @@ impl<'a> ChangedTopics<'a> {
         self.replaced.as_ref().is_none_or(|replaced| replaced.contains(&topic))
     }
 
-    /// Returns the partitions that may be gone or have other replicas, in order.
-    pub(crate) fn removable(&self) -> Vec<RangeInclusive<PartitionId>> {
+    /// Returns the topics whose partitions may be gone or have other replicas, in order.
+    pub(crate) fn removable(&self) -> Vec<RangeInclusive<Uuid>> {
         match &self.replaced {
-            Some(replaced) => replaced.iter().map(|topic| (*topic, 0)..=(*topic, i32::MAX)).collect(),
-            None => vec![(Uuid::nil(), 0)..=(Uuid::max(), i32::MAX)],
+            Some(replaced) => replaced.iter().map(|topic| *topic..=*topic).collect(),
+            None => vec![Uuid::nil()..=Uuid::max()],
         }
     }
 }

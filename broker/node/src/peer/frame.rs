@@ -7,13 +7,14 @@
 //!     entries              as they are in the log, one after the other; the header has their terms and lengths
 //! ```
 
-use bytes::{Buf, BufMut, Bytes, BytesMut};
+use bytes::{Buf, BufMut, Bytes};
 use highwater_protocol::ids::Index;
 use highwater_storage::entry::{FrameError, parse};
 use prost::{Message as _, Oneof};
 use raft::eraftpb::{Entry, EntryType, Message, MessageType};
 use uuid::Uuid;
 
+use crate::base::ids::PartitionId;
 use crate::limits::PEER_FRAME_BYTES;
 use crate::peer::directories::DirectoryReport;
 use crate::peer::reports::{ClockReport, LinkReport, LinkTest, MemoryReport, NodeReport};
@@ -23,21 +24,43 @@ pub const LENGTH_BYTES: usize = 4;
 
 /// An encoded frame in pieces, so that entries are not copied.
 #[derive(Clone, Debug)]
-pub struct Frame(Vec<Bytes>);
+pub struct Frame {
+    /// With the two lengths before it.
+    header: Bytes,
+    entries: Vec<Bytes>,
+}
 
 impl Frame {
     /// The pieces, in order.
-    pub fn pieces(&self) -> &[Bytes] {
-        &self.0
-    }
-
-    pub(crate) fn has_entries(&self) -> bool {
-        self.0.len() > 1
+    pub fn into_pieces(self) -> impl Iterator<Item = Bytes> {
+        std::iter::once(self.header).chain(self.entries)
     }
 
     /// The total number of bytes.
     pub fn length(&self) -> usize {
-        self.0.iter().map(Bytes::len).sum()
+        self.header.len() + self.entries.iter().map(Bytes::len).sum::<usize>()
+    }
+
+    pub(crate) fn has_entries(&self) -> bool {
+        !self.entries.is_empty()
+    }
+
+    /// Encodes a [`PeerMessage::Raft`].
+    pub(crate) fn of_raft((topic_id, partition): PartitionId, held_by_all: Index, message: &Message) -> Self {
+        let header = RaftHeader { held_by_all: held_by_all.0, ..RaftHeader::of(topic_id, partition, message) };
+        Self::new(Body::Raft(header), message.get_entries())
+    }
+
+    fn new(body: Body, entries: &[Entry]) -> Self {
+        let header = Header { body: Some(body) };
+        let header_length = header.encoded_len();
+        let behind = header_length + LENGTH_BYTES + entries.iter().map(|entry| entry.data.len()).sum::<usize>();
+        let mut start = Vec::with_capacity(2 * LENGTH_BYTES + header_length);
+        start.put_u32(u32::try_from(behind).expect("a frame fits the limit"));
+        start.put_u32(u32::try_from(header_length).expect("a header fits the limit"));
+        header.encode(&mut start).expect("a buffer in memory grows");
+        let entries = entries.iter().map(|entry| entry.data.clone()).filter(|data| !data.is_empty());
+        Self { header: start.into(), entries: entries.collect() }
     }
 }
 
@@ -328,27 +351,17 @@ struct EntryHeader {
 impl PeerMessage {
     /// Encodes the message.
     pub fn encode(&self) -> Frame {
-        let (body, entries) = match self {
+        let body = match self {
             Self::Raft { topic_id, partition, held_by_all, message } => {
-                let header =
-                    RaftHeader { held_by_all: held_by_all.0, ..RaftHeader::of(*topic_id, *partition, message) };
-                (Body::Raft(header), message.get_entries())
+                return Frame::of_raft((*topic_id, *partition), *held_by_all, message);
             }
-            Self::Hibernate(rest) => (Body::Hibernate(rest.clone()), &[][..]),
-            Self::TransferNeeded(behind) => (Body::TransferNeeded(behind.clone()), &[][..]),
-            Self::Heartbeat(heartbeat) => (Body::Heartbeat(Heartbeat::clone(heartbeat)), &[][..]),
-            Self::LinkTest(test) => (Body::LinkTest(test.clone()), &[][..]),
-            Self::Leaders(leaders) => (Body::Leaders(leaders.clone()), &[][..]),
+            Self::Hibernate(rest) => Body::Hibernate(rest.clone()),
+            Self::TransferNeeded(behind) => Body::TransferNeeded(behind.clone()),
+            Self::Heartbeat(heartbeat) => Body::Heartbeat(Heartbeat::clone(heartbeat)),
+            Self::LinkTest(test) => Body::LinkTest(test.clone()),
+            Self::Leaders(leaders) => Body::Leaders(leaders.clone()),
         };
-        let header = Header { body: Some(body) };
-        let header_length = header.encoded_len();
-        let behind = header_length + LENGTH_BYTES + entries.iter().map(|entry| entry.data.len()).sum::<usize>();
-        let mut start = BytesMut::with_capacity(2 * LENGTH_BYTES + header_length);
-        start.put_u32(u32::try_from(behind).expect("a frame fits the limit"));
-        start.put_u32(u32::try_from(header_length).expect("a header fits the limit"));
-        header.encode(&mut start).expect("a buffer in memory grows");
-        let entries = entries.iter().map(|entry| entry.data.clone()).filter(|data| !data.is_empty());
-        Frame(std::iter::once(start.freeze()).chain(entries).collect())
+        Frame::new(body, &[])
     }
 
     /// Decodes a frame without its length field, and checks the CRC of each entry.

@@ -50,7 +50,7 @@ impl<M: Machine> Replica<M> {
         if inner.takes_input()
             && inner.machine.flush_mode() != FlushMode::Os
             && let Some(state) = inner.unqueued_hard_state.take()
-            && let Some(target) = self.context().target(self.log_id())
+            && let Some(target) = self.flush_target()
         {
             self.context().flush.push(FlushRequest {
                 target,

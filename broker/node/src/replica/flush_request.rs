@@ -1,11 +1,13 @@
 //! What a replica hands to the flusher, and how its flush mode decides that.
 
+use std::sync::Arc;
+
 use highwater_core::config::topic::FlushMode;
 use highwater_core::machine::Machine;
 use highwater_storage::journal::record::{self, Change};
 use raft::eraftpb::HardState;
 
-use crate::base::flush::{FlushRequest, FlushWaiter};
+use crate::base::flush::{FlushRequest, FlushTarget, FlushWaiter};
 use crate::base::outbox::{Outbox, Urgency};
 use crate::limits::{EARLY_CRC_BYTES, SEGMENT_SYNC_BYTES};
 use crate::replica::{Inner, Replica};
@@ -101,9 +103,17 @@ impl<M: Machine> Replica<M> {
         }
     }
 
+    /// Returns `None` once this replica is offline. Its log may be deleted, and the journal must not hear of it again.
+    pub(super) fn flush_target(&self) -> Option<Arc<dyn FlushTarget>> {
+        if self.is_offline() {
+            return None;
+        }
+        Some(self.this.upgrade()?)
+    }
+
     /// Queues changes of the log and of the hard state for the flusher.
     pub(crate) fn queue_flush(&self, unflushed: PendingChanges, outbox: &mut dyn Outbox) {
-        let Some(target) = self.context.target(self.log.id()) else { return };
+        let Some(target) = self.flush_target() else { return };
         self.context.flush.push(FlushRequest {
             target,
             log: self.log.clone(),

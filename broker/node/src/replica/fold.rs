@@ -48,6 +48,9 @@ impl<M: Machine> Inner<M> {
 
     /// Appends these entries to the log, and folds those that were not held.
     fn append_and_fold(&mut self, run: &mut Vec<LogEntry>) -> Result<(), StorageError> {
+        if run.is_empty() {
+            return Ok(());
+        }
         self.raw.mut_store().log.append(run)?;
         for entry in run.drain(..) {
             if entry.id.index > self.folded.index {

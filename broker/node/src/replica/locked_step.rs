@@ -36,7 +36,7 @@ use crate::base::deadlines::DeadlineTarget;
 use crate::base::flush::FlushWaiter;
 use crate::base::outbox::Outbox;
 use crate::error::{NodeError, ReplicaError};
-use crate::peer::frame::PeerMessage;
+use crate::peer::frame::Frame;
 use crate::replica::flush_request::PendingChanges;
 use crate::replica::held::Hold;
 use crate::replica::membership::{self, Membership};
@@ -88,7 +88,8 @@ impl<M: Machine> Replica<M> {
     ) -> Option<T> {
         let mut inner = self.lock();
         let done = self.catch_panic(&mut inner, outbox, |replica, inner, outbox| {
-            if hold == Hold::Never || inner.held.is_empty() {
+            let has_leftovers = !replica.mailbox.is_empty() || inner.raw.has_ready();
+            if has_leftovers && (hold == Hold::Never || inner.held.is_empty()) {
                 replica.take_flush_results(inner, outbox);
                 // The action must see the current voters. After a start, committed membership changes are still to be
                 // applied, and a tick before that would campaign among the old voters (safety rule 2).
@@ -316,7 +317,8 @@ impl<M: Machine> Replica<M> {
         let mut held = self.send_or_hold(inner, &mut ready, has_new_vote, outbox);
         inner.raw.advance_append_async(ready);
         // Before the members change, so that a replica which is removed still learns of that commit.
-        if !has_new_vote && inner.may_replicate() {
+        let has_news = !appended.is_empty() || changes_members;
+        if has_news && !has_new_vote && inner.may_replicate() {
             self.replicate(inner, &appended, outbox);
         }
         self.release_held(inner, outbox);
@@ -396,10 +398,7 @@ impl<M: Machine> Replica<M> {
             let to = ReplicaId::from_raft_id(message.to).node_id;
             let Some(queue) = self.context().peers.queue_to(to) else { continue };
             let lane = queue.lane_for(message.get_msg_type(), self.key().partition_id(), self.is_internal);
-            let topic_id = self.key().topic_id;
-            let partition = self.key().partition;
-            let message = PeerMessage::Raft { topic_id, partition, held_by_all, message: Box::new(message) };
-            queue.push(lane, message.encode());
+            queue.push(lane, Frame::of_raft(self.key().partition_id(), held_by_all, &message));
             outbox.notify_peer(to);
         }
     }
@@ -533,7 +532,7 @@ impl<M: Machine> Replica<M> {
     fn set_deadline(self: &Arc<Self>, inner: &mut Inner<M>, at: Option<Monotonic>) {
         if inner.offline.is_none() && inner.registered_deadline != at {
             inner.registered_deadline = at;
-            let target: Weak<dyn DeadlineTarget> = Arc::downgrade(&(Arc::clone(self) as Arc<dyn DeadlineTarget>));
+            let target: Weak<dyn DeadlineTarget> = Weak::<Self>::clone(&self.this);
             self.context.deadlines.set(self.log.id(), at, target);
         }
     }

@@ -133,6 +133,9 @@ impl Storage for RaftStorage {
         if index < self.base.index.0 {
             return Err(StorageError::Compacted.into());
         }
+        if index == self.last().index.0 {
+            return Ok(term_number(self.last()));
+        }
         match self.log.term_at(Index(index)) {
             Some(epoch) => Ok(u64::try_from(epoch.0).unwrap_or(0)),
             None => Err(StorageError::Unavailable.into()),

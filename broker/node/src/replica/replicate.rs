@@ -7,8 +7,8 @@ use std::ops::Bound;
 use std::sync::{Arc, Weak};
 
 use highwater_core::machine::Machine;
-use raft::ProgressState;
 use raft::eraftpb::{Entry, Message, MessageType};
+use raft::{ProgressState, StateRole};
 
 use crate::base::ids::node_of;
 use crate::base::outbox::Outbox;
@@ -21,6 +21,9 @@ use crate::replica::{Inner, Replica};
 impl<M: Machine> Replica<M> {
     /// Sends each follower what it may get now. `appended` are the last entries of the log, if they are at hand.
     pub(super) fn replicate(&self, inner: &mut Inner<M>, appended: &[Entry], outbox: &mut dyn Outbox) {
+        if inner.raw.raft.state != StateRole::Leader && inner.pipelines.by_follower.is_empty() {
+            return;
+        }
         inner.update_pipelines();
         let mut last_follower = 0;
         while let Some(follower) = inner.follower_after(last_follower) {

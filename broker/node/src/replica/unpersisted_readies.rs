@@ -69,7 +69,11 @@ impl UnpersistedReadies {
         while let Some(first) = self.waiting.pop_front_if(|first| !first.needs_flush || first.number <= self.flushed) {
             let (number, messages) = durable.get_or_insert_with(Default::default);
             *number = first.number;
-            messages.extend(first.messages);
+            if messages.is_empty() {
+                *messages = first.messages;
+            } else {
+                messages.extend(first.messages);
+            }
         }
         durable
     }

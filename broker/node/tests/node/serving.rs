@@ -153,7 +153,7 @@ fn a_heartbeat_for_a_blocked_replica_waits_without_its_connection() {
     let mut message = Box::new(Message { from: 2, to: raft_id, term: 9, ..Message::default() });
     message.set_msg_type(MessageType::MsgHeartbeat);
     let frame = PeerMessage::Raft { topic_id, partition: 0, held_by_all: Index(0), message }.encode();
-    let frame = Bytes::from(frame.pieces().concat()).slice(LENGTH_BYTES..);
+    let frame = frame.into_pieces().flatten().collect::<Bytes>().slice(LENGTH_BYTES..);
 
     let clock = bench.clock;
     let mut outbox = HeldUp::new(&bench, move |node, outbox| node.receive(2, frame, clock, outbox).expect("is valid"));

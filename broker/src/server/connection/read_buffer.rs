@@ -88,6 +88,9 @@ impl Connection {
     /// responses would wait, too, and keep their own memory. A small request that is a connection's only one is in its
     /// buffer already, and needs no memory: so clients that fill the memory with large requests block nobody else.
     pub(super) async fn reserve(&mut self, bytes: usize) -> Result<(), CloseReason> {
+        if bytes <= SMALL_BYTES && self.pending.is_empty() {
+            return Ok(());
+        }
         let memory = self.buffer_memory.get_or_insert_with(|| self.shell.budget.memory.empty(self.party));
         if memory.amount() >= bytes || memory.try_resize(bytes) {
             return Ok(());

@@ -73,7 +73,7 @@ impl World {
         self.hosts[host].frames += frames.len() as u64;
         for frame in frames {
             let mut bytes = BytesMut::with_capacity(frame.length());
-            frame.pieces().iter().for_each(|piece| bytes.extend_from_slice(piece));
+            frame.into_pieces().for_each(|piece| bytes.extend_from_slice(&piece));
             let frame = bytes.freeze().slice(LENGTH_BYTES..);
             let said = match PeerMessage::decode(frame.clone()) {
                 Ok(PeerMessage::Raft { topic_id, partition, message, .. }) => {

@@ -4,6 +4,7 @@
 
 mod install;
 mod reconcile;
+mod table;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,6 +23,7 @@ use uuid::Uuid;
 
 use self::reconcile::Reconciliation;
 pub(crate) use self::reconcile::RecoveredLogs;
+use self::table::PartitionTable;
 use crate::base::clock::Clock;
 use crate::base::ids::{CONTROLLER, PartitionId, ReplicaKey, controller_log_name};
 use crate::base::outbox::Outbox;
@@ -36,7 +38,7 @@ use crate::replica::partition::Partition;
 use crate::replica::raft_step::RaftReplica;
 
 /// The replicas with one kind of machine, by partition.
-type Replicas<M> = RwLock<BTreeMap<PartitionId, Arc<Replica<M>>>>;
+type Replicas<M> = RwLock<PartitionTable<Arc<Replica<M>>>>;
 
 /// A machine whose replicas are created and removed as the image says.
 trait HostedMachine: Machine<View = View> {

@@ -357,8 +357,9 @@ impl Hosting {
     ) -> Vec<Arc<Replica<M>>> {
         let mut replicas = M::replicas(self).write();
         let mut unassigned = Vec::new();
-        for range in changed.removable() {
-            for (&(topic, partition), replica) in replicas.range(range) {
+        for topics in changed.removable() {
+            for replica in replicas.values_of(topics) {
+                let (topic, partition) = replica.key().partition_id();
                 let raft_id = image.partition(topic, partition).and_then(|assigned| assigned.raft_id_on(node_id));
                 if raft_id != Some(replica.raft_id()) {
                     unassigned.push((topic, partition));

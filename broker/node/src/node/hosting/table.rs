@@ -1,0 +1,50 @@
+//! Values by partition. Each message and each batch looks one up, so the number of a partition is its place in its topic's row.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+
+use uuid::Uuid;
+
+use crate::base::ids::PartitionId;
+
+/// Invariant: each row ends with a value.
+pub(super) struct PartitionTable<T>(BTreeMap<Uuid, Vec<Option<T>>>);
+
+impl<T> Default for PartitionTable<T> {
+    fn default() -> Self {
+        Self(BTreeMap::new())
+    }
+}
+
+impl<T> PartitionTable<T> {
+    pub(super) fn get(&self, (topic, partition): &PartitionId) -> Option<&T> {
+        self.0.get(topic)?.get(usize::try_from(*partition).ok()?)?.as_ref()
+    }
+
+    pub(super) fn insert(&mut self, (topic, partition): PartitionId, value: T) {
+        let place = usize::try_from(partition).expect("the partitions of an image count from 0");
+        let row = self.0.entry(topic).or_default();
+        row.resize_with(row.len().max(place + 1), || None);
+        row[place] = Some(value);
+    }
+
+    pub(super) fn remove(&mut self, (topic, partition): &PartitionId) -> Option<T> {
+        let row = self.0.get_mut(topic)?;
+        let value = row.get_mut(usize::try_from(*partition).ok()?)?.take();
+        while row.pop_if(|last| last.is_none()).is_some() {}
+        if row.is_empty() {
+            self.0.remove(topic);
+        }
+        value
+    }
+
+    /// All values, in the order of their partitions.
+    pub(super) fn values(&self) -> impl Iterator<Item = &T> {
+        self.0.values().flatten().flatten()
+    }
+
+    /// The same for some topics.
+    pub(super) fn values_of(&self, topics: RangeInclusive<Uuid>) -> impl Iterator<Item = &T> {
+        self.0.range(topics).flat_map(|(_, row)| row).flatten()
+    }
+}
