@@ -1,11 +1,12 @@
 //! Actions to run once all locks are released: send replies, wake fetches, notify threads and peers.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use highwater_core::data::{DataMachine, Reply, Request};
 use highwater_node::{Clock, DeferredAction, FetchWaiter, Outbox, Replica, Urgency};
 
+use super::gathering;
+use super::limits::SMALL_BYTES;
 use super::notifiers::Notifiers;
 
 /// The actions that follow from one input. [`Actions::run`] runs them; dropping them does nothing.
@@ -13,26 +14,39 @@ use super::notifiers::Notifiers;
 pub(crate) struct Actions {
     /// Whether another produce request has arrived already, and is handled before these actions run.
     pub(crate) more_records_follow: bool,
-    /// Replicas that may hold batches back.
+    /// Replicas that may hold batches back for those requests.
     held: Vec<Arc<Replica<DataMachine>>>,
     replies: Vec<DeferredAction>,
     fetches: Vec<Arc<FetchWaiter>>,
-    flusher: Option<Urgency>,
+    pub(super) shared: SharedSteps,
     image: bool,
     upkeep: bool,
     reads: bool,
-    peers: BTreeSet<i32>,
     calls: bool,
 }
 
+/// The actions that cost the same for one input as for many.
+#[derive(Default)]
+pub(super) struct SharedSteps {
+    /// Replicas that hold small batches back for those of other connections.
+    pub(super) held: Vec<Arc<Replica<DataMachine>>>,
+    flusher: Option<Urgency>,
+    peers: Vec<i32>,
+}
+
 impl Actions {
-    /// Submits a batch. If more follow, it is written together with them.
+    /// Submits a batch. If more follow, or are likely to, it is written together with them.
     pub(crate) fn submit_batch(
         &mut self,
         replica: &Arc<Replica<DataMachine>>,
         request: Request,
         clock: Clock,
     ) -> highwater_node::Reply<Reply> {
+        let is_small = matches!(&request, Request::Produce { batch, .. } if batch.len() <= SMALL_BYTES);
+        if is_small && gathering::has_queue() && replica.is_busy() {
+            self.shared.held.push(Arc::clone(replica));
+            return replica.submit_and_hold(request, clock, self);
+        }
         if !self.more_records_follow {
             return replica.submit(request, clock, self);
         }
@@ -42,15 +56,20 @@ impl Actions {
         replica.submit_and_hold(request, clock, self)
     }
 
+    /// Runs the actions of a task that has read an input. Under load, it shares some of them with the next inputs.
+    pub(crate) fn run_gathered(&mut self, notifiers: &Arc<Notifiers>) {
+        self.write_held();
+        gathering::offer(&mut self.shared, notifiers);
+        self.run(notifiers);
+    }
+
     pub(crate) fn run(&mut self, notifiers: &Notifiers) {
-        self.more_records_follow = false;
-        for replica in std::mem::take(&mut self.held) {
-            replica.write_held(self);
-        }
-        if let Some(haste) = self.flusher.take() {
+        self.held.append(&mut self.shared.held);
+        self.write_held();
+        if let Some(haste) = self.shared.flusher.take() {
             notifiers.flusher.notify(haste);
         }
-        for node_id in std::mem::take(&mut self.peers) {
+        for node_id in self.shared.peers.drain(..) {
             notifiers.links.write(node_id);
         }
         if std::mem::take(&mut self.calls) {
@@ -73,11 +92,43 @@ impl Actions {
             notifiers.reader.notify();
         }
     }
+
+    fn write_held(&mut self) {
+        self.more_records_follow = false;
+        for replica in std::mem::take(&mut self.held) {
+            replica.write_held(self);
+        }
+    }
+}
+
+impl SharedSteps {
+    pub(super) fn is_empty(&self) -> bool {
+        self.held.is_empty() && self.flusher.is_none() && self.peers.is_empty()
+    }
+
+    pub(super) fn take_from(&mut self, other: &mut Self) {
+        self.held.append(&mut other.held);
+        self.take_notices_from(other);
+    }
+
+    /// Takes the steps that never block.
+    pub(super) fn take_notices_from(&mut self, other: &mut Self) {
+        self.flusher = self.flusher.max(other.flusher.take());
+        for node_id in other.peers.drain(..) {
+            self.add_peer(node_id);
+        }
+    }
+
+    fn add_peer(&mut self, node_id: i32) {
+        if let Err(place) = self.peers.binary_search(&node_id) {
+            self.peers.insert(place, node_id);
+        }
+    }
 }
 
 impl Outbox for Actions {
     fn notify_flusher(&mut self, haste: Urgency) {
-        self.flusher = self.flusher.max(Some(haste));
+        self.shared.flusher = self.shared.flusher.max(Some(haste));
     }
 
     fn run_later(&mut self, reply: DeferredAction) {
@@ -101,7 +152,7 @@ impl Outbox for Actions {
     }
 
     fn notify_peer(&mut self, node_id: i32) {
-        self.peers.insert(node_id);
+        self.shared.add_peer(node_id);
     }
 
     fn notify_requests(&mut self) {

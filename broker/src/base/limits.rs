@@ -8,6 +8,8 @@ pub(crate) const STUCK_FLUSH: Duration = Duration::from_secs(10);
 /// After a write into the page cache that took this long, no write runs directly on a thread that serves connections for a while.
 pub(crate) const SLOW_WRITE: Duration = Duration::from_millis(20);
 pub(crate) const SLOW_WRITE_MEMORY: Duration = Duration::from_millis(250);
+/// The longest time for which the steps of an input wait for those of the inputs behind it.
+pub(crate) const GATHER_TIME: Duration = Duration::from_millis(2);
 /// With so many threads blocked in writes, all producers wait. The runtime has 512 threads for work that blocks.
 pub(crate) const BLOCKED_WRITERS: usize = 128;
 /// What all producers share from one flush to the next while the unsynced bytes are near their limit.

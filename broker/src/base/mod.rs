@@ -14,6 +14,7 @@ pub(crate) mod directory_locks;
 pub(crate) mod disk_load;
 pub(crate) mod fetch_wakeups;
 pub(crate) mod flush_pacer;
+pub(crate) mod gathering;
 pub(crate) mod heavy_tasks;
 pub(crate) mod inodes;
 pub(crate) mod limits;

@@ -9,6 +9,7 @@ use tokio::sync::{Notify, watch};
 
 use super::fetch_wakeups::FetchWakeups;
 use super::flush_pacer::FlushNotifier;
+use super::gathering::Gathering;
 use super::links::Links;
 
 /// Notifiers for all threads and tasks of a node.
@@ -36,6 +37,7 @@ pub(crate) struct Notifiers {
     /// Requests to other nodes are queued.
     pub(crate) calls: Notify,
     pub(crate) links: Links,
+    pub(crate) gathering: Gathering,
     pub(crate) fetch_wakeups: FetchWakeups,
 }
 

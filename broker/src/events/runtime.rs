@@ -9,6 +9,7 @@ use std::sync::Arc;
 use tokio::runtime::{Builder, Runtime};
 
 use super::EventLog;
+use crate::base::gathering;
 
 thread_local! {
     static CURRENT: RefCell<Option<Arc<EventLog>>> = const { RefCell::new(None) };
@@ -31,6 +32,7 @@ impl NodeRuntime {
             // With one more, all cores can write to the page cache, and a thread is left if those writes block.
             builder.worker_threads(cores.div_ceil(nodes.into()) + 1);
         }
+        builder.on_thread_unpark(gathering::note_rest);
         let of_threads = Arc::clone(&events);
         let runtime =
             builder.on_thread_start(move || CURRENT.set(Some(Arc::clone(&of_threads)))).enable_all().build()?;

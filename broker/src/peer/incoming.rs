@@ -190,7 +190,7 @@ async fn receive_frames(
             Some(arrivals) => arrivals.handle(count, receive),
             None => receive(),
         };
-        actions.run(&served.notifiers);
+        actions.run_gathered(&served.notifiers);
 
         let missing = wanted?.saturating_sub(buffer.len());
         if buffer.capacity() - buffer.len() < missing.max(LEAST_READ_BYTES) {

@@ -18,6 +18,7 @@ use crate::base::admission::Admission;
 use crate::base::clocks::Clocks;
 use crate::base::counters::Metrics;
 use crate::base::flush_pacer::{FlushPacer, let_flush_grow};
+use crate::base::gathering;
 use crate::base::notifiers::Notifiers;
 use crate::base::platform;
 use crate::base::stopwatch::ProcessorStopwatch;
@@ -341,6 +342,7 @@ impl NodeThreads {
         while !self.is_stopping() {
             self.notifiers.heartbeats.wait(TICK_INTERVAL);
             self.admission.workers.wake_if_blocked();
+            gathering::end_if_overdue(&self.notifiers, &self.admission.workers.runtime);
             producers_waited = self.sample_disk_load(producers_waited);
 
             let missed_ticks = self.missed_ticks.fetch_add(1, Ordering::Relaxed);

@@ -4,6 +4,7 @@
 //! Invariant: Raft gets no other input while batches are held, and nothing tells a client of them.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use highwater_core::machine::{Machine, Token};
 
@@ -42,6 +43,15 @@ impl<R> HeldBatches<R> {
 }
 
 impl<M: Machine> Replica<M> {
+    /// Whether earlier batches still wait for their write or flush, so that more are likely to come. This takes no lock.
+    pub fn is_busy(&self) -> bool {
+        self.is_busy.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn update_busy(&self, inner: &Inner<M>) {
+        self.is_busy.store(!inner.held.is_empty() || !inner.unpersisted.is_empty(), Ordering::Relaxed);
+    }
+
     /// Writes the batches that [`Self::submit_and_hold`] has left, unless that has happened meanwhile.
     pub fn write_held(self: &Arc<Self>, outbox: &mut dyn Outbox) {
         self.locked_step(outbox, |_, _, _| ());

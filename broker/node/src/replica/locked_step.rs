@@ -106,6 +106,7 @@ impl<M: Machine> Replica<M> {
         });
         inner.count_state();
         self.update_deadline(&mut inner);
+        self.update_busy(&inner);
 
         // Unlock first, then look. The flusher writes first, then tries the lock. So one of the two always handles a
         // result, and the flusher never waits (safety rule 15).
@@ -154,6 +155,7 @@ impl<M: Machine> Replica<M> {
                 }
             });
             self.update_deadline(&mut inner);
+            self.update_busy(&inner);
         }
     }
 

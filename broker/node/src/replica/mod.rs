@@ -137,6 +137,8 @@ pub struct Replica<M: Machine> {
     is_offline: AtomicBool,
     /// See [`Self::has_backlog`].
     has_backlog: AtomicBool,
+    /// See [`Self::is_busy`].
+    is_busy: AtomicBool,
     /// Acknowledged records that were only in the page cache are lost, as the start found.
     has_lost: bool,
     pub(crate) published: PublishedView<M::View>,
@@ -294,6 +296,7 @@ impl<M: Machine> Replica<M> {
             is_internal: is_controller || is_internal(&key.topic),
             is_offline: AtomicBool::new(false),
             has_backlog: AtomicBool::new(false),
+            is_busy: AtomicBool::new(false),
             key,
             raft_id,
             log,

@@ -291,7 +291,7 @@ impl Connection {
             }
         }
 
-        self.actions.run(&self.shell.notifiers);
+        self.actions.run_gathered(&self.shell.notifiers);
         result
     }
 
