@@ -13,7 +13,6 @@ use highwater_core::controller::{Reply, Request};
 use highwater_core::txn::Connection;
 use highwater_http::HttpClient;
 use highwater_node::{Clock, Node, ReplicaError};
-use parking_lot::Mutex;
 
 use crate::base::actions::Actions;
 use crate::base::admission::Admission;
@@ -52,7 +51,7 @@ pub(crate) struct Shell {
     pub(crate) reads: Arc<Reads>,
     pub(crate) buckets: Arc<Buckets>,
     pub(crate) heavy: Arc<HeavyTasks>,
-    pub(crate) sessions: Mutex<Sessions>,
+    pub(crate) sessions: Sessions,
     pub(crate) queues: Arc<Queues>,
     pub(crate) schemas: Schemas,
     pub(crate) broad_requests: BroadRequests,

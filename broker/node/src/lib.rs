@@ -30,7 +30,7 @@ mod replica;
 pub mod tiering;
 
 pub use crate::base::cold_reads::ColdEntries;
-pub use crate::base::fetch_waiters::{FetchWaiter, FetchWaiters};
+pub use crate::base::fetch_waiters::{FetchWaiter, FetchWaiters, Watch};
 pub use crate::replica::release::KeptFor;
 pub use base::bucket;
 pub use base::clock::{Clock, MajorityTime};

@@ -101,7 +101,7 @@ fn write_state(page: &mut Page, shell: &Shell) {
         store.journal_free_bytes(),
     );
     page.counter("highwater_lost_log_lines_total", "Log lines that standard error did not take.", STDERR.lost_lines());
-    page.gauge("highwater_fetch_sessions", "Fetch sessions (KIP-227).", shell.sessions.lock().len());
+    page.gauge("highwater_fetch_sessions", "Fetch sessions (KIP-227).", shell.sessions.len());
 
     shell.schemas.cache.write_metrics(page);
     let registry = &shell.image().registry;

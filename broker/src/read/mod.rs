@@ -5,6 +5,7 @@
 
 mod acknowledged;
 mod ahead;
+pub(crate) mod fetched;
 mod leadership;
 mod limits;
 pub(crate) mod remote;

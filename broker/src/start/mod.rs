@@ -20,7 +20,6 @@ use std::sync::{Arc, OnceLock};
 use futures_util::future::BoxFuture;
 use highwater_node::{Formation, Node, NodeOptions};
 use highwater_storage::disk::os::OsDisk;
-use parking_lot::Mutex;
 use tokio::net::TcpSocket;
 use tokio::sync::watch;
 
@@ -142,7 +141,7 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
         metrics,
         http_port: http_address.port(),
         heavy,
-        sessions: Mutex::new(Sessions::new(config.fetch_sessions, first_session)),
+        sessions: Sessions::new(config.fetch_sessions, first_session),
         queues: Arc::new(Queues::new(queue_services, &budget.pools)),
         schemas: Schemas::new(&budget),
         broad_requests: BroadRequests::new(&budget),

@@ -1,10 +1,13 @@
 //! Fetches that wait for bytes. One waiter counts the bytes of all partitions of its request and is woken once.
 //!
 //! Register the waiter before reading the views, so that records committed in between are counted.
+//!
+//! A waiter that serves one fetch after the other *watches* its partitions instead. It then learns which of them have changed, and
+//! reads and watches only those again.
 
 use std::future::Future;
 use std::pin::Pin;
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::sync::{Arc, Weak};
 use std::task::{Context, Poll};
 
@@ -21,13 +24,40 @@ pub struct FetchWaiter {
     /// Whether it waits for committed records only.
     reads_committed: bool,
     waker: AtomicWaker,
+    /// The numbers of the watches that have reported a change.
+    changed: Mutex<Vec<usize>>,
+}
+
+/// A waiter's interest in one partition. It reports the first change, and counts bytes until the waiter has enough. Dropping it
+/// ends it.
+pub struct Watch {
+    waiter: Arc<FetchWaiter>,
+    number: usize,
+    has_reported: AtomicBool,
 }
 
 impl FetchWaiter {
     /// Creates a waiter for this many bytes. With `reads_committed`, bytes of a transaction count when it has ended.
     pub fn new(min_bytes: usize, reads_committed: bool) -> Arc<Self> {
         let missing = i64::try_from(min_bytes).unwrap_or(i64::MAX).max(1);
-        Arc::new(Self { missing: AtomicI64::new(missing), reads_committed, waker: AtomicWaker::new() })
+        Arc::new(Self {
+            missing: AtomicI64::new(missing),
+            reads_committed,
+            waker: AtomicWaker::new(),
+            changed: Mutex::default(),
+        })
+    }
+
+    /// Begins to wait for this many bytes anew. Adds the numbers of the watches that have reported a change to `changed`.
+    pub fn restart(&self, min_bytes: usize, changed: &mut Vec<usize>) {
+        // A watch reports and then counts. So in this order, each change is either listed or counted.
+        self.missing.store(i64::try_from(min_bytes).unwrap_or(i64::MAX).max(1), Ordering::SeqCst);
+        changed.append(&mut self.changed.lock());
+    }
+
+    /// Counts bytes that the fetch has found by itself.
+    pub fn count_found(&self, bytes: usize) {
+        self.count(i64::try_from(bytes).unwrap_or(i64::MAX));
     }
 
     /// Resolves when enough bytes have arrived.
@@ -46,8 +76,31 @@ impl FetchWaiter {
         before > 0 && before <= bytes
     }
 
+    /// Counts new readable bytes, of which `stable` are so for consumers of committed records. Returns whether it still waits.
+    fn add_bytes(self: &Arc<Self>, bytes: i64, stable: i64, outbox: &mut dyn Outbox) -> bool {
+        // Bytes of an open transaction wake no consumer of committed records (transaction rule 13).
+        let readable = if self.reads_committed { stable } else { bytes };
+        if self.count(readable) {
+            outbox.wake(Arc::clone(self));
+        }
+        !self.is_done()
+    }
+
+    fn release(self: Arc<Self>, outbox: &mut dyn Outbox) {
+        self.missing.store(0, Ordering::Release);
+        outbox.wake(self);
+    }
+
     fn is_done(&self) -> bool {
         self.missing.load(Ordering::Acquire) <= 0
+    }
+}
+
+impl Watch {
+    fn report(&self) {
+        if !self.has_reported.swap(true, Ordering::Relaxed) {
+            self.waiter.changed.lock().push(self.number);
+        }
     }
 }
 
@@ -71,7 +124,8 @@ pub struct FetchWaiters(Mutex<WaiterList>);
 #[derive(Default)]
 struct WaiterList {
     waiters: Vec<Weak<FetchWaiter>>,
-    /// Number of waiters left after dropped ones were last removed.
+    watches: Vec<Weak<Watch>>,
+    /// Number of both left after dropped ones were last removed.
     live_after_pruning: usize,
     /// For how many more ticks the last waiter counts as a consumer, which may fetch again.
     consumer_ticks: u32,
@@ -84,13 +138,17 @@ impl FetchWaiters {
     /// Counts bytes that become readable here from now on.
     pub fn register(&self, waiter: &Arc<FetchWaiter>) {
         let mut waiting = self.0.lock();
-        // Remove dropped waiters only when the list has doubled. Searching on every call would take quadratic time.
-        if waiting.waiters.len() >= PRUNE_THRESHOLD.max(waiting.live_after_pruning * 2) {
-            waiting.waiters.retain(|other| other.upgrade().is_some_and(|other| !other.is_done()));
-            waiting.live_after_pruning = waiting.waiters.len();
-        }
+        waiting.prepare_addition();
         waiting.waiters.push(Arc::downgrade(waiter));
-        waiting.consumer_ticks = CONSUMER_TICKS;
+    }
+
+    /// Tells a waiter under this number of the next change of the view, the leadership or the acknowledged end.
+    pub fn watch(&self, waiter: &Arc<FetchWaiter>, number: usize) -> Arc<Watch> {
+        let watch = Arc::new(Watch { waiter: Arc::clone(waiter), number, has_reported: AtomicBool::new(false) });
+        let mut waiting = self.0.lock();
+        waiting.prepare_addition();
+        waiting.watches.push(Arc::downgrade(&watch));
+        watch
     }
 
     /// Whether a fetch has waited here recently.
@@ -103,7 +161,7 @@ impl FetchWaiters {
         waiting.consumer_ticks = waiting.consumer_ticks.saturating_sub(1);
     }
 
-    /// Counts new readable bytes for every waiter, and removes those that have enough. `stable` bytes became readable for
+    /// Reports a change. Counts new readable bytes for every waiter, and removes those that have enough. `stable` bytes became readable for
     /// consumers of committed records.
     pub(crate) fn add_bytes(&self, bytes: usize, stable: usize, outbox: &mut dyn Outbox) {
         let bytes = i64::try_from(bytes).unwrap_or(i64::MAX);
@@ -112,22 +170,36 @@ impl FetchWaiters {
             stable = bytes;
         }
 
-        self.0.lock().waiters.retain(|waiter| {
-            let Some(waiter) = waiter.upgrade() else { return false };
-            // Bytes of an open transaction wake no consumer of committed records (transaction rule 13).
-            let readable = if waiter.reads_committed { stable } else { bytes };
-            if waiter.count(readable) {
-                outbox.wake(Arc::clone(&waiter));
-            }
-            !waiter.is_done()
+        let mut waiting = self.0.lock();
+        waiting.waiters.retain(|waiter| waiter.upgrade().is_some_and(|waiter| waiter.add_bytes(bytes, stable, outbox)));
+        waiting.watches.retain(|watch| {
+            let Some(watch) = watch.upgrade() else { return false };
+            watch.report();
+            watch.waiter.add_bytes(bytes, stable, outbox)
         });
     }
 
     /// Wakes all waiters, because the partition stopped serving.
     pub(crate) fn wake_all(&self, outbox: &mut dyn Outbox) {
-        for waiter in self.0.lock().waiters.drain(..).filter_map(|waiter| waiter.upgrade()) {
-            waiter.missing.store(0, Ordering::Release);
-            outbox.wake(waiter);
+        let mut waiting = self.0.lock();
+        for waiter in waiting.waiters.drain(..).filter_map(|waiter| waiter.upgrade()) {
+            waiter.release(outbox);
+        }
+        for watch in waiting.watches.drain(..).filter_map(|watch| watch.upgrade()) {
+            watch.report();
+            Arc::clone(&watch.waiter).release(outbox);
+        }
+    }
+}
+
+impl WaiterList {
+    fn prepare_addition(&mut self) {
+        self.consumer_ticks = CONSUMER_TICKS;
+        // Remove dropped ones only when the lists have doubled. Searching on every call would take quadratic time.
+        if self.waiters.len() + self.watches.len() >= PRUNE_THRESHOLD.max(self.live_after_pruning * 2) {
+            self.waiters.retain(|waiter| waiter.upgrade().is_some_and(|waiter| !waiter.is_done()));
+            self.watches.retain(|watch| watch.strong_count() > 0);
+            self.live_after_pruning = self.waiters.len() + self.watches.len();
         }
     }
 }
@@ -186,6 +258,27 @@ pub(super) mod tests {
         waiters.register(&waiter);
         waiters.wake_all(&mut woken);
         assert_eq!((woken.0, waiter.is_done()), (1, true));
+    }
+
+    #[test]
+    fn a_watch_outlasts_fetches_and_reports_its_first_change() {
+        let (partitions, mut woken) = ([(); 3].map(|()| FetchWaiters::default()), Woken::default());
+        let waiter = FetchWaiter::new(100, false);
+        let _watches = [0, 1, 2].map(|number| partitions[number].watch(&waiter, number));
+        let restart = || {
+            let mut changed = Vec::new();
+            waiter.restart(100, &mut changed);
+            changed
+        };
+
+        partitions[1].add_bytes(60, 60, &mut woken);
+        partitions[1].add_bytes(60, 60, &mut woken);
+        assert_eq!((woken.0, restart()), (1, vec![1]));
+        partitions[0].add_bytes(0, 0, &mut woken);
+        assert_eq!((woken.0, restart()), (1, vec![0]));
+        partitions[2].wake_all(&mut woken);
+        assert_eq!((woken.0, restart()), (2, vec![2]));
+        assert!(restart().is_empty());
     }
 
     #[test]

@@ -53,6 +53,7 @@ impl<M: Machine> Replica<M> {
         let next_offset = inner.raw.store().log.next_offset();
         if inner.raw.raft.prs().is_singleton() {
             self.set_acknowledged_end(next_offset);
+            self.waiters().add_bytes(0, 0, outbox);
             return inner.replies.answer(token, reply, outbox);
         }
 

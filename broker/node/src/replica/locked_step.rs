@@ -468,7 +468,8 @@ impl<M: Machine> Replica<M> {
         let CommittedViews { newest, readable_bytes, stable_bytes } = inner.take_committed_views();
         let has_new_view = newest.is_some();
         let leads_in = inner.why_not_serving().is_none().then(|| inner.epoch());
-        if has_new_view || leads_in.is_some() != self.published.is_serving() {
+        let has_changed = has_new_view || leads_in.is_some() != self.published.is_serving();
+        if has_changed {
             let began = self.published.set(newest, leads_in);
             if began && let Some(epoch) = leads_in {
                 self.context().leaders.announce_leader(self.key(), epoch, &self.context().peers, outbox);
@@ -479,7 +480,7 @@ impl<M: Machine> Replica<M> {
         if has_new_view && self.is_controller {
             outbox.image_changed();
         }
-        if readable_bytes > 0 {
+        if has_changed {
             self.waiters().add_bytes(readable_bytes, stable_bytes, outbox);
         }
 

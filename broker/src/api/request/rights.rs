@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use highwater_core::controller::image::{Image, Topic};
 use highwater_core::controller::topics::is_internal;
 use highwater_core::data::DataMachine;
-use highwater_node::{Partition, Replica};
+use highwater_node::{Node, Partition, Replica};
 use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
@@ -57,6 +57,26 @@ pub(crate) struct Rights<'a> {
     pub(crate) image: &'a Image,
 }
 
+/// A topic that the client may use.
+#[derive(Clone, Copy)]
+pub(crate) struct AllowedTopic<'a> {
+    node: &'a Node,
+    topic: &'a Topic,
+}
+
+impl AllowedTopic<'_> {
+    /// Returns one of its partitions, for reading.
+    pub(crate) fn partition(self, partition: i32) -> Result<Arc<dyn Partition>, ErrorCode> {
+        self.check_partition(partition)?;
+        self.node.partition(self.topic.id, partition).ok_or(ErrorCode::NotLeaderOrFollower)
+    }
+
+    fn check_partition(self, partition: i32) -> Result<(), ErrorCode> {
+        let is_known = usize::try_from(partition).is_ok_and(|partition| partition < self.topic.partitions.len());
+        if is_known { Ok(()) } else { Err(ErrorCode::UnknownTopicOrPartition) }
+    }
+}
+
 impl RequestContext {
     /// Returns what the client may do, for a handler that asks for many resources, or perhaps for none.
     pub(crate) fn rights<'a>(&'a self, image: &'a Image) -> Rights<'a> {
@@ -74,7 +94,7 @@ impl RequestContext {
     }
 }
 
-impl Rights<'_> {
+impl<'a> Rights<'a> {
     /// Checks that the client may do this. The denial of something that it asked for by name is reported.
     pub(crate) fn require(&self, operation: Operation, resource: Resource<'_>) -> Result<(), ErrorCode> {
         self.check_listed(operation, resource);
@@ -121,8 +141,7 @@ impl Rights<'_> {
         id: Uuid,
         partition: i32,
     ) -> Result<Arc<dyn Partition>, ErrorCode> {
-        let topic = self.topic(operation, name, id, partition)?;
-        self.context.shell.node.partition(topic.id, partition).ok_or(ErrorCode::NotLeaderOrFollower)
+        self.topic(operation, name, id)?.partition(partition)
     }
 
     /// Returns the replica of a partition that clients may write to. They never write to internal topics.
@@ -133,16 +152,16 @@ impl Rights<'_> {
         id: Uuid,
         partition: i32,
     ) -> Result<Arc<Replica<DataMachine>>, ErrorCode> {
-        let topic = self.topic(operation, name, id, partition)?;
-        if is_internal(&topic.name) {
+        let allowed = self.topic(operation, name, id)?;
+        allowed.check_partition(partition)?;
+        if is_internal(&allowed.topic.name) {
             return Err(ErrorCode::InvalidTopicException);
         }
-        self.context.shell.node.data(topic.id, partition).ok_or(ErrorCode::NotLeaderOrFollower)
+        allowed.node.data(allowed.topic.id, partition).ok_or(ErrorCode::NotLeaderOrFollower)
     }
 
-    /// Finds a topic by its id, or by its name if the id is zero, and checks that it has the partition. Whether a name
-    /// exists is a secret, an id is none.
-    fn topic(&self, operation: Operation, name: &str, id: Uuid, partition: i32) -> Result<&Arc<Topic>, ErrorCode> {
+    /// Finds a topic by its id, or by its name if the id is zero. Whether a name exists is a secret, an id is none.
+    pub(crate) fn topic(&self, operation: Operation, name: &str, id: Uuid) -> Result<AllowedTopic<'a>, ErrorCode> {
         let topic = if id.is_nil() {
             self.require(operation, Resource::Topic(name))?;
             self.image.topic(name).ok_or(ErrorCode::UnknownTopicOrPartition)?
@@ -151,12 +170,7 @@ impl Rights<'_> {
             self.require(operation, Resource::Topic(&topic.name))?;
             topic
         };
-
-        let is_known = usize::try_from(partition).is_ok_and(|partition| partition < topic.partitions.len());
-        if !is_known {
-            return Err(ErrorCode::UnknownTopicOrPartition);
-        }
-        Ok(topic)
+        Ok(AllowedTopic { node: &self.context.shell.node, topic })
     }
 
     fn check_listed(&self, operation: Operation, resource: Resource<'_>) {

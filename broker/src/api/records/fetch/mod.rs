@@ -15,7 +15,7 @@ use futures_util::future::select;
 use highwater_core::controller::mirrors::Phase;
 use highwater_core::controller::security::quotas::QuotaKey;
 use highwater_core::view::View;
-use highwater_node::{FetchWaiter, Leader, Partition};
+use highwater_node::{Leader, Partition};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{LeaderEpoch, Offset};
@@ -24,18 +24,20 @@ use highwater_protocol::message::{FetchRequest, FetchResponse};
 use highwater_protocol::records::batch::HEADER_BYTES;
 use highwater_protocol::wire::Payload;
 use highwater_storage::reader::{Isolation, Slice};
+use tokio::time::{Instant, sleep_until, timeout_at};
 
 use self::compacted_end::Gap;
 use self::follower::{ReadableView, preferred_replica, readable_view};
 use crate::api::leaders::changing::{endpoints, new_leader};
 use crate::api::limits::{NEW_LEADER_WAIT, WIDE_FETCH_TIME};
 use crate::api::request::response::Response;
-use crate::api::request::rights::Rights;
+use crate::api::request::rights::{AllowedTopic, Rights};
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::traffic::{Direction, Volume};
+use crate::read::fetched::{Basis, FetchedPartitions, PartitionRequest, empty_data, is_urgent};
 use crate::read::remote::{DownloadSignal, Unread};
-use crate::read::sessions::{self, PartitionRequest, SessionRequest, is_urgent};
+use crate::read::sessions::{self, SessionRequest};
 use crate::read::{self, Records, wait_until_readable};
 use crate::security::access::Resource;
 use crate::shell::Shell;
@@ -64,18 +66,18 @@ pub(crate) fn handle(context: &RequestContext, request: FetchRequest, _: &mut Ac
 
 async fn run(context: &RequestContext, request: FetchRequest) -> Response {
     let shell = &context.shell;
-    let image = shell.image();
-    let rights = context.rights(&image);
+    // The answers that come before the first read reveal nothing.
+    context.rights(&shell.image());
     let allowance = context.fetch_allowance();
 
     // No session starts with an empty response.
     let has_session = context.version >= WITH_SESSIONS && (allowance.is_ok() || sessions::continues(&request));
     let session_request = if has_session {
-        shell.sessions.lock().begin(&request, context.limited_client(), std::time::Instant::now())
+        shell.sessions.begin(&request, context.limited_client(), std::time::Instant::now())
     } else {
-        SessionRequest::without_session(&request)
+        Ok(SessionRequest::without_session(&request))
     };
-    let session_request = match session_request {
+    let mut session_request = match session_request {
         Ok(session_request) => session_request,
         Err(code) => {
             let body = FetchResponse { error_code: code.number(), ..FetchResponse::default() };
@@ -83,71 +85,29 @@ async fn run(context: &RequestContext, request: FetchRequest) -> Response {
         }
     };
 
+    let session_id = session_request.session_id;
     let max_bytes = match allowance {
         Ok(bytes) => bytes,
         // The client has used more than its quota. It asks again for the same records.
         Err(throttle_time_ms) => {
-            let session_id = session_request.session_id;
+            session_request.finish();
             let body = FetchResponse { session_id, throttle_time_ms, ..FetchResponse::default() };
             return context.encode(&body, Vec::new());
         }
     };
-    let mut options = FetchOptions::of(shell, &request, context.version);
+    let mut options = FetchOptions::of(shell, &request, context.version, session_id != 0);
     options.max_bytes = options.max_bytes.min(max_bytes);
     options.min_bytes = options.min_bytes.min(options.max_bytes);
 
-    let requested = &session_request.partitions;
-    let started = tokio::time::Instant::now();
-    let mut result = FetchResult::read(&rights, requested, &options);
-    if !result.unflushed.is_empty() {
-        wait_until_readable(&result.unflushed).await;
-        result = FetchResult::read_with_current_rights(context, requested, &options);
+    let partitions = &mut session_request.partitions;
+    let mut result = read_and_wait(context, partitions, &options).await;
+    // This error resets a consumer, so it needs a confirmed leader.
+    if !result.out_of_range.is_empty() {
+        shell.reads.confirm_leadership(&result.out_of_range).await;
+        result = FetchResult::read(context, partitions, &options);
     }
 
-    while !result.is_sufficient(&options) && tokio::time::Instant::now() < started + result.max_wait(shell, &options) {
-        let bytes_before = result.bytes;
-        let waiter = FetchWaiter::new(options.min_bytes - bytes_before, options.isolation == Isolation::ReadCommitted);
-        for partition_request in requested {
-            if let Ok(partition) = find_partition(&rights, partition_request, &options) {
-                partition.waiters().register(&waiter);
-            }
-        }
-
-        // Read again, for records that arrived before the waiter was registered.
-        let read_started = tokio::time::Instant::now();
-        result = FetchResult::read(&rights, requested, &options);
-        if result.bytes != bytes_before || result.is_sufficient(&options) {
-            continue;
-        }
-
-        // `max_wait` depends on the download, so it comes before that is taken.
-        let deadline = started + result.max_wait(shell, &options);
-        let download = result.download.take();
-        let has_download = download.is_some();
-        match download {
-            Some(download) => {
-                // A fetch of thousands of partitions does not read them all again for each block that arrives.
-                if read_started.elapsed() > WIDE_FETCH_TIME {
-                    tokio::time::sleep_until(deadline.min(read_started + 10 * read_started.elapsed())).await;
-                }
-                drop(tokio::time::timeout_at(deadline, select(pin!(waiter.arrived()), pin!(download.wait()))).await)
-            }
-            None => drop(tokio::time::timeout_at(deadline, waiter.arrived()).await),
-        }
-
-        // Whether woken or timed out, return what there is now, and what the client may still read.
-        result = FetchResult::read_with_current_rights(context, requested, &options);
-        // With a download, it may have been another block that arrived.
-        if !has_download {
-            break;
-        }
-    }
-
-    if result.confirm_out_of_range(&rights, &options).await {
-        result = FetchResult::read_with_current_rights(context, requested, &options);
-    }
-
-    let names_leaders = context.version >= NAMES_LEADERS && result.add_current_leaders(shell).await;
+    let names_leaders = context.version >= NAMES_LEADERS && result.add_current_leaders(shell, partitions).await;
     let node_endpoints = if names_leaders {
         endpoints(context, |node_id, host, port, rack| NodeEndpoint { node_id, host, port, rack })
     } else {
@@ -157,11 +117,50 @@ async fn run(context: &RequestContext, request: FetchRequest) -> Response {
     let throttle_time_ms = context.charge(QuotaKey::ConsumerByteRate, result.bytes as f64);
     result.count_traffic(shell);
 
-    let (partitions, slices) = result.into_payloads(context).await;
-    let responses = shell.sessions.lock().finish(&session_request, partitions);
-    let session_id = session_request.session_id;
+    let (results, slices) = result.into_payloads(context).await;
+    let responses = partitions.respond(results, options.isolation);
+    session_request.finish();
     let body = FetchResponse { throttle_time_ms, session_id, responses, node_endpoints, ..FetchResponse::default() };
     context.encode(&body, slices)
+}
+
+/// Reads until there are enough bytes or the time is up. The last read comes after the last wait, with the rights of that time.
+async fn read_and_wait(
+    context: &RequestContext,
+    partitions: &mut FetchedPartitions,
+    options: &FetchOptions,
+) -> FetchResult {
+    let started = Instant::now();
+    let mut read_started = started;
+    let mut result = FetchResult::read(context, partitions, options);
+    if !result.unflushed.is_empty() {
+        wait_until_readable(&result.unflushed).await;
+        read_started = Instant::now();
+        result = FetchResult::read(context, partitions, options);
+    }
+
+    loop {
+        let deadline = started + result.max_wait(&context.shell, options);
+        if result.is_sufficient(options) || partitions.is_empty() || Instant::now() >= deadline {
+            return result;
+        }
+
+        partitions.waiter.count_found(result.bytes);
+        let arrived = partitions.waiter.arrived();
+        match result.download {
+            Some(download) => {
+                // A fetch of thousands of partitions does not read them all again for each block that arrives.
+                if read_started.elapsed() > WIDE_FETCH_TIME {
+                    sleep_until(deadline.min(read_started + 10 * read_started.elapsed())).await;
+                }
+                drop(timeout_at(deadline, select(arrived, pin!(download.wait()))).await)
+            }
+            None => drop(timeout_at(deadline, arrived).await),
+        }
+
+        read_started = Instant::now();
+        result = FetchResult::read(context, partitions, options);
+    }
 }
 
 struct FetchOptions {
@@ -177,10 +176,11 @@ struct FetchOptions {
     rack: Option<String>,
     /// Whether the client gets a bridge over offsets without records, in place of an empty batch.
     needs_bridge: bool,
+    has_session: bool,
 }
 
 impl FetchOptions {
-    fn of(shell: &Shell, request: &FetchRequest, version: i16) -> Self {
+    fn of(shell: &Shell, request: &FetchRequest, version: i16, has_session: bool) -> Self {
         let size = |bytes: i32| usize::try_from(bytes).unwrap_or(0);
         let max_bytes = size(request.max_bytes).min(shell.config.fetch_max_bytes);
         Self {
@@ -192,7 +192,13 @@ impl FetchOptions {
             is_follower: request.replica_id >= 0 || request.replica_state.replica_id >= 0,
             rack: (version >= KNOWS_RACKS && shell.config.selects_by_rack).then(|| request.rack_id.clone()),
             needs_bridge: version < ACCEPTS_EMPTY_BATCH,
+            has_session,
         }
+    }
+
+    /// See [`Basis::is_plain`].
+    fn is_plain(&self) -> bool {
+        !self.is_follower && self.rack.as_deref().is_none_or(str::is_empty)
     }
 }
 
@@ -229,47 +235,87 @@ impl PartitionSlice {
 
 /// Result of reading one partition.
 struct PartitionResult {
-    request: PartitionRequest,
+    slot: usize,
     /// Its part of the response, still without the records.
     data: PartitionData,
     slice: Option<PartitionSlice>,
 }
 
-/// Result of reading all requested partitions once.
+/// Result of reading the due partitions once.
+#[derive(Default)]
 struct FetchResult {
+    /// Those that do not rest now.
     partitions: Vec<PartitionResult>,
     bytes: usize,
     /// Whether to respond without waiting: there is an error or other news, or the response is full.
     is_urgent: bool,
     /// Partitions that were read to their end, but have acknowledged later records.
     unflushed: Vec<Arc<dyn Partition>>,
+    out_of_range: Vec<Arc<dyn Partition>>,
     /// Set if a partition waits for the bucket.
     download: Option<DownloadSignal>,
 }
 
 impl FetchResult {
-    fn read(rights: &Rights<'_>, requests: &[PartitionRequest], options: &FetchOptions) -> Self {
-        let mut result =
-            Self { partitions: Vec::new(), bytes: 0, is_urgent: false, unflushed: Vec::new(), download: None };
-        for request in requests {
-            let (data, slice) = read_partition(rights, request, options, &mut result);
-            if let Some(slice) = &slice {
-                result.bytes += slice.records.length();
-                result.is_urgent |= slice.has_more();
+    fn read(context: &RequestContext, partitions: &mut FetchedPartitions, options: &FetchOptions) -> Self {
+        let image = context.shell.image();
+        let rights = context.rights(&image);
+        let basis = Basis {
+            image: Arc::downgrade(&image),
+            login: Arc::downgrade(&context.session),
+            version: context.version,
+            isolation: options.isolation,
+            is_plain: options.is_plain(),
+        };
+
+        let mut result = Self::default();
+        let mut due = partitions.take_due(basis, options.min_bytes).into_iter().peekable();
+        while let Some(&first) = due.peek() {
+            let first = partitions.request(first).clone();
+            let topic = find_topic(&rights, &first, options);
+            while let Some(slot) = due.next_if(|slot| partitions.request(*slot).has_topic_of(&first)) {
+                result.read_slot(&rights, topic, partitions, slot, options);
             }
-            result.partitions.push(PartitionResult { request: request.clone(), data, slice });
         }
         result
     }
 
-    /// Reads after a wait, during which the client may have lost rights.
-    fn read_with_current_rights(
-        context: &RequestContext,
-        requests: &[PartitionRequest],
+    fn read_slot(
+        &mut self,
+        rights: &Rights<'_>,
+        topic: Result<AllowedTopic<'_>, ErrorCode>,
+        partitions: &mut FetchedPartitions,
+        slot: usize,
         options: &FetchOptions,
-    ) -> Self {
-        let image = context.shell.image();
-        Self::read(&context.rights(&image), requests, options)
+    ) {
+        let index = partitions.request(slot).partition;
+        let partition =
+            match topic.and_then(|topic| partitions.replica(slot).map_or_else(|| topic.partition(index), Ok)) {
+                Ok(partition) => partition,
+                Err(code) => {
+                    self.is_urgent = true;
+                    partitions.keep_due(slot);
+                    let data = PartitionData { aborted_transactions: Some(Vec::new()), ..error_data(index, code) };
+                    return self.partitions.push(PartitionResult { slot, data, slice: None });
+                }
+            };
+
+        let may_read_again = options.has_session || !self.is_sufficient(options);
+        if may_read_again {
+            partitions.watch(slot, &partition);
+        }
+        let (data, found) = read_partition(rights, &partition, partitions.request(slot), options, self);
+        if may_read_again && may_rest(partition.as_ref(), partitions.request(slot), &data, options) {
+            return partitions.rest(slot, &data);
+        }
+
+        let slice = found.map(|FoundRecords { records, below, gap }| PartitionSlice { partition, records, below, gap });
+        if let Some(slice) = &slice {
+            self.bytes += slice.records.length();
+            self.is_urgent |= slice.has_more();
+        }
+        partitions.keep_due(slot);
+        self.partitions.push(PartitionResult { slot, data, slice });
     }
 
     fn slices(&self) -> impl Iterator<Item = &PartitionSlice> {
@@ -296,31 +342,16 @@ impl FetchResult {
 
     /// Whether the response can be sent without waiting for more records.
     fn is_sufficient(&self, options: &FetchOptions) -> bool {
-        self.is_urgent || self.partitions.is_empty() || self.bytes >= options.min_bytes
-    }
-
-    /// Confirms the leadership of partitions whose offset is out of range, because this error resets a consumer.
-    /// Returns whether there are any, which must then be read again.
-    async fn confirm_out_of_range(&self, rights: &Rights<'_>, options: &FetchOptions) -> bool {
-        let mut doubted = Vec::new();
-        for PartitionResult { request, data, .. } in &self.partitions {
-            if data.error_code == ErrorCode::OffsetOutOfRange.number()
-                && let Ok(partition) = find_partition(rights, request, options)
-            {
-                doubted.push(partition);
-            }
-        }
-
-        rights.context.shell.reads.confirm_leadership(&doubted).await;
-        !doubted.is_empty()
+        self.is_urgent || self.bytes >= options.min_bytes
     }
 
     /// Adds the current leader of partitions that are led elsewhere, or here in a newer epoch than the consumer knows.
     /// Returns whether there are any.
-    async fn add_current_leaders(&mut self, shell: &Shell) -> bool {
-        let until = tokio::time::Instant::now() + NEW_LEADER_WAIT;
+    async fn add_current_leaders(&mut self, shell: &Shell, partitions: &FetchedPartitions) -> bool {
+        let until = Instant::now() + NEW_LEADER_WAIT;
         let mut names_any = false;
-        for PartitionResult { request, data, .. } in &mut self.partitions {
+        for PartitionResult { slot, data, .. } in &mut self.partitions {
+            let request = partitions.request(*slot);
             let leader = match ErrorCode::from_number(data.error_code) {
                 ErrorCode::NotLeaderOrFollower => {
                     new_leader(shell, &request.topic, request.topic_id, request.partition, until).await
@@ -336,14 +367,14 @@ impl FetchResult {
         names_any
     }
 
-    async fn into_payloads(self, context: &RequestContext) -> (Vec<(PartitionRequest, PartitionData)>, Vec<Slice>) {
+    async fn into_payloads(self, context: &RequestContext) -> (Vec<(usize, PartitionData)>, Vec<Slice>) {
         let copied_bytes = self.slices().map(PartitionSlice::copied_bytes).sum();
         context.reserve_response(copied_bytes).await;
 
         let reads = &context.shell.reads;
-        let mut partitions = Vec::new();
+        let mut partitions = Vec::with_capacity(self.partitions.len());
         let mut slices = Vec::new();
-        for PartitionResult { request, mut data, slice } in self.partitions {
+        for PartitionResult { slot, mut data, slice } in self.partitions {
             if let Some(PartitionSlice { partition, records, below, gap }) = slice {
                 let party = context.party(&partition.key().topic);
                 if let Records::Local(slice) = &records {
@@ -361,60 +392,69 @@ impl FetchResult {
                     Err(code) => data.error_code = code.number(),
                 }
             }
-            partitions.push((request, data));
+            partitions.push((slot, data));
         }
         (partitions, slices)
     }
 }
 
+/// Whether only a change that the replica reports can give a partition another result. Whether a follower may serve, or is
+/// preferred, also depends on other nodes.
+fn may_rest(
+    partition: &dyn Partition,
+    request: &PartitionRequest,
+    data: &PartitionData,
+    options: &FetchOptions,
+) -> bool {
+    let end = match options.isolation {
+        Isolation::ReadUncommitted => data.high_watermark,
+        Isolation::ReadCommitted => data.last_stable_offset,
+    };
+    let is_read_from_leader = options.rack.is_none() || partition.serving().is_some();
+    request.offset == end
+        && !is_urgent(data)
+        && options.is_plain()
+        && is_read_from_leader
+        && partition.acknowledged_end().0 <= data.high_watermark
+}
+
+/// An error response contains no offsets, so that no consumer uses them.
+fn error_data(partition_index: i32, code: ErrorCode) -> PartitionData {
+    PartitionData { error_code: code.number(), ..empty_data(partition_index, Isolation::ReadUncommitted) }
+}
+
 fn read_partition(
     rights: &Rights<'_>,
+    partition: &Arc<dyn Partition>,
     request: &PartitionRequest,
     options: &FetchOptions,
     result: &mut FetchResult,
-) -> (PartitionData, Option<PartitionSlice>) {
-    let empty = PartitionData {
-        partition_index: request.partition,
-        high_watermark: -1,
-        records: Some(Payload::default()),
-        aborted_transactions: None,
-        ..PartitionData::default()
-    };
-    let partition = match find_partition(rights, request, options) {
-        Ok(partition) => partition,
-        Err(code) => {
-            result.is_urgent = true;
-            let data = PartitionData { error_code: code.number(), aborted_transactions: Some(Vec::new()), ..empty };
-            return (data, None);
-        }
-    };
-
-    let aborted_transactions = (options.isolation == Isolation::ReadCommitted).then(Vec::new);
-    let mut data = PartitionData { aborted_transactions, ..empty.clone() };
+) -> (PartitionData, Option<FoundRecords>) {
+    let mut data = empty_data(request.partition, options.isolation);
     let bytes_left = options.max_bytes.saturating_sub(result.bytes);
     let is_first = result.bytes == 0;
-    match find_records(rights, &partition, request, options, bytes_left, is_first, &mut data) {
+    match find_records(rights, partition, request, options, bytes_left, is_first, &mut data) {
         Ok(found) => {
             result.is_urgent |= is_urgent(&data);
             let is_at_end = found.as_ref().is_none_or(|found| found.records.offsets().end >= found.below);
             if is_at_end && partition.acknowledged_end().0 > data.high_watermark {
-                result.unflushed.push(Arc::clone(&partition));
+                result.unflushed.push(Arc::clone(partition));
             }
-            (data, found.map(|FoundRecords { records, below, gap }| PartitionSlice { partition, records, below, gap }))
+            (data, found)
         }
         Err(Unread::Later(download)) => {
             result.download.get_or_insert(download);
             (data, None)
         }
-        // An error response contains no offsets, so that no consumer uses them.
         Err(Unread::Failed(code)) => {
             result.is_urgent = true;
-            (PartitionData { error_code: code.number(), ..empty }, None)
+            if code == ErrorCode::OffsetOutOfRange {
+                result.out_of_range.push(Arc::clone(partition));
+            }
+            (error_data(request.partition, code), None)
         }
         // Most clients ask again at once, so this error waits as an empty response does.
-        Err(Unread::BucketFailed) => {
-            (PartitionData { error_code: ErrorCode::KafkaStorageError.number(), ..empty }, None)
-        }
+        Err(Unread::BucketFailed) => (error_data(request.partition, ErrorCode::KafkaStorageError), None),
     }
 }
 
@@ -475,7 +515,7 @@ fn find_records(
 
     let below = read::readable(&view, options.isolation).end;
     let max_bytes = bytes_left.min(request.max_bytes);
-    if max_bytes == 0 && !is_first {
+    if from >= below || (max_bytes == 0 && !is_first) {
         return Ok(None);
     }
     let party = rights.context.party(&partition.key().topic);
@@ -526,19 +566,19 @@ fn find_end(
     Some(FoundRecords { records, below: offsets.end, gap: Some(gap) })
 }
 
-/// Finds a requested partition on this node.
-fn find_partition(
-    rights: &Rights<'_>,
+/// Finds the topic of a requested partition.
+fn find_topic<'a>(
+    rights: &Rights<'a>,
     request: &PartitionRequest,
     options: &FetchOptions,
-) -> Result<Arc<dyn Partition>, ErrorCode> {
+) -> Result<AllowedTopic<'a>, ErrorCode> {
     if options.by_id && request.topic_id.is_nil() {
         return Err(ErrorCode::UnknownTopicId);
     }
     if options.is_follower {
         rights.require(Operation::ClusterAction, Resource::Cluster).map_err(|_| ErrorCode::TopicAuthorizationFailed)?;
     }
-    rights.partition(Operation::Read, &request.topic, request.topic_id, request.partition)
+    rights.topic(Operation::Read, &request.topic, request.topic_id)
 }
 
 /// Returns where the log diverges from what a consumer has read (KIP-320), if the last epoch that it read ended before
