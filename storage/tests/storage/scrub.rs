@@ -145,6 +145,21 @@ fn evicted_bytes_are_checked_before_they_are_sent_again() {
     assert!(!second.is_trusted_and_resident());
 }
 
+/// With the first pages of each segment evicted, a second read of a log took five times the processor time.
+#[test]
+fn a_missing_page_ends_the_trust_only_in_what_is_fetched() {
+    let (disk, _store, mut log) = fresh("long");
+    append_internal(&mut log, FrameKind::Noop, 1);
+    for _ in 0..20 {
+        append_batch(&mut log, 1, 1, 100_000, 0);
+    }
+    disk.evict(Path::new("/data/logs/long/00000000000000000000.log"));
+
+    batch_at(&log, 0).read_verified().expect("the batch is valid");
+    assert!(!batch_at(&log, 1).is_trusted_and_resident(), "the device has sent a part of this one, too");
+    assert!(batch_at(&log, 15).is_trusted_and_resident());
+}
+
 /// After a kill, each new leader read the last page of its log for its first entry, and all later elections waited for that.
 #[test]
 fn a_prefetched_end_is_in_memory_but_not_trusted() {
