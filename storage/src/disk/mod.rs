@@ -7,7 +7,7 @@
 
 pub(crate) mod map;
 pub mod os;
-mod platform;
+pub(crate) mod platform;
 pub mod scratch;
 pub mod sim;
 

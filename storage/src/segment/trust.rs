@@ -10,6 +10,7 @@ use std::ops::Range;
 
 use super::Segment;
 use crate::disk::DiskFile;
+use crate::disk::platform::CAN_STOP_READ_AHEAD;
 use crate::error::{Context, StorageError};
 
 /// The kernel reads whole pages, which have at most this size.
@@ -117,7 +118,8 @@ impl Segment {
 
     /// Ends the trust in bytes that may come from the device.
     pub(crate) fn distrust(&self, range: Range<u64>) {
-        self.trust.lock().remove(range.start, range.end.next_multiple_of(LARGEST_PAGE_BYTES));
+        let end = if CAN_STOP_READ_AHEAD { range.end.next_multiple_of(LARGEST_PAGE_BYTES) } else { u64::MAX };
+        self.trust.lock().remove(range.start, end);
     }
 
     pub(crate) fn is_trusted(&self, start: u64, end: u64) -> bool {

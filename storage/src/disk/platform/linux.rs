@@ -14,6 +14,9 @@ use rustix::io::{Errno, ReadWriteFlags, preadv2};
 
 use crate::disk::WriteBack;
 
+/// Whether a read gets only its own pages from the device, after [`stop_read_ahead`].
+pub(crate) const CAN_STOP_READ_AHEAD: bool = true;
+
 /// `TMPFS_MAGIC` in linux/magic.h.
 const TMPFS: i64 = 0x0102_1994;
 

@@ -8,6 +8,8 @@ use memmap2::MmapRaw;
 
 use crate::disk::WriteBack;
 
+pub(crate) const CAN_STOP_READ_AHEAD: bool = false;
+
 pub(crate) fn is_on_tmpfs(_: &File) -> bool {
     false
 }
