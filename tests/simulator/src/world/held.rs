@@ -97,6 +97,8 @@ impl Traffic {
                 Ok(PeerMessage::Raft { topic_id, partition, .. }) => {
                     self == Self::Raft((topic_id, partition)) || self == Self::RaftFrom((topic_id, partition), *from)
                 }
+                Ok(PeerMessage::Hibernate(message)) => uuid::Uuid::from_slice(&message.topic_id)
+                    .is_ok_and(|topic_id| self == Self::RaftFrom((topic_id, message.partition), *from)),
                 Ok(PeerMessage::Leaders(_)) => self == Self::Leaders(*host),
                 _ => false,
             },
