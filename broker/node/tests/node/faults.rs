@@ -209,7 +209,6 @@ fn damage_below_what_was_durable_is_told_and_the_others_serve() {
     assert_eq!(bench.produce(good, &Sent::new("after")), 1);
 }
 
-/// Scrubbing finds a flipped bit in a sealed segment that nobody reads. Only that partition goes offline.
 /// The next pass began at once, so a node with small segments verified them without end.
 #[test]
 fn the_scrub_pauses_after_a_pass() {
@@ -224,6 +223,7 @@ fn the_scrub_pauses_after_a_pass() {
     assert!((1_000_000..2_000_000).contains(&verified_bytes), "one segment is verified once: {verified_bytes}");
 }
 
+/// Scrubbing finds a flipped bit in a sealed segment that nobody reads. Only that partition goes offline.
 #[test]
 fn a_bit_that_rots_unread_is_found() {
     let (mut bench, bad, good) = two_topics(11);
