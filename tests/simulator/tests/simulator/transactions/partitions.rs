@@ -77,6 +77,8 @@ fn s20_an_old_image_does_not_prove_that_a_topic_is_deleted() {
 fn s20_an_image_that_failed_to_catch_up_proves_nothing_either() {
     check(3, Newer, &[(Node::CommitCountsAsImage.into(), "stable offset is stuck")], |world, producer, _| {
         let (t, behind) = write_to_unknown_topic(world, producer)?;
+        // By then the controller sends heartbeats again. So its entries arrive before the full disk makes the coordinator move.
+        world.live(500)?;
         world.take_held(Traffic::Images(behind))?;
         world.fill_disk(behind);
         let has_failed = world.wait(5000, |world| world.node(behind).controller().state().offline.is_some())?;
