@@ -153,11 +153,13 @@ fn a_read_in_pieces_ends_with_the_file() {
 /// Each MiB of a new journal file went to the device at once, and flushes of a slow disk waited for 0.2 s.
 #[test]
 fn no_write_of_a_new_file_is_larger_than_the_least_piece() {
-    let disk = SimDisk::new();
-    let file = disk.open(Path::new("/file"), OpenMode::CreateNew).unwrap();
-    let before = disk.operations();
-    DiskQueue::default().write(DiskWork::JournalFile, file.as_ref(), &vec![0; 1 << 20], 0).unwrap();
-    assert_eq!((disk.operations() - before, file.length().unwrap()), (8, 1 << 20));
+    for (work, writes) in [(DiskWork::Compaction, 8), (DiskWork::JournalFile, 64)] {
+        let disk = SimDisk::new();
+        let file = disk.open(Path::new("/file"), OpenMode::CreateNew).unwrap();
+        let before = disk.operations();
+        DiskQueue::default().write(work, file.as_ref(), &vec![0; 1 << 20], 0).unwrap();
+        assert_eq!((disk.operations() - before, file.length().unwrap()), (writes, 1 << 20));
+    }
 }
 
 /// Reads made a flush slow, the next one large, and so the window wider, until a reader had most of the disk.
