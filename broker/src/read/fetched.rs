@@ -117,7 +117,7 @@ impl FetchedPartitions {
         self.slots.capacity() * PARTITION_BYTES + self.topic_bytes
     }
 
-    /// Starts the waiter anew, and returns the slots to read, in their order. Call [`Self::rest`] or [`Self::keep_due`] for each.
+    /// Resets the waiter, and returns the slots to read, in their order. Call [`Self::rest`] or [`Self::keep_due`] for each.
     pub(crate) fn take_due(&mut self, basis: Basis, min_bytes: usize) -> Vec<usize> {
         if !self.basis.as_ref().is_some_and(|known| known.is_same(&basis)) {
             self.waiter = FetchWaiter::new(min_bytes, basis.isolation == Isolation::ReadCommitted);
@@ -384,7 +384,8 @@ pub(super) mod tests {
 
     /// Fetches, and finds records only in one partition. Returns the partitions that were read, and those in the response.
     fn fetch(partitions: &mut FetchedPartitions, image: &Arc<Image>, stable: i64, with_records: i32) -> [Vec<i32>; 2] {
-        let (mut read, mut results) = (Vec::new(), Vec::new());
+        let mut read = Vec::new();
+        let mut results = Vec::new();
         for slot in partitions.take_due(basis(image), 1) {
             let index = partitions.request(slot).partition;
             read.push(index);

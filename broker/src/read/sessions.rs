@@ -207,7 +207,8 @@ mod tests {
             request.topics[0].topic = "t".repeat(name_bytes);
             request
         };
-        let (now, sessions) = (Instant::now(), Sessions::new(1000, 1));
+        let now = Instant::now();
+        let sessions = Sessions::new(1000, 1);
         for id in 1..=6 {
             assert_eq!(fetch(&sessions, &named(0, 0, SESSION_BYTES / 4), None, now), Ok(id));
         }
@@ -221,7 +222,8 @@ mod tests {
     #[test]
     fn a_session_belongs_to_its_client() {
         let client = |last| Some(Arc::new(Session::anonymous([127, 0, 0, last].into())));
-        let (now, sessions) = (Instant::now(), Sessions::new(10, 7));
+        let now = Instant::now();
+        let sessions = Sessions::new(10, 7);
         assert_eq!(fetch(&sessions, &request(0, 0, &[(0, 1)]), client(1), now), Ok(7));
         for stranger in [client(2), None] {
             assert_eq!(
@@ -235,7 +237,8 @@ mod tests {
 
     #[test]
     fn a_wrong_epoch_or_id_is_rejected_and_so_is_a_second_fetch_at_a_time() {
-        let (now, sessions) = (Instant::now(), Sessions::new(10, 7));
+        let now = Instant::now();
+        let sessions = Sessions::new(10, 7);
         let next = |id, epoch| fetch(&sessions, &request(id, epoch, &[]), None, now);
         let first = sessions.begin(&request(0, 0, &[(0, 1)]), None, now).expect("starts");
         assert_eq!(next(7, 1), Err(ErrorCode::InvalidFetchSessionEpoch));
@@ -248,7 +251,8 @@ mod tests {
     /// With more consumers than sessions, each new session ended another one, whose consumer then started a new one.
     #[test]
     fn only_unused_sessions_are_replaced() {
-        let (start, sessions) = (Instant::now(), Sessions::new(2, 1));
+        let start = Instant::now();
+        let sessions = Sessions::new(2, 1);
         let next = |id, epoch, now| fetch(&sessions, &request(id, epoch, &[(0, 1)]), None, now);
         assert_eq!([(); 3].map(|()| next(0, 0, start)), [Ok(1), Ok(2), Ok(0)], "the third request gets no session");
         assert_eq!(next(2, 1, start + IN_USE / 2), Ok(2));

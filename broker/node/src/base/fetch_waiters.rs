@@ -48,7 +48,7 @@ impl FetchWaiter {
         })
     }
 
-    /// Begins to wait for this many bytes anew. Adds the numbers of the watches that have reported a change to `changed`.
+    /// Starts a new wait for this many bytes. Adds the numbers of the watches that have reported a change to `changed`.
     pub fn restart(&self, min_bytes: usize, changed: &mut Vec<usize>) {
         // A watch reports and then counts. So in this order, each change is either listed or counted.
         self.missing.store(i64::try_from(min_bytes).unwrap_or(i64::MAX).max(1), Ordering::SeqCst);
@@ -262,7 +262,8 @@ pub(super) mod tests {
 
     #[test]
     fn a_watch_outlasts_fetches_and_reports_its_first_change() {
-        let (partitions, mut woken) = ([(); 3].map(|()| FetchWaiters::default()), Woken::default());
+        let partitions = [(); 3].map(|()| FetchWaiters::default());
+        let mut woken = Woken::default();
         let waiter = FetchWaiter::new(100, false);
         let _watches = [0, 1, 2].map(|number| partitions[number].watch(&waiter, number));
         let restart = || {
