@@ -84,7 +84,7 @@ fn client(allow: &str, addresses: &'static str, answers: &[&'static str]) -> (Ht
     };
     let guard =
         Guard { setting: PUSH_ALLOW, allowed: Destination::parse_list(PUSH_ALLOW, allow).expect("a list"), own };
-    (HttpClient::new(network.clone(), Some(Box::new(guard)), Authorities::default()), network)
+    (HttpClient::new(network.clone(), Some(Arc::new(guard)), Authorities::default()), network)
 }
 
 async fn get(client: &HttpClient, url: &str) -> Result<HttpResponse, RequestError> {

@@ -24,7 +24,7 @@ pub(super) fn authorities(config: &Config) -> Result<Authorities, StartError> {
 pub(super) fn client(config: &Config, authorities: Authorities, node: &Arc<Node>, bound: &[SocketAddr]) -> HttpClient {
     let guard =
         Guard { setting: PUSH_ALLOW, allowed: config.push.allowed.clone(), own: own_ports(config, node, bound) };
-    HttpClient::new(Arc::new(SystemNetwork), Some(Box::new(guard)), authorities)
+    HttpClient::new(Arc::new(SystemNetwork), Some(Arc::new(guard)), authorities)
 }
 
 pub(super) fn mirror_guard(config: &Config, node: &Arc<Node>, bound: &[SocketAddr]) -> Guard {

@@ -18,7 +18,7 @@ use hyper_util::rt::{TokioExecutor, TokioTimer};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::authorities::Authorities;
-use crate::connector::{AddressCheck, Connector, HasAnswered, PoolConnector, RequestError};
+use crate::connector::{AddressCheck, Connector, Dial, HasAnswered, NOT_HTTP, PoolConnector, RequestError};
 use crate::limits::{
     OUTGOING_BUFFER_BYTES, OUTGOING_CONNECT_TIME, OUTGOING_HEADERS, OUTGOING_IDLE_CONNECTIONS, OUTGOING_IDLE_TIME,
     OUTGOING_RESENDS,
@@ -30,7 +30,8 @@ const PROGRAM: &str = concat!("highwater/", env!("CARGO_PKG_VERSION"));
 
 /// An HTTP/1.1 client.
 pub struct HttpClient {
-    connector: Arc<Connector>,
+    /// Is missing if the caller opens the connections.
+    connector: Option<Arc<Connector>>,
     pool: Client<PoolConnector, Full<Bytes>>,
 }
 
@@ -49,8 +50,17 @@ impl HttpClient {
     }
 
     /// Without a guard, requests may go anywhere.
-    pub fn new(network: Arc<dyn Network>, guard: Option<Box<dyn AddressCheck>>, authorities: Authorities) -> Self {
-        let connector = Arc::new(Connector::new(network, guard, authorities));
+    pub fn new(network: Arc<dyn Network>, guard: Option<Arc<dyn AddressCheck>>, authorities: Authorities) -> Self {
+        Self::with_connector(Connector::new(network, guard, authorities))
+    }
+
+    fn with_connector(connector: Connector) -> Self {
+        let connector = Arc::new(connector);
+        Self { connector: Some(Arc::clone(&connector)), ..Self::over(connector.into_dial()) }
+    }
+
+    /// Returns a client whose caller opens the connections, with its own TLS and within its own time.
+    pub fn over(dial: Dial) -> Self {
         let pool = Client::builder(TokioExecutor::new())
             .pool_timer(TokioTimer::new())
             .pool_idle_timeout(OUTGOING_IDLE_TIME)
@@ -59,13 +69,14 @@ impl HttpClient {
             .http1_max_headers(OUTGOING_HEADERS)
             .http1_allow_spaces_after_header_name_in_responses(true)
             .http1_allow_obsolete_multiline_headers_in_responses(true)
-            .build(PoolConnector(Arc::clone(&connector)));
-        Self { connector, pool }
+            .build(PoolConnector(dial));
+        Self { connector: None, pool }
     }
 
     /// Checks a URL as a connection would, without opening one. A name that the guard lists need not resolve yet.
     pub async fn check(&self, url: &Uri) -> Result<(), String> {
-        match timeout(OUTGOING_CONNECT_TIME, self.connector.addresses(url)).await {
+        let Some(connector) = &self.connector else { return Ok(()) };
+        match timeout(OUTGOING_CONNECT_TIME, connector.addresses(url)).await {
             Ok(Err(RequestError::Forbidden(why))) => Err(why),
             Ok(_) => Ok(()),
             Err(_) => Err(format!("the name servers do not answer for {}: try again", url.host().unwrap_or_default())),
@@ -161,9 +172,7 @@ fn request_error(error: &Error) -> RequestError {
     }
     // Only the text tells that the very first bytes were wrong.
     if parse_error(error).is_some_and(|error| error.to_string().contains("HTTP version")) {
-        return RequestError::Unconnected(
-            "the server does not speak HTTP/1.1: check the port, and http or https".to_owned(),
-        );
+        return RequestError::Unconnected(NOT_HTTP.to_owned());
     }
     match error.source() {
         Some(cause) => cause.downcast_ref().cloned().unwrap_or_else(|| RequestError::Broken(cause.to_string())),

@@ -23,6 +23,11 @@ use crate::authorities::Authorities;
 use crate::limits::{AUTHORITIES_TIME, OUTGOING_ADDRESSES, OUTGOING_CONNECT_TIME};
 use crate::network::{Network, Socket};
 
+pub(crate) const NOT_HTTP: &str = "the server does not speak HTTP/1.1: check the port, and http or https";
+
+/// Opens a connection to the server of a URL.
+pub type Dial = Arc<dyn Fn(Uri) -> BoxFuture<'static, Result<Box<dyn Socket>, RequestError>> + Send + Sync>;
+
 /// Why a request got no answer.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum RequestError {
@@ -45,6 +50,17 @@ impl RequestError {
     pub fn is_unknown_issuer(&self) -> bool {
         // This is how `rustls` prints it.
         self.to_string().contains("UnknownIssuer")
+    }
+
+    /// Whether the server speaks another protocol.
+    pub fn is_not_http(&self) -> bool {
+        matches!(self, Self::Unconnected(why) if why == NOT_HTTP)
+    }
+
+    /// Whether the body of the answer is beyond the caller's limit.
+    pub fn is_too_large(&self) -> bool {
+        // This is how `http_body_util` prints it.
+        matches!(self, Self::Broken(why) if why == "length limit exceeded")
     }
 }
 
@@ -84,7 +100,7 @@ pub async fn allowed_addresses(
 /// Opens connections.
 pub(crate) struct Connector {
     network: Arc<dyn Network>,
-    guard: Option<Box<dyn AddressCheck>>,
+    guard: Option<Arc<dyn AddressCheck>>,
     authorities: Authorities,
     /// The CAs, and when they were read.
     tls: Mutex<Option<(TlsConnector, Instant)>>,
@@ -93,10 +109,20 @@ pub(crate) struct Connector {
 impl Connector {
     pub(crate) fn new(
         network: Arc<dyn Network>,
-        guard: Option<Box<dyn AddressCheck>>,
+        guard: Option<Arc<dyn AddressCheck>>,
         authorities: Authorities,
     ) -> Self {
         Self { network, guard, authorities, tls: Mutex::default() }
+    }
+
+    pub(crate) fn into_dial(self: Arc<Self>) -> Dial {
+        Arc::new(move |url| {
+            let connector = Arc::clone(&self);
+            Box::pin(async move {
+                let socket = timeout(OUTGOING_CONNECT_TIME, connector.connect(&url)).await;
+                socket.map_err(|_| unconnected(io::ErrorKind::TimedOut.into()))?
+            })
+        })
     }
 
     /// Returns the addresses of a URL, if all of them are allowed.
@@ -162,7 +188,7 @@ fn unconnected(error: io::Error) -> RequestError {
 
 /// The connector, as the pool calls it.
 #[derive(Clone)]
-pub(crate) struct PoolConnector(pub(crate) Arc<Connector>);
+pub(crate) struct PoolConnector(pub(crate) Dial);
 
 impl tower_service::Service<Uri> for PoolConnector {
     type Response = Stream;
@@ -174,12 +200,8 @@ impl tower_service::Service<Uri> for PoolConnector {
     }
 
     fn call(&mut self, url: Uri) -> Self::Future {
-        let connector = Arc::clone(&self.0);
-        Box::pin(async move {
-            let stream = timeout(OUTGOING_CONNECT_TIME, connector.connect(&url)).await;
-            let stream = stream.map_err(|_| unconnected(io::ErrorKind::TimedOut.into()))??;
-            Ok(Stream { io: TokioIo::new(stream), has_answered: HasAnswered::default() })
-        })
+        let socket = (self.0)(url);
+        Box::pin(async move { Ok(Stream { io: TokioIo::new(socket.await?), has_answered: HasAnswered::default() }) })
     }
 }
 

@@ -3,11 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use highwater_http::ServerUrl;
+
 use super::error::{RegistryError, RegistryErrorKind, Result};
 use super::pace::Pace;
-use super::requests::Registry;
-use super::transport::{Settings, Transport};
-use super::url::Url;
+use super::requests::{Registry, context_in};
+use super::servers::{Servers, Settings};
 use crate::connection::route::Gate;
 use crate::{Client, Sasl, Tls, property};
 
@@ -15,7 +16,7 @@ use crate::{Client, Sasl, Tls, property};
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct RegistryBuilder {
-    urls: Vec<Url>,
+    urls: Vec<ServerUrl>,
     settings: Settings,
 }
 
@@ -31,7 +32,7 @@ impl Registry {
             gate: None,
             pace: None,
         };
-        Ok(RegistryBuilder { urls: Url::parse_list(urls)?, settings })
+        Ok(RegistryBuilder { urls: parse_urls(urls)?, settings })
     }
 }
 
@@ -115,10 +116,46 @@ impl RegistryBuilder {
         tls.enable(self.urls.iter().any(|url| url.is_https));
         tls.check().map_err(config_error)?;
         login.iter().try_for_each(Sasl::check).map_err(config_error)?;
-        Ok(Registry::new(Transport::new(self.urls, self.settings)))
+        Ok(Registry::new(Servers::new(self.urls, self.settings)))
     }
+}
+
+/// Parses URLs that are separated by commas. Errors do not quote them, because they may have a password.
+fn parse_urls(list: &str) -> Result<Vec<ServerUrl>> {
+    let texts = list.split(',').map(str::trim).filter(|url| !url.is_empty());
+    let urls: Vec<ServerUrl> = texts.map(ServerUrl::parse).collect::<Option<_>>().unwrap_or_default();
+    let Some(first) = urls.first() else {
+        return Err(config_error(
+            "write the registry's URL as http://HOST:PORT or https://USER:PASSWORD@HOST:PORT/PATH, with commas between \
+             several; in a password, write %2C for a comma and %25 for %",
+        ));
+    };
+    if urls.iter().any(|url| context_in(url) != context_in(first)) {
+        return Err(config_error("all URLs of a registry need the same context"));
+    }
+    Ok(urls)
 }
 
 fn config_error(why: impl std::fmt::Display) -> RegistryError {
     RegistryError::new(RegistryErrorKind::Config, why.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn urls_share_their_context() {
+        let urls = parse_urls(" https://ann:pw@a.example/sr/contexts/.shop/, http://[::1]:81/contexts/shop");
+        assert_eq!(context_in(&urls.expect("parses")[1]).as_deref(), Some(".shop"));
+        assert!(parse_urls("http://a/contexts/shop,http://b").is_err());
+    }
+
+    #[test]
+    fn a_wrong_url_is_not_quoted() {
+        for url in ["", "a:8081", "http://u:secret", "http://a?secret", "http://u:secret,x@a"] {
+            let error = parse_urls(url).expect_err(url).to_string();
+            assert!(error.contains("http://HOST:PORT") && !error.contains("secret"), "{url}: {error}");
+        }
+    }
 }

@@ -10,8 +10,7 @@ mod error;
 mod objects;
 mod pace;
 mod requests;
-mod transport;
-mod url;
+mod servers;
 
 pub use builder::RegistryBuilder;
 pub use codec::{Codec, Decoded, Encoder};

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use highwater_http::ServerUrl;
 use http::Method;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -12,8 +14,7 @@ use serde_json::json;
 use super::error::{RegistryError, RegistryErrorKind, Result};
 use super::objects::{Config, Definition, SubjectVersion, Verdict, context_of, in_context};
 use super::pace::Urgency;
-use super::transport::Transport;
-use super::url::escaped;
+use super::servers::Servers;
 
 /// Subjects in one answer.
 const PAGE: usize = 1000;
@@ -35,13 +36,13 @@ pub struct SubjectList {
 /// Where a method takes a `scope`, that is a subject, a context as in `:.shop:`, or `None` for the URL's context.
 #[derive(Clone, Debug)]
 pub struct Registry {
-    transport: Arc<Transport>,
+    servers: Arc<Servers>,
     urgency: Urgency,
 }
 
 impl Registry {
-    pub(super) fn new(transport: Transport) -> Self {
-        Self { transport: Arc::new(transport), urgency: Urgency::Awaited }
+    pub(super) fn new(servers: Servers) -> Self {
+        Self { servers: Arc::new(servers), urgency: Urgency::Awaited }
     }
 
     /// Returns a clone that keeps to its pace also while the registry rejects nothing.
@@ -53,12 +54,12 @@ impl Registry {
 
     /// Returns the URL that has answered last, without its login.
     pub fn url(&self) -> String {
-        self.transport.url().to_string()
+        self.servers.url().to_string()
     }
 
     /// Returns the context that the URL names, such as `.shop`.
     pub fn context(&self) -> Option<String> {
-        self.transport.url().context()
+        context_in(self.servers.url())
     }
 
     /// Returns the id of the Kafka cluster that the registry belongs to.
@@ -320,7 +321,7 @@ impl Registry {
         if value.is_some() {
             self.send::<IgnoredAny>(Method::PUT, route, value).await?;
         } else {
-            let answer = self.transport.send(&Method::DELETE, route, &Bytes::new(), self.urgency).await;
+            let answer = self.servers.send(&Method::DELETE, route, &Bytes::new(), self.urgency).await;
             if_found(answer)?;
         }
         Ok(())
@@ -336,7 +337,7 @@ impl Registry {
 
     async fn send<T: DeserializeOwned>(&self, method: Method, route: &str, body: Option<&impl Serialize>) -> Result<T> {
         let body = body.map(|body| serde_json::to_vec(body).expect("its keys are text")).unwrap_or_default();
-        let answer = self.transport.send(&method, route, &body.into(), self.urgency).await?;
+        let answer = self.servers.send(&method, route, &body.into(), self.urgency).await?;
         serde_json::from_slice(&answer).map_err(|error| {
             let why = format!("{} does not answer {method} {route} as a schema registry does: {error}", self.url());
             RegistryError::new(RegistryErrorKind::Protocol, why)
@@ -362,4 +363,16 @@ fn if_found<T>(result: Result<T>) -> Result<Option<T>> {
         Err(error) if error.kind() == RegistryErrorKind::NotFound => Ok(None),
         result => result.map(Some),
     }
+}
+
+/// Returns the context at the end of a URL's path, such as `.shop`.
+pub(super) fn context_in(url: &ServerUrl) -> Option<String> {
+    let (_, name) = url.path.rsplit_once("/contexts/")?;
+    Some(format!(".{}", percent_decode_str(name).decode_utf8_lossy().trim_matches(':').trim_start_matches('.')))
+}
+
+/// Escapes a part of a path, or a value of a query.
+fn escaped(text: &str) -> impl std::fmt::Display {
+    const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
+    utf8_percent_encode(text, ESCAPED)
 }
