@@ -19,6 +19,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use highwater_bucket::url::{BucketUrl, parse_region};
 use highwater_core::config::describe::broker_value;
 use highwater_core::controller::image::Image;
+use highwater_http::Proxy;
 use highwater_node::Node;
 use highwater_node::bucket::Bucket;
 use highwater_node::tiering::read_owner;
@@ -37,6 +38,7 @@ use crate::base::page::Page;
 /// The bucket that the settings name now.
 pub(crate) struct Buckets {
     node: Arc<Node>,
+    proxy: Proxy,
     /// Exists once a bucket was set.
     shared: OnceLock<Result<Arc<Shared>, String>>,
     state: Mutex<BucketsState>,
@@ -62,8 +64,8 @@ struct BucketsState {
 }
 
 impl Buckets {
-    pub(crate) fn new(node: Arc<Node>) -> Arc<Self> {
-        Arc::new(Self { node, shared: OnceLock::new(), state: Mutex::default(), counts: Arc::default() })
+    pub(crate) fn new(node: Arc<Node>, proxy: Proxy) -> Arc<Self> {
+        Arc::new(Self { node, proxy, shared: OnceLock::new(), state: Mutex::default(), counts: Arc::default() })
     }
 
     /// Returns the bucket, also while its test fails.
@@ -201,7 +203,14 @@ impl Buckets {
             BucketUrl::Folder(path) => Arc::new(Folder::new(path)),
             BucketUrl::S3 { name, prefix } => {
                 let variable = |name: &str| std::env::var(name).ok();
-                Arc::new(S3::new(&name, prefix, &choice.region, self.node.static_config(), &variable)?)
+                Arc::new(S3::new(
+                    &name,
+                    prefix,
+                    &choice.region,
+                    self.node.static_config(),
+                    self.proxy.clone(),
+                    &variable,
+                )?)
             }
         };
         let shared = self.shared.get_or_init(|| Shared::new(Arc::clone(&self.counts))).clone()?;

@@ -7,6 +7,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use highwater_bucket::s3::{self, Credentials, Failure, FailureKind, S3Settings, User, Variables};
 use highwater_core::config::Settings;
+use highwater_http::Proxy;
 use highwater_node::bucket::{BucketError, BucketReply, Listed};
 use object_store::MultipartUpload;
 
@@ -23,6 +24,7 @@ impl S3 {
         prefix: String,
         region: &str,
         own: &Settings,
+        proxy: Proxy,
         variable: Variables<'_>,
     ) -> std::result::Result<Self, String> {
         let asks_instance = asks_instance(own.get("remote.credentials").map_or("", String::as_str))?;
@@ -33,6 +35,7 @@ impl S3 {
             endpoint: own.get("remote.endpoint").cloned(),
             credentials: if asks_instance { Credentials::Instance } else { Credentials::Variables },
             user: User::Node,
+            proxy,
             encryption: None,
         };
         Ok(Self(Arc::new(s3::S3::open(settings, variable)?)))

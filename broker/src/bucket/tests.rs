@@ -28,7 +28,7 @@ fn folder(path: &Path) -> OpenBucket {
 fn client(server: &s3::S3, name: &str, variables: &[(&str, &str)]) -> Result<S3, String> {
     let own = Settings::from([("remote.endpoint".to_owned(), server.endpoint())]);
     let variable = |name: &str| variables.iter().find(|(own, _)| *own == name).map(|(_, value)| (*value).to_owned());
-    S3::new(name, "prod/".to_owned(), "", &own, &variable)
+    S3::new(name, "prod/".to_owned(), "", &own, Default::default(), &variable)
 }
 
 fn s3() -> (s3::S3, OpenBucket) {

@@ -15,6 +15,7 @@ mod first_topics;
 mod first_users;
 mod host_limits;
 mod http;
+mod https_proxy;
 mod image_variables;
 mod java_pattern;
 mod kafka_only;
@@ -105,6 +106,8 @@ pub struct Config {
     pub listeners: Vec<KafkaListener>,
     /// The load balancers in front of them, and of the HTTP ports.
     pub(crate) proxy: ProxySettings,
+    /// The way to the identity provider and the bucket.
+    pub(crate) https_proxy: highwater_http::Proxy,
     pub(crate) sso: Option<SsoSettings>,
     /// Who may do what.
     pub security: SecuritySettings,
@@ -208,6 +211,7 @@ impl Config {
             unused_volume,
             unresolved_hosts,
             first_topics: first_topics::parse_first_topics(own("cluster.topics").unwrap_or_default())?,
+            https_proxy: https_proxy::read(&given)?,
             sso: SsoSettings::read(&given, &listeners)?,
             proxy: ProxySettings::read(&given, &listeners)?,
             listeners,

@@ -8,7 +8,7 @@ use highwater_core::config::{Settings, find, table};
 
 use super::first_users::{ADMIN, ADMIN_PASSWORD, BROKER_PASSWORD, BROKER_USER, PASSWORDS, USERS};
 use super::security::ENFORCE;
-use super::{ConfigError, KafkaOnlySettings, MIRROR_ALLOW, http, proxy, push, sso};
+use super::{ConfigError, KafkaOnlySettings, MIRROR_ALLOW, http, https_proxy, proxy, push, sso};
 
 /// Highwater's own keys, as written in the file. In variables, `__` replaces the dot.
 pub(super) const KEYS: &[&str] = &[
@@ -35,6 +35,7 @@ pub(super) const KEYS: &[&str] = &[
     "log.level",
     proxy::ADDRESSES,
     proxy::LISTENERS,
+    https_proxy::HTTPS_PROXY,
     push::ALLOW,
     push::CA_FILE,
     MIRROR_ALLOW,

@@ -114,7 +114,7 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
     let first_session = i32::try_from(random() & 0x3fff_ffff).expect("30 bits fit");
     let kafka_addresses: Vec<_> = kafka.sockets.iter().filter_map(|socket| socket.local_addr().ok()).collect();
     let bound = [&kafka_addresses[..], &[http_address, registry_address]].concat();
-    let buckets = Buckets::new(Arc::clone(&node));
+    let buckets = Buckets::new(Arc::clone(&node), config.https_proxy.clone());
     let remote_reads = RemoteReads::new(&node, Arc::clone(&buckets), &budget.pools);
     let reads = Arc::new(Reads::new(Arc::clone(&notifiers), Arc::clone(&metrics), remote_reads, &budget.pools));
     let heavy = Arc::new(HeavyTasks::new(&budget, "batch_threads"));
@@ -312,7 +312,7 @@ fn start_background_tasks(shell: &Arc<Shell>, tasks: &mut Tasks) {
     let notifiers = Arc::clone(&shell.notifiers);
     tasks.push(tokio::spawn(async move { notifiers.fetch_wakeups.run().await }));
     tasks.push(tokio::spawn(shell.certificates.clone().reload_when_changed()));
-    tasks.extend(shell.tokens.start());
+    tasks.extend(shell.tokens.start(shell.config.https_proxy.clone()));
     tasks.push(tokio::spawn(Arc::clone(&shell.buckets).watch()));
     tasks.push(tokio::spawn(push::supervise(Arc::clone(shell))));
     tasks.push(tokio::spawn(mirror::copy_records(Arc::clone(shell))));

@@ -24,9 +24,10 @@ use crate::limits::{
     OUTGOING_RESENDS,
 };
 use crate::network::{Network, SystemNetwork};
+use crate::proxy::Proxy;
 
 /// Firewalls reject requests that name no program.
-const PROGRAM: &str = concat!("highwater/", env!("CARGO_PKG_VERSION"));
+pub(crate) const PROGRAM: &str = concat!("highwater/", env!("CARGO_PKG_VERSION"));
 
 /// An HTTP/1.1 client.
 pub struct HttpClient {
@@ -49,9 +50,14 @@ impl HttpClient {
         Self::new(Arc::new(SystemNetwork), None, authorities)
     }
 
+    /// Like [`Self::direct`], but requests with `https` follow a proxy.
+    pub fn through(proxy: Proxy, authorities: Authorities) -> Self {
+        Self::with_connector(Connector::new(Arc::new(SystemNetwork), None, proxy, authorities))
+    }
+
     /// Without a guard, requests may go anywhere.
     pub fn new(network: Arc<dyn Network>, guard: Option<Arc<dyn AddressCheck>>, authorities: Authorities) -> Self {
-        Self::with_connector(Connector::new(network, guard, authorities))
+        Self::with_connector(Connector::new(network, guard, Proxy::default(), authorities))
     }
 
     fn with_connector(connector: Connector) -> Self {

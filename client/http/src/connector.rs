@@ -20,8 +20,10 @@ use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsConnector;
 
 use crate::authorities::Authorities;
-use crate::limits::{AUTHORITIES_TIME, OUTGOING_ADDRESSES, OUTGOING_CONNECT_TIME};
+use crate::limits::{AUTHORITIES_TIME, OUTGOING_ADDRESSES, OUTGOING_CONNECT_TIME, PROXY_TIME};
 use crate::network::{Network, Socket};
+use crate::proxy::{Proxy, tunnel};
+use crate::server_url::ServerUrl;
 
 pub(crate) const NOT_HTTP: &str = "the server does not speak HTTP/1.1: check the port, and http or https";
 
@@ -101,6 +103,7 @@ pub async fn allowed_addresses(
 pub(crate) struct Connector {
     network: Arc<dyn Network>,
     guard: Option<Arc<dyn AddressCheck>>,
+    proxy: Proxy,
     authorities: Authorities,
     /// The CAs, and when they were read.
     tls: Mutex<Option<(TlsConnector, Instant)>>,
@@ -110,9 +113,10 @@ impl Connector {
     pub(crate) fn new(
         network: Arc<dyn Network>,
         guard: Option<Arc<dyn AddressCheck>>,
+        proxy: Proxy,
         authorities: Authorities,
     ) -> Self {
-        Self { network, guard, authorities, tls: Mutex::default() }
+        Self { network, guard, proxy, authorities, tls: Mutex::default() }
     }
 
     pub(crate) fn into_dial(self: Arc<Self>) -> Dial {
@@ -132,11 +136,37 @@ impl Connector {
     }
 
     async fn connect(&self, url: &Uri) -> Result<Box<dyn Socket>, RequestError> {
-        let socket = self.dial(&self.addresses(url).await?).await.map_err(unconnected)?;
         if !is_https(url) {
-            return Ok(socket);
+            return self.dial(&self.addresses(url).await?).await.map_err(unconnected);
         }
-        let name = ServerName::try_from(host_and_port(url).0).map_err(|error| unconnected(io::Error::other(error)))?;
+
+        let (host, port) = host_and_port(url);
+        let socket = match self.proxy.server_for(&host, port) {
+            None => self.dial(&self.addresses(url).await?).await.map_err(unconnected)?,
+            Some(Err(why)) => return Err(RequestError::Unconnected(why.clone())),
+            Some(Ok(proxy)) => {
+                let target = format!("{}:{port}", url.host().unwrap_or_default());
+                let socket = timeout(PROXY_TIME, self.connect_through(proxy, &target)).await;
+                let socket = socket.unwrap_or_else(|_| Err("no answer in time".to_owned()));
+                socket.map_err(|why| RequestError::Unconnected(format!("no way through the proxy {proxy}: {why}")))?
+            }
+        };
+        self.add_tls(host, socket).await
+    }
+
+    async fn connect_through(&self, proxy: &ServerUrl, target: &str) -> Result<Box<dyn Socket>, String> {
+        let host = proxy.host.trim_matches(['[', ']']);
+        let addresses = allowed_addresses(&*self.network, None, host, proxy.port()).await;
+        let addresses = addresses.map_err(|error| error.to_string())?;
+        let mut socket = self.dial(&addresses).await.map_err(|error| unconnected(error).to_string())?;
+        if proxy.is_https {
+            socket = self.add_tls(host.to_owned(), socket).await.map_err(|error| error.to_string())?;
+        }
+        tunnel(socket, proxy.login.as_ref(), target).await
+    }
+
+    async fn add_tls(&self, host: String, socket: Box<dyn Socket>) -> Result<Box<dyn Socket>, RequestError> {
+        let name = ServerName::try_from(host).map_err(|error| unconnected(io::Error::other(error)))?;
         let tls = self.tls().await.map_err(RequestError::Unconnected)?;
         Ok(Box::new(tls.connect(name, socket).await.map_err(unconnected)?))
     }

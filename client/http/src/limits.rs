@@ -5,6 +5,8 @@ use std::time::Duration;
 /// How long an outgoing HTTP connection may take to open, and how many addresses of a name it tries.
 pub(crate) const OUTGOING_CONNECT_TIME: Duration = Duration::from_secs(10);
 pub(crate) const OUTGOING_ADDRESSES: usize = 4;
+/// The part of that time for a tunnel. Callers wait longer, so that their errors name a silent proxy.
+pub(crate) const PROXY_TIME: Duration = Duration::from_secs(7);
 /// Idle connections that are kept to one host, and for how long.
 pub(crate) const OUTGOING_IDLE_CONNECTIONS: usize = 256;
 pub(crate) const OUTGOING_IDLE_TIME: Duration = Duration::from_secs(30);

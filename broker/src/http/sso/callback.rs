@@ -63,7 +63,7 @@ async fn log_in(
 ) -> Result<HttpLogin, String> {
     let ConsoleSignOn { settings, client, .. } = console;
     let code = code_of(query, settings.issuer())?;
-    let provider = port.discovery.get(settings).await.map_err(|error| error.message)?;
+    let provider = port.discovery.get(settings, &shell.config.https_proxy).await.map_err(|error| error.message)?;
     let secret = tokio::task::block_in_place(|| client.secret())?;
     let tokens =
         provider.client(&client.id, secret).exchange_code(code, console.address(CALLBACK), &attempt.secrets).await?;

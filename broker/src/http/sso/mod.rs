@@ -13,6 +13,7 @@ use axum::http::request::Parts;
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use highwater_common::sso::{DeviceClient, Provider, SignOnOffer, TokenKind, Url};
+use highwater_http::{HttpClient, Proxy};
 use highwater_protocol::error_code::ErrorCode;
 use tokio::time::Instant;
 
@@ -89,7 +90,7 @@ async fn begin(port: &Port, request: &Parts) -> Result<Response, HttpError> {
     query.allow(&[&["to"]])?;
 
     let attempt = SignOnAttempt::new(shell, query.get("to").unwrap_or_default())?;
-    let provider = port.discovery.get(console.settings).await?;
+    let provider = port.discovery.get(console.settings, &shell.config.https_proxy).await?;
     let client = provider.client(&console.client.id, None);
     let address = client.authorization_url(&console.client.scopes, console.address(CALLBACK), &attempt.secrets);
     let cookie = Cookie::SignOn.set(shell, &request.headers, &attempt.sign(shell)?, SIGN_ON_TIME);
@@ -123,21 +124,22 @@ impl<'a> ConsoleSignOn<'a> {
 }
 
 impl KeptDiscovery {
-    async fn get(&self, settings: &SsoSettings) -> Result<Arc<Provider>, HttpError> {
+    async fn get(&self, settings: &SsoSettings, proxy: &Proxy) -> Result<Arc<Provider>, HttpError> {
         let mut kept = self.0.lock().await;
         let discovery = match &mut *kept {
             Some(discovery) if Instant::now() < discovery.ends => discovery,
-            outdated => outdated.insert(Discovery::fetch(settings).await),
+            outdated => outdated.insert(Discovery::fetch(settings, proxy).await),
         };
         discovery.provider.clone().map_err(|why| HttpError::new(ErrorCode::NetworkException, why))
     }
 }
 
 impl Discovery {
-    async fn fetch(settings: &SsoSettings) -> Self {
+    async fn fetch(settings: &SsoSettings, proxy: &Proxy) -> Self {
         let tokens = &settings.tokens;
         let authorities = outgoing::authorities(tokens.authorities.clone(), tokens.trust_passwords.clone());
-        let provider = Provider::discover(settings.issuer(), authorities).await.map(Arc::new);
+        let provider =
+            Provider::discover(settings.issuer(), HttpClient::through(proxy.clone(), authorities)).await.map(Arc::new);
         let time = if provider.is_ok() { DISCOVERY_TIME } else { DISCOVERY_RETRY };
         Self { provider, ends: Instant::now() + time }
     }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use highwater_http::Proxy;
 use highwater_keystore::tokens::{Claims, KeySet, SignedToken};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
@@ -60,11 +61,11 @@ impl KeyStore {
     }
 
     /// Reads the keys regularly, and when none of them has signed a token.
-    pub(super) async fn keep_current(self: Arc<Self>) {
+    pub(super) async fn keep_current(self: Arc<Self>, proxy: Proxy) {
         let (mut retry, longest) = self.settings.retry;
         loop {
             let began = Instant::now();
-            match source::read(&self.settings).await.and_then(|text| KeySet::parse(&text)) {
+            match source::read(&self.settings, &proxy).await.and_then(|text| KeySet::parse(&text)) {
                 Ok(keys) => *self.keys.lock() = Arc::new(keys),
                 Err(reason) => {
                     let source = &self.settings.keys;

@@ -8,6 +8,7 @@ mod source;
 use std::sync::Arc;
 use std::time::Duration;
 
+use highwater_http::Proxy;
 use highwater_keystore::tokens::{Claims, SignedToken};
 use serde_json::Value;
 use tokio::task::JoinHandle;
@@ -48,8 +49,8 @@ impl TokenCheckers {
     }
 
     /// Starts the tasks that keep the keys up to date.
-    pub(crate) fn start(&self) -> impl Iterator<Item = JoinHandle<()>> {
-        self.0.iter().map(|checker| tokio::spawn(Arc::clone(&checker.0).keep_current()))
+    pub(crate) fn start(&self, proxy: Proxy) -> impl Iterator<Item = JoinHandle<()>> {
+        self.0.iter().map(move |checker| tokio::spawn(Arc::clone(&checker.0).keep_current(proxy.clone())))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use highwater_http::{Authorities, HttpClient, RequestError};
+use highwater_http::{Authorities, HttpClient, Proxy, RequestError};
 use highwater_keystore::tokens::KEY_SET_BYTES;
 use hyper::body::Bytes;
 use hyper::header::ACCEPT;
@@ -14,13 +14,13 @@ use crate::outgoing;
 use crate::security::limits::KEY_FILE_TIME;
 
 /// Returns the text that describes the keys.
-pub(super) async fn read(settings: &TokenSettings) -> Result<Bytes, String> {
+pub(super) async fn read(settings: &TokenSettings, proxy: &Proxy) -> Result<Bytes, String> {
     match &settings.keys {
         KeySource::File(path) => {
             let path = path.clone();
             spawn_blocking(move || read_file(&path)).await.unwrap_or_else(|error| Err(error.to_string()))
         }
-        KeySource::Https(url) => fetch(url, settings).await,
+        KeySource::Https(url) => fetch(url, settings, proxy).await,
     }
 }
 
@@ -32,9 +32,9 @@ pub(super) fn authorities(settings: &TokenSettings) -> Authorities {
     outgoing::authorities(settings.authorities.clone(), settings.trust_passwords.clone())
 }
 
-async fn fetch(url: &Uri, settings: &TokenSettings) -> Result<Bytes, String> {
+async fn fetch(url: &Uri, settings: &TokenSettings, proxy: &Proxy) -> Result<Bytes, String> {
     // A new client reads the CAs again, so that new ones count at once.
-    let client = HttpClient::direct(authorities(settings));
+    let client = HttpClient::through(proxy.clone(), authorities(settings));
     let request = Request::get(url).header(ACCEPT, "application/json").body(Bytes::new());
     let request = request.map_err(|error| error.to_string())?;
     let response = client.send(request, KEY_FILE_TIME, KEY_SET_BYTES).await.map_err(reason)?;

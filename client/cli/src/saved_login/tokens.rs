@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use highwater_common::sso::{DeviceClient, IssuedTokens, Provider, ProviderClient, TokenKind};
-use highwater_http::Authorities;
+use highwater_http::{Authorities, HttpClient, Proxy};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -100,7 +100,8 @@ impl SavedLogin {
 impl SavedClient {
     async fn discover(&self) -> Result<Provider, String> {
         let authorities = self.ca_file.clone().map(|path| Authorities::of_file("--provider-ca", path));
-        Provider::discover(&self.device.issuer, authorities.unwrap_or_default()).await
+        let http = HttpClient::through(Proxy::of_environment(), authorities.unwrap_or_default());
+        Provider::discover(&self.device.issuer, http).await
     }
 
     fn at<'a>(&self, provider: &'a Provider) -> ProviderClient<'a> {

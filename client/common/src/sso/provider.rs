@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use highwater_http::{Authorities, HttpClient, RequestError};
+use highwater_http::{HttpClient, RequestError};
 use oauth2::http::header::ACCEPT;
 use oauth2::http::{Request, StatusCode};
 use oauth2::{AsyncHttpClient, AuthUrl, DeviceAuthorizationUrl, HttpRequest, HttpResponse, RevocationUrl, TokenUrl};
@@ -40,8 +40,7 @@ pub(super) struct ProviderMetadata {
 
 impl Provider {
     /// Asks an issuer for its endpoints.
-    pub async fn discover(issuer: &str, authorities: Authorities) -> Result<Self, String> {
-        let http = HttpClient::direct(authorities);
+    pub async fn discover(issuer: &str, http: HttpClient) -> Result<Self, String> {
         let address = format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));
         let metadata: ProviderMetadata = fetch_json(&http, &address).await?;
         if metadata.issuer != issuer {

@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use highwater_http::Authorities;
+use highwater_http::{Authorities, Proxy};
 use object_store::aws::{AmazonS3, AmazonS3ConfigKey};
 use object_store::path::Path;
 use object_store::{GetOptions, MultipartUpload, ObjectMeta, ObjectStore, ObjectStoreExt, PutMode, RetryConfig};
@@ -40,6 +40,8 @@ pub struct S3Settings {
     pub endpoint: Option<String>,
     pub credentials: Credentials,
     pub user: User,
+    /// For the bucket. Credentials are always fetched directly.
+    pub proxy: Proxy,
     /// Without it, the bucket's default counts.
     pub encryption: Option<Encryption>,
 }
@@ -66,7 +68,7 @@ pub struct S3 {
 impl S3 {
     /// Checks the settings, and sends no request.
     pub fn open(settings: S3Settings, variable: Variables<'_>) -> Result<Self, String> {
-        let S3Settings { bucket, prefix, region, endpoint, credentials, user, encryption } = settings;
+        let S3Settings { bucket, prefix, region, endpoint, credentials, user, proxy, encryption } = settings;
         let words = user.words();
         let variable = |name: &str| variable(name).and_then(unless_blank);
         let mut region = choose_region(region, &variable, words)?;
@@ -85,7 +87,7 @@ impl S3 {
             .with_virtual_hosted_style_request(true)
             // The transport tries again by itself.
             .with_retry(RetryConfig { max_retries: 0, ..RetryConfig::default() })
-            .with_http_connector(Transport::new(region.clone(), authorities.unwrap_or_default(), words));
+            .with_http_connector(Transport::new(region.clone(), proxy, authorities.unwrap_or_default(), words));
         if let Some(Encryption { algorithm, kms_key }) = encryption {
             // `object_store` does not export the types of these options.
             builder = builder.with_config("aws_server_side_encryption".parse().expect("it is an option"), algorithm);

@@ -1,6 +1,7 @@
 //! Signs requests to other services of AWS, with the credentials that S3 would get.
 
 use bytes::Bytes;
+use highwater_http::Proxy;
 use hyper::Request;
 use object_store::aws::AwsAuthorizer;
 
@@ -23,8 +24,16 @@ impl Signer {
     ) -> Result<Self, String> {
         let bucket = "unused".to_owned();
         let prefix = String::new();
-        let settings =
-            S3Settings { bucket, prefix, region, endpoint: None, credentials, user: User::Command, encryption: None };
+        let settings = S3Settings {
+            bucket,
+            prefix,
+            region,
+            endpoint: None,
+            credentials,
+            user: User::Command,
+            proxy: Proxy::default(),
+            encryption: None,
+        };
         Ok(Self { source: S3::open(settings, variable)?, service: service.to_owned() })
     }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use highwater_http::{Authorities, HttpClient, RequestError, read_body};
+use highwater_http::{Authorities, HttpClient, Proxy, RequestError, read_body};
 use http_body_util::BodyExt;
 use hyper::body::Body;
 use hyper::header::RANGE;
@@ -25,14 +25,16 @@ use crate::limits::{
 /// Carries the requests for a bucket, and those for its credentials. Any answer but a success is a [`Failure`].
 #[derive(Clone)]
 pub(super) struct Transport {
-    client: Arc<HttpClient>,
+    for_bucket: Arc<HttpClient>,
+    for_credentials: Arc<HttpClient>,
     region: String,
     words: &'static Words,
 }
 
 impl Transport {
-    pub(super) fn new(region: String, authorities: Authorities, words: &'static Words) -> Self {
-        Self { client: Arc::new(HttpClient::direct(authorities)), region, words }
+    pub(super) fn new(region: String, proxy: Proxy, authorities: Authorities, words: &'static Words) -> Self {
+        let for_bucket = Arc::new(HttpClient::through(proxy, authorities.clone()));
+        Self { for_bucket, for_credentials: Arc::new(HttpClient::direct(authorities)), region, words }
     }
 
     /// Tries again, also if the server may have got the request.
@@ -52,7 +54,8 @@ impl Transport {
         // Requests for credentials have no signature.
         let is_for_bucket = request.headers().contains_key("x-amz-content-sha256");
         let purpose = if is_for_bucket { "" } else { "cannot get credentials from " };
-        let answer = match self.exchange(request, deadline).await {
+        let client = if is_for_bucket { &self.for_bucket } else { &self.for_credentials };
+        let answer = match exchange(client, request, deadline).await {
             Ok(answer) => answer,
             Err(error) => return Err(Failure::unanswered(format!("{purpose}{server}: {}", explained(&error)))),
         };
@@ -67,15 +70,19 @@ impl Transport {
             None => Ok(answer),
         }
     }
+}
 
-    async fn exchange(&self, request: &Request<Bytes>, deadline: Instant) -> Result<Response<Bytes>, RequestError> {
-        let (head, body) = self.client.begin(request.clone(), deadline).await?.into_parts();
-        // A server that ignores the range must not fill the memory with whole objects.
-        let limit = range_bytes(request).map_or(BUCKET_OBJECT_BYTES, |bytes| bytes.max(BUCKET_ERROR_BYTES));
-        let bytes = body.size_hint().lower().min(limit as u64);
-        let body = read_body(body, deadline + time_for(bytes), limit).await?;
-        Ok(Response::from_parts(head, body))
-    }
+async fn exchange(
+    client: &HttpClient,
+    request: &Request<Bytes>,
+    deadline: Instant,
+) -> Result<Response<Bytes>, RequestError> {
+    let (head, body) = client.begin(request.clone(), deadline).await?.into_parts();
+    // A server that ignores the range must not fill the memory with whole objects.
+    let limit = range_bytes(request).map_or(BUCKET_OBJECT_BYTES, |bytes| bytes.max(BUCKET_ERROR_BYTES));
+    let bytes = body.size_hint().lower().min(limit as u64);
+    let body = read_body(body, deadline + time_for(bytes), limit).await?;
+    Ok(Response::from_parts(head, body))
 }
 
 fn explained(error: &RequestError) -> String {

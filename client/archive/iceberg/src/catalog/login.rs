@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use highwater_bucket::s3::{FailureKind, Signer};
-use highwater_http::{Authorities, HttpClient, RequestError};
+use highwater_http::{Authorities, HttpClient, Proxy, RequestError};
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use http::{HeaderValue, Method, Request, StatusCode, Uri};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -79,7 +79,7 @@ impl Session {
             }
         };
         let authorities = variable("AWS_CA_BUNDLE").map(|path| Authorities::of_file("AWS_CA_BUNDLE", path.into()));
-        Ok(Self { http: HttpClient::direct(authorities.unwrap_or_default()), proof })
+        Ok(Self { http: HttpClient::through(Proxy::of_environment(), authorities.unwrap_or_default()), proof })
     }
 
     /// Sends a GET, or a POST if there is a body.

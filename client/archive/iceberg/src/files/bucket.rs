@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
 use highwater_bucket::s3::{Credentials, Failure, FailureKind, Keys, S3, S3Settings, User};
+use highwater_http::Proxy;
 use tokio::sync::Mutex;
 
 use super::{RenewConfig, Reply, Request, settings};
@@ -83,6 +84,7 @@ impl Client {
             endpoint: options.endpoint.clone().or(endpoint),
             credentials: keys.map_or(options.credentials(), Credentials::Keys),
             user: User::Command,
+            proxy: Proxy::of_environment(),
             encryption: settings::encryption(config),
         };
         let s3 = S3::open(settings, &variable).map_err(Error::Invalid)?;
