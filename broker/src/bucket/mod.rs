@@ -9,7 +9,7 @@ mod limits;
 mod pacer;
 mod probe;
 mod requests;
-mod s3;
+mod server;
 mod store;
 #[cfg(test)]
 mod tests;
@@ -31,7 +31,7 @@ use self::folder::Folder;
 use self::limits::{BUCKET_SETTINGS_CHECK, BUCKET_TEST_BACKOFF};
 use self::probe::Probe;
 use self::requests::{OpenBucket, Shared};
-use self::s3::S3;
+use self::server::ServerBucket;
 use self::store::Store;
 use crate::base::page::Page;
 
@@ -203,7 +203,7 @@ impl Buckets {
             BucketUrl::Folder(path) => Arc::new(Folder::new(path)),
             BucketUrl::S3 { name, prefix } => {
                 let variable = |name: &str| std::env::var(name).ok();
-                Arc::new(S3::new(
+                Arc::new(ServerBucket::s3(
                     &name,
                     prefix,
                     &choice.region,

@@ -12,7 +12,7 @@ use highwater_tests::s3::{self, Call, Fault, Operation};
 
 use super::folder::Folder;
 use super::requests::{OpenBucket, Shared};
-use super::s3::S3;
+use super::server::ServerBucket;
 use super::store::Store;
 
 const PART_BYTES: usize = 5 << 20;
@@ -25,10 +25,10 @@ fn folder(path: &Path) -> OpenBucket {
     open("file:///b", Folder::new(path.to_owned()))
 }
 
-fn client(server: &s3::S3, name: &str, variables: &[(&str, &str)]) -> Result<S3, String> {
+fn client(server: &s3::S3, name: &str, variables: &[(&str, &str)]) -> Result<ServerBucket, String> {
     let own = Settings::from([("remote.endpoint".to_owned(), server.endpoint())]);
     let variable = |name: &str| variables.iter().find(|(own, _)| *own == name).map(|(_, value)| (*value).to_owned());
-    S3::new(name, "prod/".to_owned(), "", &own, Default::default(), &variable)
+    ServerBucket::s3(name, "prod/".to_owned(), "", &own, Default::default(), &variable)
 }
 
 fn s3() -> (s3::S3, OpenBucket) {

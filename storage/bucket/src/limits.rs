@@ -2,13 +2,15 @@
 
 use std::time::Duration;
 
-/// How long a request to S3 may take with all its tries, and how much longer for each MiB in it or in its answer.
+/// How long a request may take with all its tries, and how much longer for each MiB in it or in its answer.
 pub(crate) const BUCKET_REQUEST_TIME: Duration = Duration::from_secs(20);
 pub(crate) const BUCKET_TIME_PER_MIB: Duration = Duration::from_secs(2);
 /// The pauses before its further tries. Some stores take only one write a second for each key.
 pub(crate) const BUCKET_RETRY_PAUSES: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(1)];
 /// How long the bucket may take for work on a whole object or folder, such as a copy.
 pub const BUCKET_SLOW_TIME: Duration = Duration::from_secs(300);
+/// How often to look whether a copy is complete that the server has only begun.
+pub(crate) const BUCKET_COPY_CHECK: Duration = Duration::from_secs(1);
 /// Most objects of one listing. A server that repeats its pages would never end it.
 pub(crate) const BUCKET_LISTED_OBJECTS: usize = 10_000_000;
 /// Most bytes of one read from the bucket.

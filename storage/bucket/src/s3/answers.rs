@@ -1,71 +1,44 @@
 //! Finds the failure in an answer of an S3 server, and says in plain words what it means.
 
-use std::error::Error;
-
 use bytes::Bytes;
 use hyper::header::IF_NONE_MATCH;
 use hyper::{Method, Request, Response, StatusCode};
 
-use self::FailureKind::{Damaged, Denied, Exists, Failed, NotFound};
 use super::user::Words;
+use crate::failure::FailureKind::{Damaged, Denied, Exists, Failed, NotFound};
+use crate::failure::{Failure, FailureKind, element, quoted};
+use crate::transport::Dialect;
 use crate::url::NAME_IN_ENDPOINT;
 
-/// Most characters of a server's own words that an error repeats.
-const QUOTED_CHARS: usize = 300;
-
-/// Why a request has failed. It travels through `object_store` as the source of its error.
-#[derive(Clone, Debug, thiserror::Error)]
-#[error("{text}")]
-pub struct Failure {
-    pub kind: FailureKind,
-    /// Only the cause. The caller adds what it was doing.
-    pub text: String,
-    /// S3's name for it, or empty.
-    pub code: String,
-    /// Is missing if there was no answer.
-    status: Option<StatusCode>,
+/// Reads the answers of S3, and of AWS's services for credentials.
+pub(super) struct S3Dialect {
+    /// The one that requests name.
+    pub(super) region: String,
+    pub(super) words: &'static Words,
 }
 
-/// What the caller can do about a failure.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum FailureKind {
-    /// The object is missing.
-    NotFound,
-    /// The object that should be created exists, or another request is writing it.
-    Exists,
-    /// The object is shorter than it should be.
-    Damaged,
-    /// The credentials are wrong, or lack a right.
-    Denied,
-    /// Anything else. The request may have had its effect, and another try may succeed.
-    Failed,
-}
+impl Dialect for S3Dialect {
+    fn is_for_bucket(&self, request: &Request<Bytes>) -> bool {
+        // Requests for credentials have no signature.
+        request.headers().contains_key("x-amz-content-sha256")
+    }
 
-impl From<object_store::Error> for Failure {
-    fn from(error: object_store::Error) -> Self {
-        let mut next_cause = error.source();
-        while let Some(cause) = next_cause {
-            if let Some(failure) = cause.downcast_ref::<Self>() {
-                return failure.clone();
-            }
-            next_cause = cause.source();
-        }
-        Self::unanswered(error.to_string())
+    fn failure_of_bucket(&self, request: &Request<Bytes>, answer: &Response<Bytes>) -> Option<Failure> {
+        Failure::in_answer(request, answer, &self.region, self.words)
+    }
+
+    fn failure_of_credentials(&self, server: &str, answer: &Response<Bytes>) -> Option<Failure> {
+        Failure::of_credentials(server, answer, self.words)
+    }
+
+    fn ca_variable(&self) -> &'static str {
+        "AWS_CA_BUNDLE"
     }
 }
 
 impl Failure {
-    pub(super) fn unanswered(text: String) -> Self {
-        Self { kind: Failed, text, status: None, code: String::new() }
-    }
-
     /// Returns the failure in an answer of the bucket, if it has one. `region` is the one that the request named.
-    pub(super) fn in_answer(
-        request: &Request<Bytes>,
-        answer: &Response<Bytes>,
-        region: &str,
-        words: &Words,
-    ) -> Option<Self> {
+    fn in_answer(request: &Request<Bytes>, answer: &Response<Bytes>, region: &str, words: &Words) -> Option<Self> {
         let status = answer.status();
         if status.is_success() && request.method() == Method::GET {
             // `object_store` would take such a page for the whole listing.
@@ -100,7 +73,7 @@ impl Failure {
     }
 
     /// Returns the failure in an answer of a service that hands out credentials. Its words might repeat a token.
-    pub(super) fn of_credentials(server: &str, answer: &Response<Bytes>, words: &Words) -> Option<Self> {
+    fn of_credentials(server: &str, answer: &Response<Bytes>, words: &Words) -> Option<Self> {
         let status = answer.status();
         if status.is_success() {
             return None;
@@ -112,19 +85,6 @@ impl Failure {
             matches!(status.as_u16(), 408 | 429) || ["Throttling", "IDPCommunicationError"].contains(&code.as_str());
         let kind = if status.is_client_error() && !is_busy { Denied } else { Failed };
         Some(Self { kind, text: text.trim_end().to_owned(), status: Some(status), code: String::new() })
-    }
-
-    /// Whether the same request may succeed a moment later.
-    pub(super) fn may_pass(&self) -> bool {
-        let Some(status) = self.status else { return true };
-        let is_busy = matches!(status.as_u16(), 408 | 429 | 500 | 502..);
-        let codes = ["InternalError", "SlowDown", "RequestTimeout", "ConditionalRequestConflict"];
-        is_busy || codes.contains(&self.code.as_str())
-    }
-
-    /// Whether the server may not know this kind of request.
-    pub(super) fn is_unsupported(&self) -> bool {
-        self.status.is_some_and(|status| matches!(status.as_u16(), 400 | 405 | 501))
     }
 }
 
@@ -210,15 +170,6 @@ fn message(request: &Request<Bytes>, error: &str) -> String {
         Some(token) => quoted(&message.replace(token, "(hidden)")),
         None => quoted(&message),
     }
-}
-
-/// Returns the text of the first element with this name, or nothing.
-fn element<'a>(xml: &'a str, name: &str) -> &'a str {
-    xml.split_once(&format!("<{name}>")).and_then(|(_, rest)| rest.split('<').next()).unwrap_or_default()
-}
-
-fn quoted(text: &str) -> String {
-    text.trim().chars().filter(|character| !character.is_control()).take(QUOTED_CHARS).collect()
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use std::fmt;
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey as Key};
 
 use super::user::Words;
+use crate::variables::Variables;
 
 /// Where the credentials come from.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -30,9 +31,6 @@ impl fmt::Debug for Keys {
         to.debug_struct("Keys").finish_non_exhaustive()
     }
 }
-
-/// Returns the value of an environment variable.
-pub type Variables<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 /// Variables, with the option of `object_store` that each sets.
 type Options = &'static [(&'static str, Key)];

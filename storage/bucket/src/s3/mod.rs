@@ -1,32 +1,29 @@
 //! A bucket of an S3 server, through `object_store`.
 //!
-//! Each request signs the SHA-256 of its body, which every server checks. Newer checksums are cheaper, but some servers
-//! reject them and others ignore them. Every request may arrive more than once.
+//! Each request signs the SHA-256 of its body, which every server checks. Object Lock demands it as a checksum, too. Some
+//! servers reject that header, so only AWS gets it from the start, and others once they have refused an upload without it.
 
 mod answers;
 mod credentials;
 mod signer;
-mod transport;
 mod user;
 
-use std::ops::Range;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::Arc;
 
-use bytes::Bytes;
-use futures_util::{StreamExt, TryStreamExt, stream};
 use highwater_http::{Authorities, Proxy};
-use object_store::aws::{AmazonS3, AmazonS3ConfigKey};
-use object_store::path::Path;
-use object_store::{GetOptions, MultipartUpload, ObjectMeta, ObjectStore, ObjectStoreExt, PutMode, RetryConfig};
+use object_store::RetryConfig;
+use object_store::aws::{AmazonS3ConfigKey, AwsCredentialProvider, Checksum};
 
-pub use self::answers::{Failure, FailureKind};
-pub use self::credentials::{Credentials, Keys, Variables};
+use self::answers::S3Dialect;
+pub use self::credentials::{Credentials, Keys};
 pub use self::signer::Signer;
-use self::transport::Transport;
 pub use self::user::User;
 use self::user::Words;
-use crate::limits::{BUCKET_LISTED_OBJECTS, BUCKET_SLOW_TIME};
+use crate::failure::Failure;
+use crate::objects::{Fallback, Objects};
+use crate::transport::Transport;
 use crate::url::{NAME_IN_ENDPOINT, parse_endpoint, parse_region_setting};
+use crate::variables::{Variables, unless_blank};
 
 /// Where the objects are, and who asks for them.
 #[derive(Clone, Debug)]
@@ -56,11 +53,8 @@ pub struct Encryption {
 
 /// The bucket of `s3://NAME/PREFIX`.
 pub struct S3 {
-    client: AmazonS3,
-    /// Deletes one object with each request, for servers such as Google's that know no other way.
-    single_deletes: AmazonS3,
-    lacks_bulk_delete: AtomicBool,
-    prefix: String,
+    pub objects: Objects,
+    credentials: AwsCredentialProvider,
     region: String,
     endpoint: Option<String>,
 }
@@ -79,6 +73,7 @@ impl S3 {
         }
 
         let authorities = variable("AWS_CA_BUNDLE").map(|path| Authorities::of_file("AWS_CA_BUNDLE", path.into()));
+        let dialect = S3Dialect { region: region.clone(), words };
         let mut builder = credentials::builder(credentials, &variable, words)?
             .with_bucket_name(&bucket)
             .with_region(&region)
@@ -87,7 +82,7 @@ impl S3 {
             .with_virtual_hosted_style_request(true)
             // The transport tries again by itself.
             .with_retry(RetryConfig { max_retries: 0, ..RetryConfig::default() })
-            .with_http_connector(Transport::new(region.clone(), proxy, authorities.unwrap_or_default(), words));
+            .with_http_connector(Transport::new(dialect, proxy, authorities.unwrap_or_default()));
         if let Some(Encryption { algorithm, kms_key }) = encryption {
             // `object_store` does not export the types of these options.
             builder = builder.with_config("aws_server_side_encryption".parse().expect("it is an option"), algorithm);
@@ -96,13 +91,22 @@ impl S3 {
             }
         }
 
+        if endpoint.is_none() {
+            builder = builder.with_checksum_algorithm(Checksum::SHA256);
+        }
+
         let client = builder.clone().build().map_err(|error| error.to_string())?;
-        let single_deletes = builder
-            .with_credentials(client.credentials().clone())
-            .with_config(AmazonS3ConfigKey::DisableBulkDelete, "true")
-            .build()
-            .map_err(|error| error.to_string())?;
-        Ok(Self { client, single_deletes, lacks_bulk_delete: AtomicBool::new(false), prefix, region, endpoint })
+        let credentials = Arc::clone(client.credentials());
+        let builder = builder.with_credentials(Arc::clone(&credentials));
+        let with_checksums = builder.clone().with_checksum_algorithm(Checksum::SHA256).build();
+        let single_deletes = builder.with_config(AmazonS3ConfigKey::DisableBulkDelete, "true").build();
+        let objects = Objects {
+            client: Arc::new(client),
+            with_checksums: Fallback::new(with_checksums.map_err(|error| error.to_string())?),
+            single_deletes: Fallback::new(single_deletes.map_err(|error| error.to_string())?),
+            prefix,
+        };
+        Ok(Self { objects, credentials, region, endpoint })
     }
 
     pub fn region(&self) -> &str {
@@ -116,88 +120,9 @@ impl S3 {
 
     /// Returns the keys that a request would be signed with now.
     pub async fn keys(&self) -> Result<Keys, Failure> {
-        let keys = self.client.credentials().get_credential().await?;
+        let keys = self.credentials.get_credential().await?;
         Ok(Keys { id: keys.key_id.clone(), secret: keys.secret_key.clone(), token: keys.token.clone() })
     }
-
-    /// Returns fewer bytes than the range has if the object ends before it does.
-    pub async fn get(&self, key: &str, range: Option<Range<u64>>) -> Result<Bytes, Failure> {
-        let options = GetOptions { range: range.map(Into::into), ..GetOptions::default() };
-        let object = self.client.get_opts(&self.path_of(key)?, options).await?;
-        Ok(object.bytes().await?)
-    }
-
-    /// Returns the length of an object. The answer does not tell a missing bucket from a missing object.
-    pub async fn length(&self, key: &str) -> Result<u64, Failure> {
-        Ok(self.client.head(&self.path_of(key)?).await?.size)
-    }
-
-    pub async fn put(&self, key: &str, bytes: Bytes) -> Result<(), Failure> {
-        self.client.put(&self.path_of(key)?, bytes.into()).await?;
-        Ok(())
-    }
-
-    /// Writes an object unless it exists. After [`FailureKind::Exists`], only reading it tells who wrote it: that may
-    /// have been an earlier try of this call, or a writer that has failed since.
-    pub async fn create(&self, key: &str, bytes: Bytes) -> Result<(), Failure> {
-        self.client.put_opts(&self.path_of(key)?, bytes.into(), PutMode::Create.into()).await?;
-        Ok(())
-    }
-
-    pub async fn begin_upload(&self, key: &str) -> Result<Box<dyn MultipartUpload>, Failure> {
-        Ok(self.client.put_multipart(&self.path_of(key)?).await?)
-    }
-
-    pub async fn copy(&self, from: &str, to: &str) -> Result<(), Failure> {
-        Ok(self.client.copy(&self.path_of(from)?, &self.path_of(to)?).await?)
-    }
-
-    /// Returns the key and the length of each object below a folder.
-    pub async fn list(&self, folder: &str) -> Result<Vec<(String, u64)>, Failure> {
-        let listed = |object: ObjectMeta| self.key_of(&object.location).map(|key| (key, object.size));
-        let objects = self.client.list(Some(&self.path_of(folder)?));
-        all_pages(objects, listed).await
-    }
-
-    /// Returns the keys below a folder that sort after `key`.
-    pub async fn list_after(&self, folder: &str, key: &str) -> Result<Vec<String>, Failure> {
-        let objects = self.client.list_with_offset(Some(&self.path_of(folder)?), &self.path_of(key)?);
-        all_pages(objects, |object| self.key_of(&object.location)).await
-    }
-
-    /// Returns the names of the folders directly below one.
-    pub async fn list_folders(&self, folder: &str) -> Result<Vec<String>, Failure> {
-        let listing = in_time(self.client.list_with_delimiter(Some(&self.path_of(folder)?))).await?;
-        Ok(listing.common_prefixes.iter().filter_map(Path::filename).map(str::to_owned).collect())
-    }
-
-    /// A missing object counts as deleted.
-    pub async fn delete(&self, keys: &[String]) -> Result<(), Failure> {
-        let paths = keys.iter().map(|key| self.path_of(key)).collect::<Result<Vec<_>, _>>()?;
-        if !self.lacks_bulk_delete.load(Ordering::Relaxed) {
-            match delete(&self.client, paths.clone()).await {
-                Err(failure) if failure.is_unsupported() => {}
-                deleted => return deleted,
-            }
-        }
-        delete(&self.single_deletes, paths).await?;
-        self.lacks_bulk_delete.store(true, Ordering::Relaxed);
-        Ok(())
-    }
-
-    fn path_of(&self, key: &str) -> Result<Path, Failure> {
-        Path::parse(format!("{}{key}", self.prefix)).map_err(|error| Failure::unanswered(error.to_string()))
-    }
-
-    fn key_of(&self, path: &Path) -> Option<String> {
-        path.as_ref().strip_prefix(&self.prefix).map(str::to_owned)
-    }
-}
-
-/// Returns a value without the spaces around it, if anything is left.
-fn unless_blank(value: String) -> Option<String> {
-    let value = value.trim();
-    if value.is_empty() { None } else { Some(value.to_owned()) }
 }
 
 /// The setting comes before AWS's variables.
@@ -230,37 +155,4 @@ fn url_of(name: &str, region: &str, endpoint: Option<&str>) -> String {
         None if name.contains(['.', '_']) => format!("https://s3.{region}.{domain}/{name}"),
         None => format!("https://{name}.s3.{region}.{domain}"),
     }
-}
-
-/// Reads a listing. Each page has its own deadline.
-async fn all_pages<T>(
-    mut objects: stream::BoxStream<'_, object_store::Result<ObjectMeta>>,
-    describe: impl Fn(ObjectMeta) -> Option<T>,
-) -> Result<Vec<T>, Failure> {
-    let mut listed = Vec::new();
-    for _ in 0..=BUCKET_LISTED_OBJECTS {
-        let Some(object) = in_time(objects.try_next()).await? else { return Ok(listed) };
-        listed.extend(describe(object));
-    }
-    Err(Failure::unanswered(format!("the folder has more than {BUCKET_LISTED_OBJECTS} objects, which is the limit")))
-}
-
-async fn in_time<T>(listing: impl Future<Output = object_store::Result<T>>) -> Result<T, Failure> {
-    let Ok(listed) = tokio::time::timeout(BUCKET_SLOW_TIME, listing).await else {
-        return Err(Failure::unanswered(format!("the listing has not gone on for {BUCKET_SLOW_TIME:?}")));
-    };
-    Ok(listed?)
-}
-
-async fn delete(client: &AmazonS3, paths: Vec<Path>) -> Result<(), Failure> {
-    let mut results = client.delete_stream(stream::iter(paths).map(Ok).boxed());
-    while let Some(result) = results.next().await {
-        let Err(failure) = result.map_err(Failure::from) else { continue };
-        // For one key among many, only the text has the code: `object_store` does not export the type of that error.
-        let is_missing = failure.code == "NoSuchKey" || failure.text.contains("NoSuchKey");
-        if !is_missing {
-            return Err(failure);
-        }
-    }
-    Ok(())
 }

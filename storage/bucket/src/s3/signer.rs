@@ -5,7 +5,9 @@ use highwater_http::Proxy;
 use hyper::Request;
 use object_store::aws::AwsAuthorizer;
 
-use super::{Credentials, Failure, S3, S3Settings, User, Variables};
+use super::{Credentials, S3, S3Settings, User};
+use crate::failure::Failure;
+use crate::variables::Variables;
 
 /// Signs with SigV4.
 pub struct Signer {
@@ -39,7 +41,7 @@ impl Signer {
 
     /// Adds the headers of the signature. The request needs an absolute URL, and must not change afterwards.
     pub async fn sign(&self, request: &mut Request<Bytes>) -> Result<(), Failure> {
-        let credential = self.source.client.credentials().get_credential().await?;
+        let credential = self.source.credentials.get_credential().await?;
         let mut signed = request.clone().map(Into::into);
         AwsAuthorizer::new(&credential, &self.service, &self.source.region).try_authorize(&mut signed, None)?;
         *request.headers_mut() = signed.into_parts().0.headers;

@@ -3,7 +3,8 @@
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use highwater_bucket::s3::{FailureKind, Signer};
+use highwater_bucket::FailureKind;
+use highwater_bucket::s3::Signer;
 use highwater_http::{Authorities, HttpClient, Proxy, RequestError};
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use http::{HeaderValue, Method, Request, StatusCode, Uri};

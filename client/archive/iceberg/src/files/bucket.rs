@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
-use highwater_bucket::s3::{Credentials, Failure, FailureKind, Keys, S3, S3Settings, User};
+use highwater_bucket::s3::{Credentials, Keys, S3, S3Settings, User};
+use highwater_bucket::{Failure, FailureKind};
 use highwater_http::Proxy;
 use tokio::sync::Mutex;
 
@@ -102,19 +103,19 @@ fn time_left(config: &Properties) -> Duration {
 async fn send(s3: &S3, key: &str, request: Request) -> std::result::Result<Reply, Failure> {
     let folder = if key.is_empty() { String::new() } else { format!("{key}/") };
     match request {
-        Request::Read => s3.get(key, None).await.map(Reply::Bytes),
-        Request::Write(bytes) => s3.put(key, bytes).await.map(|()| Reply::Done),
-        Request::Create(bytes) => match s3.create(key, bytes).await {
+        Request::Read => s3.objects.get(key, None).await.map(Reply::Bytes),
+        Request::Write(bytes) => s3.objects.put(key, bytes).await.map(|()| Reply::Done),
+        Request::Create(bytes) => match s3.objects.create(key, bytes).await {
             Err(failure) if failure.kind == FailureKind::Exists => Ok(Reply::Exists),
             created => created.map(|()| Reply::Done),
         },
         Request::List { after } => {
-            let keys = s3.list_after(&folder, &format!("{folder}{after}")).await?;
+            let keys = s3.objects.list_after(&folder, &format!("{folder}{after}")).await?;
             Ok(Reply::Names(keys.iter().filter_map(|key| key.strip_prefix(&folder)).map(str::to_owned).collect()))
         }
         Request::Delete(names) => {
             let keys: Vec<_> = names.iter().map(|name| format!("{folder}{name}")).collect();
-            s3.delete(&keys).await.map(|()| Reply::Done)
+            s3.objects.delete(&keys).await.map(|()| Reply::Done)
         }
     }
 }

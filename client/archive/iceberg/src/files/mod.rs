@@ -14,7 +14,8 @@ use std::time::SystemTime;
 
 use bytes::Bytes;
 use highwater_bucket::folder::files;
-use highwater_bucket::s3::{Failure, FailureKind, S3};
+use highwater_bucket::s3::S3;
+use highwater_bucket::{Failure, FailureKind};
 use jiff::civil::{Date, date};
 
 use self::bucket::Bucket;

@@ -15,26 +15,34 @@ use object_store::ClientOptions;
 use object_store::client::{self, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService};
 use tokio::time::{Instant, sleep};
 
-use super::answers::Failure;
-use super::user::Words;
+use crate::failure::Failure;
 use crate::limits::{
     BUCKET_ERROR_BYTES, BUCKET_OBJECT_BYTES, BUCKET_REQUEST_TIME, BUCKET_RETRY_PAUSES, BUCKET_SLOW_TIME,
     BUCKET_TIME_PER_MIB,
 };
 
+/// What differs between the services.
+pub(crate) trait Dialect: Send + Sync {
+    /// Any other request asks for credentials.
+    fn is_for_bucket(&self, request: &Request<Bytes>) -> bool;
+    fn failure_of_bucket(&self, request: &Request<Bytes>, answer: &Response<Bytes>) -> Option<Failure>;
+    fn failure_of_credentials(&self, server: &str, answer: &Response<Bytes>) -> Option<Failure>;
+    /// Returns the variable that names a file with further CAs.
+    fn ca_variable(&self) -> &'static str;
+}
+
 /// Carries the requests for a bucket, and those for its credentials. Any answer but a success is a [`Failure`].
 #[derive(Clone)]
-pub(super) struct Transport {
+pub(crate) struct Transport {
     for_bucket: Arc<HttpClient>,
     for_credentials: Arc<HttpClient>,
-    region: String,
-    words: &'static Words,
+    dialect: Arc<dyn Dialect>,
 }
 
 impl Transport {
-    pub(super) fn new(region: String, proxy: Proxy, authorities: Authorities, words: &'static Words) -> Self {
+    pub(crate) fn new(dialect: impl Dialect + 'static, proxy: Proxy, authorities: Authorities) -> Self {
         let for_bucket = Arc::new(HttpClient::through(proxy, authorities.clone()));
-        Self { for_bucket, for_credentials: Arc::new(HttpClient::direct(authorities)), region, words }
+        Self { for_bucket, for_credentials: Arc::new(HttpClient::direct(authorities)), dialect: Arc::new(dialect) }
     }
 
     /// Tries again, also if the server may have got the request.
@@ -51,24 +59,31 @@ impl Transport {
 
     async fn send_once(&self, request: &Request<Bytes>, deadline: Instant) -> Result<Response<Bytes>, Failure> {
         let server = request.uri().authority().map_or("", |server| server.as_str());
-        // Requests for credentials have no signature.
-        let is_for_bucket = request.headers().contains_key("x-amz-content-sha256");
+        let is_for_bucket = self.dialect.is_for_bucket(request);
         let purpose = if is_for_bucket { "" } else { "cannot get credentials from " };
         let client = if is_for_bucket { &self.for_bucket } else { &self.for_credentials };
         let answer = match exchange(client, request, deadline).await {
             Ok(answer) => answer,
-            Err(error) => return Err(Failure::unanswered(format!("{purpose}{server}: {}", explained(&error)))),
+            Err(error) => return Err(Failure::unanswered(format!("{purpose}{server}: {}", self.explained(&error)))),
         };
 
         let failure = if is_for_bucket {
-            Failure::in_answer(request, &answer, &self.region, self.words)
+            self.dialect.failure_of_bucket(request, &answer)
         } else {
-            Failure::of_credentials(server, &answer, self.words)
+            self.dialect.failure_of_credentials(server, &answer)
         };
         match failure {
             Some(failure) => Err(failure),
             None => Ok(answer),
         }
+    }
+
+    fn explained(&self, error: &RequestError) -> String {
+        if error.is_unknown_issuer() {
+            let variable = self.dialect.ca_variable();
+            return format!("its certificate is from a CA that this host does not trust: name that CA in {variable}");
+        }
+        error.to_string()
     }
 }
 
@@ -83,13 +98,6 @@ async fn exchange(
     let bytes = body.size_hint().lower().min(limit as u64);
     let body = read_body(body, deadline + time_for(bytes), limit).await?;
     Ok(Response::from_parts(head, body))
-}
-
-fn explained(error: &RequestError) -> String {
-    if error.is_unknown_issuer() {
-        return "its certificate is from a CA that this host does not trust: name that CA in AWS_CA_BUNDLE".to_owned();
-    }
-    error.to_string()
 }
 
 fn range_bytes(request: &Request<Bytes>) -> Option<usize> {
@@ -130,6 +138,6 @@ impl HttpService for Transport {
 
 impl fmt::Debug for Transport {
     fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
-        to.debug_struct("Transport").field("region", &self.region).finish_non_exhaustive()
+        to.debug_struct("Transport").finish_non_exhaustive()
     }
 }

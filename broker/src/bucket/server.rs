@@ -1,11 +1,12 @@
-//! A bucket of an S3 server as a [`Store`].
+//! A bucket of an S3 server or of Azure as a [`Store`].
 
 use std::ops::Range;
 use std::sync::Arc;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use highwater_bucket::s3::{self, Credentials, Failure, FailureKind, S3Settings, User, Variables};
+use highwater_bucket::s3::{Credentials, S3, S3Settings, User};
+use highwater_bucket::{Failure, FailureKind, Objects, Variables};
 use highwater_core::config::Settings;
 use highwater_http::Proxy;
 use highwater_node::bucket::{BucketError, BucketReply, Listed};
@@ -14,12 +15,12 @@ use object_store::MultipartUpload;
 use super::store::{Parts, Result, Store};
 use crate::config::bucket::asks_instance;
 
-/// The bucket of `s3://NAME/PREFIX`.
-pub(super) struct S3(Arc<s3::S3>);
+/// The objects on a server.
+pub(super) struct ServerBucket(Arc<Objects>);
 
-impl S3 {
+impl ServerBucket {
     /// `own` is the node's own configuration: no client may choose where its credentials are sent.
-    pub(super) fn new(
+    pub(super) fn s3(
         name: &str,
         prefix: String,
         region: &str,
@@ -38,12 +39,12 @@ impl S3 {
             proxy,
             encryption: None,
         };
-        Ok(Self(Arc::new(s3::S3::open(settings, variable)?)))
+        Ok(Self(Arc::new(S3::open(settings, variable)?.objects)))
     }
 }
 
 #[async_trait]
-impl Store for S3 {
+impl Store for ServerBucket {
     async fn get(&self, key: &str, range: Option<Range<u64>>) -> Result<Bytes> {
         self.0.get(key, range).await.map_err(cause)
     }
@@ -54,7 +55,7 @@ impl Store for S3 {
 
     async fn begin_upload(&self, key: &str) -> Result<Box<dyn Parts>> {
         let upload = self.0.begin_upload(key).await.map_err(cause)?;
-        Ok(Box::new(S3Parts { bucket: Arc::clone(&self.0), key: key.to_owned(), upload, bytes: 0 }))
+        Ok(Box::new(UploadedParts { bucket: Arc::clone(&self.0), key: key.to_owned(), upload, bytes: 0 }))
     }
 
     async fn copy(&self, from: &str, to: &str) -> Result<()> {
@@ -75,14 +76,14 @@ impl Store for S3 {
     }
 }
 
-struct S3Parts {
-    bucket: Arc<s3::S3>,
+struct UploadedParts {
+    bucket: Arc<Objects>,
     key: String,
     upload: Box<dyn MultipartUpload>,
     bytes: u64,
 }
 
-impl Parts for S3Parts {
+impl Parts for UploadedParts {
     fn add(&mut self, bytes: Bytes) -> BucketReply<()> {
         self.bytes += bytes.len() as u64;
         let part = self.upload.put_part(bytes.into());
