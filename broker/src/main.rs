@@ -131,7 +131,7 @@ struct ServeArguments {
     /// Let mirrors copy from these brokers and registries, as in *.kafka.example:9092,10.20.0.0/16:*.
     #[arg(long, value_name = "LIST")]
     mirror_allow: Option<String>,
-    /// Keep tiered records and backups in this bucket: s3://NAME/PREFIX or file:///PATH. `dev` has a folder by default.
+    /// Keep tiered records and backups in this bucket: s3://NAME/PREFIX, az://CONTAINER/PREFIX or file:///PATH. `dev` has a folder by default.
     #[arg(long, value_name = "URL")]
     bucket: Option<String>,
     /// Set the node's id, Kafka's node.id.

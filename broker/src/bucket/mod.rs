@@ -1,4 +1,4 @@
-//! The bucket of tiered storage and backups: an S3 server or a folder, behind the node's trait [`Bucket`].
+//! The bucket of tiered storage and backups: an S3 server, Azure or a folder, behind the node's trait [`Bucket`].
 //!
 //! Code here moves bytes, and knows nothing about what they mean. Requests run on threads of their own, so that their
 //! checksums and their TLS never delay a client. No error contains a secret.
@@ -199,18 +199,16 @@ impl Buckets {
 
     /// Sends no request, and touches no file.
     fn open(&self, choice: &Choice) -> Result<Arc<Probe>, String> {
+        let variable = |name: &str| std::env::var(name).ok();
+        let own = self.node.static_config();
+        let proxy = self.proxy.clone();
         let store: Arc<dyn Store> = match BucketUrl::parse(&choice.url)? {
             BucketUrl::Folder(path) => Arc::new(Folder::new(path)),
             BucketUrl::S3 { name, prefix } => {
-                let variable = |name: &str| std::env::var(name).ok();
-                Arc::new(ServerBucket::s3(
-                    &name,
-                    prefix,
-                    &choice.region,
-                    self.node.static_config(),
-                    self.proxy.clone(),
-                    &variable,
-                )?)
+                Arc::new(ServerBucket::s3(&name, prefix, &choice.region, own, proxy, &variable)?)
+            }
+            BucketUrl::Azure { container, prefix } => {
+                Arc::new(ServerBucket::azure(container, prefix, own, proxy, &variable)?)
             }
         };
         let shared = self.shared.get_or_init(|| Shared::new(Arc::clone(&self.counts))).clone()?;

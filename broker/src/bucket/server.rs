@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use highwater_bucket::azure::{self, AzureSettings};
 use highwater_bucket::s3::{Credentials, S3, S3Settings, User};
 use highwater_bucket::{Failure, FailureKind, Objects, Variables};
 use highwater_core::config::Settings;
@@ -40,6 +41,21 @@ impl ServerBucket {
             encryption: None,
         };
         Ok(Self(Arc::new(S3::open(settings, variable)?.objects)))
+    }
+
+    /// Like [`Self::s3`], for a container of Azure.
+    pub(super) fn azure(
+        container: String,
+        prefix: String,
+        own: &Settings,
+        proxy: Proxy,
+        variable: Variables<'_>,
+    ) -> std::result::Result<Self, String> {
+        if asks_instance(own.get("remote.credentials").map_or("", String::as_str))? {
+            return Err("remote.credentials=instance is only for S3: remove it, and use Azure's variables".to_owned());
+        }
+        let settings = AzureSettings { container, prefix, endpoint: own.get("remote.endpoint").cloned(), proxy };
+        Ok(Self(Arc::new(azure::open(settings, variable)?)))
     }
 }
 

@@ -2,6 +2,7 @@
 //!
 //! Nothing here knows what the objects mean, and no error contains a secret.
 
+pub mod azure;
 mod failure;
 pub mod folder;
 pub mod limits;

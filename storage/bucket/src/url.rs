@@ -19,6 +19,13 @@ pub enum BucketUrl {
         /// Empty, or ends with `/`.
         prefix: String,
     },
+    /// A container of Azure Blob Storage.
+    Azure {
+        /// Its name.
+        container: String,
+        /// Empty, or ends with `/`.
+        prefix: String,
+    },
     /// A folder, by its absolute path.
     Folder(PathBuf),
 }
@@ -50,12 +57,18 @@ impl BucketUrl {
             return Err(format!("{bucket} has {} bytes, and may have {URL_BYTES}", text.len()));
         }
         let (scheme, rest) = text.split_once("://").unwrap_or(("", text));
+        if let Some(advice) = advice_for_azure(scheme, rest) {
+            return Err(format!("{bucket} {}: {advice}", text.split('?').next().unwrap_or_default()));
+        }
         if scheme != "file" && rest.split_once(':').is_some_and(|(_, rest)| rest.contains('@')) {
             return Err(format!("{bucket} must not contain keys: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"));
         }
 
         let parsed = match scheme.to_ascii_lowercase().as_str() {
-            "s3" => Self::of_s3(rest, endpoint),
+            "s3" => name_and_prefix(rest, endpoint).map(|(name, prefix)| Self::S3 { name, prefix }),
+            "az" | "azure" => {
+                name_and_prefix(rest, endpoint).map(|(container, prefix)| Self::Azure { container, prefix })
+            }
             "file" if rest.starts_with('/') => Ok(Self::Folder(PathBuf::from(rest).components().collect())),
             "file" => Err("a folder needs an absolute path: write file:///PATH, with three slashes".to_owned()),
             "s3a" | "s3n" => Err(format!("write s3://{rest}")),
@@ -68,28 +81,35 @@ impl BucketUrl {
         // The query of a signed URL is a secret.
         parsed.map_err(|why| format!("{bucket} {}: {why}", text.split('?').next().unwrap_or_default()))
     }
+}
 
-    fn of_s3(rest: &str, endpoint_setting: &str) -> Result<Self, String> {
-        let (name, prefix) = rest.split_once('/').unwrap_or((rest, ""));
-        if name.is_empty() || !is_alphanumeric_or(".-_", name) {
-            return Err(format!(
-                "the name of a bucket has only letters, digits, dots and hyphens; a server goes into {endpoint_setting}"
-            ));
-        }
-        if name.contains(|character: char| character.is_ascii_uppercase()) {
-            return Err(format!("the name of a bucket has no capitals: write {}", name.to_ascii_lowercase()));
-        }
-
-        let mut folders = String::new();
-        for folder in prefix.split('/').filter(|folder| !folder.is_empty()) {
-            if !is_alphanumeric_or(".-_=", folder) || folder == "." || folder == ".." {
-                return Err("a prefix has only letters, digits and . - _ = between its slashes".to_owned());
-            }
-            folders.push_str(folder);
-            folders.push('/');
-        }
-        Ok(Self::S3 { name: name.to_owned(), prefix: folders })
+fn name_and_prefix(rest: &str, endpoint_setting: &str) -> Result<(String, String), String> {
+    let (name, prefix) = rest.split_once('/').unwrap_or((rest, ""));
+    if name.is_empty() || !is_alphanumeric_or(".-_", name) {
+        return Err(format!(
+            "the name of a bucket has only letters, digits, dots and hyphens; a server goes into {endpoint_setting}"
+        ));
     }
+    if name.contains(|character: char| character.is_ascii_uppercase()) {
+        return Err(format!("the name of a bucket has no capitals: write {}", name.to_ascii_lowercase()));
+    }
+
+    let mut folders = String::new();
+    for folder in prefix.split('/').filter(|folder| !folder.is_empty()) {
+        if !is_alphanumeric_or(".-_=", folder) || folder == "." || folder == ".." {
+            return Err("a prefix has only letters, digits and . - _ = between its slashes".to_owned());
+        }
+        folders.push_str(folder);
+        folders.push('/');
+    }
+    Ok((name.to_owned(), folders))
+}
+
+/// Azure's portal and Hadoop have the account in the URL. Here it must not be, because clients may change the bucket.
+fn advice_for_azure(scheme: &str, rest: &str) -> Option<&'static str> {
+    let is_hadoop = ["abfs", "abfss", "wasb", "wasbs"].iter().any(|known| scheme.eq_ignore_ascii_case(known));
+    let has_account = rest.split('/').next().is_some_and(|host| host.ends_with(".core.windows.net"));
+    (is_hadoop || has_account).then_some("write az://CONTAINER/PREFIX, and name the account in AZURE_STORAGE_ACCOUNT")
 }
 
 /// Checks `remote.region`. Its capitals stay, because servers other than AWS compare it as text.
@@ -143,6 +163,8 @@ mod tests {
         let s3 = |prefix: &str| Ok(BucketUrl::S3 { name: "logs".to_owned(), prefix: prefix.to_owned() });
         assert_eq!(BucketUrl::parse(" S3://logs/ "), s3(""));
         assert_eq!(BucketUrl::parse("s3://logs//Prod/a/"), s3("Prod/a/"));
+        let azure = BucketUrl::Azure { container: "logs".to_owned(), prefix: "a/".to_owned() };
+        assert_eq!(BucketUrl::parse("AZ://logs/a"), Ok(azure));
         assert_eq!(BucketUrl::parse("file:///mnt/my logs/"), Ok(BucketUrl::Folder("/mnt/my logs".into())));
         for (text, advice) in [
             ("s3a://logs/a", "write s3://logs/a"),
@@ -154,6 +176,8 @@ mod tests {
             ("s3://minio:9000/logs", "remote.endpoint"),
             ("s3://logs/../a", "between its slashes"),
             ("https://logs.s3.amazonaws.com/a?X-Amz-Signature=hush", "remote.endpoint"),
+            ("abfss://logs@shop.dfs.core.windows.net/a", "az://CONTAINER/PREFIX"),
+            ("https://shop.blob.core.windows.net/logs?sig=hush", "AZURE_STORAGE_ACCOUNT"),
             ("s3://key:hu/hush@logs", "AWS_SECRET_ACCESS_KEY"),
         ] {
             let error = BucketUrl::parse(text).expect_err(text);

@@ -98,6 +98,9 @@ impl Place {
         };
         Ok(match url.map_err(Error::Invalid)? {
             BucketUrl::Folder(path) => Self::Folder(path),
+            BucketUrl::Azure { .. } => {
+                return Err(Error::Invalid("an archive must be in S3 or a folder, not in Azure".into()));
+            }
             BucketUrl::S3 { name, prefix } => {
                 Self::S3 { url: format!("s3://{name}/{prefix}").trim_end_matches('/').to_owned(), options }
             }

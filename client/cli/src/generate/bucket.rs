@@ -55,6 +55,9 @@ impl BucketArguments {
 fn url(text: &str) -> Result<String, String> {
     match BucketUrl::parse(text)? {
         BucketUrl::S3 { name, prefix } => Ok(format!("s3://{name}/{prefix}").trim_end_matches('/').to_owned()),
+        BucketUrl::Azure { .. } => {
+            Err("leave it out, and add HIGHWATER_KAFKA__REMOTE_BUCKET and Azure's variables to the printed file".into())
+        }
         BucketUrl::Folder(path) if path.starts_with("/var/lib/highwater") => {
             Err("that is the data directory of each node: choose a folder that all nodes share".to_owned())
         }

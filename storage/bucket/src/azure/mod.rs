@@ -1,0 +1,54 @@
+//! A container of Azure Blob Storage, through `object_store`.
+
+mod account;
+mod answers;
+
+use std::sync::Arc;
+
+use highwater_http::{Authorities, Proxy};
+use object_store::RetryConfig;
+
+use self::account::Account;
+use self::answers::AzureDialect;
+use crate::objects::{Fallback, Objects};
+use crate::transport::Transport;
+use crate::url::parse_endpoint;
+use crate::variables::{Variables, unless_blank};
+
+/// Where the objects are. Variables name the storage account, and have its credentials.
+#[derive(Clone, Debug)]
+pub struct AzureSettings {
+    pub container: String,
+    /// Is empty, or ends with `/`.
+    pub prefix: String,
+    /// The URL of the account, which gets to see the credentials.
+    pub endpoint: Option<String>,
+    /// For the container. Tokens are always fetched directly.
+    pub proxy: Proxy,
+}
+
+/// Checks the settings, and sends no request.
+pub fn open(settings: AzureSettings, variable: Variables<'_>) -> Result<Objects, String> {
+    let AzureSettings { container, prefix, endpoint, proxy } = settings;
+    let account = Account::of_variables(&|name| variable(name).and_then(unless_blank))?;
+    let endpoint = match endpoint.and_then(unless_blank) {
+        Some(url) => parse_endpoint("remote.endpoint", &url)?,
+        None => account.endpoint.clone(),
+    };
+
+    let builder = account
+        .builder()
+        .with_container_name(container)
+        .with_endpoint(endpoint)
+        // The transport tries again by itself.
+        .with_retry(RetryConfig { max_retries: 0, ..RetryConfig::default() })
+        .with_http_connector(Transport::new(AzureDialect, proxy, Authorities::default()));
+    // The error may quote a key.
+    let client = builder.build().map_err(|_| account.advice_for_malformed_secret())?;
+    Ok(Objects {
+        client: Arc::new(client),
+        with_checksums: Fallback::default(),
+        single_deletes: Fallback::default(),
+        prefix,
+    })
+}
