@@ -60,7 +60,7 @@ pub use self::nodes::PeerAddress;
 use self::of_listener::{find_setting, listener_of};
 pub(crate) use self::proxy::ProxySettings;
 pub use self::push::PushSettings;
-pub(crate) use self::push::{ALLOW as PUSH_ALLOW, Destination, Hosts, MIRROR_ALLOW};
+pub(crate) use self::push::{ALLOW as PUSH_ALLOW, Destination, Hosts, MIRROR_ALLOW, MIRROR_IAM_HOSTS};
 pub use self::raw::RawConfig;
 use self::raw::{KEYS, list_items};
 use self::security::ENFORCE;
@@ -123,6 +123,8 @@ pub struct Config {
     pub push: PushSettings,
     /// What mirrors may copy from.
     pub(crate) mirror_sources: Vec<Destination>,
+    /// Those of them that may get tokens for IAM.
+    pub(crate) iam_hosts: Vec<Destination>,
     /// The broker's rack.
     pub rack: Option<String>,
     /// Whether log lines are JSON.
@@ -221,6 +223,7 @@ impl Config {
             registry: own("node.registry").map(|address| with_port("node.registry", address, 8081)).transpose()?,
             http_access: HttpSettings::read(&given)?,
             push: PushSettings::read(&given)?,
+            iam_hosts: Destination::read_iam_hosts(&given)?,
             mirror_sources: Destination::read(&given, MIRROR_ALLOW)?,
             rack: given.own.get("node.rack").or(given.kafka.get("broker.rack")).cloned(),
             json_logs: logging::is_json(own("log.format").unwrap_or("text"))?,

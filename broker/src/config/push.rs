@@ -7,6 +7,7 @@ use super::{ConfigError, PemSource, RawConfig};
 
 pub(crate) const ALLOW: &str = "push.allow";
 pub(crate) const MIRROR_ALLOW: &str = "mirror.allow";
+pub(crate) const MIRROR_IAM_HOSTS: &str = "mirror.iam.hosts";
 pub(super) const CA_FILE: &str = "push.ca.file";
 
 /// What `dev` adds to both lists.
@@ -71,6 +72,18 @@ impl RawConfig {
 }
 
 impl Destination {
+    /// Reads the hosts that may get tokens for IAM.
+    pub(super) fn read_iam_hosts(given: &RawConfig) -> Result<Vec<Self>, ConfigError> {
+        let hosts = Self::read(given, MIRROR_IAM_HOSTS)?;
+        if hosts.iter().any(|destination| destination.hosts == Hosts::Public) {
+            return Err(ConfigError::BadValue(format!(
+                "{MIRROR_IAM_HOSTS} has public, so anybody could get the node's tokens: name the brokers, as in \
+                 *.shop.abc123.c2.kafka.eu-central-1.amazonaws.com:9098"
+            )));
+        }
+        Ok(hosts)
+    }
+
     pub(super) fn read(given: &RawConfig, setting: &str) -> Result<Vec<Self>, ConfigError> {
         Self::parse_list(setting, given.own.get(setting).map_or("", String::as_str))
     }

@@ -39,6 +39,7 @@ pub(super) const KEYS: &[&str] = &[
     push::ALLOW,
     push::CA_FILE,
     MIRROR_ALLOW,
+    push::MIRROR_IAM_HOSTS,
     ADMIN,
     ADMIN_PASSWORD,
     // Variables of Bitnami's image are kept under their own names.

@@ -12,6 +12,7 @@ pub(crate) mod promotion;
 mod records;
 pub(crate) mod settings;
 mod source;
+mod token;
 pub(crate) mod state;
 
 use std::sync::Arc;

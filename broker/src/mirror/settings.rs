@@ -42,10 +42,14 @@ const OWN: [(&str, Option<&str>); 11] = [
 ];
 
 /// The properties of the clients. None names a file, because a node reads no file for a client.
-const PUBLIC_PROPERTIES: [&str; 9] = [
+const PUBLIC_PROPERTIES: [&str; 13] = [
     "source.security.protocol",
     "source.sasl.mechanism",
     "source.sasl.username",
+    "source.sasl.oauthbearer.token.endpoint.url",
+    "source.sasl.oauthbearer.client.id",
+    "source.sasl.oauthbearer.scope",
+    "source.sasl.iam.region",
     "source.ssl.ca.pem",
     "source.ssl.certificate.pem",
     "source.ssl.endpoint.identification.algorithm",
@@ -53,7 +57,8 @@ const PUBLIC_PROPERTIES: [&str; 9] = [
     "registry.ssl.certificate.pem",
     "registry.ssl.endpoint.identification.algorithm",
 ];
-const SECRET_PROPERTIES: [&str; 8] = [
+const SECRET_PROPERTIES: [&str; 9] = [
+    "source.sasl.oauthbearer.client.secret",
     "source.sasl.password",
     "source.sasl.jaas.config",
     "source.ssl.key.pem",

@@ -5,11 +5,13 @@ use std::sync::Arc;
 use highwater_client::embedded::{Gate, Resolving};
 use highwater_client::registry::{Registry, RegistryError};
 use highwater_client::{Client, ClientBuilder};
+use highwater_common::source_token;
 use highwater_core::controller::mirrors::Mirror;
-use highwater_http::{SystemNetwork, allowed_addresses};
+use highwater_http::{AddressCheck, SystemNetwork, allowed_addresses};
 use tokio::sync::OnceCell;
 
 use super::settings::{MirrorSettings, properties};
+use super::token::add_login;
 use crate::config::address;
 use crate::feature_state::mirrors::{REGISTRY, SOURCE};
 use crate::outgoing::Guard;
@@ -26,11 +28,11 @@ pub(crate) struct Source {
 impl Source {
     /// Checks the settings, and connects to nothing yet. A mirror without a cluster id accepts any cluster.
     pub(crate) fn new(shell: &Shell, mirror: &Mirror) -> Result<Self, String> {
-        let gate = gate(&shell.mirrors.guard, mirror);
-        let registry = mirror.settings.get(REGISTRY).map(|urls| registry(shell, mirror, urls, &gate));
+        let (builder, guards) = add_login(shell, mirror, builder(mirror)?).map_err(|why| format!("{SOURCE}: {why}"))?;
+        let registry = mirror.settings.get(REGISTRY).map(|urls| registry(shell, mirror, urls));
         Ok(Self {
             settings: MirrorSettings::parse(&mirror.settings)?,
-            builder: builder(mirror)?.gate(gate),
+            builder: builder.gate(gate(guards, mirror)),
             client: OnceCell::new(),
             registry: registry.transpose().map_err(|why| format!("{REGISTRY}: {why}"))?,
         })
@@ -51,7 +53,7 @@ impl Source {
 fn builder(mirror: &Mirror) -> Result<ClientBuilder, String> {
     let bootstrap = mirror.settings.get(SOURCE).ok_or("a mirror needs a source: name its brokers as HOST:PORT")?;
     let mut builder = Client::builder(bootstrap).client_id(format!("highwater-mirror-{}", mirror.name));
-    for (key, value) in properties(mirror, SOURCE) {
+    for (key, value) in properties(mirror, SOURCE).filter(|(key, _)| !source_token::PROPERTIES.contains(key)) {
         builder = builder.set(key, value).map_err(|error| format!("{SOURCE}: {error}"))?;
     }
 
@@ -70,23 +72,24 @@ fn builder(mirror: &Mirror) -> Result<ClientBuilder, String> {
     Ok(builder)
 }
 
-fn registry(shell: &Shell, mirror: &Mirror, urls: &str, gate: &Arc<Gate>) -> Result<Registry, RegistryError> {
+fn registry(shell: &Shell, mirror: &Mirror, urls: &str) -> Result<Registry, RegistryError> {
     let pace = shell.mirrors.pace(&shell.image(), urls);
-    let mut builder = Registry::builder(urls)?.retries(1).pace(pace).gate(Arc::clone(gate));
+    let gate = gate(vec![Arc::clone(&shell.mirrors.guard)], mirror);
+    let mut builder = Registry::builder(urls)?.retries(1).pace(pace).gate(gate);
     for (key, value) in properties(mirror, REGISTRY) {
         builder = builder.set(key, value)?;
     }
     builder.build()
 }
 
-fn gate(guard: &Arc<Guard>, mirror: &Mirror) -> Arc<Gate> {
-    let guard = Arc::clone(guard);
+fn gate(guards: Vec<Arc<Guard>>, mirror: &Mirror) -> Arc<Gate> {
     let resolve = move |text: &str| -> Resolving {
-        let guard = Arc::clone(&guard);
+        let guards = guards.clone();
         let parts = address::split(&text.to_ascii_lowercase());
         Box::pin(async move {
             let Some((host, Some(port))) = parts else { return Err("it is not HOST:PORT".to_owned()) };
-            allowed_addresses(&SystemNetwork, Some(&*guard), &host, port).await.map_err(|error| error.to_string())
+            let guards: Vec<&dyn AddressCheck> = guards.iter().map(|guard| &**guard as _).collect();
+            allowed_addresses(&SystemNetwork, &guards, &host, port).await.map_err(|error| error.to_string())
         })
     };
     let cluster_id = if mirror.source_cluster_id.is_empty() { None } else { Some(mirror.source_cluster_id.clone()) };

@@ -7,7 +7,7 @@ use highwater_http::{Authorities, HttpClient, SystemNetwork};
 use highwater_node::Node;
 
 use super::StartError;
-use crate::config::{Config, MIRROR_ALLOW, PUSH_ALLOW, StorePasswords, address};
+use crate::config::{Config, MIRROR_ALLOW, MIRROR_IAM_HOSTS, PUSH_ALLOW, StorePasswords, address};
 use crate::outgoing::{self, Guard, OwnPorts};
 
 /// Returns the CAs for endpoints, once it has read those of `push.ca.file`.
@@ -29,6 +29,10 @@ pub(super) fn client(config: &Config, authorities: Authorities, node: &Arc<Node>
 
 pub(super) fn mirror_guard(config: &Config, node: &Arc<Node>, bound: &[SocketAddr]) -> Guard {
     Guard { setting: MIRROR_ALLOW, allowed: config.mirror_sources.clone(), own: own_ports(config, node, bound) }
+}
+
+pub(super) fn iam_guard(config: &Config, node: &Arc<Node>, bound: &[SocketAddr]) -> Guard {
+    Guard { setting: MIRROR_IAM_HOSTS, allowed: config.iam_hosts.clone(), own: own_ports(config, node, bound) }
 }
 
 fn own_ports(config: &Config, node: &Arc<Node>, bound: &[SocketAddr]) -> OwnPorts {

@@ -80,7 +80,8 @@ impl ClientProperties {
 fn resolve_known(properties: Vec<(String, String)>, providers: &Providers) -> Result<Vec<(String, String)>, Failure> {
     let mut resolved = Vec::new();
     for (key, value) in properties {
-        if is_known(&key) {
+        // A mirror takes the properties of tokens, and has to notice those that it cannot follow.
+        if is_known(&key) || is_for_tokens(&key) {
             let value = providers.resolve(&key, &value).map_err(Failure::Usage)?;
             resolved.push((key, value));
         }
@@ -134,6 +135,10 @@ fn is_slip(key: &str, name: &str) -> bool {
 
 fn known() -> impl Iterator<Item = &'static str> + Clone {
     [Client::properties(), ProducerBuilder::properties(), ConsumerBuilder::properties()].into_iter().flatten().copied()
+}
+
+fn is_for_tokens(key: &str) -> bool {
+    ["sasl.oauthbearer.", "sasl.iam."].iter().any(|prefix| key.starts_with(prefix)) || key.ends_with(".callback.handler.class")
 }
 
 fn is_known(key: &str) -> bool {

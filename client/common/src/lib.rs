@@ -22,6 +22,7 @@ pub mod quota_limits;
 pub mod record;
 pub mod remote;
 pub mod silence;
+pub mod source_token;
 pub mod sso;
 pub mod subscription;
 pub mod transaction;

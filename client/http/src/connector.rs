@@ -76,14 +76,14 @@ pub trait AddressCheck: Send + Sync {
     -> Result<(), String>;
 }
 
-/// Returns the addresses of a host, which is in lower case, if the guard allows all of them.
+/// Returns the addresses of a host, which is in lower case, if each guard allows all of them.
 pub async fn allowed_addresses(
     network: &dyn Network,
-    guard: Option<&dyn AddressCheck>,
+    guards: &[&dyn AddressCheck],
     host: &str,
     port: u16,
 ) -> Result<Vec<SocketAddr>, RequestError> {
-    if let Some(guard) = guard {
+    for guard in guards {
         guard.check_name(host, port).map_err(RequestError::Forbidden)?;
     }
 
@@ -92,7 +92,7 @@ pub async fn allowed_addresses(
         Err(_) => network.resolve(host).await,
     };
     let addresses: Vec<IpAddr> = resolved.iter().flatten().map(IpAddr::to_canonical).collect();
-    if let Some(guard) = guard {
+    for guard in guards {
         guard.check_addresses(network, (host, port), &addresses).await.map_err(RequestError::Forbidden)?;
     }
     resolved.map_err(unconnected)?;
@@ -132,7 +132,7 @@ impl Connector {
     /// Returns the addresses of a URL, if all of them are allowed.
     pub(crate) async fn addresses(&self, url: &Uri) -> Result<Vec<SocketAddr>, RequestError> {
         let (host, port) = host_and_port(url);
-        allowed_addresses(&*self.network, self.guard.as_deref(), &host, port).await
+        allowed_addresses(&*self.network, self.guard.as_deref().as_slice(), &host, port).await
     }
 
     async fn connect(&self, url: &Uri) -> Result<Box<dyn Socket>, RequestError> {
@@ -156,7 +156,7 @@ impl Connector {
 
     async fn connect_through(&self, proxy: &ServerUrl, target: &str) -> Result<Box<dyn Socket>, String> {
         let host = proxy.host.trim_matches(['[', ']']);
-        let addresses = allowed_addresses(&*self.network, None, host, proxy.port()).await;
+        let addresses = allowed_addresses(&*self.network, &[], host, proxy.port()).await;
         let addresses = addresses.map_err(|error| error.to_string())?;
         let mut socket = self.dial(&addresses).await.map_err(|error| unconnected(error).to_string())?;
         if proxy.is_https {

@@ -69,7 +69,7 @@ fn an_upgrade_that_is_finished_says_so() {
     assert_eq!(
         rows(&status),
         [
-            "highwater.version is at level 15; the upgrade is finished",
+            "highwater.version is at level 16; the upgrade is finished",
             "transaction.version is at level 2",
             "share.version is at level 2",
             "BROKER SUPPORTED RELEASE STATE",
@@ -77,16 +77,16 @@ fn an_upgrade_that_is_finished_says_so() {
         ]
     );
     let object = broker.ok(&["cluster", "upgrade", "status", "--json"], "").objects().remove(0);
-    let brokers = json!([{ "id": 1, "lowest": 1, "highest": 15, "release": env!("CARGO_PKG_VERSION") }]);
+    let brokers = json!([{ "id": 1, "lowest": 1, "highest": 16, "release": env!("CARGO_PKG_VERSION") }]);
     let transactions = json!({ "level": 2, "highest": 2 });
     let expected = json!({
-        "level": 15, "highest": 15, "brokers": brokers, "silent": [], "obstacle": null, "transaction_version": transactions,
+        "level": 16, "highest": 16, "brokers": brokers, "silent": [], "obstacle": null, "transaction_version": transactions,
         "share_version": { "level": 2, "highest": 2 },
     });
     assert_eq!(object, expected);
     let object = broker.ok(&["cluster", "upgrade", "finish", "--json"], "").objects().remove(0);
     let unchanged = json!({
-        "level": 15, "was": 15, "transaction_version": { "level": 2, "was": 2 }, "share_version": { "level": 2, "was": 2 },
+        "level": 16, "was": 16, "transaction_version": { "level": 2, "was": 2 }, "share_version": { "level": 2, "was": 2 },
     });
     assert_eq!(object, unchanged, "no confirmation is needed for nothing");
 }

@@ -55,12 +55,15 @@ const WHOLE_RESTORES_LEVEL: i16 = 14;
 /// The level from which on the controller stores what teams need to share a cluster: limits, groups of users, logins and owners.
 /// Older releases would leave them out of their snapshots, and enforce none.
 const TEAMS_LEVEL: i16 = 15;
+/// The level from which on logins of browsers are renewed, and mirrors log in with tokens. Older releases would skip the renewals, and
+/// could not connect such a mirror.
+const PROVIDER_TOKENS_LEVEL: i16 = 16;
 /// Share groups at level 1, with dead letters at level 2.
 const SHARE: &str = "share.version";
 
 /// The features of this release, with the levels that it supports.
 pub const FEATURES: &[(&str, RangeInclusive<i16>)] =
-    &[("group.version", 0..=1), (FORMATS, 1..=TEAMS_LEVEL), (SHARE, 0..=2), ("transaction.version", 0..=2)];
+    &[("group.version", 0..=1), (FORMATS, 1..=PROVIDER_TOKENS_LEVEL), (SHARE, 0..=2), ("transaction.version", 0..=2)];
 
 const UPGRADE: i8 = 1;
 const SAFE_DOWNGRADE: i8 = 2;
@@ -196,6 +199,16 @@ impl Image {
     /// Rejects a request unless [`Self::has_teams`].
     pub fn check_teams(&self) -> Result<(), Rejection> {
         self.check_formats(TEAMS_LEVEL)
+    }
+
+    /// Whether all brokers renew logins, and know the tokens of mirrors.
+    pub fn has_provider_tokens(&self) -> bool {
+        self.has_formats(PROVIDER_TOKENS_LEVEL)
+    }
+
+    /// Rejects a request unless [`Self::has_provider_tokens`].
+    pub fn check_provider_tokens(&self) -> Result<(), Rejection> {
+        self.check_formats(PROVIDER_TOKENS_LEVEL)
     }
 
     /// Whether all brokers know start points.

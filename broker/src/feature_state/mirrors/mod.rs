@@ -28,6 +28,8 @@ pub(crate) const REGISTRY: &str = "registry";
 /// What all mirrors of a node share.
 pub(crate) struct Mirrors {
     pub(crate) guard: Arc<Guard>,
+    /// The hosts that may get tokens for IAM.
+    pub(crate) iam_guard: Arc<Guard>,
     pub(crate) progress: ProgressTable,
     pub(crate) last_passes: LastPasses,
     /// Each connection that gets records holds this, so it counts them.
@@ -60,9 +62,10 @@ type RegistryKey = (Uuid, Option<String>);
 pub(crate) struct Compared(pub(crate) Mutex<HashSet<VersionName>>);
 
 impl Mirrors {
-    pub(crate) fn new(guard: Guard) -> Self {
+    pub(crate) fn new(guard: Guard, iam_guard: Guard) -> Self {
         Self {
             guard: Arc::new(guard),
+            iam_guard: Arc::new(iam_guard),
             progress: ProgressTable::default(),
             last_passes: LastPasses::default(),
             links: Arc::new(()),

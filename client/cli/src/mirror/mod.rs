@@ -6,6 +6,7 @@ mod findings;
 mod plan;
 mod promote;
 mod source;
+mod source_token;
 mod status;
 mod verify;
 

@@ -7,9 +7,12 @@ use std::path::{Path, PathBuf};
 
 use highwater_client::admin::Mirror;
 use highwater_client::registry::Registry;
-use highwater_client::{Client, ClientBuilder, Prober};
+use highwater_client::{Client, ClientBuilder, Prober, Sasl};
+use highwater_common::source_token::CLIENT_SECRET;
+use highwater_http::Authorities;
 use percent_encoding::percent_decode_str;
 
+use super::source_token;
 use crate::client_properties::ClientProperties;
 use crate::connect::{SYSTEM, tls_of, unused_security};
 use crate::failure::Failure;
@@ -47,6 +50,9 @@ pub(super) struct SourceFlags {
     /// Read the password from this file; `-` is standard input.
     #[arg(long, value_name = "FILE")]
     source_password_file: Option<PathBuf>,
+    /// Log in to Amazon MSK by IAM, with the credentials that each node has for AWS.
+    #[arg(long, conflicts_with_all = ["source_user", "source_password_file"])]
+    source_iam: bool,
 }
 
 /// The address may have a password.
@@ -64,12 +70,19 @@ impl SourceFlags {
         let mut settings = MirrorSettings::new();
         let mut source = None;
         if *self != Self::default() {
-            let builder = self.builder(&file.of_file)?;
+            let (mut builder, of_tokens) = self.builder(&file.of_file)?;
+            if !of_tokens.is_empty() {
+                // Only the nodes get tokens.
+                builder = builder.sasl(Sasl::token(async || Err::<String, _>("this command has none")));
+            }
             for warning in unused_security(&file.of_file, &builder, "the mirror") {
                 eprintln!("{warning}");
             }
             let prober = builder.prober().map_err(about_source)?;
-            add(&mut settings, SOURCE, prober.bootstrap().join(","), source_properties(&prober)?);
+            let mut properties = source_properties(&prober)?;
+            properties.retain(|(key, value)| key != "sasl.username" || !value.is_empty());
+            properties.extend(of_tokens);
+            add(&mut settings, SOURCE, prober.bootstrap().join(","), properties);
             source = Some(prober);
         }
 
@@ -92,7 +105,13 @@ impl SourceFlags {
             properties.extend(self.stored_properties(mirror)?);
         }
 
-        let client = self.builder(&properties)?.create_topics(false).connect().await.map_err(about_source)?;
+        let (mut builder, of_tokens) = self.builder(&properties)?;
+        let ca_file = self.source_tls.clone().filter(|path| path.as_os_str() != SYSTEM);
+        let authorities = ca_file.map(|path| Authorities::of_file("--source-tls", path)).unwrap_or_default();
+        if let Some(login) = source_token::login(&of_tokens, authorities)? {
+            builder = builder.sasl(login);
+        }
+        let client = builder.create_topics(false).connect().await.map_err(about_source)?;
         let id = client.metadata(Some(&[])).await.map_err(about_source)?.cluster_id.unwrap_or_default();
         if id != mirror.source_cluster_id {
             let Mirror { name, source_cluster_id, .. } = mirror;
@@ -114,6 +133,10 @@ impl SourceFlags {
                         .to_owned(),
                 ));
             }
+            if name == CLIENT_SECRET && !setting.is_default {
+                let why = "the mirror never reveals its secret for the identity provider: add --source-config FILE";
+                return Err(Failure::Usage(why.to_owned()));
+            }
             properties.extend(setting.value.clone().map(|value| (name.to_owned(), value)));
         }
         Ok(properties)
@@ -123,20 +146,30 @@ impl SourceFlags {
         ClientProperties::read(self.source_config.as_deref(), &[])
     }
 
-    /// Flags win over the properties.
-    fn builder(&self, properties: &[(String, String)]) -> Result<ClientBuilder, Failure> {
+    /// Flags win over the properties. The builder has no login with a token: the properties for that come beside it.
+    fn builder(&self, properties: &[(String, String)]) -> Result<(ClientBuilder, Vec<(String, String)>), Failure> {
         let property = |name: &str| properties.iter().rfind(|(key, _)| key == name).map(|(_, value)| value);
         let Some(address) = self.source.as_ref().or(property("bootstrap.servers")) else {
             return Err(Failure::Usage("name the source with --source HOST:PORT, and give all its options together: they replace the earlier ones".to_owned()));
         };
         let mut builder = Client::builder(address.as_str()).client_id("highwater-cli");
+        let mut of_tokens = Vec::new();
+        if self.source_user.is_none() {
+            of_tokens = source_token::properties(properties, address, self.source_iam)?;
+        }
         for (key, value) in properties {
-            if key != "bootstrap.servers" && Client::properties().contains(&key.as_str()) {
+            let is_replaced = !of_tokens.is_empty() && key.starts_with("sasl.");
+            if key != "bootstrap.servers" && !is_replaced && Client::properties().contains(&key.as_str()) {
                 builder = builder.set(key, value).map_err(about_source)?;
             }
         }
         if let Some(path) = &self.source_tls {
             builder = builder.tls(tls_of(path));
+        } else if self.source_iam && !builder.has_tls() {
+            builder = builder.tls(tls_of(Path::new(SYSTEM)));
+        }
+        if !of_tokens.is_empty() {
+            return Ok((builder, of_tokens));
         }
 
         if let Some(user) = &self.source_user {
@@ -152,7 +185,7 @@ impl SourceFlags {
             }
             builder = builder.set("sasl.password", &password)?;
         }
-        Ok(builder)
+        Ok((builder, of_tokens))
     }
 }
 

@@ -232,7 +232,7 @@ where
     }
 }
 
-fn reason<E: ErrorResponse>(error: RequestTokenError<RequestError, E>) -> String {
+pub(crate) fn reason<E: ErrorResponse>(error: RequestTokenError<RequestError, E>) -> String {
     match error {
         RequestTokenError::ServerResponse(answer) => {
             format!("the identity provider answered {:.500}", answer.to_string())

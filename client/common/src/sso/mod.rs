@@ -11,6 +11,8 @@ pub use oauth2::url::Url;
 use serde::{Deserialize, Serialize};
 
 pub use self::flows::{CodeSecrets, IssuedTokens, ProviderClient};
+pub(crate) use self::flows::reason;
+pub(crate) use self::provider::ProviderHttp;
 pub use self::provider::{Provider, fetch_json};
 
 /// The answer to `GET /v1/sso`.

@@ -58,13 +58,26 @@ impl Provider {
     }
 }
 
+/// Sends the requests of `oauth2`.
+pub(crate) struct ProviderHttp<'a>(pub(crate) &'a HttpClient);
+
 impl<'a> AsyncHttpClient<'a> for Provider {
     type Error = RequestError;
     type Future = BoxFuture<'a, Result<HttpResponse, RequestError>>;
 
     fn call(&'a self, request: HttpRequest) -> Self::Future {
+        ProviderHttp(&self.http).call(request)
+    }
+}
+
+impl<'a> AsyncHttpClient<'_> for ProviderHttp<'a> {
+    type Error = RequestError;
+    type Future = BoxFuture<'a, Result<HttpResponse, RequestError>>;
+
+    fn call(&self, request: HttpRequest) -> Self::Future {
+        let http = self.0;
         Box::pin(async move {
-            let answer = self.http.send(request.map(Bytes::from), ANSWER_TIME, ANSWER_BYTES).await?;
+            let answer = http.send(request.map(Bytes::from), ANSWER_TIME, ANSWER_BYTES).await?;
             // The device flow goes on after a failed request, but ends at an answer that it does not know.
             if answer.status.is_server_error() {
                 return Err(RequestError::Broken(format!("its status is {}", answer.status)));

@@ -5,6 +5,7 @@
 
 mod answers;
 mod credentials;
+mod msk;
 mod signer;
 mod user;
 

@@ -3,9 +3,10 @@
 use bytes::Bytes;
 use highwater_http::Proxy;
 use hyper::Request;
+use jiff::Timestamp;
 use object_store::aws::AwsAuthorizer;
 
-use super::{Credentials, S3, S3Settings, User};
+use super::{Credentials, S3, S3Settings, User, msk};
 use crate::failure::Failure;
 use crate::variables::Variables;
 
@@ -22,6 +23,7 @@ impl Signer {
         service: &str,
         region: Option<String>,
         credentials: Credentials,
+        user: User,
         variable: Variables<'_>,
     ) -> Result<Self, String> {
         let bucket = "unused".to_owned();
@@ -32,11 +34,16 @@ impl Signer {
             region,
             endpoint: None,
             credentials,
-            user: User::Command,
+            user,
             proxy: Proxy::default(),
             encryption: None,
         };
         Ok(Self { source: S3::open(settings, variable)?, service: service.to_owned() })
+    }
+
+    /// Returns the token with which a client logs in to Amazon MSK by OAUTHBEARER.
+    pub async fn msk_token(&self) -> Result<String, Failure> {
+        Ok(msk::token(&self.source.keys().await?, &self.source.region, Timestamp::now()))
     }
 
     /// Adds the headers of the signature. The request needs an absolute URL, and must not change afterwards.

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use highwater_bucket::FailureKind;
-use highwater_bucket::s3::Signer;
+use highwater_bucket::s3::{Signer, User};
 use highwater_http::{Authorities, HttpClient, Proxy, RequestError};
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use http::{HeaderValue, Method, Request, StatusCode, Uri};
@@ -75,7 +75,7 @@ impl Session {
             }
             Login::SigV4 { service, region } => {
                 let region = region.clone().or(place.options.region.clone());
-                let signer = Signer::new(service, region, place.options.credentials(), &variable);
+                let signer = Signer::new(service, region, place.options.credentials(), User::Command, &variable);
                 Proof::Signature(signer.map_err(Error::Invalid)?)
             }
         };

@@ -1,0 +1,68 @@
+//! A mirror's login with a token, and where that token may go.
+
+use std::sync::Arc;
+
+use highwater_bucket::s3::{Credentials, User};
+use highwater_client::ClientBuilder;
+use highwater_common::source_token::SourceToken;
+use highwater_core::controller::mirrors::Mirror;
+use highwater_http::{Authorities, HttpClient, SystemNetwork};
+use highwater_keystore::{KeyStore, Passwords};
+
+use super::settings::properties;
+use crate::config::MIRROR_IAM_HOSTS;
+use crate::config::bucket::asks_instance;
+use crate::feature_state::mirrors::SOURCE;
+use crate::outgoing::Guard;
+use crate::shell::Shell;
+
+/// Adds the login, if the mirror has one with a token. Returns the guards that each connection to a broker has to pass.
+pub(super) fn add_login(
+    shell: &Shell,
+    mirror: &Mirror,
+    builder: ClientBuilder,
+) -> Result<(ClientBuilder, Vec<Arc<Guard>>), String> {
+    let mut guards = vec![Arc::clone(&shell.mirrors.guard)];
+    let Some(token) = SourceToken::of_properties(|name| property(mirror, name))? else { return Ok((builder, guards)) };
+
+    shell.image().check_provider_tokens().map_err(|rejection| rejection.message)?;
+    let has_other_mechanism = property(mirror, "sasl.mechanism").is_some_and(|name| !name.eq_ignore_ascii_case("OAUTHBEARER"));
+    if has_other_mechanism || builder.has_secret() {
+        return Err("it has settings for a password and for a token: remove one of them".to_owned());
+    }
+    if let SourceToken::Iam { .. } = token {
+        check_way_of_iam(shell, mirror, &builder)?;
+        guards.push(Arc::clone(&shell.mirrors.iam_guard));
+    }
+
+    let http = HttpClient::new(Arc::new(SystemNetwork), Some(shell.mirrors.guard.clone()), authorities(mirror));
+    let own = shell.node.static_config().get("remote.credentials").map_or("", String::as_str);
+    let credentials = if asks_instance(own)? { Credentials::Instance } else { Credentials::Variables };
+    Ok((builder.sasl(token.into_login(http, credentials, User::Node)?), guards))
+}
+
+/// Such a token has the node's own rights at every cluster of its region, so no client may choose who gets it.
+fn check_way_of_iam(shell: &Shell, mirror: &Mirror, builder: &ClientBuilder) -> Result<(), String> {
+    let algorithm = property(mirror, "ssl.endpoint.identification.algorithm");
+    if !builder.has_tls() || algorithm.is_some_and(|name| !name.eq_ignore_ascii_case("https")) {
+        return Err("IAM needs TLS that checks the host's name: set source.security.protocol to sasl_ssl, and remove \
+                    source.ssl.endpoint.identification.algorithm"
+            .to_owned());
+    }
+    if shell.mirrors.iam_guard.allowed.is_empty() {
+        return Err(format!(
+            "the nodes send tokens for IAM to no host: name the brokers in {MIRROR_IAM_HOSTS} on each node, and restart it"
+        ));
+    }
+    Ok(())
+}
+
+/// The CA of the source counts for its identity provider, too.
+fn authorities(mirror: &Mirror) -> Authorities {
+    let Some(pem) = property(mirror, "ssl.ca.pem") else { return Authorities::default() };
+    Authorities::new(move || KeyStore::new(pem.clone().into_bytes()).certificates(&Passwords::default()))
+}
+
+fn property(mirror: &Mirror, name: &str) -> Option<String> {
+    properties(mirror, SOURCE).find(|(key, _)| *key == name).map(|(_, value)| value.to_owned())
+}

@@ -1,0 +1,63 @@
+//! Gets tokens for a service by OAuth's client credentials (RFC 6749, section 4.4).
+
+use std::time::Duration;
+
+use highwater_http::HttpClient;
+use oauth2::basic::{BasicClient, BasicTokenResponse};
+use oauth2::{AuthType, ClientId, ClientSecret, RequestTokenError, Scope, TokenResponse, TokenUrl};
+use tokio::sync::Mutex;
+use tokio::time::Instant;
+
+use crate::sso::{ProviderHttp, Url, reason};
+
+/// How long a token is used at most, and if the provider does not say when it ends.
+const LONGEST_USE: Duration = Duration::from_secs(600);
+const SHORTEST_USE: Duration = Duration::from_secs(1);
+
+/// A client at an identity provider. It is not `Debug`.
+pub struct ClientCredentials {
+    url: Url,
+    id: String,
+    secret: String,
+    scope: Option<String>,
+    /// The last answer, and until when connections share it.
+    last: Mutex<Option<(Result<String, String>, Instant)>>,
+}
+
+impl ClientCredentials {
+    pub(super) fn new(url: Url, id: String, secret: String, scope: Option<String>) -> Self {
+        Self { url, id, secret, scope, last: Mutex::default() }
+    }
+
+    /// Returns a token in the first half of its time, so that a connection that logs in again gets a newer one.
+    pub(super) async fn token(&self, http: &HttpClient) -> Result<String, String> {
+        let mut last = self.last.lock().await;
+        if let Some((token, until)) = &*last
+            && Instant::now() < *until
+        {
+            return token.clone();
+        }
+
+        let answer = self.fetch(http).await.map_err(|why| format!("{}: {why}", self.url));
+        let half = answer.as_ref().ok().and_then(TokenResponse::expires_in).map(|lifetime| lifetime / 2);
+        let token = answer.map(|answer| answer.access_token().secret().clone());
+        *last = Some((token.clone(), Instant::now() + half.unwrap_or(SHORTEST_USE).min(LONGEST_USE)));
+        token
+    }
+
+    /// A provider takes the secret in a header or in the body, and does not say which.
+    async fn fetch(&self, http: &HttpClient) -> Result<BasicTokenResponse, String> {
+        let http = ProviderHttp(http);
+        let request = async |place: AuthType| {
+            let client = BasicClient::new(ClientId::new(self.id.clone()))
+                .set_client_secret(ClientSecret::new(self.secret.clone()))
+                .set_token_uri(TokenUrl::from_url(self.url.clone()))
+                .set_auth_type(place);
+            client.exchange_client_credentials().add_scopes(self.scope.clone().map(Scope::new)).request_async(&http).await
+        };
+        match request(AuthType::BasicAuth).await {
+            Err(RequestTokenError::ServerResponse(_)) => request(AuthType::RequestBody).await.map_err(reason),
+            answer => answer.map_err(reason),
+        }
+    }
+}
