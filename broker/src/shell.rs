@@ -9,10 +9,12 @@ use highwater_client::Client;
 use highwater_core::config::address_limits;
 use highwater_core::config::describe::broker_value;
 use highwater_core::controller::image::Image;
+use highwater_core::controller::logins::Logins;
 use highwater_core::controller::{Reply, Request};
 use highwater_core::txn::Connection;
 use highwater_http::HttpClient;
 use highwater_node::{Clock, Node, ReplicaError};
+use parking_lot::Mutex;
 
 use crate::base::actions::Actions;
 use crate::base::admission::Admission;
@@ -35,7 +37,7 @@ use crate::feature_state::schemas::Schemas;
 use crate::queue::Queues;
 use crate::read::Reads;
 use crate::read::sessions::Sessions;
-use crate::security::{Audit, Authorizer, PasswordChecker, Resets, TokenCheckers};
+use crate::security::{Audit, Authorizer, IdentityProvider, PasswordChecker, Resets, TokenCheckers};
 use crate::tls::certificate::Certificates;
 
 /// A node, and the process state around it.
@@ -65,6 +67,9 @@ pub(crate) struct Shell {
     pub(crate) certificates: Certificates,
     pub(crate) passwords: PasswordChecker,
     pub(crate) tokens: TokenCheckers,
+    pub(crate) provider: IdentityProvider,
+    /// The logins of browsers that only this node knows, until it restarts.
+    pub(crate) own_logins: Mutex<Logins>,
     /// Sends the requests of subscriptions.
     pub(crate) endpoints: HttpClient,
     pub(crate) deliveries: Deliveries,

@@ -12,6 +12,7 @@ pub(super) const ISSUER: &str = "sso.issuer";
 pub(super) const CLIENT_ID: &str = "sso.client.id";
 pub(super) const CLIENT_SECRET_FILE: &str = "sso.client.secret.file";
 pub(super) const DEVICE_CLIENT_ID: &str = "sso.device.client.id";
+pub(super) const RENEWAL_MS: &str = "sso.renewal.ms";
 pub(super) const SCOPES: &str = "sso.scopes";
 pub(super) const SESSION_MS: &str = "sso.session.ms";
 pub(super) const URL: &str = "sso.url";
@@ -35,8 +36,10 @@ pub(crate) struct SsoClient {
     pub(crate) scopes: Vec<String>,
     /// Where browsers reach the HTTP port.
     pub(crate) url: Option<Url>,
-    /// Without it, a session ends with its ID token.
+    /// Without it, a session that cannot be renewed ends with its ID token.
     pub(crate) session_time: Option<Duration>,
+    /// The longest time for which a session goes on without asking the provider. Without it, sessions are not renewed.
+    pub(crate) renewal_time: Option<Duration>,
 }
 
 impl SsoSettings {
@@ -76,7 +79,7 @@ impl SsoSettings {
 impl SsoClient {
     fn read(given: &RawConfig) -> Result<Option<Self>, String> {
         let Some(id) = given.own_value(CLIENT_ID) else {
-            let mut dependent = [CLIENT_SECRET_FILE, DEVICE_CLIENT_ID, SCOPES, SESSION_MS, URL].into_iter();
+            let mut dependent = [CLIENT_SECRET_FILE, DEVICE_CLIENT_ID, RENEWAL_MS, SCOPES, SESSION_MS, URL].into_iter();
             return match dependent.find(|key| given.own_value(key).is_some()) {
                 Some(key) => {
                     Err(format!("{key} is set, but not {CLIENT_ID}, the name of this cluster at the identity provider"))
@@ -90,7 +93,11 @@ impl SsoClient {
             device_id: given.own_value(DEVICE_CLIENT_ID).unwrap_or(id).to_owned(),
             scopes: scopes(given.own_value(SCOPES).unwrap_or("profile,email")),
             url: given.own_value(URL).map(public_url).transpose()?,
-            session_time: given.own_value(SESSION_MS).map(session_time).transpose()?,
+            session_time: given.own_value(SESSION_MS).map(|text| time(SESSION_MS, text)).transpose()?,
+            renewal_time: match given.own_value(RENEWAL_MS).unwrap_or("300000") {
+                "0" => None,
+                text => Some(time(RENEWAL_MS, text)?),
+            },
         };
         client.secret()?;
         Ok(Some(client))
@@ -118,10 +125,10 @@ fn public_url(text: &str) -> Result<Url, String> {
     Ok(url)
 }
 
-fn session_time(text: &str) -> Result<Duration, String> {
+fn time(key: &str, text: &str) -> Result<Duration, String> {
     match text.parse() {
         Ok(ms @ 1000..=43_200_000) => Ok(Duration::from_millis(ms)),
-        _ => Err(format!("{SESSION_MS} {text}: write 1000 to 43200000, which is 12 hours")),
+        _ => Err(format!("{key} {text}: write 1000 to 43200000, which is 12 hours")),
     }
 }
 

@@ -2,6 +2,7 @@
 //! this node keeps it alone, because people need the console most when the cluster is in trouble.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName};
@@ -9,15 +10,12 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use futures_util::future::join_all;
 use highwater_client::embedded::{Target, call};
-use highwater_common::sso::random_text;
-use highwater_core::controller::logins::{Logins, StoredLogin};
+use highwater_core::controller::logins::{LoginUpdate, Renewal, StoredLogin};
 use highwater_core::controller::{Reply, Request};
 use highwater_core::rejection::Rejection;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::AlterUserGroupsRequest;
 use highwater_protocol::user_group::TokenGroups;
-use parking_lot::Mutex;
-use ring::hmac;
 use subtle::ConstantTimeEq;
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::{Instant, sleep, timeout};
@@ -25,10 +23,12 @@ use tokio::time::{Instant, sleep, timeout};
 use super::cookie::Cookie;
 use super::error::HttpError;
 use super::limits::{
-    HTTP_SESSION_TIME, SESSION_ARRIVAL_CHECK, SESSION_ARRIVAL_WAIT, SESSION_END_CHECK, SESSION_STORE_WAIT,
+    HTTP_SESSION_TIME, RENEWAL_CHECK, RENEWAL_WAIT, SESSION_ARRIVAL_CHECK, SESSION_ARRIVAL_WAIT, SESSION_END_CHECK, SESSION_STORE_WAIT,
     SESSION_WRITES,
 };
 use super::login::{HttpLogin, password_stamp};
+use super::session_secret::SessionSecret;
+use super::sso::renew;
 use crate::base::actions::Actions;
 use crate::base::memory_limit::available_bytes;
 use crate::shell::Shell;
@@ -37,17 +37,26 @@ const CSRF_TOKEN: HeaderName = HeaderName::from_static("x-csrf-token");
 
 /// The login of one browser.
 pub(super) struct BrowserSession {
-    secret: SessionSecret,
+    pub(super) secret: SessionSecret,
     pub(super) login: HttpLogin,
 }
 
-/// The random text in a cookie. Nodes store only what they derive from it.
-struct SessionSecret(String);
+/// What lets a session outlive its login.
+pub(super) struct RefreshToken {
+    pub(super) token: String,
+    /// How long the session lasts at most.
+    pub(super) lifetime: Duration,
+}
+
+/// Why a step of a renewal is not stored.
+pub(super) enum NotUpdated {
+    /// The session has ended, or another step has come first.
+    Outdated,
+    NoController,
+}
 
 /// The way to all sessions.
 pub(super) struct BrowserSessions {
-    /// Those that only this node knows, until it restarts.
-    own: Mutex<Logins>,
     /// Keeps logins from flooding the controller.
     writes: Semaphore,
     logouts: Notify,
@@ -60,27 +69,17 @@ impl BrowserSession {
     }
 }
 
-impl SessionSecret {
-    fn id(&self) -> Vec<u8> {
-        self.derive(b"id")
-    }
-
-    fn derive(&self, purpose: &[u8]) -> Vec<u8> {
-        hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, self.0.as_bytes()), purpose).as_ref().to_vec()
-    }
-}
-
 impl Default for BrowserSessions {
     fn default() -> Self {
-        Self { own: Mutex::default(), writes: Semaphore::new(SESSION_WRITES), logouts: Notify::new() }
+        Self { writes: Semaphore::new(SESSION_WRITES), logouts: Notify::new() }
     }
 }
 
 impl BrowserSessions {
     /// Returns the session that the cookie of a request names.
     pub(super) async fn of_request(
-        &self,
-        shell: &Shell,
+        self: &Arc<Self>,
+        shell: &Arc<Shell>,
         request: &Parts,
     ) -> Result<Option<Arc<BrowserSession>>, HttpError> {
         let secret = if let Some(cookie) = Cookie::ClusterSession.read(shell, &request.headers) {
@@ -90,8 +89,7 @@ impl BrowserSessions {
         } else {
             return Ok(None);
         };
-        let session =
-            self.find(shell, secret).ok_or_else(|| HttpError::needs_login("the session has ended: log in again"))?;
+        let session = self.current(shell, secret).await?;
 
         let token = request.headers.get(CSRF_TOKEN).map_or(&[][..], |token| token.as_bytes());
         if !request.method.is_safe() && !bool::from(token.ct_eq(session.csrf().as_bytes())) {
@@ -108,9 +106,16 @@ impl BrowserSessions {
         shell: &Arc<Shell>,
         request: &HeaderMap,
         login: HttpLogin,
+        refresh: Option<RefreshToken>,
     ) -> Result<(Arc<BrowserSession>, Vec<(HeaderName, String)>), HttpError> {
         let login = login.for_at_most(shell, HTTP_SESSION_TIME);
-        let secret = SessionSecret(random_text());
+        let secret = SessionSecret::random();
+        let lifetime = refresh.as_ref().map_or(login.time_left(shell), |refresh| refresh.lifetime);
+        let renewal = refresh.map(|refresh| Renewal {
+            sealed_token: secret.seal(&refresh.token),
+            last_ms: shell.clock().wall.0 + lifetime.as_millis() as i64,
+            ..Renewal::default()
+        });
         let stored = StoredLogin {
             id: secret.id(),
             user: login.user.clone(),
@@ -118,20 +123,22 @@ impl BrowserSessions {
             ends_ms: login.ends_ms.expect("its time was just limited"),
             token_groups: login.token_groups.names.iter().cloned().collect(),
             has_all_groups: !login.token_groups.is_incomplete,
+            name: login.name.clone(),
+            renewal,
         };
 
         let mut cookies = Vec::new();
         let can_store = shell.image().has_teams() && shell.node.controller_node().is_some();
-        if can_store && self.store(shell, Request::StartLogin(stored.clone())).await {
+        if can_store && matches!(self.store(shell, Request::StartLogin(stored.clone())).await, Some(Reply::Accepted)) {
             let value = format!("{}.{}", secret.0, shell.image().position.index);
-            cookies.push(Cookie::ClusterSession.set(shell, request, &value, login.time_left(shell)));
+            cookies.push(Cookie::ClusterSession.set(shell, request, &value, lifetime));
         } else {
-            self.keep_here(shell, stored)?;
+            keep_here(shell, stored)?;
             cookies.push(Cookie::NodeSession(shell.config.node_id).set(
                 shell,
                 request,
                 &secret.0,
-                login.time_left(shell),
+                lifetime,
             ));
             // That cookie would be read first.
             if Cookie::ClusterSession.read(shell, request).is_some() {
@@ -142,14 +149,14 @@ impl BrowserSessions {
     }
 
     /// Ends a session on every node that knows it.
-    pub(super) async fn end(&self, shell: &Arc<Shell>, session: &BrowserSession) -> Result<(), HttpError> {
-        let id = session.secret.id();
+    pub(super) async fn end(&self, shell: &Arc<Shell>, secret: &SessionSecret) -> Result<(), HttpError> {
+        let id = secret.id();
         let is_shared = shell.image().logins.get(&id).is_some();
-        if is_shared && !self.store(shell, Request::EndLogin(id.clone())).await {
+        if is_shared && !matches!(self.store(shell, Request::EndLogin(id.clone())).await, Some(Reply::Accepted)) {
             let message = "the controller did not confirm the logout: try again once a majority of the nodes runs, or delete the cookie";
             return Err(HttpError::new(ErrorCode::RequestTimedOut, message));
         }
-        self.own.lock().remove(&id);
+        shell.own_logins.lock().remove(&id);
         self.logouts.notify_waiters();
 
         if is_shared {
@@ -164,28 +171,82 @@ impl BrowserSessions {
         let id = session.secret.id();
         loop {
             let logout = self.logouts.notified();
-            if shell.image().logins.get(&id).is_none() && self.own.lock().get(&id).is_none() {
+            if find(shell, &id).is_none() {
                 return;
             }
             let _ = timeout(SESSION_END_CHECK, logout).await;
         }
     }
 
-    fn find(&self, shell: &Shell, secret: SessionSecret) -> Option<BrowserSession> {
-        let id = secret.id();
-        let stored = shell.image().logins.get(&id).cloned().or_else(|| self.own.lock().get(&id).cloned())?;
-        let login = HttpLogin {
-            stamp: password_stamp(shell, &stored.user),
-            user: stored.user,
-            token_groups: TokenGroups::new(stored.token_groups, !stored.has_all_groups),
-            ends_ms: Some(stored.ends_ms),
-        };
-        let is_valid = secret.derive(&login.stamp) == stored.password_check && login.is_valid(shell);
-        is_valid.then_some(BrowserSession { secret, login })
+    /// Returns the session of a cookie, and first renews it if that is due.
+    pub(super) async fn current(self: &Arc<Self>, shell: &Arc<Shell>, secret: SessionSecret) -> Result<BrowserSession, HttpError> {
+        let ended = || HttpError::needs_login("the session has ended: log in again");
+        let deadline = Instant::now() + RENEWAL_WAIT;
+        loop {
+            let stored = find(shell, &secret.id()).ok_or_else(ended)?;
+            let stamp = password_stamp(shell, &stored.user);
+            let now_ms = shell.clock().wall.0;
+            if secret.derive(&stamp) != stored.password_check || now_ms >= stored.last_ms() {
+                return Err(ended());
+            }
+            if now_ms < stored.ends_ms {
+                return Ok(BrowserSession { secret, login: login_of(stored, stamp) });
+            }
+
+            if Instant::now() >= deadline {
+                return Err(HttpError::busy("the identity provider is slow to renew the session: try again"));
+            }
+            if stored.renewal.as_ref().is_some_and(|renewal| renewal.claimed_until_ms <= now_ms) {
+                // A task of its own: a browser that gives up must not lose the new refresh token.
+                let renewal = tokio::spawn(renew(Arc::clone(self), Arc::clone(shell), secret.clone(), stored));
+                renewal.await.map_err(|_| ended())??;
+            } else {
+                sleep(RENEWAL_CHECK).await;
+            }
+        }
     }
 
-    fn keep_here(&self, shell: &Shell, login: StoredLogin) -> Result<(), HttpError> {
-        let mut own = self.own.lock();
+    /// Stores a step of a renewal, wherever its session is kept.
+    pub(super) async fn update(&self, shell: &Arc<Shell>, update: LoginUpdate) -> Result<(), NotUpdated> {
+        if shell.image().logins.get(&update.id).is_none() {
+            return if shell.own_logins.lock().update(&update) { Ok(()) } else { Err(NotUpdated::Outdated) };
+        }
+        match self.store(shell, Request::UpdateLogin(update)).await {
+            Some(Reply::Accepted) => Ok(()),
+            Some(_) => Err(NotUpdated::Outdated),
+            None => Err(NotUpdated::NoController),
+        }
+    }
+
+    /// Returns the controller's reply, if it comes in time.
+    async fn store(&self, shell: &Arc<Shell>, request: Request) -> Option<Reply> {
+        let reply = async {
+            let _turn = self.writes.acquire().await;
+            let mut actions = Actions::default();
+            let reply = shell.ask_controller(request, 2 * SESSION_STORE_WAIT, &mut actions);
+            actions.run(&shell.notifiers);
+            reply.await
+        };
+        timeout(SESSION_STORE_WAIT, reply).await.ok()?.ok()
+    }
+}
+
+fn find(shell: &Shell, id: &[u8]) -> Option<StoredLogin> {
+    shell.image().logins.get(id).cloned().or_else(|| shell.own_logins.lock().get(id).cloned())
+}
+
+fn login_of(stored: StoredLogin, stamp: Vec<u8>) -> HttpLogin {
+    HttpLogin {
+        user: stored.user,
+        name: stored.name,
+        token_groups: TokenGroups::new(stored.token_groups, !stored.has_all_groups),
+        stamp,
+        ends_ms: Some(stored.ends_ms),
+    }
+}
+
+    fn keep_here(shell: &Shell, login: StoredLogin) -> Result<(), HttpError> {
+        let mut own = shell.own_logins.lock();
         for id in own
             .displaced_by(&login, shell.clock().wall, available_bytes())
             .map_err(|Rejection { code, message: why }| HttpError::new(code, why))?
@@ -196,18 +257,6 @@ impl BrowserSessions {
         Ok(())
     }
 
-    /// Returns whether the controller has made a change in time.
-    async fn store(&self, shell: &Arc<Shell>, request: Request) -> bool {
-        let reply = async {
-            let _turn = self.writes.acquire().await;
-            let mut actions = Actions::default();
-            let reply = shell.ask_controller(request, 2 * SESSION_STORE_WAIT, &mut actions);
-            actions.run(&shell.notifiers);
-            reply.await
-        };
-        matches!(timeout(SESSION_STORE_WAIT, reply).await, Ok(Ok(Reply::Accepted)))
-    }
-}
 
 /// A browser can be faster than the controller's log. So a cookie also has the index of an image with its login, and a node waits for that.
 async fn wait_for_arrival(shell: &Shell, cookie: &str) -> SessionSecret {

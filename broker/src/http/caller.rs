@@ -142,6 +142,7 @@ impl Caller {
         let mut session = Session::anonymous(address.ip());
         if let Some(login) = &login {
             session.principal = format!("User:{}", login.user);
+            session.name.clone_from(&login.name);
             session.token_groups = login.token_groups.clone();
         }
         let shell = Arc::clone(port.shell()?);
@@ -198,6 +199,7 @@ impl Caller {
         let delegate = Delegate { shell: Arc::clone(&self.shell), stopping: self.port.stopping.clone() };
         let caller = Delegation {
             principal: self.session.principal.clone(),
+            name: self.session.name.clone(),
             address: self.address,
             token_groups: self.session.token_groups.clone(),
         };
@@ -233,11 +235,19 @@ impl Caller {
             }
         };
         let invalid = async {
-            let Some(login) = &self.login else { return std::future::pending().await };
+            let Some(mut login) = self.login.clone() else { return std::future::pending().await };
             let mut changes = self.shell.notifiers.security.subscribe();
-            while login.is_valid(&self.shell) {
-                // The sender is part of the shell, so only a change or the time ends this wait.
-                drop(tokio::time::timeout(login.time_left(&self.shell), changes.changed()).await);
+            loop {
+                while login.is_valid(&self.shell) {
+                    // The sender is part of the shell, so only a change or the time ends this wait.
+                    drop(tokio::time::timeout(login.time_left(&self.shell), changes.changed()).await);
+                }
+                let Some(session) = &self.browser else { return };
+                match self.port.sessions.current(&self.shell, session.secret.clone()).await {
+                    // The stream has the rights of the earlier groups.
+                    Ok(renewed) if renewed.login.token_groups == login.token_groups => login = renewed.login,
+                    _ => return,
+                }
             }
         };
         let mut stopping = self.port.stopping.clone();

@@ -38,9 +38,16 @@ pub(super) const SESSION_END_CHECK: Duration = Duration::from_secs(1);
 /// How long a person may stay at the identity provider, and the length of the page to return to, which has to fit into a cookie.
 pub(super) const SIGN_ON_TIME: Duration = Duration::from_secs(600);
 pub(super) const SIGN_ON_PAGE_BYTES: usize = 1024;
-/// How long a node keeps the provider's description of itself, and a failure to get it.
-pub(super) const DISCOVERY_TIME: Duration = Duration::from_secs(60);
-pub(super) const DISCOVERY_RETRY: Duration = Duration::from_secs(1);
+/// The longest refresh token that a session keeps.
+pub(super) const REFRESH_TOKEN_BYTES: usize = 16 << 10;
+/// How long a renewal may take at the provider. Other nodes leave it alone for longer, because it is stored afterwards.
+pub(super) const RENEWAL_TIME: Duration = Duration::from_secs(15);
+pub(super) const RENEWAL_CLAIM: Duration = Duration::from_secs(25);
+/// How long other requests of the session wait for it, and how often they look.
+pub(super) const RENEWAL_WAIT: Duration = Duration::from_secs(15);
+pub(super) const RENEWAL_CHECK: Duration = Duration::from_millis(50);
+/// The least time between two renewals of a session, whether or not the first has succeeded.
+pub(super) const RENEWAL_PAUSE: Duration = Duration::from_secs(2);
 /// How long the session of a browser lasts.
 pub(super) const HTTP_SESSION_TIME: Duration = Duration::from_secs(12 * 60 * 60);
 /// Topics of one ticket, which has to fit into a URL.

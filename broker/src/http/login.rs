@@ -75,6 +75,8 @@ impl Secret {
 #[derive(Clone)]
 pub(super) struct HttpLogin {
     pub(super) user: String,
+    /// Only for display.
+    pub(super) name: Option<String>,
     pub(super) token_groups: TokenGroups,
     /// See [`password_stamp`].
     pub(super) stamp: Vec<u8>,
@@ -113,6 +115,7 @@ impl HttpLogin {
         let login = Self {
             stamp: stamp.unwrap_or_else(|| password_stamp(shell, &user)),
             user,
+            name: session.name,
             token_groups: session.token_groups,
             ends_ms: None,
         };

@@ -30,6 +30,7 @@ mod registry;
 mod rollout;
 mod routes;
 mod session;
+mod session_secret;
 mod sso;
 mod ticket;
 mod unknown;
@@ -92,7 +93,6 @@ pub(crate) struct Port {
     /// Limits the logins in progress.
     entrance: Arc<Entrance>,
     sessions: Arc<BrowserSessions>,
-    discovery: Arc<sso::KeptDiscovery>,
     records: Arc<RecordRoutes>,
     queues: Arc<KeptQueues>,
     catch_up: Arc<rollout::CatchUp>,
@@ -125,7 +125,6 @@ impl Port {
             rejection_reported: Arc::default(),
             entrance: Arc::new(Entrance::new(None, None)),
             sessions: Arc::default(),
-            discovery: Arc::default(),
             records: Arc::new(RecordRoutes::new(&budget)),
             budget,
             queues: Arc::new(KeptQueues::new()),

@@ -21,6 +21,9 @@ pub(super) async fn describe(caller: Caller) -> Json<Value> {
         "may_change": caller.may_change(),
         "csrf": caller.browser.as_ref().map(|session| session.csrf()),
     });
+    if let Some(name) = &caller.session.name {
+        description["name"] = json!(name);
+    }
     let groups = &caller.session.token_groups;
     if caller.shell.config.sso.as_ref().is_some_and(|sso| sso.groups_claim.is_some()) {
         description["token_groups"] = json!(*groups.names);
@@ -55,14 +58,14 @@ pub(super) async fn create(State(port): State<Port>, request: Request) -> Result
         _ => return Err(HttpError::invalid("send user and password, or token")),
     };
     let login = HttpLogin::check(&port, address, secret).await?;
-    let (session, cookies) = port.sessions.start(shell, &headers, login).await?;
+    let (session, cookies) = port.sessions.start(shell, &headers, login, None).await?;
     Ok((AppendHeaders(cookies), describe(Caller::of_browser(&port, address, session)?).await).into_response())
 }
 
 /// `DELETE`: logs out.
 pub(super) async fn delete(caller: Caller, headers: HeaderMap) -> Result<impl IntoResponse, HttpError> {
     if let Some(session) = &caller.browser {
-        caller.port.sessions.end(&caller.shell, session).await?;
+        caller.port.sessions.end(&caller.shell, &session.secret).await?;
     }
 
     // Behind a load balancer, the browser may also have sessions that single nodes know.

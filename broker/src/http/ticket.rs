@@ -32,6 +32,8 @@ const DEFAULT_SECONDS: u64 = 3600;
 #[derive(Serialize, Deserialize)]
 struct TicketClaims {
     user: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    name: Option<String>,
     topics: Vec<String>,
     ends_ms: i64,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -69,6 +71,7 @@ pub(super) async fn create(caller: Caller, Json(request): Json<TicketRequest>) -
         // A node without logins ignores tickets. It issues them, so that a page needs no other code for it.
         None => HttpLogin {
             user: caller.name().to_owned(),
+            name: None,
             token_groups: TokenGroups::default(),
             stamp: Vec::new(),
             ends_ms: None,
@@ -77,6 +80,7 @@ pub(super) async fn create(caller: Caller, Json(request): Json<TicketRequest>) -
     let login = login.for_at_most(shell, Duration::from_secs(seconds));
     let claims = TicketClaims {
         user: login.user,
+        name: login.name,
         topics,
         ends_ms: login.ends_ms.unwrap_or_default(),
         groups: login.token_groups.names.iter().cloned().collect(),
@@ -132,10 +136,10 @@ impl FromRequestParts<Port> for ReadingCaller {
 
 fn verify(shell: &Shell, ticket: &str) -> Option<(HttpLogin, Vec<String>)> {
     let (text, signed) = ticket.split_once('.')?;
-    let TicketClaims { user, topics, ends_ms, groups, has_all_groups } =
+    let TicketClaims { user, name, topics, ends_ms, groups, has_all_groups } =
         serde_json::from_slice(&URL_SAFE_NO_PAD.decode(text).ok()?).ok()?;
     let token_groups = TokenGroups::new(groups, !has_all_groups);
-    let login = HttpLogin { stamp: password_stamp(shell, &user), user, token_groups, ends_ms: Some(ends_ms) };
+    let login = HttpLogin { stamp: password_stamp(shell, &user), user, name, token_groups, ends_ms: Some(ends_ms) };
     let is_signed = signature(shell, &login.stamp, text).ok()?.as_bytes().ct_eq(signed.as_bytes());
     (bool::from(is_signed) && login.is_valid(shell)).then_some((login, topics))
 }

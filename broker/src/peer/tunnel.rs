@@ -31,6 +31,8 @@ pub(super) struct TunnelRequest {
     /// Whether the caller may be in further groups.
     #[prost(bool, tag = "4")]
     lacks_groups: bool,
+    #[prost(string, optional, tag = "5")]
+    name: Option<String>,
 }
 
 /// The groups in the caller's token.
@@ -68,6 +70,7 @@ impl PeerPort {
             address: caller.address.to_string(),
             has_groups,
             lacks_groups,
+            name: caller.name.clone(),
         });
 
         let mut stream = dialer.connect(Some(&hello)).await?;
@@ -89,7 +92,7 @@ impl PeerPort {
                 tokio::time::timeout(super::PEER_TIMEOUT, read_at_most(&mut stream, 2 * TOKEN_GROUP_BYTES)).await??;
         }
         let token_groups = TokenGroups::new(groups.names, request.lacks_groups);
-        let caller = Delegation { principal: request.principal, address, token_groups };
+        let caller = Delegation { principal: request.principal, name: request.name, address, token_groups };
 
         let answer = |rejection: &str| TunnelAnswer { rejection: rejection.to_owned() };
         let Some(delegate) = self.delegate.get() else {

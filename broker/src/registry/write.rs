@@ -188,6 +188,9 @@ async fn send(reader: Reader, edit: Edit, detail: String) -> Result<bool, Regist
     event.add("resource", &resource);
     event.add("detail", &detail);
     event.add("principal", &requester.session.principal);
+    if let Some(name) = &requester.session.name {
+        event.add("name", name);
+    }
     event.add("address", &requester.session.host);
     event.add("client", requester.client_id);
     shell.events.record(event);

@@ -68,6 +68,7 @@ impl Requester<'_> {
     pub(crate) fn event(self, kind: EventKind) -> AuditEvent {
         AuditEvent::new(kind)
             .with("principal", &self.session.principal)
+            .with_name(self.session.name.as_deref())
             .with("address", &self.session.host)
             .with("client", self.client_id)
             .with("key", self.key.name())

@@ -9,6 +9,13 @@ pub(super) const KEY_FILE_TIME: Duration = Duration::from_secs(10);
 /// Shortest time between two readings of its keys because of tokens that none of them has signed, and how long their logins wait.
 pub(super) const KEY_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) const KEY_WAIT: Duration = Duration::from_secs(5);
+/// How long a node keeps the provider's description of itself, and a failure to get it.
+pub(super) const DISCOVERY_TIME: Duration = Duration::from_secs(60);
+pub(super) const DISCOVERY_RETRY: Duration = Duration::from_secs(1);
+/// How long a login waits for the provider's UserInfo, how long an answer is kept, and how many are.
+pub(super) const USER_INFO_WAIT: Duration = Duration::from_secs(4);
+pub(super) const USER_INFO_TIME: Duration = Duration::from_secs(60);
+pub(super) const USER_INFOS: usize = 128;
 /// Number of passwords that need not be hashed again, and for how long.
 pub(super) const KNOWN_PASSWORDS: usize = 10_000;
 pub(super) const KNOWN_PASSWORD_TIME: Duration = Duration::from_secs(600);

@@ -17,7 +17,7 @@ pub(crate) use self::authorizer::{Access, Authorizer};
 pub(crate) use self::limits::TOKEN_GROUP_BYTES;
 pub(crate) use self::password_checker::PasswordChecker;
 pub(crate) use self::session::{Login, Session, SessionEnd, announce_changes};
-pub(crate) use self::tokens::{TokenCheckers, token_groups};
+pub(crate) use self::tokens::{AccessToken, IdentityProvider, TokenCheckers, TokenHolder};
 
 #[cfg(test)]
 mod tests {

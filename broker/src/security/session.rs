@@ -10,6 +10,7 @@ use highwater_node::Node;
 use highwater_protocol::user_group::TokenGroups;
 use tokio::time::Instant;
 
+use super::TokenHolder;
 use super::allowed_topics::AllowedTopics;
 use crate::base::notifiers::Notifiers;
 use crate::config::SaslMechanism;
@@ -22,6 +23,8 @@ const ANONYMOUS: &str = "User:ANONYMOUS";
 pub(crate) struct Session {
     /// As in `User:orders`.
     pub(crate) principal: String,
+    /// What people call the user, if an identity provider has said that. It decides nothing.
+    pub(crate) name: Option<String>,
     /// The client's address, as ACLs name it.
     pub(crate) host: String,
     /// Whether it may do everything, whatever the ACLs say.
@@ -51,8 +54,8 @@ pub(crate) enum Proof {
     Password { credential: ScramMechanism, since: u64 },
     /// That it knows the password of a user in this node's settings.
     Settings,
-    /// That an identity provider knows it, as a member of these groups.
-    Token(TokenGroups),
+    /// That an identity provider knows it.
+    Token(TokenHolder),
 }
 
 /// Why a session ends before its connection does.
@@ -69,6 +72,7 @@ impl Session {
     pub(crate) fn anonymous(address: IpAddr) -> Self {
         Self {
             principal: ANONYMOUS.to_owned(),
+            name: None,
             host: address.to_canonical().to_string(),
             is_administrator: false,
             login: None,
@@ -110,11 +114,11 @@ impl Session {
 
     /// A client that has logged in.
     pub(crate) fn logged_in(address: IpAddr, login: Login) -> Self {
-        let token_groups = match &login.proof {
-            Proof::Token(groups) => groups.clone(),
-            Proof::Password { .. } | Proof::Settings => TokenGroups::default(),
+        let (token_groups, name) = match &login.proof {
+            Proof::Token(holder) => (holder.groups.clone(), holder.name.clone()),
+            Proof::Password { .. } | Proof::Settings => (TokenGroups::default(), None),
         };
-        Self { principal: format!("User:{}", login.user), token_groups, login: Some(login), ..Self::anonymous(address) }
+        Self { principal: format!("User:{}", login.user), name, token_groups, login: Some(login), ..Self::anonymous(address) }
     }
 
     /// Completes when the session ends. `postponed` replaces the time at which it expires.

@@ -21,6 +21,7 @@ use crate::shell::{RemoteClient, Shell};
 pub(crate) struct Delegation {
     /// As in `User:orders`.
     pub(crate) principal: String,
+    pub(crate) name: Option<String>,
     pub(crate) address: SocketAddr,
     pub(crate) token_groups: TokenGroups,
 }
@@ -30,6 +31,7 @@ impl Delegation {
     pub(crate) fn node() -> Self {
         Self {
             principal: NODE_PRINCIPAL.to_owned(),
+            name: None,
             address: (Ipv4Addr::LOCALHOST, 0).into(),
             token_groups: TokenGroups::default(),
         }
@@ -37,13 +39,14 @@ impl Delegation {
 
     pub(crate) fn of_owner(owner: &Owner) -> Self {
         let principal = if owner.is_administrator { NODE_PRINCIPAL } else { &owner.principal };
-        Self { principal: principal.to_owned(), address: (owner.address, 0).into(), token_groups: owner.token_groups() }
+        Self { principal: principal.to_owned(), name: None, address: (owner.address, 0).into(), token_groups: owner.token_groups() }
     }
 
     pub(crate) fn session(&self) -> Session {
         let is_administrator = self.principal == NODE_PRINCIPAL;
         Session {
             principal: self.principal.clone(),
+            name: self.name.clone(),
             is_administrator,
             token_groups: self.token_groups.clone(),
             ..Session::anonymous(self.address.ip())

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
+use highwater_common::sso::ACCESS_TOKEN_SEPARATOR;
 use highwater_core::controller::security::credentials::{Credential, ScramMechanism};
 use highwater_core::controller::security::{ClusterSecret, SECRET_BYTES};
 use highwater_protocol::error::DecodeError;
@@ -12,8 +13,8 @@ use subtle::ConstantTimeEq;
 
 use super::scram::{self, Challenge, ClientFirst};
 use crate::config::{LoginSettings, SaslMechanism};
+use crate::security::AccessToken;
 use crate::security::session::Proof;
-use crate::security::token_groups;
 use crate::shell::Shell;
 
 /// Why a login fails. The client learns only that it did.
@@ -185,6 +186,12 @@ async fn token(shell: &Shell, settings: &LoginSettings, message: &[u8]) -> Resul
         return Err(LoginError::Malformed("the OAUTHBEARER message is not n,[a=NAME],^Aauth=Bearer TOKEN^A^A"));
     };
 
+    let (token, access_token) = match token.split_once(ACCESS_TOKEN_SEPARATOR) {
+        Some((token, access_token)) if access_token == token => (token, AccessToken::OfSameLogin(token)),
+        Some((token, access_token)) => (token, AccessToken::OfClient(access_token)),
+        None => (token, AccessToken::None),
+    };
+
     let settings = settings.tokens.as_ref().ok_or(LoginError::Mechanism)?;
     let checker = shell.tokens.get(settings).ok_or(LoginError::Mechanism)?;
     let (token, claims) = checker.check(token, &shell.clocks).await.map_err(LoginError::Token)?;
@@ -195,7 +202,7 @@ async fn token(shell: &Shell, settings: &LoginSettings, message: &[u8]) -> Resul
     if claimed_user.is_some_and(|claimed| claimed != token.user) {
         return Err(LoginError::OtherUser);
     }
-    let proof = Proof::Token(token_groups(shell.config.sso.as_ref(), settings, &claims));
+    let proof = Proof::Token(shell.provider.holder(shell.config.sso.as_ref(), settings, &claims, access_token).await);
     Ok(SaslStep::Done { message: Vec::new(), user: token.user, proof, lifetime: Some(token.lifetime) })
 }
 

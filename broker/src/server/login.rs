@@ -82,18 +82,19 @@ impl FailedLogin {
 /// Reports a successful login, if the audit log has them.
 pub(super) fn report_success(shell: &Shell, client: RemoteClient, session: &Session) {
     if shell.audit.settings.has_logins {
-        let event = event(client, Some(session.principal.clone()), Some(session.proven_by()));
+        let event = event(client, Some(session.principal.clone()), Some(session.proven_by())).with_name(session.name.as_deref());
         shell.audit.record(event.with_outcome(None::<LoginError>));
     }
 }
 
-/// Reports a single sign-on, by its user or by the reason for its failure.
-pub(crate) fn report_sign_on(shell: &Shell, address: SocketAddr, outcome: Result<&String, &String>) {
+/// Reports a single sign-on, by its user and that user's name, or by the reason for its failure.
+pub(crate) fn report_sign_on(shell: &Shell, address: SocketAddr, outcome: Result<(&str, Option<&str>), &String>) {
     let mechanism = SaslMechanism::OauthBearer.name();
     shell.metrics.count_login(mechanism, if outcome.is_ok() { "ok" } else { "rejected" });
     if outcome.is_err() || shell.audit.settings.has_logins {
-        let principal = outcome.ok().map(|user| format!("User:{user}"));
-        let event = event(new_client(shell, address, 0), principal, Some(mechanism));
+        let principal = outcome.ok().map(|(user, _)| format!("User:{user}"));
+        let name = outcome.ok().and_then(|(_, name)| name);
+        let event = event(new_client(shell, address, 0), principal, Some(mechanism)).with_name(name);
         shell.audit.record(event.with_outcome(outcome.err()));
     }
 }

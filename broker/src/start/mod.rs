@@ -58,7 +58,7 @@ use crate::queue::{QueueServices, Queues};
 use crate::read::Reads;
 use crate::read::remote::RemoteReads;
 use crate::read::sessions::Sessions;
-use crate::security::{Audit, Authorizer, PasswordChecker, Resets, TokenCheckers, announce_changes};
+use crate::security::{Audit, Authorizer, IdentityProvider, PasswordChecker, Resets, TokenCheckers, announce_changes};
 use crate::server::delegated::{Delegate, Delegation};
 use crate::server::handshake::Entrance;
 use crate::server::listener;
@@ -155,6 +155,8 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
         passwords: PasswordChecker::new(&budget.pools),
         budget,
         tokens,
+        provider: IdentityProvider::new(config.https_proxy.clone()),
+        own_logins: Default::default(),
         config,
     });
 

@@ -1,15 +1,16 @@
-//! `highwater login` and `highwater logout`: single sign-on by the device flow.
+//! `highwater login` and `highwater logout`: single sign-on for commands.
 
 use std::path::PathBuf;
 
 use highwater_client::{ClientBuilder, Sasl};
 use highwater_common::sso::{DeviceClient, SignOnOffer, fetch_json};
+use highwater_common::units;
 use highwater_http::{Authorities, HttpClient};
 
 use crate::connect::Connect;
 use crate::failure::Failure;
-use crate::saved_login::{LoginFile, SavedClient, SavedLogin};
-use crate::{output, password};
+use crate::saved_login::{CALLBACK_PORT, Flow, LoginFile, SavedClient, SavedLogin};
+use crate::password;
 
 /// Arguments of `login`.
 #[derive(clap::Args, Clone, Debug)]
@@ -25,6 +26,12 @@ pub struct LoginArguments {
     /// Read the client's secret from this file, for a provider that demands one.
     #[arg(long, value_name = "FILE")]
     client_secret_file: Option<PathBuf>,
+    /// Log in with a browser on this host, also if the identity provider offers the device flow.
+    #[arg(long)]
+    browser: bool,
+    /// Let that browser come back to this port of localhost; 0 picks a free one.
+    #[arg(long, value_name = "PORT", default_value_t = CALLBACK_PORT, value_parser = units::number::<u16>(0))]
+    callback_port: u16,
 }
 
 /// Arguments of `logout`.
@@ -49,10 +56,8 @@ pub(crate) async fn log_in(arguments: LoginArguments) -> Result<(), Failure> {
         ca_file: arguments.provider_ca.clone().or_else(|| connect.ca_file()).map(std::path::absolute).transpose()?,
     };
 
-    let show = |address: &str, code: &str| {
-        eprintln!("open {} in a browser, and confirm the code {}", output::escaped(address), output::escaped(code));
-    };
-    let login = SavedLogin::start(client, show).await.map_err(Failure::error)?;
+    let flow = Flow { needs_browser: arguments.browser, callback_port: arguments.callback_port };
+    let login = SavedLogin::start(client, flow).await.map_err(Failure::error)?;
 
     let token = login.token.clone();
     let with_token = builder.sasl(Sasl::token(move || std::future::ready(Ok::<_, String>(token.clone()))));

@@ -8,7 +8,7 @@ use prost::{Message, Oneof};
 use super::bucket::StoredBucketChange;
 use super::findings::KeptFindings;
 use super::image::ResourceType;
-use super::logins::StoredLogin;
+use super::logins::{LoginUpdate, StoredLogin};
 use super::mirrors::{MirrorChange, StoredMirrorChange};
 use super::operations::{Move, NodeEntry};
 use super::prefix_limits::PrefixLimits;
@@ -50,7 +50,7 @@ pub(super) struct Snapshot {
 pub(super) struct Change {
     #[prost(
         oneof = "Kind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 35, 36, 37"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 35, 36, 37, 38"
     )]
     pub(super) kind: Option<Kind>,
 }
@@ -144,6 +144,8 @@ pub(super) enum Kind {
     Login(StoredLogin),
     #[prost(bytes, tag = "37")]
     LoginEnded(Vec<u8>),
+    #[prost(message, tag = "38")]
+    LoginUpdated(LoginUpdate),
 }
 
 #[derive(Clone, PartialEq, Message)]

@@ -509,6 +509,9 @@ impl Image {
                 self.registry.is_mirrored = self.mirrors.iter().any(|mirror| mirror.copies_schemas());
             }
             Some(Kind::Login(login)) => self.logins.insert(login),
+            Some(Kind::LoginUpdated(update)) => {
+                self.logins.update(&update);
+            }
             Some(Kind::LoginEnded(id)) => self.logins.remove(&id),
             Some(security) => Arc::make_mut(&mut self.security).fold(security),
             None => {}

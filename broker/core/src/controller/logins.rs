@@ -40,6 +40,63 @@ pub struct StoredLogin {
     /// Whether the user is in no others.
     #[prost(bool, tag = "6")]
     pub has_all_groups: bool,
+    /// What people call the user, if the identity provider has said that.
+    #[prost(string, optional, tag = "7")]
+    pub name: Option<String>,
+    /// With this, the identity provider can move `ends_ms`.
+    #[prost(message, optional, tag = "8")]
+    pub renewal: Option<Renewal>,
+}
+
+/// What renews a login. Fields may be added, but never changed or removed.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct Renewal {
+    /// The refresh token, encrypted with a key that only the cookie has.
+    #[prost(bytes = "vec", tag = "1")]
+    pub sealed_token: Vec<u8>,
+    /// When the login ends in any case, in ms since 1970.
+    #[prost(int64, tag = "2")]
+    pub last_ms: i64,
+    /// Counts the updates.
+    #[prost(uint64, tag = "3")]
+    pub version: u64,
+    /// Until then, only one node asks the provider. Providers end a login whose refresh token is used twice.
+    #[prost(int64, tag = "4")]
+    pub claimed_until_ms: i64,
+}
+
+/// A step of a renewal. It has only what changes, because the controller's log keeps it. Fields may be added, but never changed or
+/// removed.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct LoginUpdate {
+    /// That of the login.
+    #[prost(bytes = "vec", tag = "1")]
+    pub id: Vec<u8>,
+    /// The [`Renewal::version`] that it follows.
+    #[prost(uint64, tag = "2")]
+    pub version: u64,
+    /// See [`Renewal::claimed_until_ms`].
+    #[prost(int64, tag = "3")]
+    pub claimed_until_ms: i64,
+    /// See [`StoredLogin::ends_ms`].
+    #[prost(int64, optional, tag = "4")]
+    pub ends_ms: Option<i64>,
+    /// See [`Renewal::sealed_token`].
+    #[prost(bytes = "vec", optional, tag = "5")]
+    pub sealed_token: Option<Vec<u8>>,
+    /// These count only together with `has_all_groups`.
+    #[prost(string, repeated, tag = "6")]
+    pub token_groups: Vec<String>,
+    /// Is there if the groups have changed.
+    #[prost(bool, optional, tag = "7")]
+    pub has_all_groups: Option<bool>,
+}
+
+impl StoredLogin {
+    /// Returns when it ends in any case.
+    pub fn last_ms(&self) -> i64 {
+        self.renewal.as_ref().map_or(self.ends_ms, |renewal| renewal.last_ms)
+    }
 }
 
 /// Logins by their ids. Expired ones stay until the next one starts.
@@ -68,6 +125,38 @@ impl Logins {
         self.0.remove_mut(id);
     }
 
+    /// Returns all logins.
+    pub fn iter(&self) -> impl Iterator<Item = &StoredLogin> {
+        self.0.values().map(|sized| &sized.login)
+    }
+
+    /// Returns a login as it would be after an update, unless it has ended or another update has come first.
+    pub fn updated(&self, update: &LoginUpdate) -> Option<StoredLogin> {
+        let mut login = self.get(&update.id)?.clone();
+        let renewal = login.renewal.as_mut().filter(|renewal| renewal.version == update.version)?;
+        renewal.version += 1;
+        renewal.claimed_until_ms = update.claimed_until_ms;
+        if let Some(token) = &update.sealed_token {
+            renewal.sealed_token.clone_from(token);
+        }
+
+        if let Some(ends_ms) = update.ends_ms {
+            login.ends_ms = ends_ms.min(renewal.last_ms);
+        }
+        if let Some(has_all_groups) = update.has_all_groups {
+            login.token_groups.clone_from(&update.token_groups);
+            login.has_all_groups = has_all_groups;
+        }
+        Some(login)
+    }
+
+    /// Makes an update. Returns false if [`Self::updated`] rejects it.
+    pub fn update(&mut self, update: &LoginUpdate) -> bool {
+        let Some(login) = self.updated(update) else { return false };
+        self.insert(login);
+        true
+    }
+
     /// Returns the ids of the logins that end when a new one starts: those that have expired, and the oldest of a user with too many.
     pub fn displaced_by(
         &self,
@@ -79,7 +168,7 @@ impl Logins {
         let mut of_user = Vec::new();
         let mut bytes_of_others = 0;
         for sized in self.0.values() {
-            if sized.login.ends_ms <= now.0 {
+            if sized.login.last_ms() <= now.0 {
                 displaced.push(sized.login.id.clone());
             } else if sized.login.user == new.user {
                 of_user.push(sized);
@@ -88,7 +177,7 @@ impl Logins {
             }
         }
 
-        of_user.sort_by_key(|sized| std::cmp::Reverse(sized.login.ends_ms));
+        of_user.sort_by_key(|sized| std::cmp::Reverse(sized.login.last_ms()));
         let mut bytes_of_user = new.encoded_len() + of_user.iter().map(|sized| sized.bytes).sum::<usize>();
         while (of_user.len() >= USER_LOGINS || bytes_of_user > USER_LOGIN_BYTES)
             && let Some(oldest) = of_user.pop()
@@ -121,6 +210,17 @@ pub(super) fn start(image: &Image, login: StoredLogin, now: Timestamp, memory_by
     (changes, Reply::Accepted)
 }
 
+pub(super) fn update(image: &Image, update: LoginUpdate) -> (Vec<Change>, Reply) {
+    if let Err(rejection) = image.check_provider_tokens() {
+        return (Vec::new(), rejected(rejection));
+    }
+    if image.logins.updated(&update).is_none() {
+        let message = "the login has ended, or another node renews it";
+        return (Vec::new(), rejected(Rejection::new(ErrorCode::InvalidUpdateVersion, message)));
+    }
+    (vec![Kind::LoginUpdated(update).into()], Reply::Accepted)
+}
+
 pub(super) fn end(image: &Image, id: Vec<u8>) -> Vec<Change> {
     if image.logins.get(&id).is_some() { vec![Kind::LoginEnded(id).into()] } else { Vec::new() }
 }
@@ -144,6 +244,22 @@ mod tests {
         assert_eq!(logins.displaced_by(&login("cy", 200), Timestamp(1000), usize::MAX), Ok(vec![vec![0]]));
         let large = StoredLogin { token_groups: vec!["g".repeat(USER_LOGIN_BYTES)], ..login("bob", 200) };
         assert_eq!(logins.displaced_by(&large, Timestamp(0), usize::MAX), Ok(vec![vec![0]]));
+    }
+
+    #[test]
+    fn one_of_two_renewals_counts_and_none_brings_a_login_back() {
+        let renewal = Renewal { last_ms: 9000, ..Renewal::default() };
+        let mut logins = Logins::default();
+        logins.insert(StoredLogin { renewal: Some(renewal), ..login("ann", 1) });
+        assert_eq!(logins.displaced_by(&login("bob", 2), Timestamp(5000), usize::MAX), Ok(vec![]));
+
+        let claim = LoginUpdate { id: vec![1], claimed_until_ms: 6000, ..LoginUpdate::default() };
+        assert!(logins.update(&claim) && !logins.update(&claim));
+        assert!(logins.update(&LoginUpdate { version: 1, ends_ms: Some(20_000), ..claim.clone() }));
+        assert_eq!(logins.get(&[1]).map(|login| login.ends_ms), Some(9000));
+
+        logins.remove(&[1]);
+        assert!(!logins.update(&LoginUpdate { version: 2, ..claim }));
     }
 
     #[test]

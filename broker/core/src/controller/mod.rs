@@ -188,6 +188,8 @@ pub enum Request {
     AlterUserGroups(AlterUserGroupsRequest),
     /// Store the login of a browser.
     StartLogin(logins::StoredLogin),
+    /// Take a step in the renewal of a login.
+    UpdateLogin(logins::LoginUpdate),
     /// End the login with this id.
     EndLogin(Vec<u8>),
     /// AlterClientQuotas.
@@ -345,6 +347,7 @@ impl ControllerMachine {
             Request::AlterCredentials(edits) => security::credentials::alter(image, &edits, memory_bytes),
             Request::AlterUserGroups(request) => security::user_groups::alter(image, &request, memory_bytes),
             Request::StartLogin(login) => logins::start(image, login, wall, memory_bytes),
+            Request::UpdateLogin(update) => logins::update(image, update),
             Request::EndLogin(id) => (logins::end(image, id), Reply::Accepted),
             Request::ImportUsers(request) => security::import::import(image, &request, memory_bytes),
             Request::AlterQuotas(request) => security::quotas::alter(image, &request, memory_bytes),

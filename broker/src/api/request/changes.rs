@@ -133,6 +133,9 @@ fn node_event(context: &RequestContext, change: &Change) -> Event {
     event.add("resource", &change.resource);
     event.add("detail", &change.detail);
     event.add("principal", &context.session.principal);
+    if let Some(name) = &context.session.name {
+        event.add("name", name);
+    }
     event.add("address", &context.session.host);
     event.add("client", context.client_id.as_deref().unwrap_or_default());
     if change.code.is_none() {

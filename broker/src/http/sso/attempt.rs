@@ -18,11 +18,14 @@ pub(super) struct SignOnAttempt {
     pub(super) secrets: CodeSecrets,
     /// The page to return to: what follows the `#` in the console's address. So it can name no other site.
     pub(super) page: String,
+    /// Whether it asks for a refresh token.
+    #[serde(default)]
+    pub(super) is_renewable: bool,
     ends_ms: i64,
 }
 
 impl SignOnAttempt {
-    pub(super) fn new(shell: &Shell, to: &str) -> Result<Self, HttpError> {
+    pub(super) fn new(shell: &Shell, to: &str, is_renewable: bool) -> Result<Self, HttpError> {
         let is_page = to.is_empty() || (to.starts_with('#') && !to.contains(char::is_control));
         if !is_page {
             return Err(HttpError::invalid("the parameter to is no page of the console: write one such as #/topics"));
@@ -32,7 +35,7 @@ impl SignOnAttempt {
             _ => "/",
         };
         let ends_ms = shell.clock().wall.0 + SIGN_ON_TIME.as_millis() as i64;
-        Ok(Self { secrets: CodeSecrets::random(), page: page.to_owned(), ends_ms })
+        Ok(Self { secrets: CodeSecrets::random(), page: page.to_owned(), is_renewable, ends_ms })
     }
 
     /// Returns the value of the cookie.

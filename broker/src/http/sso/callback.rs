@@ -2,17 +2,19 @@
 
 use axum::http::request::Parts;
 use axum::response::{AppendHeaders, IntoResponse, Redirect, Response};
+use highwater_common::sso::{CodeError, code_in};
 use subtle::ConstantTimeEq;
 
 use super::attempt::SignOnAttempt;
 use super::{CALLBACK, ConsoleSignOn};
 use crate::http::Port;
+use crate::http::browser_sessions::RefreshToken;
 use crate::http::caller::check_for_login;
 use crate::http::cookie::Cookie;
 use crate::http::error::HttpError;
 use crate::http::extract::Query;
-use crate::http::login::{HttpLogin, password_stamp};
-use crate::security::token_groups;
+use crate::http::limits::{HTTP_SESSION_TIME, REFRESH_TOKEN_BYTES};
+use crate::http::login::HttpLogin;
 use crate::server::handshake::attempt_login;
 use crate::server::login::report_sign_on;
 use crate::shell::Shell;
@@ -24,20 +26,30 @@ pub(super) async fn finish(port: &Port, request: &Parts) -> Result<Response, Htt
     let address = check_for_login(shell, request)?;
     let query = Query::of(request)?;
 
+    let attempt = own_attempt(shell, request, &query);
+    let code = match (code_in(|name| query.get(name), console.settings.issuer()), &attempt) {
+        (Ok(code), _) => Ok(code),
+        // A provider may list the scope for refresh tokens, and not let this client have it.
+        (Err(CodeError::Scope(_)), Ok(attempt)) if attempt.is_renewable => {
+            let again = SignOnAttempt::new(shell, &format!("#{}", attempt.page), false)?;
+            return console.redirect(shell, request, &again).await;
+        }
+        (Err(CodeError::Scope(why) | CodeError::Other(why)), _) => Err(why),
+    };
     let check = async {
-        let attempt = own_attempt(shell, request, &query)?;
-        let login = log_in(port, shell, console, &attempt, &query).await?;
-        Ok::<_, String>((login, attempt.page))
+        let attempt = attempt?;
+        let (login, refresh) = log_in(shell, console, &attempt, code?).await?;
+        Ok::<_, String>((login, refresh, attempt.page))
     };
     let Some(outcome) = attempt_login(&port.entrance, address.ip(), check).await else {
         return Err(HttpError::busy("too many logins are in progress, or the identity provider is slow: try again"));
     };
-    report_sign_on(shell, address, outcome.as_ref().map(|(login, _)| &login.user));
+    report_sign_on(shell, address, outcome.as_ref().map(|(login, ..)| (login.user.as_str(), login.name.as_deref())));
 
     let mut target = console.address("/console/");
-    let (login, page) = outcome.map_err(|why| HttpError::needs_login(format!("{why}. Begin again at {target}")))?;
+    let (login, refresh, page) = outcome.map_err(|why| HttpError::needs_login(format!("{why}. Begin again at {target}")))?;
     target.set_fragment(Some(&page));
-    let (_, mut cookies) = port.sessions.start(shell, &request.headers, login).await?;
+    let (_, mut cookies) = port.sessions.start(shell, &request.headers, login, refresh).await?;
     cookies.push(Cookie::SignOn.delete(shell, &request.headers));
     Ok((AppendHeaders(cookies), Redirect::to(target.as_str())).into_response())
 }
@@ -55,42 +67,23 @@ fn own_attempt(shell: &Shell, request: &Parts, query: &Query) -> Result<SignOnAt
 }
 
 async fn log_in(
-    port: &Port,
     shell: &Shell,
     console: ConsoleSignOn<'_>,
     attempt: &SignOnAttempt,
-    query: &Query,
-) -> Result<HttpLogin, String> {
+    code: &str,
+) -> Result<(HttpLogin, Option<RefreshToken>), String> {
     let ConsoleSignOn { settings, client, .. } = console;
-    let code = code_of(query, settings.issuer())?;
-    let provider = port.discovery.get(settings, &shell.config.https_proxy).await.map_err(|error| error.message)?;
+    let provider = shell.provider.discover(settings).await?;
     let secret = tokio::task::block_in_place(|| client.secret())?;
-    let tokens =
-        provider.client(&client.id, secret).exchange_code(code, console.address(CALLBACK), &attempt.secrets).await?;
+    let tokens = provider.client(&client.id, secret).exchange_code(code, console.address(CALLBACK), &attempt.secrets).await?;
+    let (login, token_lifetime) = console.login_of(shell, &tokens, Some(&attempt.secrets.nonce)).await?;
 
-    let id_token = tokens.id_token.ok_or("the identity provider sent no ID token")?;
-    let checker = shell.tokens.get(&settings.tokens).expect("the settings are those of a listener");
-    let (token, claims) = checker.check_id_token(&id_token, &client.id, &attempt.secrets.nonce, &shell.clocks).await?;
-
-    let login = HttpLogin {
-        stamp: password_stamp(shell, &token.user),
-        user: token.user,
-        token_groups: token_groups(Some(settings), &settings.tokens, &claims),
-        ends_ms: None,
+    let refresh_token = tokens.refresh_token.filter(|token| token.len() <= REFRESH_TOKEN_BYTES);
+    let renewal_time = client.renewal_time.filter(|_| shell.image().has_provider_tokens());
+    let (Some(token), Some(renewal_time)) = (refresh_token, renewal_time) else {
+        return Ok((login.for_at_most(shell, client.session_time.unwrap_or(token_lifetime)), None));
     };
-    Ok(login.for_at_most(shell, client.session_time.unwrap_or(token.lifetime)))
-}
-
-fn code_of<'a>(query: &'a Query, issuer: &str) -> Result<&'a str, String> {
-    // RFC 9207.
-    if let Some(sender) = query.get("iss")
-        && sender != issuer
-    {
-        return Err(format!("the answer comes from {sender:.200}, not from the issuer {issuer}"));
-    }
-    if let Some(error) = query.get("error") {
-        let description = query.get("error_description").unwrap_or("no reason");
-        return Err(format!("the identity provider answered {error:.100} ({description:.500})"));
-    }
-    query.get("code").ok_or_else(|| "the identity provider sent no code".to_owned())
+    let lifetime = client.session_time.unwrap_or(HTTP_SESSION_TIME);
+    let login = login.for_at_most(shell, token_lifetime.min(renewal_time).min(lifetime));
+    Ok((login, Some(RefreshToken { token, lifetime })))
 }

@@ -4,41 +4,33 @@
 
 mod attempt;
 mod callback;
+mod renewal;
 
-use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Router;
 use axum::extract::State;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
-use highwater_common::sso::{DeviceClient, Provider, SignOnOffer, TokenKind, Url};
-use highwater_http::{HttpClient, Proxy};
+use highwater_common::sso::{DeviceClient, IssuedTokens, SignOnOffer, TokenKind, Url, UserInfoOffer};
 use highwater_protocol::error_code::ErrorCode;
-use tokio::time::Instant;
 
 use self::attempt::SignOnAttempt;
+pub(super) use self::renewal::renew;
 use super::Port;
 use super::caller::check_for_login;
 use super::cookie::Cookie;
 use super::error::HttpError;
 use super::extract::{Json, Query};
-use super::limits::{DISCOVERY_RETRY, DISCOVERY_TIME, SIGN_ON_TIME};
+use super::limits::SIGN_ON_TIME;
+use super::login::{HttpLogin, password_stamp};
 use crate::config::{SsoClient, SsoSettings};
-use crate::outgoing;
+use crate::security::AccessToken;
 use crate::shell::Shell;
 
 const LOGIN: &str = "/console/sso/login";
 const CALLBACK: &str = "/console/sso/callback";
-
-/// The last answer of the provider about itself. Strangers begin logins, so they must not cause a request each.
-#[derive(Default)]
-pub(super) struct KeptDiscovery(tokio::sync::Mutex<Option<Discovery>>);
-
-struct Discovery {
-    provider: Result<Arc<Provider>, String>,
-    ends: Instant,
-}
 
 /// The settings of a node whose console has single sign-on.
 #[derive(Clone, Copy)]
@@ -78,6 +70,7 @@ fn device_client(settings: &SsoSettings) -> Option<DeviceClient> {
         client_id: client.device_id.clone(),
         scopes: client.scopes.clone(),
         token: if accepts_id_tokens { TokenKind::IdToken } else { TokenKind::AccessToken },
+        user_info: Some(UserInfoOffer { groups_claim: settings.groups_claim.clone() }),
     })
 }
 
@@ -89,12 +82,9 @@ async fn begin(port: &Port, request: &Parts) -> Result<Response, HttpError> {
     let query = Query::of(request)?;
     query.allow(&[&["to"]])?;
 
-    let attempt = SignOnAttempt::new(shell, query.get("to").unwrap_or_default())?;
-    let provider = port.discovery.get(console.settings, &shell.config.https_proxy).await?;
-    let client = provider.client(&console.client.id, None);
-    let address = client.authorization_url(&console.client.scopes, console.address(CALLBACK), &attempt.secrets);
-    let cookie = Cookie::SignOn.set(shell, &request.headers, &attempt.sign(shell)?, SIGN_ON_TIME);
-    Ok(([cookie], Redirect::to(address.as_str())).into_response())
+    let is_renewable = console.client.renewal_time.is_some() && shell.image().has_provider_tokens();
+    let attempt = SignOnAttempt::new(shell, query.get("to").unwrap_or_default(), is_renewable)?;
+    console.redirect(shell, request, &attempt).await
 }
 
 /// A person reads these errors, not a script.
@@ -115,32 +105,38 @@ impl<'a> ConsoleSignOn<'a> {
         }
     }
 
+    async fn redirect(self, shell: &Shell, request: &Parts, attempt: &SignOnAttempt) -> Result<Response, HttpError> {
+        let provider = shell.provider.discover(self.settings).await;
+        let provider = provider.map_err(|why| HttpError::new(ErrorCode::NetworkException, why))?;
+        let client = provider.client(&self.client.id, None);
+        let address = client.authorization_url(&self.client.scopes, attempt.is_renewable, self.address(CALLBACK), &attempt.secrets);
+        let cookie = Cookie::SignOn.set(shell, &request.headers, &attempt.sign(shell)?, SIGN_ON_TIME);
+        Ok(([cookie], Redirect::to(address.as_str())).into_response())
+    }
+
+    /// Checks the ID token. Returns a login without an end, and how long that token lasts.
+    async fn login_of(self, shell: &Shell, tokens: &IssuedTokens, nonce: Option<&str>) -> Result<(HttpLogin, Duration), String> {
+        let Self { settings, client, .. } = self;
+        let id_token = tokens.id_token.as_deref().ok_or("the identity provider sent no ID token")?;
+        let checker = shell.tokens.get(&settings.tokens).expect("the settings are those of a listener");
+        let (token, claims) = checker.check_id_token(id_token, &client.id, nonce, &shell.clocks).await?;
+
+        let access_token = AccessToken::OfSameLogin(&tokens.access_token);
+        let holder = shell.provider.holder(Some(settings), &settings.tokens, &claims, access_token).await;
+        let login = HttpLogin {
+            stamp: password_stamp(shell, &token.user),
+            user: token.user,
+            name: holder.name,
+            token_groups: holder.groups,
+            ends_ms: None,
+        };
+        Ok((login, token.lifetime))
+    }
+
     /// Returns where browsers reach a path. That never depends on a request, whose sender chooses its `Host`.
     fn address(self, path: &str) -> Url {
         let mut address = self.url.clone();
         address.set_path(&format!("{}{path}", self.url.path().trim_end_matches('/')));
         address
-    }
-}
-
-impl KeptDiscovery {
-    async fn get(&self, settings: &SsoSettings, proxy: &Proxy) -> Result<Arc<Provider>, HttpError> {
-        let mut kept = self.0.lock().await;
-        let discovery = match &mut *kept {
-            Some(discovery) if Instant::now() < discovery.ends => discovery,
-            outdated => outdated.insert(Discovery::fetch(settings, proxy).await),
-        };
-        discovery.provider.clone().map_err(|why| HttpError::new(ErrorCode::NetworkException, why))
-    }
-}
-
-impl Discovery {
-    async fn fetch(settings: &SsoSettings, proxy: &Proxy) -> Self {
-        let tokens = &settings.tokens;
-        let authorities = outgoing::authorities(tokens.authorities.clone(), tokens.trust_passwords.clone());
-        let provider =
-            Provider::discover(settings.issuer(), HttpClient::through(proxy.clone(), authorities)).await.map(Arc::new);
-        let time = if provider.is_ok() { DISCOVERY_TIME } else { DISCOVERY_RETRY };
-        Self { provider, ends: Instant::now() + time }
     }
 }

@@ -47,6 +47,14 @@ impl AuditEvent {
         self
     }
 
+    /// Adds what people call the principal, if it has such a name.
+    pub(crate) fn with_name(self, name: Option<&str>) -> Self {
+        match name {
+            Some(name) => self.with("name", name),
+            None => self,
+        }
+    }
+
     /// Adds how it ended: `ok`, or why it failed.
     pub(crate) fn with_outcome(mut self, failure: Option<impl Display>) -> Self {
         self.is_rejected = failure.is_some();

@@ -1,5 +1,6 @@
 //! Reads the groups of a user out of the claims of a token.
 
+use highwater_common::sso::find_claim;
 use highwater_keystore::tokens::Claims;
 use highwater_protocol::user_group::TokenGroups;
 use serde_json::Value;
@@ -8,7 +9,7 @@ use crate::config::{SsoSettings, TokenSettings};
 use crate::security::limits::TOKEN_GROUP_BYTES;
 
 /// Returns the groups in a token that has passed the checks of `checked_by`.
-pub(crate) fn token_groups(sso: Option<&SsoSettings>, checked_by: &TokenSettings, claims: &Claims) -> TokenGroups {
+pub(super) fn token_groups(sso: Option<&SsoSettings>, checked_by: &TokenSettings, claims: &Claims) -> TokenGroups {
     // A node that lacks the setting must not be a way around a DENY.
     let Some(SsoSettings { tokens, groups_claim: Some(claim), .. }) = sso else { return TokenGroups::unknown() };
     match &checked_by.issuer {
@@ -19,7 +20,7 @@ pub(crate) fn token_groups(sso: Option<&SsoSettings>, checked_by: &TokenSettings
 }
 
 fn read(claims: &Claims, claim: &str) -> TokenGroups {
-    let values = match find(claims, claim) {
+    let values = match find_claim(claims, claim) {
         Some(Value::Array(values)) => values.as_slice(),
         Some(single) => std::slice::from_ref(single),
         None => return TokenGroups::unknown(),
@@ -36,14 +37,6 @@ fn read(claims: &Claims, claim: &str) -> TokenGroups {
     }
     let is_incomplete = names.len() < values.len() || is_elsewhere(claims, claim);
     TokenGroups::new(names, is_incomplete)
-}
-
-/// The name of a claim may have dots, as a URL has. Otherwise they separate the steps of a path.
-fn find<'a>(claims: &'a Claims, path: &str) -> Option<&'a Value> {
-    if let Some(value) = claims.get(path) {
-        return Some(value);
-    }
-    path.match_indices('.').find_map(|(dot, _)| find(claims.get(&path[..dot])?.as_object()?, &path[dot + 1..]))
 }
 
 /// Whether the provider says that it has left groups out. Entra ID calls them `groups` here, even if it sends them as roles.

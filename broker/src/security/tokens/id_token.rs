@@ -7,12 +7,12 @@ use crate::base::clocks::Clocks;
 use crate::config::TokenSettings;
 
 impl TokenChecker {
-    /// Like [`Self::check`], but the token has to be for this client and this login.
+    /// Like [`Self::check`], but the token has to be for this client. Only a renewed one needs no nonce.
     pub(crate) async fn check_id_token(
         &self,
         token: &str,
         client_id: &str,
-        nonce: &str,
+        nonce: Option<&str>,
         clocks: &Clocks,
     ) -> Result<(Token, Claims), String> {
         let claims = self.0.verify(&SignedToken::parse(token)?).await?;
@@ -23,7 +23,7 @@ impl TokenChecker {
         if claims.get("azp").is_some_and(|party| party != client_id) {
             return Err(differs(&claims, "azp", "sso.client.id"));
         }
-        if claims.get("nonce").is_none_or(|claimed| claimed != nonce) {
+        if nonce.is_some_and(|nonce| claims.get("nonce").is_none_or(|claimed| claimed != nonce)) {
             return Err("nonce of the token is not that of this login".to_owned());
         }
         settings.check_email(&claims)?;

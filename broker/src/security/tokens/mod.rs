@@ -3,6 +3,7 @@
 mod groups;
 mod id_token;
 mod keys;
+mod provider;
 mod source;
 
 use std::sync::Arc;
@@ -13,8 +14,8 @@ use highwater_keystore::tokens::{Claims, SignedToken};
 use serde_json::Value;
 use tokio::task::JoinHandle;
 
-pub(crate) use self::groups::token_groups;
 use self::keys::KeyStore;
+pub(crate) use self::provider::{AccessToken, IdentityProvider, TokenHolder};
 use crate::base::clocks::Clocks;
 use crate::config::{KafkaListener, TokenSettings};
 use crate::security::limits::{KEY_INTERVAL, TOKEN_TIME};

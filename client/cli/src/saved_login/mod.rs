@@ -2,13 +2,15 @@
 //!
 //! Invariant: a saved token goes only to the bootstrap servers that it was saved for, and never without TLS if the login had TLS.
 
+mod browser;
 mod file;
 mod tokens;
 
 use highwater_client::{ClientBuilder, Sasl};
 
+pub(crate) use self::browser::CALLBACK_PORT;
 pub(crate) use self::file::LoginFile;
-pub(crate) use self::tokens::{SavedClient, SavedLogin};
+pub(crate) use self::tokens::{Flow, SavedClient, SavedLogin};
 use crate::failure::Failure;
 
 /// Returns the login that is saved for a cluster.

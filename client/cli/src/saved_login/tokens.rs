@@ -4,12 +4,13 @@ use std::path::PathBuf;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use highwater_common::sso::{DeviceClient, IssuedTokens, Provider, ProviderClient, TokenKind};
+use highwater_common::sso::{ACCESS_TOKEN_SEPARATOR, DeviceClient, DeviceFailure, IssuedTokens, Provider, ProviderClient, TokenKind, lacks_claims};
 use highwater_http::{Authorities, HttpClient, Proxy};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Map, Value};
 
-use crate::now_ms;
+use super::browser;
+use crate::{now_ms, output};
 
 /// While the token is valid, commands wait for a silent provider only once in this time.
 const RENEWAL_PAUSE_MS: i64 = 60_000;
@@ -34,11 +35,19 @@ pub(crate) struct SavedClient {
     pub(crate) ca_file: Option<PathBuf>,
 }
 
+/// How a person logs in.
+#[derive(Clone, Copy)]
+pub(crate) struct Flow {
+    /// Otherwise the browser is used only if the provider does not allow the device flow.
+    pub(crate) needs_browser: bool,
+    pub(crate) callback_port: u16,
+}
+
 impl SavedLogin {
-    /// Runs the device flow.
-    pub(crate) async fn start(client: SavedClient, show: impl Fn(&str, &str)) -> Result<Self, String> {
+    /// Tells a person where to log in, and waits for that.
+    pub(crate) async fn start(client: SavedClient, flow: Flow) -> Result<Self, String> {
         let provider = client.discover().await?;
-        let tokens = client.at(&provider).log_in_device(&client.device.scopes, show).await?;
+        let tokens = flow.run(&client.at(&provider), &client.device).await?;
         let mut login =
             Self { client, token: String::new(), refresh_token: None, received_ms: 0, lifetime_ms: 0, failed_ms: None };
         login.keep(tokens)?;
@@ -66,8 +75,8 @@ impl SavedLogin {
     async fn refresh(&mut self) -> Result<(), String> {
         let refresh_token = self.refresh_token.as_deref().ok_or("the identity provider sent no refresh token")?;
         let provider = self.client.discover().await?;
-        let tokens = self.client.at(&provider).refresh(refresh_token).await?;
-        self.keep(tokens)
+        let tokens = self.client.at(&provider).refresh(refresh_token, &self.client.device.scopes).await;
+        self.keep(tokens.map_err(|error| error.to_string())?)
     }
 
     pub(crate) async fn revoke(&self) -> Result<(), String> {
@@ -84,13 +93,19 @@ impl SavedLogin {
 
         let token = match self.client.device.token {
             TokenKind::IdToken => tokens.id_token.ok_or("the identity provider sent no ID token")?,
-            TokenKind::AccessToken => tokens.access_token,
+            TokenKind::AccessToken => tokens.access_token.clone(),
         };
-        self.lifetime_ms = lifetime_ms(&token).ok_or_else(|| {
+        let claims = claims_of(&token).unwrap_or_default();
+        self.lifetime_ms = lifetime_ms(&claims).ok_or_else(|| {
             let id = &self.client.device.client_id;
             format!("the token is no JWT with iat and exp: to use ID tokens, add {id} to sasl.oauthbearer.expected.audience on the nodes")
         })?;
-        self.token = token;
+        self.token = match &self.client.device.user_info {
+            Some(offer) if lacks_claims(&claims, offer.groups_claim.as_deref()) => {
+                format!("{token}{ACCESS_TOKEN_SEPARATOR}{}", tokens.access_token)
+            }
+            _ => token,
+        };
         self.received_ms = now_ms();
         self.failed_ms = None;
         Ok(())
@@ -109,9 +124,32 @@ impl SavedClient {
     }
 }
 
-fn lifetime_ms(token: &str) -> Option<i64> {
-    let payload = URL_SAFE_NO_PAD.decode(token.split('.').nth(1)?).ok()?;
-    let claims: Value = serde_json::from_slice(&payload).ok()?;
-    let seconds = claims["exp"].as_f64()? - claims["iat"].as_f64()?;
+impl Flow {
+    async fn run(self, at: &ProviderClient<'_>, client: &DeviceClient) -> Result<IssuedTokens, String> {
+        let show = |address: &str, code: &str| {
+            eprintln!("open {} in a browser, and confirm the code {}", output::escaped(address), output::escaped(code));
+        };
+        let mut without_device = None;
+        if !self.needs_browser {
+            match at.log_in_device(&client.scopes, show).await {
+                Ok(tokens) => return Ok(tokens),
+                Err(DeviceFailure::Unavailable(why)) => without_device = Some(why),
+                Err(DeviceFailure::Other(why)) => return Err(why),
+            }
+        }
+        browser::log_in(at, client, self.callback_port).await.map_err(|why| match without_device {
+            Some(first) => format!("{why}. Before that, the device flow failed: {first}"),
+            None => why,
+        })
+    }
+}
+
+/// Reads a JWT without checking it.
+pub(super) fn claims_of(token: &str) -> Option<Map<String, Value>> {
+    serde_json::from_slice(&URL_SAFE_NO_PAD.decode(token.split('.').nth(1)?).ok()?).ok()
+}
+
+fn lifetime_ms(claims: &Map<String, Value>) -> Option<i64> {
+    let seconds = claims.get("exp")?.as_f64()? - claims.get("iat")?.as_f64()?;
     Some((seconds * 1000.0) as i64)
 }

@@ -17,8 +17,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{Provider, Url, random_text};
 
-/// The scope for a refresh token. Google rejects it, and sends one without it.
+/// The scope for a refresh token. Google rejects it, and has parameters of its own.
 const OFFLINE: &str = "offline_access";
+const GOOGLE: &str = "https://accounts.google.com";
 
 type TokenAnswer = StandardTokenResponse<IdTokenField, BasicTokenType>;
 /// It knows the endpoints for authorization and for tokens.
@@ -62,8 +63,36 @@ pub struct IssuedTokens {
     pub refresh_token: Option<String>,
 }
 
-/// Why a device flow has failed, with the message for the user.
+/// Why a code flow has brought no code, with the message for the user.
+pub enum CodeError {
+    /// The provider rejects a scope. It may accept a login that does not ask for a refresh token.
+    Scope(String),
+    /// Anything else.
+    Other(String),
+}
+
+/// Why there are no new tokens.
+#[derive(Debug, thiserror::Error)]
+pub enum RefreshError {
+    /// The provider has ended the login.
+    #[error("{0}")]
+    Rejected(String),
+    /// A later try may succeed.
+    #[error("{0}")]
+    Failed(String),
+}
+
+/// Why the device flow has brought no tokens, with the message for the user.
+pub enum DeviceFailure {
+    /// The provider lacks this flow, or does not let this client use it.
+    Unavailable(String),
+    /// Anything else.
+    Other(String),
+}
+
+/// Why one try of the device flow has failed.
 enum DeviceError {
+    Unavailable(String),
     /// PKCE is no part of this flow, but Keycloak demands it here if a client needs it for the code flow.
     NeedsPkce(String),
     /// Keycloak lists [`OFFLINE`] for all, and may then reject it for a client, or at the end for a user.
@@ -104,16 +133,31 @@ impl Provider {
 }
 
 impl ProviderClient<'_> {
-    /// Returns the address at which a browser begins the code flow.
-    pub fn authorization_url(&self, scopes: &[String], callback: Url, secrets: &CodeSecrets) -> Url {
-        let request = self
+    /// Returns the address at which a browser begins the code flow. With `is_renewable`, it asks for a refresh token.
+    pub fn authorization_url(&self, scopes: &[String], is_renewable: bool, callback: Url, secrets: &CodeSecrets) -> Url {
+        let metadata = &self.provider.metadata;
+        let mut request = self
             .oauth
             .authorize_url(|| CsrfToken::new(secrets.state.clone()))
             .add_scopes(scopes.iter().cloned().map(Scope::new))
             .add_extra_param("nonce", &secrets.nonce)
             .set_pkce_challenge(PkceCodeChallenge::from_code_verifier_sha256(&secrets.verifier))
             .set_redirect_uri(Cow::Owned(RedirectUrl::from_url(callback)));
+
+        // Keycloak sends a refresh token anyway. With the scope, that token would outlive a logout there.
+        let is_keycloak = metadata.token_endpoint.ends_with("/protocol/openid-connect/token");
+        if is_renewable && !is_keycloak && self.can_add_offline(scopes) {
+            request = request.add_scope(Scope::new(OFFLINE.to_owned()));
+        }
+        if is_renewable && metadata.issuer == GOOGLE {
+            request = request.add_extra_param("access_type", "offline").add_extra_param("prompt", "consent");
+        }
         request.url().0
+    }
+
+    fn can_add_offline(&self, scopes: &[String]) -> bool {
+        let has_offline = |scopes: &[String]| scopes.iter().any(|scope| scope == OFFLINE);
+        has_offline(&self.provider.metadata.scopes_supported) && !has_offline(scopes)
     }
 
     /// Ends the code flow.
@@ -132,14 +176,13 @@ impl ProviderClient<'_> {
     }
 
     /// Runs the device flow (RFC 8628). `show` gets the address and the code that a person needs, again if the flow starts over.
-    pub async fn log_in_device(&self, scopes: &[String], show: impl Fn(&str, &str)) -> Result<IssuedTokens, String> {
-        let offline = OFFLINE.to_owned();
-        let mut adds_offline = self.provider.metadata.scopes_supported.contains(&offline) && !scopes.contains(&offline);
+    pub async fn log_in_device(&self, scopes: &[String], show: impl Fn(&str, &str)) -> Result<IssuedTokens, DeviceFailure> {
+        let mut adds_offline = self.can_add_offline(scopes);
         let mut verifier = None;
         loop {
             let mut wanted = scopes.to_vec();
             if adds_offline {
-                wanted.push(offline.clone());
+                wanted.push(OFFLINE.to_owned());
             }
             match self.try_device(&wanted, verifier.as_ref(), &show).await {
                 Ok(tokens) => return Ok(tokens),
@@ -147,17 +190,39 @@ impl ProviderClient<'_> {
                     verifier = Some(PkceCodeVerifier::new(random_text()))
                 }
                 Err(DeviceError::Scope(_)) if adds_offline => adds_offline = false,
+                Err(DeviceError::Unavailable(why)) => return Err(DeviceFailure::Unavailable(why)),
                 Err(DeviceError::NeedsPkce(why) | DeviceError::Scope(why) | DeviceError::Other(why)) => {
-                    return Err(why);
+                    return Err(DeviceFailure::Other(why));
                 }
             }
         }
     }
 
-    /// Gets new tokens.
-    pub async fn refresh(&self, refresh_token: &str) -> Result<IssuedTokens, String> {
+    /// Gets new tokens, with an ID token if the provider has one. `scopes` are those of the login.
+    pub async fn refresh(&self, refresh_token: &str, scopes: &[String]) -> Result<IssuedTokens, RefreshError> {
+        // Without scopes, the request stands for all that were granted, which may be fewer than these.
+        let first = self.refresh_once(refresh_token, &[]).await?;
+        if first.id_token.is_some() {
+            return Ok(first);
+        }
+
+        // Okta sends an ID token only if the request has `openid`.
+        let mut wanted = scopes.to_vec();
+        wanted.extend(self.can_add_offline(scopes).then(|| OFFLINE.to_owned()));
+        let newest_token = first.refresh_token.as_deref().unwrap_or(refresh_token);
+        Ok(match self.refresh_once(newest_token, &wanted).await {
+            Ok(second) => IssuedTokens { refresh_token: second.refresh_token.or(first.refresh_token), ..second },
+            Err(_) => first,
+        })
+    }
+
+    async fn refresh_once(&self, refresh_token: &str, scopes: &[String]) -> Result<IssuedTokens, RefreshError> {
         let token = RefreshToken::new(refresh_token.to_owned());
-        self.oauth.exchange_refresh_token(&token).request_async(self.provider).await.map(issued).map_err(reason)
+        let request = self.oauth.exchange_refresh_token(&token).add_scopes(scopes.iter().cloned().map(Scope::new));
+        request.request_async(self.provider).await.map(issued).map_err(|error| match error {
+            RequestTokenError::ServerResponse(_) => RefreshError::Rejected(reason(error)),
+            _ => RefreshError::Failed(reason(error)),
+        })
     }
 
     /// Makes a refresh token invalid (RFC 7009).
@@ -195,8 +260,7 @@ impl ProviderClient<'_> {
     ) -> Result<StandardDeviceAuthorizationResponse, DeviceError> {
         let metadata = &self.provider.metadata;
         let Some(endpoint) = metadata.device_authorization_endpoint.clone() else {
-            let why = format!("{} has no device flow: turn it on there, or use --token-file", metadata.issuer);
-            return Err(DeviceError::Other(why));
+            return Err(DeviceError::Unavailable(format!("{} has no device flow", metadata.issuer)));
         };
         // Some providers look for the client's id only in the body of this request.
         let oauth = self.oauth.clone().set_device_authorization_url(endpoint).set_auth_type(AuthType::RequestBody);
@@ -207,8 +271,30 @@ impl ProviderClient<'_> {
             request =
                 request.add_extra_param("code_challenge", challenge).add_extra_param("code_challenge_method", "S256");
         }
-        request.request_async(self.provider).await.map_err(device_error)
+        request.request_async(self.provider).await.map_err(|error| {
+            let has_answered = !matches!(error, RequestTokenError::Request(_));
+            match device_error(error) {
+                DeviceError::Other(why) if has_answered => DeviceError::Unavailable(why),
+                error => error,
+            }
+        })
     }
+}
+
+/// Returns the code in the parameters with which a browser has come back. The caller has checked `state`.
+pub fn code_in<'a>(parameter: impl Fn(&str) -> Option<&'a str>, issuer: &str) -> Result<&'a str, CodeError> {
+    // RFC 9207.
+    if let Some(sender) = parameter("iss")
+        && sender != issuer
+    {
+        return Err(CodeError::Other(format!("the answer comes from {sender:.200}, not from the issuer {issuer}")));
+    }
+    if let Some(error) = parameter("error") {
+        let description = parameter("error_description").unwrap_or("no reason");
+        let why = format!("the identity provider answered {error:.100} ({description:.500})");
+        return Err(if error == "invalid_scope" { CodeError::Scope(why) } else { CodeError::Other(why) });
+    }
+    parameter("code").ok_or_else(|| CodeError::Other("the identity provider sent no code".to_owned()))
 }
 
 fn issued(answer: TokenAnswer) -> IssuedTokens {

@@ -1,7 +1,8 @@
-//! Single sign-on by OpenID Connect: the code flow for nodes, and the device flow for commands.
+//! Single sign-on by OpenID Connect: the code flow, the device flow for commands, and the renewal of both.
 //!
 //! Nothing here checks a token: nodes do that. Secrets go only to addresses that [`secure_url`] accepts, and are in no error.
 
+mod claims;
 mod flows;
 mod provider;
 
@@ -10,7 +11,8 @@ use oauth2::url::Host;
 pub use oauth2::url::Url;
 use serde::{Deserialize, Serialize};
 
-pub use self::flows::{CodeSecrets, IssuedTokens, ProviderClient};
+pub use self::claims::{ACCESS_TOKEN_SEPARATOR, display_name, find_claim, lacks_claims};
+pub use self::flows::{CodeError, CodeSecrets, DeviceFailure, IssuedTokens, ProviderClient, RefreshError, code_in};
 pub(crate) use self::flows::reason;
 pub(crate) use self::provider::ProviderHttp;
 pub use self::provider::{Provider, fetch_json};
@@ -24,7 +26,7 @@ pub struct SignOnOffer {
     pub device: Option<DeviceClient>,
 }
 
-/// What the device flow needs.
+/// What a command needs.
 #[derive(Serialize, Deserialize)]
 pub struct DeviceClient {
     /// The address of the provider.
@@ -35,6 +37,16 @@ pub struct DeviceClient {
     pub scopes: Vec<String>,
     /// Which token the cluster accepts.
     pub token: TokenKind,
+    /// Is there if the nodes ask UserInfo for what a token lacks.
+    #[serde(default)]
+    pub user_info: Option<UserInfoOffer>,
+}
+
+/// What the nodes look for at UserInfo, beside a name.
+#[derive(Serialize, Deserialize)]
+pub struct UserInfoOffer {
+    /// The claim with the groups.
+    pub groups_claim: Option<String>,
 }
 
 /// One of the two tokens that can name a user.

@@ -5,12 +5,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use highwater_http::{HttpClient, RequestError};
-use oauth2::http::header::ACCEPT;
+use oauth2::http::header::{ACCEPT, AUTHORIZATION};
+use oauth2::http::request::Builder;
 use oauth2::http::{Request, StatusCode};
 use oauth2::{AsyncHttpClient, AuthUrl, DeviceAuthorizationUrl, HttpRequest, HttpResponse, RevocationUrl, TokenUrl};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::secure_url;
 
@@ -32,6 +33,7 @@ pub(super) struct ProviderMetadata {
     pub(super) token_endpoint: TokenUrl,
     pub(super) device_authorization_endpoint: Option<DeviceAuthorizationUrl>,
     pub(super) revocation_endpoint: Option<RevocationUrl>,
+    userinfo_endpoint: Option<String>,
     #[serde(default)]
     pub(super) scopes_supported: Vec<String>,
     #[serde(default)]
@@ -56,6 +58,13 @@ impl Provider {
         }
         Ok(Self { http, metadata })
     }
+
+    /// Returns the claims that UserInfo has for the holder of an access token. There are none if the provider lacks it.
+    pub async fn user_info(&self, access_token: &str) -> Result<Map<String, Value>, String> {
+        let Some(address) = &self.metadata.userinfo_endpoint else { return Ok(Map::new()) };
+        let request = Request::builder().header(AUTHORIZATION, format!("Bearer {access_token}"));
+        send_for_json(&self.http, address, request).await
+    }
 }
 
 /// Sends the requests of `oauth2`.
@@ -79,7 +88,7 @@ impl<'a> AsyncHttpClient<'_> for ProviderHttp<'a> {
         Box::pin(async move {
             let answer = http.send(request.map(Bytes::from), ANSWER_TIME, ANSWER_BYTES).await?;
             // The device flow goes on after a failed request, but ends at an answer that it does not know.
-            if answer.status.is_server_error() {
+            if answer.status.is_server_error() || answer.status == StatusCode::TOO_MANY_REQUESTS {
                 return Err(RequestError::Broken(format!("its status is {}", answer.status)));
             }
             let mut response = HttpResponse::new(with_numbers(&answer.body?));
@@ -103,8 +112,12 @@ fn with_numbers(body: &[u8]) -> Vec<u8> {
 
 /// Reads a document that needs no login.
 pub async fn fetch_json<T: DeserializeOwned>(http: &HttpClient, address: &str) -> Result<T, String> {
+    send_for_json(http, address, Request::builder()).await
+}
+
+async fn send_for_json<T: DeserializeOwned>(http: &HttpClient, address: &str, request: Builder) -> Result<T, String> {
     let failed = |why: &dyn std::fmt::Display| format!("cannot read {address}: {why}");
-    let request = Request::get(secure_url(address)?.as_str()).header(ACCEPT, "application/json");
+    let request = request.uri(secure_url(address)?.as_str()).header(ACCEPT, "application/json");
     let request = request.body(Bytes::new()).map_err(|error| failed(&error))?;
 
     let answer = http.send(request, ANSWER_TIME, ANSWER_BYTES).await.map_err(|error| failed(&error))?;

@@ -12,7 +12,7 @@ use crate::config::Settings;
 use crate::controller::bucket::ForwardedBucketEdit;
 use crate::controller::change::{BrokerChange, CredentialChange, LogEndChange, SecretChange};
 use crate::controller::image::{Broker, LogEnd, uuid_of};
-use crate::controller::logins::StoredLogin;
+use crate::controller::logins::{LoginUpdate, StoredLogin};
 use crate::controller::operations::Operation;
 use crate::controller::registration::Registration;
 use crate::controller::registry::Edit;
@@ -26,7 +26,7 @@ use crate::controller::{Request, mirrors};
 struct ForwardedRequest {
     #[prost(
         oneof = "RequestKind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 33, 35, 36, 37"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 33, 35, 36, 37, 38"
     )]
     kind: Option<RequestKind>,
 }
@@ -103,6 +103,8 @@ enum RequestKind {
     StartLogin(StoredLogin),
     #[prost(bytes, tag = "37")]
     EndLogin(Vec<u8>),
+    #[prost(message, tag = "38")]
+    UpdateLogin(LoginUpdate),
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -261,6 +263,7 @@ pub fn encode(request: &Request) -> Vec<u8> {
         }
         Request::AlterUserGroups(request) => RequestKind::AlterUserGroups(written(request)),
         Request::StartLogin(login) => RequestKind::StartLogin(login.clone()),
+        Request::UpdateLogin(update) => RequestKind::UpdateLogin(update.clone()),
         Request::EndLogin(id) => RequestKind::EndLogin(id.clone()),
         Request::ImportUsers(request) => RequestKind::ImportUsers(written(request)),
         Request::AlterQuotas(request) => RequestKind::AlterQuotas(written(request)),
@@ -357,6 +360,7 @@ pub fn decode(bytes: &[u8], draw_id: &mut dyn FnMut() -> Uuid, fixed: &Arc<Setti
         }
         RequestKind::AlterUserGroups(bytes) => Request::AlterUserGroups(read(&bytes)?),
         RequestKind::StartLogin(login) => Request::StartLogin(login),
+        RequestKind::UpdateLogin(update) => Request::UpdateLogin(update),
         RequestKind::EndLogin(id) => Request::EndLogin(id),
         RequestKind::ImportUsers(bytes) => Request::ImportUsers(read(&bytes)?),
         RequestKind::AlterQuotas(bytes) => Request::AlterQuotas(read(&bytes)?),

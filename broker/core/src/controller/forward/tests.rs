@@ -107,6 +107,7 @@ fn requests(chance: &mut Chance, fixed: &Arc<Settings>) -> Vec<Request> {
         Request::AlterLimits(sample(chance)),
         Request::AlterUserGroups(sample(chance)),
         Request::StartLogin(Default::default()),
+        Request::UpdateLogin(Default::default()),
         Request::EndLogin(vec![7]),
         Request::AlterQuotas(sample(chance)),
         Request::CreateSecret(ClusterSecret([7; SECRET_BYTES])),

@@ -1,0 +1,124 @@
+//! Renews a session at the identity provider, which so confirms its user and says the groups again.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use highwater_common::sso::{IssuedTokens, RefreshError};
+use highwater_core::controller::logins::{LoginUpdate, StoredLogin};
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::user_group::TokenGroups;
+use tokio::time::timeout;
+
+use super::ConsoleSignOn;
+use crate::http::browser_sessions::{BrowserSessions, NotUpdated};
+use crate::http::error::HttpError;
+use crate::http::limits::{REFRESH_TOKEN_BYTES, RENEWAL_CLAIM, RENEWAL_PAUSE, RENEWAL_TIME};
+use crate::http::session_secret::SessionSecret;
+use crate::shell::Shell;
+
+/// Afterwards the session is renewed, or another request is at it.
+pub(in crate::http) async fn renew(
+    sessions: Arc<BrowserSessions>,
+    shell: Arc<Shell>,
+    secret: SessionSecret,
+    stored: StoredLogin,
+) -> Result<(), HttpError> {
+    let renewal = stored.renewal.as_ref().expect("only such a session outlives its login");
+    let claim = LoginUpdate {
+        id: stored.id.clone(),
+        version: renewal.version,
+        claimed_until_ms: after(&shell, RENEWAL_CLAIM),
+        ..LoginUpdate::default()
+    };
+    match sessions.update(&shell, claim.clone()).await {
+        Ok(()) => {}
+        Err(NotUpdated::Outdated) => return Ok(()),
+        Err(NotUpdated::NoController) => return Err(without_controller()),
+    }
+
+    let mut update = LoginUpdate { version: claim.version + 1, claimed_until_ms: 0, ..claim };
+    let asked = timeout(RENEWAL_TIME, ask_provider(&shell, &secret, &stored, &mut update)).await;
+    let failure = match asked.unwrap_or_else(|_| Err(RefreshError::Failed("no answer in time".to_owned()))) {
+        Ok(()) => None,
+        Err(RefreshError::Failed(reason)) => Some(reason),
+        Err(RefreshError::Rejected(reason)) => {
+            tracing::info!(user = stored.user, %reason, "the identity provider ended a session");
+            // Even if this fails, the session lets nobody in: its time is over.
+            drop(sessions.end(&shell, &secret).await);
+            return Err(HttpError::needs_login("the identity provider has ended the session: log in again"));
+        }
+    };
+
+    // A failed renewal is stored too, because it may have used up the old refresh token.
+    if failure.is_some() {
+        update.claimed_until_ms = after(&shell, RENEWAL_PAUSE);
+    }
+    if let Err(NotUpdated::NoController) = sessions.update(&shell, update).await {
+        return Err(without_controller());
+    }
+    match failure {
+        Some(reason) => Err(HttpError::new(ErrorCode::NetworkException, format!("cannot renew the session: {reason}"))),
+        None => Ok(()),
+    }
+}
+
+/// Adds to `update` what the provider has said, also if it fails later.
+async fn ask_provider(
+    shell: &Shell,
+    secret: &SessionSecret,
+    stored: &StoredLogin,
+    update: &mut LoginUpdate,
+) -> Result<(), RefreshError> {
+    let rejected = |why: &str| RefreshError::Rejected(why.to_owned());
+    let console = ConsoleSignOn::of(shell).map_err(|_| rejected("this node has no single sign-on"))?;
+    let renewal_time = console.client.renewal_time.ok_or_else(|| rejected("this node renews no sessions"))?;
+    let old_token = stored.renewal.as_ref().and_then(|renewal| secret.open(&renewal.sealed_token));
+    let old_token = old_token.ok_or_else(|| rejected("its refresh token is damaged"))?;
+
+    let provider = shell.provider.discover(console.settings).await.map_err(RefreshError::Failed)?;
+    let client_secret = tokio::task::block_in_place(|| console.client.secret()).map_err(RefreshError::Failed)?;
+    let tokens = provider.client(&console.client.id, client_secret).refresh(&old_token, &console.client.scopes).await?;
+    if let Some(token) = tokens.refresh_token.as_ref().filter(|token| **token != old_token) {
+        if token.len() > REFRESH_TOKEN_BYTES {
+            return Err(RefreshError::Rejected(format!("the refresh token has more than {REFRESH_TOKEN_BYTES} bytes")));
+        }
+        update.sealed_token = Some(secret.seal(token));
+    }
+
+    let lifetime = check_user(shell, console, stored, &tokens, update).await?;
+    update.ends_ms = Some(after(shell, lifetime.min(renewal_time).max(RENEWAL_PAUSE)));
+    Ok(())
+}
+
+/// Returns how long the new ID token lasts. A provider need not send one, and then the groups stay.
+async fn check_user(
+    shell: &Shell,
+    console: ConsoleSignOn<'_>,
+    stored: &StoredLogin,
+    tokens: &IssuedTokens,
+    update: &mut LoginUpdate,
+) -> Result<Duration, RefreshError> {
+    if tokens.id_token.is_none() {
+        return Ok(Duration::MAX);
+    }
+    let (login, lifetime) = console.login_of(shell, tokens, None).await.map_err(RefreshError::Rejected)?;
+    if login.user != stored.user {
+        return Err(RefreshError::Rejected("the new ID token names another user".to_owned()));
+    }
+
+    if login.token_groups != TokenGroups::new(stored.token_groups.clone(), !stored.has_all_groups) {
+        update.token_groups = login.token_groups.names.iter().cloned().collect();
+        update.has_all_groups = Some(!login.token_groups.is_incomplete);
+    }
+    Ok(lifetime)
+}
+
+/// Returns a time from now, in ms since 1970.
+fn after(shell: &Shell, time: Duration) -> i64 {
+    shell.clock().wall.0 + time.as_millis() as i64
+}
+
+/// This node keeps a new login alone.
+fn without_controller() -> HttpError {
+    HttpError::needs_login("the session cannot be renewed while the cluster has no controller: log in again")
+}
