@@ -161,6 +161,8 @@ struct ClientState {
     settings: Settings,
     /// Replaces all addresses, for a client inside a broker.
     connector: Option<Connector>,
+    /// The user of a token or a certificate, if a broker has said it.
+    known_user: std::sync::OnceLock<String>,
     metadata: Mutex<Metadata>,
     /// Counts refreshes of the metadata, so that producers need not lock it for each record.
     metadata_version: AtomicU64,
@@ -210,7 +212,23 @@ impl Client {
             return Some(&connector.user);
         }
         let sasl = &self.shared.settings.sasl;
-        Some(sasl.user()).filter(|user| sasl.is_enabled() && !user.is_empty())
+        let of_password = Some(sasl.user()).filter(|user| sasl.is_enabled() && !user.is_empty());
+        of_password.or(self.shared.known_user.get().map(String::as_str))
+    }
+
+    /// Asks for the user of a token or a certificate, so that errors can name it. Apache Kafka does not say it.
+    async fn learn_user(&self) {
+        let settings = &self.shared.settings;
+        if self.user().is_some() || !(settings.sasl.is_enabled() || settings.tls.is_enabled()) {
+            return;
+        }
+        let connection = self.shared.connections.lock().values().next().cloned();
+        let Some(connection) = connection else { return };
+        let request = highwater_protocol::message::DescribeIdentityRequest::default();
+        if let Ok(Ok(identity)) = tokio::time::timeout(settings.connect_timeout, connection.call(&request)).await {
+            let user = identity.principal.strip_prefix("User:").unwrap_or(&identity.principal);
+            self.shared.known_user.get_or_init(|| user.to_owned());
+        }
     }
 
     /// Returns whether connections use TLS.

@@ -558,6 +558,8 @@ fn cluster<A: Ask>() -> Vec<Question<A>> {
             let deletions = vec![ScramCredentialDeletion { name: "nobody".to_owned(), mechanism: 1 }];
             to.ask(&AlterUserScramCredentialsRequest { deletions, ..Default::default() });
         }),
+        question(ApiKey::DescribeIdentity, &[], |to, _| to.ask(&DescribeIdentityRequest::default())),
+        question(ApiKey::EndSessions, &[ALTER_CLUSTER], |to, _| to.ask(&EndSessionsRequest::default())),
         question(ApiKey::ImportUsers, &[ALTER_CLUSTER], |to, _| to.ask(&ImportUsersRequest::default())),
         question(ApiKey::AlterUserGroups, &[ALTER_CLUSTER], |to, _| to.ask(&AlterUserGroupsRequest::default())),
         question(ApiKey::DescribeUserGroups, &[DESCRIBE_CLUSTER], |to, _| {

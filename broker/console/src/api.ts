@@ -237,6 +237,13 @@ export type Acl = {
   resource_name: string;
   host: string;
 };
+export type Identity = {
+  principal: string;
+  groups: string[];
+  has_all_groups: boolean;
+  may_do_everything: boolean;
+  acls: Acl[];
+};
 export type Quota = { entity: Record<string, string | null>; limits: Record<string, number> };
 export type Limit = {
   prefix: string;
@@ -297,6 +304,10 @@ export type Answers = {
   events: Incomplete & { events: ClusterEvent[] };
   users: User[];
   acls: Acl[];
+  "acl-warnings": string[];
+  /** The principals of the members, by the name of their group. */
+  "user-groups": Record<string, string[]>;
+  identity: Identity;
   quotas: Quota[];
   limits: Limit[];
 };

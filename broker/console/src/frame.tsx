@@ -5,6 +5,7 @@ import { type Allowed, type Health, LOGGED_OUT, messageOf, SESSION, send } from 
 import { count } from "./format";
 import { type Loaded, useLoad } from "./load";
 import { AccessPage } from "./pages/access";
+import { AccountPage } from "./pages/account";
 import { BackupsPage } from "./pages/backups";
 import { EventsPage } from "./pages/events";
 import { GroupPage } from "./pages/group";
@@ -101,6 +102,8 @@ function Page({ path: [page, name, tab], health }: { path: string[]; health: Loa
       return <EventsPage />;
     case "access":
       return <AccessPage tab={name} />;
+    case "account":
+      return <AccountPage />;
     default:
       return <Heading title="No such page" about="Choose one from the menu." />;
   }
@@ -149,7 +152,7 @@ export function Frame() {
         </nav>
         <div class="account">
           <div>
-            {session.logged_in ? session.user : session.may_change ? "No login" : "Read only"}
+            {session.logged_in ? <a href={link(["account"])}>{session.name ?? session.user}</a> : session.may_change ? "No login" : "Read only"}
             <small>{health.data && `on node ${health.data.node_id}`}</small>
           </div>
           <button type="button" class="quiet" aria-label={otherTheme} title={otherTheme} onClick={toggleTheme}>

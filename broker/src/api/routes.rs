@@ -103,6 +103,8 @@ const ROUTES: &[ApiRoute] = routes! {
     ImportUsers => audited(access::import::handle) [Alter Cluster];
     AlterUserGroups => audited(access::user_groups::alter) [Alter Cluster];
     DescribeUserGroups => plain(access::user_groups::describe) [Describe Cluster];
+    DescribeIdentity => plain(access::identity::describe) [];
+    EndSessions => audited(access::sessions::end) [Alter Cluster];
 };
 
 /// This handler is here, because its response lists the routes.

@@ -23,7 +23,7 @@ pub(crate) fn destruction(what: &str, yes: bool) -> Result<(), Failure> {
     }
 }
 
-/// Prints warnings that records will be deleted. If there are any, a terminal asks, and a script goes on.
+/// Prints warnings of what a change destroys or stops. If there are any, a terminal asks, and a script goes on.
 pub(crate) fn despite(warnings: &[String], what: &str, yes: bool) -> Result<(), Failure> {
     warn(warnings);
     destruction(what, yes || warnings.is_empty() || !has_terminal())

@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
-use highwater_client::{Client, ClientBuilder, ConsumerBuilder, ProducerBuilder, Sasl, ShareConsumerBuilder, Tls};
+use highwater_client::{Client, ClientBuilder, ConsumerBuilder, Kind, ProducerBuilder, Sasl, ShareConsumerBuilder, Tls};
 
 use crate::client_properties::ClientProperties;
 use crate::failure::Failure;
@@ -64,7 +64,18 @@ impl Connect {
 
     /// Connects. Properties of producers and consumers are checked here and applied by [`Connect::producer`] and [`Connect::consumer`].
     pub(crate) async fn client(&self) -> Result<Client, Failure> {
-        Ok(self.builder()?.connect().await?)
+        self.builder()?.connect().await.map_err(|error| self.explain(error))
+    }
+
+    /// Suggests `highwater login` if the cluster takes tokens and this command has no login, or has only a saved one.
+    fn explain(&self, error: highwater_client::Error) -> Failure {
+        let text = error.to_string();
+        let is_about_tokens = text.contains("OAUTHBEARER") || text.contains("rejects the token");
+        let has_own_login = self.builder_as_given().is_ok_and(|builder| builder.has_secret());
+        if error.kind() != Kind::Login || !is_about_tokens || has_own_login || text.contains("`highwater login`") {
+            return error.into();
+        }
+        Failure::error(format!("{}. For single sign-on, run `highwater login`", Failure::from(error)))
     }
 
     /// Adds the login that `highwater login` has saved, unless another one is given.

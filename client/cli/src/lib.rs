@@ -63,6 +63,7 @@ mod unbuilt;
 mod user;
 mod user_group;
 mod version;
+mod whoami;
 
 use std::future::Future;
 use std::process::ExitCode;
@@ -121,6 +122,8 @@ pub enum Verb {
     Login(login::LoginArguments),
     /// End the login of `highwater login`.
     Logout(login::LogoutArguments),
+    /// Show who you are at the cluster, your groups and your rights.
+    Whoami(whoami::WhoamiArguments),
     /// List, add, remove and check ACLs.
     #[command(subcommand)]
     Acl(acl::AclVerb),
@@ -204,6 +207,7 @@ impl Verb {
             Self::UserGroup(command) => block_on(user_group::run(command)),
             Self::Login(arguments) => block_on(login::log_in(arguments)),
             Self::Logout(arguments) => block_on(login::log_out(arguments)),
+            Self::Whoami(arguments) => block_on(whoami::run(arguments)),
             Self::Acl(acl) => block_on(acl::run(acl)),
             Self::Cluster(cluster) => block_on(cluster::run(cluster)),
             Self::Partition(partition) => block_on(partition::run(partition)),

@@ -2,6 +2,7 @@
 
 use highwater_client::admin::{AclFilter, Admin, MembershipChange};
 use highwater_common::wording;
+use highwater_common::token_denials;
 use highwater_protocol::user_group::{GROUP, check_member, check_name};
 use serde_json::json;
 
@@ -107,6 +108,7 @@ async fn add(arguments: MemberArguments) -> Result<(), Failure> {
     let is_new = admin.list_user_groups(Some(name)).await.is_ok_and(|groups| groups.is_empty());
 
     let changes: Vec<_> = members.iter().map(|member| MembershipChange::add(name, member)).collect();
+    crate::confirm::despite(&token_denials::warnings(&admin, &[], &changes).await, "add these members", false)?;
     admin.alter_user_groups(&changes, false).await?;
     arguments.report("added", "to")?;
     if is_new {

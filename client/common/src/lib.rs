@@ -25,6 +25,7 @@ pub mod silence;
 pub mod source_token;
 pub mod sso;
 pub mod subscription;
+pub mod token_denials;
 pub mod transaction;
 pub mod units;
 pub mod user_name;

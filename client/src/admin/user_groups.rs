@@ -27,6 +27,16 @@ impl MembershipChange {
     pub fn remove(group: impl Into<String>, principal: impl Into<String>) -> Self {
         Self(AlteredGroupMember { group: group.into(), principal: principal.into(), is_removed: true })
     }
+
+    /// Makes this change in a copy of the groups.
+    pub fn apply_to(&self, groups: &mut UserGroups) {
+        let members = groups.entry(self.0.group.clone()).or_default();
+        if self.0.is_removed {
+            members.remove(&self.0.principal);
+        } else {
+            members.insert(self.0.principal.clone());
+        }
+    }
 }
 
 impl Admin {

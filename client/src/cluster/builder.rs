@@ -245,6 +245,7 @@ impl ClientBuilder {
             }
             tokio::time::sleep(RETRY_BACKOFF).await;
         }
+        client.learn_user().await;
         Ok(client)
     }
 
@@ -262,6 +263,7 @@ impl ClientBuilder {
             shared: Arc::new(ClientState {
                 bootstrap,
                 connector,
+                known_user: Default::default(),
                 settings: self.settings,
                 metadata: Mutex::default(),
                 metadata_version: AtomicU64::new(0),

@@ -101,6 +101,8 @@ const KEYS: &[Row] = &[
     (32014, "DescribeLimits", 0, 0, Some(0)),
     (32015, "AlterUserGroups", 0, 0, Some(0)),
     (32016, "DescribeUserGroups", 0, 0, Some(0)),
+    (32017, "DescribeIdentity", 0, 0, Some(0)),
+    (32018, "EndSessions", 0, 0, Some(0)),
 ];
 
 #[test]

@@ -6,7 +6,7 @@ import { matches, words } from "../format";
 import { useLoad } from "../load";
 import { queryText, useParameter } from "../router";
 import { Action, Choice, Field, Form, FormAction, type Values } from "../ui/form";
-import { Answer, Badge, Card, Filter } from "../ui/parts";
+import { Answer, Badge, Card, Filter, Notice } from "../ui/parts";
 import { type Column, Table } from "../ui/table";
 
 /** The operations that each type of resource has. */
@@ -71,13 +71,28 @@ function Subject({ type, setType, hasPatterns }: SubjectProps) {
 
 function Create({ close }: { close: () => void }) {
   const [type, setType] = useState("TOPIC");
+  const [warnings, setWarnings] = useState<string[]>([]);
+  // The first click only shows the warnings, if there are any.
+  const create = async (values: Values) => {
+    const acl = aclOf(values);
+    const query = queryText({ principal: acl.principal, permission: values.permission });
+    const found = await get<string[]>(`api/acl-warnings${query}`);
+    if (found.some((warning) => !warnings.includes(warning))) return setWarnings(found);
+    await send("POST", "api/acls", acl);
+    close();
+  };
   return (
-    <Form verb="Create" submit={(values) => send("POST", "api/acls", aclOf(values)).then(close)} cancel={close}>
+    <Form verb={warnings.length > 0 ? "Create anyway" : "Create"} submit={create} cancel={close}>
       <Subject type={type} setType={setType} hasPatterns />
       <div class="row">
         <Choice label="Permission" name="permission" options={choices(["ALLOW", "DENY"])} />
         <Choice label="Operation" name="operation" options={choices(OPERATIONS[type] ?? [])} />
       </div>
+      {warnings.map((warning) => (
+        <Notice key={warning} tone="warning">
+          {warning}
+        </Notice>
+      ))}
     </Form>
   );
 }
@@ -98,6 +113,7 @@ function Check({ close }: { close: () => void }) {
     <div onInput={() => setAllowed(undefined)}>
       <Form verb="Check" submit={check} cancel={close} cancelVerb="Done">
         <Subject type={type} setType={setType} />
+        <Field label="Groups in the token" name="token_groups" hint="For single sign-on, with commas between them." />
         {allowed && (
           <div class="form" role="status">
             <p>
@@ -113,7 +129,7 @@ function Check({ close }: { close: () => void }) {
   );
 }
 
-const COLUMNS: Column<Acl>[] = [
+export const ACL_COLUMNS: Column<Acl>[] = [
   { title: "User", kind: "long", sort: userOf, cell: (acl) => <strong>{userOf(acl)}</strong> },
   { title: "Resource", kind: "long", sort: resourceOf, cell: resourceOf },
   {
@@ -123,6 +139,10 @@ const COLUMNS: Column<Acl>[] = [
   },
   { title: "Operation", sort: ({ operation }) => operation, cell: ({ operation }) => words(operation) },
   { title: "Host", cell: ({ host }) => (host === "*" ? "any" : host) },
+];
+
+const COLUMNS: Column<Acl>[] = [
+  ...ACL_COLUMNS,
   {
     title: "Actions",
     kind: "buttons",
@@ -144,6 +164,8 @@ const COLUMNS: Column<Acl>[] = [
 export function Acls() {
   const acls = useLoad("acls");
   const [filter, setFilter] = useParameter("filter");
+  const groups = useLoad(filter ? "user-groups" : false).data ?? {};
+  const membersOf = ({ principal }: Acl) => (principal.startsWith("Group:") && groups[principal.slice(6)]) || [];
   return (
     <>
       <div class="toolbar">
@@ -166,7 +188,7 @@ export function Acls() {
           <Card>
             <Table
               rows={acls
-                .filter((acl) => userOf(acl) === "*" || matches(filter, acl.principal, resourceOf(acl)))
+                .filter((acl) => userOf(acl) === "*" || matches(filter, acl.principal, resourceOf(acl), ...membersOf(acl)))
                 .sort((one, other) => one.principal.localeCompare(other.principal))}
               columns={COLUMNS}
               id={(acl) => JSON.stringify(acl)}

@@ -61,6 +61,14 @@ export function Users() {
         <div class="buttons">
           <FormAction
             needs="ALTER"
+            label="End sessions"
+            verb="End"
+            submit={({ user = "" }) => send("DELETE", "api/sessions", { user: user.trim() })}
+          >
+            <Field label="User" name="user" required hint="The user, or the name from single sign-on. They can log in again." />
+          </FormAction>
+          <FormAction
+            needs="ALTER"
             label="Create user"
             verb="Create"
             look="primary"

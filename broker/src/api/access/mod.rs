@@ -1,7 +1,9 @@
 //! Requests about users, ACLs, quotas and limits.
 
 pub(crate) mod acls;
+pub(crate) mod identity;
 pub(crate) mod import;
+pub(crate) mod sessions;
 pub(crate) mod prefix_limits;
 pub(crate) mod quotas;
 pub(crate) mod sasl;

@@ -123,6 +123,7 @@ fn node_event(context: &RequestContext, change: &Change) -> Event {
         ApiKey::DeleteAcls => "deleted an ACL",
         ApiKey::AlterUserScramCredentials | ApiKey::ImportUsers => "changed a user",
         ApiKey::AlterUserGroups => "changed a group of users",
+        ApiKey::EndSessions => "ended the sessions of a user",
         ApiKey::AlterClientQuotas => "changed a quota",
         ApiKey::AlterLimits => "changed limits",
         ApiKey::WriteTxnMarkers => "ended a transaction",

@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use highwater_client::admin::{
-    Acl, AclFilter, Operation, PatternFilter, PatternType, Permission, QuotaEntity, ResourceType,
+    Acl, AclFilter, Operation, PatternFilter, PatternType, Permission, QuotaEntity, ResourceType, WILDCARD,
 };
 use highwater_client::{ErrorCode, ScramMechanism};
-use highwater_common::{prefix_limits, quota_limits, user_name};
+use highwater_common::{prefix_limits, quota_limits, token_denials, user_name};
 use highwater_protocol::api::ApiKey;
+use highwater_protocol::user_group::{TOKEN_GROUP, TokenGroups};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -59,6 +60,26 @@ pub(super) struct UserName {
 pub(super) async fn delete_user(caller: Caller, Json(UserName { user }): Json<UserName>) -> Changed {
     caller.client().await?.admin().delete_user(&user).await?;
     DONE
+}
+
+pub(super) async fn end_sessions(caller: Caller, Json(UserName { user }): Json<UserName>) -> Changed {
+    if caller.client().await?.admin().end_sessions(&user).await?.is_empty() {
+        return Err(HttpError::new(ErrorCode::ResourceNotFound, format!("{user} has no session")));
+    }
+    DONE
+}
+
+pub(super) async fn identity(caller: Caller) -> Answer {
+    let identity = caller.client().await?.admin().describe_identity().await?;
+    let acls: Vec<NamedAcl> = identity.acls.into_iter().map(NamedAcl::of).collect();
+    Ok(Json(json!({
+        "principal": identity.principal, "groups": identity.groups, "has_all_groups": identity.has_all_groups,
+        "may_do_everything": identity.may_do_everything, "acls": acls,
+    })))
+}
+
+pub(super) async fn user_groups(caller: Caller) -> Answer {
+    Ok(Json(json!(caller.client().await?.admin().list_user_groups(None).await?)))
 }
 
 /// An ACL with Kafka's names in place of its numbers.
@@ -113,6 +134,20 @@ pub(super) async fn create_acl(caller: Caller, Json(acl): Json<NamedAcl>) -> Cha
     DONE
 }
 
+/// Returns what to know before creating an ACL.
+pub(super) async fn acl_warnings(caller: Caller, query: Query) -> Answer {
+    let acl = Acl {
+        principal: required(&query, "principal")?.to_owned(),
+        permission: known(Permission::from_name, "permission", required(&query, "permission")?)?,
+        operation: Operation::All,
+        resource_type: ResourceType::Topic,
+        pattern_type: PatternType::Literal,
+        resource_name: WILDCARD.to_owned(),
+        host: WILDCARD.to_owned(),
+    };
+    Ok(Json(token_denials::warnings(&caller.client().await?.admin(), &[acl], &[]).await.into()))
+}
+
 pub(super) async fn delete_acl(caller: Caller, Json(acl): Json<NamedAcl>) -> Changed {
     let acl = acl.parse()?;
     let only = AclFilter {
@@ -134,6 +169,8 @@ pub(super) async fn rights(caller: Caller, query: Query) -> Answer {
     let kind = known(ResourceType::from_name, "resource type", required(&query, "resource_type")?)?;
     let mut session = Session::anonymous(query.parse("host")?.unwrap_or(Ipv4Addr::UNSPECIFIED.into()));
     required(&query, "principal")?.clone_into(&mut session.principal);
+    let groups = query.get("token_groups").unwrap_or_default().split(',').map(str::trim).filter(|name| !name.is_empty());
+    session.token_groups = TokenGroups::new(groups.map(|name| name.strip_prefix(TOKEN_GROUP).unwrap_or(name).to_owned()), false);
     let image = caller.shell.image();
     let name = required(&query, "resource_name")?;
 

@@ -81,6 +81,10 @@ pub(super) fn router(port: &Port) -> Router<Port> {
         .route("/users", get(access::users).post(access::create_user).delete(access::delete_user))
         .route("/password", post(access::change_password))
         .route("/acls", get(access::acls).post(access::create_acl).delete(access::delete_acl))
+        .route("/acl-warnings", get(access::acl_warnings))
+        .route("/user-groups", get(access::user_groups))
+        .route("/identity", get(access::identity))
+        .route("/sessions", delete(access::end_sessions))
         .route("/rights", get(access::rights))
         .route("/limits", get(access::limits))
         .route("/quotas", get(access::quotas).post(access::change_quota));

@@ -2,6 +2,7 @@
 
 use clap::builder::NonEmptyStringValueParser;
 use highwater_client::admin::{Acl, AclFilter, AclHost, PatternFilter, Permission};
+use highwater_common::token_denials;
 use highwater_protocol::user_group::TokenGroups;
 
 use super::terms::{self, AccessArguments, Resource};
@@ -20,6 +21,9 @@ pub struct ChangeArguments {
     /// Only for clients with this address, or in this network, as in 10.0.0.0/8.
     #[arg(long, value_name = "ADDRESS")]
     host: Option<AclHost>,
+    /// Skip the confirmation prompt after a warning.
+    #[arg(short, long)]
+    yes: bool,
     /// Print JSON, one object per ACL.
     #[arg(long)]
     json: bool,
@@ -68,6 +72,7 @@ pub(super) async fn create(arguments: ChangeArguments, permission: Permission) -
     let host = arguments.host.unwrap_or(AclHost::All);
     let acls = arguments.access.rules(permission, host)?;
     let admin = arguments.connect.client().await?.admin();
+    confirm::despite(&token_denials::warnings(&admin, &acls, &[]).await, "create these ACLs", arguments.yes)?;
     admin.create_acls(&acls).await?;
     acls.iter().try_for_each(|acl| output::changed(arguments.json, &super::object(acl), &super::sentence(acl)))?;
     super::mention_unknown_user(&admin, user).await;

@@ -1,8 +1,11 @@
 //! `acl list`: lists ACLs.
 
-use highwater_client::admin::{Acl, AclFilter, PatternFilter, PatternType};
-use highwater_protocol::user_group::GROUP;
+use highwater_client::admin::{Acl, AclFilter, Admin, PatternFilter, PatternType};
+use highwater_common::token_denials::depends_on_tokens;
+use highwater_common::wording;
+use highwater_protocol::user_group::{GROUP, TOKEN_GROUP, TokenGroups};
 
+use super::membership::Membership;
 use super::terms::{self, Resource};
 use crate::connect::Connect;
 use crate::failure::Failure;
@@ -16,9 +19,12 @@ pub struct ListArguments {
     /// List only ACLs that apply to this resource, as in topic:orders.
     #[arg(value_name = "RESOURCE")]
     resource: Option<Resource>,
-    /// List only ACLs that name this user.
+    /// List only ACLs that apply to this user: by name, to all users, or through a group.
     #[arg(long = "of", value_name = "USER")]
     user: Option<String>,
+    /// Add those for a token whose claim has this group. Repeat it for each group.
+    #[arg(long, value_name = "NAME", requires = "user")]
+    token_group: Vec<String>,
     /// Print JSON, one object per ACL.
     #[arg(long)]
     json: bool,
@@ -35,18 +41,42 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
         resource_type: arguments.resource.as_ref().map(|resource| resource.kind),
         resource_name: arguments.resource.map(|resource| resource.name),
         pattern,
-        principal: arguments.user.as_deref().map(terms::principal),
         ..AclFilter::default()
     };
-    let acls = arguments.connect.client().await?.admin().list_acls(&filter).await?;
+    let admin = arguments.connect.client().await?.admin();
+    let mut acls = admin.list_acls(&filter).await?;
+    if let Some(user) = &arguments.user {
+        acls = of_user(&admin, acls, user, &arguments.token_group).await?;
+    }
     for (acl, reason) in acls.iter().filter_map(|acl| Some((acl, never_applies(acl)?))) {
         eprintln!("{}", output::escaped(&format!("without effect in Highwater: {}: {reason}", super::sentence(acl))));
     }
     if arguments.json {
         return acls.iter().try_for_each(|acl| output::object(&super::object(acl)));
     }
+    print_table(&acls)
+}
+
+pub(crate) fn print_table(acls: &[Acl]) -> Result<(), Failure> {
     let names = ["PERMISSION", "USER", "OPERATION", "RESOURCE", "HOST"];
     output::table(&names, &acls.iter().map(row).collect::<Vec<_>>())
+}
+
+async fn of_user(admin: &Admin, acls: Vec<Acl>, user: &str, token_groups: &[String]) -> Result<Vec<Acl>, Failure> {
+    let principal = terms::principal(user);
+    let groups = super::user_groups(admin).await?;
+    let names = token_groups.iter().map(|name| name.strip_prefix(TOKEN_GROUP).unwrap_or(name).to_owned());
+    let token = TokenGroups::new(names, false);
+    let (own, others): (Vec<Acl>, Vec<Acl>) =
+        acls.into_iter().partition(|acl| Membership::find(acl, &principal, &groups, &token).is_some());
+
+    // Only a token says which groups of the provider a user is in.
+    let left_out = others.iter().filter(|acl| depends_on_tokens(acl, &groups)).count();
+    if left_out > 0 && token_groups.is_empty() && !principal.starts_with(GROUP) {
+        let count = wording::count(left_out, "ACL");
+        eprintln!("{count} for groups from tokens may apply, too: add --token-group, or let the user run `highwater whoami`");
+    }
+    Ok(own)
 }
 
 fn row(acl: &Acl) -> Vec<String> {

@@ -51,12 +51,6 @@ impl Membership {
     }
 }
 
-/// Whether the groups in a token can make an ACL apply.
-pub(super) fn depends_on_tokens(acl: &Acl, groups: &UserGroups) -> bool {
-    let members = acl.principal.strip_prefix(GROUP).and_then(|name| groups.get(name));
-    members.into_iter().flatten().chain([&acl.principal]).any(|principal| principal.starts_with(TOKEN_GROUP))
-}
-
 /// Returns all groups. Apache Kafka and older releases have none.
 pub(crate) async fn user_groups(admin: &Admin) -> Result<UserGroups, Failure> {
     match admin.list_user_groups(None).await {

@@ -11,6 +11,7 @@ use highwater_client::suggestion;
 use highwater_protocol::user_group::{GROUP, TOKEN_GROUP};
 use serde_json::{Value, json};
 
+pub(crate) use list::print_table;
 pub(crate) use membership::user_groups;
 pub(crate) use terms::{Resource, check_user, operation_name, principal, quoted, rules, user};
 
@@ -53,7 +54,7 @@ pub(crate) async fn run(verb: AclVerb) -> Result<(), Failure> {
 }
 
 /// Returns the JSON object of an ACL.
-fn object(acl: &Acl) -> Value {
+pub(crate) fn object(acl: &Acl) -> Value {
     json!({
         "permission": acl.permission.name(),
         "principal": acl.principal,

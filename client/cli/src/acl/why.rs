@@ -6,12 +6,13 @@ use highwater_client::admin::{
     Acl, AclFilter, Admin, ConfigResource, Operation, PatternFilter, Permission, UserGroups, WILDCARD,
 };
 use highwater_common::silence::ANSWER_TIMEOUT;
+use highwater_common::token_denials::depends_on_tokens;
 use highwater_protocol::acl_host::parse_address;
 use highwater_protocol::user_group::{GROUP, TOKEN_GROUP, TokenGroups};
 use serde_json::json;
 use tokio::time::timeout;
 
-use super::membership::{Membership, depends_on_tokens};
+use super::membership::Membership;
 use super::terms::{self, AccessArguments, Resource};
 use crate::connect::Connect;
 use crate::failure::Failure;

@@ -19,6 +19,7 @@ mod user_groups;
 use std::path::PathBuf;
 
 use highwater_client::admin::Admin;
+use highwater_common::token_denials;
 use highwater_common::{cleanup, wording};
 
 use self::change::{Action, ClusterChange, Step};
@@ -96,7 +97,7 @@ pub(crate) async fn run(mut arguments: ApplyArguments) -> Result<(), Failure> {
     let of_schemas = schemas.as_ref().map_or(&[][..], |(_, plan)| &plan.changes);
     crate::change::show(of_schemas, arguments.json, arguments.dry_run)?;
     crate::change::show(&changes, arguments.json, arguments.dry_run)?;
-    warn_of_deleted_records(&admin, &changes).await;
+    warn_of_side_effects(&admin, &changes).await;
     let total = of_schemas.len() + changes.len();
     let count = wording::count(total, "change");
     if total == 0 {
@@ -125,13 +126,19 @@ pub(crate) async fn run(mut arguments: ApplyArguments) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn warn_of_deleted_records(admin: &Admin, changes: &[ClusterChange]) {
+async fn warn_of_side_effects(admin: &Admin, changes: &[ClusterChange]) {
     let mut alterations = Vec::new();
+    let mut acls = Vec::new();
+    let mut memberships = Vec::new();
     for change in changes {
-        if let Step::AlterSettings(resource, settings) = &change.step {
-            alterations.push((resource, &settings[..]));
+        match &change.step {
+            Step::AlterSettings(resource, settings) => alterations.push((resource, &settings[..])),
+            Step::CreateAcl(acl) => acls.push(acl.clone()),
+            Step::AddMember(change) | Step::RemoveMember(change) => memberships.push(change.clone()),
+            _ => {}
         }
     }
+    confirm::warn(&token_denials::warnings(admin, &acls, &memberships).await);
     confirm::warn(&cleanup::warnings(admin, &alterations, now_ms()).await);
 }
 

@@ -5,6 +5,7 @@ mod delete;
 mod dump;
 mod import;
 mod list;
+mod logout;
 mod password;
 mod show;
 
@@ -30,6 +31,8 @@ pub enum User {
     Password(password::PasswordArguments),
     /// Create the users of an Apache Kafka cluster with their SCRAM passwords, from a dump of its metadata.
     Import(import::ImportArguments),
+    /// End the sessions that a user has in the console.
+    Logout(logout::UserLogoutArguments),
     /// Delete users.
     #[command(visible_alias = "rm")]
     Delete(delete::DeleteArguments),
@@ -42,6 +45,7 @@ pub(crate) async fn run(user: User) -> Result<(), Failure> {
         User::Create(arguments) => create::run(arguments).await,
         User::Password(arguments) => password::run(arguments).await,
         User::Import(arguments) => import::run(arguments).await,
+        User::Logout(arguments) => logout::run(arguments).await,
         User::Delete(arguments) => delete::run(arguments).await,
     }
 }

@@ -84,6 +84,8 @@ pub enum ApiKey {
     DescribeLimits = 32014,
     AlterUserGroups = 32015,
     DescribeUserGroups = 32016,
+    DescribeIdentity = 32017,
+    EndSessions = 32018,
 }
 
 impl ApiKey {
@@ -168,6 +170,8 @@ impl ApiKey {
         Self::DescribeLimits,
         Self::AlterUserGroups,
         Self::DescribeUserGroups,
+        Self::DescribeIdentity,
+        Self::EndSessions,
     ];
 
     /// Returns the API key with this number.
@@ -252,6 +256,8 @@ impl ApiKey {
             32014 => Some(Self::DescribeLimits),
             32015 => Some(Self::AlterUserGroups),
             32016 => Some(Self::DescribeUserGroups),
+            32017 => Some(Self::DescribeIdentity),
+            32018 => Some(Self::EndSessions),
             _ => None,
         }
     }
@@ -338,6 +344,8 @@ impl ApiKey {
             Self::DescribeLimits => "DescribeLimits",
             Self::AlterUserGroups => "AlterUserGroups",
             Self::DescribeUserGroups => "DescribeUserGroups",
+            Self::DescribeIdentity => "DescribeIdentity",
+            Self::EndSessions => "EndSessions",
         }
     }
 
@@ -423,6 +431,8 @@ impl ApiKey {
             Self::DescribeLimits => (0, 0),
             Self::AlterUserGroups => (0, 0),
             Self::DescribeUserGroups => (0, 0),
+            Self::DescribeIdentity => (0, 0),
+            Self::EndSessions => (0, 0),
         }
     }
 
@@ -508,6 +518,8 @@ impl ApiKey {
             Self::DescribeLimits => Some(0),
             Self::AlterUserGroups => Some(0),
             Self::DescribeUserGroups => Some(0),
+            Self::DescribeIdentity => Some(0),
+            Self::EndSessions => Some(0),
         }
     }
 }
@@ -598,6 +610,8 @@ macro_rules! with_all_messages {
             DescribeLimitsRequest, DescribeLimitsResponse, highwater;
             AlterUserGroupsRequest, AlterUserGroupsResponse, highwater;
             DescribeUserGroupsRequest, DescribeUserGroupsResponse, highwater;
+            DescribeIdentityRequest, DescribeIdentityResponse, highwater;
+            EndSessionsRequest, EndSessionsResponse, highwater;
         }
     };
 }

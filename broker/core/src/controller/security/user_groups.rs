@@ -1,6 +1,6 @@
 //! The members of the cluster's groups of users. A member is a user, or a group from tokens.
 
-use highwater_protocol::acl::Permission;
+use highwater_protocol::acl::{Acl, AclFilter, EVERYONE, Permission};
 use highwater_protocol::capacity::{MAX_ALTERED_MEMBERS, MAX_GROUP_MEMBERS};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::AlterUserGroupsRequest;
@@ -8,6 +8,7 @@ use highwater_protocol::user_group::{GROUP, TOKEN_GROUP, TokenGroups, check_memb
 use prost::Message;
 use rpds::RedBlackTreeMapSync;
 
+use super::Security;
 use crate::controller::change::{Change, Kind};
 use crate::controller::image::Image;
 use crate::controller::room::Room;
@@ -55,6 +56,26 @@ impl GroupSources<'_> {
         // Groups sort before users.
         let mut mapped = members.keys().take_while(|member| member.starts_with(TOKEN_GROUP));
         mapped.any(|member| self.of_token.matches(member, permission))
+    }
+}
+
+impl Security {
+    /// Returns the principals of a client's groups: those of the cluster, and then those of its token.
+    pub fn groups_of(&self, principal: &str, token: &TokenGroups) -> Vec<String> {
+        let sources = GroupSources { of_cluster: &self.user_groups, of_token: token };
+        let of_cluster = self.user_groups.groups.keys().map(|name| format!("{GROUP}{name}"));
+        let mut groups: Vec<String> = of_cluster.filter(|group| sources.applies(group, principal, Permission::Allow)).collect();
+        groups.extend(token.names.iter().map(|name| format!("{TOKEN_GROUP}{name}")));
+        groups
+    }
+
+    /// Returns the rules that apply to a client on some host: by its name, to all users, or through a group.
+    pub fn rules_for(&self, principal: &str, token: &TokenGroups) -> Vec<Acl> {
+        let sources = GroupSources { of_cluster: &self.user_groups, of_token: token };
+        let applies = |acl: &Acl| {
+            acl.principal == principal || acl.principal == EVERYONE || sources.applies(&acl.principal, principal, acl.permission)
+        };
+        self.acls.find(&AclFilter::default()).filter(applies).collect()
     }
 }
 

@@ -1,0 +1,43 @@
+//! DescribeIdentity (key 32017), version 0: who the client is, its groups and its rights. Only Highwater has it.
+
+use highwater_protocol::acl::Acl;
+use highwater_protocol::message::describe_identity_response::OwnAcl;
+use highwater_protocol::message::{DescribeIdentityRequest, DescribeIdentityResponse};
+
+use crate::api::request::{Answer, RequestContext};
+use crate::base::actions::Actions;
+
+/// It needs no right, because it says nothing about others.
+pub(crate) fn describe(context: &RequestContext, request: DescribeIdentityRequest, _: &mut Actions) -> Answer {
+    let session = &context.session;
+    let mut response = DescribeIdentityResponse {
+        principal: session.principal.clone(),
+        name: session.name.clone(),
+        has_all_groups: !session.token_groups.is_incomplete,
+        may_do_everything: context.shell.authorizer.allows_everything(&context.shell.image(), session),
+        ..DescribeIdentityResponse::default()
+    };
+    if !request.with_rights {
+        return context.respond(&response);
+    }
+
+    context.respond_broad(move |context| {
+        let security = &context.shell.image().security;
+        let session = &context.session;
+        response.groups = security.groups_of(&session.principal, &session.token_groups);
+        response.acls = security.rules_for(&session.principal, &session.token_groups).into_iter().map(own_acl).collect();
+        response
+    })
+}
+
+fn own_acl(acl: Acl) -> OwnAcl {
+    OwnAcl {
+        resource_type: acl.resource_type.number(),
+        resource_name: acl.resource_name,
+        pattern_type: acl.pattern_type.number(),
+        principal: acl.principal,
+        host: acl.host,
+        operation: acl.operation.number(),
+        permission_type: acl.permission.number(),
+    }
+}
