@@ -57,7 +57,7 @@ export function useThroughput(time: number | undefined, logs: Log[] = []): Throu
   }, [time]);
 }
 
-/** Returns the columns with the rates of rows. Bytes come from the sizes of logs, which not every user may see. */
+/** Returns the columns with the rates of rows. */
 export function rateColumns<T>({ rates }: Throughput, id: (row: T) => string, hasBytes: boolean): Column<T>[] {
   const bytes = (value: number | null) => (value === null ? UNKNOWN : `${size(value)}/s`);
   return [
@@ -66,7 +66,7 @@ export function rateColumns<T>({ rates }: Throughput, id: (row: T) => string, ha
   ];
 }
 
-export function ThroughputCharts({ trail, hasBytes }: Throughput & { hasBytes: boolean }) {
+export function ThroughputCharts({ trail }: Throughput) {
   const times = trail.map(([at]) => at);
   return (
     <div class="grid">
@@ -76,14 +76,12 @@ export function ThroughputCharts({ trail, hasBytes }: Throughput & { hasBytes: b
         times={times}
         values={trail.map(([, rate]) => rate.records)}
       />
-      {hasBytes && (
         <Chart
           title="Bytes written per second"
           unit="bytes"
           times={times}
           values={trail.map(([, rate]) => rate.bytes)}
         />
-      )}
     </div>
   );
 }

@@ -105,6 +105,7 @@ const ROUTES: &[ApiRoute] = routes! {
     DescribeUserGroups => plain(access::user_groups::describe) [Describe Cluster];
     DescribeIdentity => plain(access::identity::describe) [];
     EndSessions => audited(access::sessions::end) [Alter Cluster];
+    DescribeSizes => plain(topics::sizes::describe) [Describe Topic];
 };
 
 /// This handler is here, because its response lists the routes.

@@ -1,12 +1,12 @@
 //! Disk usage of brokers and partitions.
 
 use highwater_protocol::acl::Operation;
-use highwater_protocol::message::DescribeLogDirsRequest;
+use highwater_protocol::message::{DescribeLogDirsRequest, DescribeSizesRequest};
 
 use super::Admin;
 use super::results::known;
 use crate::cluster::Needs;
-use crate::error::{Result, check_code};
+use crate::error::{Kind, Result, check_code};
 
 /// A broker's log directory.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -33,6 +33,25 @@ pub struct ReplicaSize {
 }
 
 impl Admin {
+    /// Returns the sizes of a broker's replicas. At Highwater, a client gets those of the topics that it may describe. Apache Kafka
+    /// demands DESCRIBE on the cluster.
+    pub async fn replica_sizes(&self, broker: i32) -> Result<Vec<ReplicaSize>> {
+        let response = match self.client.call(broker, &DescribeSizesRequest::default()).await {
+            Err(error) if error.kind() == Kind::Protocol => {
+                return Ok(self.describe_log_dirs(broker).await?.into_iter().flat_map(|dir| dir.replicas).collect());
+            }
+            response => response?,
+        };
+
+        let mut replicas = Vec::new();
+        for topic in response.topics {
+            for partition in topic.partitions {
+                replicas.push(ReplicaSize { topic: topic.name.clone(), partition: partition.index, bytes: partition.bytes });
+            }
+        }
+        Ok(replicas)
+    }
+
     /// Returns the log directories of a broker and the replicas in them.
     pub async fn describe_log_dirs(&self, broker: i32) -> Result<Vec<LogDir>> {
         let what = || format!("describing the log directories of broker {broker}");

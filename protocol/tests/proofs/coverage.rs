@@ -103,6 +103,7 @@ const KEYS: &[Row] = &[
     (32016, "DescribeUserGroups", 0, 0, Some(0)),
     (32017, "DescribeIdentity", 0, 0, Some(0)),
     (32018, "EndSessions", 0, 0, Some(0)),
+    (32019, "DescribeSizes", 0, 0, Some(0)),
 ];
 
 #[test]

@@ -164,7 +164,7 @@ export function OverviewPage({ health }: { health: Loaded<Health> }) {
               <p class="muted">All topics that you may see, without internal ones, since you opened this page.</p>
             </div>
           </div>
-          <ThroughputCharts {...throughput} hasBytes={seesCluster} />
+          <ThroughputCharts {...throughput} />
         </>
       )}
       {busiest.length > 0 && (

@@ -55,10 +55,9 @@ function logsOf(details: TopicDetails): Log[] {
 
 function Partitions({ topic, details, throughput }: Props & { throughput: Throughput }) {
   const { partitions, allowed, is_internal } = details;
-  const hasBytes = useMay("DESCRIBE");
   const columns = [
     ...COLUMNS,
-    ...(hasBytes ? [numbers<Partition>("Size", ({ bytes }) => bytes, size)] : []),
+    numbers<Partition>("Size", ({ bytes }) => bytes, size),
     ...rateColumns<Partition>(throughput, (partition) => logId(details, partition), false),
   ];
   const add = allowed.includes("ALTER") && !is_internal && (
@@ -80,7 +79,7 @@ function Partitions({ topic, details, throughput }: Props & { throughput: Throug
   );
   return (
     <>
-      <ThroughputCharts {...throughput} hasBytes={hasBytes} />
+      <ThroughputCharts {...throughput} />
       <Card title={count(partitions.length, "partition")} aside={add}>
         <Table rows={partitions} columns={columns} id={({ index }) => index} empty="" />
       </Card>

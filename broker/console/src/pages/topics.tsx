@@ -4,7 +4,7 @@ import { send, type Topic } from "../api";
 import { count, matches, size } from "../format";
 import { useLoad } from "../load";
 import { go, useParameter } from "../router";
-import { useAllowed, useMay } from "../session";
+import { useAllowed } from "../session";
 import { rateColumns, type Throughput, useThroughput } from "../throughput";
 import { Field, FormAction, Lines, pairsOf, type Values } from "../ui/form";
 import { Answer, Badge, Card, Filter, Heading, Name, Toggle } from "../ui/parts";
@@ -19,16 +19,15 @@ function State({ leaderless, under_replicated }: Topic) {
 }
 
 export function TopicTable({ topics, throughput, empty }: { topics: Topic[]; throughput: Throughput; empty: string }) {
-  const hasBytes = useMay("DESCRIBE");
   const hasTiered = topics.some((topic) => topic.remote_bytes !== null);
   const columns: Column<Topic>[] = [
     { title: "Topic", kind: "long", sort: (topic) => topic.name, cell: ({ name }) => <Name path={["topics", name]} /> },
     numbers("Partitions", (topic) => topic.partitions),
     numbers("Replicas", (topic) => topic.replicas),
     numbers("Records", (topic) => topic.records),
-    ...(hasBytes ? [numbers<Topic>("Size", (topic) => topic.bytes, size)] : []),
+    numbers("Size", (topic) => topic.bytes, size),
     ...(hasTiered ? [numbers<Topic>("In the bucket", (topic) => topic.remote_bytes, size)] : []),
-    ...rateColumns<Topic>(throughput, ({ id }) => id, hasBytes),
+    ...rateColumns<Topic>(throughput, ({ id }) => id, true),
     {
       title: "State",
       kind: "long",

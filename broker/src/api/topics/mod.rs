@@ -5,3 +5,4 @@ pub(crate) mod create;
 pub(crate) mod delete;
 pub(crate) mod describe;
 pub(crate) mod metadata;
+pub(crate) mod sizes;

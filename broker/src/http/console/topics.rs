@@ -38,7 +38,7 @@ struct Logs {
 
 impl Logs {
     /// Asks each leader on its own, so that a silent one takes only its partitions out of the answer.
-    async fn of(caller: &Caller, admin: &Admin, topics: &[Topic]) -> Self {
+    async fn of(admin: &Admin, topics: &[Topic]) -> Self {
         let mut leaders: BTreeMap<i32, BTreeSet<(String, i32)>> = BTreeMap::new();
         for topic in topics {
             for partition in topic.partitions.iter().filter(|partition| partition.leader >= 0) {
@@ -46,7 +46,6 @@ impl Logs {
             }
         }
 
-        let may_see_sizes = caller.allows(Operation::Describe, ResourceType::Cluster, CLUSTER);
         let deadline = Instant::now() + PART_WAIT;
         let answers = join_all(leaders.iter().map(|(leader, partitions)| async move {
             let mut lookups = Vec::new();
@@ -54,8 +53,7 @@ impl Logs {
                 lookups.push((topic.clone(), *index, StartFrom::Earliest));
                 lookups.push((topic.clone(), *index, StartFrom::Latest));
             }
-            let dirs = async { if may_see_sizes { admin.describe_log_dirs(*leader).await } else { Ok(Vec::new()) } };
-            let both = async { tokio::try_join!(admin.list_offsets(&lookups), dirs) };
+            let both = async { tokio::try_join!(admin.list_offsets(&lookups), admin.replica_sizes(*leader)) };
             part(deadline, &format!("the partitions that node {leader} leads"), both).await
         }));
         let remote = timeout_at(deadline, Remote::of_topics(admin, topics));
@@ -63,10 +61,10 @@ impl Logs {
 
         let mut logs = Self { remote: remote.unwrap_or_default(), ..Self::default() };
         for (answer, partitions) in answers.into_iter().zip(leaders.values()) {
-            let Some((offsets, dirs)) = note_missing(answer, &mut logs.missing) else { continue };
+            let Some((offsets, replicas)) = note_missing(answer, &mut logs.missing) else { continue };
             let ranges = offsets.chunks_exact(2).map(|ends| ends[0].offset..ends[1].offset);
             logs.offsets.extend(partitions.iter().cloned().zip(ranges));
-            for replica in dirs.into_iter().flat_map(|dir| dir.replicas) {
+            for replica in replicas {
                 let key = (replica.topic, replica.partition);
                 if partitions.contains(&key) {
                     logs.bytes.insert(key, replica.bytes);
@@ -97,7 +95,7 @@ pub(super) async fn list(caller: Caller) -> Answer {
     let admin = caller.client().await?.admin();
     let topics = admin.list_topics().await?;
     let time = caller.shell.clock().wall.0;
-    let logs = Logs::of(&caller, &admin, &topics).await;
+    let logs = Logs::of(&admin, &topics).await;
     let topics: Vec<Value> = topics.iter().map(|topic| describe_topic(topic, &logs)).collect();
     Ok(Json(json!({ "topics": topics, "time": time, "missing": logs.missing })))
 }
@@ -138,7 +136,7 @@ pub(super) async fn partitions(caller: Caller, query: Query) -> Answer {
         _ => error.into(),
     })?;
     let time = caller.shell.clock().wall.0;
-    let mut logs = Logs::of(&caller, &admin, std::slice::from_ref(&topic)).await;
+    let mut logs = Logs::of(&admin, std::slice::from_ref(&topic)).await;
 
     // These are read after the high watermarks, so only an open transaction makes one of them lower.
     let ends: Vec<_> = logs.offsets.keys().map(|(topic, index)| (topic.clone(), *index, StartFrom::Latest)).collect();

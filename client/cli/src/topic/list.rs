@@ -97,9 +97,9 @@ pub(crate) async fn run(arguments: ListArguments) -> Result<(), Failure> {
 async fn sizes(admin: &Admin) -> Result<HashMap<String, i64>, Failure> {
     let mut sizes = HashMap::new();
     for broker in admin.describe_cluster().await?.brokers {
-        match admin.describe_log_dirs(broker.id).await {
-            Ok(dirs) => {
-                for replica in dirs.into_iter().flat_map(|dir| dir.replicas) {
+        match admin.replica_sizes(broker.id).await {
+            Ok(replicas) => {
+                for replica in replicas {
                     let size: &mut i64 = sizes.entry(replica.topic).or_default();
                     *size = size.saturating_add(replica.bytes);
                 }

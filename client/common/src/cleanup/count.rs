@@ -100,8 +100,7 @@ impl Sizes {
         let mut sizes = Self { remote: Remote::ask(admin, leaders.clone(), None, false).await, ..Self::default() };
         for leader in leaders {
             // Without a size, all records of a partition count.
-            let dirs = admin.describe_log_dirs(leader).await.unwrap_or_default();
-            for replica in dirs.into_iter().flat_map(|dir| dir.replicas) {
+            for replica in admin.replica_sizes(leader).await.unwrap_or_default() {
                 let bytes = sizes.local.entry((replica.topic, replica.partition)).or_default();
                 *bytes = replica.bytes.max(*bytes);
             }

@@ -86,6 +86,7 @@ pub enum ApiKey {
     DescribeUserGroups = 32016,
     DescribeIdentity = 32017,
     EndSessions = 32018,
+    DescribeSizes = 32019,
 }
 
 impl ApiKey {
@@ -172,6 +173,7 @@ impl ApiKey {
         Self::DescribeUserGroups,
         Self::DescribeIdentity,
         Self::EndSessions,
+        Self::DescribeSizes,
     ];
 
     /// Returns the API key with this number.
@@ -258,6 +260,7 @@ impl ApiKey {
             32016 => Some(Self::DescribeUserGroups),
             32017 => Some(Self::DescribeIdentity),
             32018 => Some(Self::EndSessions),
+            32019 => Some(Self::DescribeSizes),
             _ => None,
         }
     }
@@ -346,6 +349,7 @@ impl ApiKey {
             Self::DescribeUserGroups => "DescribeUserGroups",
             Self::DescribeIdentity => "DescribeIdentity",
             Self::EndSessions => "EndSessions",
+            Self::DescribeSizes => "DescribeSizes",
         }
     }
 
@@ -433,6 +437,7 @@ impl ApiKey {
             Self::DescribeUserGroups => (0, 0),
             Self::DescribeIdentity => (0, 0),
             Self::EndSessions => (0, 0),
+            Self::DescribeSizes => (0, 0),
         }
     }
 
@@ -520,6 +525,7 @@ impl ApiKey {
             Self::DescribeUserGroups => Some(0),
             Self::DescribeIdentity => Some(0),
             Self::EndSessions => Some(0),
+            Self::DescribeSizes => Some(0),
         }
     }
 }
@@ -612,6 +618,7 @@ macro_rules! with_all_messages {
             DescribeUserGroupsRequest, DescribeUserGroupsResponse, highwater;
             DescribeIdentityRequest, DescribeIdentityResponse, highwater;
             EndSessionsRequest, EndSessionsResponse, highwater;
+            DescribeSizesRequest, DescribeSizesResponse, highwater;
         }
     };
 }

@@ -1,0 +1,2 @@
+message DescribeSizesRequest key=32019 request versions=0-0 flexible=0+
+  topic string 0+ nullable=0+ default=null
