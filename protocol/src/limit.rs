@@ -32,3 +32,25 @@ impl Amount {
         Self::ALL.into_iter().find(|amount| amount.name() == name)
     }
 }
+
+/// How close an amount is to its limit.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Fullness {
+    /// There is room.
+    Low,
+    /// 80 % are used.
+    Near,
+    /// 98 % are used, so that the next request may not fit.
+    Full,
+}
+
+impl Fullness {
+    /// Compares an amount with its limit.
+    pub fn of(used: u64, limit: u64) -> Self {
+        match u128::from(used) * 100 {
+            percent if percent >= u128::from(limit) * 98 => Self::Full,
+            percent if percent >= u128::from(limit) * 80 => Self::Near,
+            _ => Self::Low,
+        }
+    }
+}

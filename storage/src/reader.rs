@@ -110,6 +110,24 @@ impl LogReader {
         Ok(Some(slice))
     }
 
+    /// Returns how many bytes of its segment lie before the batch with this offset, and the length of that segment.
+    pub fn position_of(&self, offset: Offset) -> Result<Option<(u64, u64)>, StorageError> {
+        let batch = batch_at(&|offset| self.segment_of(offset), offset, Offset(i64::MAX))?;
+        Ok(batch.map(|batch| (batch.start.position, batch.segment.content.read().end)))
+    }
+
+    /// Returns the start of a batch from which on the log has at least so many bytes, as late as the index allows.
+    pub fn offset_keeping(&self, mut bytes: u64) -> Result<Option<Offset>, StorageError> {
+        for segment in self.segments_from(self.first_offset()).iter().rev() {
+            let content = segment.content.read();
+            if let Some(position) = content.end.checked_sub(bytes) {
+                return Ok(segment.row_before(&content, |row| row.position <= position)?.map(|row| row.offset));
+            }
+            bytes -= content.end;
+        }
+        Ok(None)
+    }
+
     /// Returns the first record with this timestamp or a later one.
     pub fn find_timestamp(
         &self,

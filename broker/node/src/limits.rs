@@ -382,5 +382,7 @@ const _: () =
 pub const FULL_PREFIX_BYTES: u64 = 4 << 20;
 /// It counts as full for this much longer. Otherwise the first partition that is compacted would end the work on the others.
 pub const FULL_PREFIX_MS: u64 = 60_000;
+/// Near the limit, a segment is rewritten once that frees this part of it. So the rewrite costs at most so many times what it frees.
+pub const CUT_SEGMENT_PART: u64 = 16;
 /// What a sealed segment counts against that limit besides its entries: the last blocks of its files.
 pub const SEGMENT_OVERHEAD_BYTES: u64 = 8 << 10;

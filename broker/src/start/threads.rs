@@ -439,6 +439,11 @@ impl NodeThreads {
         let mut actions = Actions::default();
         let mut idle_since = Instant::now();
         while !self.is_stopping() {
+            if self.node.take_erasure_request() {
+                self.node.erase_trimmed(self.clocks.read(), &mut self.cleaner_throttle(), &mut actions);
+                actions.run(&self.notifiers);
+            }
+
             let config = self.node.cleaner_config();
             let pause = Duration::from_millis(config.backoff_ms.max(1)).saturating_sub(idle_since.elapsed());
             if !pause.is_zero() {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use highwater_protocol::ids::Monotonic;
+use highwater_protocol::limit::Fullness;
 use parking_lot::Mutex;
 
 use crate::limits::{DISK_CREDIT_PERCENT, FULL_PREFIX_BYTES, FULL_PREFIX_MS, TOMBSTONE_PERCENT};
@@ -26,6 +27,8 @@ struct Balance {
     least_bytes: Option<u64>,
     /// Until when it counts as full.
     full_until: Option<Monotonic>,
+    /// The same for nearly full.
+    near_until: Option<Monotonic>,
 }
 
 /// What a prefix uses in the whole cluster.
@@ -76,6 +79,11 @@ impl DiskAccount {
         self.balance.lock().full_until.is_some()
     }
 
+    pub(super) fn is_nearly_full(&self) -> bool {
+        let balance = self.balance.lock();
+        balance.near_until.or(balance.full_until).is_some()
+    }
+
     pub(super) fn total_bytes(&self) -> u64 {
         self.balance.lock().total_bytes
     }
@@ -100,7 +108,11 @@ impl DiskAccount {
         if used.stored_bytes + FULL_PREFIX_BYTES.max(self.limit_bytes / 100) > self.limit_bytes {
             balance.full_until = Some(used.at.after_ms(FULL_PREFIX_MS));
         }
+        if Fullness::of(used.stored_bytes, self.limit_bytes) >= Fullness::Near {
+            balance.near_until = Some(used.at.after_ms(FULL_PREFIX_MS));
+        }
         balance.full_until.take_if(|until| *until <= used.at);
+        balance.near_until.take_if(|until| *until <= used.at);
     }
 
     fn add(self: &Arc<Self>, balance: &mut Balance, bytes: u64) -> DiskReservation {

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use highwater_core::config::topic::{DiskLimit, TopicConfig};
 use highwater_core::controller::image::Image;
@@ -28,6 +29,7 @@ pub(super) struct DiskAccounts {
     accounts: RwLock<HashMap<DiskLimit, Arc<DiskAccount>>>,
     /// The largest replica of each partition, as of the last time that any of its nodes answered.
     sizes: Mutex<BTreeMap<PartitionId, u64>>,
+    pub(super) wants_erasure: AtomicBool,
 }
 
 /// A measurement that has begun.
@@ -111,6 +113,16 @@ impl Node {
     /// Whether a prefix of a topic is at its limit. Its owner is then waiting for whatever frees space.
     pub(crate) fn is_at_disk_limit(&self, config: &TopicConfig) -> bool {
         config.disk_limits.iter().any(|limit| self.disk_account(limit).is_full())
+    }
+
+    /// Whether a prefix of a topic is near its limit, or at it. Retention and trims then free parts of segments, too.
+    pub(crate) fn is_near_disk_limit(&self, config: &TopicConfig) -> bool {
+        config.disk_limits.iter().any(|limit| self.disk_account(limit).is_nearly_full())
+    }
+
+    /// Returns whether such a prefix has asked for [`Node::erase_trimmed`] since the last call.
+    pub fn take_erasure_request(&self) -> bool {
+        self.disk_accounts.wants_erasure.swap(false, Ordering::Relaxed)
     }
 
     /// Returns what the topics with a prefix use here. The empty prefix stands for all topics with a limit.

@@ -1,6 +1,7 @@
 //! Retention: moves the log start of partitions, then deletes the segments below it.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use highwater_core::data;
 use highwater_core::manifest::{Manifest, Row};
@@ -8,6 +9,7 @@ use highwater_protocol::ids::{Index, Offset, Timestamp};
 use highwater_storage::error::StorageError;
 use highwater_storage::log::{LogHandle, SegmentInfo};
 
+use super::trimmed_records::is_worth_cutting;
 use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
 use crate::error::NodeError;
@@ -29,15 +31,16 @@ impl Node {
         self.trim()
     }
 
-    /// Applies retention to the partitions whose prefix is at its limit, and seals the compacted ones, whose active segment has
-    /// the newest tombstones. The next [`Node::apply_retention`] reports errors.
+    /// Applies retention to the partitions whose prefix is near its limit. At the limit, it also seals the compacted ones, whose
+    /// active segment has the newest tombstones. The next [`Node::apply_retention`] reports errors.
     pub fn free_space_of_full_prefixes(&self, clock: Clock, outbox: &mut dyn Outbox) {
         let mut free = self.store.check_space().free;
-        for replica in self.hosting.all_data().into_iter().filter(|replica| self.is_at_disk_limit(&replica.config())) {
+        for replica in self.hosting.all_data().into_iter().filter(|replica| self.is_near_disk_limit(&replica.config())) {
+            self.disk_accounts.wants_erasure.store(true, Ordering::Relaxed);
             let Some(serving) = replica.serving().filter(|serving| !serving.view.is_restoring) else { continue };
             drop(self.apply_retention_to(&replica, serving.view.log_start, &mut free, clock, outbox));
 
-            let compacts = replica.config().compacts();
+            let compacts = replica.config().compacts() && self.is_at_disk_limit(&replica.config());
             if compacts && free >= ROLL_FREE_BYTES && replica.roll_expired(serving.view.log_start, true, outbox) {
                 free -= NEW_SEGMENT_BYTES;
             }
@@ -83,6 +86,10 @@ impl Node {
             let segments = with_rows(&manifest, local);
             start = start.max(retained_from(&segments, config.retention_ms, config.retention_bytes, clock.wall));
         }
+        // With many topics, a prefix can be full before any of its segments is.
+        if deletes && !config.tiering.is_enabled && self.is_near_disk_limit(&config) {
+            start = start.max(retained_within_segment(replica, clock.wall)?);
+        }
 
         if let Some(start) = start
             && start > log_start
@@ -101,6 +108,27 @@ impl Node {
             first = first.and(self.trim_replica(&replica, view.log_start));
         }
         Ok(first?)
+    }
+}
+
+/// Returns the first offset that retention keeps if it does not go by whole segments, unless that frees too little.
+fn retained_within_segment(replica: &Arc<Replica<data::DataMachine>>, wall: Timestamp) -> Result<Option<Offset>, StorageError> {
+    let Some(view) = replica.committed() else { return Ok(None) };
+    let config = replica.config();
+    let reader = replica.reader();
+
+    let mut start = None;
+    if config.retention_ms >= 0 {
+        let oldest = reader.find_timestamp(oldest_kept(config.retention_ms, wall), view.log_start, view.last_stable_offset)?;
+        start = oldest.map(|record| record.offset);
+    }
+    if let Ok(bytes) = u64::try_from(config.retention_bytes) {
+        start = start.max(reader.offset_keeping(bytes)?);
+    }
+
+    match start.map(|start| start.min(view.last_stable_offset)) {
+        Some(start) if start > view.log_start && is_worth_cutting(reader, start)? => Ok(Some(start)),
+        _ => Ok(None),
     }
 }
 

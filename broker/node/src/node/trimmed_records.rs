@@ -1,6 +1,7 @@
 //! Erases trimmed records whose segment also has later ones, and so may never be deleted.
 //!
-//! Such a *cut* segment waits for a pause first. Stream processors trim all the time, and their segments are gone by then.
+//! Such a *cut* segment waits for a pause first. Stream processors trim all the time, and their segments are gone by then. Only a
+//! prefix near its limit of the disk does not wait.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,11 +9,12 @@ use std::sync::Arc;
 use highwater_protocol::ids::{Monotonic, Offset, Timestamp};
 use highwater_storage::compaction::Throttle;
 use highwater_storage::error::StorageError;
+use highwater_storage::reader::LogReader;
 
 use super::{LogId, Node};
 use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
-use crate::limits::ROLL_FREE_BYTES;
+use crate::limits::{CUT_SEGMENT_PART, ROLL_FREE_BYTES, SEGMENT_OVERHEAD_BYTES};
 use crate::replica::partition::Partition;
 use crate::replica::release::KeptFor;
 
@@ -24,6 +26,14 @@ struct CutSegment {
     base_offset: Offset,
     log_start: Offset,
     is_sealed: bool,
+    /// Its prefix needs the room.
+    is_urgent: bool,
+}
+
+/// Whether a rewrite from this offset on frees enough of its segment. Sealing a segment costs some bytes, too.
+pub(super) fn is_worth_cutting(reader: &LogReader, log_start: Offset) -> Result<bool, StorageError> {
+    let Some((freed_bytes, segment_bytes)) = reader.position_of(log_start)? else { return Ok(false) };
+    Ok(freed_bytes > SEGMENT_OVERHEAD_BYTES.max(segment_bytes / CUT_SEGMENT_PART))
 }
 
 impl Node {
@@ -53,7 +63,9 @@ impl Node {
             let first_kept = replica.reader().segments().into_iter().find(|segment| segment.next_offset > log_start);
             if let Some(segment) = first_kept.filter(|segment| segment.base_offset < log_start) {
                 let base_offset = segment.base_offset;
-                segments.push(CutSegment { partition: replica, base_offset, log_start, is_sealed: segment.sealed });
+                // The rewrite after the pause reports a segment that cannot be read.
+                let is_urgent = self.is_near_disk_limit(&replica.config()) && is_worth_cutting(replica.reader(), log_start).unwrap_or(false);
+                segments.push(CutSegment { partition: replica, base_offset, log_start, is_sealed: segment.sealed, is_urgent });
             }
         }
 
@@ -64,7 +76,7 @@ impl Node {
             let key = (segment.partition.log_id(), segment.base_offset);
             let since = before.get(&key).copied().unwrap_or(now);
             waiting.insert(key, since);
-            since.after_ms(pause_ms) <= now
+            segment.is_urgent || since.after_ms(pause_ms) <= now
         });
         segments
     }
@@ -92,7 +104,8 @@ impl Node {
 
         let cleaner = self.cleaner_config();
         let config = Arc::clone(partition).topic_config();
-        let Some(options) = self.compaction_options(partition, &config, KeptFor::All, &cleaner, wall) else {
+        let kept_for = if segment.is_urgent { KeptFor::Alive } else { KeptFor::All };
+        let Some(options) = self.compaction_options(partition, &config, kept_for, &cleaner, wall) else {
             return Ok(false);
         };
         if !self.claim(partition, &options, &cleaner) {

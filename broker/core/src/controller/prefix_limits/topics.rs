@@ -94,7 +94,7 @@ impl Image {
         let Some(lowest_bytes) = config.disk_limits.iter().map(|limit| limit.bytes).min() else { return };
         let Some(topic) = self.topic(topic) else { return };
 
-        // Retention, trimming and compaction free only sealed segments.
+        // Whole segments are the cheapest to free, and compaction takes only sealed ones.
         let replicas: u64 = topic.partitions.iter().map(|partition| partition.replicas.len() as u64).sum();
         let segment_bytes = lowest_bytes / replicas.max(1) / SEGMENTS_AT_LIMIT;
         config.segment_bytes = config.segment_bytes.min(segment_bytes.max(LEAST_SEGMENT_BYTES));
