@@ -79,6 +79,25 @@ groups:
         annotations:
           summary: "The disk of node {{ $labels.instance }} will be full within 6 hours"
           description: "Add space, or lower the retention of a topic: `highwater topic list --size` shows the largest."
+      - alert: HighwaterPrefixNearLimit
+        expr: max by (job, prefix) (highwater_prefix_disk_bytes{job="<job>"} / highwater_prefix_disk_max_bytes{job="<job>"}) >= 0.8 < 0.98
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The prefix {{ $labels.prefix }} uses {{ $value | humanizePercentage }} of its limit for the disk"
+          description: "At the limit, its records are rejected. `highwater topic list --size` shows its largest topics."
+      - alert: HighwaterPrefixAtLimit
+        expr: max by (job, prefix) (highwater_prefix_disk_bytes{job="<job>"} / highwater_prefix_disk_max_bytes{job="<job>"}) >= 0.98
+        labels: { severity: critical }
+        annotations:
+          summary: "The prefix {{ $labels.prefix }} is at its limit for the disk, and its records are rejected"
+          description: "Trim or delete its topics, lower their retention, or raise the limit with `highwater limit set`."
+      - alert: HighwaterPrefixSchemasNearLimit
+        expr: max by (job, prefix) (highwater_prefix_schema_bytes{job="<job>"} / highwater_prefix_schema_max_bytes{job="<job>"}) >= 0.8
+        labels: { severity: warning }
+        annotations:
+          summary: "The prefix {{ $labels.prefix }} uses {{ $value | humanizePercentage }} of its limit for schemas"
+          description: "At the limit, new schemas are rejected. Delete versions permanently, or see `highwater limit set`."
       - alert: HighwaterUploadsBehind
         expr: max by (job, instance) (highwater_remote_waiting_seconds{job="<job>"}) > 900
         labels: { severity: warning }

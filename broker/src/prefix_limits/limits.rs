@@ -12,3 +12,5 @@ pub(super) const REJECTION_MS: u64 = 250;
 pub(crate) const RESERVATION_WAIT: Duration = Duration::from_secs(1);
 /// It measures again after a random pause up to this long. Otherwise two nodes could keep seeing each other's attempts.
 pub(super) const RESERVATION_PAUSE_MS: u64 = 40;
+/// The log says that a prefix has room again below this part of its limit. So one that stays near it does not fill the log.
+pub(super) const REPORTED_ROOM_PERCENT: u64 = 75;

@@ -14,11 +14,13 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::limit::Amount;
 
 use super::limits::{MEASUREMENT_INTERVAL, MEASUREMENT_WAIT};
+use super::reports::Reports;
 use crate::base::actions::Actions;
 use crate::shell::Shell;
 
 /// Measures all prefixes regularly, and frees what the settings of full ones allow.
 pub(crate) async fn watch(shell: Arc<Shell>) {
+    let mut reports = Reports::default();
     loop {
         shell.node.forget_old_measurements();
         let limits: Vec<DiskLimit> = shell.image().limits.iter().filter_map(PrefixLimits::disk).collect();
@@ -27,6 +29,7 @@ pub(crate) async fn watch(shell: Arc<Shell>) {
             let shell = Arc::clone(&shell);
             drop(tokio::task::spawn_blocking(move || free_space(&shell)).await);
         }
+        reports.update(&shell);
         tokio::time::sleep(MEASUREMENT_INTERVAL).await;
     }
 }

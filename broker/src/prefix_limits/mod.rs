@@ -5,6 +5,7 @@
 
 mod limits;
 mod measurement;
+mod reports;
 mod reservation;
 
 pub(crate) use self::limits::RESERVATION_WAIT;

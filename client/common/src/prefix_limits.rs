@@ -1,7 +1,7 @@
 //! The limits of a prefix, as people write and read them.
 
 use highwater_client::admin::PrefixLimit;
-use highwater_protocol::limit::Amount;
+use highwater_protocol::limit::{Amount, Fullness};
 use serde_json::{Value, json};
 
 use crate::units;
@@ -52,6 +52,22 @@ pub fn json(limit: &PrefixLimit) -> Value {
         "prefix": prefix, "name": name, "value": with_units(name, value), "max": max, "used": used,
         "topics_outside": topics_outside,
     })
+}
+
+/// Returns what to do about an amount that is near its limit or at it. Partitions do not grow by themselves, and have none.
+pub fn warning(prefix: &str, amount: Amount, used: u64, limit: u64) -> Option<String> {
+    let (what, rejected, advice) = match amount {
+        Amount::Disk => ("disk", "records", "trim or delete topics, or lower their retention; `highwater topic list --size` shows the largest"),
+        Amount::Schemas => ("schemas", "schemas", "delete versions permanently"),
+        Amount::Partitions => return None,
+    };
+    let (state, effect) = match Fullness::of(used, limit) {
+        Fullness::Low => return None,
+        Fullness::Near => ("near", format!("new {rejected} will be rejected there")),
+        Fullness::Full => ("at", format!("new {rejected} are rejected")),
+    };
+    let [used, limit] = [used, limit].map(|bytes| units::human_size(bytes.cast_signed()));
+    Some(format!("the prefix \"{prefix}\" is {state} its limit for {what}, with {used} of {limit}, and {effect}: {advice}"))
 }
 
 fn with_unit(text: &str, units: &[(&str, u64)]) -> Option<String> {

@@ -6,6 +6,7 @@
 mod bucket;
 mod causes;
 mod faults;
+mod limits;
 mod mirrors;
 mod progress;
 mod subscriptions;
@@ -135,7 +136,7 @@ async fn examine(client: &Client) -> Result<Health, String> {
 
     let unfenced: Vec<i32> =
         cluster.brokers.iter().map(|broker| broker.id).filter(|id| !cluster.fenced.contains(id)).collect();
-    let (nodes, node_faults, silent, quorum, details, subscription_warnings, mirror_warnings, mut remote) = tokio::join!(
+    let (nodes, node_faults, silent, quorum, details, subscription_warnings, mirror_warnings, limit_warnings, mut remote) = tokio::join!(
         timeout(ANSWER_TIMEOUT, admin.describe_nodes()),
         progress::ask(&admin, &cluster),
         silent_brokers(client, &cluster),
@@ -143,6 +144,7 @@ async fn examine(client: &Client) -> Result<Health, String> {
         join_all(unfenced.clone().into_iter().map(|id| timeout(ANSWER_TIMEOUT, details(client, id)))),
         subscriptions::warnings(&admin),
         mirrors::warnings(&admin),
+        limits::warnings(&admin),
         Remote::ask(&admin, unfenced, None, true),
     );
     remote.unanswered.retain(|node, _| !silent.contains_key(node));
@@ -169,6 +171,7 @@ async fn examine(client: &Client) -> Result<Health, String> {
     warnings.extend(two_replicas::warnings(&topics, cluster.brokers.len()));
     warnings.extend(subscription_warnings);
     warnings.extend(mirror_warnings);
+    warnings.extend(limit_warnings);
 
     let cluster_id = cluster.cluster_id.clone();
     let symptoms = Symptoms { cluster, topics, silent, quorum: quorum.ok(), disks, faults };

@@ -1,0 +1,39 @@
+//! Logs when a prefix comes near one of its limits, reaches it, and has room again.
+
+use std::collections::BTreeMap;
+
+use highwater_common::prefix_limits::warning;
+use highwater_protocol::limit::{Amount, Fullness};
+
+use super::limits::REPORTED_ROOM_PERCENT;
+use super::used;
+use crate::shell::Shell;
+
+/// The worst that was logged of each prefix and amount, since it last had room.
+#[derive(Default)]
+pub(super) struct Reports(BTreeMap<(String, &'static str), Fullness>);
+
+impl Reports {
+    pub(super) fn update(&mut self, shell: &Shell) {
+        let image = shell.image();
+        let before = std::mem::take(&mut self.0);
+        for limits in image.limits.iter() {
+            for amount in [Amount::Disk, Amount::Schemas] {
+                let Some(limit) = limits.amount(amount) else { continue };
+                let Some(used) = used(shell, &image, limits, amount) else { continue };
+                let key = (limits.prefix.clone(), amount.name());
+                let logged = before.get(&key).copied().unwrap_or(Fullness::Low);
+
+                let fullness = Fullness::of(used, limit);
+                if let Some(warning) = warning(&limits.prefix, amount, used, limit).filter(|_| fullness > logged) {
+                    tracing::warn!(prefix = limits.prefix, used, limit, "{warning}");
+                }
+                if used >= limit / 100 * REPORTED_ROOM_PERCENT {
+                    self.0.insert(key, fullness.max(logged));
+                } else if logged > Fullness::Low {
+                    tracing::info!(prefix = limits.prefix, amount = amount.name(), used, limit, "a prefix has room again");
+                }
+            }
+        }
+    }
+}
