@@ -1,5 +1,6 @@
 //! State that all connections share.
 
+use std::collections::VecDeque;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
@@ -14,6 +15,7 @@ use highwater_core::controller::{Reply, Request};
 use highwater_core::txn::Connection;
 use highwater_http::HttpClient;
 use highwater_node::{Clock, Node, ReplicaError};
+use highwater_protocol::message::describe_load_response::LoadSample;
 use parking_lot::Mutex;
 
 use crate::base::actions::Actions;
@@ -48,6 +50,8 @@ pub(crate) struct Shell {
     pub(crate) config: Config,
     pub(crate) http_port: u16,
     pub(crate) metrics: Arc<Metrics>,
+    /// The newest samples for the charts of the console, the oldest first.
+    pub(crate) load: Mutex<VecDeque<LoadSample>>,
     pub(crate) budget: Arc<Budget>,
     pub(crate) admission: Arc<Admission>,
     pub(crate) reads: Arc<Reads>,

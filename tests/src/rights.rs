@@ -561,6 +561,7 @@ fn cluster<A: Ask>() -> Vec<Question<A>> {
         question(ApiKey::DescribeIdentity, &[], |to, _| to.ask(&DescribeIdentityRequest::default())),
         question(ApiKey::EndSessions, &[ALTER_CLUSTER], |to, _| to.ask(&EndSessionsRequest::default())),
         question(ApiKey::DescribeSizes, &[], |to, _| to.ask(&DescribeSizesRequest::default())),
+        question(ApiKey::DescribeLoad, &[DESCRIBE_CLUSTER], |to, _| to.ask(&DescribeLoadRequest::default())),
         question(ApiKey::ImportUsers, &[ALTER_CLUSTER], |to, _| to.ask(&ImportUsersRequest::default())),
         question(ApiKey::AlterUserGroups, &[ALTER_CLUSTER], |to, _| to.ask(&AlterUserGroupsRequest::default())),
         question(ApiKey::DescribeUserGroups, &[DESCRIBE_CLUSTER], |to, _| {

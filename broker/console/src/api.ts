@@ -274,7 +274,7 @@ export type MirrorDetails = Mirror & {
 export type Answers = {
   health: Health;
   allowed: Allowed;
-  history: Sample[];
+  history: Incomplete & { samples: Sample[] };
   topics: Incomplete & { topics: Topic[]; time: number };
   partitions: Incomplete & TopicDetails;
   settings: Setting[];

@@ -106,6 +106,7 @@ const ROUTES: &[ApiRoute] = routes! {
     DescribeIdentity => plain(access::identity::describe) [];
     EndSessions => audited(access::sessions::end) [Alter Cluster];
     DescribeSizes => plain(topics::sizes::describe) [Describe Topic];
+    DescribeLoad => plain(cluster::load::describe) [Describe Cluster];
 };
 
 /// This handler is here, because its response lists the routes.

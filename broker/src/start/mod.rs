@@ -139,6 +139,7 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
         notifiers,
         clocks,
         metrics,
+        load: Default::default(),
         http_port: http_address.port(),
         heavy,
         sessions: Sessions::new(config.fetch_sessions, first_session),

@@ -101,7 +101,7 @@ export function OverviewPage({ health }: { health: Loaded<Health> }) {
   const subscriptions = useLoad(allowed.groups && "subscriptions", {}, 15_000).data?.subscriptions;
   const delayed = delays(groups ?? [], subscriptions ?? []);
   const lacksGroups = !!listed.error || !!listed.data?.missing.length;
-  const samples = useLoad("history").data;
+  const { samples, missing } = useLoad("history").data ?? {};
   const behind = groups?.filter((group) => lagOf(group.topics).records);
   behind?.sort((one, other) => (lagOf(other.topics).ms ?? 0) - (lagOf(one.topics).ms ?? 0));
   const alive = nodes?.filter((node) => node.state === "alive");
@@ -140,8 +140,13 @@ export function OverviewPage({ health }: { health: Loaded<Health> }) {
       {samples && samples.length > 0 && (
         <>
           <div class="heading">
-            <h2>The last hour on node {health.data?.node_id}</h2>
-            <a href="../metrics">All metrics</a>
+            <div>
+              <h2>The last hour of the cluster</h2>
+              <p class="muted">
+                The sum of {missing?.length ? "the nodes that answer" : "all nodes"}, each since its last start.
+              </p>
+            </div>
+            <a href="../metrics">Metrics of this node</a>
           </div>
           <div class="grid">
             {CHARTS.map(([name, title, unit]) => (

@@ -4,6 +4,7 @@ pub(crate) mod describe;
 pub(crate) mod elections;
 pub(crate) mod events;
 pub(crate) mod features;
+pub(crate) mod load;
 pub(crate) mod log_dirs;
 pub(crate) mod nodes;
 pub(crate) mod operations;

@@ -1,38 +1,27 @@
-//! The last hour of this node in a few numbers, for the charts. Like `/metrics`, it needs no ACL unless that is closed.
+//! The last hour of the cluster in a few numbers, for the charts. Like `/metrics`, it needs no ACL unless that is closed.
+//!
+//! All nodes take their samples at the same times of the clock, so that they can be added up.
 
-use std::collections::VecDeque;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
+use futures_util::future::join_all;
+use highwater_client::embedded::{Target, call};
 use highwater_protocol::acl::{CLUSTER, Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
-use parking_lot::Mutex;
-use serde::Serialize;
+use highwater_protocol::message::DescribeLoadRequest;
+use highwater_protocol::message::describe_load_response::LoadSample;
+use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use super::limits::{HISTORY_INTERVAL, HISTORY_SAMPLES};
+use super::limits::{HISTORY_INTERVAL, HISTORY_SAMPLES, PART_WAIT};
+use super::{Answer, Caller, HttpError, Json, note_missing, part};
 use crate::base::counters::Metrics;
 use crate::http::Port;
-use crate::http::caller::Caller;
+use crate::shell::Shell;
 
-/// The newest samples, the oldest first.
-#[derive(Default)]
-pub(super) struct History(Mutex<VecDeque<Sample>>);
-
-/// The node at one time. Records and bytes are per second since the sample before.
-#[derive(Clone, Copy, Serialize)]
-pub(super) struct Sample {
-    /// In milliseconds since the Unix epoch.
-    time: i64,
-    records: f32,
-    bytes_in: f32,
-    bytes_out: f32,
-    /// The mean time to answer a Produce, if there was one.
-    produce_ms: Option<f32>,
-    connections: i64,
-    free_bytes: u64,
-}
+const INTERVAL_MS: i64 = HISTORY_INTERVAL.as_millis() as i64;
 
 /// The totals since the start of the node.
 struct Totals {
@@ -58,45 +47,113 @@ impl Totals {
     }
 }
 
-impl History {
-    pub(super) fn samples_for(&self, caller: &Caller) -> VecDeque<Sample> {
-        if caller.port.access.has_closed_metrics && !caller.allows(Operation::Describe, ResourceType::Cluster, CLUSTER)
+/// Returns the sums of all nodes that answer.
+pub(super) async fn of_cluster(caller: Caller) -> Answer {
+    let mut missing = BTreeSet::new();
+    if caller.port.access.has_closed_metrics && !caller.allows(Operation::Describe, ResourceType::Cluster, CLUSTER) {
+        return Ok(Json(json!({ "samples": [], "missing": missing })));
+    }
+
+    let shell = &caller.shell;
+    let client = shell.own_client().await.map_err(HttpError::busy)?;
+    let since_ms = shell.clock().wall.0 - HISTORY_SAMPLES as i64 * INTERVAL_MS;
+    let deadline = tokio::time::Instant::now() + PART_WAIT;
+    let ask = async |node_id: i32| {
+        let request = call(&client, Target::Broker(node_id), 0, |_| DescribeLoadRequest { since_ms });
+        part(deadline, &format!("the charts of node {node_id}"), request).await
+    };
+
+    let nodes: Vec<i32> = shell.image().brokers.keys().copied().collect();
+    let mut histories = Vec::new();
+    for answer in join_all(nodes.into_iter().map(ask)).await {
+        histories.extend(note_missing(answer, &mut missing).map(|response| response.samples));
+    }
+    let samples: Vec<Value> = sums(histories).iter().map(describe).collect();
+    Ok(Json(json!({ "samples": samples, "missing": missing })))
+}
+
+fn sums(histories: Vec<Vec<LoadSample>>) -> Vec<LoadSample> {
+    // Some nodes may not have taken the newest sample yet.
+    let newest = histories.iter().filter_map(|samples| samples.last()).map(|sample| sample.time_ms);
+    let complete_ms = newest.clone().min().max(newest.max().map(|time_ms| time_ms - INTERVAL_MS)).unwrap_or(0);
+
+    let mut sums: BTreeMap<i64, LoadSample> = BTreeMap::new();
+    for sample in histories.into_iter().flatten().filter(|sample| sample.time_ms <= complete_ms) {
+        let sum = sums.entry(sample.time_ms).or_default();
+        sum.time_ms = sample.time_ms;
+        sum.records += sample.records;
+        sum.bytes_in += sample.bytes_in;
+        sum.bytes_out += sample.bytes_out;
+        sum.produces += sample.produces;
+        sum.produce_us += sample.produce_us;
+        sum.connections += sample.connections;
+        sum.free_bytes += sample.free_bytes;
+    }
+    sums.into_values().collect()
+}
+
+fn describe(sample: &LoadSample) -> Value {
+    let produce_ms = (sample.produces > 0).then(|| sample.produce_us as f32 / 1000.0 / sample.produces as f32);
+    json!({
+        "time": sample.time_ms, "records": sample.records as f32, "bytes_in": sample.bytes_in as f32,
+        "bytes_out": sample.bytes_out as f32, "produce_ms": produce_ms, "connections": sample.connections,
+        "free_bytes": sample.free_bytes,
+    })
+}
+
+/// Adds samples until the node stops.
+pub(super) async fn record(mut port: Port) {
+    let mut old = Totals { at: Instant::now(), records: 0, bytes_in: 0, bytes_out: 0, produces: 0, produce_us: 0 };
+    loop {
+        let now_ms = port.shell().map_or(0, |shell| shell.clock().wall.0);
+        let pause_ms = INTERVAL_MS - now_ms.rem_euclid(INTERVAL_MS);
+        if timeout(Duration::from_millis(pause_ms.unsigned_abs()), port.stopping.changed()).await.is_ok() {
+            return;
+        }
+        if let Ok(shell) = port.shell()
+            && now_ms > 0
         {
-            return VecDeque::new();
-        }
-        self.samples()
-    }
-
-    fn samples(&self) -> VecDeque<Sample> {
-        self.0.lock().clone()
-    }
-
-    /// Adds samples until the node stops.
-    pub(super) async fn record(self: Arc<Self>, mut port: Port) {
-        let mut old = Totals { at: Instant::now(), records: 0, bytes_in: 0, bytes_out: 0, produces: 0, produce_us: 0 };
-        while timeout(HISTORY_INTERVAL, port.stopping.changed()).await.is_err() {
-            let Ok(shell) = port.shell() else { continue };
-            let new = Totals::read(&shell.metrics);
-            let seconds = (new.at - old.at).as_secs_f32();
-            let produces = new.produces - old.produces;
-            self.add(Sample {
-                time: shell.clock().wall.0,
-                records: (new.records - old.records) as f32 / seconds,
-                bytes_in: (new.bytes_in - old.bytes_in) as f32 / seconds,
-                bytes_out: (new.bytes_out - old.bytes_out) as f32 / seconds,
-                produce_ms: (produces > 0).then(|| (new.produce_us - old.produce_us) as f32 / 1000.0 / produces as f32),
-                connections: shell.metrics.connections.load(Relaxed),
-                free_bytes: shell.node.store().check_space().free,
-            });
-            old = new;
+            add_sample(shell, now_ms + pause_ms, &mut old);
         }
     }
+}
 
-    fn add(&self, sample: Sample) {
-        let mut samples = self.0.lock();
-        if samples.len() == HISTORY_SAMPLES {
-            samples.pop_front();
-        }
-        samples.push_back(sample);
+/// Records and bytes are per second since the sample before.
+fn add_sample(shell: &Shell, time_ms: i64, old: &mut Totals) {
+    let mut samples = shell.load.lock();
+    if samples.back().is_some_and(|last| last.time_ms == time_ms) {
+        return;
+    }
+    if samples.len() == HISTORY_SAMPLES {
+        samples.pop_front();
+    }
+
+    let new = Totals::read(&shell.metrics);
+    let seconds = (new.at - old.at).as_secs_f64();
+    samples.push_back(LoadSample {
+        time_ms,
+        records: (new.records - old.records) as f64 / seconds,
+        bytes_in: (new.bytes_in - old.bytes_in) as f64 / seconds,
+        bytes_out: (new.bytes_out - old.bytes_out) as f64 / seconds,
+        produces: (new.produces - old.produces).cast_signed(),
+        produce_us: (new.produce_us - old.produce_us).cast_signed(),
+        connections: shell.metrics.connections.load(Relaxed),
+        free_bytes: shell.node.store().check_space().free.cast_signed(),
+    });
+    *old = new;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nodes_are_added_up_until_the_last_time_that_all_have() {
+        let history = |steps: &[i64]| {
+            steps.iter().map(|step| LoadSample { time_ms: step * INTERVAL_MS, connections: 1, ..Default::default() }).collect()
+        };
+        let connections = |histories| sums(histories).iter().map(|sum| sum.connections).collect::<Vec<_>>();
+        assert_eq!(connections(vec![history(&[1, 2, 3]), history(&[2]), history(&[])]), [1, 2]);
+        assert_eq!(connections(vec![history(&[1, 2, 3, 4]), history(&[1])]), [2, 1, 1]);
     }
 }

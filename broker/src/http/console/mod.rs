@@ -22,7 +22,6 @@ mod topics;
 mod transactions;
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use axum::Router;
 use axum::http::StatusCode;
@@ -31,7 +30,6 @@ use axum::routing::{delete, get, post};
 use serde_json::Value;
 use tokio::time::{Instant, timeout_at};
 
-use self::history::History;
 use super::Port;
 use super::caller::Caller;
 use super::error::HttpError;
@@ -46,13 +44,12 @@ const DONE: Changed = Ok(StatusCode::NO_CONTENT);
 
 /// Returns the routes, and starts to record the history for the charts.
 pub(super) fn router(port: &Port) -> Router<Port> {
-    let history = Arc::new(History::default());
-    tokio::spawn(Arc::clone(&history).record(port.clone()));
+    tokio::spawn(history::record(port.clone()));
     let api = Router::new()
         .route("/health", get(cluster::health))
         .route("/allowed", get(allowed::overview))
         .route("/subject", get(allowed::subject))
-        .route("/history", get(async move |caller: Caller| Json(history.samples_for(&caller))))
+        .route("/history", get(history::of_cluster))
         .route("/nodes", get(nodes::list))
         .route("/node", get(nodes::settings))
         .route("/moves", get(nodes::preview).post(nodes::start))

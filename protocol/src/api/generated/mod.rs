@@ -87,6 +87,7 @@ pub enum ApiKey {
     DescribeIdentity = 32017,
     EndSessions = 32018,
     DescribeSizes = 32019,
+    DescribeLoad = 32020,
 }
 
 impl ApiKey {
@@ -174,6 +175,7 @@ impl ApiKey {
         Self::DescribeIdentity,
         Self::EndSessions,
         Self::DescribeSizes,
+        Self::DescribeLoad,
     ];
 
     /// Returns the API key with this number.
@@ -261,6 +263,7 @@ impl ApiKey {
             32017 => Some(Self::DescribeIdentity),
             32018 => Some(Self::EndSessions),
             32019 => Some(Self::DescribeSizes),
+            32020 => Some(Self::DescribeLoad),
             _ => None,
         }
     }
@@ -350,6 +353,7 @@ impl ApiKey {
             Self::DescribeIdentity => "DescribeIdentity",
             Self::EndSessions => "EndSessions",
             Self::DescribeSizes => "DescribeSizes",
+            Self::DescribeLoad => "DescribeLoad",
         }
     }
 
@@ -438,6 +442,7 @@ impl ApiKey {
             Self::DescribeIdentity => (0, 0),
             Self::EndSessions => (0, 0),
             Self::DescribeSizes => (0, 0),
+            Self::DescribeLoad => (0, 0),
         }
     }
 
@@ -526,6 +531,7 @@ impl ApiKey {
             Self::DescribeIdentity => Some(0),
             Self::EndSessions => Some(0),
             Self::DescribeSizes => Some(0),
+            Self::DescribeLoad => Some(0),
         }
     }
 }
@@ -619,6 +625,7 @@ macro_rules! with_all_messages {
             DescribeIdentityRequest, DescribeIdentityResponse, highwater;
             EndSessionsRequest, EndSessionsResponse, highwater;
             DescribeSizesRequest, DescribeSizesResponse, highwater;
+            DescribeLoadRequest, DescribeLoadResponse, highwater;
         }
     };
 }
