@@ -23,8 +23,8 @@ use tokio::time::{Instant, sleep, timeout};
 use super::cookie::Cookie;
 use super::error::HttpError;
 use super::limits::{
-    HTTP_SESSION_TIME, RENEWAL_CHECK, RENEWAL_WAIT, SESSION_ARRIVAL_CHECK, SESSION_ARRIVAL_WAIT, SESSION_END_CHECK, SESSION_STORE_WAIT,
-    SESSION_WRITES,
+    HTTP_SESSION_TIME, RENEWAL_CHECK, RENEWAL_WAIT, SESSION_ARRIVAL_CHECK, SESSION_ARRIVAL_WAIT, SESSION_END_CHECK,
+    SESSION_STORE_WAIT, SESSION_WRITES,
 };
 use super::login::{HttpLogin, password_stamp};
 use super::session_secret::SessionSecret;
@@ -134,12 +134,7 @@ impl BrowserSessions {
             cookies.push(Cookie::ClusterSession.set(shell, request, &value, lifetime));
         } else {
             keep_here(shell, stored)?;
-            cookies.push(Cookie::NodeSession(shell.config.node_id).set(
-                shell,
-                request,
-                &secret.0,
-                lifetime,
-            ));
+            cookies.push(Cookie::NodeSession(shell.config.node_id).set(shell, request, &secret.0, lifetime));
             // That cookie would be read first.
             if Cookie::ClusterSession.read(shell, request).is_some() {
                 cookies.push(Cookie::ClusterSession.delete(shell, request));
@@ -179,7 +174,11 @@ impl BrowserSessions {
     }
 
     /// Returns the session of a cookie, and first renews it if that is due.
-    pub(super) async fn current(self: &Arc<Self>, shell: &Arc<Shell>, secret: SessionSecret) -> Result<BrowserSession, HttpError> {
+    pub(super) async fn current(
+        self: &Arc<Self>,
+        shell: &Arc<Shell>,
+        secret: SessionSecret,
+    ) -> Result<BrowserSession, HttpError> {
         let ended = || HttpError::needs_login("the session has ended: log in again");
         let deadline = Instant::now() + RENEWAL_WAIT;
         loop {
@@ -245,18 +244,17 @@ fn login_of(stored: StoredLogin, stamp: Vec<u8>) -> HttpLogin {
     }
 }
 
-    fn keep_here(shell: &Shell, login: StoredLogin) -> Result<(), HttpError> {
-        let mut own = shell.own_logins.lock();
-        for id in own
-            .displaced_by(&login, shell.clock().wall, available_bytes())
-            .map_err(|Rejection { code, message: why }| HttpError::new(code, why))?
-        {
-            own.remove(&id);
-        }
-        own.insert(login);
-        Ok(())
+fn keep_here(shell: &Shell, login: StoredLogin) -> Result<(), HttpError> {
+    let mut own = shell.own_logins.lock();
+    for id in own
+        .displaced_by(&login, shell.clock().wall, available_bytes())
+        .map_err(|Rejection { code, message: why }| HttpError::new(code, why))?
+    {
+        own.remove(&id);
     }
-
+    own.insert(login);
+    Ok(())
+}
 
 /// A browser can be faster than the controller's log. So a cookie also has the index of an image with its login, and a node waits for that.
 async fn wait_for_arrival(shell: &Shell, cookie: &str) -> SessionSecret {

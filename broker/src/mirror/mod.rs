@@ -12,8 +12,8 @@ pub(crate) mod promotion;
 mod records;
 pub(crate) mod settings;
 mod source;
-mod token;
 pub(crate) mod state;
+mod token;
 
 use std::sync::Arc;
 

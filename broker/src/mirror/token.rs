@@ -26,7 +26,8 @@ pub(super) fn add_login(
     let Some(token) = SourceToken::of_properties(|name| property(mirror, name))? else { return Ok((builder, guards)) };
 
     shell.image().check_provider_tokens().map_err(|rejection| rejection.message)?;
-    let has_other_mechanism = property(mirror, "sasl.mechanism").is_some_and(|name| !name.eq_ignore_ascii_case("OAUTHBEARER"));
+    let has_other_mechanism =
+        property(mirror, "sasl.mechanism").is_some_and(|name| !name.eq_ignore_ascii_case("OAUTHBEARER"));
     if has_other_mechanism || builder.has_secret() {
         return Err("it has settings for a password and for a token: remove one of them".to_owned());
     }

@@ -31,7 +31,13 @@ impl Reports {
                 if used >= limit / 100 * REPORTED_ROOM_PERCENT {
                     self.0.insert(key, fullness.max(logged));
                 } else if logged > Fullness::Low {
-                    tracing::info!(prefix = limits.prefix, amount = amount.name(), used, limit, "a prefix has room again");
+                    tracing::info!(
+                        prefix = limits.prefix,
+                        amount = amount.name(),
+                        used,
+                        limit,
+                        "a prefix has room again"
+                    );
                 }
             }
         }

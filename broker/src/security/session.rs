@@ -118,7 +118,13 @@ impl Session {
             Proof::Token(holder) => (holder.groups.clone(), holder.name.clone()),
             Proof::Password { .. } | Proof::Settings => (TokenGroups::default(), None),
         };
-        Self { principal: format!("User:{}", login.user), name, token_groups, login: Some(login), ..Self::anonymous(address) }
+        Self {
+            principal: format!("User:{}", login.user),
+            name,
+            token_groups,
+            login: Some(login),
+            ..Self::anonymous(address)
+        }
     }
 
     /// Completes when the session ends. `postponed` replaces the time at which it expires.

@@ -39,7 +39,12 @@ impl Delegation {
 
     pub(crate) fn of_owner(owner: &Owner) -> Self {
         let principal = if owner.is_administrator { NODE_PRINCIPAL } else { &owner.principal };
-        Self { principal: principal.to_owned(), name: None, address: (owner.address, 0).into(), token_groups: owner.token_groups() }
+        Self {
+            principal: principal.to_owned(),
+            name: None,
+            address: (owner.address, 0).into(),
+            token_groups: owner.token_groups(),
+        }
     }
 
     pub(crate) fn session(&self) -> Session {

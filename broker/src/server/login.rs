@@ -82,7 +82,8 @@ impl FailedLogin {
 /// Reports a successful login, if the audit log has them.
 pub(super) fn report_success(shell: &Shell, client: RemoteClient, session: &Session) {
     if shell.audit.settings.has_logins {
-        let event = event(client, Some(session.principal.clone()), Some(session.proven_by())).with_name(session.name.as_deref());
+        let event = event(client, Some(session.principal.clone()), Some(session.proven_by()))
+            .with_name(session.name.as_deref());
         shell.audit.record(event.with_outcome(None::<LoginError>));
     }
 }

@@ -128,7 +128,10 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
     };
     let shell = Arc::new(Shell {
         endpoints: endpoints::client(&config, authorities, &node, &bound),
-        mirrors: Mirrors::new(endpoints::mirror_guard(&config, &node, &bound), endpoints::iam_guard(&config, &node, &bound)),
+        mirrors: Mirrors::new(
+            endpoints::mirror_guard(&config, &node, &bound),
+            endpoints::iam_guard(&config, &node, &bound),
+        ),
         deliveries: Deliveries::default(),
         backups: Backups::default(),
         own_clients: OnceLock::new(),

@@ -138,7 +138,8 @@ fn known() -> impl Iterator<Item = &'static str> + Clone {
 }
 
 fn is_for_tokens(key: &str) -> bool {
-    ["sasl.oauthbearer.", "sasl.iam."].iter().any(|prefix| key.starts_with(prefix)) || key.ends_with(".callback.handler.class")
+    ["sasl.oauthbearer.", "sasl.iam."].iter().any(|prefix| key.starts_with(prefix))
+        || key.ends_with(".callback.handler.class")
 }
 
 fn is_known(key: &str) -> bool {

@@ -4,7 +4,9 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
-use highwater_client::{Client, ClientBuilder, ConsumerBuilder, Kind, ProducerBuilder, Sasl, ShareConsumerBuilder, Tls};
+use highwater_client::{
+    Client, ClientBuilder, ConsumerBuilder, Kind, ProducerBuilder, Sasl, ShareConsumerBuilder, Tls,
+};
 
 use crate::client_properties::ClientProperties;
 use crate::failure::Failure;

@@ -9,8 +9,8 @@ use highwater_http::{Authorities, HttpClient};
 
 use crate::connect::Connect;
 use crate::failure::Failure;
-use crate::saved_login::{CALLBACK_PORT, Flow, LoginFile, SavedClient, SavedLogin};
 use crate::password;
+use crate::saved_login::{CALLBACK_PORT, Flow, LoginFile, SavedClient, SavedLogin};
 
 /// Arguments of `login`.
 #[derive(clap::Args, Clone, Debug)]

@@ -1,8 +1,8 @@
 //! `highwater user-group`: the members of the groups that ACLs can name.
 
 use highwater_client::admin::{AclFilter, Admin, MembershipChange};
-use highwater_common::wording;
 use highwater_common::token_denials;
+use highwater_common::wording;
 use highwater_protocol::user_group::{GROUP, check_member, check_name};
 use serde_json::json;
 

@@ -38,7 +38,10 @@ pub(crate) async fn run(arguments: WhoamiArguments) -> Result<(), Failure> {
     if let Some(name) = &identity.name {
         line(format!("name: {name}"))?;
     }
-    line(format!("groups: {}", if identity.groups.is_empty() { "none".to_owned() } else { identity.groups.join(", ") }))?;
+    line(format!(
+        "groups: {}",
+        if identity.groups.is_empty() { "none".to_owned() } else { identity.groups.join(", ") }
+    ))?;
     if !identity.has_all_groups {
         output::line("the token has no complete list of groups, so every DENY for a group from tokens applies")?;
     }

@@ -57,7 +57,11 @@ pub fn json(limit: &PrefixLimit) -> Value {
 /// Returns what to do about an amount that is near its limit or at it. Partitions do not grow by themselves, and have none.
 pub fn warning(prefix: &str, amount: Amount, used: u64, limit: u64) -> Option<String> {
     let (what, rejected, advice) = match amount {
-        Amount::Disk => ("disk", "records", "trim or delete topics, or lower their retention; `highwater topic list --size` shows the largest"),
+        Amount::Disk => (
+            "disk",
+            "records",
+            "trim or delete topics, or lower their retention; `highwater topic list --size` shows the largest",
+        ),
         Amount::Schemas => ("schemas", "schemas", "delete versions permanently"),
         Amount::Partitions => return None,
     };
@@ -67,7 +71,9 @@ pub fn warning(prefix: &str, amount: Amount, used: u64, limit: u64) -> Option<St
         Fullness::Full => ("at", format!("new {rejected} are rejected")),
     };
     let [used, limit] = [used, limit].map(|bytes| units::human_size(bytes.cast_signed()));
-    Some(format!("the prefix \"{prefix}\" is {state} its limit for {what}, with {used} of {limit}, and {effect}: {advice}"))
+    Some(format!(
+        "the prefix \"{prefix}\" is {state} its limit for {what}, with {used} of {limit}, and {effect}: {advice}"
+    ))
 }
 
 fn with_unit(text: &str, units: &[(&str, u64)]) -> Option<String> {

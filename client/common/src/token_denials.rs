@@ -23,7 +23,8 @@ pub async fn warnings(admin: &Admin, new_acls: &[Acl], memberships: &[Membership
     old_denials.retain(|acl| !depends_on_tokens(acl, &before));
 
     let denials = new_denials.into_iter().chain(&old_denials);
-    let groups: BTreeSet<&str> = denials.filter(|acl| depends_on_tokens(acl, &after)).map(|acl| acl.principal.as_str()).collect();
+    let groups: BTreeSet<&str> =
+        denials.filter(|acl| depends_on_tokens(acl, &after)).map(|acl| acl.principal.as_str()).collect();
     groups.into_iter().map(warning).collect()
 }
 

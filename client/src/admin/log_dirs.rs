@@ -46,7 +46,11 @@ impl Admin {
         let mut replicas = Vec::new();
         for topic in response.topics {
             for partition in topic.partitions {
-                replicas.push(ReplicaSize { topic: topic.name.clone(), partition: partition.index, bytes: partition.bytes });
+                replicas.push(ReplicaSize {
+                    topic: topic.name.clone(),
+                    partition: partition.index,
+                    bytes: partition.bytes,
+                });
             }
         }
         Ok(replicas)

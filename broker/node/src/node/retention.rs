@@ -35,7 +35,8 @@ impl Node {
     /// active segment has the newest tombstones. The next [`Node::apply_retention`] reports errors.
     pub fn free_space_of_full_prefixes(&self, clock: Clock, outbox: &mut dyn Outbox) {
         let mut free = self.store.check_space().free;
-        for replica in self.hosting.all_data().into_iter().filter(|replica| self.is_near_disk_limit(&replica.config())) {
+        for replica in self.hosting.all_data().into_iter().filter(|replica| self.is_near_disk_limit(&replica.config()))
+        {
             self.disk_accounts.wants_erasure.store(true, Ordering::Relaxed);
             let Some(serving) = replica.serving().filter(|serving| !serving.view.is_restoring) else { continue };
             drop(self.apply_retention_to(&replica, serving.view.log_start, &mut free, clock, outbox));
@@ -112,14 +113,18 @@ impl Node {
 }
 
 /// Returns the first offset that retention keeps if it does not go by whole segments, unless that frees too little.
-fn retained_within_segment(replica: &Arc<Replica<data::DataMachine>>, wall: Timestamp) -> Result<Option<Offset>, StorageError> {
+fn retained_within_segment(
+    replica: &Arc<Replica<data::DataMachine>>,
+    wall: Timestamp,
+) -> Result<Option<Offset>, StorageError> {
     let Some(view) = replica.committed() else { return Ok(None) };
     let config = replica.config();
     let reader = replica.reader();
 
     let mut start = None;
     if config.retention_ms >= 0 {
-        let oldest = reader.find_timestamp(oldest_kept(config.retention_ms, wall), view.log_start, view.last_stable_offset)?;
+        let oldest =
+            reader.find_timestamp(oldest_kept(config.retention_ms, wall), view.log_start, view.last_stable_offset)?;
         start = oldest.map(|record| record.offset);
     }
     if let Ok(bytes) = u64::try_from(config.retention_bytes) {

@@ -64,8 +64,15 @@ impl Node {
             if let Some(segment) = first_kept.filter(|segment| segment.base_offset < log_start) {
                 let base_offset = segment.base_offset;
                 // The rewrite after the pause reports a segment that cannot be read.
-                let is_urgent = self.is_near_disk_limit(&replica.config()) && is_worth_cutting(replica.reader(), log_start).unwrap_or(false);
-                segments.push(CutSegment { partition: replica, base_offset, log_start, is_sealed: segment.sealed, is_urgent });
+                let is_urgent = self.is_near_disk_limit(&replica.config())
+                    && is_worth_cutting(replica.reader(), log_start).unwrap_or(false);
+                segments.push(CutSegment {
+                    partition: replica,
+                    base_offset,
+                    log_start,
+                    is_sealed: segment.sealed,
+                    is_urgent,
+                });
             }
         }
 

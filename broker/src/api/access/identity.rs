@@ -25,7 +25,8 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeIdentityReques
         let security = &context.shell.image().security;
         let session = &context.session;
         response.groups = security.groups_of(&session.principal, &session.token_groups);
-        response.acls = security.rules_for(&session.principal, &session.token_groups).into_iter().map(own_acl).collect();
+        response.acls =
+            security.rules_for(&session.principal, &session.token_groups).into_iter().map(own_acl).collect();
         response
     })
 }

@@ -3,9 +3,9 @@
 pub(crate) mod acls;
 pub(crate) mod identity;
 pub(crate) mod import;
-pub(crate) mod sessions;
 pub(crate) mod prefix_limits;
 pub(crate) mod quotas;
 pub(crate) mod sasl;
+pub(crate) mod sessions;
 pub(crate) mod user_groups;
 pub(crate) mod users;

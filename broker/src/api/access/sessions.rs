@@ -40,7 +40,9 @@ pub(crate) fn end(context: &RequestContext, request: EndSessionsRequest, actions
     }
     context.respond_later(async move {
         match join_all(replies).await.into_iter().find(|reply| !matches!(reply, Ok(Reply::Accepted))) {
-            Some(other) => failed(controller_code(other), "the controller did not confirm the change: repeat it".to_owned()),
+            Some(other) => {
+                failed(controller_code(other), "the controller did not confirm the change: repeat it".to_owned())
+            }
             None => EndSessionsResponse { users, ..EndSessionsResponse::default() },
         }
     })
@@ -48,7 +50,9 @@ pub(crate) fn end(context: &RequestContext, request: EndSessionsRequest, actions
 
 /// An administrator may know a person only by the name for display.
 fn logins_of(logins: &Logins, user: &str, now: Timestamp) -> Vec<StoredLogin> {
-    let is_meant = |login: &StoredLogin| login.user == user || login.name.as_ref().is_some_and(|name| name.eq_ignore_ascii_case(user));
+    let is_meant = |login: &StoredLogin| {
+        login.user == user || login.name.as_ref().is_some_and(|name| name.eq_ignore_ascii_case(user))
+    };
     logins.iter().filter(|login| is_meant(login) && now.0 < login.last_ms()).cloned().collect()
 }
 

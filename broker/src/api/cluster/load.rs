@@ -11,6 +11,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeLoadRequest, _
     if let Err(code) = context.require(Operation::Describe, Resource::Cluster) {
         return context.respond(&DescribeLoadResponse { error_code: code.number(), ..DescribeLoadResponse::default() });
     }
-    let samples = context.shell.load.lock().iter().filter(|sample| sample.time_ms >= request.since_ms).cloned().collect();
+    let samples =
+        context.shell.load.lock().iter().filter(|sample| sample.time_ms >= request.since_ms).cloned().collect();
     context.respond(&DescribeLoadResponse { samples, ..DescribeLoadResponse::default() })
 }

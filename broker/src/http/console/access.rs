@@ -169,8 +169,10 @@ pub(super) async fn rights(caller: Caller, query: Query) -> Answer {
     let kind = known(ResourceType::from_name, "resource type", required(&query, "resource_type")?)?;
     let mut session = Session::anonymous(query.parse("host")?.unwrap_or(Ipv4Addr::UNSPECIFIED.into()));
     required(&query, "principal")?.clone_into(&mut session.principal);
-    let groups = query.get("token_groups").unwrap_or_default().split(',').map(str::trim).filter(|name| !name.is_empty());
-    session.token_groups = TokenGroups::new(groups.map(|name| name.strip_prefix(TOKEN_GROUP).unwrap_or(name).to_owned()), false);
+    let groups =
+        query.get("token_groups").unwrap_or_default().split(',').map(str::trim).filter(|name| !name.is_empty());
+    session.token_groups =
+        TokenGroups::new(groups.map(|name| name.strip_prefix(TOKEN_GROUP).unwrap_or(name).to_owned()), false);
     let image = caller.shell.image();
     let name = required(&query, "resource_name")?;
 

@@ -150,7 +150,10 @@ mod tests {
     #[test]
     fn nodes_are_added_up_until_the_last_time_that_all_have() {
         let history = |steps: &[i64]| {
-            steps.iter().map(|step| LoadSample { time_ms: step * INTERVAL_MS, connections: 1, ..Default::default() }).collect()
+            steps
+                .iter()
+                .map(|step| LoadSample { time_ms: step * INTERVAL_MS, connections: 1, ..Default::default() })
+                .collect()
         };
         let connections = |histories| sums(histories).iter().map(|sum| sum.connections).collect::<Vec<_>>();
         assert_eq!(connections(vec![history(&[1, 2, 3]), history(&[2]), history(&[])]), [1, 2]);

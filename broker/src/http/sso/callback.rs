@@ -47,7 +47,8 @@ pub(super) async fn finish(port: &Port, request: &Parts) -> Result<Response, Htt
     report_sign_on(shell, address, outcome.as_ref().map(|(login, ..)| (login.user.as_str(), login.name.as_deref())));
 
     let mut target = console.address("/console/");
-    let (login, refresh, page) = outcome.map_err(|why| HttpError::needs_login(format!("{why}. Begin again at {target}")))?;
+    let (login, refresh, page) =
+        outcome.map_err(|why| HttpError::needs_login(format!("{why}. Begin again at {target}")))?;
     target.set_fragment(Some(&page));
     let (_, mut cookies) = port.sessions.start(shell, &request.headers, login, refresh).await?;
     cookies.push(Cookie::SignOn.delete(shell, &request.headers));
@@ -75,7 +76,8 @@ async fn log_in(
     let ConsoleSignOn { settings, client, .. } = console;
     let provider = shell.provider.discover(settings).await?;
     let secret = tokio::task::block_in_place(|| client.secret())?;
-    let tokens = provider.client(&client.id, secret).exchange_code(code, console.address(CALLBACK), &attempt.secrets).await?;
+    let tokens =
+        provider.client(&client.id, secret).exchange_code(code, console.address(CALLBACK), &attempt.secrets).await?;
     let (login, token_lifetime) = console.login_of(shell, &tokens, Some(&attempt.secrets.nonce)).await?;
 
     let refresh_token = tokens.refresh_token.filter(|token| token.len() <= REFRESH_TOKEN_BYTES);

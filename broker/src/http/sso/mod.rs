@@ -109,13 +109,23 @@ impl<'a> ConsoleSignOn<'a> {
         let provider = shell.provider.discover(self.settings).await;
         let provider = provider.map_err(|why| HttpError::new(ErrorCode::NetworkException, why))?;
         let client = provider.client(&self.client.id, None);
-        let address = client.authorization_url(&self.client.scopes, attempt.is_renewable, self.address(CALLBACK), &attempt.secrets);
+        let address = client.authorization_url(
+            &self.client.scopes,
+            attempt.is_renewable,
+            self.address(CALLBACK),
+            &attempt.secrets,
+        );
         let cookie = Cookie::SignOn.set(shell, &request.headers, &attempt.sign(shell)?, SIGN_ON_TIME);
         Ok(([cookie], Redirect::to(address.as_str())).into_response())
     }
 
     /// Checks the ID token. Returns a login without an end, and how long that token lasts.
-    async fn login_of(self, shell: &Shell, tokens: &IssuedTokens, nonce: Option<&str>) -> Result<(HttpLogin, Duration), String> {
+    async fn login_of(
+        self,
+        shell: &Shell,
+        tokens: &IssuedTokens,
+        nonce: Option<&str>,
+    ) -> Result<(HttpLogin, Duration), String> {
         let Self { settings, client, .. } = self;
         let id_token = tokens.id_token.as_deref().ok_or("the identity provider sent no ID token")?;
         let checker = shell.tokens.get(&settings.tokens).expect("the settings are those of a listener");

@@ -77,7 +77,8 @@ impl IdentityProvider {
         claims: &Claims,
         access_token: AccessToken<'_>,
     ) -> TokenHolder {
-        let describe = |claims: &Claims| TokenHolder { groups: token_groups(sso, checked_by, claims), name: display_name(claims) };
+        let describe =
+            |claims: &Claims| TokenHolder { groups: token_groups(sso, checked_by, claims), name: display_name(claims) };
         let (token, is_of_same_login) = match access_token {
             AccessToken::None => return describe(claims),
             AccessToken::OfSameLogin(token) => (token, true),

@@ -74,7 +74,9 @@ async fn of_user(admin: &Admin, acls: Vec<Acl>, user: &str, token_groups: &[Stri
     let left_out = others.iter().filter(|acl| depends_on_tokens(acl, &groups)).count();
     if left_out > 0 && token_groups.is_empty() && !principal.starts_with(GROUP) {
         let count = wording::count(left_out, "ACL");
-        eprintln!("{count} for groups from tokens may apply, too: add --token-group, or let the user run `highwater whoami`");
+        eprintln!(
+            "{count} for groups from tokens may apply, too: add --token-group, or let the user run `highwater whoami`"
+        );
     }
     Ok(own)
 }

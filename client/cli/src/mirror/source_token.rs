@@ -47,7 +47,9 @@ pub(super) fn properties(given: &[(String, String)], address: &str, asks_iam: bo
     }
     if is_iam {
         let region = property(IAM_REGION).or_else(|| region_in(address)).ok_or_else(|| {
-            Failure::Usage(format!("the address of the source names no region of AWS: set {IAM_REGION} in --source-config"))
+            Failure::Usage(format!(
+                "the address of the source names no region of AWS: set {IAM_REGION} in --source-config"
+            ))
         })?;
         properties.push((IAM_REGION.to_owned(), region));
     }
@@ -75,7 +77,11 @@ mod tests {
     use super::*;
 
     fn read(lines: &str) -> Result<String, Failure> {
-        let given: Properties = lines.lines().filter_map(|line| line.split_once('=')).map(|(key, value)| (key.into(), value.into())).collect();
+        let given: Properties = lines
+            .lines()
+            .filter_map(|line| line.split_once('='))
+            .map(|(key, value)| (key.into(), value.into()))
+            .collect();
         let found = properties(&given, "b-1.shop.abc.c2.kafka.eu-west-1.amazonaws.com:9098", false)?;
         Ok(found.into_iter().map(|(_, value)| value).collect::<Vec<_>>().join(" "))
     }

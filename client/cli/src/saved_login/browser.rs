@@ -64,7 +64,9 @@ pub(super) async fn log_in(at: &ProviderClient<'_>, client: &DeviceClient, port:
 
 impl Callback {
     async fn open(port: u16) -> Result<Self, String> {
-        let failed = |error| format!("cannot listen on port {port} for the browser: {error}; choose another with --callback-port");
+        let failed = |error| {
+            format!("cannot listen on port {port} for the browser: {error}; choose another with --callback-port")
+        };
         let ipv4 = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await.map_err(failed)?;
         let port = ipv4.local_addr().map_err(failed)?.port();
         let ipv6 = TcpListener::bind((Ipv6Addr::LOCALHOST, port)).await.ok();
@@ -106,7 +108,9 @@ async fn answer(mut socket: TcpStream, base: Url, state: String) -> Option<Param
         ("404 Not Found", "This is not the login that the command waits for.\n")
     };
     let length = text.len();
-    let response = format!("HTTP/1.1 {status}\r\nContent-Type: text/plain\r\nContent-Length: {length}\r\nConnection: close\r\n\r\n{text}");
+    let response = format!(
+        "HTTP/1.1 {status}\r\nContent-Type: text/plain\r\nContent-Length: {length}\r\nConnection: close\r\n\r\n{text}"
+    );
     // The login does not depend on the page.
     drop(socket.write_all(response.as_bytes()).await);
     is_own.then_some(parameters)

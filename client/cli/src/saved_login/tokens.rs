@@ -4,7 +4,10 @@ use std::path::PathBuf;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use highwater_common::sso::{ACCESS_TOKEN_SEPARATOR, DeviceClient, DeviceFailure, IssuedTokens, Provider, ProviderClient, TokenKind, lacks_claims};
+use highwater_common::sso::{
+    ACCESS_TOKEN_SEPARATOR, DeviceClient, DeviceFailure, IssuedTokens, Provider, ProviderClient, TokenKind,
+    lacks_claims,
+};
 use highwater_http::{Authorities, HttpClient, Proxy};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};

@@ -136,7 +136,17 @@ async fn examine(client: &Client) -> Result<Health, String> {
 
     let unfenced: Vec<i32> =
         cluster.brokers.iter().map(|broker| broker.id).filter(|id| !cluster.fenced.contains(id)).collect();
-    let (nodes, node_faults, silent, quorum, details, subscription_warnings, mirror_warnings, limit_warnings, mut remote) = tokio::join!(
+    let (
+        nodes,
+        node_faults,
+        silent,
+        quorum,
+        details,
+        subscription_warnings,
+        mirror_warnings,
+        limit_warnings,
+        mut remote,
+    ) = tokio::join!(
         timeout(ANSWER_TIMEOUT, admin.describe_nodes()),
         progress::ask(&admin, &cluster),
         silent_brokers(client, &cluster),

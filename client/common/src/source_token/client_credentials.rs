@@ -53,7 +53,11 @@ impl ClientCredentials {
                 .set_client_secret(ClientSecret::new(self.secret.clone()))
                 .set_token_uri(TokenUrl::from_url(self.url.clone()))
                 .set_auth_type(place);
-            client.exchange_client_credentials().add_scopes(self.scope.clone().map(Scope::new)).request_async(&http).await
+            client
+                .exchange_client_credentials()
+                .add_scopes(self.scope.clone().map(Scope::new))
+                .request_async(&http)
+                .await
         };
         match request(AuthType::BasicAuth).await {
             Err(RequestTokenError::ServerResponse(_)) => request(AuthType::RequestBody).await.map_err(reason),

@@ -134,7 +134,13 @@ impl Provider {
 
 impl ProviderClient<'_> {
     /// Returns the address at which a browser begins the code flow. With `is_renewable`, it asks for a refresh token.
-    pub fn authorization_url(&self, scopes: &[String], is_renewable: bool, callback: Url, secrets: &CodeSecrets) -> Url {
+    pub fn authorization_url(
+        &self,
+        scopes: &[String],
+        is_renewable: bool,
+        callback: Url,
+        secrets: &CodeSecrets,
+    ) -> Url {
         let metadata = &self.provider.metadata;
         let mut request = self
             .oauth
@@ -176,7 +182,11 @@ impl ProviderClient<'_> {
     }
 
     /// Runs the device flow (RFC 8628). `show` gets the address and the code that a person needs, again if the flow starts over.
-    pub async fn log_in_device(&self, scopes: &[String], show: impl Fn(&str, &str)) -> Result<IssuedTokens, DeviceFailure> {
+    pub async fn log_in_device(
+        &self,
+        scopes: &[String],
+        show: impl Fn(&str, &str),
+    ) -> Result<IssuedTokens, DeviceFailure> {
         let mut adds_offline = self.can_add_offline(scopes);
         let mut verifier = None;
         loop {

@@ -12,8 +12,8 @@ pub use oauth2::url::Url;
 use serde::{Deserialize, Serialize};
 
 pub use self::claims::{ACCESS_TOKEN_SEPARATOR, display_name, find_claim, lacks_claims};
-pub use self::flows::{CodeError, CodeSecrets, DeviceFailure, IssuedTokens, ProviderClient, RefreshError, code_in};
 pub(crate) use self::flows::reason;
+pub use self::flows::{CodeError, CodeSecrets, DeviceFailure, IssuedTokens, ProviderClient, RefreshError, code_in};
 pub(crate) use self::provider::ProviderHttp;
 pub use self::provider::{Provider, fetch_json};
 

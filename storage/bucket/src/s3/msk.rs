@@ -72,10 +72,14 @@ mod tests {
             (None, "5ffe2774caffb384988b11729ad557ebecdee6ddc0502a8102ae5e668bd0c54b"),
             (Some("made/up+session=token"), "e41206ef8d27291442cba8ce3dc0c248f0f896d5034837b17b585b4287007e39"),
         ] {
-            let keys = Keys { id: "MADEUPKEYID".into(), secret: "made/up+secret".into(), token: session.map(Into::into) };
+            let keys =
+                Keys { id: "MADEUPKEYID".into(), secret: "made/up+secret".into(), token: session.map(Into::into) };
             let token = token(&keys, "eu-central-1", "2026-03-04T05:06:07Z".parse().expect("a time"));
             let url = String::from_utf8(URL_SAFE_NO_PAD.decode(token).expect("base64")).expect("text");
-            assert!(url.starts_with("https://kafka.eu-central-1.amazonaws.com/?Action=kafka-cluster%3AConnect&"), "{url}");
+            assert!(
+                url.starts_with("https://kafka.eu-central-1.amazonaws.com/?Action=kafka-cluster%3AConnect&"),
+                "{url}"
+            );
             assert!(url.contains(&format!("&X-Amz-Signature={signature}&User-Agent=highwater")), "{url}");
         }
     }

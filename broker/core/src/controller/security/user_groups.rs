@@ -64,7 +64,8 @@ impl Security {
     pub fn groups_of(&self, principal: &str, token: &TokenGroups) -> Vec<String> {
         let sources = GroupSources { of_cluster: &self.user_groups, of_token: token };
         let of_cluster = self.user_groups.groups.keys().map(|name| format!("{GROUP}{name}"));
-        let mut groups: Vec<String> = of_cluster.filter(|group| sources.applies(group, principal, Permission::Allow)).collect();
+        let mut groups: Vec<String> =
+            of_cluster.filter(|group| sources.applies(group, principal, Permission::Allow)).collect();
         groups.extend(token.names.iter().map(|name| format!("{TOKEN_GROUP}{name}")));
         groups
     }
@@ -73,7 +74,9 @@ impl Security {
     pub fn rules_for(&self, principal: &str, token: &TokenGroups) -> Vec<Acl> {
         let sources = GroupSources { of_cluster: &self.user_groups, of_token: token };
         let applies = |acl: &Acl| {
-            acl.principal == principal || acl.principal == EVERYONE || sources.applies(&acl.principal, principal, acl.permission)
+            acl.principal == principal
+                || acl.principal == EVERYONE
+                || sources.applies(&acl.principal, principal, acl.permission)
         };
         self.acls.find(&AclFilter::default()).filter(applies).collect()
     }
