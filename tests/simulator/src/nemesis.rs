@@ -169,6 +169,11 @@ impl Nemesis {
         self.taken.retain(|fault| !faults.contains(fault));
     }
 
+    /// Returns the faults that it draws from.
+    pub fn menu(&self) -> impl Iterator<Item = Fault> {
+        self.taken.iter().copied()
+    }
+
     /// Returns the next fault.
     pub fn draw(&self, chance: &mut Chance) -> Fault {
         chance.pick(&self.taken).copied().unwrap_or(Fault::Kill)

@@ -4,13 +4,15 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use crate::history::Counts;
-use crate::nemesis::{BUCKET_MENU, Fault, MENU};
+use crate::nemesis::{BUCKET_MENU, Fault};
 use crate::queue_history::QueueCounts;
 use crate::tiering_plan::BucketCounts;
 use crate::world::Report;
 
-/// After this many hours, every fault must have occurred.
+/// After this many hours, queues, transfers and the bucket must have shown all that they can.
 const ALL_HAPPENS_IN_HOURS: u64 = 10;
+/// A fault must have occurred once it was possible for so long. Each seed allows only about half of them.
+const FAULT_HAPPENS_IN_SECONDS: u64 = 2 * 3600;
 /// Smallest number of acknowledged records per hour.
 const ACKNOWLEDGED_AN_HOUR: u64 = 10_000;
 /// Smallest number of committed transactions per hour.
@@ -33,6 +35,8 @@ pub struct Totals {
     schemas: u64,
     bucket: BucketCounts,
     faults: BTreeMap<Fault, u64>,
+    /// For how many seconds each fault was possible.
+    possible_seconds: BTreeMap<Fault, u64>,
     /// Violations of single runs, and what is missing in all runs together.
     complaints: Vec<String>,
 }
@@ -53,6 +57,9 @@ impl Totals {
         self.schemas += report.schemas;
         self.bucket += report.bucket;
         report.faults.iter().for_each(|(fault, count)| *self.faults.entry(*fault).or_default() += count);
+        for fault in &report.possible_faults {
+            *self.possible_seconds.entry(*fault).or_default() += report.virtual_seconds;
+        }
         if let Some(violation) = &report.violation {
             self.complain(format!("seed {seed}: {}", violation.0));
         }
@@ -79,8 +86,9 @@ impl Totals {
             self.complain(format!("only {} schemas were registered in {hours} hours", self.schemas));
         }
         if hours >= ALL_HAPPENS_IN_HOURS {
-            let missing: Vec<_> =
-                MENU.iter().chain(&BUCKET_MENU).filter(|fault| !self.faults.contains_key(fault)).collect();
+            let is_due = |(_, seconds): &(&Fault, &u64)| **seconds >= FAULT_HAPPENS_IN_SECONDS;
+            let due = self.possible_seconds.iter().filter(is_due).map(|(fault, _)| fault);
+            let missing: Vec<_> = due.chain(&BUCKET_MENU).filter(|fault| !self.faults.contains_key(fault)).collect();
             if !missing.is_empty() {
                 self.complain(format!("these faults never occurred: {missing:?}"));
             }

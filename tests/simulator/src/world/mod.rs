@@ -267,6 +267,8 @@ pub struct Report {
     pub bucket: BucketCounts,
     /// Faults by kind.
     pub faults: BTreeMap<Fault, u64>,
+    /// The kinds that this seed and this number of nodes allow.
+    pub possible_faults: Vec<Fault>,
     /// A hash of all events. The same seed gives the same hash.
     pub trace: u64,
     /// The first violation, if there was one.
@@ -365,6 +367,11 @@ impl World {
             queues: self.queue_history.counts,
             schemas: self.registrar.ids(),
             bucket: self.bucket_counts,
+            possible_faults: self
+                .nemesis
+                .menu()
+                .filter(|fault| *fault != Fault::Remove || self.nodes.len() > COPIES)
+                .collect(),
             faults: self.nemesis.counts,
             trace: self.trace,
             violation,

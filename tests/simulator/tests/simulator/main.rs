@@ -23,4 +23,5 @@ mod story;
 mod stuck_disks;
 mod sweep;
 mod tiering;
+mod totals;
 mod transactions;
