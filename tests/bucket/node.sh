@@ -37,3 +37,44 @@ s3() {
   curl --silent --show-error --fail --aws-sigv4 "aws:amz:${region:?}:s3" --header 'x-amz-content-sha256: UNSIGNED-PAYLOAD' \
     --config <(echo "user = \"$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY\"") "$@"
 }
+
+# Starts MinIO on port 9000, with TLS and in the region of the variable `region`, and exports its keys and its CA.
+start_minio() { # program, host name
+  "$binary" certificates "$work/tls" --nodes "$2" > /dev/null
+  install -D "$work/tls/$2/tls.crt" "$work/certs/public.crt"
+  install "$work/tls/$2/tls.key" "$work/certs/private.key"
+  export AWS_ACCESS_KEY_ID=test-key AWS_SECRET_ACCESS_KEY=test-secret AWS_CA_BUNDLE=$work/tls/$2/ca.crt
+  export CURL_CA_BUNDLE=$AWS_CA_BUNDLE
+  MINIO_ROOT_USER=$AWS_ACCESS_KEY_ID MINIO_ROOT_PASSWORD=$AWS_SECRET_ACCESS_KEY MINIO_SITE_REGION=$region MINIO_BROWSER=off MINIO_UPDATE=off \
+    "$1" server --quiet --address 127.0.0.1:9000 --certs-dir "$work/certs" "$work/minio" > "$work/log" 2>&1 &
+}
+
+# Backs up a tiered topic and a plain one, loses the node, and compares each restored record. Sets `lost_cluster`.
+check_lost_node() { # flags of serve...
+  local topic flags=("$@" -D log.retention.check.interval.ms=500 -D remote.backup.ms=60000)
+  records_of() { hw consume "$1" --exit --format '%o %k %v\n'; }
+  is_tiered() { [ "$(du -sm "$work/data/logs" | cut -f 1)" -lt 12 ]; }
+
+  start "${flags[@]}"
+  hw topic create tiered -p 1 -c remote.storage.enable=true -c segment.bytes=20MiB -c local.retention.bytes=1
+  hw topic create plain -p 1
+  head -c 18M /dev/urandom | base64 --wrap 20000 > "$work/records"
+  hw produce tiered < "$work/records"
+  seq 1000 | hw produce plain
+  await "the full segment is only in the bucket" is_tiered
+  hw consume tiered --exit --format '%v\n' | cmp - "$work/records"
+  for topic in tiered plain; do records_of $topic > "$work/$topic"; done
+  hw backup now
+  hw backup verify --read-data
+  kill -KILL "$node"
+  wait "$node" 2> /dev/null || true
+  rm -r "$work/data"
+
+  lost_cluster=$cluster
+  start "${flags[@]}"
+  hw restore "$lost_cluster" --yes
+  for topic in tiered plain; do records_of $topic | cmp - "$work/$topic"; done
+  hw backup now
+  hw backup verify
+  stop
+}

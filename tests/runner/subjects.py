@@ -80,7 +80,12 @@ SUBJECTS = [
         ["tests/with-broker tests/interop/run", "tests/interop/run --nodes 3"],
     ),
     same("compacted", f"{PYTHON} tests/interop/compacted.py {BROKER}"),
-    same("console", "tests/console/run", install="INSTALL_ONLY=1 tests/console/run"),
+    Subject(
+        "console",
+        ["tests/console/run"],
+        ["tests/console/run", "tests/console/with-keycloak"],
+        install="INSTALL_ONLY=1 tests/console/run",
+    ),
     same("commands", "tests/binaries cli broker order_service"),
     same("limits", "tests/binaries limits"),
     same("agreement", "tests/binaries agreement"),
@@ -131,7 +136,12 @@ SUBJECTS = [
         install="INSTALL_ONLY=1 tests/pipelines/functions/run",
     ),
     Subject("archive", ["tests/archive/run minio changes current"], [f"tests/archive/run {check}" for check in ARCHIVE_CHECKS]),
-    Subject("bucket", ["tests/bucket/run"], ["tests/bucket/run", "tests/bucket/erasure"], install="tests/bucket/install"),
+    Subject(
+        "bucket",
+        ["tests/bucket/run", "tests/bucket/locked", "tests/bucket/azure"],
+        [f"tests/bucket/{script}" for script in ("run", "locked", "azure", "erasure")],
+        install="tests/bucket/install && tests/bucket/proxy && INSTALL_ONLY=1 tests/bucket/azure",
+    ),
     Subject("generated", ["tests/generated/run --short"], ["tests/generated/run"], install="INSTALL_ONLY=1 tests/generated/run --short"),
     Subject(
         "kubernetes",

@@ -110,7 +110,7 @@ impl Parts for UploadedParts {
         Box::pin(async move {
             let Err(failure) = self.upload.complete().await.map_err(Failure::from) else { return Ok(()) };
             // An earlier try may have succeeded, and lost its answer.
-            if failure.code == "NoSuchUpload"
+            if ["NoSuchUpload", "InvalidBlockList"].contains(&failure.code.as_str())
                 && self.bucket.length(&self.key).await.is_ok_and(|bytes| bytes == self.bytes)
             {
                 return Ok(());

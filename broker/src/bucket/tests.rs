@@ -8,6 +8,7 @@ use std::time::{Duration, Instant, SystemTime};
 use bytes::Bytes;
 use highwater_core::config::Settings;
 use highwater_node::bucket::{Bucket, BucketError};
+use highwater_tests::http_server::{self, Response};
 use highwater_tests::s3::{self, Call, Fault, Operation};
 
 use super::folder::Folder;
@@ -211,4 +212,26 @@ async fn uploads_and_downloads_keep_their_rates() {
         bucket.get("a", Some(0..1000)).await.expect("reads");
     }
     assert!(begun.elapsed() >= Duration::from_millis(190), "each second request waits for the bytes of the first");
+}
+
+/// AWS rejects an upload to a bucket with Object Lock unless it has a checksum.
+#[tokio::test]
+async fn a_server_that_demands_a_checksum_gets_it_from_then_on() {
+    let (sender, requests) = std::sync::mpsc::channel();
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let address = http_server::serve(listener, None, move |mut connection| {
+        let has_checksum = connection.read_request()?.headers.contains_key("x-amz-checksum-sha256");
+        sender.send(has_checksum).expect("the test waits");
+        let refusal = Response::new(400, "<Error><Code>InvalidRequest</Code></Error>");
+        let answer = if has_checksum { Response::new(200, "").with_header("etag: \"1\"") } else { refusal };
+        connection.send(&answer.with_header("connection: close"))
+    });
+
+    let own = Settings::from([("remote.endpoint".to_owned(), format!("http://{address}"))]);
+    let variable = |name: &str| s3::KEYS.iter().find(|(own, _)| *own == name).map(|(_, value)| (*value).to_owned());
+    let bucket = ServerBucket::s3("logs", String::new(), "", &own, Default::default(), &variable).expect("has keys");
+    for key in ["a", "b"] {
+        bucket.put(key, Bytes::from("locked")).await.expect("is stored");
+    }
+    assert_eq!(requests.try_iter().collect::<Vec<_>>(), [false, true, true]);
 }
