@@ -27,8 +27,11 @@ export function killAll() {
   for (const child of running) child.kill("SIGKILL");
 }
 
-function background(words, environment) {
-  const child = spawn(BINARY, words, { env: { ...process.env, ...environment } });
+export const temporaryFolder = (name) => mkdtempSync(join(folder, `${name}-`));
+
+/** Starts a program that ends with the tests. */
+export function background(words, environment, program = BINARY) {
+  const child = spawn(program, words, { env: { ...process.env, ...environment } });
   running.add(child);
   child.on("exit", () => running.delete(child));
   return child;
@@ -122,10 +125,10 @@ export async function startSecureNode() {
   return serve(["--tls", tls, "-D", FEW_COORDINATORS], { HIGHWATER_TLS: tls });
 }
 
-/** Returns a directory with the certificate of a node, for localhost and the hosts of `startSecureCluster`. */
-export async function clusterCertificate() {
+/** Returns a directory with the certificate of a node, for localhost, the hosts of `startSecureCluster`, and these. */
+export async function clusterCertificate(...names) {
   const certificates = join(folder, "cluster-tls");
-  const hosts = ["127.0.0.1", ...SECURE_IDS.map((id) => peerAddress(id).split(":")[0])];
+  const hosts = ["127.0.0.1", ...names, ...SECURE_IDS.map((id) => peerAddress(id).split(":")[0])];
   await run(["certificates", certificates, "--nodes", "localhost", ...hosts.flatMap((host) => ["--host", host])]);
   return join(certificates, "localhost");
 }
