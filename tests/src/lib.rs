@@ -27,6 +27,7 @@ pub mod released;
 pub mod rights;
 pub mod s3;
 pub mod sasl;
+pub mod sign_on;
 mod task_stat;
 pub mod wait;
 pub mod wire;

@@ -73,7 +73,7 @@ fn an_upgrade_that_is_finished_says_so() {
             "transaction.version is at level 2",
             "share.version is at level 2",
             "BROKER SUPPORTED RELEASE STATE",
-            concat!("1 1-15 ", env!("CARGO_PKG_VERSION"), " alive")
+            concat!("1 1-16 ", env!("CARGO_PKG_VERSION"), " alive")
         ]
     );
     let object = broker.ok(&["cluster", "upgrade", "status", "--json"], "").objects().remove(0);

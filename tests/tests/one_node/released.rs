@@ -11,16 +11,18 @@ use highwater_protocol::message::receive_records_request::ReceiveTopic;
 use highwater_protocol::message::receive_records_response::{LockedRange, ReceivedPartition};
 use highwater_protocol::message::settle_records_request::RecordToSettle;
 use highwater_protocol::message::{ReceiveRecordsRequest, SettleRecordsRequest};
-use highwater_protocol::mirror::CopyState;
+use highwater_protocol::mirror::{CopyState, MirrorOperation};
 use highwater_protocol::queue::{AcknowledgeType, DELIVER_AT};
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::{Header, Record};
 use highwater_tests::caller::Caller;
+use highwater_tests::login_node::LoginNode;
 use highwater_tests::node::start_and_connect;
 use highwater_tests::process::{Process, Start, any_port, binary};
 use highwater_tests::registry::{order, with};
 use highwater_tests::sasl::{self, Scram};
+use highwater_tests::sign_on::{REFRESH_TOKEN, SignOnProvider, log_in_to_console};
 use highwater_tests::wire::Wire;
 use highwater_tests::{calls, http, mirror, wait};
 use serde_json::{Value, json};
@@ -676,6 +678,58 @@ fn write_archive_of_level_15() {
     }
     process.kill();
     pack(dir.path(), "level-15");
+}
+
+/// The session of this archive is over, but the controller's log has the steps of its renewal.
+#[test]
+fn the_renewals_and_the_mirror_with_tokens_of_level_16_are_read() {
+    if !archive("level-16").exists() && std::env::var_os("REWRITE").is_some() {
+        write_archive_of_level_16();
+    }
+    let dir = unpacked("level-16");
+    let process = Process::start(&Start { dir: &dir.path().join("data"), settings: &[], kafka: any_port() });
+    assert!(run(&process, &["topics"]).contains("after-the-renewal"));
+    let settings = mirror::describe(&mut Wire::connect(process.kafka()).expect("connects")).expect("a mirror").settings;
+    let value = |name: &str| settings.iter().find(|setting| setting.name == name).map(|setting| setting.value.clone());
+    assert_eq!(value("source.sasl.oauthbearer.client.id"), Some(Some("mirror".to_owned())));
+    assert_eq!(value("source.sasl.oauthbearer.client.secret"), Some(None));
+
+    let found = Command::new("grep").args(["-rq", REFRESH_TOKEN]).arg(dir.path()).status().expect("grep runs");
+    assert_eq!(found.code(), Some(1), "no file has a refresh token");
+}
+
+fn write_archive_of_level_16() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let provider = SignOnProvider::start();
+    let mut settings = provider.settings();
+    settings.extend([
+        ("listeners", "SASL_PLAINTEXT://127.0.0.1:0"),
+        ("sso.renewal.ms", "1000"),
+        ("mirror.allow", "127.0.0.1:*"),
+    ]);
+    let source = LoginNode::start(&provider.settings());
+    let mut process = Process::start_on_listeners(&dir.path().join("data"), &settings);
+
+    let browser = log_in_to_console(&Caller::new(process.http()));
+    wait::until("the session is renewed", mirror::DEADLINE, || {
+        browser.get("/v1/session").json(200);
+        provider.state().issued > 1
+    });
+    let mut wire = Wire::connect(process.kafka()).expect("connects");
+    sasl::log_in_with_token(&mut wire, &provider.service_token()).expect("logs in");
+    let token_url = format!("{}/token", provider.issuer);
+    let address = source.process.kafka().to_string();
+    let of_mirror = [
+        ("source", address.as_str()),
+        ("source.security.protocol", "sasl_plaintext"),
+        ("source.sasl.oauthbearer.token.endpoint.url", &token_url),
+        ("source.sasl.oauthbearer.client.id", "mirror"),
+        ("source.sasl.oauthbearer.client.secret", "hush"),
+    ];
+    mirror::accepted(&mut wire, &mirror::request(MirrorOperation::Create, &of_mirror));
+    calls::create_topic(&mut wire, "after-the-renewal", 1, &[]).expect("answers").expect("creates");
+    process.kill();
+    pack(dir.path(), "level-16");
 }
 
 fn start_point_in(data: &Path) -> Option<std::path::PathBuf> {

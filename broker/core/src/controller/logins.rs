@@ -215,7 +215,7 @@ pub(super) fn update(image: &Image, update: LoginUpdate) -> (Vec<Change>, Reply)
         return (Vec::new(), rejected(rejection));
     }
     if image.logins.updated(&update).is_none() {
-        let message = "the login has ended, or another node renews it";
+        let message = "the login has ended, or another node renews it".to_owned();
         return (Vec::new(), rejected(Rejection::new(ErrorCode::InvalidUpdateVersion, message)));
     }
     (vec![Kind::LoginUpdated(update).into()], Reply::Accepted)
