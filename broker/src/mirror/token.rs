@@ -4,10 +4,9 @@ use std::sync::Arc;
 
 use highwater_bucket::s3::{Credentials, User};
 use highwater_client::ClientBuilder;
-use highwater_common::source_token::SourceToken;
+use highwater_common::source_token::{SourceToken, authorities_in};
 use highwater_core::controller::mirrors::Mirror;
 use highwater_http::{Authorities, HttpClient, SystemNetwork};
-use highwater_keystore::{KeyStore, Passwords};
 
 use super::settings::properties;
 use crate::config::MIRROR_IAM_HOSTS;
@@ -60,8 +59,7 @@ fn check_way_of_iam(shell: &Shell, mirror: &Mirror, builder: &ClientBuilder) -> 
 
 /// The CA of the source counts for its identity provider, too.
 fn authorities(mirror: &Mirror) -> Authorities {
-    let Some(pem) = property(mirror, "ssl.ca.pem") else { return Authorities::default() };
-    Authorities::new(move || KeyStore::new(pem.clone().into_bytes()).certificates(&Passwords::default()))
+    property(mirror, "ssl.ca.pem").map(authorities_in).unwrap_or_default()
 }
 
 fn property(mirror: &Mirror, name: &str) -> Option<String> {

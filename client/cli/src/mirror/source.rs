@@ -9,7 +9,6 @@ use highwater_client::admin::Mirror;
 use highwater_client::registry::Registry;
 use highwater_client::{Client, ClientBuilder, Prober, Sasl};
 use highwater_common::source_token::CLIENT_SECRET;
-use highwater_http::Authorities;
 use percent_encoding::percent_decode_str;
 
 use super::source_token;
@@ -73,7 +72,7 @@ impl SourceFlags {
             let (mut builder, of_tokens) = self.builder(&file.of_file)?;
             if !of_tokens.is_empty() {
                 // Only the nodes get tokens.
-                builder = builder.sasl(Sasl::token(async || Err::<String, _>("this command has none")));
+                builder = with_stand_in(builder);
             }
             for warning in unused_security(&file.of_file, &builder, "the mirror") {
                 eprintln!("{warning}");
@@ -106,9 +105,11 @@ impl SourceFlags {
         }
 
         let (mut builder, of_tokens) = self.builder(&properties)?;
-        let ca_file = self.source_tls.clone().filter(|path| path.as_os_str() != SYSTEM);
-        let authorities = ca_file.map(|path| Authorities::of_file("--source-tls", path)).unwrap_or_default();
-        if let Some(login) = source_token::login(&of_tokens, authorities)? {
+        if !of_tokens.is_empty() {
+            // As on the nodes, the CA of the source counts for its identity provider.
+            let of_source = source_properties(&with_stand_in(builder.clone()).prober().map_err(about_source)?)?;
+            let ca_pem = of_source.into_iter().find(|(name, _)| name == "ssl.ca.pem").map(|(_, pem)| pem);
+            let login = source_token::login(&of_tokens, ca_pem)?.expect("the properties are those of a token");
             builder = builder.sasl(login);
         }
         let client = builder.create_topics(false).connect().await.map_err(about_source)?;
@@ -200,6 +201,11 @@ pub(super) fn check_lengths(settings: &MirrorSettings) -> Result<(), Failure> {
         false => "write patterns in place of names",
     };
     Err(Failure::Usage(format!("{name} would be longer than the limit of {MAX_VALUE_BYTES} bytes: {advice}")))
+}
+
+/// Lets the settings of a login with a token be checked without getting one.
+fn with_stand_in(builder: ClientBuilder) -> ClientBuilder {
+    builder.sasl(Sasl::token(async || Err::<String, _>("this command has none")))
 }
 
 fn about_source(error: highwater_client::Error) -> Failure {

@@ -2,8 +2,10 @@
 
 use highwater_bucket::s3::{Credentials, User};
 use highwater_client::Sasl;
-use highwater_common::source_token::{CLIENT_ID, CLIENT_SECRET, IAM_REGION, SCOPE, SourceToken, TOKEN_URL};
-use highwater_http::{Authorities, HttpClient, Proxy};
+use highwater_common::source_token::{
+    CLIENT_ID, CLIENT_SECRET, IAM_REGION, SCOPE, SourceToken, TOKEN_URL, authorities_in,
+};
+use highwater_http::{HttpClient, Proxy};
 use highwater_text::jaas;
 
 use crate::failure::Failure;
@@ -57,11 +59,11 @@ pub(super) fn properties(given: &[(String, String)], address: &str, asks_iam: bo
 }
 
 /// Returns the login of this command, if the properties are those of one with a token.
-pub(super) fn login(properties: &[(String, String)], authorities: Authorities) -> Result<Option<Sasl>, Failure> {
+pub(super) fn login(properties: &[(String, String)], ca_pem: Option<String>) -> Result<Option<Sasl>, Failure> {
     let property = |name: &str| properties.iter().find(|(key, _)| key == name).map(|(_, value)| value.clone());
     let Some(token) = SourceToken::of_properties(property).map_err(Failure::Usage)? else { return Ok(None) };
 
-    let http = HttpClient::through(Proxy::of_environment(), authorities);
+    let http = HttpClient::through(Proxy::of_environment(), ca_pem.map(authorities_in).unwrap_or_default());
     token.into_login(http, Credentials::Variables, User::Command).map(Some).map_err(Failure::Usage)
 }
 

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use highwater_http::HttpClient;
-use oauth2::basic::{BasicClient, BasicTokenResponse};
+use highwater_http::RequestError;
+use oauth2::basic::{BasicClient, BasicRequestTokenError, BasicTokenResponse};
 use oauth2::{AuthType, ClientId, ClientSecret, RequestTokenError, Scope, TokenResponse, TokenUrl};
 use tokio::sync::Mutex;
 use tokio::time::Instant;
@@ -30,7 +30,7 @@ impl ClientCredentials {
     }
 
     /// Returns a token in the first half of its time, so that a connection that logs in again gets a newer one.
-    pub(super) async fn token(&self, http: &HttpClient) -> Result<String, String> {
+    pub(super) async fn token(&self, http: &ProviderHttp) -> Result<String, String> {
         let mut last = self.last.lock().await;
         if let Some((token, until)) = &*last
             && Instant::now() < *until
@@ -46,22 +46,24 @@ impl ClientCredentials {
     }
 
     /// A provider takes the secret in a header or in the body, and does not say which.
-    async fn fetch(&self, http: &HttpClient) -> Result<BasicTokenResponse, String> {
-        let http = ProviderHttp(http);
-        let request = async |place: AuthType| {
-            let client = BasicClient::new(ClientId::new(self.id.clone()))
-                .set_client_secret(ClientSecret::new(self.secret.clone()))
-                .set_token_uri(TokenUrl::from_url(self.url.clone()))
-                .set_auth_type(place);
-            client
-                .exchange_client_credentials()
-                .add_scopes(self.scope.clone().map(Scope::new))
-                .request_async(&http)
-                .await
-        };
-        match request(AuthType::BasicAuth).await {
-            Err(RequestTokenError::ServerResponse(_)) => request(AuthType::RequestBody).await.map_err(reason),
+    async fn fetch(&self, http: &ProviderHttp) -> Result<BasicTokenResponse, String> {
+        match self.request(http, AuthType::BasicAuth).await {
+            Err(RequestTokenError::ServerResponse(_)) => {
+                self.request(http, AuthType::RequestBody).await.map_err(reason)
+            }
             answer => answer.map_err(reason),
         }
+    }
+
+    async fn request(
+        &self,
+        http: &ProviderHttp,
+        place: AuthType,
+    ) -> Result<BasicTokenResponse, BasicRequestTokenError<RequestError>> {
+        let client = BasicClient::new(ClientId::new(self.id.clone()))
+            .set_client_secret(ClientSecret::new(self.secret.clone()))
+            .set_token_uri(TokenUrl::from_url(self.url.clone()))
+            .set_auth_type(place);
+        client.exchange_client_credentials().add_scopes(self.scope.clone().map(Scope::new)).request_async(http).await
     }
 }

@@ -6,10 +6,11 @@ use std::sync::Arc;
 
 use highwater_bucket::s3::{Credentials, Signer, User};
 use highwater_client::Sasl;
-use highwater_http::HttpClient;
+use highwater_http::{Authorities, HttpClient};
+use highwater_keystore::{KeyStore, Passwords};
 
 pub use self::client_credentials::ClientCredentials;
-use crate::sso::secure_url;
+use crate::sso::{ProviderHttp, secure_url};
 
 /// Where the identity provider hands out tokens. This and the next three have librdkafka's names.
 pub const TOKEN_URL: &str = "sasl.oauthbearer.token.endpoint.url";
@@ -27,7 +28,7 @@ pub const PROPERTIES: [&str; 5] = [TOKEN_URL, CLIENT_ID, CLIENT_SECRET, SCOPE, I
 /// Where tokens come from.
 pub enum SourceToken {
     /// From an identity provider.
-    Oauth(ClientCredentials),
+    Oauth(Box<ClientCredentials>),
     /// They are signed with the credentials that this process has for AWS.
     Iam {
         /// That of the source.
@@ -49,14 +50,15 @@ impl SourceToken {
 
         let needed = |name: &str| property(name).ok_or_else(|| format!("{given} is set, so set {name}, too"));
         let url = secure_url(needed(TOKEN_URL)?.trim()).map_err(|why| format!("{TOKEN_URL}: {why}"))?;
-        Ok(Some(Self::Oauth(ClientCredentials::new(url, needed(CLIENT_ID)?, needed(CLIENT_SECRET)?, property(SCOPE)))))
+        let client = ClientCredentials::new(url, needed(CLIENT_ID)?, needed(CLIENT_SECRET)?, property(SCOPE));
+        Ok(Some(Self::Oauth(Box::new(client))))
     }
 
     /// Returns the login. `http` reaches the provider, and `credentials` are those of `user` for AWS.
     pub fn into_login(self, http: HttpClient, credentials: Credentials, user: User) -> Result<Sasl, String> {
         match self {
             Self::Oauth(client) => {
-                let shared = Arc::new((client, http));
+                let shared = Arc::new((client, ProviderHttp(http)));
                 Ok(Sasl::token(move || {
                     let shared = Arc::clone(&shared);
                     async move { shared.0.token(&shared.1).await }
@@ -73,6 +75,11 @@ impl SourceToken {
             }
         }
     }
+}
+
+/// Returns the CAs of the system, and those in this text.
+pub fn authorities_in(pem: String) -> Authorities {
+    Authorities::new(move || KeyStore::new(pem.clone().into_bytes()).certificates(&Passwords::default()))
 }
 
 #[cfg(test)]
