@@ -53,6 +53,7 @@ pub(super) const KEYS: &[&str] = &[
     sso::DEVICE_CLIENT_ID,
     sso::GROUPS_CLAIM,
     sso::ISSUER,
+    sso::PROMPT,
     sso::RENEWAL_MS,
     sso::SCOPES,
     sso::SESSION_MS,

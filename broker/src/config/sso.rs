@@ -12,6 +12,7 @@ pub(super) const ISSUER: &str = "sso.issuer";
 pub(super) const CLIENT_ID: &str = "sso.client.id";
 pub(super) const CLIENT_SECRET_FILE: &str = "sso.client.secret.file";
 pub(super) const DEVICE_CLIENT_ID: &str = "sso.device.client.id";
+pub(super) const PROMPT: &str = "sso.prompt";
 pub(super) const RENEWAL_MS: &str = "sso.renewal.ms";
 pub(super) const SCOPES: &str = "sso.scopes";
 pub(super) const SESSION_MS: &str = "sso.session.ms";
@@ -34,6 +35,8 @@ pub(crate) struct SsoClient {
     /// The id that `highwater login` uses.
     pub(crate) device_id: String,
     pub(crate) scopes: Vec<String>,
+    /// Some providers issue a refresh token only with `consent`, and others then reject users who may not consent.
+    pub(crate) prompt: Option<String>,
     /// Where browsers reach the HTTP port.
     pub(crate) url: Option<Url>,
     /// Without it, a session that cannot be renewed ends with its ID token.
@@ -79,7 +82,8 @@ impl SsoSettings {
 impl SsoClient {
     fn read(given: &RawConfig) -> Result<Option<Self>, String> {
         let Some(id) = given.own_value(CLIENT_ID) else {
-            let mut dependent = [CLIENT_SECRET_FILE, DEVICE_CLIENT_ID, RENEWAL_MS, SCOPES, SESSION_MS, URL].into_iter();
+            let mut dependent =
+                [CLIENT_SECRET_FILE, DEVICE_CLIENT_ID, PROMPT, RENEWAL_MS, SCOPES, SESSION_MS, URL].into_iter();
             return match dependent.find(|key| given.own_value(key).is_some()) {
                 Some(key) => {
                     Err(format!("{key} is set, but not {CLIENT_ID}, the name of this cluster at the identity provider"))
@@ -92,6 +96,7 @@ impl SsoClient {
             secret_file: given.own_value(CLIENT_SECRET_FILE).map(PathBuf::from),
             device_id: given.own_value(DEVICE_CLIENT_ID).unwrap_or(id).to_owned(),
             scopes: scopes(given.own_value(SCOPES).unwrap_or("profile,email")),
+            prompt: given.own_value(PROMPT).map(str::to_owned),
             url: given.own_value(URL).map(public_url).transpose()?,
             session_time: given.own_value(SESSION_MS).map(|text| time(SESSION_MS, text)).transpose()?,
             renewal_time: match given.own_value(RENEWAL_MS).unwrap_or("300000") {

@@ -46,6 +46,8 @@ pub(super) const RENEWAL_CLAIM: Duration = Duration::from_secs(25);
 /// How long other requests of the session wait for it, and how often they look.
 pub(super) const RENEWAL_WAIT: Duration = Duration::from_secs(15);
 pub(super) const RENEWAL_CHECK: Duration = Duration::from_millis(50);
+/// If a renewal fails so long after it was due, the answer asks for a new login.
+pub(super) const RENEWAL_PATIENCE: Duration = Duration::from_secs(60);
 /// The least time between two renewals of a session, whether or not the first has succeeded.
 pub(super) const RENEWAL_PAUSE: Duration = Duration::from_secs(2);
 /// How long the session of a browser lasts.

@@ -162,9 +162,10 @@ fn a_failed_renewal_keeps_its_refresh_token_and_is_not_repeated_at_once() {
 
     sso.age();
     sso.answer(200, &json!({ "token_type": "Bearer", "access_token": "a", "refresh_token": "second" }));
+    sso.answer(400, &json!({ "error": "invalid_scope" }));
     sso.run(OK, &["topics"]);
     sso.run(OK, &["topics"]);
-    assert_eq!(sso.take_forms().len(), 1);
+    assert_eq!(sso.take_forms().len(), 2, "without scopes, and then with them");
 
     sso.age();
     sso.answer_with_tokens(true);

@@ -83,6 +83,13 @@ async fn log_in(
     let refresh_token = tokens.refresh_token.filter(|token| token.len() <= REFRESH_TOKEN_BYTES);
     let renewal_time = client.renewal_time.filter(|_| shell.image().has_provider_tokens());
     let (Some(token), Some(renewal_time)) = (refresh_token, renewal_time) else {
+        if renewal_time.is_some() {
+            tracing::info!(
+                user = login.user,
+                "a session cannot be renewed, because the identity provider sent no refresh token: allow those for its client, \
+                 or set sso.prompt=consent"
+            );
+        }
         return Ok((login.for_at_most(shell, client.session_time.unwrap_or(token_lifetime)), None));
     };
     let lifetime = client.session_time.unwrap_or(HTTP_SESSION_TIME);

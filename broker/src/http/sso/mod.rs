@@ -69,6 +69,7 @@ fn device_client(settings: &SsoSettings) -> Option<DeviceClient> {
         issuer: settings.issuer().to_owned(),
         client_id: client.device_id.clone(),
         scopes: client.scopes.clone(),
+        prompt: client.prompt.clone(),
         token: if accepts_id_tokens { TokenKind::IdToken } else { TokenKind::AccessToken },
         user_info: Some(UserInfoOffer { groups_claim: settings.groups_claim.clone() }),
     })
@@ -112,6 +113,7 @@ impl<'a> ConsoleSignOn<'a> {
         let address = client.authorization_url(
             &self.client.scopes,
             attempt.is_renewable,
+            self.client.prompt.as_deref(),
             self.address(CALLBACK),
             &attempt.secrets,
         );

@@ -12,7 +12,7 @@ use tokio::time::timeout;
 use super::ConsoleSignOn;
 use crate::http::browser_sessions::{BrowserSessions, NotUpdated};
 use crate::http::error::HttpError;
-use crate::http::limits::{REFRESH_TOKEN_BYTES, RENEWAL_CLAIM, RENEWAL_PAUSE, RENEWAL_TIME};
+use crate::http::limits::{REFRESH_TOKEN_BYTES, RENEWAL_CLAIM, RENEWAL_PATIENCE, RENEWAL_PAUSE, RENEWAL_TIME};
 use crate::http::session_secret::SessionSecret;
 use crate::shell::Shell;
 
@@ -56,10 +56,12 @@ pub(in crate::http) async fn renew(
     if let Err(NotUpdated::NoController) = sessions.update(&shell, update).await {
         return Err(without_controller());
     }
-    match failure {
-        Some(reason) => Err(HttpError::new(ErrorCode::NetworkException, format!("cannot renew the session: {reason}"))),
-        None => Ok(()),
+    let Some(reason) = failure else { return Ok(()) };
+    // Some providers answer for a removed user as if they were down, so the console has to offer a login in the end.
+    if shell.clock().wall.0 - stored.ends_ms > RENEWAL_PATIENCE.as_millis() as i64 {
+        return Err(HttpError::needs_login(format!("cannot renew the session: {reason}; log in again")));
     }
+    Err(HttpError::new(ErrorCode::NetworkException, format!("cannot renew the session: {reason}")))
 }
 
 /// Adds to `update` what the provider has said, also if it fails later.
@@ -90,7 +92,7 @@ async fn ask_provider(
     Ok(())
 }
 
-/// Returns how long the new ID token lasts. A provider need not send one, and then the groups stay.
+/// Returns how long the new ID token lasts. A provider need not send one.
 async fn check_user(
     shell: &Shell,
     console: ConsoleSignOn<'_>,
@@ -98,17 +100,30 @@ async fn check_user(
     tokens: &IssuedTokens,
     update: &mut LoginUpdate,
 ) -> Result<Duration, RefreshError> {
-    if tokens.id_token.is_none() {
-        return Ok(Duration::MAX);
-    }
-    let (login, lifetime) = console.login_of(shell, tokens, None).await.map_err(RefreshError::Rejected)?;
-    if login.user != stored.user {
-        return Err(RefreshError::Rejected("the new ID token names another user".to_owned()));
+    let old_groups = TokenGroups::new(stored.token_groups.clone(), !stored.has_all_groups);
+    let mut groups = TokenGroups::new(Vec::new(), true);
+    let mut lifetime = Duration::MAX;
+    if tokens.id_token.is_some() {
+        let login;
+        (login, lifetime) = console.login_of(shell, tokens, None).await.map_err(RefreshError::Rejected)?;
+        if login.user != stored.user {
+            return Err(RefreshError::Rejected("the new ID token names another user".to_owned()));
+        }
+        groups = login.token_groups;
     }
 
-    if login.token_groups != TokenGroups::new(stored.token_groups.clone(), !stored.has_all_groups) {
-        update.token_groups = login.token_groups.names.iter().cloned().collect();
-        update.has_all_groups = Some(!login.token_groups.is_incomplete);
+    // A failure of UserInfo must neither take the groups away, nor leave the old ones.
+    let are_unknown = |groups: &TokenGroups| groups.is_incomplete && groups.names.is_empty();
+    if are_unknown(&groups) && !are_unknown(&old_groups) {
+        let asked = shell.provider.current_groups(console.settings, &tokens.access_token).await;
+        groups = asked.map_err(RefreshError::Failed)?;
+        if are_unknown(&groups) && tokens.id_token.is_none() {
+            return Err(RefreshError::Rejected("only a new login tells the groups".to_owned()));
+        }
+    }
+    if groups != old_groups {
+        update.token_groups = groups.names.iter().cloned().collect();
+        update.has_all_groups = Some(!groups.is_incomplete);
     }
     Ok(lifetime)
 }

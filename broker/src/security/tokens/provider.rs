@@ -109,6 +109,12 @@ impl IdentityProvider {
         holder
     }
 
+    /// Asks UserInfo for the groups of a login, whatever its ID token has.
+    pub(crate) async fn current_groups(&self, sso: &SsoSettings, access_token: &str) -> Result<TokenGroups, String> {
+        let claims = self.discover(sso).await?.user_info(access_token).await?;
+        Ok(token_groups(Some(sso), &sso.tokens, &claims))
+    }
+
     async fn with_user_info(&self, sso: &SsoSettings, claims: &Claims, token: &str) -> Result<Claims, String> {
         let mut all_claims = self.discover(sso).await?.user_info(token).await?;
         // OpenID Connect Core, section 5.3.2.

@@ -37,7 +37,13 @@ pub(super) async fn log_in(at: &ProviderClient<'_>, client: &DeviceClient, port:
     let mut is_renewable = true;
     loop {
         let secrets = CodeSecrets::random();
-        let address = at.authorization_url(&client.scopes, is_renewable, callback.url.clone(), &secrets);
+        let address = at.authorization_url(
+            &client.scopes,
+            is_renewable,
+            client.prompt.as_deref(),
+            callback.url.clone(),
+            &secrets,
+        );
         eprintln!("open {} in a browser on this host", output::escaped(address.as_str()));
         eprintln!("the identity provider has to allow the redirect URI {}", callback.url);
 

@@ -138,6 +138,7 @@ impl ProviderClient<'_> {
         &self,
         scopes: &[String],
         is_renewable: bool,
+        prompt: Option<&str>,
         callback: Url,
         secrets: &CodeSecrets,
     ) -> Url {
@@ -155,8 +156,12 @@ impl ProviderClient<'_> {
         if is_renewable && !is_keycloak && self.can_add_offline(scopes) {
             request = request.add_scope(Scope::new(OFFLINE.to_owned()));
         }
-        if is_renewable && metadata.issuer == GOOGLE {
-            request = request.add_extra_param("access_type", "offline").add_extra_param("prompt", "consent");
+        let is_google = is_renewable && metadata.issuer == GOOGLE;
+        if is_google {
+            request = request.add_extra_param("access_type", "offline");
+        }
+        if let Some(prompt) = prompt.or(is_google.then_some("consent")) {
+            request = request.add_extra_param("prompt", prompt);
         }
         request.url().0
     }
@@ -178,7 +183,7 @@ impl ProviderClient<'_> {
             .exchange_code(AuthorizationCode::new(code.to_owned()))
             .set_pkce_verifier(PkceCodeVerifier::new(secrets.verifier.secret().clone()))
             .set_redirect_uri(Cow::Owned(RedirectUrl::from_url(callback)));
-        request.request_async(self.provider).await.map(issued).map_err(reason)
+        request.request_async(&self.provider.http).await.map(issued).map_err(reason)
     }
 
     /// Runs the device flow (RFC 8628). `show` gets the address and the code that a person needs, again if the flow starts over.
@@ -229,7 +234,7 @@ impl ProviderClient<'_> {
     async fn refresh_once(&self, refresh_token: &str, scopes: &[String]) -> Result<IssuedTokens, RefreshError> {
         let token = RefreshToken::new(refresh_token.to_owned());
         let request = self.oauth.exchange_refresh_token(&token).add_scopes(scopes.iter().cloned().map(Scope::new));
-        request.request_async(self.provider).await.map(issued).map_err(|error| match error {
+        request.request_async(&self.provider.http).await.map(issued).map_err(|error| match error {
             RequestTokenError::ServerResponse(_) => RefreshError::Rejected(reason(error)),
             _ => RefreshError::Failed(reason(error)),
         })
@@ -243,7 +248,7 @@ impl ProviderClient<'_> {
         let request = oauth
             .revoke_token(RefreshToken::new(refresh_token.to_owned()).into())
             .map_err(|error| error.to_string())?;
-        request.request_async(self.provider).await.map_err(reason)
+        request.request_async(&self.provider.http).await.map_err(reason)
     }
 
     async fn try_device(
@@ -260,7 +265,7 @@ impl ProviderClient<'_> {
         if let Some(verifier) = verifier {
             request = request.add_extra_param("code_verifier", verifier.secret());
         }
-        request.request_async(self.provider, tokio::time::sleep, None).await.map(issued).map_err(device_error)
+        request.request_async(&self.provider.http, tokio::time::sleep, None).await.map(issued).map_err(device_error)
     }
 
     async fn start_device(
@@ -281,7 +286,7 @@ impl ProviderClient<'_> {
             request =
                 request.add_extra_param("code_challenge", challenge).add_extra_param("code_challenge_method", "S256");
         }
-        request.request_async(self.provider).await.map_err(|error| {
+        request.request_async(&self.provider.http).await.map_err(|error| {
             let has_answered = !matches!(error, RequestTokenError::Request(_));
             match device_error(error) {
                 DeviceError::Other(why) if has_answered => DeviceError::Unavailable(why),
@@ -302,7 +307,9 @@ pub fn code_in<'a>(parameter: impl Fn(&str) -> Option<&'a str>, issuer: &str) ->
     if let Some(error) = parameter("error") {
         let description = parameter("error_description").unwrap_or("no reason");
         let why = format!("the identity provider answered {error:.100} ({description:.500})");
-        return Err(if error == "invalid_scope" { CodeError::Scope(why) } else { CodeError::Other(why) });
+        // Okta says the second if no access rule allows all scopes.
+        let is_about_scope = error == "invalid_scope" || description.starts_with("Policy evaluation failed");
+        return Err(if is_about_scope { CodeError::Scope(why) } else { CodeError::Other(why) });
     }
     parameter("code").ok_or_else(|| CodeError::Other("the identity provider sent no code".to_owned()))
 }

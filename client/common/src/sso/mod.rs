@@ -35,6 +35,9 @@ pub struct DeviceClient {
     pub client_id: String,
     /// What to ask for.
     pub scopes: Vec<String>,
+    /// The parameter `prompt` of the code flow.
+    #[serde(default)]
+    pub prompt: Option<String>,
     /// Which token the cluster accepts.
     pub token: TokenKind,
     /// Is there if the nodes ask UserInfo for what a token lacks.

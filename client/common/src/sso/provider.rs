@@ -21,7 +21,7 @@ const ANSWER_BYTES: usize = 2 << 20;
 
 /// A provider whose endpoints are known.
 pub struct Provider {
-    http: HttpClient,
+    pub(super) http: ProviderHttp,
     pub(super) metadata: ProviderMetadata,
 }
 
@@ -56,37 +56,27 @@ impl Provider {
         for endpoint in needed.into_iter().chain(metadata.device_authorization_endpoint.as_deref()) {
             secure_url(endpoint).map_err(|why| format!("cannot use an endpoint of {issuer}: {why}"))?;
         }
-        Ok(Self { http, metadata })
+        Ok(Self { http: ProviderHttp(http), metadata })
     }
 
     /// Returns the claims that UserInfo has for the holder of an access token. There are none if the provider lacks it.
     pub async fn user_info(&self, access_token: &str) -> Result<Map<String, Value>, String> {
         let Some(address) = &self.metadata.userinfo_endpoint else { return Ok(Map::new()) };
         let request = Request::builder().header(AUTHORIZATION, format!("Bearer {access_token}"));
-        send_for_json(&self.http, address, request).await
+        send_for_json(&self.http.0, address, request).await
     }
 }
 
 /// Sends the requests of `oauth2`.
-pub(crate) struct ProviderHttp<'a>(pub(crate) &'a HttpClient);
+pub(crate) struct ProviderHttp(pub(crate) HttpClient);
 
-impl<'a> AsyncHttpClient<'a> for Provider {
+impl<'a> AsyncHttpClient<'a> for ProviderHttp {
     type Error = RequestError;
     type Future = BoxFuture<'a, Result<HttpResponse, RequestError>>;
 
     fn call(&'a self, request: HttpRequest) -> Self::Future {
-        ProviderHttp(&self.http).call(request)
-    }
-}
-
-impl<'a> AsyncHttpClient<'_> for ProviderHttp<'a> {
-    type Error = RequestError;
-    type Future = BoxFuture<'a, Result<HttpResponse, RequestError>>;
-
-    fn call(&self, request: HttpRequest) -> Self::Future {
-        let http = self.0;
         Box::pin(async move {
-            let answer = http.send(request.map(Bytes::from), ANSWER_TIME, ANSWER_BYTES).await?;
+            let answer = self.0.send(request.map(Bytes::from), ANSWER_TIME, ANSWER_BYTES).await?;
             // The device flow goes on after a failed request, but ends at an answer that it does not know.
             if answer.status.is_server_error() || answer.status == StatusCode::TOO_MANY_REQUESTS {
                 return Err(RequestError::Broken(format!("its status is {}", answer.status)));
