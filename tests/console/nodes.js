@@ -13,9 +13,11 @@ export function testNodes(nodes) {
       await see(page, "4 of 4");
       await row(page, "warehouse").waitFor();
       await eventually(async () => {
-        const history = async ({ origin }) => (await fetch(`${origin}/console/api/history`)).json();
-        const samples = (await Promise.all(nodes.map(history))).flat();
+        // Behind a load balancer, the charts showed whichever node answered.
+        const history = async ({ origin }) => (await (await fetch(`${origin}/console/api/history`)).json()).samples;
+        const [samples, ...others] = await Promise.all(nodes.map(history));
         assert.ok(samples.some(({ records, bytes_in, produce_ms }) => records > 0 && bytes_in > 0 && produce_ms > 0));
+        for (const other of others) assert.deepEqual(other, samples);
       });
       assert.match(await page.getByRole("figure").filter({ hasText: "Free disk space" }).innerText(), /\d [GMT]iB/);
 

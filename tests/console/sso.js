@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { after, before, beforeEach, test } from "node:test";
 import { startBalancer } from "./support/balancer.js";
-import { button, eventually, fill, inspect, see, withPage } from "./support/browser.js";
+import { button, eventually, fill, inspect, row, see, withPage } from "./support/browser.js";
 import { clusterCertificate, IS_LONG, startSecureCluster } from "./support/nodes.js";
 import { CLIENT_SECRET, startProvider } from "./support/provider.js";
 
@@ -75,6 +75,10 @@ export function testSingleSignOn() {
       await page.getByRole("link", { name: "pay", exact: true }).waitFor();
       const cookie = await cookieOf(page);
       await allNodesAnswer(page, cookie, 200);
+
+      await page.getByRole("link", { name: "ann", exact: true }).click();
+      await row(page, "topic pay").first().waitFor();
+      await inspect(page, "account");
 
       await button(page, "Log out").click();
       await button(page, SIGN_ON).waitFor();

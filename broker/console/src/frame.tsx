@@ -152,7 +152,13 @@ export function Frame() {
         </nav>
         <div class="account">
           <div>
-            {session.logged_in ? <a href={link(["account"])}>{session.name ?? session.user}</a> : session.may_change ? "No login" : "Read only"}
+            {session.logged_in ? (
+              <a href={link(["account"])}>{session.name ?? session.user}</a>
+            ) : session.may_change ? (
+              "No login"
+            ) : (
+              "Read only"
+            )}
             <small>{health.data && `on node ${health.data.node_id}`}</small>
           </div>
           <button type="button" class="quiet" aria-label={otherTheme} title={otherTheme} onClick={toggleTheme}>

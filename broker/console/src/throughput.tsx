@@ -76,12 +76,7 @@ export function ThroughputCharts({ trail }: Throughput) {
         times={times}
         values={trail.map(([, rate]) => rate.records)}
       />
-        <Chart
-          title="Bytes written per second"
-          unit="bytes"
-          times={times}
-          values={trail.map(([, rate]) => rate.bytes)}
-        />
+      <Chart title="Bytes written per second" unit="bytes" times={times} values={trail.map(([, rate]) => rate.bytes)} />
     </div>
   );
 }

@@ -91,6 +91,7 @@ fn a_node_exports_every_metric_of_the_alerts_and_the_dashboard() {
         ("remote.backup.ms", "60000"),
     ]);
     broker.ok(&["topic", "create", "old", "-c", "remote.storage.enable=true", "--tls", &tls], "");
+    broker.ok(&["limit", "set", "t", "disk=1GiB", "schemas=1MiB", "--tls", &tls], "");
     broker.ok(&["produce", "t", "--create", "--tls", &tls], "v\n");
     broker.ok(&["group", "reset", "g", "-t", "t", "--to", "start", "--yes", "--tls", &tls], "");
     let (_, page) = http::get(broker.process.http(), "/metrics").expect("answers");

@@ -156,3 +156,37 @@ fn a_mirror_waits_for_room() {
     run(&here, "limit set a- disk=1m", "");
     wait::until("the record is copied", DEADLINE, || object(&here, "limit list a-")["used"].as_u64() > Some(100_000));
 }
+
+/// A team with 20 topics reached its limit before one segment was sealed. Nothing warned of that, and nothing freed space.
+#[test]
+fn a_team_with_many_topics_is_warned_and_frees_its_disk() {
+    let broker = TestNode::start(&[]);
+    let topics: Vec<String> = (0..20).map(|number| format!("a-{number}")).collect();
+    run(&broker, &format!("topic create {} -p 1", topics.join(" ")), "");
+    let now_ms = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis() as i64;
+    let record =
+        |hours: i64| json!({ "timestamp": now_ms - hours * 3_600_000, "value": "x".repeat(10_000) }).to_string();
+    let records: String = (0..30).rev().map(|hours| record(hours) + "\n").collect();
+    for topic in &topics {
+        run(&broker, &format!("produce {topic} --input json -X compression.type=none -X batch.size=1000"), &records);
+    }
+
+    let warnings = || object(&broker, "cluster health")["warnings"].to_string();
+    run(&broker, "limit set a- disk=7MiB", "");
+    assert!(warnings().contains(r#"\"a-\" is near its limit for disk"#), "{}", warnings());
+    run(&broker, "limit set a- disk=5MiB", "");
+    assert!(warnings().contains("is at its limit for disk"), "{}", warnings());
+    assert!(broker.process.wait_for_log("is at its limit for disk", DEADLINE).is_some());
+
+    run(&broker, "topic trim a-0 --offset 27 --yes", "");
+    run(&broker, "topic alter a-1 --set retention.ms=150m --yes", "");
+    run(&broker, "topic alter a-2 --set retention.bytes=30000 --yes", "");
+    wait::until("three topics have shrunk", DEADLINE, || {
+        let listed = run(&broker, "topic list ^a-[012]$ --size --json", "").objects();
+        listed.iter().all(|topic| topic["size_bytes"].as_u64().is_some_and(|bytes| bytes < 60_000))
+    });
+    for (topic, kept) in [("a-0", 3..=3), ("a-1", 3..=3), ("a-2", 3..=4), ("a-3", 30..=30)] {
+        let count = run(&broker, &format!("consume {topic} -e"), "").text().lines().count();
+        assert!(kept.contains(&count), "{topic} has {count} records");
+    }
+}

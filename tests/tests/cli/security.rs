@@ -81,7 +81,8 @@ fn acls_are_written_in_words() {
     ];
     assert_eq!(rows, expected);
     assert_eq!(broker.ok(&["acl", "list", "topic:orders", "--json"], "").objects().len(), 4);
-    assert_eq!(broker.ok(&["acl", "list", "--of", "billing", "--json"], "").objects().len(), 2);
+    // The DENY for all users is one of them.
+    assert_eq!(broker.ok(&["acl", "list", "--of", "billing", "--json"], "").objects().len(), 3);
 
     let why = |arguments: &[&str]| broker.ok(&[&["acl", "why"], arguments].concat(), "").text().to_owned();
     assert_eq!(why(&["billing", "describe", "topic:orders"]), "allowed: billing may read topic:orders\n");

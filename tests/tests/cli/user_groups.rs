@@ -201,3 +201,15 @@ fn the_right_to_look_lists_backups_and_opens_closed_metrics() {
     as_admin(&node, "acl allow orders describe topic:merger");
     assert!(as_orders(&node, OK, "backup list --json").text().contains("merger"));
 }
+
+/// `topic list --size` printed 0 B for each topic of a team without a right on the cluster.
+#[test]
+fn a_team_sees_the_sizes_of_its_own_topics() {
+    let node = start(&[]);
+    as_admin(&node, "produce other --create");
+    as_admin(&node, "acl allow orders produce topic:t");
+    as_orders(&node, OK, "produce t");
+    let listed = as_orders(&node, OK, "topic list --size --json");
+    let [own] = &listed.objects()[..] else { panic!("{}", listed.text()) };
+    assert!(own["size_bytes"].as_u64() > Some(0) && listed.stderr.is_empty(), "{own} {}", listed.stderr);
+}

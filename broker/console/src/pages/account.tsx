@@ -33,7 +33,12 @@ export function AccountPage() {
               />
             </Card>
             <Card title="Your rights">
-              <Table rows={acls} columns={ACL_COLUMNS} id={(acl) => JSON.stringify(acl)} empty="No ACL applies to you." />
+              <Table
+                rows={acls}
+                columns={ACL_COLUMNS}
+                id={(acl) => JSON.stringify(acl)}
+                empty="No ACL applies to you."
+              />
             </Card>
           </>
         )}

@@ -188,7 +188,9 @@ export function Acls() {
           <Card>
             <Table
               rows={acls
-                .filter((acl) => userOf(acl) === "*" || matches(filter, acl.principal, resourceOf(acl), ...membersOf(acl)))
+                .filter(
+                  (acl) => userOf(acl) === "*" || matches(filter, acl.principal, resourceOf(acl), ...membersOf(acl)),
+                )
                 .sort((one, other) => one.principal.localeCompare(other.principal))}
               columns={COLUMNS}
               id={(acl) => JSON.stringify(acl)}

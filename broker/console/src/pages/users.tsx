@@ -65,7 +65,12 @@ export function Users() {
             verb="End"
             submit={({ user = "" }) => send("DELETE", "api/sessions", { user: user.trim() })}
           >
-            <Field label="User" name="user" required hint="The user, or the name from single sign-on. They can log in again." />
+            <Field
+              label="User"
+              name="user"
+              required
+              hint="The user, or the name from single sign-on. They can log in again."
+            />
           </FormAction>
           <FormAction
             needs="ALTER"

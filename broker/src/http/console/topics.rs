@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use futures_util::future::join_all;
 use highwater_client::admin::{
-    Admin, CLUSTER, ConfigChange, ConfigEntry, ConfigResource, NewTopic, Operation, RemotePartition, ResourceType,
+    Admin, ConfigChange, ConfigEntry, ConfigResource, NewTopic, RemotePartition, ResourceType,
 };
 use highwater_client::{Isolation, StartFrom, Topic};
 use highwater_common::json::status;
