@@ -49,19 +49,19 @@ start_minio() { # program, host name
     "$1" server --quiet --address 127.0.0.1:9000 --certs-dir "$work/certs" "$work/minio" > "$work/log" 2>&1 &
 }
 
+records_of() { hw consume "$1" --exit --format '%o %k %v\n'; }
+has_logs_below() { [ "$(du -sm "$work/data/logs" | cut -f 1)" -lt "$1" ]; } # MiB
+
 # Backs up a tiered topic and a plain one, loses the node, and compares each restored record. Sets `lost_cluster`.
 check_lost_node() { # flags of serve...
   local topic flags=("$@" -D log.retention.check.interval.ms=500 -D remote.backup.ms=60000)
-  records_of() { hw consume "$1" --exit --format '%o %k %v\n'; }
-  is_tiered() { [ "$(du -sm "$work/data/logs" | cut -f 1)" -lt 12 ]; }
-
   start "${flags[@]}"
   hw topic create tiered -p 1 -c remote.storage.enable=true -c segment.bytes=20MiB -c local.retention.bytes=1
   hw topic create plain -p 1
   head -c 18M /dev/urandom | base64 --wrap 20000 > "$work/records"
   hw produce tiered < "$work/records"
   seq 1000 | hw produce plain
-  await "the full segment is only in the bucket" is_tiered
+  await "the full segment is only in the bucket" has_logs_below 12
   hw consume tiered --exit --format '%v\n' | cmp - "$work/records"
   for topic in tiered plain; do records_of $topic > "$work/$topic"; done
   hw backup now
