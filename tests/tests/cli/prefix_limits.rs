@@ -1,10 +1,13 @@
 //! `highwater limit`, and what limits reject on one node.
 
+use highwater_protocol::records::builder::BatchBuilder;
+use highwater_protocol::records::compression::Compression;
+use highwater_protocol::records::record::Record;
 use highwater_tests::caller::Caller;
 use highwater_tests::command::{DEADLINE, ERROR, NOT_FOUND, USAGE};
 use highwater_tests::node::TestNode;
 use highwater_tests::registry::order;
-use highwater_tests::wait;
+use highwater_tests::{calls, wait};
 use serde_json::{Value, json};
 
 use crate::restore::{Bucket, RARE_BACKUPS, fails, id_of, object, run};
@@ -167,6 +170,9 @@ fn a_team_with_many_topics_is_warned_and_frees_its_disk() {
     let record =
         |hours: i64| json!({ "timestamp": now_ms - hours * 3_600_000, "value": "x".repeat(10_000) }).to_string();
     let records: String = (0..30).rev().map(|hours| record(hours) + "\n").collect();
+    let mut undated = BatchBuilder::new(Compression::None);
+    undated.push(&Record { timestamp: -1, value: Some(vec![0; 100_000].into()), ..Record::default() });
+    calls::produce(&mut broker.connect(), "a-4", 0, 1, undated.build().unwrap()).unwrap();
     for topic in &topics {
         run(&broker, &format!("produce {topic} --input json -X compression.type=none -X batch.size=1000"), &records);
     }
@@ -185,7 +191,7 @@ fn a_team_with_many_topics_is_warned_and_frees_its_disk() {
         let listed = run(&broker, "topic list ^a-[012]$ --size --json", "").objects();
         listed.iter().all(|topic| topic["size_bytes"].as_u64().is_some_and(|bytes| bytes < 60_000))
     });
-    for (topic, kept) in [("a-0", 3..=3), ("a-1", 3..=3), ("a-2", 3..=4), ("a-3", 30..=30)] {
+    for (topic, kept) in [("a-0", 3..=3), ("a-1", 3..=3), ("a-2", 3..=4), ("a-3", 30..=30), ("a-4", 31..=31)] {
         let count = run(&broker, &format!("consume {topic} -e"), "").text().lines().count();
         assert!(kept.contains(&count), "{topic} has {count} records");
     }

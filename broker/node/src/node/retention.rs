@@ -125,7 +125,11 @@ fn retained_within_segment(
     if config.retention_ms >= 0 {
         let oldest =
             reader.find_timestamp(oldest_kept(config.retention_ms, wall), view.log_start, view.last_stable_offset)?;
-        start = oldest.map(|record| record.offset);
+        if let Some(kept) = oldest.map(|record| record.offset).filter(|kept| *kept > view.log_start) {
+            // Records without a timestamp may be new, unless one that has expired follows them.
+            let previous = reader.find_timestamp(Timestamp(0), Offset(kept.0 - 1), kept)?;
+            start = previous.is_some_and(|record| record.offset < kept).then_some(kept);
+        }
     }
     if let Ok(bytes) = u64::try_from(config.retention_bytes) {
         start = start.max(reader.offset_keeping(bytes)?);
