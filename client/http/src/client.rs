@@ -25,9 +25,7 @@ use crate::limits::{
 };
 use crate::network::{Network, SystemNetwork};
 use crate::proxy::Proxy;
-
-/// Firewalls reject requests that name no program.
-pub(crate) const PROGRAM: &str = concat!("highwater/", env!("CARGO_PKG_VERSION"));
+use crate::user_agent::PROGRAM;
 
 /// An HTTP/1.1 client.
 pub struct HttpClient {

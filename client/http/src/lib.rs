@@ -11,6 +11,7 @@ mod limits;
 mod network;
 mod proxy;
 mod server_url;
+mod user_agent;
 
 pub use crate::authorities::Authorities;
 pub use crate::client::{HttpClient, HttpResponse, read_body};

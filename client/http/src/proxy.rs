@@ -13,9 +13,9 @@ use hyper::{Request, StatusCode};
 use hyper_util::rt::TokioIo;
 use ipnet::IpNet;
 
-use crate::client::PROGRAM;
 use crate::network::Socket;
 use crate::server_url::{ServerUrl, UrlLogin};
+use crate::user_agent::PROGRAM;
 
 /// The way to servers with `https`. The default is no proxy.
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
