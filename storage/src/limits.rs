@@ -12,6 +12,8 @@ pub const JOURNAL_FILE_PART: u64 = 32;
 pub const JOURNAL_PAGE_BYTES: u64 = 16 << 10;
 /// How many unused journal files to keep. Others are deleted.
 pub const FREE_JOURNAL_FILES: usize = 3;
+/// A start reads no further in a journal file that begins with so many bytes of intact records which no longer count.
+pub const UNUSED_JOURNAL_CHECK_BYTES: u64 = 1 << 20;
 /// Callers should stop accepting records above this number of journal files that wait for checkpoints.
 pub const FULL_JOURNAL_FILES: usize = 8;
 /// Bytes of a journal file that one round of maintenance overwrites with zeros. A flush may have to wait for them.

@@ -19,7 +19,7 @@ use super::codec::DecodedRecord;
 use super::number_of;
 use super::pending::{PendingChanges, RecordBytes};
 use super::record::{Change, LogId};
-use super::scan::{OpenFile, RecordPlace, ScannedFile, Window, scan};
+use super::scan::{OpenFile, RecordPlace, ScannedFile, Window, scan, scan_for_start};
 use super::state::LogState;
 use crate::disk::{Disk, OpenMode};
 use crate::error::{Context, StorageError};
@@ -67,15 +67,16 @@ pub struct MissingRecords {
     pub count: Option<u64>,
 }
 
-/// Reads all journal files of a directory. The newest record is durable on return: it may have been in the page cache
+/// Reads the journal of a directory. The newest record is durable on return: it may have been in the page cache
 /// only, and recovery is about to carry out its truncations.
 pub fn replay(disk: &Arc<dyn Disk>, dir: &Path) -> Result<Replay, StorageError> {
-    let mut files = Vec::new();
+    let mut paths = Vec::new();
     for entry in disk.list(dir).context("list", dir)? {
         if number_of(&entry.name).is_some() {
-            files.push(scan(disk.as_ref(), &dir.join(&entry.name), &mut |_, _| {})?);
+            paths.push(dir.join(&entry.name));
         }
     }
+    let files = scan_for_start(disk.as_ref(), &paths)?;
 
     // Only the newest record can be unsynced, since each record proves the one before it. If recovery acted on it and
     // a power loss then took it back, the segments would contradict the journal (safety rules 4 and 6).

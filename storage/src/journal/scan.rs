@@ -12,6 +12,7 @@
 //! last record may never have been acknowledged. One before a good record was durable, and ending the log there would
 //! silently drop acknowledged entries. This file only collects the evidence, and `replay.rs` judges it.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -22,7 +23,7 @@ use bytes::Bytes;
 use super::codec::{DecodedRecord, Header, VERSION, decode, lap_of, length_of, version_of};
 use crate::disk::{Disk, DiskFile, OpenMode};
 use crate::error::{Context, StorageError};
-use crate::limits::{BLOCK, WALK_BYTES};
+use crate::limits::{BLOCK, UNUSED_JOURNAL_CHECK_BYTES, WALK_BYTES};
 
 /// A journal file that is open for reading.
 pub(crate) struct OpenFile {
@@ -66,17 +67,50 @@ pub(crate) fn scan(
     path: &Path,
     visit: &mut dyn FnMut(u64, DecodedRecord),
 ) -> Result<ScannedFile, StorageError> {
-    let file = disk.open(path, OpenMode::Read).context("open", path)?;
-    let length = file.length().context("get the length of", path)?;
-    let file = Arc::new(OpenFile { path: path.to_owned(), length, file });
-    let mut window = Window::new(&file);
-    check_version(path, &window.read(0, BLOCK)?)?;
+    scan_open_file(OpenFile::open(disk, path)?, 0, visit)
+}
 
+/// Scans all files of a journal, but only the beginning of those whose records no longer count. Most of its bytes are in those.
+pub(super) fn scan_for_start(disk: &dyn Disk, paths: &[PathBuf]) -> Result<Vec<ScannedFile>, StorageError> {
+    let mut files = Vec::new();
+    for path in paths {
+        let file = OpenFile::open(disk, path)?;
+        let first = Window::new(&file).record(0, None)?;
+        files.push((first.map(|(record, _)| record.header.sequence), file));
+    }
+
+    // The newest file says which records count.
+    files.sort_by_key(|(first_sequence, _)| Reverse(*first_sequence));
+    let mut needed_from = 0;
+    let mut scanned_files = Vec::new();
+    for (_, file) in files {
+        let scanned = scan_open_file(file, needed_from, &mut |_, _| {})?;
+        if let Some(newest) = scanned.newest {
+            needed_from = needed_from.max(newest.needed_from);
+        }
+        scanned_files.push(scanned);
+    }
+    Ok(scanned_files)
+}
+
+fn scan_open_file(
+    file: Arc<OpenFile>,
+    needed_from: u64,
+    visit: &mut dyn FnMut(u64, DecodedRecord),
+) -> Result<ScannedFile, StorageError> {
+    let mut window = Window::new(&file);
     let mut records = Vec::new();
     let mut newest: Option<Header> = None;
     let mut laps: BTreeMap<u64, Vec<u64>> = BTreeMap::new();
+    let mut has_bad_blocks = false;
     let mut position = 0;
-    while position < length {
+    while position < file.length {
+        // A reuse would have overwritten these records, so the file has none of a later lap.
+        let is_unused = newest.is_some_and(|header| header.sequence < needed_from) && !has_bad_blocks;
+        if is_unused && position >= UNUSED_JOURNAL_CHECK_BYTES {
+            break;
+        }
+
         // Only the first record says which lap counts.
         let may_count = position == 0 || newest.is_some();
         let found = if may_count { window.record(position, newest.map(|header| header.lap))? } else { None };
@@ -93,6 +127,7 @@ pub(crate) fn scan(
                 if let Some(lap) = lap_of(&window.read(position, BLOCK)?) {
                     laps.entry(lap).or_default().push(position);
                 }
+                has_bad_blocks = true;
                 position += BLOCK as u64;
             }
         }
@@ -106,6 +141,14 @@ pub(crate) fn scan(
 }
 
 impl OpenFile {
+    fn open(disk: &dyn Disk, path: &Path) -> Result<Arc<Self>, StorageError> {
+        let file = disk.open(path, OpenMode::Read).context("open", path)?;
+        let length = file.length().context("get the length of", path)?;
+        let file = Self { path: path.to_owned(), length, file };
+        check_version(path, &file.read(0, BLOCK)?)?;
+        Ok(Arc::new(file))
+    }
+
     /// Reads bytes; fewer only at the end of the file.
     pub(super) fn read(&self, position: u64, length: usize) -> Result<Bytes, StorageError> {
         let left = usize::try_from(self.length.saturating_sub(position)).unwrap_or(usize::MAX);

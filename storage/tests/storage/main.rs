@@ -15,4 +15,5 @@ mod tail;
 mod times;
 mod transactions;
 mod transfer;
+mod unused_journal;
 mod write_back;

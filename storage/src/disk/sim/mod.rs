@@ -40,6 +40,7 @@ struct DiskState {
     next: u64,
     power_cuts: u128,
     operations: u64,
+    read_bytes: u64,
     stop_at: Option<u64>,
     stopped_at: Option<Operation>,
     fail_sync_of: Option<String>,
@@ -98,6 +99,11 @@ impl SimDisk {
     /// How many operations there were: writes, syncs, and changes of names and lengths.
     pub fn operations(&self) -> u64 {
         self.0.lock().operations
+    }
+
+    /// How many bytes all reads have asked for.
+    pub fn read_bytes(&self) -> u64 {
+        self.0.lock().read_bytes
     }
 
     /// Makes this operation and all later ones fail.
@@ -533,6 +539,7 @@ impl DiskFile for SimFile {
             interlude();
         }
         self.world.lock().check_read(&self.path)?;
+        self.world.lock().read_bytes += buffer.len() as u64;
         self.with(|content| {
             content.is_evicted = false;
             let start = usize::try_from(position).unwrap_or(usize::MAX).min(content.visible.len());
