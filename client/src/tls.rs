@@ -348,7 +348,7 @@ mod tests {
     /// A client properties file for Kafka's tools usually names key stores of Java.
     #[test]
     fn key_stores_of_java_need_their_password() {
-        const DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/keystore/testdata");
+        const DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../protocol/keystore/testdata");
         let mut tls = Tls::system();
         for (key, value) in [
             ("ssl.truststore.location", format!("{DIR}/keytool-trust.jks")),

@@ -8,7 +8,7 @@ use highwater_tests::node::TestNode;
 const DEADLINE: Duration = Duration::from_secs(20);
 
 fn file(name: &str) -> String {
-    format!("{}/../client/keystore/testdata/foreign/{name}.pem", env!("CARGO_MANIFEST_DIR"))
+    format!("{}/../protocol/keystore/testdata/foreign/{name}.pem", env!("CARGO_MANIFEST_DIR"))
 }
 
 /// Starts a node that presents one certificate, and asks clients for theirs.

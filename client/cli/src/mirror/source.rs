@@ -301,7 +301,7 @@ fn registry_properties(
 mod tests {
     use super::*;
 
-    const STORES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../keystore/testdata");
+    const STORES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../protocol/keystore/testdata");
 
     /// Returns the settings for a file of properties, each with the first line of its value.
     fn settings(properties: &str, registry: Option<&str>) -> Vec<String> {
