@@ -3,10 +3,10 @@
 use std::sync::mpsc;
 use std::thread::JoinHandle;
 
+use highwater_services::config::{Config, ConfigError, RawConfig};
+use highwater_services::events::NodeRuntime;
 use tokio::sync::oneshot;
 
-use crate::config::{Config, ConfigError, RawConfig};
-use crate::events::NodeRuntime;
 use crate::start::{StartError, start};
 
 /// What differs from `highwater serve`: free ports, and no waiting for the disk or for more members of a group.

@@ -43,61 +43,61 @@ use crate::security::{Audit, Authorizer, IdentityProvider, PasswordChecker, Rese
 use crate::tls::certificate::Certificates;
 
 /// A node, and the process state around it.
-pub(crate) struct Shell {
-    pub(crate) node: Arc<Node>,
-    pub(crate) notifiers: Arc<Notifiers>,
-    pub(crate) clocks: Clocks,
-    pub(crate) config: Config,
-    pub(crate) http_port: u16,
-    pub(crate) metrics: Arc<Metrics>,
+pub struct Shell {
+    pub node: Arc<Node>,
+    pub notifiers: Arc<Notifiers>,
+    pub clocks: Clocks,
+    pub config: Config,
+    pub http_port: u16,
+    pub metrics: Arc<Metrics>,
     /// The newest samples for the charts of the console, the oldest first.
-    pub(crate) load: Mutex<VecDeque<LoadSample>>,
-    pub(crate) budget: Arc<Budget>,
-    pub(crate) admission: Arc<Admission>,
-    pub(crate) reads: Arc<Reads>,
-    pub(crate) buckets: Arc<Buckets>,
-    pub(crate) heavy: Arc<HeavyTasks>,
-    pub(crate) sessions: Sessions,
-    pub(crate) queues: Arc<Queues>,
-    pub(crate) schemas: Schemas,
-    pub(crate) broad_requests: BroadRequests,
-    pub(crate) authorizer: Authorizer,
-    pub(crate) meters: Meters,
+    pub load: Mutex<VecDeque<LoadSample>>,
+    pub budget: Arc<Budget>,
+    pub admission: Arc<Admission>,
+    pub reads: Arc<Reads>,
+    pub buckets: Arc<Buckets>,
+    pub heavy: Arc<HeavyTasks>,
+    pub sessions: Sessions,
+    pub queues: Arc<Queues>,
+    pub schemas: Schemas,
+    pub broad_requests: BroadRequests,
+    pub authorizer: Authorizer,
+    pub meters: Meters,
     /// For measuring the disk of a prefix.
-    pub(crate) disk_turns: NamedTurns,
-    pub(crate) audit: Arc<Audit>,
-    pub(crate) events: Arc<EventLog>,
-    pub(crate) resets: Resets,
-    pub(crate) certificates: Certificates,
-    pub(crate) passwords: PasswordChecker,
-    pub(crate) tokens: TokenCheckers,
-    pub(crate) provider: IdentityProvider,
+    pub disk_turns: NamedTurns,
+    pub audit: Arc<Audit>,
+    pub events: Arc<EventLog>,
+    pub resets: Resets,
+    pub certificates: Certificates,
+    pub passwords: PasswordChecker,
+    pub tokens: TokenCheckers,
+    pub provider: IdentityProvider,
     /// The logins of browsers that only this node knows, until it restarts.
-    pub(crate) own_logins: Mutex<Logins>,
+    pub own_logins: Mutex<Logins>,
     /// Sends the requests of subscriptions.
-    pub(crate) endpoints: HttpClient,
-    pub(crate) deliveries: Deliveries,
-    pub(crate) backups: Backups,
-    pub(crate) mirrors: Mirrors,
+    pub endpoints: HttpClient,
+    pub deliveries: Deliveries,
+    pub backups: Backups,
+    pub mirrors: Mirrors,
     /// Is set before the first client connects. It is weak, because the function holds the shell.
-    pub(crate) own_clients: OnceLock<Weak<OwnClients>>,
+    pub own_clients: OnceLock<Weak<OwnClients>>,
 }
 
 /// Makes clients that act for the node itself.
-pub(crate) type OwnClients = dyn Fn() -> BoxFuture<'static, highwater_client::Result<Client>> + Send + Sync;
+pub type OwnClients = dyn Fn() -> BoxFuture<'static, highwater_client::Result<Client>> + Send + Sync;
 
 impl Shell {
-    pub(crate) fn clock(&self) -> Clock {
+    pub fn clock(&self) -> Clock {
         self.clocks.read()
     }
 
-    pub(crate) fn image(&self) -> Arc<Image> {
+    pub fn image(&self) -> Arc<Image> {
         self.node.image()
     }
 
     /// Sends a request to the controller's leader, and retries while there is none. Completes once this node's image
     /// includes the result.
-    pub(crate) fn ask_controller(
+    pub fn ask_controller(
         self: &Arc<Self>,
         request: Request,
         within: Duration,
@@ -126,13 +126,13 @@ impl Shell {
     }
 
     /// Returns a client that may do everything on every node. Its caller has checked the user's rights.
-    pub(crate) async fn own_client(&self) -> Result<Client, String> {
+    pub async fn own_client(&self) -> Result<Client, String> {
         let connect = self.own_clients.get().and_then(Weak::upgrade).ok_or("the node is stopping")?;
         connect().await.map_err(|error| error.to_string())
     }
 
     /// Applies the newest image to this node's replicas, so that a change is in force before it is acknowledged.
-    pub(crate) async fn apply_image(self: &Arc<Self>) {
+    pub async fn apply_image(self: &Arc<Self>) {
         let shell = Arc::clone(self);
         let done = tokio::task::spawn_blocking(move || {
             let mut actions = Actions::default();
@@ -146,14 +146,14 @@ impl Shell {
     }
 
     /// Returns the value in force of a broker setting.
-    pub(crate) fn setting(&self, name: &str) -> String {
+    pub fn setting(&self, name: &str) -> String {
         let image = self.image();
         let broker = image.broker_settings(self.node.identity().node_id, self.node.static_config());
         broker_value(name, &broker)
     }
 
     /// Returns the limits in force for a new connection from an address.
-    pub(crate) fn connection_limits(&self, address: IpAddr) -> ConnectionLimits {
+    pub fn connection_limits(&self, address: IpAddr) -> ConnectionLimits {
         let limit = |name| self.setting(name).trim().parse().unwrap_or(usize::MAX);
         let overridden = address_limits::limit_of(&self.setting(address_limits::ADDRESS_LIMITS), address);
         ConnectionLimits {
@@ -165,15 +165,15 @@ impl Shell {
 
 /// The client at the other end of a connection.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct RemoteClient {
-    pub(crate) address: SocketAddr,
-    pub(crate) connection: Connection,
+pub struct RemoteClient {
+    pub address: SocketAddr,
+    pub connection: Connection,
     /// Index of the configured listener that it connected to.
-    pub(crate) listener: usize,
+    pub listener: usize,
     /// Whether it has fetched records, as only a consumer does.
-    pub(crate) has_fetched: bool,
+    pub has_fetched: bool,
     /// Whether a node has opened the connection, for itself or for a caller.
-    pub(crate) is_delegated: bool,
+    pub is_delegated: bool,
     /// The address to advertise to it instead of the listener's, if any.
-    pub(crate) reached_at: Option<SocketAddr>,
+    pub reached_at: Option<SocketAddr>,
 }

@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use highwater_node::{Identity, NodeError, Refusal, StoppedNode};
+use highwater_services::base::directory_locks::lock_directories;
+use highwater_services::base::random;
 use highwater_storage::disk::os::OsDisk;
 
-use crate::base::directory_locks::lock_directories;
-use crate::base::random;
 use crate::start::StartError;
 
 /// Arguments of `recover-cluster`.

@@ -4,12 +4,11 @@ use std::fmt::Write;
 use std::net::SocketAddr;
 
 use highwater_core::controller::image::Listener;
+use highwater_services::config::address::joined;
+use highwater_services::config::listeners::EXTERNAL;
+use highwater_services::events::output::STDERR;
+use highwater_services::shell::Shell;
 use serde::Serialize;
-
-use crate::config::address::joined;
-use crate::config::listeners::EXTERNAL;
-use crate::events::output::STDERR;
-use crate::shell::Shell;
 
 /// A client listener, as clients see it.
 #[derive(Clone, Debug, Serialize)]

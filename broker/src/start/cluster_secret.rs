@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use highwater_core::controller::Request;
 use highwater_core::controller::security::{ClusterSecret, SECRET_BYTES};
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::CONTROLLER_WAIT;
+use highwater_services::shell::Shell;
 use tokio::time::sleep;
 
 use super::limits::SECRET_CHECK;
-use crate::base::actions::Actions;
-use crate::base::limits::CONTROLLER_WAIT;
-use crate::shell::Shell;
 
 /// Creates the secret if the cluster has none and all its brokers can store it. The controller keeps the first one that
 /// it gets.

@@ -11,11 +11,10 @@ use std::time::UNIX_EPOCH;
 
 use highwater_core::controller::backup::UsedIds;
 use highwater_core::controller::restore::Step;
-
-use crate::backup::make_step;
-use crate::base::limits::CONTROLLER_CHECK;
-use crate::base::random;
-use crate::shell::Shell;
+use highwater_features::backup::make_step;
+use highwater_services::base::limits::CONTROLLER_CHECK;
+use highwater_services::base::random;
+use highwater_services::shell::Shell;
 
 const FILE: &str = "created";
 

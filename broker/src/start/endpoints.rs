@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use highwater_http::{Authorities, HttpClient, SystemNetwork};
 use highwater_node::Node;
+use highwater_services::config::{Config, MIRROR_ALLOW, MIRROR_IAM_HOSTS, PUSH_ALLOW, StorePasswords, address};
+use highwater_services::outgoing::{self, Guard, OwnPorts};
 
 use super::StartError;
-use crate::config::{Config, MIRROR_ALLOW, MIRROR_IAM_HOSTS, PUSH_ALLOW, StorePasswords, address};
-use crate::outgoing::{self, Guard, OwnPorts};
 
 /// Returns the CAs for endpoints, once it has read those of `push.ca.file`.
 pub(super) fn authorities(config: &Config) -> Result<Authorities, StartError> {

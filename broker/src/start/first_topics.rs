@@ -8,13 +8,13 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::CreateTopicsRequest;
 use highwater_protocol::message::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use highwater_protocol::message::create_topics_response::CreatableTopicResult;
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::CONTROLLER_WAIT;
+use highwater_services::config::FirstTopic;
+use highwater_services::shell::Shell;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::limits::{FIRST_TOPICS_BROKER_WAIT, FIRST_TOPICS_RETRY, FIRST_TOPICS_WAIT};
-use crate::base::actions::Actions;
-use crate::base::limits::CONTROLLER_WAIT;
-use crate::config::FirstTopic;
-use crate::shell::Shell;
 
 /// Creates all configured topics, and waits a moment for them. Topics that need brokers which have not started yet are
 /// created in the background.

@@ -4,15 +4,15 @@ use std::sync::Arc;
 
 use highwater_core::controller::security::credentials::{CredentialEdit, ScramMechanism};
 use highwater_core::controller::{Reply, Request};
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::CONTROLLER_WAIT;
+use highwater_services::config::Password;
+use highwater_services::security::password::credential;
+use highwater_services::shell::Shell;
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::{sleep, timeout};
 
 use super::limits::{FIRST_TOPICS_WAIT, SECRET_CHECK};
-use crate::base::actions::Actions;
-use crate::base::limits::CONTROLLER_WAIT;
-use crate::config::Password;
-use crate::security::password::credential;
-use crate::shell::Shell;
 
 /// Creates all configured users, and waits a moment for them. The task that it returns waits for brokers of an older release, which
 /// cannot store users.

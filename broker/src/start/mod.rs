@@ -18,8 +18,48 @@ mod two_replicas;
 use std::sync::{Arc, OnceLock};
 
 use futures_util::future::BoxFuture;
+use highwater_features::backup::{self};
+use highwater_features::mirror::{self};
+use highwater_features::push;
+use highwater_kafka::api::cluster::{operations, warnings};
+use highwater_kafka::api::served_keys;
+use highwater_kafka::peer::tls::PeerTls;
+use highwater_kafka::peer::{PeerPort, ServingNode, connect_alone};
+use highwater_kafka::server::delegated::{Delegate, Delegation};
+use highwater_kafka::server::handshake::Entrance;
+use highwater_kafka::server::listener;
 use highwater_node::{Formation, Node, NodeOptions};
+use highwater_services::base::actions::Actions;
+use highwater_services::base::admission::Admission;
+use highwater_services::base::broad_requests::BroadRequests;
+use highwater_services::base::budget::Budget;
+use highwater_services::base::clocks::Clocks;
+use highwater_services::base::counters::Metrics;
+use highwater_services::base::directory_locks::lock_directories;
+use highwater_services::base::heavy_tasks::HeavyTasks;
+use highwater_services::base::meters::Meters;
+use highwater_services::base::notifiers::Notifiers;
+use highwater_services::base::random;
+use highwater_services::base::turns::NamedTurns;
+use highwater_services::base::workers::Workers;
+use highwater_services::bucket::Buckets;
+use highwater_services::config::Config;
+use highwater_services::events;
+use highwater_services::feature_state::backups::Backups;
+use highwater_services::feature_state::deliveries::Deliveries;
+use highwater_services::feature_state::mirrors::Mirrors;
+use highwater_services::feature_state::schemas::Schemas;
+use highwater_services::queue::{QueueServices, Queues};
+use highwater_services::read::Reads;
+use highwater_services::read::remote::RemoteReads;
+use highwater_services::read::sessions::Sessions;
+use highwater_services::security::{
+    Audit, Authorizer, IdentityProvider, PasswordChecker, Resets, TokenCheckers, announce_changes,
+};
+use highwater_services::shell::{OwnClients, Shell};
+use highwater_services::tls::certificate::Certificates;
 use highwater_storage::disk::os::OsDisk;
+use highwater_web::http;
 use tokio::net::TcpSocket;
 use tokio::sync::watch;
 
@@ -29,42 +69,6 @@ use self::limits::{ENFORCEMENT_WARNING, READY_CHECK, REFUSAL_NOTICE};
 use self::ports::ClientPorts;
 pub use self::running::Running;
 use self::threads::NodeThreads;
-use crate::api::cluster::{operations, warnings};
-use crate::api::served_keys;
-use crate::backup::{self};
-use crate::base::actions::Actions;
-use crate::base::admission::Admission;
-use crate::base::broad_requests::BroadRequests;
-use crate::base::budget::Budget;
-use crate::base::clocks::Clocks;
-use crate::base::counters::Metrics;
-use crate::base::directory_locks::lock_directories;
-use crate::base::heavy_tasks::HeavyTasks;
-use crate::base::meters::Meters;
-use crate::base::notifiers::Notifiers;
-use crate::base::random;
-use crate::base::turns::NamedTurns;
-use crate::base::workers::Workers;
-use crate::bucket::Buckets;
-use crate::config::Config;
-use crate::feature_state::backups::Backups;
-use crate::feature_state::deliveries::Deliveries;
-use crate::feature_state::mirrors::Mirrors;
-use crate::feature_state::schemas::Schemas;
-use crate::mirror::{self};
-use crate::peer::tls::PeerTls;
-use crate::peer::{PeerPort, ServingNode, connect_alone};
-use crate::queue::{QueueServices, Queues};
-use crate::read::Reads;
-use crate::read::remote::RemoteReads;
-use crate::read::sessions::Sessions;
-use crate::security::{Audit, Authorizer, IdentityProvider, PasswordChecker, Resets, TokenCheckers, announce_changes};
-use crate::server::delegated::{Delegate, Delegation};
-use crate::server::handshake::Entrance;
-use crate::server::listener;
-use crate::shell::{OwnClients, Shell};
-use crate::tls::certificate::Certificates;
-use crate::{events, http, push};
 
 /// The tasks that run until the node stops.
 type Tasks = Vec<tokio::task::JoinHandle<()>>;
@@ -79,11 +83,11 @@ pub fn start(config: Config) -> BoxFuture<'static, Result<Running, StartError>> 
 async fn start_node(config: Config) -> Result<Running, StartError> {
     let version = env!("CARGO_PKG_VERSION");
     tracing::info!(version, node_id = config.node_id, dir = %config.dir.display(), "node is starting");
-    crate::base::descriptors::raise_open_file_limit();
+    highwater_services::base::descriptors::raise_open_file_limit();
 
     // Mistakes in the configuration show before the logs are touched.
     let lock = lock_directories(&config.dir, config.journal_dir.as_deref()).map_err(StartError::Directory)?;
-    let clocks = Clocks::new();
+    let clocks = Clocks::default();
     let certificates = Certificates::open(&config, &clocks).map_err(StartError::Tls)?;
     let tokens = TokenCheckers::open(&config.listeners).map_err(StartError::Tokens)?;
     let authorities = endpoints::authorities(&config)?;
@@ -151,7 +155,7 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
         broad_requests: BroadRequests::new(&budget),
         certificates,
         authorizer: Authorizer::new(config.security.clone()),
-        meters: Meters::new(),
+        meters: Meters::default(),
         disk_turns: NamedTurns::default(),
         audit: Arc::new(Audit::new(config.audit.clone())),
         events: events::current().unwrap_or_default(),
@@ -179,7 +183,7 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
     let own_clients = own_clients(delegate.clone(), peers.clone());
     shell.own_clients.get_or_init(|| Arc::downgrade(&own_clients));
     accept_clients(&shell, kafka.sockets, &stopped, &mut tasks)?;
-    tasks.push(tokio::spawn(crate::dead_letters::run(delegate.clone(), peers.clone())));
+    tasks.push(tokio::spawn(highwater_kafka::dead_letters::run(delegate.clone(), peers.clone())));
     if let Some(port) = &peers {
         port.accept_tunnels(delegate);
     }
@@ -324,7 +328,7 @@ fn start_background_tasks(shell: &Arc<Shell>, tasks: &mut Tasks) {
     tasks.push(tokio::spawn(mirror::copy_records(Arc::clone(shell))));
     tasks.push(tokio::spawn(mirror::state::run(Arc::clone(shell))));
     tasks.push(tokio::spawn(backup::back_up(Arc::clone(shell))));
-    tasks.push(tokio::spawn(crate::prefix_limits::watch(Arc::clone(shell))));
+    tasks.push(tokio::spawn(highwater_services::prefix_limits::watch(Arc::clone(shell))));
     tasks.push(tokio::spawn(operations::balance_automatically(Arc::clone(shell))));
     if shell.config.security.reports_only {
         tasks.push(tokio::spawn(warn_without_enforcement()));

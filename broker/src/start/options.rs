@@ -6,18 +6,18 @@ use std::sync::Arc;
 use highwater_core::config::{Settings, find, table};
 use highwater_core::controller::registration::Registration;
 use highwater_node::NodeOptions;
+use highwater_services::base::clocks::Clocks;
+use highwater_services::base::descriptors::Descriptors;
+use highwater_services::base::memory_limit::{available_bytes, scaled};
+use highwater_services::base::platform;
+use highwater_services::base::workers::Workers;
+use highwater_services::config::Config;
+use highwater_services::config::address::joined;
 use highwater_storage::journal::record::Boot;
 use highwater_storage::store::Options;
 
 use super::limits::INDEX_BYTES;
 use super::ports::KafkaPorts;
-use crate::base::clocks::Clocks;
-use crate::base::descriptors::Descriptors;
-use crate::base::memory_limit::{available_bytes, scaled};
-use crate::base::platform;
-use crate::base::workers::Workers;
-use crate::config::Config;
-use crate::config::address::joined;
 
 /// The settings whose defaults shrink with the memory of the process.
 const MEMORY_SETTINGS: [&str; 4] =

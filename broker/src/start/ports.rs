@@ -3,11 +3,11 @@
 use std::net::SocketAddr;
 
 use highwater_core::controller::image::Listener;
+use highwater_services::config::listeners::EXTERNAL;
+use highwater_services::config::{Config, KafkaListener};
 use tokio::net::{TcpListener, TcpSocket};
 
 use super::StartError;
-use crate::config::listeners::EXTERNAL;
-use crate::config::{Config, KafkaListener};
 
 /// The sockets for Kafka clients, in the order of the configured listeners. They do not listen before the node is ready:
 /// a client whose connection is refused tries another node at once, while a connected one would wait.

@@ -4,7 +4,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use highwater_kafka::server::limits::STOP_GRACE;
 use highwater_node::Fatal;
+use highwater_services::base::actions::Actions;
+use highwater_services::shell::{OwnClients, Shell};
 use highwater_storage::disk::os::DirectoryLock;
 use tokio::sync::watch;
 
@@ -12,9 +15,6 @@ use super::Tasks;
 use super::banner::Banner;
 use super::limits::{AUDIT_GRACE, COMMIT_GRACE, READY_CHECK, REDIRECT_TIME, REMOVAL_CHECK};
 use super::threads::NodeThreads;
-use crate::base::actions::Actions;
-use crate::server::limits::STOP_GRACE;
-use crate::shell::{OwnClients, Shell};
 
 /// A running node.
 pub struct Running {

@@ -7,27 +7,26 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::task::Waker;
 use std::time::{Duration, Instant};
 
+use highwater_kafka::server::disconnect::ClosedPorts;
 use highwater_node::tiering::Tiering;
 use highwater_node::{Fatal, FlushReport, FlushTime, FlushedReplicas, Node, Urgency};
+use highwater_services::base::actions::Actions;
+use highwater_services::base::admission::Admission;
+use highwater_services::base::clocks::Clocks;
+use highwater_services::base::counters::Metrics;
+use highwater_services::base::flush_pacer::{FlushPacer, let_flush_grow};
+use highwater_services::base::gathering;
+use highwater_services::base::notifiers::Notifiers;
+use highwater_services::base::platform;
+use highwater_services::base::stopwatch::ProcessorStopwatch;
+use highwater_services::bucket::Buckets;
+use highwater_services::events;
+use highwater_services::events::output::STDERR;
+use highwater_services::read::remote::RemoteReads;
+use highwater_services::shell::Shell;
 use highwater_storage::disk_queue::DiskWork;
 use highwater_storage::error::StorageError;
 use highwater_storage::limits::OPERATION_BYTES;
-
-use crate::base::actions::Actions;
-use crate::base::admission::Admission;
-use crate::base::clocks::Clocks;
-use crate::base::counters::Metrics;
-use crate::base::flush_pacer::{FlushPacer, let_flush_grow};
-use crate::base::gathering;
-use crate::base::notifiers::Notifiers;
-use crate::base::platform;
-use crate::base::stopwatch::ProcessorStopwatch;
-use crate::bucket::Buckets;
-use crate::events;
-use crate::events::output::STDERR;
-use crate::read::remote::RemoteReads;
-use crate::server::disconnect::ClosedPorts;
-use crate::shell::Shell;
 
 /// Exit status after a fatal error.
 const EXIT_FATAL: i32 = 70;

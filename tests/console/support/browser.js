@@ -29,7 +29,7 @@ async function serveFromDisk(route) {
   const name = new URL(route.request().url()).pathname.split("/").pop() || "index.html";
   const response = await route.fetch({ headers: { "if-none-match": "" } });
   const { "content-encoding": _, "content-length": __, ...headers } = response.headers();
-  await route.fulfill({ headers, body: gunzipSync(readFileSync(`broker/console/dist/${name}.gz`)) });
+  await route.fulfill({ headers, body: gunzipSync(readFileSync(`broker/web/console/dist/${name}.gz`)) });
 }
 
 /** Opens the console of a node at a place, and runs `use` with the page. */

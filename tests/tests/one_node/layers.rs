@@ -36,14 +36,18 @@ fn no_crate_has_a_circle() {
 
 #[test]
 fn folders_of_the_process_keep_their_order() {
-    let order = "base config events tls outgoing bucket security read queue feature_state shell prefix_limits registry backup mirror record_schemas push api server peer dead_letters metrics http start commands testing";
-    check_order("broker/src", "crate", order);
+    let services = "base config events tls outgoing bucket security read queue feature_state shell prefix_limits";
+    check_order("broker/services/src", "crate", services);
+    check_order("broker/features/src", "crate", "registry backup mirror record_schemas push");
+    check_order("broker/kafka/src", "crate", "api server peer dead_letters");
+    check_order("broker/web/src", "crate", "metrics http");
+    check_order("broker/src", "crate", "start commands testing");
 }
 
 #[test]
 fn folders_of_the_api_keep_their_order() {
     let order = "limits request leaders records topics configs groups queues subscriptions mirrors transactions access cluster api_versions routes";
-    check_order("broker/src", "crate::api", order);
+    check_order("broker/kafka/src", "crate::api", order);
 }
 
 #[test]
@@ -97,7 +101,7 @@ fn check_order(root: &str, parent: &str, order: &str) {
     }
 
     let edges: usize = graph.values().map(BTreeMap::len).sum();
-    assert!(edges >= graph.len(), "only {edges} imports were found");
+    assert!(edges > 0, "no import was found in {root}");
     assert!(wrong.is_empty(), "each of `{order}` may import only those before it:\n{}", wrong.join("\n"));
 }
 

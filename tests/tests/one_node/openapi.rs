@@ -207,7 +207,7 @@ fn listed(error: &Value, after: &str) -> BTreeSet<String> {
 
 /// Returns a file of the node's HTTP server.
 fn server_source(name: &str) -> String {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../broker/src/http");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../broker/web/src/http");
     std::fs::read_to_string(folder.join(name)).expect("a source file")
 }
 

@@ -81,12 +81,12 @@ impl TopicSource {
 }
 
 impl Restore {
-    pub(crate) fn url(&self) -> &str {
+    pub fn url(&self) -> &str {
         self.bucket.url()
     }
 
     /// Returns the clusters in the bucket, the newest backup first, and the deleted topics of this cluster that have objects.
-    pub(crate) async fn list(&self) -> Result<(Vec<BackedUpCluster>, Report), Rejection> {
+    pub async fn list(&self) -> Result<(Vec<BackedUpCluster>, Report), Rejection> {
         let folders = self.bucket.list_folders("").await.map_err(bucket_failed)?;
         let mut ids: Vec<Uuid> = folders.iter().filter_map(|name| Uuid::try_parse(name).ok()).collect();
         let mut report = Report::default();

@@ -14,6 +14,8 @@ use highwater_node::peer::backups::TaskKind;
 use highwater_node::tiering::RestorePoint;
 use highwater_protocol::acl::{Acl, CLUSTER, Operation, ResourceType};
 use highwater_protocol::error_code::ErrorCode;
+use highwater_services::base::random;
+use highwater_services::security::{Access, Session};
 use uuid::Uuid;
 
 use super::groups::Occasion;
@@ -23,8 +25,6 @@ use super::report::{Report, time};
 use super::tasks::{Task, partitions_of};
 use super::times::Evidence;
 use super::{Rejection, Restore, ask_controller, bucket_failed, compute, groups, invalid, make_step};
-use crate::base::random;
-use crate::security::{Access, Session};
 
 /// What to do with a cluster that cannot take a backup.
 const START_AGAIN: &str =
@@ -34,7 +34,7 @@ const NAMED_TOPICS: usize = 10;
 
 impl Restore {
     /// Begins or continues the restore of a cluster. When this returns, only the partitions are still at work.
-    pub(crate) async fn cluster(&self, source: Uuid, session: &Session) -> Result<Report, Rejection> {
+    pub async fn cluster(&self, source: Uuid, session: &Session) -> Result<Report, Rejection> {
         let _turn = self.take_turn().await?;
         let image = self.shell.image();
         let earlier = image.restore.source();
@@ -47,7 +47,7 @@ impl Restore {
     }
 
     /// Gives up a restore that cannot be finished.
-    pub(crate) async fn cancel(&self) -> Result<Report, Rejection> {
+    pub async fn cancel(&self) -> Result<Report, Rejection> {
         // It does not wait for its turn, which a restore that hangs would have.
         ask_controller(&self.shell, Request::no_change()).await?;
         let image = self.shell.image();

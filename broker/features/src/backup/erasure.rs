@@ -30,7 +30,7 @@ struct Erasure {
 
 impl Restore {
     /// Deletes the manifests that were written before a time, in all histories. The objects that only they named become garbage.
-    pub(crate) async fn erase(&self, (name, id): (&str, Uuid), before_ms: i64) -> Result<Report, Rejection> {
+    pub async fn erase(&self, (name, id): (&str, Uuid), before_ms: i64) -> Result<Report, Rejection> {
         let turn = self.take_turn().await?;
         self.wait_for_own_folder().await?;
         let image = self.shell.image();

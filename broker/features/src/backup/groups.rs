@@ -12,6 +12,10 @@ use highwater_core::internal_topics::OFFSETS_TOPIC;
 use highwater_node::{GroupsRequest, GroupsResponse, coordinator_partition};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::CONTROLLER_CHECK;
+use highwater_services::security::OwnChanges;
+use highwater_services::shell::Shell;
 use prost::Message as _;
 use tokio::time::{Instant, sleep, timeout};
 use uuid::Uuid;
@@ -22,10 +26,6 @@ use super::limits::{
 use super::partitions::Survey;
 use super::report::Report;
 use super::{Rejection, Restore, ask_controller, silent};
-use crate::base::actions::Actions;
-use crate::base::limits::CONTROLLER_CHECK;
-use crate::security::OwnChanges;
-use crate::shell::Shell;
 
 /// With what groups come back.
 #[derive(Clone, Copy)]

@@ -11,6 +11,7 @@ use highwater_node::bucket::{Bucket, BucketError};
 use highwater_node::tiering::{Folder, Holder, Leftovers, Marker, Ownership, RestorePoint};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::restore_backup_response::{BackedUpCluster, KeptHistory};
+use highwater_services::shell::Shell;
 use tokio::time::{Instant, timeout};
 use uuid::Uuid;
 
@@ -18,14 +19,13 @@ use super::limits::{KEPT_BACKUPS_PAUSE, KEPT_BACKUPS_WAIT, RESTORE_REQUESTS};
 use super::objects::Index;
 use super::report::Report;
 use super::{Rejection, Restore, ask_controller, bucket_failed, invalid};
-use crate::shell::Shell;
 
 /// How many topics a warning names.
 const EXAMPLES: usize = 3;
 const STATE: &str = "settings, rights or schemas";
 
 /// Returns the warnings for `cluster health`. Only the controller's leader has any. While the bucket fails, they are the last ones.
-pub(crate) async fn warnings(shell: &Shell) -> Vec<String> {
+pub async fn warnings(shell: &Shell) -> Vec<String> {
     let is_in_charge =
         shell.node.controller().serving().is_some() && shell.node.bucket_status().ownership == Ownership::Ours;
     if !is_in_charge {
@@ -185,7 +185,7 @@ impl Restore {
     }
 
     /// Ends the holds of a left history. Its objects are then deleted like other garbage.
-    pub(crate) async fn delete_history(&self, cluster_id: Uuid, number: u32) -> Result<Report, Rejection> {
+    pub async fn delete_history(&self, cluster_id: Uuid, number: u32) -> Result<Report, Rejection> {
         let _turn = self.take_turn().await?;
         self.wait_for_own_folder().await?;
         let image = self.shell.image();
@@ -249,7 +249,7 @@ impl Restore {
     }
 
     /// Ends the pins of a cluster that was restored from this one.
-    pub(crate) async fn unpin(&self, other: Uuid) -> Result<Report, Rejection> {
+    pub async fn unpin(&self, other: Uuid) -> Result<Report, Rejection> {
         let _turn = self.take_turn().await?;
         self.wait_for_own_folder().await?;
         let markers = self.pins_of(other).await?;

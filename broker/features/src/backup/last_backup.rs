@@ -11,6 +11,7 @@ use highwater_core::controller::Request;
 use highwater_core::group::SavedGroup;
 use highwater_node::peer::backups::TaskKind;
 use highwater_node::tiering::{Folder, Ownership};
+use highwater_services::shell::Shell;
 use prost::Message;
 use tokio::time::{Instant, timeout_at};
 use uuid::Uuid;
@@ -19,7 +20,6 @@ use super::limits::{LAST_BACKUP_PATIENCE, LAST_BACKUP_TIME, RESTORE_REQUESTS};
 use super::tasks::{Reports, Task, partitions_of};
 use super::times::{Reaches, SavedReach};
 use super::{ask_controller, groups, is_copy_disabled, objects};
-use crate::shell::Shell;
 
 /// What the last backup has beside records. Fields may be added, but never changed or removed.
 #[derive(Clone, PartialEq, Message)]
@@ -41,7 +41,7 @@ pub(super) fn last_backup_key(cluster_id: Uuid, topic_id: Uuid) -> String {
 }
 
 /// Whether the deletion of a topic begins with a backup.
-pub(crate) fn gets_last_backup(shell: &Shell, topic: &str) -> bool {
+pub fn gets_last_backup(shell: &Shell, topic: &str) -> bool {
     let image = shell.image();
     shell.node.remote_config().backup_ms.is_some()
         && image.is_deletable(topic)
@@ -49,11 +49,7 @@ pub(crate) fn gets_last_backup(shell: &Shell, topic: &str) -> bool {
 }
 
 /// Closes topics and backs them up, in at most `within`. Returns those whose backups are incomplete, each with the reason.
-pub(crate) async fn back_up_last(
-    shell: &Arc<Shell>,
-    topic_ids: BTreeSet<Uuid>,
-    within: Duration,
-) -> BTreeMap<Uuid, String> {
+pub async fn back_up_last(shell: &Arc<Shell>, topic_ids: BTreeSet<Uuid>, within: Duration) -> BTreeMap<Uuid, String> {
     let within = within.min(LAST_BACKUP_TIME);
     let deadline = Instant::now() + within;
     let all_failed = |why: &str| topic_ids.iter().map(|id| (*id, why.to_owned())).collect();

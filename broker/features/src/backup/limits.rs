@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::base::backoff::Backoff;
+use highwater_services::base::backoff::Backoff;
 
 /// How often the controller's leader looks whether a backup is due, and the longest pause after one has failed.
 pub(super) const BACKUP_CHECK: Duration = Duration::from_millis(500);

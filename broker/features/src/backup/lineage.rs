@@ -11,14 +11,14 @@ use highwater_core::controller::restore::Step;
 use highwater_node::bucket::{Bucket, BucketError};
 use highwater_node::tiering::{BackupName, Contents, Folder, Holder, Marker};
 use highwater_protocol::ids::LeaderEpoch;
+use highwater_services::base::actions::Actions;
+use highwater_services::base::random;
+use highwater_services::shell::Shell;
 use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::objects::{Index, StateObject, read, state_key};
 use super::{Rejection, ask_controller, bucket_failed, compute, make_step, silent};
-use crate::base::actions::Actions;
-use crate::base::random;
-use crate::shell::Shell;
 
 /// What the controller's leader knows about the folder `backup`.
 pub(super) struct Lineage {

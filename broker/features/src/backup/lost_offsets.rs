@@ -12,16 +12,16 @@ use highwater_core::internal_topics::OFFSETS_TOPIC;
 use highwater_core::rejection::Rejection;
 use highwater_node::bucket::BucketError;
 use highwater_node::tiering::RestorePoint;
+use highwater_services::shell::Shell;
 use tokio::time::timeout;
 
 use super::limits::{COORDINATOR_REQUESTS, COORDINATOR_WAIT};
 use super::make_step;
 use super::objects::Index;
 use super::report::{Report, time};
-use crate::shell::Shell;
 
 /// What the backup has of the coordinators that are about to be recovered.
-pub(crate) struct LostOffsets {
+pub struct LostOffsets {
     /// Their groups, or why they are unknown. A bucket that fails does not hold up the recovery.
     groups: Result<Vec<SavedGroup>, String>,
     read_at: i64,
@@ -29,7 +29,7 @@ pub(crate) struct LostOffsets {
 
 impl LostOffsets {
     /// Reads the groups that these partitions coordinate. Once the partitions have leaders, the next backup replaces them.
-    pub(crate) async fn read(shell: &Shell, partitions: &[PartitionId]) -> Self {
+    pub async fn read(shell: &Shell, partitions: &[PartitionId]) -> Self {
         let groups = match timeout(COORDINATOR_WAIT, saved_groups(shell, partitions)).await {
             Ok(groups) => groups.map_err(|error| error.to_string()),
             Err(_) => Err("the bucket does not answer".to_owned()),
@@ -38,7 +38,7 @@ impl LostOffsets {
     }
 
     /// Commits the offsets that the groups lack. Health keeps a finding about those that do not get them.
-    pub(crate) async fn put_back(self, shell: &Arc<Shell>) {
+    pub async fn put_back(self, shell: &Arc<Shell>) {
         let left: Vec<String> = match self.groups {
             Ok(groups) => {
                 let commits = stream::iter(groups).map(|group| async move {

@@ -16,7 +16,7 @@ use super::{Rejection, Restore, bucket_failed};
 
 impl Restore {
     /// Returns how far the bucket has each partition of a topic, if it can take the partition's place.
-    pub(crate) async fn ends(&self, name: &str) -> Result<Vec<BackedUpEnd>, Rejection> {
+    pub async fn ends(&self, name: &str) -> Result<Vec<BackedUpEnd>, Rejection> {
         let image = self.shell.image();
         image.check_histories()?;
         let topic = image.topic(name).ok_or_else(no_topic)?;
@@ -31,7 +31,7 @@ impl Restore {
     }
 
     /// Stores the plan of a partition. Returns the request that lets the node of this replica carry it out.
-    pub(crate) async fn prepare_partition(&self, id: (Uuid, i32), raft_id: u64) -> Result<Request, Rejection> {
+    pub async fn prepare_partition(&self, id: (Uuid, i32), raft_id: u64) -> Result<Request, Rejection> {
         let image = self.shell.image();
         image.check_histories()?;
         self.wait_for_own_folder().await?;

@@ -42,38 +42,38 @@ use highwater_node::bucket::{Bucket, BucketError};
 use highwater_node::tiering::{Ownership, RestorePoint, read_owner};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
+use highwater_services::security::OwnChanges;
+use highwater_services::shell::Shell;
 use tokio::time::{Instant, sleep};
 
-pub(crate) use self::kept::warnings;
-pub(crate) use self::last_backup::{back_up_last, gets_last_backup};
+pub use self::kept::warnings;
+pub use self::last_backup::{back_up_last, gets_last_backup};
 use self::limits::OWNER_WAIT;
-pub(crate) use self::lost_offsets::LostOffsets;
+pub use self::lost_offsets::LostOffsets;
 pub(crate) use self::report::Report;
-pub(crate) use self::trim::back_up_before_trim;
-pub(crate) use self::writer::back_up;
-use crate::base::actions::Actions;
-use crate::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
-use crate::security::OwnChanges;
-use crate::shell::Shell;
+pub use self::trim::back_up_before_trim;
+pub use self::writer::back_up;
 
 /// The client of a restore's changes in the audit log.
 const AUDIT_CLIENT: &str = "restore";
 
 /// One request of `highwater restore` or `highwater backup`.
-pub(crate) struct Restore {
+pub struct Restore {
     shell: Arc<Shell>,
     bucket: Arc<dyn Bucket>,
     /// Whether it only reports what it would do.
     is_dry_run: bool,
     /// Which backup it takes.
-    pub(crate) point: RestorePoint,
+    pub point: RestorePoint,
     /// Whether a topic comes without its schemas.
-    pub(crate) skips_schemas: bool,
+    pub skips_schemas: bool,
 }
 
 impl Restore {
     /// Finds the bucket. `url` is where the operator expects the backup, or empty.
-    pub(crate) fn new(shell: &Arc<Shell>, url: &str, is_dry_run: bool) -> Result<Self, Rejection> {
+    pub fn new(shell: &Arc<Shell>, url: &str, is_dry_run: bool) -> Result<Self, Rejection> {
         let url = url.trim().trim_end_matches('/');
         let expected = if url.is_empty() { "s3://NAME/PREFIX" } else { url };
         let advice =
@@ -137,7 +137,7 @@ impl Restore {
 }
 
 /// Has the controller make a step. Afterwards this node's image has it.
-pub(crate) async fn make_step(shell: &Arc<Shell>, step: Step) -> Result<(), Rejection> {
+pub async fn make_step(shell: &Arc<Shell>, step: Step) -> Result<(), Rejection> {
     ask_controller(shell, Request::Restore(Box::new(step), Arc::clone(shell.node.static_config()))).await?;
     shell.notifiers.reconciler.notify();
     Ok(())

@@ -11,7 +11,7 @@ use super::limits::RESTORE_SUBJECTS;
 
 /// What comes back, and what does not.
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct Report {
+pub struct Report {
     #[prost(message, repeated, tag = "1")]
     pub(super) topics: Vec<ReportedTopic>,
     #[prost(message, repeated, tag = "2")]
@@ -105,7 +105,7 @@ impl Report {
     }
 
     /// Returns the fields of a response.
-    pub(crate) fn into_fields(self) -> (Vec<BackedUpTopic>, Vec<RestoreWarning>) {
+    pub fn into_fields(self) -> (Vec<BackedUpTopic>, Vec<RestoreWarning>) {
         let topics = self.topics.into_iter().map(|topic| BackedUpTopic {
             cluster_id: Uuid::from_slice(&topic.cluster_id).unwrap_or_default(),
             topic_id: Uuid::from_slice(&topic.id).unwrap_or_default(),

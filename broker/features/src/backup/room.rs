@@ -7,10 +7,10 @@ use highwater_common::units::human_size;
 use highwater_core::controller::image::Image;
 use highwater_node::peer::backups::TaskRequest;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_services::prefix_limits::check_growth;
 
 use super::partitions::Survey;
 use super::{Rejection, Restore, tasks};
-use crate::prefix_limits::check_growth;
 
 impl Restore {
     /// Checks that a single topic fits into the limits of its prefixes.

@@ -9,6 +9,8 @@ use highwater_core::controller::image::Image;
 use highwater_node::bucket::BucketError;
 use highwater_node::tiering::{Holder, Marker, Ownership};
 use highwater_protocol::error_code::ErrorCode;
+use highwater_services::base::limits::CONTROLLER_CHECK;
+use highwater_services::base::random;
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
@@ -17,12 +19,10 @@ use super::limits::{RESTORE_REQUESTS, RESTORE_RETRY_TIME};
 use super::objects::{Index, Script, newest_state, read, script_key};
 use super::report::{Report, time};
 use super::{Rejection, Restore, ask_controller, bucket_failed, invalid};
-use crate::base::limits::CONTROLLER_CHECK;
-use crate::base::random;
 
 impl Restore {
     /// Completes once this node has seen the new owners in the bucket.
-    pub(crate) async fn take_over(&self) -> Result<Report, Rejection> {
+    pub async fn take_over(&self) -> Result<Report, Rejection> {
         let _turn = self.take_turn().await?;
         let image = self.shell.image();
         if image.is_restoring() {

@@ -8,13 +8,13 @@ use highwater_core::controller::image::{Image, Topic};
 use highwater_core::controller::operations::PartitionId;
 use highwater_core::controller::topics::is_internal;
 use highwater_node::peer::backups::{CLUSTER_STATE, TaskKind, TaskReport, TaskRequest, TaskResponse};
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::USAGE_WAIT;
+use highwater_services::base::random;
+use highwater_services::shell::Shell;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::limits::{TASK_CHECKS, TASK_PARTITIONS, TASK_PATIENCE};
-use crate::base::actions::Actions;
-use crate::base::limits::USAGE_WAIT;
-use crate::base::random;
-use crate::shell::Shell;
 
 /// By partition. One that is not done has an obstacle.
 pub(super) type Reports = BTreeMap<PartitionId, TaskReport>;

@@ -11,6 +11,7 @@ use highwater_core::controller::restore::Step;
 use highwater_node::peer::backups::TaskKind;
 use highwater_node::tiering::RestorePoint;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_services::base::random;
 use tokio::time::Instant;
 use uuid::Uuid;
 
@@ -23,7 +24,6 @@ use super::report::{Report, ReportedTopic, time};
 use super::tasks::{Task, partitions_of};
 use super::times::{Evidence, Reaches};
 use super::{Rejection, Restore, ask_controller, bucket_failed, compute, invalid, make_step};
-use crate::base::random;
 
 /// Most topics of the same name that an error lists.
 const LISTED_CANDIDATES: usize = 10;
@@ -41,12 +41,7 @@ struct NewTopic {
 impl Restore {
     /// Restores the topic that has a name, or else an id. An empty new name is the old one. When this returns, its partitions are still at
     /// work.
-    pub(crate) async fn topic(
-        &self,
-        cluster_id: Uuid,
-        (name, id): (&str, Uuid),
-        new_name: &str,
-    ) -> Result<Report, Rejection> {
+    pub async fn topic(&self, cluster_id: Uuid, (name, id): (&str, Uuid), new_name: &str) -> Result<Report, Rejection> {
         let _turn = self.take_turn().await?;
         let image = self.shell.image();
         let cluster_id = if cluster_id.is_nil() { image.cluster_id } else { cluster_id };

@@ -4,16 +4,16 @@ use highwater_core::controller::topics::is_internal;
 use highwater_core::rejection::Rejection;
 use highwater_node::peer::backups::TaskKind;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_services::shell::Shell;
 use tokio::time::Instant;
 
 use super::is_copy_disabled;
 use super::limits::{LAST_BACKUP_PATIENCE, TRIM_BACKUP_TIME};
 use super::report::{Report, ReportedTopic};
 use super::tasks::{Task, partitions_of};
-use crate::shell::Shell;
 
 /// Reports the topic with the time at which its backup was complete, or nothing if it gets no backups.
-pub(crate) async fn back_up_before_trim(shell: &Shell, name: &str) -> Result<Report, Rejection> {
+pub async fn back_up_before_trim(shell: &Shell, name: &str) -> Result<Report, Rejection> {
     let mut report = Report::default();
     let image = shell.image();
     let Some(topic) = image.topic(name) else { return Ok(report) };

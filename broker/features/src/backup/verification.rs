@@ -16,7 +16,7 @@ use super::{Rejection, Restore, ask_controller, invalid, is_copy_disabled};
 
 impl Restore {
     /// Carries out a task of this kind for the whole cluster, and reports what the bucket lacks afterwards.
-    pub(crate) async fn verify(&self, kind: TaskKind) -> Result<Report, Rejection> {
+    pub async fn verify(&self, kind: TaskKind) -> Result<Report, Rejection> {
         let shell = &self.shell;
         // Without a controller, the partitions can still be backed up. The report then names the rest.
         if shell.node.controller_node().is_some() {

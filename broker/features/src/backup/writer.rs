@@ -14,6 +14,9 @@ use highwater_node::bucket::{Bucket, BucketError};
 use highwater_node::peer::backups::{CLUSTER_STATE, TaskKind};
 use highwater_node::tiering::{BackupName, Ownership, RestorePoint};
 use highwater_protocol::ids::{LeaderEpoch, Timestamp};
+use highwater_services::base::limits::USAGE_WAIT;
+use highwater_services::feature_state::backups::BackupStatus;
+use highwater_services::shell::Shell;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::limits::{BACKUP_CHECK, BACKUP_RETRY};
@@ -26,9 +29,6 @@ use super::report::time;
 use super::tasks::{Task, all_partitions};
 use super::times::Reaches;
 use super::{Rejection, bucket_failed, compute, groups, invalid};
-use crate::base::limits::USAGE_WAIT;
-use crate::feature_state::backups::BackupStatus;
-use crate::shell::Shell;
 
 /// The pause after a backup is this many times as long as it took to gather the state.
 const PAUSE_FACTOR: u32 = 10;
@@ -69,7 +69,7 @@ enum LastBackup {
 }
 
 /// Runs as long as the node does.
-pub(crate) async fn back_up(shell: Arc<Shell>) {
+pub async fn back_up(shell: Arc<Shell>) {
     let mut writer: Option<BackupWriter> = None;
     let mut pause = BACKUP_CHECK;
     let mut last_backup = LastBackup::NotRead;

@@ -11,11 +11,11 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::DescribeMirrorsRequest;
 use highwater_protocol::message::describe_mirrors_response::{DescribedMirror, MirroredPartition};
 use highwater_protocol::mirror::Severity;
+use highwater_services::feature_state::mirrors::findings::{FindingKind, concerns_topics};
+use highwater_services::shell::Shell;
 
 use super::Source;
 use super::limits::PROMOTION_REPORT_WAIT;
-use crate::feature_state::mirrors::findings::{FindingKind, concerns_topics};
-use crate::shell::Shell;
 
 /// Something for each topic and partition.
 pub(super) type ByPartition<T> = BTreeMap<(String, i32), T>;

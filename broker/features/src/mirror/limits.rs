@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::base::backoff::Backoff;
+use highwater_services::base::backoff::Backoff;
 
 /// Bytes of mirrored records that a node has fetched and not yet committed, and the smallest and the largest fetch. One batch may be
 /// larger.

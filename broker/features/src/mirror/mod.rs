@@ -8,11 +8,11 @@
 mod ends;
 mod filter;
 mod limits;
-pub(crate) mod promotion;
+pub mod promotion;
 mod records;
-pub(crate) mod settings;
+pub mod settings;
 mod source;
-pub(crate) mod state;
+pub mod state;
 mod token;
 
 use std::sync::Arc;
@@ -22,16 +22,16 @@ use highwater_core::controller::{Reply, Request};
 use highwater_core::rejection::Rejection;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::CONTROLLER_WAIT;
+use highwater_services::security::OwnChanges;
+use highwater_services::shell::Shell;
 
-pub(crate) use self::records::copy_records;
-pub(crate) use self::source::Source;
-use crate::base::actions::Actions;
-use crate::base::limits::CONTROLLER_WAIT;
-use crate::security::OwnChanges;
-use crate::shell::Shell;
+pub use self::records::copy_records;
+pub use self::source::Source;
 
 /// Has the controller change a mirror. Completes once this node's image includes the result.
-pub(crate) async fn edit(shell: &Arc<Shell>, mirror: &Mirror, action: Action) -> Result<Reply, Rejection> {
+pub async fn edit(shell: &Arc<Shell>, mirror: &Mirror, action: Action) -> Result<Reply, Rejection> {
     let request = Request::EditMirror(Box::new(Edit::new(mirror, action)), Arc::clone(shell.node.static_config()));
     let client = format!("mirror:{}", mirror.name);
     let audited = OwnChanges::new(&shell.audit, &client, ApiKey::AlterMirrors, shell.image().summarize(&request));

@@ -13,33 +13,33 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::alter_mirrors_response::PartitionEnd;
 use highwater_protocol::message::describe_mirrors_response::MirroredPartition;
 use highwater_protocol::mirror::CopyState;
+use highwater_services::base::limits::CONTROLLER_CHECK;
+use highwater_services::feature_state::limits::MIRROR_ERROR_CHARACTERS;
+use highwater_services::feature_state::mirrors::last_passes::{PassState, Standstill};
+use highwater_services::shell::Shell;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::ends::{ByPartition, check_findings, local_reports, source_ends, uncopied_topics};
 use super::limits::{PROMOTION_CHECK_TIME, PROMOTION_QUIET, PROMOTION_REGISTRY_WAIT, PROMOTION_WAIT};
 use super::{Rejection, Source, edit, state};
-use crate::base::limits::CONTROLLER_CHECK;
-use crate::feature_state::limits::MIRROR_ERROR_CHARACTERS;
-use crate::feature_state::mirrors::last_passes::{PassState, Standstill};
-use crate::shell::Shell;
 
 /// The error that says that a later attempt may succeed.
 const NOT_YET: ErrorCode = ErrorCode::OperationNotAttempted;
 
 /// What to promote.
-pub(crate) struct Attempt<'a> {
-    pub(crate) shell: &'a Arc<Shell>,
-    pub(crate) mirror: &'a Mirror,
+pub struct Attempt<'a> {
+    pub shell: &'a Arc<Shell>,
+    pub mirror: &'a Mirror,
     /// None stands for the whole mirror.
-    pub(crate) topics: &'a [String],
-    pub(crate) is_dry_run: bool,
+    pub topics: &'a [String],
+    pub is_dry_run: bool,
     /// The partitions that stand in the way, or all once they are promoted.
-    pub(crate) ends: &'a mut Vec<PartitionEnd>,
+    pub ends: &'a mut Vec<PartitionEnd>,
 }
 
 impl Attempt<'_> {
     /// Promotes the topics once they have everything, and then reads the source again.
-    pub(crate) async fn planned(&mut self) -> Result<(), Rejection> {
+    pub async fn planned(&mut self) -> Result<(), Rejection> {
         let source =
             Source::new(self.shell, self.mirror).map_err(|why| Rejection::new(ErrorCode::InvalidConfig, why))?;
         let has_started =
@@ -71,7 +71,7 @@ impl Attempt<'_> {
     }
 
     /// Promotes the topics as they are. It needs no source, and returns the last ends that the leaders have heard of.
-    pub(crate) async fn forced(&mut self) -> Result<(), Rejection> {
+    pub async fn forced(&mut self) -> Result<(), Rejection> {
         let reports = local_reports(self.shell, self.mirror).await.unwrap_or_default();
         let promotion = self.promotion(&self.shell.image())?;
         self.begin(promotion).await?;

@@ -4,9 +4,9 @@ use highwater_core::config::Settings;
 use highwater_core::controller::mirrors::{Mirror, USER_GROUPS};
 use highwater_protocol::message::alter_mirrors_request::AlteredMirrorSetting;
 use highwater_protocol::message::describe_mirrors_response::MirrorSetting;
+use highwater_services::feature_state::mirrors::{REGISTRY, SOURCE};
 
 use super::filter::Filter;
-use crate::feature_state::mirrors::{REGISTRY, SOURCE};
 
 /// The beginnings of the topics that brokers and their tools keep for themselves. Those of applications may begin with `__`, too, as
 /// the offsets of Connect often do.
@@ -24,7 +24,7 @@ const OF_THE_CLUSTER: [&str; 10] = [
 ];
 
 /// Whether a mirror of some topics copies the ACLs of others, too. Only mirrors of older releases lack it, and they do.
-pub(crate) const ALL_ACLS: &str = "all-acls";
+pub const ALL_ACLS: &str = "all-acls";
 
 /// The settings that are no properties of a client, with their defaults.
 const OWN: [(&str, Option<&str>); 11] = [
@@ -70,12 +70,12 @@ const SECRET_PROPERTIES: [&str; 9] = [
 ];
 
 /// What a mirror copies.
-pub(crate) struct MirrorSettings {
+pub struct MirrorSettings {
     pub(super) topics: Filter,
     pub(super) groups: Filter,
     asks_for_all_acls: bool,
     /// A partition begins at its first record of this time or later, in ms since 1970.
-    pub(crate) from_ms: Option<i64>,
+    pub from_ms: Option<i64>,
     /// The bytes that one node may fetch in a second.
     pub(crate) rate: Option<i64>,
     pub(crate) is_tiered: bool,
@@ -106,7 +106,7 @@ impl MirrorSettings {
         !self.asks_for_all_acls && !self.topics.matches_all()
     }
 
-    pub(crate) fn wants_topic(&self, name: &str) -> bool {
+    pub fn wants_topic(&self, name: &str) -> bool {
         !OF_THE_CLUSTER.iter().any(|start| name.starts_with(start)) && name != "_schemas" && self.topics.matches(name)
     }
 
@@ -121,7 +121,7 @@ impl MirrorSettings {
 }
 
 /// Whether a mirror of some topics copies all ACLs, only because an older release has created it.
-pub(crate) fn copies_all_acls_unasked(mirror: &Mirror) -> bool {
+pub fn copies_all_acls_unasked(mirror: &Mirror) -> bool {
     if mirror.is_promoted || mirror.settings.contains_key(ALL_ACLS) {
         return false;
     }
@@ -165,12 +165,12 @@ pub(super) fn properties<'a>(mirror: &'a Mirror, side: &'a str) -> impl Iterator
 }
 
 /// Returns the part of a name before its first dot, such as [`SOURCE`].
-pub(crate) fn side_of(name: &str) -> &str {
+pub fn side_of(name: &str) -> &str {
     name.split_once('.').map_or(name, |(side, _)| side)
 }
 
 /// Changes the settings of a mirror, and returns the names of those that differ now. [`super::Source::new`] checks the values.
-pub(crate) fn change(mirror: &mut Mirror, changes: &[AlteredMirrorSetting]) -> Result<Vec<String>, String> {
+pub fn change(mirror: &mut Mirror, changes: &[AlteredMirrorSetting]) -> Result<Vec<String>, String> {
     let mut named = Vec::new();
     let mut changed = Vec::new();
     for AlteredMirrorSetting { name, value } in changes {
@@ -246,7 +246,7 @@ fn unknown(name: &str) -> String {
 }
 
 /// Returns a change as the audit log shows it.
-pub(crate) fn without_secrets(AlteredMirrorSetting { name, value }: &AlteredMirrorSetting) -> String {
+pub fn without_secrets(AlteredMirrorSetting { name, value }: &AlteredMirrorSetting) -> String {
     let Some(name) = known_name(name) else { return "(unknown)".to_owned() };
     match value {
         Some(value) if is_secret(name) || name.ends_with(".pem") || value.contains('@') => format!("{name}=(hidden)"),
@@ -256,7 +256,7 @@ pub(crate) fn without_secrets(AlteredMirrorSetting { name, value }: &AlteredMirr
 }
 
 /// Returns all settings in force, without the values of secret ones.
-pub(crate) fn describe(mirror: &Mirror) -> Vec<MirrorSetting> {
+pub fn describe(mirror: &Mirror) -> Vec<MirrorSetting> {
     let mut all = Vec::new();
     for (name, value) in &mirror.settings {
         all.push(MirrorSetting { name: name.clone(), value: Some(value.clone()), is_default: false, is_secret: false });

@@ -8,18 +8,18 @@ use highwater_client::{Client, ClientBuilder};
 use highwater_common::source_token;
 use highwater_core::controller::mirrors::Mirror;
 use highwater_http::{AddressCheck, SystemNetwork, allowed_addresses};
+use highwater_services::config::address;
+use highwater_services::feature_state::mirrors::{REGISTRY, SOURCE};
+use highwater_services::outgoing::Guard;
+use highwater_services::shell::Shell;
 use tokio::sync::OnceCell;
 
 use super::settings::{MirrorSettings, properties};
 use super::token::add_login;
-use crate::config::address;
-use crate::feature_state::mirrors::{REGISTRY, SOURCE};
-use crate::outgoing::Guard;
-use crate::shell::Shell;
 
 /// The way to the source, for one revision of a mirror.
-pub(crate) struct Source {
-    pub(crate) settings: MirrorSettings,
+pub struct Source {
+    pub settings: MirrorSettings,
     builder: ClientBuilder,
     client: OnceCell<Client>,
     registry: Option<Registry>,
@@ -27,7 +27,7 @@ pub(crate) struct Source {
 
 impl Source {
     /// Checks the settings, and connects to nothing yet. A mirror without a cluster id accepts any cluster.
-    pub(crate) fn new(shell: &Shell, mirror: &Mirror) -> Result<Self, String> {
+    pub fn new(shell: &Shell, mirror: &Mirror) -> Result<Self, String> {
         let (builder, guards) = add_login(shell, mirror, builder(mirror)?).map_err(|why| format!("{SOURCE}: {why}"))?;
         let registry = mirror.settings.get(REGISTRY).map(|urls| registry(shell, mirror, urls));
         Ok(Self {
@@ -39,13 +39,13 @@ impl Source {
     }
 
     /// Returns the client. The first call that succeeds connects it.
-    pub(crate) async fn client(&self) -> Result<Client, String> {
+    pub async fn client(&self) -> Result<Client, String> {
         let client = self.client.get_or_try_init(|| self.builder.clone().connect()).await;
         // The client advises `--tls`, which is the flag for this cluster. Its error has only the finished text.
         client.cloned().map_err(|error| error.to_string().replace("--tls", "--source-tls"))
     }
 
-    pub(crate) fn registry(&self) -> Option<&Registry> {
+    pub fn registry(&self) -> Option<&Registry> {
         self.registry.as_ref()
     }
 }

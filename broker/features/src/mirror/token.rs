@@ -7,13 +7,13 @@ use highwater_client::ClientBuilder;
 use highwater_common::source_token::{SourceToken, authorities_in};
 use highwater_core::controller::mirrors::Mirror;
 use highwater_http::{Authorities, HttpClient, SystemNetwork};
+use highwater_services::config::MIRROR_IAM_HOSTS;
+use highwater_services::config::bucket::asks_instance;
+use highwater_services::feature_state::mirrors::SOURCE;
+use highwater_services::outgoing::Guard;
+use highwater_services::shell::Shell;
 
 use super::settings::properties;
-use crate::config::MIRROR_IAM_HOSTS;
-use crate::config::bucket::asks_instance;
-use crate::feature_state::mirrors::SOURCE;
-use crate::outgoing::Guard;
-use crate::shell::Shell;
 
 /// Adds the login, if the mirror has one with a token. Returns the guards that each connection to a broker has to pass.
 pub(super) fn add_login(

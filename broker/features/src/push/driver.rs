@@ -11,6 +11,8 @@ use highwater_core::controller::subscriptions::{Exhausted, Order};
 use highwater_core::queue::{LockId, LockedRange, QueueError, Settlement, Verdict};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::subscription::DeliveryState;
+use highwater_services::base::sharing::Permit;
+use highwater_services::feature_state::deliveries::RecordOutcome;
 use tokio::sync::watch;
 
 use super::answer::{Answer, Cause};
@@ -22,8 +24,6 @@ use super::limits::{
 use super::pacing::{Pacing, with_jitter};
 use super::plan::Instruction;
 use super::request::{Attempted, PushAttempt, gone};
-use crate::base::sharing::Permit;
-use crate::feature_state::deliveries::RecordOutcome;
 
 /// Why a record has failed that a partial answer names.
 const NAMED_AS_FAILED: &str = "the endpoint named it as failed";

@@ -12,15 +12,15 @@ use highwater_protocol::queue::deliver_at;
 use highwater_protocol::records::batch::{Batch, RecordsError};
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::{Record, Records, records};
+use highwater_services::base::limits::READ_BYTES;
+use highwater_services::queue::{self, Queue};
+use highwater_services::shell::Shell;
 
 use super::limits::{PUSH_KEPT_BYTES, PUSH_QUOTA_CHECK, PUSH_READ_BYTES};
 use super::payload::Payload;
 use super::plan::{CLIENT_ID, Plan};
-use crate::base::limits::READ_BYTES;
-use crate::queue::{self, Queue};
 use crate::record_schemas::limits::DECODING_BYTES;
 use crate::record_schemas::{Decoder, SchemaIds};
-use crate::shell::Shell;
 
 /// The queue of one partition, as one holder uses it.
 #[derive(Clone, Copy)]

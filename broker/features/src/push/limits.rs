@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::base::backoff::Backoff;
+use highwater_services::base::backoff::Backoff;
 
 /// The bytes of records in the requests that a node has in flight, and the bytes of their reads.
 pub(super) const PUSH_BYTES: usize = 64 << 20;

@@ -21,7 +21,7 @@ mod request;
 mod supervisor;
 mod task;
 
-pub(crate) use self::supervisor::supervise;
+pub use self::supervisor::supervise;
 
 /// The header that names the cluster from which a request comes. That cluster's HTTP ports reject it.
-pub(crate) const CLUSTER_HEADER: &str = "highwater-cluster";
+pub const CLUSTER_HEADER: &str = "highwater-cluster";

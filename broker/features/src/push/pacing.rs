@@ -15,9 +15,9 @@
 //!    doubt*. Every second probe is a *sample*, a later record, and the back-off begins only once a probe has failed.
 
 use highwater_core::controller::subscriptions::Retry;
+use highwater_services::base::random;
 
 use super::limits::{PUSH_FAILURES, PUSH_PROBE_PAUSE_MS};
-use crate::base::random;
 
 /// What the last answers say about an endpoint. Times are monotonic, in ms.
 pub(super) struct Pacing {

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use highwater_common::json::http::{DecodedRecord, Encoding, Format};
 use highwater_core::controller::subscriptions::{PayloadFormat, SigningKey};
 use highwater_core::queue::Generation;
+use highwater_services::base::random;
 use hyper::header::{CONTENT_TYPE, HeaderName, HeaderValue};
 use hyper::{Method, Request};
 use ring::{digest, hmac};
@@ -13,7 +14,6 @@ use uuid::Uuid;
 
 use super::plan::Plan;
 use super::{CLUSTER_HEADER, cloud_event};
-use crate::base::random;
 
 /// The most that a body adds to the JSON of a record, and to all its records together.
 const RECORD_OVERHEAD: usize = 64;

@@ -11,17 +11,17 @@ use highwater_core::controller::subscriptions::{DeliverySettings, SigningKey, Su
 use highwater_core::filter::Filter;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
+use highwater_services::base::budget::Budget;
+use highwater_services::base::heavy_tasks::HeavyTasks;
+use highwater_services::base::memory_limit::scaled;
+use highwater_services::base::sharing::{Hold, Party, Pool};
+use highwater_services::feature_state::deliveries::TopicDelivery;
+use highwater_services::security::access::{Requester, Resource};
+use highwater_services::security::{Access, Session};
+use highwater_services::shell::Shell;
 use uuid::Uuid;
 
 use super::limits::{PUSH_BYTES, PUSH_READING_BYTES, PUSH_WAITING_BYTES};
-use crate::base::budget::Budget;
-use crate::base::heavy_tasks::HeavyTasks;
-use crate::base::memory_limit::scaled;
-use crate::base::sharing::{Hold, Party, Pool};
-use crate::feature_state::deliveries::TopicDelivery;
-use crate::security::access::{Requester, Resource};
-use crate::security::{Access, Session};
-use crate::shell::Shell;
 
 /// The client id of all subscriptions, in quotas and in the audit log.
 pub(super) const CLIENT_ID: &str = "push";

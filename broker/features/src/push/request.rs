@@ -4,6 +4,8 @@ use std::time::{Duration, Instant};
 
 use highwater_core::queue::{Generation, QueueError};
 use highwater_protocol::error_code::ErrorCode;
+use highwater_services::base::sharing::Permit;
+use highwater_services::feature_state::deliveries::RequestOutcome;
 use tokio::sync::watch;
 
 use super::answer::{Answer, Cause, SentRecords};
@@ -11,8 +13,6 @@ use super::intake::{HeldQueue, ReadRecord};
 use super::lanes::LaneBatch;
 use super::limits::{PUSH_ANSWER_BYTES, PUSH_KEPT_BYTES, PUSH_READ_BYTES};
 use super::payload::{Message, Payload};
-use crate::base::sharing::Permit;
-use crate::feature_state::deliveries::RequestOutcome;
 
 /// A batch on its way.
 pub(super) struct PushAttempt<'a> {

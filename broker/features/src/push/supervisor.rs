@@ -6,23 +6,23 @@ use std::sync::Arc;
 use highwater_core::controller::image::{Image, Topic};
 use highwater_core::controller::subscriptions::Subscription;
 use highwater_node::Node;
+use highwater_services::base::owned_task::OwnedTask;
+use highwater_services::base::sharing::Party;
+use highwater_services::feature_state::deliveries::TopicDelivery;
+use highwater_services::security::Session;
+use highwater_services::shell::Shell;
 use tokio::sync::watch;
 use uuid::Uuid;
 
 use super::limits::PUSH_RECONCILE_PAUSE;
 use super::plan::{Instruction, Plan, Resources, obstacle};
 use super::task;
-use crate::base::owned_task::OwnedTask;
-use crate::base::sharing::Party;
-use crate::feature_state::deliveries::TopicDelivery;
-use crate::security::Session;
-use crate::shell::Shell;
 
 /// The partitions that this node leads, by topic id.
 type Led = BTreeMap<Uuid, BTreeSet<i32>>;
 
 /// Starts and ends tasks as the image and the leaders change. All of them end when this future is dropped.
-pub(crate) async fn supervise(shell: Arc<Shell>) {
+pub async fn supervise(shell: Arc<Shell>) {
     let mut supervisor = PushSupervisor::new(Arc::clone(&shell));
     loop {
         let image = shell.image();

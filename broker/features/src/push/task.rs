@@ -6,6 +6,9 @@ use std::sync::Arc;
 use futures_util::FutureExt as _;
 use highwater_core::queue::{Holder, Origin, QueueError};
 use highwater_protocol::subscription::DeliveryState;
+use highwater_services::feature_state::deliveries::TopicDelivery;
+use highwater_services::queue::Queue;
+use highwater_services::shell::Shell;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
@@ -14,9 +17,6 @@ use super::intake::HeldQueue;
 use super::limits::{PUSH_QUEUE_RETRY_TIME, PUSH_RESTART_BACKOFF};
 use super::pacing::Pacing;
 use super::plan::{Instruction, Plan};
-use crate::feature_state::deliveries::TopicDelivery;
-use crate::queue::Queue;
-use crate::shell::Shell;
 
 pub(super) async fn run(
     shell: Arc<Shell>,

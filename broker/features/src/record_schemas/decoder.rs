@@ -13,19 +13,19 @@ use highwater_core::controller::registry::RegistryError;
 use highwater_protocol::records::record::Record;
 use highwater_schema::frame::{self, Part, SchemaId};
 use highwater_schema::{Format, RecordError};
+use highwater_services::security::Session;
+use highwater_services::shell::Shell;
 
 use super::Finder;
 use super::finder::LocatedSchema;
 use crate::registry::validation::Framed;
-use crate::security::Session;
-use crate::shell::Shell;
 
 /// The schemas that some records name, by topic.
 #[derive(Default)]
-pub(crate) struct SchemaIds(BTreeMap<String, HashSet<SchemaId>>);
+pub struct SchemaIds(BTreeMap<String, HashSet<SchemaId>>);
 
 impl SchemaIds {
-    pub(crate) fn add(&mut self, topic: &str, record: &Record) {
+    pub fn add(&mut self, topic: &str, record: &Record) {
         for part in [Part::Key, Part::Value] {
             let Some(Ok((id, _))) = split(record, part) else { continue };
             if let Some(ids) = self.0.get_mut(topic) {
@@ -36,13 +36,13 @@ impl SchemaIds {
         }
     }
 
-    pub(crate) fn count(&self) -> usize {
+    pub fn count(&self) -> usize {
         self.0.values().map(HashSet::len).sum()
     }
 }
 
 /// Decodes the records whose schemas it was made for. Only the node's cache keeps parsed schemas, because it limits their memory.
-pub(crate) struct Decoder {
+pub struct Decoder {
     shell: Arc<Shell>,
     schemas: BTreeMap<String, HashMap<SchemaId, Result<LocatedSchema, RegistryError>>>,
     /// The ids among them that a subject for keys has, with their topics.
@@ -52,7 +52,7 @@ pub(crate) struct Decoder {
 
 impl Decoder {
     /// Finds schemas with a user's rights. Fails only for a reason that may pass, such as a missing controller.
-    pub(crate) async fn new(
+    pub async fn new(
         shell: &Arc<Shell>,
         session: &Arc<Session>,
         client_id: &str,
@@ -84,11 +84,11 @@ impl Decoder {
 
     /// Returns how much JSON it has written, also for records that failed in the end, and the size of what it has parsed.
     /// Callers limit their work by this.
-    pub(crate) fn json_bytes(&self) -> usize {
+    pub fn json_bytes(&self) -> usize {
         self.json_bytes
     }
 
-    pub(crate) fn decode(&mut self, topic: &str, mut record: Record) -> DecodedRecord {
+    pub fn decode(&mut self, topic: &str, mut record: Record) -> DecodedRecord {
         let key = self.decode_part(topic, &record, Part::Key);
         let value = self.decode_part(topic, &record, Part::Value);
 

@@ -8,14 +8,14 @@ use highwater_core::controller::registry::{Code, Definition, RegistryError, Subj
 use highwater_protocol::acl::Operation;
 use highwater_schema::frame::SchemaId;
 use highwater_schema::{Schema, has_rules_for_writers};
+use highwater_services::security::Session;
+use highwater_services::shell::Shell;
 
 use crate::mirror::state::fetch_from_source;
 use crate::registry::{Reader, parsed, unless_stale};
-use crate::security::Session;
-use crate::shell::Shell;
 
 /// It asks the controller at most once, so it serves only records that were read before it was made.
-pub(crate) struct Finder {
+pub struct Finder {
     reader: Reader,
     context: String,
     has_asked: bool,
@@ -30,15 +30,15 @@ pub(super) struct LocatedSchema {
 
 /// A parsed schema.
 #[derive(Clone, Debug)]
-pub(crate) struct FoundSchema {
-    pub(crate) id: i32,
-    pub(crate) schema: Arc<Schema>,
+pub struct FoundSchema {
+    pub id: i32,
+    pub schema: Arc<Schema>,
     definition: Arc<Definition>,
 }
 
 impl FoundSchema {
     /// Checks that a node may encode records with it.
-    pub(crate) fn check_rules(&self) -> Result<(), RegistryError> {
+    pub fn check_rules(&self) -> Result<(), RegistryError> {
         if !has_rules_for_writers(&serde_json::from_str(&self.definition.rule_set).unwrap_or_default()) {
             return Ok(());
         }
@@ -49,13 +49,13 @@ impl FoundSchema {
 }
 
 impl Finder {
-    pub(crate) fn new(shell: &Arc<Shell>, session: &Arc<Session>, client_id: &str, topic: &str) -> Self {
+    pub fn new(shell: &Arc<Shell>, session: &Arc<Session>, client_id: &str, topic: &str) -> Self {
         let reader = Reader::new(shell, session, client_id);
         let context = SchemaRules::of(reader.image.settings(ResourceType::Topic, topic)).context;
         Self { reader, context, has_asked: false }
     }
 
-    pub(crate) async fn by_id(&mut self, schema_id: SchemaId) -> Result<FoundSchema, RegistryError> {
+    pub async fn by_id(&mut self, schema_id: SchemaId) -> Result<FoundSchema, RegistryError> {
         let located = self.locate(schema_id).await?;
         self.parse(located).await
     }
@@ -81,11 +81,7 @@ impl Finder {
     }
 
     /// Finds a live version, or else the latest.
-    pub(crate) async fn by_subject(
-        &mut self,
-        subject: &str,
-        number: Option<i32>,
-    ) -> Result<FoundSchema, RegistryError> {
+    pub async fn by_subject(&mut self, subject: &str, number: Option<i32>) -> Result<FoundSchema, RegistryError> {
         let subject = SubjectName::parse(subject, &self.context)?;
         if subject.context != self.context {
             let message = format!(

@@ -1,4 +1,4 @@
 //! Fixed limits of decoding with schemas, which no setting changes.
 
 /// The bytes before and after decoding in one turn on a thread that decodes with schemas.
-pub(crate) const DECODING_BYTES: usize = 16 << 20;
+pub const DECODING_BYTES: usize = 16 << 20;

@@ -4,7 +4,7 @@
 
 mod decoder;
 mod finder;
-pub(crate) mod limits;
+pub mod limits;
 
-pub(crate) use self::decoder::{Decoder, SchemaIds};
-pub(crate) use self::finder::Finder;
+pub use self::decoder::{Decoder, SchemaIds};
+pub use self::finder::Finder;

@@ -5,12 +5,12 @@ use highwater_core::controller::registry::{
 };
 use highwater_schema::limits::SCHEMA_BYTES;
 use highwater_schema::{Checks, Form, Format, Guid, Schema};
+use highwater_services::feature_state::schemas::{invalid_schema, sources};
 use ring::digest::{SHA256, SHA256_OUTPUT_LEN, digest};
 use uuid::Uuid;
 
 use super::Reader;
 use super::limits::BORROWED_REFERENCES;
-use crate::feature_state::schemas::{invalid_schema, sources};
 
 /// The places of the digests in a definition. The third is that of Avro with its references written out, if it has any, or
 /// of Protobuf without the places of its maps.
@@ -20,26 +20,26 @@ const THIRD: usize = 2;
 
 /// What a client sends in order to register, look up or test a schema.
 #[derive(Clone, Debug)]
-pub(crate) struct Submission {
-    pub(crate) subject: SubjectName,
-    pub(crate) format: Format,
-    pub(crate) text: String,
+pub struct Submission {
+    pub subject: SubjectName,
+    pub format: Format,
+    pub text: String,
     /// A version below 1 means the latest.
-    pub(crate) references: Vec<Reference>,
+    pub references: Vec<Reference>,
     /// JSON with sorted keys. It is empty if the client wants none, and `None` if it does not say.
-    pub(crate) metadata: Option<String>,
+    pub metadata: Option<String>,
     /// The same.
-    pub(crate) rule_set: Option<String>,
-    pub(crate) id: Option<i32>,
-    pub(crate) version: Option<i32>,
-    pub(crate) guid: Option<Uuid>,
-    pub(crate) normalize: bool,
-    pub(crate) is_forced: bool,
+    pub rule_set: Option<String>,
+    pub id: Option<i32>,
+    pub version: Option<i32>,
+    pub guid: Option<Uuid>,
+    pub normalize: bool,
+    pub is_forced: bool,
 }
 
 impl Submission {
     /// Whether it is Protobuf as a `FileDescriptorProto` in base64.
-    pub(crate) fn is_descriptor(&self) -> bool {
+    pub fn is_descriptor(&self) -> bool {
         self.format == Format::Protobuf && !self.text.contains([';', '{'])
     }
 }

@@ -4,17 +4,17 @@ use highwater_core::controller::registry::{Code, Reference, Registry, RegistryEr
 use highwater_protocol::acl::Operation;
 use highwater_schema::limits::PROBLEMS;
 use highwater_schema::{Checks, Format, Policy, Problem, Role, Schema, Steps};
+use highwater_services::feature_state::schemas::{invalid_schema, sources};
 
 use super::candidate::Candidate;
 use super::{Reader, Submission, no_controller, parse_with};
-use crate::feature_state::schemas::{invalid_schema, sources};
 
 /// Parsing this many bytes of an old version counts as one step of the comparison.
 const BYTES_PER_STEP: usize = 4;
 
 /// The versions to compare with.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Scope {
+pub enum Scope {
     /// Those of a registration.
     Level,
     /// This one, or else the latest.
@@ -23,13 +23,13 @@ pub(crate) enum Scope {
 
 /// What a comparison has found. Each text names its version.
 #[derive(Default, Debug)]
-pub(crate) struct CompatibilityFindings {
-    pub(crate) problems: Vec<String>,
-    pub(crate) warnings: Vec<String>,
+pub struct CompatibilityFindings {
+    pub problems: Vec<String>,
+    pub warnings: Vec<String>,
 }
 
 /// Tests a schema without registering it.
-pub(crate) async fn test(
+pub async fn test(
     mut reader: Reader,
     submission: Submission,
     scope: Scope,

@@ -18,10 +18,10 @@ const UNSUPPORTED: [&str; 10] = [
     "validateNewSchemas",
     "validateRules",
 ];
-pub(crate) const POLICIES: [(&str, bool); 2] = [("STRICT", false), ("LENIENT", true)];
+pub const POLICIES: [(&str, bool); 2] = [("STRICT", false), ("LENIENT", true)];
 
 /// Returns a field that is set, and has no effect here.
-pub(crate) fn unsupported_field(fields: &Map<String, Value>) -> Option<&'static str> {
+pub fn unsupported_field(fields: &Map<String, Value>) -> Option<&'static str> {
     for name in UNSUPPORTED {
         let Some(value) = given(fields, name) else { continue };
         // A field may say what happens anyway: new schemas are checked, and all else is off.
@@ -33,7 +33,7 @@ pub(crate) fn unsupported_field(fields: &Map<String, Value>) -> Option<&'static 
     None
 }
 
-pub(crate) fn supported_fields(fields: &Map<String, Value>) -> Result<Config, String> {
+pub fn supported_fields(fields: &Map<String, Value>) -> Result<Config, String> {
     let field = |name| given(fields, name);
     let levels = Compatibility::ALL.map(|level| (level.name(), i32::from(level)));
     Ok(Config {
@@ -44,7 +44,7 @@ pub(crate) fn supported_fields(fields: &Map<String, Value>) -> Result<Config, St
 }
 
 /// Returns what a word stands for, in any letter case.
-pub(crate) fn choose<T: Copy>(field: &str, given: Option<&Value>, words: &[(&str, T)]) -> Result<Option<T>, String> {
+pub fn choose<T: Copy>(field: &str, given: Option<&Value>, words: &[(&str, T)]) -> Result<Option<T>, String> {
     let Some(given) = given else { return Ok(None) };
     let text = given.as_str().map_or_else(|| given.to_string(), str::to_owned);
     match words.iter().find(|(word, _)| word.eq_ignore_ascii_case(text.trim())) {

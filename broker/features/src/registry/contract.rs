@@ -58,12 +58,12 @@ impl TryFrom<Value> for Text {
 }
 
 /// Returns metadata as it is stored, or nothing if it says nothing.
-pub(crate) fn metadata(json: &str) -> Result<String, String> {
+pub fn metadata(json: &str) -> Result<String, String> {
     read::<Metadata>(json).map(|metadata| write(&metadata))
 }
 
 /// Returns a rule set as it is stored, or nothing if it says nothing.
-pub(crate) fn rule_set(json: &str) -> Result<String, String> {
+pub fn rule_set(json: &str) -> Result<String, String> {
     let rules: RuleSet = read(json)?;
     check(&rules.migration_rules, &["UPGRADE", "DOWNGRADE", "UPDOWN"])?;
     for list in [&rules.domain_rules, &rules.encoding_rules] {

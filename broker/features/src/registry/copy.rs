@@ -6,15 +6,15 @@ use std::sync::Arc;
 use highwater_client::registry::SubjectVersion;
 use highwater_core::controller::registry::{Reference, RegistryError, SubjectName, VersionName};
 use highwater_core::controller::security::NODE_PRINCIPAL;
+use highwater_services::feature_state::schemas::invalid_schema;
+use highwater_services::security::Session;
+use highwater_services::shell::Shell;
 use serde_json::Value;
 use uuid::Uuid;
 
 use super::candidate::Candidate;
 use super::write::Writer;
 use super::{Reader, Submission, contract, parse_with};
-use crate::feature_state::schemas::invalid_schema;
-use crate::security::Session;
-use crate::shell::Shell;
 
 /// Returns a writer that acts for the node itself.
 pub(crate) fn writer(shell: &Arc<Shell>) -> Writer {

@@ -5,33 +5,33 @@
 
 mod candidate;
 mod compatibility;
-pub(crate) mod config;
-pub(crate) mod contract;
+pub mod config;
+pub mod contract;
 pub(crate) mod copy;
 mod limits;
-pub(crate) mod register;
+pub mod register;
 mod rights;
-pub(crate) mod validation;
-pub(crate) mod write;
+pub mod validation;
+pub mod write;
 
 use std::sync::Arc;
 
 use highwater_core::controller::Request;
 use highwater_core::controller::registry::{Code, Definition, RegistryError};
 use highwater_schema::Schema;
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::CONTROLLER_WAIT;
+use highwater_services::base::sharing::Party;
+use highwater_services::shell::Shell;
 use tokio::time::timeout;
 
-pub(crate) use self::candidate::Submission;
-pub(crate) use self::compatibility::{Scope, test};
+pub use self::candidate::Submission;
+pub use self::compatibility::{Scope, test};
 use self::limits::REGISTRY_CATCH_UP;
-pub(crate) use self::rights::Reader;
-use crate::base::actions::Actions;
-use crate::base::limits::CONTROLLER_WAIT;
-use crate::base::sharing::Party;
-use crate::shell::Shell;
+pub use self::rights::Reader;
 
 /// Waits until the image has all that the controller had committed at the call. Returns false if it does not answer in time.
-pub(crate) async fn catch_up(shell: &Arc<Shell>) -> bool {
+pub async fn catch_up(shell: &Arc<Shell>) -> bool {
     let mut actions = Actions::default();
     let reply = shell.ask_controller(Request::no_change(), CONTROLLER_WAIT, &mut actions);
     actions.run(&shell.notifiers);
@@ -47,7 +47,7 @@ pub(crate) fn unless_stale<T>(is_current: bool, answer: Result<T, RegistryError>
 }
 
 /// Returns a stored schema in its parsed form. The reader's image has to contain it.
-pub(crate) async fn parsed(reader: &Reader, definition: &Arc<Definition>) -> Result<Arc<Schema>, RegistryError> {
+pub async fn parsed(reader: &Reader, definition: &Arc<Definition>) -> Result<Arc<Schema>, RegistryError> {
     if let Some(schema) = reader.shell.schemas.cache.get(definition) {
         return Ok(schema);
     }
@@ -58,7 +58,7 @@ pub(crate) async fn parsed(reader: &Reader, definition: &Arc<Definition>) -> Res
 }
 
 /// Runs work on schemas outside the threads that serve sockets.
-pub(crate) async fn parse_with<T: Send + 'static>(
+pub async fn parse_with<T: Send + 'static>(
     shell: &Arc<Shell>,
     party: Party,
     work: impl FnOnce(&Shell) -> Result<T, RegistryError> + Send + 'static,

@@ -10,11 +10,7 @@ use super::write::{EditPlan, Writer};
 use super::{Reader, Submission, compatibility, parse_with, unless_stale};
 
 /// Finds the version of a subject that has a schema.
-pub(crate) async fn look_up(
-    reader: &mut Reader,
-    submission: Submission,
-    or_deleted: bool,
-) -> Result<Version, RegistryError> {
+pub async fn look_up(reader: &mut Reader, submission: Submission, or_deleted: bool) -> Result<Version, RegistryError> {
     reader.catch_up().await;
     let own = reader.clone();
     let version = parse_with(&reader.shell, reader.party_for(&submission), move |_| {
@@ -31,7 +27,7 @@ pub(crate) async fn look_up(
 }
 
 /// Returns the version that has a schema, and adds one if there is none.
-pub(crate) async fn register(writer: &mut Writer, submission: Submission) -> Result<Version, RegistryError> {
+pub async fn register(writer: &mut Writer, submission: Submission) -> Result<Version, RegistryError> {
     let submission = Arc::new(submission);
     let subject = submission.subject.clone();
     let party = writer.reader.party_for(&submission);

@@ -12,24 +12,24 @@ use highwater_core::controller::registry::{
 use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
 use highwater_schema::frame::SchemaId;
+use highwater_services::base::sharing::Party;
+use highwater_services::feature_state::schemas::sources;
+use highwater_services::security::access::{Requester, Resource};
+use highwater_services::security::{Access, Session};
+use highwater_services::shell::Shell;
 
 use super::Submission;
 use super::limits::LARGE_SCHEMA_BYTES;
-use crate::base::sharing::Party;
-use crate::feature_state::schemas::sources;
-use crate::security::access::{Requester, Resource};
-use crate::security::{Access, Session};
-use crate::shell::Shell;
 
 /// The registry in one image, as one user may see it.
 #[derive(Clone)]
-pub(crate) struct Reader {
-    pub(crate) shell: Arc<Shell>,
-    pub(crate) image: Arc<Image>,
+pub struct Reader {
+    pub shell: Arc<Shell>,
+    pub image: Arc<Image>,
     session: Arc<Session>,
     client_id: Arc<str>,
     /// Whether the controller has confirmed the image. Until then, a denial is not final, and not audited.
-    pub(crate) is_current: bool,
+    pub is_current: bool,
 }
 
 /// The versions that a search has met, and that the user does not see.
@@ -41,7 +41,7 @@ struct HiddenVersions<'a> {
 }
 
 impl Reader {
-    pub(crate) fn new(shell: &Arc<Shell>, session: &Arc<Session>, client_id: &str) -> Self {
+    pub fn new(shell: &Arc<Shell>, session: &Arc<Session>, client_id: &str) -> Self {
         let shell = Arc::clone(shell);
         let session = Arc::clone(session);
         Self { image: shell.image(), shell, session, client_id: client_id.into(), is_current: false }
@@ -53,7 +53,7 @@ impl Reader {
     }
 
     /// The same for a stored schema.
-    pub(crate) fn party_for_stored(&self, definition: &Definition) -> Party {
+    pub fn party_for_stored(&self, definition: &Definition) -> Party {
         self.party(&definition.guid, &definition.text, &definition.references)
     }
 
@@ -65,25 +65,19 @@ impl Reader {
     }
 
     /// Takes the newest image, if possible one that has all that was committed before the call.
-    pub(crate) async fn catch_up(&mut self) {
+    pub async fn catch_up(&mut self) {
         self.is_current = super::catch_up(&self.shell).await;
         self.image = self.shell.image();
     }
 
     /// Answers from the newest image.
-    pub(crate) async fn newest<T>(
-        &mut self,
-        answer: impl Fn(&Self) -> Result<T, RegistryError>,
-    ) -> Result<T, RegistryError> {
+    pub async fn newest<T>(&mut self, answer: impl Fn(&Self) -> Result<T, RegistryError>) -> Result<T, RegistryError> {
         self.catch_up().await;
         super::unless_stale(self.is_current, answer(self))
     }
 
     /// Answers about something that never changes. Asks the controller only before it fails.
-    pub(crate) async fn known<T>(
-        &mut self,
-        answer: impl Fn(&Self) -> Result<T, RegistryError>,
-    ) -> Result<T, RegistryError> {
+    pub async fn known<T>(&mut self, answer: impl Fn(&Self) -> Result<T, RegistryError>) -> Result<T, RegistryError> {
         match answer(self) {
             Ok(known) => Ok(known),
             Err(_) => self.newest(answer).await,
@@ -91,12 +85,12 @@ impl Reader {
     }
 
     /// Whether lists show a subject.
-    pub(crate) fn sees(&self, subject: &SubjectName) -> bool {
+    pub fn sees(&self, subject: &SubjectName) -> bool {
         self.allows(Operation::Describe, ResourceType::Topic, subject.topic())
     }
 
     /// Checks a right on a subject.
-    pub(crate) fn require(&self, operation: Operation, subject: &SubjectName) -> Result<(), RegistryError> {
+    pub fn require(&self, operation: Operation, subject: &SubjectName) -> Result<(), RegistryError> {
         if self.is_granted(operation, Resource::Topic(subject.topic())) {
             return Ok(());
         }
@@ -115,12 +109,12 @@ impl Reader {
     }
 
     /// Checks the right to read a version. Everybody who may read a schema may read what it references.
-    pub(crate) fn require_version(&self, name: &VersionName) -> Result<(), RegistryError> {
+    pub fn require_version(&self, name: &VersionName) -> Result<(), RegistryError> {
         self.require(Operation::Describe, self.visible_user([name]).unwrap_or(&name.subject))
     }
 
     /// Finds a schema with its context and id. For a GUID, `context` is only the first choice.
-    pub(crate) fn schema<'a>(
+    pub fn schema<'a>(
         &'a self,
         context: &'a str,
         schema_id: SchemaId,

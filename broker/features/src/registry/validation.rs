@@ -11,17 +11,17 @@ use highwater_protocol::records::borrowed::{BorrowedRecord, visit_records};
 use highwater_protocol::records::compression::{Compression, decompress};
 use highwater_schema::frame::{self, Part, SchemaId};
 use highwater_schema::{Format, RecordError, Schema};
+use highwater_services::feature_state::schemas::cache::SchemaCache;
+use highwater_services::shell::Shell;
 
 use super::limits::SORTED_RECORDS;
-use crate::feature_state::schemas::cache::SchemaCache;
-use crate::shell::Shell;
 
 /// The id of a schema, and the payload.
 pub(crate) type Framed<'a> = (SchemaId, Cow<'a, [u8]>);
 
 /// Why a batch does not pass.
 #[derive(Debug)]
-pub(crate) enum Failure {
+pub enum Failure {
     /// It is malformed, or too large when decompressed.
     Batch(RecordsError),
     Record {
@@ -41,7 +41,7 @@ impl From<RecordsError> for Failure {
 }
 
 /// Checks a batch of at most `limit` bytes when decompressed. May take long if a rule needs parsing.
-pub(crate) fn validate(
+pub fn validate(
     shell: &Shell,
     topic: &str,
     rules: &SchemaRules,

@@ -8,23 +8,23 @@ use highwater_core::controller::registry::{
 };
 use highwater_core::controller::{Reply, Request};
 use highwater_protocol::acl::Operation;
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::CONTROLLER_WAIT;
+use highwater_services::base::sharing::Party;
+use highwater_services::events::Event;
+use highwater_services::security::EventKind;
+use highwater_services::shell::Shell;
 use tokio::time::{Instant, timeout_at};
 use tracing::Level;
 
 use super::{Reader, no_controller, parse_with};
-use crate::base::actions::Actions;
-use crate::base::limits::CONTROLLER_WAIT;
-use crate::base::sharing::Party;
-use crate::events::Event;
-use crate::security::EventKind;
-use crate::shell::Shell;
 
 /// A user who asks for a change.
 #[derive(Clone)]
-pub(crate) struct Writer {
-    pub(crate) reader: Reader,
+pub struct Writer {
+    pub reader: Reader,
     /// Why the entrance lets this user only read, if so. What is there already can still be registered.
-    pub(crate) refusal: Option<&'static str>,
+    pub refusal: Option<&'static str>,
 }
 
 /// What a request comes to in one image.
@@ -48,7 +48,7 @@ impl<T> EditPlan<T> {
 
 impl Writer {
     /// Deletes the versions that `choose` returns. Returns their numbers.
-    pub(crate) async fn delete(
+    pub async fn delete(
         &mut self,
         subject: &SubjectName,
         choose: impl Fn(&Registry, &SubjectName) -> Result<Deletion, RegistryError> + Send + Sync + 'static,
@@ -78,7 +78,7 @@ impl Writer {
     }
 
     /// Changes the settings of a subject or context. Returns them as they were.
-    pub(crate) async fn configure(
+    pub async fn configure(
         &mut self,
         subject: &SubjectName,
         detail: String,
@@ -159,7 +159,7 @@ impl Writer {
 }
 
 /// Returns `registry.max.bytes`.
-pub(crate) fn max_bytes(shell: &Shell) -> u64 {
+pub fn max_bytes(shell: &Shell) -> u64 {
     shell.setting("registry.max.bytes").trim().parse().expect("settings are checked when they are set")
 }
 

@@ -32,10 +32,10 @@ pub(super) const QUEUE_RESPONSE_BYTES: usize = 4 << 20;
 /// How long a request waits for a queue to load, if its own wait is shorter. The queue itself gives up before.
 pub(super) const QUEUE_LOAD_WAIT: Duration = Duration::from_secs(6);
 /// For workers without a session: the time of a lock, the longest wait and the longest delay, and the records of one settlement.
-pub(crate) const QUEUE_LOCK_MS: std::ops::RangeInclusive<u64> = 1000..=3_600_000;
+pub const QUEUE_LOCK_MS: std::ops::RangeInclusive<u64> = 1000..=3_600_000;
 pub(super) const RECEIVE_WAIT_MS: u64 = 60_000;
-pub(crate) const SETTLE_DELAY_MS: u64 = 7 * 86_400_000;
-pub(crate) const SETTLE_RECORDS: usize = 10_000;
+pub const SETTLE_DELAY_MS: u64 = 7 * 86_400_000;
+pub const SETTLE_RECORDS: usize = 10_000;
 /// How long a request waits for the test of the bucket that it names or needs.
 pub(super) const BUCKET_TEST_WAIT: Duration = Duration::from_secs(8);
 /// A fetch that waits for the bucket pauses if one look at its partitions has taken longer than this.

@@ -5,11 +5,11 @@
 
 mod access;
 mod api_versions;
-pub(crate) mod cluster;
+pub mod cluster;
 mod configs;
-pub(crate) mod groups;
-pub(crate) mod leaders;
-pub(crate) mod limits;
+pub mod groups;
+pub mod leaders;
+pub mod limits;
 mod mirrors;
 mod queues;
 mod records;
@@ -28,14 +28,14 @@ use highwater_protocol::error::DecodeError;
 use highwater_protocol::frame::RequestHeader;
 use highwater_protocol::message::{ApiVersionsRequest, Message};
 use highwater_protocol::wire::Reader;
+use highwater_services::base::actions::Actions;
+use highwater_services::security::Session;
+use highwater_services::shell::{RemoteClient, Shell};
 
 use self::request::mute::Mute;
 use self::request::response::Response;
 use self::request::{Answer, RequestContext};
-pub(crate) use self::routes::served_keys;
-use crate::base::actions::Actions;
-use crate::security::Session;
-use crate::shell::{RemoteClient, Shell};
+pub use self::routes::served_keys;
 
 /// Decodes and handles one request.
 pub(crate) fn handle(

@@ -3,13 +3,13 @@
 use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::message::ApiVersionsRequest;
+use highwater_services::base::actions::Actions;
 
 use super::request::route::{ApiRoute, audited, plain, unread};
 use super::request::{Answer, RequestContext};
 use super::{
     access, api_versions, cluster, configs, groups, mirrors, queues, records, subscriptions, topics, transactions,
 };
-use crate::base::actions::Actions;
 
 /// Makes a route of each line: `key => way to call(handler) [rights that it may ask for];`
 macro_rules! routes {
@@ -115,7 +115,7 @@ fn list_versions(context: &RequestContext, request: ApiVersionsRequest, _: &mut 
 }
 
 /// Returns the keys that are served.
-pub(crate) fn served_keys() -> impl Iterator<Item = ApiKey> {
+pub fn served_keys() -> impl Iterator<Item = ApiKey> {
     ROUTES.iter().map(|route| route.key)
 }
 

@@ -10,15 +10,15 @@ use highwater_core::controller::topics::is_internal;
 use highwater_core::queue::DeadLetterSettings;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
+use highwater_services::base::limits::SMALL_BYTES;
+use highwater_services::queue::limits::LARGEST_LETTER_BYTES;
+use highwater_services::queue::{LETTER_CLIENT_ID, Queue};
+use highwater_services::security::access::{Requester, Resource};
 use parking_lot::Mutex;
 use uuid::Uuid;
 
 use super::limits::{LETTER_BYTES, LETTER_PRODUCERS, LETTER_WAIT};
-use crate::base::limits::SMALL_BYTES;
 use crate::peer::PeerPort;
-use crate::queue::limits::LARGEST_LETTER_BYTES;
-use crate::queue::{LETTER_CLIENT_ID, Queue};
-use crate::security::access::{Requester, Resource};
 use crate::server::delegated::{Delegate, Delegation};
 
 /// The setting by which a topic consents to the letters of any group.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::base::backoff::Backoff;
+use highwater_services::base::backoff::Backoff;
 
 /// Queues that write dead letters at a time, and the letters and bytes of one write.
 pub(super) const LETTER_WRITES: usize = 16;

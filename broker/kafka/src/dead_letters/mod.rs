@@ -13,6 +13,10 @@ use std::sync::Arc;
 
 use highwater_client::ErrorCode;
 use highwater_core::queue::{DeadLetterSettings, DeadLetters, DeadRecord, Origin, QueueId};
+use highwater_services::base::meters::Meters;
+use highwater_services::base::sharing::{Hold, Pool};
+use highwater_services::queue::Queue;
+use highwater_services::shell::Shell;
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
 
@@ -22,12 +26,8 @@ use self::limits::{
     LETTER_WRITES,
 };
 use self::pacing::LetterPacing;
-use crate::base::meters::Meters;
-use crate::base::sharing::{Hold, Pool};
 use crate::peer::PeerPort;
-use crate::queue::Queue;
 use crate::server::delegated::Delegate;
-use crate::shell::Shell;
 
 struct DeadLetterWriter {
     shell: Arc<Shell>,
@@ -39,12 +39,12 @@ struct DeadLetterWriter {
 }
 
 /// Runs a task for each queue that has letters to write.
-pub(crate) async fn run(delegate: Delegate, peers: Option<PeerPort>) {
+pub async fn run(delegate: Delegate, peers: Option<PeerPort>) {
     let shell = Arc::clone(&delegate.shell);
     let destinations = Destinations::new(delegate, peers);
     let writes = shell.budget.pools.add("dead_letter_writes", LETTER_WRITES, Hold::Long);
     let writer =
-        Arc::new(DeadLetterWriter { shell, destinations, writes, meters: Meters::new(), busy: Mutex::default() });
+        Arc::new(DeadLetterWriter { shell, destinations, writes, meters: Meters::default(), busy: Mutex::default() });
     let mut tasks = JoinSet::new();
     loop {
         let mut announcement = writer.shell.node.queues_with_dead_letters();

@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use highwater_core::controller::security::quotas::QuotaKey;
 use highwater_core::queue::DeadLetterSettings;
+use highwater_services::base::meters::Meters;
+use highwater_services::queue::LETTER_CLIENT_ID;
+use highwater_services::security::Session;
+use highwater_services::shell::Shell;
 
-use crate::base::meters::Meters;
-use crate::queue::LETTER_CLIENT_ID;
-use crate::security::Session;
 use crate::server::delegated::Delegation;
-use crate::shell::Shell;
 
 pub(super) struct LetterPacing<'a> {
     shell: &'a Shell,

@@ -6,12 +6,12 @@ use highwater_protocol::ids::{LeaderEpoch, Timestamp};
 use highwater_protocol::queue::letter;
 use highwater_protocol::records::batch::Batch;
 use highwater_protocol::records::record::{Record as Original, records};
+use highwater_services::queue::Queue;
+use highwater_services::queue::limits::QUEUE_DECODE_BYTES;
+use highwater_services::shell::Shell;
 
 use super::destination::DeadLetterTopic;
 use super::limits::{LETTER_BYTES, LETTERS_AT_ONCE};
-use crate::queue::Queue;
-use crate::queue::limits::QUEUE_DECODE_BYTES;
-use crate::shell::Shell;
 
 /// Returns the copy for each of the first records, as many as one write takes. A record that is gone has none.
 pub(super) async fn read_copies(

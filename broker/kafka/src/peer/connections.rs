@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_node::NodeAddresses;
+use highwater_services::config::PeerAddress;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
 use super::hello::Hello;
 use super::{PeerPort, ServingNode, incoming, outgoing};
-use crate::config::PeerAddress;
 
 /// Pause between attempts to open the port for other nodes.
 const BIND_INTERVAL: Duration = Duration::from_secs(5);

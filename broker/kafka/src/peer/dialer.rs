@@ -9,6 +9,7 @@ use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
 use std::time::{Duration, Instant};
 
+use highwater_services::config::PeerAddress;
 use parking_lot::Mutex;
 use tokio::io::AsyncWriteExt;
 
@@ -16,7 +17,6 @@ use super::hello::{Hello, MAGIC, Welcome, read_message, write_message, wrong_nod
 use super::resolver::Resolver;
 use super::rpc;
 use super::tls::{self, Packets, PeerStream, PeerTls, Protocol};
-use crate::config::PeerAddress;
 
 /// Time limit for connecting to one address, with all handshakes.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);

@@ -8,6 +8,8 @@ use std::time::Duration;
 
 use bytes::{Buf, BytesMut};
 use highwater_node::peer_frame::{LENGTH_BYTES, PeerFrameError, frame_length};
+use highwater_services::base::actions::Actions;
+use highwater_services::tls::TLS_HANDSHAKE;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
@@ -19,8 +21,6 @@ use super::limits::SILENCE_GRACE;
 use super::strangers::{Stranger, Strangers};
 use super::tls::{PeerStream, Protocol};
 use super::{PeerPort, ServingNode, rpc};
-use crate::base::actions::Actions;
-use crate::tls::TLS_HANDSHAKE;
 
 /// The least size of a new buffer.
 const READ_BYTES: usize = 256 * 1024;

@@ -8,7 +8,7 @@ pub(super) const DELEGATED_BUFFER_BYTES: usize = 64 * 1024;
 pub(super) const TUNNEL_CHECK: Duration = Duration::from_millis(250);
 pub(super) const HTTP_CONNECT_TIME: Duration = Duration::from_secs(6);
 /// How long a silent connection keeps its place when new ones need it.
-pub(crate) const SILENCE_GRACE: Duration = Duration::from_millis(50);
+pub const SILENCE_GRACE: Duration = Duration::from_millis(50);
 /// Once new connections have found no room for this long, others lose their place at once.
 pub(super) const FLOOD_TIME: Duration = Duration::from_secs(1);
 /// The payload of a packet that fits into the 1,280 bytes which every tunnel carries.

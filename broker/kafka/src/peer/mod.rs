@@ -7,12 +7,12 @@ mod connections;
 mod dialer;
 mod hello;
 mod incoming;
-pub(crate) mod limits;
+pub mod limits;
 mod outgoing;
 mod resolver;
 mod rpc;
 mod strangers;
-pub(crate) mod tls;
+pub mod tls;
 mod tunnel;
 
 use std::collections::BTreeMap;
@@ -21,6 +21,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_node::{Formation, Node, NodeError};
+use highwater_services::base::budget::Budget;
+use highwater_services::base::clocks::Clocks;
+use highwater_services::base::notifiers::Notifiers;
+use highwater_services::base::platform;
+use highwater_services::config::PeerAddress;
 use parking_lot::RwLock;
 use rustix::net::sockopt;
 use tokio::net::{TcpListener, TcpStream};
@@ -30,11 +35,6 @@ use tokio::time::Instant;
 use self::connections::Connections;
 use self::rpc::PeerClients;
 use self::tls::PeerTls;
-use crate::base::budget::Budget;
-use crate::base::clocks::Clocks;
-use crate::base::notifiers::Notifiers;
-use crate::base::platform;
-use crate::config::PeerAddress;
 
 /// How often a node without a cluster asks its peers.
 const FORMATION_INTERVAL: Duration = Duration::from_millis(50);
@@ -64,15 +64,15 @@ pub(crate) enum PortState {
 
 /// A running node, and what is needed to run its actions.
 #[derive(Clone)]
-pub(crate) struct ServingNode {
-    pub(crate) node: Arc<Node>,
-    pub(crate) notifiers: Arc<Notifiers>,
-    pub(crate) clocks: Clocks,
+pub struct ServingNode {
+    pub node: Arc<Node>,
+    pub notifiers: Arc<Notifiers>,
+    pub clocks: Clocks,
 }
 
 /// State that all connections between nodes share.
 #[derive(Clone)]
-pub(crate) struct PeerPort {
+pub struct PeerPort {
     state: Arc<RwLock<Option<PortState>>>,
     own: i32,
     peers: Arc<PeerClients>,
@@ -83,12 +83,12 @@ pub(crate) struct PeerPort {
 }
 
 /// Carries requests of a node without peers, which it answers itself.
-pub(crate) fn connect_alone(served: ServingNode) -> JoinHandle<()> {
+pub fn connect_alone(served: ServingNode) -> JoinHandle<()> {
     tokio::spawn(rpc::send_calls(Arc::new(PeerClients::new(None)), None, served))
 }
 
 impl PeerPort {
-    pub(crate) fn new(own: i32, tls: Option<PeerTls>, budget: Arc<Budget>) -> Self {
+    pub fn new(own: i32, tls: Option<PeerTls>, budget: Arc<Budget>) -> Self {
         Self {
             state: Arc::default(),
             own,
@@ -100,7 +100,7 @@ impl PeerPort {
     }
 
     /// Accepts connections of other nodes. They are answered once this node has state to share.
-    pub(crate) fn listen(&self, socket: TcpListener) -> JoinHandle<()> {
+    pub fn listen(&self, socket: TcpListener) -> JoinHandle<()> {
         tokio::spawn(incoming::listen(socket, self.clone()))
     }
 
@@ -108,7 +108,7 @@ impl PeerPort {
     fn set_nodes(&self, listed: &BTreeMap<i32, String>) -> Vec<PeerAddress> {
         let mut nodes = Vec::new();
         for (&node_id, address) in listed {
-            if let Some((host, Some(port))) = crate::config::address::split(address) {
+            if let Some((host, Some(port))) = highwater_services::config::address::split(address) {
                 nodes.push(PeerAddress { node_id, host, port });
             }
         }
@@ -121,7 +121,7 @@ impl PeerPort {
     }
 
     /// Waits until the nodes have formed a cluster, or this one has joined theirs. Returns the nodes that it knows then.
-    pub(crate) async fn form(&self, formation: Formation, clocks: &Clocks) -> Result<BTreeMap<i32, String>, NodeError> {
+    pub async fn form(&self, formation: Formation, clocks: &Clocks) -> Result<BTreeMap<i32, String>, NodeError> {
         let others: Vec<i32> = formation.others().collect();
         let mut nodes = formation.node_addresses().clone();
         *self.state.write() = Some(PortState::Forming(Box::new(formation)));
@@ -144,7 +144,8 @@ impl PeerPort {
                 };
                 let mut here = self.state.write();
                 let Some(PortState::Forming(formation)) = here.as_mut() else { return Ok(nodes) };
-                let has_joined = formation.receive_response(answer, clocks.read().now, &mut crate::base::random)?;
+                let has_joined =
+                    formation.receive_response(answer, clocks.read().now, &mut highwater_services::base::random)?;
                 nodes.clone_from(formation.node_addresses());
                 if has_joined {
                     return Ok(nodes);
@@ -165,7 +166,7 @@ impl PeerPort {
     }
 
     /// Connects a running node with its peers. A single node listens at `unbound` once it has one.
-    pub(crate) fn connect(&self, served: ServingNode, unbound: Option<String>) -> [JoinHandle<()>; 2] {
+    pub fn connect(&self, served: ServingNode, unbound: Option<String>) -> [JoinHandle<()>; 2] {
         self.peers.set_cluster(served.node.identity().cluster_id);
         let mut connections = Connections::new(self.clone(), unbound);
         connections.update(&served);

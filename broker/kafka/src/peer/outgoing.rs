@@ -6,14 +6,14 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use highwater_node::Lane;
+use highwater_services::base::actions::Actions;
+use highwater_services::base::links::PeerLink;
 use tokio::sync::watch;
 
 use super::ServingNode;
 use super::dialer::Dialer;
 use super::hello::Hello;
 use super::tls::PeerStream;
-use crate::base::actions::Actions;
-use crate::base::links::PeerLink;
 
 /// Pause before reconnecting.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);

@@ -7,10 +7,9 @@ use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
 use std::time::Duration;
 
+use highwater_services::config::PeerAddress;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
-
-use crate::config::PeerAddress;
 
 /// Shortest time from the end of a lookup to the start of the next.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(1);

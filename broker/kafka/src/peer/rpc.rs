@@ -14,6 +14,8 @@ use bytes::Bytes;
 use highwater_node::Formation;
 use highwater_node::calls::{PeerRequest, RequestEnvelope};
 use highwater_node::limits::PEER_FRAME_BYTES;
+use highwater_services::base::actions::Actions;
+use highwater_services::config::PeerAddress;
 use highwater_storage::disk_queue::DiskWork;
 use hyper_util::rt::TokioIo;
 use parking_lot::RwLock;
@@ -31,8 +33,6 @@ use super::dialer::Dialer;
 use super::hello::wrong_node;
 use super::tls::{ConnectionHandle, PeerStream, PeerTls};
 use super::{PEER_TIMEOUT, PeerPort, PortState, ServingNode};
-use crate::base::actions::Actions;
-use crate::config::PeerAddress;
 
 const METHOD: &str = "/highwater.Peer/Call";
 /// The headers in which a request names the node and the cluster that it is meant for.

@@ -10,10 +10,10 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
+use highwater_services::base::budget::{Budget, PortKind, Socket, counted_as};
 use tokio::time::Instant;
 
 use super::limits::{FLOOD_TIME, SILENCE_GRACE};
-use crate::base::budget::{Budget, PortKind, Socket, counted_as};
 
 /// One such connection. Dropping it frees its place.
 pub(super) struct Stranger {

@@ -8,6 +8,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 
 use futures_util::task::AtomicWaker;
+use highwater_services::config::PeerAddress;
+use highwater_services::tls::certificate::Certificate;
+use highwater_services::tls::verifier::explain;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConnection, ServerConfig};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -15,10 +18,6 @@ use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::Notify;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 use tonic::transport::server::Connected;
-
-use crate::config::PeerAddress;
-use crate::tls::certificate::Certificate;
-use crate::tls::verifier::explain;
 
 /// The protocol in a TLS connection, as its handshake names it.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -38,10 +37,10 @@ impl Protocol {
 
 /// How this node uses TLS with the others.
 #[derive(Clone)]
-pub(crate) struct PeerTls {
-    pub(crate) certificate: Arc<Certificate>,
+pub struct PeerTls {
+    pub certificate: Arc<Certificate>,
     /// Whether nodes without TLS are rejected. A cluster that is changing over to TLS accepts them.
-    pub(crate) is_required: bool,
+    pub is_required: bool,
 }
 
 /// The ids that the node at the other end may have, by its certificate. Without TLS it may have any.

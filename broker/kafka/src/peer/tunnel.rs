@@ -9,13 +9,13 @@ use highwater_client::Client;
 use highwater_client::embedded::{Connector, Duplex};
 use highwater_node::Lane;
 use highwater_protocol::user_group::TokenGroups;
+use highwater_services::security::TOKEN_GROUP_BYTES;
 use prost::Message;
 
 use super::PeerPort;
 use super::hello::{Hello, read_at_most, read_message, write_message};
 use super::limits::{DELEGATED_BUFFER_BYTES, HTTP_CONNECT_TIME, TUNNEL_CHECK};
 use super::tls::PeerStream;
-use crate::security::TOKEN_GROUP_BYTES;
 use crate::server::delegated::{Delegate, Delegation};
 
 /// The part of a [`Hello`] that asks for a tunnel.
@@ -52,7 +52,7 @@ struct TunnelAnswer {
 
 impl PeerPort {
     /// Accepts tunnels from now on.
-    pub(crate) fn accept_tunnels(&self, delegate: Delegate) {
+    pub fn accept_tunnels(&self, delegate: Delegate) {
         self.delegate.get_or_init(|| delegate);
     }
 
@@ -116,7 +116,7 @@ impl PeerPort {
 
 impl Delegate {
     /// Returns a new client that acts for a caller on every node. It connects to other nodes when it needs them.
-    pub(crate) async fn client(
+    pub async fn client(
         &self,
         peers: Option<PeerPort>,
         caller: Delegation,

@@ -8,27 +8,27 @@ use highwater_client::embedded::Duplex;
 use highwater_core::controller::security::NODE_PRINCIPAL;
 use highwater_core::controller::subscriptions::Owner;
 use highwater_protocol::user_group::TokenGroups;
+use highwater_services::security::Session;
+use highwater_services::shell::{RemoteClient, Shell};
 use tokio::sync::watch;
 
 use super::connection;
 use super::listener::new_client;
 use super::transport::Transport;
-use crate::security::Session;
-use crate::shell::{RemoteClient, Shell};
 
 /// The caller that a connection acts for.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct Delegation {
+pub struct Delegation {
     /// As in `User:orders`.
-    pub(crate) principal: String,
-    pub(crate) name: Option<String>,
-    pub(crate) address: SocketAddr,
-    pub(crate) token_groups: TokenGroups,
+    pub principal: String,
+    pub name: Option<String>,
+    pub address: SocketAddr,
+    pub token_groups: TokenGroups,
 }
 
 impl Delegation {
     /// The node itself, which may do everything.
-    pub(crate) fn node() -> Self {
+    pub fn node() -> Self {
         Self {
             principal: NODE_PRINCIPAL.to_owned(),
             name: None,
@@ -61,9 +61,9 @@ impl Delegation {
 
 /// A running node, which serves such connections.
 #[derive(Clone)]
-pub(crate) struct Delegate {
-    pub(crate) shell: Arc<Shell>,
-    pub(crate) stopping: watch::Receiver<bool>,
+pub struct Delegate {
+    pub shell: Arc<Shell>,
+    pub stopping: watch::Receiver<bool>,
 }
 
 impl Delegate {

@@ -5,20 +5,20 @@ use std::net::{Shutdown, SocketAddr};
 use std::os::fd::{OwnedFd, RawFd};
 
 use filedescriptor::FileDescriptor;
+use highwater_services::base::platform;
 use socket2::Socket;
 
 use super::limits::LISTEN_BACKLOG;
-use crate::base::platform;
 
 /// Listeners whose clients are turned away.
 #[derive(Default)]
-pub(crate) struct ClosedPorts {
+pub struct ClosedPorts {
     listeners: Vec<Socket>,
 }
 
 impl ClosedPorts {
     /// Shuts down the connections that were accepted at these addresses. Their tasks notice that when they run again.
-    pub(crate) fn close(addresses: &[SocketAddr]) -> io::Result<Self> {
+    pub fn close(addresses: &[SocketAddr]) -> io::Result<Self> {
         let mut listeners = Vec::new();
         for entry in std::fs::read_dir(platform::DESCRIPTORS)?.flatten() {
             // Closing a duplicate of a file could wait for its disk.
@@ -38,7 +38,7 @@ impl ClosedPorts {
     }
 
     /// Closes the connections that have arrived since. The kernel completes them, and their clients would wait for an answer.
-    pub(crate) fn turn_away(&self) {
+    pub fn turn_away(&self) {
         for listener in &self.listeners {
             for _ in 0..LISTEN_BACKLOG {
                 if listener.accept().is_err() {

@@ -9,13 +9,13 @@ use highwater_common::sso::ACCESS_TOKEN_SEPARATOR;
 use highwater_core::controller::security::credentials::{Credential, ScramMechanism};
 use highwater_core::controller::security::{ClusterSecret, SECRET_BYTES};
 use highwater_protocol::error::DecodeError;
+use highwater_services::config::{LoginSettings, SaslMechanism};
+use highwater_services::security::AccessToken;
+use highwater_services::security::session::Proof;
+use highwater_services::shell::Shell;
 use subtle::ConstantTimeEq;
 
 use super::scram::{self, Challenge, ClientFirst};
-use crate::config::{LoginSettings, SaslMechanism};
-use crate::security::AccessToken;
-use crate::security::session::Proof;
-use crate::shell::Shell;
 
 /// Why a login fails. The client learns only that it did.
 #[derive(Debug, thiserror::Error)]

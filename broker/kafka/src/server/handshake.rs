@@ -12,6 +12,12 @@ use std::task::{Context, Poll};
 
 use highwater_keystore::Flaw;
 use highwater_protocol::error::DecodeError;
+use highwater_services::base::budget::counted_as;
+use highwater_services::config::LoginSettings;
+use highwater_services::security::Session;
+use highwater_services::shell::{RemoteClient, Shell};
+use highwater_services::tls::TLS_HANDSHAKE;
+use highwater_services::tls::certificate::Certificate;
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::net::TcpStream;
@@ -26,12 +32,6 @@ use super::limits::{
 use super::login;
 use super::proxy::{self, ProxyError};
 use super::transport::Transport;
-use crate::base::budget::counted_as;
-use crate::config::LoginSettings;
-use crate::security::Session;
-use crate::shell::{RemoteClient, Shell};
-use crate::tls::TLS_HANDSHAKE;
-use crate::tls::certificate::Certificate;
 
 /// Why a connection ends before its first request.
 #[derive(Debug, thiserror::Error)]
@@ -62,7 +62,7 @@ pub(super) enum HandshakeError {
 }
 
 /// What a listener wants to see before the first request: TLS, a login, or both.
-pub(crate) struct Entrance {
+pub struct Entrance {
     certificate: Option<Arc<Certificate>>,
     login: Option<LoginSettings>,
     /// Connections whose clients are not known yet, the oldest of each address first. Each ends when it is notified.
@@ -72,12 +72,12 @@ pub(crate) struct Entrance {
 }
 
 impl Entrance {
-    pub(crate) fn new(certificate: Option<Arc<Certificate>>, login: Option<LoginSettings>) -> Self {
+    pub fn new(certificate: Option<Arc<Certificate>>, login: Option<LoginSettings>) -> Self {
         Self { certificate, login, unfinished: Mutex::default(), reported: Mutex::default() }
     }
 
     /// Logs why a connection has ended before its first request.
-    pub(crate) fn report_closed(&self, client: SocketAddr, reason: &impl Display) {
+    pub fn report_closed(&self, client: SocketAddr, reason: &impl Display) {
         if self.is_news(client.ip(), reason) {
             tracing::warn!(%client, %reason, "connection closed before its first request");
         }
@@ -141,7 +141,7 @@ pub(super) async fn prepare(
 }
 
 /// Checks a login that has no connection of its own, within the same limits. Returns nothing if too many are in progress.
-pub(crate) async fn attempt_login<T, E>(
+pub async fn attempt_login<T, E>(
     entrance: &Entrance,
     address: IpAddr,
     check: impl Future<Output = Result<T, E>>,

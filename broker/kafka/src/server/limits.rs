@@ -14,16 +14,16 @@ pub(super) const REUSED_BUFFER_BYTES: usize = 2 << 20;
 /// Response bytes of one connection that are gathered for one write.
 pub(super) const WRITE_BATCH_BYTES: usize = 64 << 20;
 /// A connection is closed when the client sends less than [`READ_STALL_BYTES`] of its request in this time.
-pub(crate) const READ_STALL: Duration = Duration::from_secs(15);
+pub const READ_STALL: Duration = Duration::from_secs(15);
 /// 64 bytes per second: slower than any real link, but faster than a client that only wants to block a connection.
-pub(crate) const READ_STALL_BYTES: usize = 64 * 15;
+pub const READ_STALL_BYTES: usize = 64 * 15;
 /// How long a request waits for memory. Bounded, because requests that hold memory may be waiting, too.
-pub(crate) const MEMORY_WAIT: Duration = Duration::from_secs(5);
+pub const MEMORY_WAIT: Duration = Duration::from_secs(5);
 /// A connection's empty buffer is freed after this time.
 pub(super) const IDLE_BUFFER: Duration = Duration::from_secs(1);
 /// Time limits for the first byte, and for the whole TLS handshake and login of a client. Clients give up after 10 to 30 s.
 pub(super) const FIRST_BYTE_TIME: Duration = Duration::from_secs(5);
-pub(crate) const HANDSHAKE_TIME: Duration = Duration::from_secs(10);
+pub const HANDSHAKE_TIME: Duration = Duration::from_secs(10);
 /// Largest TLS handshake, including the client's certificates.
 pub(super) const HANDSHAKE_BYTES: usize = 64 * 1024;
 /// Largest request before a client has logged in, and how many it may send: twice the longest login.
@@ -45,14 +45,14 @@ pub(super) const HANDSHAKES: usize = 1024;
 pub(super) const HANDSHAKES_PER_ADDRESS: usize = 64;
 /// How often the log gets the same reason for closing connections of an address before their first request, and how many it tells
 /// apart.
-pub(crate) const REJECTION_INTERVAL: Duration = Duration::from_secs(60);
+pub const REJECTION_INTERVAL: Duration = Duration::from_secs(60);
 pub(super) const REJECTIONS: usize = 1000;
 /// Response bytes that are encrypted at a time.
 pub(super) const TLS_WRITE_BYTES: usize = 64 * 1024;
 /// Backlog of connections that are not accepted yet.
 pub(super) const LISTEN_BACKLOG: u32 = 1024;
 /// How long a clean stop waits for pending requests.
-pub(crate) const STOP_GRACE: Duration = Duration::from_secs(5);
+pub const STOP_GRACE: Duration = Duration::from_secs(5);
 /// A node that is cut off answers so many requests for leaders and coordinators in a row, and then closes the connection.
 pub(super) const ISOLATED_LOOKUPS: u32 = 4;
 /// How long the greeting of a rejected client is read, so that its connection is not reset.

@@ -7,23 +7,23 @@ use std::time::Duration;
 
 use highwater_core::controller::security::quotas::QuotaKey;
 use highwater_core::txn::Connection;
+use highwater_services::base::budget::{Claim, ConnectionLimit, PortKind, Socket, counted_as};
+use highwater_services::base::counters::Metrics;
+use highwater_services::base::meters::BURST;
+use highwater_services::base::platform;
+use highwater_services::shell::{RemoteClient, Shell};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::watch;
 
 use super::handshake::{self, Entrance};
 use super::limits::{LISTEN_BACKLOG, PROXY_GRACE};
 use super::{connection, neighbour, proxy};
-use crate::base::budget::{Claim, ConnectionLimit, PortKind, Socket, counted_as};
-use crate::base::counters::Metrics;
-use crate::base::meters::BURST;
-use crate::base::platform;
-use crate::shell::{RemoteClient, Shell};
 
 /// Counts the connections of all listeners.
 static ACCEPTED: AtomicU64 = AtomicU64::new(0);
 
 /// Accepts connections of one listener until the node stops.
-pub(crate) async fn accept(
+pub async fn accept(
     socket: TcpListener,
     listener: usize,
     entrance: Arc<Entrance>,
@@ -180,7 +180,7 @@ impl Drop for ConnectionSlot {
 
 /// Starts to listen. A loopback socket gets its congestion control first: a connection that began with BBR keeps pacing its packets,
 /// which costs a timer for each.
-pub(crate) fn listen(socket: TcpSocket) -> std::io::Result<TcpListener> {
+pub fn listen(socket: TcpSocket) -> std::io::Result<TcpListener> {
     avoid_pacing(&socket, socket.local_addr()?.ip());
     socket.listen(LISTEN_BACKLOG)
 }

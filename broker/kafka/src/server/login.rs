@@ -14,6 +14,9 @@ use highwater_protocol::message::{
     Message, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
 };
 use highwater_protocol::wire::{Chunk, Reader};
+use highwater_services::config::{LoginSettings, SaslMechanism};
+use highwater_services::security::{AuditEvent, EventKind, Login, Session};
+use highwater_services::shell::{RemoteClient, Shell};
 use tokio::io::AsyncReadExt;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::Instant;
@@ -27,9 +30,6 @@ use super::listener::new_client;
 use super::transport::Transport;
 use crate::api;
 use crate::api::request::response::Response;
-use crate::config::{LoginSettings, SaslMechanism};
-use crate::security::{AuditEvent, EventKind, Login, Session};
-use crate::shell::{RemoteClient, Shell};
 
 /// Bounds the memory that unknown clients can fill with large tokens.
 static LARGE_TOKEN_PLACES: Semaphore = Semaphore::const_new(LARGE_TOKENS);
@@ -89,7 +89,7 @@ pub(super) fn report_success(shell: &Shell, client: RemoteClient, session: &Sess
 }
 
 /// Reports a single sign-on, by its user and that user's name, or by the reason for its failure.
-pub(crate) fn report_sign_on(shell: &Shell, address: SocketAddr, outcome: Result<(&str, Option<&str>), &String>) {
+pub fn report_sign_on(shell: &Shell, address: SocketAddr, outcome: Result<(&str, Option<&str>), &String>) {
     let mechanism = SaslMechanism::OauthBearer.name();
     shell.metrics.count_login(mechanism, if outcome.is_ok() { "ok" } else { "rejected" });
     if outcome.is_err() || shell.audit.settings.has_logins {
@@ -159,7 +159,7 @@ pub(super) async fn log_in(
 
 /// Checks a login of a single message at one listener after the other, and reports its outcome. Returns the client, and how long
 /// the login lasts.
-pub(crate) async fn log_in_at_once(
+pub async fn log_in_at_once(
     shell: &Shell,
     address: SocketAddr,
     listeners: &[&LoginSettings],

@@ -1,14 +1,14 @@
 //! Client connections: accepting, reading requests, writing responses.
 
 pub(crate) mod connection;
-pub(crate) mod delegated;
-pub(crate) mod disconnect;
+pub mod delegated;
+pub mod disconnect;
 pub(crate) mod exchange;
-pub(crate) mod handshake;
-pub(crate) mod limits;
-pub(crate) mod listener;
-pub(crate) mod login;
+pub mod handshake;
+pub mod limits;
+pub mod listener;
+pub mod login;
 mod neighbour;
-pub(crate) mod proxy;
+pub mod proxy;
 mod scram;
 mod transport;

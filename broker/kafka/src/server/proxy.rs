@@ -12,7 +12,7 @@ use super::handshake::Entrance;
 use super::limits::{FIRST_BYTE_TIME, PROXY_HEADER_BYTES};
 
 /// So many bytes tell a header from TLS, HTTP and Kafka's requests.
-pub(crate) const START_BYTES: usize = 6;
+pub const START_BYTES: usize = 6;
 const TEXT_START: &[u8; START_BYTES] = b"PROXY ";
 const BINARY_START: &[u8; START_BYTES] = b"\r\n\r\n\0\r";
 /// The whole signature of version 2, and the command LOCAL.
@@ -24,7 +24,7 @@ const BYTES_BEFORE_LENGTH: usize = 14;
 
 /// Why a connection is closed at its header.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ProxyError {
+pub enum ProxyError {
     #[error(
         "it began with a PROXY header; if that is from your load balancer, set proxy.listeners and proxy.addresses"
     )]
@@ -44,16 +44,12 @@ pub(crate) enum ProxyError {
 }
 
 /// Whether the first bytes of a connection are those of a header.
-pub(crate) fn is_header(bytes: &[u8]) -> bool {
+pub fn is_header(bytes: &[u8]) -> bool {
     bytes.starts_with(TEXT_START) || bytes.starts_with(BINARY_START)
 }
 
 /// Returns the address of the client, or that of the load balancer for its own health check. Logs why there is none.
-pub(crate) async fn client_address(
-    stream: &mut TcpStream,
-    balancer: SocketAddr,
-    entrance: &Entrance,
-) -> Option<SocketAddr> {
+pub async fn client_address(stream: &mut TcpStream, balancer: SocketAddr, entrance: &Entrance) -> Option<SocketAddr> {
     // Some load balancers send the header only with the first byte of the client, so silence proves no wrong setting.
     match timeout(FIRST_BYTE_TIME, read_header(stream)).await.unwrap_or(Err(ProxyError::Late)) {
         Ok(client) => Some(client.unwrap_or(balancer)),

@@ -177,8 +177,9 @@ pub(crate) fn name(escaped: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use highwater_services::security::password;
+
     use super::*;
-    use crate::security::password;
 
     const CLIENT_NONCE: &str = "rOprNGfwEbeRWgbNEkqO";
     const NONCE: &str = "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0";

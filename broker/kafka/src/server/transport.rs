@@ -7,6 +7,7 @@ use std::task::{Context, Poll};
 
 use highwater_client::embedded::Duplex;
 use highwater_protocol::wire::Chunk;
+use highwater_services::base::limits::{WRITE_STALL, WRITE_YIELD_BYTES};
 use highwater_storage::reader::Slice;
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncWrite, AsyncWriteExt, BufReader, ReadBuf};
 use tokio::net::TcpStream;
@@ -15,7 +16,6 @@ use tokio_rustls::server::TlsStream;
 use super::handshake::BoundedStream;
 use super::limits::TLS_WRITE_BYTES;
 use crate::api::request::response::{self, Response};
-use crate::base::limits::{WRITE_STALL, WRITE_YIELD_BYTES};
 
 /// The client's end of a connection.
 pub(crate) enum Transport {

@@ -11,9 +11,9 @@ use super::notifiers::Notifiers;
 
 /// The actions that follow from one input. [`Actions::run`] runs them; dropping them does nothing.
 #[derive(Default)]
-pub(crate) struct Actions {
+pub struct Actions {
     /// Whether another produce request has arrived already, and is handled before these actions run.
-    pub(crate) more_records_follow: bool,
+    pub more_records_follow: bool,
     /// Replicas that may hold batches back for those requests.
     held: Vec<Arc<Replica<DataMachine>>>,
     replies: Vec<DeferredAction>,
@@ -36,7 +36,7 @@ pub(super) struct SharedSteps {
 
 impl Actions {
     /// Submits a batch. If more follow, or are likely to, it is written together with them.
-    pub(crate) fn submit_batch(
+    pub fn submit_batch(
         &mut self,
         replica: &Arc<Replica<DataMachine>>,
         request: Request,
@@ -57,13 +57,13 @@ impl Actions {
     }
 
     /// Runs the actions of a task that has read an input. Under load, it shares some of them with the next inputs.
-    pub(crate) fn run_gathered(&mut self, notifiers: &Arc<Notifiers>) {
+    pub fn run_gathered(&mut self, notifiers: &Arc<Notifiers>) {
         self.write_held();
         gathering::offer(&mut self.shared, notifiers);
         self.run(notifiers);
     }
 
-    pub(crate) fn run(&mut self, notifiers: &Notifiers) {
+    pub fn run(&mut self, notifiers: &Notifiers) {
         self.held.append(&mut self.shared.held);
         self.write_held();
         if let Some(haste) = self.shared.flusher.take() {

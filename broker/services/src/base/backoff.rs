@@ -4,14 +4,14 @@ use std::time::Duration;
 
 /// The first and the longest pause between attempts.
 #[derive(Clone, Copy)]
-pub(crate) struct Backoff {
-    pub(crate) first: Duration,
-    pub(crate) longest: Duration,
+pub struct Backoff {
+    pub first: Duration,
+    pub longest: Duration,
 }
 
 impl Backoff {
     /// Returns the first pause, doubled so many times.
-    pub(crate) fn pause(self, doublings: u32) -> Duration {
+    pub fn pause(self, doublings: u32) -> Duration {
         self.first.saturating_mul(2_u32.saturating_pow(doublings)).min(self.longest)
     }
 }

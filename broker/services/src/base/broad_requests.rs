@@ -15,14 +15,14 @@ use super::limits::BROAD_RESPONSE_BYTES;
 use super::sharing::{Hold, Party, Permit, Pool};
 
 /// A request for this many topics, groups or resources is broad.
-pub(crate) const BROAD: usize = 200;
+pub const BROAD: usize = 200;
 
 /// What requests must have in common to share a response: the API version, the listener, two options, and the
 /// client if it may not see everything.
-pub(crate) type SharedRequest = (i16, usize, [bool; 2], Option<Viewer>);
+pub type SharedRequest = (i16, usize, [bool; 2], Option<Viewer>);
 
 /// The queue of broad requests.
-pub(crate) struct BroadRequests {
+pub struct BroadRequests {
     thread: Arc<Pool>,
     memory: Arc<Pool>,
     /// Responses whose computation has not started. Equal requests share them, so no response is older than its
@@ -31,19 +31,19 @@ pub(crate) struct BroadRequests {
 }
 
 impl BroadRequests {
-    pub(crate) fn new(budget: &Budget) -> Self {
+    pub fn new(budget: &Budget) -> Self {
         let thread = budget.pools.add("broad_request_threads", 1, Hold::Brief);
         Self { thread, memory: Arc::clone(&budget.responses), shared_responses: Mutex::default() }
     }
 
     /// Runs the work once no other broad request is running. It gets the memory for its response, and has to correct the amount.
-    pub(crate) async fn run<T>(&self, party: Party, work: impl FnOnce(Permit) -> T) -> T {
+    pub async fn run<T>(&self, party: Party, work: impl FnOnce(Permit) -> T) -> T {
         let (_thread, memory) = self.turn(party).await;
         tokio::task::block_in_place(|| work(memory))
     }
 
     /// Returns a response that is computed after this call, and shared with equal requests.
-    pub(crate) async fn run_shared(
+    pub async fn run_shared(
         &self,
         party: Party,
         question: SharedRequest,

@@ -23,20 +23,20 @@ use super::memory_limit::{available_bytes, scaled};
 use super::sharing::{Hold, Pool, Pools};
 
 /// The budget of one node.
-pub(crate) struct Budget {
-    pub(crate) pools: Pools,
+pub struct Budget {
+    pub pools: Pools,
     /// `queued.max.request.bytes`
-    pub(crate) memory: Arc<Pool>,
+    pub memory: Arc<Pool>,
     /// Large responses on the Kafka port, from before they are built until they are written.
-    pub(crate) responses: Arc<Pool>,
+    pub responses: Arc<Pool>,
     /// Memory for decompressing and compressing batches.
     pub(super) heavy_memory: Arc<Pool>,
     /// The connections that may have a larger buffer.
-    pub(crate) wide_reads: Arc<Pool>,
+    pub wide_reads: Arc<Pool>,
     /// The HTTP requests that may read a body which is not small.
-    pub(crate) http_bodies: Arc<Pool>,
+    pub http_bodies: Arc<Pool>,
     /// `connections.max.idle.ms`
-    pub(crate) max_idle: Duration,
+    pub max_idle: Duration,
     descriptors: Descriptors,
     /// Its segments get the descriptors that clients leave.
     node: OnceLock<Weak<Node>>,
@@ -46,7 +46,7 @@ pub(crate) struct Budget {
 
 /// The kind of port that a connection belongs to.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum PortKind {
+pub enum PortKind {
     Kafka,
     Http,
     /// Only until the other end has shown that it is a node.
@@ -55,7 +55,7 @@ pub(crate) enum PortKind {
 
 /// What the settings allow a new connection.
 #[derive(Clone, Copy)]
-pub(crate) struct ConnectionLimits {
+pub struct ConnectionLimits {
     /// `max.connections`. If it has its default, the node's memory decides.
     pub(crate) total: Option<usize>,
     /// `max.connections.per.ip`, or its override for the connection's address.
@@ -64,7 +64,7 @@ pub(crate) struct ConnectionLimits {
 
 /// The limit that a new claim would exceed.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ConnectionLimit {
+pub enum ConnectionLimit {
     #[error("{0} are open, the limit set by max.connections")]
     Total(usize),
     #[error("{0} are open, the limit for this node's memory; give it more, or set max.connections if most are idle")]
@@ -111,7 +111,7 @@ impl SocketUsage {
 }
 
 impl Budget {
-    pub(crate) fn new(memory_bytes: usize, max_idle: Duration) -> Arc<Self> {
+    pub fn new(memory_bytes: usize, max_idle: Duration) -> Arc<Self> {
         let pools = Pools::default();
         Arc::new(Self {
             memory: pools.add("request_bytes", memory_bytes, Hold::Long),
@@ -129,12 +129,12 @@ impl Budget {
     }
 
     /// From now on, the node closes segment files when clients need their descriptors.
-    pub(crate) fn share_with(&self, node: &Arc<Node>) {
+    pub fn share_with(&self, node: &Arc<Node>) {
         self.node.get_or_init(|| Arc::downgrade(node));
     }
 
     /// Counts a connection, as soon as there is room for it. Closes others that do no work, if it has to.
-    pub(crate) async fn socket(self: &Arc<Self>, port: PortKind) -> Socket {
+    pub async fn socket(self: &Arc<Self>, port: PortKind) -> Socket {
         loop {
             let mut closed = pin!(self.socket_closed.notified());
             closed.as_mut().enable();
@@ -179,12 +179,12 @@ impl Budget {
     }
 
     /// Whether a new connection of a client waits for room. Connections that are never idle then have to close after an answer.
-    pub(crate) fn is_crowded(&self) -> bool {
+    pub fn is_crowded(&self) -> bool {
         self.usage.lock().of_clients.crowded.is_some_and(|at| at.elapsed() < 2 * ROOM_CHECK)
     }
 
     /// Counts a connection of a Kafka client, or a request of an HTTP caller.
-    pub(crate) fn claim(
+    pub fn claim(
         self: &Arc<Self>,
         port: PortKind,
         address: IpAddr,
@@ -210,19 +210,19 @@ impl Budget {
     }
 
     /// Counts one end of a connection between two nodes that acts for an HTTP caller.
-    pub(crate) async fn tunnel(self: &Arc<Self>) -> Result<(Claim, Socket), ConnectionLimit> {
+    pub async fn tunnel(self: &Arc<Self>) -> Result<(Claim, Socket), ConnectionLimit> {
         self.count_claim(&mut self.usage.lock(), PortKind::Http)?;
         let claim = Claim { budget: Arc::clone(self), port: PortKind::Http, address: None };
         Ok((claim, self.socket(PortKind::Http).await))
     }
 
     /// Whether HTTP callers use less than half of their claims.
-    pub(crate) fn has_plenty_for_http(&self) -> bool {
+    pub fn has_plenty_for_http(&self) -> bool {
         self.usage.lock().http_claims < self.http_limit() / 2
     }
 
     /// Returns how many requests subscriptions may have in flight. They count as HTTP requests, and get at most half of those.
-    pub(crate) fn push_limit(&self) -> usize {
+    pub fn push_limit(&self) -> usize {
         (self.http_limit() / 2).clamp(2, PUSH_REQUESTS)
     }
 
@@ -248,7 +248,7 @@ impl Budget {
 }
 
 /// Counts one open connection, until it is dropped.
-pub(crate) struct Socket {
+pub struct Socket {
     budget: Arc<Budget>,
     port: PortKind,
     number: u64,
@@ -258,17 +258,17 @@ pub(crate) struct Socket {
 
 impl Socket {
     /// Lets a new connection take the place of this one after some time. Its task then has to wait for [`Self::displaced`].
-    pub(crate) fn yield_after(&self, time: Duration) {
+    pub fn yield_after(&self, time: Duration) {
         self.set_closable_from(Some(Instant::now() + time));
     }
 
     /// Keeps this connection open. It needs a [`Claim`] for that.
-    pub(crate) fn keep(&self) {
+    pub fn keep(&self) {
         self.set_closable_from(None);
     }
 
     /// Completes when this connection has to close, because a new one needs its place.
-    pub(crate) async fn displaced(&self) {
+    pub async fn displaced(&self) {
         loop {
             self.wanted.notified().await;
             // It may have got a request in the meantime.
@@ -300,7 +300,7 @@ impl Drop for Socket {
 }
 
 /// Counts a connection that works for a client, until it is dropped.
-pub(crate) struct Claim {
+pub struct Claim {
     budget: Arc<Budget>,
     port: PortKind,
     address: Option<IpAddr>,
@@ -327,7 +327,7 @@ fn connections_in_memory() -> usize {
 
 /// Returns the address that a connection is counted for. An IPv6 host can use any address of its /64 network, and an
 /// IPv4 host may appear in either notation.
-pub(crate) fn counted_as(address: IpAddr) -> IpAddr {
+pub fn counted_as(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V6(v6) => Ipv6Addr::from_bits(v6.to_bits() >> 64 << 64).into(),
         v4 => v4,

@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use uuid::Uuid;
 
 /// Topics by name and id, each with its partitions.
-pub(crate) type ByTopic<T> = Vec<(String, Uuid, Vec<(i32, T)>)>;
+pub type ByTopic<T> = Vec<(String, Uuid, Vec<(i32, T)>)>;
 
 /// Groups partitions by topic. Topics and partitions keep the order in which they first appear.
-pub(crate) fn by_topic<T>(named: impl IntoIterator<Item = (String, Uuid, i32, T)>) -> ByTopic<T> {
+pub fn by_topic<T>(named: impl IntoIterator<Item = (String, Uuid, i32, T)>) -> ByTopic<T> {
     let mut named = named.into_iter().peekable();
     let Some(first) = named.next() else { return Vec::new() };
     if named.peek().is_none() {

@@ -10,27 +10,29 @@ use rustls::time_provider::TimeProvider;
 
 /// Reads the clocks.
 #[derive(Clone, Debug)]
-pub(crate) struct Clocks {
+pub struct Clocks {
     started: Instant,
     majority_time: Arc<MajorityTime>,
 }
 
-impl Clocks {
-    pub(crate) fn new() -> Self {
+impl Default for Clocks {
+    fn default() -> Self {
         Self { started: Instant::now(), majority_time: Arc::default() }
     }
+}
 
+impl Clocks {
     /// Returns the time that corrects all readings, for the node to keep up to date.
-    pub(crate) fn majority_time(&self) -> Arc<MajorityTime> {
+    pub fn majority_time(&self) -> Arc<MajorityTime> {
         Arc::clone(&self.majority_time)
     }
 
     /// Returns the time since the start of the process.
-    pub(crate) fn uptime(&self) -> Duration {
+    pub fn uptime(&self) -> Duration {
         self.started.elapsed()
     }
 
-    pub(crate) fn read(&self) -> Clock {
+    pub fn read(&self) -> Clock {
         let now = Monotonic(u64::try_from(self.uptime().as_millis()).unwrap_or(u64::MAX));
         let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         self.majority_time.correct(now, Timestamp(i64::try_from(wall.as_millis()).unwrap_or(i64::MAX)))

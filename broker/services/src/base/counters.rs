@@ -45,15 +45,15 @@ pub(crate) struct Histogram {
 }
 
 /// All counters of a process.
-pub(crate) struct Metrics {
-    pub(crate) connections: AtomicI64,
-    pub(crate) connections_closed: AtomicU64,
-    pub(crate) bytes_in: AtomicU64,
-    pub(crate) bytes_out: AtomicU64,
+pub struct Metrics {
+    pub connections: AtomicI64,
+    pub connections_closed: AtomicU64,
+    pub bytes_in: AtomicU64,
+    pub bytes_out: AtomicU64,
     /// Records in Produce requests that reached their replica.
-    pub(crate) records_in: AtomicU64,
-    pub(crate) traffic: Traffic,
-    pub(crate) disk_load: DiskLoad,
+    pub records_in: AtomicU64,
+    pub traffic: Traffic,
+    pub disk_load: DiskLoad,
     pub(crate) cold_reads: AtomicU64,
     scrubbed_bytes: AtomicU64,
     compactions: AtomicU64,
@@ -79,13 +79,13 @@ pub(crate) struct Metrics {
 type ClientKind = (bool, &'static str);
 
 /// Counts a connection until it is dropped.
-pub(crate) struct CountedClient {
+pub struct CountedClient {
     metrics: Arc<Metrics>,
     kind: ClientKind,
 }
 
 impl CountedClient {
-    pub(crate) fn new(metrics: &Arc<Metrics>, kind: ClientKind) -> Self {
+    pub fn new(metrics: &Arc<Metrics>, kind: ClientKind) -> Self {
         *metrics.clients.lock().entry(kind).or_default() += 1;
         Self { metrics: Arc::clone(metrics), kind }
     }
@@ -121,7 +121,7 @@ impl Histogram {
 }
 
 impl Metrics {
-    pub(crate) fn new(keys: impl Iterator<Item = ApiKey>) -> Self {
+    pub fn new(keys: impl Iterator<Item = ApiKey>) -> Self {
         Self {
             connections: AtomicI64::new(0),
             connections_closed: AtomicU64::new(0),
@@ -148,36 +148,35 @@ impl Metrics {
         }
     }
 
-    pub(crate) fn count_request(&self, key: ApiKey) {
+    pub fn count_request(&self, key: ApiKey) {
         if let Some((count, _)) = self.requests.get(&key) {
             count.fetch_add(1, Ordering::Relaxed);
         }
     }
 
-    pub(crate) fn record_response(&self, key: ApiKey, took: Duration) {
+    pub fn record_response(&self, key: ApiKey, took: Duration) {
         if let Some((_, histogram)) = self.requests.get(&key) {
             histogram.add(took);
         }
     }
 
     /// Returns how many responses to a key were timed, and their total time in microseconds.
-    #[cfg(feature = "console")]
-    pub(crate) fn responses(&self, key: ApiKey) -> (u64, u64) {
+    pub fn responses(&self, key: ApiKey) -> (u64, u64) {
         let Some((_, histogram)) = self.requests.get(&key) else { return (0, 0) };
         let count = histogram.buckets.iter().map(|bucket| bucket.load(Ordering::Relaxed)).sum();
         (count, histogram.sum_us.load(Ordering::Relaxed))
     }
 
-    pub(crate) fn set_running_flush(&self, began: Option<Instant>) {
+    pub fn set_running_flush(&self, began: Option<Instant>) {
         *self.flush_began.lock() = began;
     }
 
     /// For how long the running flush has waited, if it is stuck. The histogram has only flushes that have ended.
-    pub(crate) fn stuck_flush(&self) -> Option<Duration> {
+    pub fn stuck_flush(&self) -> Option<Duration> {
         self.flush_began.lock().map(|began| began.elapsed()).filter(|waited| *waited >= STUCK_FLUSH)
     }
 
-    pub(crate) fn record_flush(&self, report: &FlushReport, took: Duration) {
+    pub fn record_flush(&self, report: &FlushReport, took: Duration) {
         self.flushes.fetch_add(1, Ordering::Relaxed);
         self.flushed_bytes.fetch_add(report.bytes as u64, Ordering::Relaxed);
         self.flushed_segments.fetch_add(report.segments_synced as u64, Ordering::Relaxed);
@@ -185,31 +184,31 @@ impl Metrics {
     }
 
     /// The time of all flushes so far, with the one that runs.
-    pub(crate) fn flush_time(&self) -> Duration {
+    pub fn flush_time(&self) -> Duration {
         let running = self.flush_began.lock().map(|began| began.elapsed()).unwrap_or_default();
         running + Duration::from_micros(self.flush_seconds.sum_us.load(Ordering::Relaxed))
     }
 
-    pub(crate) fn count_scrubbed(&self, bytes: u64) {
+    pub fn count_scrubbed(&self, bytes: u64) {
         self.scrubbed_bytes.fetch_add(bytes, Ordering::Relaxed);
     }
 
-    pub(crate) fn record_compaction(&self, cleaned: &CompactionPass) {
+    pub fn record_compaction(&self, cleaned: &CompactionPass) {
         let CompactionResult { bytes_before, bytes_after, .. } = cleaned.done;
         self.compactions.fetch_add(1, Ordering::Relaxed);
         self.compacted_bytes.fetch_add(bytes_before, Ordering::Relaxed);
         self.freed_bytes.fetch_add(bytes_before.saturating_sub(bytes_after), Ordering::Relaxed);
     }
 
-    pub(crate) fn count_login(&self, mechanism: &'static str, outcome: &'static str) {
+    pub fn count_login(&self, mechanism: &'static str, outcome: &'static str) {
         *self.logins.lock().entry((mechanism, outcome)).or_default() += 1;
     }
 
-    pub(crate) fn count_throttled(&self, quota: QuotaKey, time: Duration) {
+    pub fn count_throttled(&self, quota: QuotaKey, time: Duration) {
         *self.throttled.lock().entry(quota.name()).or_default() += time;
     }
 
-    pub(crate) fn record_client_software(&self, name: &str, version: &str) {
+    pub fn record_client_software(&self, name: &str, version: &str) {
         let mut known = self.software.lock();
         if known.len() < CLIENT_SOFTWARES {
             known.insert((name.to_owned(), version.to_owned()));
@@ -217,7 +216,7 @@ impl Metrics {
     }
 
     /// Writes all counters but those of topics.
-    pub(crate) fn write(&self, page: &mut Page) {
+    pub fn write(&self, page: &mut Page) {
         self.write_totals(page);
         self.write_clients(page);
         self.write_requests(page);

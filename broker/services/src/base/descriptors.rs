@@ -13,7 +13,7 @@ const MIN_SEGMENT_FILES: usize = 64;
 const MAX_SEGMENT_FILES: usize = 65_536;
 
 /// Raises the limit of open files as far as allowed: each partition keeps one or two files open.
-pub(crate) fn raise_open_file_limit() {
+pub fn raise_open_file_limit() {
     let mut limit = getrlimit(Resource::Nofile);
     limit.current = platform::max_open_files(limit);
     if let Err(error) = setrlimit(Resource::Nofile, limit) {
@@ -23,13 +23,13 @@ pub(crate) fn raise_open_file_limit() {
 
 /// The process's limit of open files.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Descriptors {
+pub struct Descriptors {
     limit: usize,
 }
 
 impl Descriptors {
     /// Reads the current limit.
-    pub(crate) fn of_process() -> Self {
+    pub fn of_process() -> Self {
         let limit = getrlimit(Resource::Nofile).current;
         Self { limit: limit.and_then(|limit| usize::try_from(limit).ok()).unwrap_or(usize::MAX) }
     }
@@ -54,7 +54,7 @@ impl Descriptors {
     }
 
     /// Returns how many segment files may stay open beside this many connections: at most half of the limit.
-    pub(crate) fn segment_files(self, connections: usize) -> usize {
+    pub fn segment_files(self, connections: usize) -> usize {
         let left = self.limit.saturating_sub(self.reserved()).saturating_sub(connections);
         left.min(self.limit / 2).clamp(MIN_SEGMENT_FILES, MAX_SEGMENT_FILES)
     }

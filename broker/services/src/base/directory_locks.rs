@@ -10,7 +10,7 @@ use highwater_storage::disk::os::{DirectoryLock, OsDisk, is_in_memory};
 use highwater_storage::journal::place::Place;
 
 /// Locks a data directory, the directory that holds its journal, and the one that `log.journal.dir` names.
-pub(crate) fn lock_directories(root: &Path, journal_dir: Option<&Path>) -> io::Result<Vec<DirectoryLock>> {
+pub fn lock_directories(root: &Path, journal_dir: Option<&Path>) -> io::Result<Vec<DirectoryLock>> {
     let mut locks = vec![DirectoryLock::take(root)?];
     let home = root.join("journal");
     if home.is_symlink() && home.is_dir() {

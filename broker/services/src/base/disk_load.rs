@@ -16,7 +16,7 @@ const NAMED_SHARE: f64 = 0.1;
 
 /// The recent samples, oldest first.
 #[derive(Default)]
-pub(crate) struct DiskLoad(Mutex<VecDeque<Sample>>);
+pub struct DiskLoad(Mutex<VecDeque<Sample>>);
 
 struct Sample {
     is_behind: bool,
@@ -26,19 +26,19 @@ struct Sample {
 
 impl DiskLoad {
     /// Takes a sample. Call it every 50 ms. `flush_time` is that of all flushes so far.
-    pub(crate) fn sample(&self, queue: &DiskQueue, flush_time: Duration, producers_waited: bool) {
+    pub fn sample(&self, queue: &DiskQueue, flush_time: Duration, producers_waited: bool) {
         let mut times = vec![("flushes", flush_time)];
         times.extend(DiskWork::ALL.map(|work| (name_of(work), queue.use_by(work).busy)));
         self.add(Sample { is_behind: producers_waited || queue.is_busy(), times });
     }
 
     /// The share of the last 10 s in which producers or background work waited for the disk.
-    pub(crate) fn saturation(&self) -> f64 {
+    pub fn saturation(&self) -> f64 {
         self.0.lock().iter().filter(|sample| sample.is_behind).count() as f64 / SAMPLES as f64
     }
 
     /// Returns a warning for `cluster health` while the disk is the limit.
-    pub(crate) fn warning(&self) -> Option<String> {
+    pub fn warning(&self) -> Option<String> {
         if self.saturation() < LIMIT_SHARE {
             return None;
         }
@@ -82,7 +82,7 @@ impl DiskLoad {
 }
 
 /// The name of a kind of work in metrics and warnings.
-pub(crate) fn name_of(work: DiskWork) -> &'static str {
+pub fn name_of(work: DiskWork) -> &'static str {
     match work {
         DiskWork::WriteBack => "write-back",
         DiskWork::JournalFile => "journal-files",

@@ -12,7 +12,7 @@ const BATCH: usize = 64;
 
 /// Queue of fetches to wake.
 #[derive(Default)]
-pub(crate) struct FetchWakeups {
+pub struct FetchWakeups {
     waiting: Mutex<VecDeque<Arc<FetchWaiter>>>,
     notify: Notify,
 }
@@ -29,7 +29,7 @@ impl FetchWakeups {
     }
 
     /// Wakes queued fetches, for ever.
-    pub(crate) async fn run(&self) {
+    pub async fn run(&self) {
         loop {
             self.notify.notified().await;
             loop {

@@ -18,7 +18,7 @@ const GROWTH_STEP: Duration = Duration::from_micros(100);
 
 /// Waits after a flush until the producers that it has answered have sent their next requests. Otherwise they would split
 /// into two groups that take turns, and each flush would have half the size for nearly the same wait.
-pub(crate) fn let_flush_grow(took: Duration, expected_bytes: usize, queued_bytes: impl Fn() -> usize) {
+pub fn let_flush_grow(took: Duration, expected_bytes: usize, queued_bytes: impl Fn() -> usize) {
     let started = Instant::now();
     let mut bytes = queued_bytes();
     let mut grown_at = started;
@@ -33,13 +33,13 @@ pub(crate) fn let_flush_grow(took: Duration, expected_bytes: usize, queued_bytes
 
 /// Wakes the flusher.
 #[derive(Default)]
-pub(crate) struct FlushNotifier {
+pub struct FlushNotifier {
     waiting: Mutex<Option<Urgency>>,
     changed: Condvar,
 }
 
 impl FlushNotifier {
-    pub(crate) fn notify(&self, haste: Urgency) {
+    pub fn notify(&self, haste: Urgency) {
         let mut waiting = self.waiting.lock();
         if *waiting < Some(haste) {
             *waiting = Some(haste);
@@ -48,7 +48,7 @@ impl FlushNotifier {
     }
 
     /// Waits until a flush is urgent, or until one is wanted and `moment` has come.
-    pub(crate) fn wait(&self, moment: Instant) {
+    pub fn wait(&self, moment: Instant) {
         let mut waiting = self.waiting.lock();
         while waiting.is_none() {
             self.changed.wait(&mut waiting);
@@ -59,7 +59,7 @@ impl FlushNotifier {
 }
 
 /// Decides when entries that can wait are flushed next.
-pub(crate) struct FlushPacer {
+pub struct FlushPacer {
     /// Kafka's `group.coordinator.append.linger.ms`. `None` adapts to the load.
     linger: Option<Duration>,
     flushed: Instant,
@@ -69,13 +69,13 @@ pub(crate) struct FlushPacer {
 }
 
 impl FlushPacer {
-    pub(crate) fn new(linger: Option<Duration>) -> Self {
+    pub fn new(linger: Option<Duration>) -> Self {
         let now = Instant::now();
         Self { linger, flushed: now, window: now, writes: 0, is_busy: false }
     }
 
     /// Records that a flush began, and how many writes it contains.
-    pub(crate) fn record_flush(&mut self, started: Instant, writes: usize) {
+    pub fn record_flush(&mut self, started: Instant, writes: usize) {
         self.flushed = started;
         self.writes += writes;
         let lasted = started - self.window;
@@ -86,7 +86,7 @@ impl FlushPacer {
         }
     }
 
-    pub(crate) fn next_flush(&self) -> Instant {
+    pub fn next_flush(&self) -> Instant {
         self.flushed + self.linger.unwrap_or(if self.is_busy { GATHER_TIME } else { Duration::ZERO })
     }
 }

@@ -63,7 +63,7 @@ pub(super) fn offer(steps: &mut SharedSteps, notifiers: &Arc<Notifiers>) {
 }
 
 /// Ends a round whose task waits behind a blocked write. Call it now and then.
-pub(crate) fn end_if_overdue(notifiers: &Arc<Notifiers>, runtime: &Handle) {
+pub fn end_if_overdue(notifiers: &Arc<Notifiers>, runtime: &Handle) {
     let round = notifiers.gathering.0.lock();
     if !round.steps.is_empty() && round.is_overdue() {
         drop(round);

@@ -6,20 +6,20 @@ use super::budget::Budget;
 use super::sharing::{Hold, Party, Pool};
 
 /// Limits how many tasks run at a time, and how much memory they use.
-pub(crate) struct HeavyTasks {
+pub struct HeavyTasks {
     threads: Arc<Pool>,
     memory: Arc<Pool>,
 }
 
 impl HeavyTasks {
     /// `name` is that of its threads in the metrics.
-    pub(crate) fn new(budget: &Budget, name: &'static str) -> Self {
+    pub fn new(budget: &Budget, name: &'static str) -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         Self { threads: budget.pools.add(name, cores.max(2), Hold::Long), memory: Arc::clone(&budget.heavy_memory) }
     }
 
     /// Runs the work in the party's turn, once `bytes` of memory are free. Returns `None` if it panicked.
-    pub(crate) async fn run<T: Send + 'static>(
+    pub async fn run<T: Send + 'static>(
         &self,
         party: Party,
         bytes: usize,

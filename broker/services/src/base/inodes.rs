@@ -7,20 +7,20 @@ const WARNING_PART: u64 = 10;
 const LEAST_WARNING: u64 = 200;
 const HIGHEST_WARNING: u64 = 100_000;
 
-pub(crate) struct Inodes {
-    pub(crate) free: u64,
+pub struct Inodes {
+    pub free: u64,
     total: u64,
 }
 
 impl Inodes {
     /// Returns `None` if the file system of a directory has no fixed number of them.
-    pub(crate) fn of(dir: &Path) -> Option<Self> {
+    pub fn of(dir: &Path) -> Option<Self> {
         let counts = rustix::fs::statvfs(dir).ok()?;
         (counts.f_files > 0).then_some(Self { free: counts.f_favail, total: counts.f_files })
     }
 
     /// Returns a warning if few are left for a directory.
-    pub(crate) fn warning(dir: &Path) -> Option<String> {
+    pub fn warning(dir: &Path) -> Option<String> {
         let Self { free, total } = Self::of(dir)?;
         let is_low = free < (total / WARNING_PART).clamp(LEAST_WARNING, HIGHEST_WARNING);
         is_low.then(|| {

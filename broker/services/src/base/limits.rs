@@ -15,17 +15,17 @@ pub(crate) const BLOCKED_WRITERS: usize = 128;
 /// What all producers share from one flush to the next while the unsynced bytes are near their limit.
 pub(crate) const RESERVE_ROUND_BYTES: u64 = 32 << 10;
 /// Minimum buffer space for a read from a socket.
-pub(crate) const READ_BYTES: usize = 64 * 1024;
+pub const READ_BYTES: usize = 64 * 1024;
 /// Connections that get a larger buffer for their reads at the same time.
 pub(crate) const WIDE_READERS: usize = 32;
 /// A connection whose requests are smaller than this keeps no buffer.
-pub(crate) const SMALL_BYTES: usize = 4 * 1024;
+pub const SMALL_BYTES: usize = 4 * 1024;
 /// Response bytes that a connection writes before other tasks get a turn.
-pub(crate) const WRITE_YIELD_BYTES: usize = 256 * 1024;
+pub const WRITE_YIELD_BYTES: usize = 256 * 1024;
 /// A connection is closed when the client reads none of its response for this long.
-pub(crate) const WRITE_STALL: Duration = Duration::from_secs(30);
+pub const WRITE_STALL: Duration = Duration::from_secs(30);
 /// Ranges of files of at least this size are sent by sendfile. Below it, copying costs no more.
-pub(crate) const SENDFILE_BYTES: usize = 16 * 1024;
+pub const SENDFILE_BYTES: usize = 16 * 1024;
 /// A node takes one connection for so much memory. Each may fill half of it with a request, without asking the budget.
 pub(crate) const MEMORY_PER_CONNECTION: usize = 128 << 10;
 /// A node reads one body of an HTTP request for so much memory, besides those of up to [`SMALL_BYTES`]. Each fills buffers and
@@ -34,13 +34,13 @@ pub(crate) const MEMORY_PER_HTTP_BODY: usize = 2 << 20;
 /// Memory for decompressing and compressing batches.
 pub(crate) const HEAVY_BYTES: usize = 256 << 20;
 /// Pause between attempts to reach a controller that has no leader.
-pub(crate) const CONTROLLER_CHECK: Duration = Duration::from_millis(20);
+pub const CONTROLLER_CHECK: Duration = Duration::from_millis(20);
 /// How often to check for a new image while waiting for one.
-pub(crate) const IMAGE_CHECK: Duration = Duration::from_millis(1);
+pub const IMAGE_CHECK: Duration = Duration::from_millis(1);
 /// How long a change may wait for the controller, if the request has no timeout of its own.
-pub(crate) const CONTROLLER_WAIT: Duration = Duration::from_secs(10);
+pub const CONTROLLER_WAIT: Duration = Duration::from_secs(10);
 /// How long another node may take to say what is on its disk.
-pub(crate) const USAGE_WAIT: Duration = Duration::from_secs(2);
+pub const USAGE_WAIT: Duration = Duration::from_secs(2);
 /// Number of client software names that metrics distinguish.
 pub(crate) const CLIENT_SOFTWARES: usize = 64;
 /// HTTP requests in progress, with their connections to other nodes, and HTTP connections without a request.
@@ -49,8 +49,8 @@ pub(crate) const IDLE_HTTP_CONNECTIONS: usize = 2048;
 /// How often a new connection that waits for a place checks whether another has become closable.
 pub(crate) const ROOM_CHECK: Duration = Duration::from_millis(10);
 /// How long a caller may hold memory without progress while another waits for memory, and how often that is checked.
-pub(crate) const SHORTAGE_STALL: Duration = Duration::from_secs(2);
-pub(crate) const SHORTAGE_CHECK: Duration = Duration::from_millis(500);
+pub const SHORTAGE_STALL: Duration = Duration::from_secs(2);
+pub const SHORTAGE_CHECK: Duration = Duration::from_millis(500);
 /// How long a caller waits for the place of one that has more than its share.
 pub(crate) const RECLAIM_WAIT: Duration = Duration::from_secs(2);
 /// Memory for large responses on the Kafka port, and what a broad request reserves before it knows its size.

@@ -28,37 +28,37 @@ struct LinkWriter {
 }
 
 /// The connection to a node for one kind of frames. It may be down.
-pub(crate) struct PeerLink {
+pub struct PeerLink {
     queue: Arc<PeerQueue>,
     lane: Lane,
     writer: Mutex<Option<LinkWriter>>,
     /// Notified when the socket is full, or the connection has failed.
-    pub(crate) stuck: Notify,
+    pub stuck: Notify,
 }
 
 impl PeerLink {
-    pub(crate) fn lane(&self) -> Lane {
+    pub fn lane(&self) -> Lane {
         self.lane
     }
 
-    pub(crate) fn connect(&self, stream: Arc<TcpStream>, mut tls: Option<Box<ClientConnection>>) {
+    pub fn connect(&self, stream: Arc<TcpStream>, mut tls: Option<Box<ClientConnection>>) {
         tls.iter_mut().for_each(|tls| tls.set_buffer_limit(Some(TLS_BYTES)));
         *self.writer.lock() = Some(LinkWriter { stream, tls, pieces: VecDeque::new() });
         self.write();
     }
 
     /// Drops the connection and all queued frames, which would be too old for the next one.
-    pub(crate) fn disconnect(&self) {
+    pub fn disconnect(&self) {
         *self.writer.lock() = None;
         self.queue.clear(self.lane);
     }
 
-    pub(crate) fn is_connected(&self) -> bool {
+    pub fn is_connected(&self) -> bool {
         self.writer.lock().is_some()
     }
 
     /// Writes queued frames, unless another thread is writing. That thread checks the queue again before it stops.
-    pub(crate) fn write(&self) {
+    pub fn write(&self) {
         while let Some(mut writer) = self.writer.try_lock() {
             let Some(open) = writer.as_mut() else { return };
             if let Err(error) = open.write(&self.queue, self.lane) {
@@ -132,21 +132,21 @@ impl Write for SocketWriter<'_> {
 
 /// The connections to all other nodes.
 #[derive(Default)]
-pub(crate) struct Links(RwLock<BTreeMap<i32, Vec<Arc<PeerLink>>>>);
+pub struct Links(RwLock<BTreeMap<i32, Vec<Arc<PeerLink>>>>);
 
 impl Links {
-    pub(crate) fn open(&self, node_id: i32, lane: Lane, queue: Arc<PeerQueue>) -> Arc<PeerLink> {
+    pub fn open(&self, node_id: i32, lane: Lane, queue: Arc<PeerQueue>) -> Arc<PeerLink> {
         let link = Arc::new(PeerLink { queue, lane, writer: Mutex::new(None), stuck: Notify::new() });
         self.0.write().entry(node_id).or_default().push(Arc::clone(&link));
         link
     }
 
-    pub(crate) fn close(&self, node_id: i32) {
+    pub fn close(&self, node_id: i32) {
         self.0.write().remove(&node_id);
     }
 
     /// Whether the connections to a node take their frames from this queue. A node that is added again has a new one.
-    pub(crate) fn uses(&self, node_id: i32, queue: &Arc<PeerQueue>) -> bool {
+    pub fn uses(&self, node_id: i32, queue: &Arc<PeerQueue>) -> bool {
         self.0.read().get(&node_id).into_iter().flatten().any(|link| Arc::ptr_eq(&link.queue, queue))
     }
 

@@ -13,17 +13,17 @@ const WARNING_PART: u64 = 8;
 static LIMIT: LazyLock<Option<u64>> = LazyLock::new(|| cgroup_limit().into_iter().chain(host_bytes()).min());
 
 /// Returns the memory that this process divides.
-pub(crate) fn available_bytes() -> usize {
+pub fn available_bytes() -> usize {
     LIMIT.and_then(|limit| usize::try_from(limit.max(LEAST_BYTES)).ok()).unwrap_or(usize::MAX)
 }
 
 /// Returns the size of a budget in this process.
-pub(crate) fn scaled(full_bytes: usize) -> usize {
+pub fn scaled(full_bytes: usize) -> usize {
     scaled_to(available_bytes(), full_bytes)
 }
 
 /// Returns a warning if what the kernel cannot reclaim is near the limit. Not everything has a budget, and all may be full at once.
-pub(crate) fn warning() -> Option<String> {
+pub fn warning() -> Option<String> {
     let limit = (*LIMIT)?;
     let used = proc_bytes("/proc/self/status", "RssAnon:")?;
     (used > limit - limit / WARNING_PART).then(|| {

@@ -7,7 +7,7 @@ use highwater_core::controller::security::quotas::{Entity, QuotaKey, Quotas};
 use parking_lot::Mutex;
 
 /// What a client may use at once after a pause, in seconds of its rate. Kafka averages over eleven windows of a second.
-pub(crate) const BURST: Duration = Duration::from_secs(10);
+pub const BURST: Duration = Duration::from_secs(10);
 /// Number of meters at which idle ones are removed for the first time.
 const METERS: usize = 1024;
 /// The longest debt, in seconds.
@@ -15,7 +15,7 @@ const LONGEST_DEBT: f64 = 1e9;
 
 /// One meter for everybody who has used something lately. An idle one is the same as none, so memory is bounded by the
 /// clients that are active.
-pub(crate) struct Meters(Mutex<Active>);
+pub struct Meters(Mutex<Active>);
 
 struct Active {
     meters: HashMap<(Entity, QuotaKey), Meter>,
@@ -30,13 +30,15 @@ struct Meter {
     rate: f64,
 }
 
-impl Meters {
-    pub(crate) fn new() -> Self {
+impl Default for Meters {
+    fn default() -> Self {
         Self(Mutex::new(Active { meters: HashMap::new(), cleaned_at: METERS }))
     }
+}
 
+impl Meters {
     /// Charges a user and its client id, if they have this quota. Returns for how long they have to wait, and their rate.
-    pub(crate) fn charge_client(
+    pub fn charge_client(
         &self,
         quotas: &Quotas,
         (user, client_id): (&str, &str),
@@ -49,7 +51,7 @@ impl Meters {
     }
 
     /// Adds what was used, and returns for how long more than the rate has been used. `now` counts from any fixed time.
-    pub(crate) fn charge(&self, who: (Entity, QuotaKey), rate: f64, used: f64, now: Duration) -> Duration {
+    pub fn charge(&self, who: (Entity, QuotaKey), rate: f64, used: f64, now: Duration) -> Duration {
         let now = now.as_secs_f64();
         let earliest = now - BURST.as_secs_f64();
         let mut active = self.0.lock();
@@ -83,7 +85,7 @@ mod tests {
 
     #[test]
     fn a_client_gets_a_burst_and_then_its_rate() {
-        let meters = Meters::new();
+        let meters = Meters::default();
         assert_eq!(meters.charge(user("a"), 10.0, 100.0, at(0.0)), Duration::ZERO);
         assert_eq!(meters.charge(user("a"), 10.0, 50.0, at(0.0)), Duration::from_secs(5));
         assert_eq!(meters.charge(user("b"), 10.0, 0.0, at(0.0)), Duration::ZERO);
@@ -99,14 +101,14 @@ mod tests {
 
     #[test]
     fn a_raised_quota_shortens_the_debt() {
-        let meters = Meters::new();
+        let meters = Meters::default();
         assert!(meters.charge(user("a"), 1.0, 1_000_000.0, at(0.0)) > Duration::from_secs(900_000));
         assert!(meters.charge(user("a"), 1_000_000.0, 0.0, at(0.0)) < Duration::from_secs(1));
     }
 
     #[test]
     fn idle_meters_are_removed() {
-        let meters = Meters::new();
+        let meters = Meters::default();
         for number in 0..100 * METERS {
             meters.charge(user(&number.to_string()), 10.0, 1.0, at(number as f64));
         }

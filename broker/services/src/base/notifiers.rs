@@ -14,49 +14,49 @@ use super::links::Links;
 
 /// Notifiers for all threads and tasks of a node.
 #[derive(Default)]
-pub(crate) struct Notifiers {
-    pub(crate) flusher: FlushNotifier,
-    pub(crate) ticker: Notifier,
-    pub(crate) reconciler: Notifier,
-    pub(crate) maintenance: Notifier,
-    pub(crate) write_back: Notifier,
-    pub(crate) reader: Notifier,
-    pub(crate) cleaner: Notifier,
-    pub(crate) retention: Notifier,
-    pub(crate) tiering: Arc<Notifier>,
-    pub(crate) timestamps: Notifier,
-    pub(crate) heartbeats: Notifier,
+pub struct Notifiers {
+    pub flusher: FlushNotifier,
+    pub ticker: Notifier,
+    pub reconciler: Notifier,
+    pub maintenance: Notifier,
+    pub write_back: Notifier,
+    pub reader: Notifier,
+    pub cleaner: Notifier,
+    pub retention: Notifier,
+    pub tiering: Arc<Notifier>,
+    pub timestamps: Notifier,
+    pub heartbeats: Notifier,
     /// The controller's image has changed.
     pub(crate) image: Notify,
     /// The same, for the task that starts the deliveries of subscriptions.
-    pub(crate) subscriptions: Notify,
+    pub subscriptions: Notify,
     /// The same, for the task that starts to copy the records of mirrors.
-    pub(crate) mirrors: Notify,
+    pub mirrors: Notify,
     /// Number of changes of users and ACLs.
-    pub(crate) security: watch::Sender<u64>,
+    pub security: watch::Sender<u64>,
     /// Requests to other nodes are queued.
-    pub(crate) calls: Notify,
-    pub(crate) links: Links,
+    pub calls: Notify,
+    pub links: Links,
     pub(crate) gathering: Gathering,
-    pub(crate) fetch_wakeups: FetchWakeups,
+    pub fetch_wakeups: FetchWakeups,
 }
 
 /// Wakes one thread. Notifications that arrive while it works count as one.
 #[derive(Default)]
-pub(crate) struct Notifier {
+pub struct Notifier {
     is_notified: Mutex<bool>,
     changed: Condvar,
 }
 
 impl Notifier {
-    pub(crate) fn notify(&self) {
+    pub fn notify(&self) {
         let mut is_notified = self.is_notified.lock();
         if !std::mem::replace(&mut *is_notified, true) {
             self.changed.notify_one();
         }
     }
 
-    pub(crate) fn wait(&self, at_most: Duration) {
+    pub fn wait(&self, at_most: Duration) {
         let mut is_notified = self.is_notified.lock();
         if !*is_notified {
             self.changed.wait_for(&mut is_notified, at_most);

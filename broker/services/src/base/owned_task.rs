@@ -3,10 +3,10 @@
 use tokio::task::AbortHandle;
 
 /// Dropping it ends the task.
-pub(crate) struct OwnedTask(AbortHandle);
+pub struct OwnedTask(AbortHandle);
 
 impl OwnedTask {
-    pub(crate) fn spawn(task: impl Future<Output = ()> + Send + 'static) -> Self {
+    pub fn spawn(task: impl Future<Output = ()> + Send + 'static) -> Self {
         Self(tokio::spawn(task).abort_handle())
     }
 }

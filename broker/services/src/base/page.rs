@@ -4,20 +4,20 @@ use std::fmt::Write;
 
 /// The text so far.
 #[derive(Default)]
-pub(crate) struct Page(pub(crate) String);
+pub struct Page(pub String);
 
 impl Page {
-    pub(crate) fn family(&mut self, name: &str, kind: &str, help: &str) {
+    pub fn family(&mut self, name: &str, kind: &str, help: &str) {
         writeln!(self.0, "# HELP {name} {help}\n# TYPE {name} {kind}").expect("writes to a string");
     }
 
-    pub(crate) fn sample(&mut self, name: &str, label: &str, value: impl std::fmt::Display) {
+    pub fn sample(&mut self, name: &str, label: &str, value: impl std::fmt::Display) {
         let label = if label.is_empty() { String::new() } else { format!("{{{label}}}") };
         writeln!(self.0, "{name}{label} {value}").expect("writes to a string");
     }
 
     /// Writes a gauge with one sample for each item that has a value.
-    pub(crate) fn each<T>(&mut self, name: &str, help: &str, items: &[(String, T)], value: impl Fn(&T) -> Option<i64>) {
+    pub fn each<T>(&mut self, name: &str, help: &str, items: &[(String, T)], value: impl Fn(&T) -> Option<i64>) {
         self.family(name, "gauge", help);
         for (labels, item) in items {
             if let Some(value) = value(item) {
@@ -26,12 +26,12 @@ impl Page {
         }
     }
 
-    pub(crate) fn counter(&mut self, name: &str, help: &str, value: impl std::fmt::Display) {
+    pub fn counter(&mut self, name: &str, help: &str, value: impl std::fmt::Display) {
         self.family(name, "counter", help);
         self.sample(name, "", value);
     }
 
-    pub(crate) fn gauge(&mut self, name: &str, help: &str, value: impl std::fmt::Display) {
+    pub fn gauge(&mut self, name: &str, help: &str, value: impl std::fmt::Display) {
         self.family(name, "gauge", help);
         self.sample(name, "", value);
     }

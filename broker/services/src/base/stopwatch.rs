@@ -6,15 +6,15 @@ use std::time::Duration;
 
 /// Measures on the thread that has started it. Each reading costs three system calls.
 #[derive(Clone, Copy)]
-pub(crate) struct ProcessorStopwatch(Option<Duration>);
+pub struct ProcessorStopwatch(Option<Duration>);
 
 impl ProcessorStopwatch {
-    pub(crate) fn start() -> Self {
+    pub fn start() -> Self {
         Self(runnable_time())
     }
 
     /// For how long the thread has run, or waited for a processor. Zero if the kernel does not say.
-    pub(crate) fn elapsed(self) -> Duration {
+    pub fn elapsed(self) -> Duration {
         match (self.0, runnable_time()) {
             (Some(before), Some(now)) => now.saturating_sub(before),
             _ => Duration::ZERO,

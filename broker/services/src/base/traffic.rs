@@ -22,25 +22,25 @@ type TrafficCounters = [[AtomicU64; 2]; 2];
 
 /// Which way records go.
 #[derive(Clone, Copy)]
-pub(crate) enum Direction {
+pub enum Direction {
     In,
     Out,
 }
 
 /// Some records of a topic.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Volume {
-    pub(crate) topic_id: Uuid,
-    pub(crate) bytes: u64,
-    pub(crate) records: u64,
+pub struct Volume {
+    pub topic_id: Uuid,
+    pub bytes: u64,
+    pub records: u64,
 }
 
 /// The counters of the topics that have had traffic here. They outlive replicas, so that none falls when a partition moves away.
 #[derive(Default)]
-pub(crate) struct Traffic(RwLock<HashMap<Uuid, TrafficCounters>>);
+pub struct Traffic(RwLock<HashMap<Uuid, TrafficCounters>>);
 
 impl Traffic {
-    pub(crate) fn count(&self, node: &Node, direction: Direction, volume: Volume) {
+    pub fn count(&self, node: &Node, direction: Direction, volume: Volume) {
         if let Some(counters) = self.0.read().get(&volume.topic_id) {
             return add(counters, direction, volume);
         }
@@ -57,7 +57,7 @@ impl Traffic {
     }
 
     /// Writes the counters of existing topics. Those with a replica here start at 0, so that a rate includes their first records.
-    pub(crate) fn write(&self, page: &mut Page, node: &Node) {
+    pub fn write(&self, page: &mut Page, node: &Node) {
         let image = node.image();
         let own = node.identity().node_id;
         let mut rows = Vec::new();

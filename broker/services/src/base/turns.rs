@@ -8,7 +8,7 @@ use tokio::sync::OwnedMutexGuard;
 
 /// One lock for each name that is in use.
 #[derive(Default)]
-pub(crate) struct NamedTurns(Mutex<HashMap<String, Arc<tokio::sync::Mutex<()>>>>);
+pub struct NamedTurns(Mutex<HashMap<String, Arc<tokio::sync::Mutex<()>>>>);
 
 impl NamedTurns {
     /// Waits until all earlier callers with this name have dropped their turns.

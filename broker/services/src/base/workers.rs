@@ -22,8 +22,8 @@ thread_local! {
 
 /// The async threads of a node, as its store sees them.
 #[derive(Debug)]
-pub(crate) struct Workers {
-    pub(crate) runtime: Handle,
+pub struct Workers {
+    pub runtime: Handle,
     count: usize,
     started: Instant,
     /// The tasks that use the page cache now, or wait for a replica's lock.
@@ -37,19 +37,19 @@ struct Writer<'a>(&'a AtomicUsize);
 
 impl Workers {
     /// Returns those of the current runtime.
-    pub(crate) fn current() -> Self {
+    pub fn current() -> Self {
         let runtime = Handle::current();
         let count = runtime.metrics().num_workers();
         Self { runtime, count, started: Instant::now(), writers: AtomicUsize::new(0), slow_until_ms: AtomicU64::new(0) }
     }
 
     /// The value of [`highwater_node::Node::parallelism`]: one for two cores.
-    pub(crate) fn parallelism(&self) -> usize {
+    pub fn parallelism(&self) -> usize {
         (self.count / 2).clamp(1, MAX_PARALLELISM)
     }
 
     /// Wakes an idle worker if another one may be blocked. Otherwise none of them might look at the sockets.
-    pub(crate) fn wake_if_blocked(&self) {
+    pub fn wake_if_blocked(&self) {
         if self.writers.load(Ordering::Relaxed) > 0 {
             self.runtime.spawn(async {});
         }

@@ -36,7 +36,7 @@ use self::store::Store;
 use crate::base::page::Page;
 
 /// The bucket that the settings name now.
-pub(crate) struct Buckets {
+pub struct Buckets {
     node: Arc<Node>,
     proxy: Proxy,
     /// Exists once a bucket was set.
@@ -47,10 +47,10 @@ pub(crate) struct Buckets {
 
 /// The settings that choose a bucket, and that may change while a node runs.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub(crate) struct Choice {
+pub struct Choice {
     /// Is empty if there is no bucket.
-    pub(crate) url: String,
-    pub(crate) region: String,
+    pub url: String,
+    pub region: String,
 }
 
 #[derive(Default)]
@@ -64,32 +64,32 @@ struct BucketsState {
 }
 
 impl Buckets {
-    pub(crate) fn new(node: Arc<Node>, proxy: Proxy) -> Arc<Self> {
+    pub fn new(node: Arc<Node>, proxy: Proxy) -> Arc<Self> {
         Arc::new(Self { node, proxy, shared: OnceLock::new(), state: Mutex::default(), counts: Arc::default() })
     }
 
     /// Returns the bucket, also while its test fails.
-    pub(crate) fn current(&self) -> Option<Arc<dyn Bucket>> {
+    pub fn current(&self) -> Option<Arc<dyn Bucket>> {
         Some(Arc::clone(&self.state().probe.as_ref()?.bucket) as Arc<dyn Bucket>)
     }
 
     /// Returns why there is no bucket though one is set, or why its last test failed.
-    pub(crate) fn problem(&self) -> Option<String> {
+    pub fn problem(&self) -> Option<String> {
         self.state().tested.clone()?.err()
     }
 
     /// Whether the bucket has passed its last test.
-    pub(crate) fn has_passed(&self) -> bool {
+    pub fn has_passed(&self) -> bool {
         self.state().tested == Some(Ok(()))
     }
 
     /// Returns the settings in force.
-    pub(crate) fn choice(&self) -> Choice {
+    pub fn choice(&self) -> Choice {
         self.state().choice.clone()
     }
 
     /// Tries a test object in a bucket, which need not be the current one. Without a bucket, checks only the region.
-    pub(crate) async fn test(&self, choice: &Choice) -> Result<(), String> {
+    pub async fn test(&self, choice: &Choice) -> Result<(), String> {
         if choice.url.is_empty() {
             return parse_region(&choice.region).map(drop);
         }
@@ -108,19 +108,19 @@ impl Buckets {
     }
 
     /// Whether a bucket has this cluster's object `owner`.
-    pub(crate) async fn has_owner(&self, choice: &Choice) -> Result<bool, String> {
+    pub async fn has_owner(&self, choice: &Choice) -> Result<bool, String> {
         let bucket = self.open(choice)?.bucket.unpaced();
         let owner = read_owner(&bucket, self.node.image().cluster_id).await.map_err(|error| error.to_string())?;
         Ok(owner.is_some())
     }
 
     /// Returns `remote.bucket` of the node's own configuration, over which a setting of the cluster wins.
-    pub(crate) fn own_url(&self) -> &str {
+    pub fn own_url(&self) -> &str {
         self.node.static_config().get("remote.bucket").map_or("", |url| url.trim())
     }
 
     /// Tests the bucket after the start, after each change of its settings, and again for as long as the test fails.
-    pub(crate) async fn watch(self: Arc<Self>) {
+    pub async fn watch(self: Arc<Self>) {
         let mut watched = Choice::default();
         let mut logged = None;
         let mut tests: u32 = 0;
@@ -156,7 +156,7 @@ impl Buckets {
         }
     }
 
-    pub(crate) fn write_metrics(&self, page: &mut Page) {
+    pub fn write_metrics(&self, page: &mut Page) {
         self.counts.write(page);
     }
 

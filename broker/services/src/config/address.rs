@@ -1,7 +1,7 @@
 //! Parses and formats HOST:PORT.
 
 /// Splits an address into the host, without the brackets of an IPv6 address, and the port, if there is one.
-pub(crate) fn split(text: &str) -> Option<(String, Option<u16>)> {
+pub fn split(text: &str) -> Option<(String, Option<u16>)> {
     let (host, port) = match text.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
         Some((host, "")) => (host, None),
         Some((host, rest)) => (host, Some(rest.strip_prefix(':')?)),
@@ -13,7 +13,7 @@ pub(crate) fn split(text: &str) -> Option<(String, Option<u16>)> {
 }
 
 /// Joins a host and a port.
-pub(crate) fn joined(host: &str, port: u16) -> String {
+pub fn joined(host: &str, port: u16) -> String {
     if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 

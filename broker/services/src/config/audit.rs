@@ -10,7 +10,7 @@ use super::raw::list_items;
 pub struct AuditSettings {
     pub(crate) to: AuditOutput,
     /// Whether successful logins are events, too.
-    pub(crate) has_logins: bool,
+    pub has_logins: bool,
     /// Whether each use of a topic is an event.
     pub(crate) has_access: bool,
 }

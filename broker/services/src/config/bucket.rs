@@ -7,7 +7,7 @@ use super::{Config, ConfigError, RawConfig};
 const BUCKET: &str = "remote.bucket";
 
 /// Returns whether `remote.credentials` allows the metadata service of the host.
-pub(crate) fn asks_instance(text: &str) -> Result<bool, String> {
+pub fn asks_instance(text: &str) -> Result<bool, String> {
     match text.trim().to_ascii_lowercase().as_str() {
         "" | "environment" => Ok(false),
         "instance" => Ok(true),

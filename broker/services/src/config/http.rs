@@ -12,11 +12,11 @@ pub(super) const TRUST_LOCAL: &str = "http.trust.local";
 /// Settings of the HTTP port.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct HttpSettings {
-    pub(crate) open: HttpOpen,
+    pub open: HttpOpen,
     /// Whether callers on this host may do everything. If not, they count as callers on other hosts.
-    pub(crate) trusts_local: bool,
+    pub trusts_local: bool,
     /// Whether `/metrics` is only for callers with DESCRIBE on the cluster.
-    pub(crate) has_closed_metrics: bool,
+    pub has_closed_metrics: bool,
     /// Further names of this node, in lower case, or `*`.
     hosts: Vec<String>,
     /// Origins of other sites whose pages may send requests, in lower case, or `*`.
@@ -25,7 +25,7 @@ pub struct HttpSettings {
 
 /// What callers on other hosts may do on a node without logins.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum HttpOpen {
+pub enum HttpOpen {
     None,
     Read,
     All,
@@ -70,7 +70,7 @@ impl HttpSettings {
     }
 
     /// Whether pages of this origin may send requests.
-    pub(crate) fn allows_origin(&self, origin: &str) -> bool {
+    pub fn allows_origin(&self, origin: &str) -> bool {
         self.origins.iter().any(|allowed| allowed == "*" || allowed.eq_ignore_ascii_case(origin))
     }
 }
@@ -99,19 +99,19 @@ fn origin(text: &str) -> Option<String> {
 
 impl KafkaListener {
     /// Whether it rejects clients without a certificate.
-    pub(crate) fn needs_certificate(&self) -> bool {
+    pub fn needs_certificate(&self) -> bool {
         self.tls.as_ref().is_some_and(|tls| tls.client_auth == ClientAuth::Required)
     }
 }
 
 impl Config {
     /// Whether a listener serves only clients that say who they are. The HTTP port then does the same.
-    pub(crate) fn identifies_clients(&self) -> bool {
+    pub fn identifies_clients(&self) -> bool {
         self.listeners.iter().any(|listener| listener.login.is_some() || listener.needs_certificate())
     }
 
     /// Whether the `Host` of a request is an address, or a name that no other site can point at this node.
-    pub(crate) fn is_own_host(&self, header: &str) -> bool {
+    pub fn is_own_host(&self, header: &str) -> bool {
         let Some((host, _)) = address::split(&header.to_lowercase()) else { return false };
         let host = host.trim_end_matches('.');
         let bound = address::split(&self.http).map(|(host, _)| host);

@@ -18,7 +18,7 @@ const SSL: &str = "SSL";
 const SASL_PLAINTEXT: &str = "SASL_PLAINTEXT";
 const SASL_SSL: &str = "SASL_SSL";
 /// Name of the listener that `node.external` defines.
-pub(crate) const EXTERNAL: &str = "EXTERNAL";
+pub const EXTERNAL: &str = "EXTERNAL";
 /// Name of the listener for controllers, unless `controller.listener.names` has another.
 const CONTROLLER: &str = "CONTROLLER";
 const EVERY_ADDRESS: &str = "0.0.0.0";
@@ -211,7 +211,7 @@ fn check_external(host: &str, port: u16, bound: &[ListenerAddress]) -> Result<()
 }
 
 /// Returns the other name of the listener that our own keys define. In a cluster that is changing over to `tls.dir`, nodes have either.
-pub(crate) fn other_name(listener: &str) -> Option<&'static str> {
+pub fn other_name(listener: &str) -> Option<&'static str> {
     match listener {
         PLAINTEXT => Some(SASL_SSL),
         SASL_SSL => Some(PLAINTEXT),

@@ -4,9 +4,9 @@
 //! Kafka's broker settings keep Kafka's names: in the file in the table `[kafka]`, in the environment as
 //! `HIGHWATER_KAFKA__NUM_PARTITIONS` or as Kafka's images spell them, on the command line as `-D num.partitions=3`.
 
-pub(crate) mod address;
+pub mod address;
 mod audit;
-pub(crate) mod bucket;
+pub mod bucket;
 mod dev_cluster;
 mod environment;
 mod error;
@@ -20,7 +20,7 @@ mod image_variables;
 mod java_pattern;
 mod kafka_only;
 mod limits;
-pub(crate) mod listeners;
+pub mod listeners;
 mod logging;
 pub(crate) mod name_rules;
 mod nodes;
@@ -50,25 +50,23 @@ pub use self::audit::AuditSettings;
 pub use self::dev_cluster::ReservedPort;
 pub use self::error::ConfigError;
 pub use self::first_topics::FirstTopic;
-pub(crate) use self::http::HttpOpen;
-pub use self::http::HttpSettings;
+pub use self::http::{HttpOpen, HttpSettings};
 pub use self::kafka_only::KafkaOnlySettings;
 use self::limits::REQUEST_BYTES;
 pub use self::listeners::KafkaListener;
 use self::listeners::ThisHost;
 pub use self::nodes::PeerAddress;
 use self::of_listener::{find_setting, listener_of};
-pub(crate) use self::proxy::ProxySettings;
-pub use self::push::PushSettings;
-pub(crate) use self::push::{ALLOW as PUSH_ALLOW, Destination, Hosts, MIRROR_ALLOW, MIRROR_IAM_HOSTS};
+pub use self::proxy::ProxySettings;
+pub use self::push::{ALLOW as PUSH_ALLOW, MIRROR_ALLOW, MIRROR_IAM_HOSTS, PushSettings};
+pub(crate) use self::push::{Destination, Hosts};
 pub use self::raw::RawConfig;
 use self::raw::{KEYS, list_items};
 use self::security::ENFORCE;
-pub(crate) use self::security::SaslMechanism;
-pub use self::security::{LoginSettings, Password, SecuritySettings};
-pub(crate) use self::sso::{SsoClient, SsoSettings};
-pub use self::tls::TlsSettings;
-pub(crate) use self::tls::{ClientAuth, PemSource, StorePasswords};
+pub use self::security::{LoginSettings, Password, SaslMechanism, SecuritySettings};
+pub use self::sso::{SsoClient, SsoSettings};
+pub(crate) use self::tls::{ClientAuth, PemSource};
+pub use self::tls::{StorePasswords, TlsSettings};
 pub(crate) use self::tokens::{KeySource, TokenSettings};
 pub use self::volumes::has_data;
 use crate::base::memory_limit::scaled;
@@ -105,10 +103,10 @@ pub struct Config {
     /// Listeners for clients. There is at least one.
     pub listeners: Vec<KafkaListener>,
     /// The load balancers in front of them, and of the HTTP ports.
-    pub(crate) proxy: ProxySettings,
+    pub proxy: ProxySettings,
     /// The way to the identity provider and the bucket.
-    pub(crate) https_proxy: highwater_http::Proxy,
-    pub(crate) sso: Option<SsoSettings>,
+    pub https_proxy: highwater_http::Proxy,
+    pub sso: Option<SsoSettings>,
     /// Who may do what.
     pub security: SecuritySettings,
     /// The audit log.
@@ -122,9 +120,9 @@ pub struct Config {
     /// Where subscriptions may send records.
     pub push: PushSettings,
     /// What mirrors may copy from.
-    pub(crate) mirror_sources: Vec<Destination>,
+    pub mirror_sources: Vec<Destination>,
     /// Those of them that may get tokens for IAM.
-    pub(crate) iam_hosts: Vec<Destination>,
+    pub iam_hosts: Vec<Destination>,
     /// The broker's rack.
     pub rack: Option<String>,
     /// Whether log lines are JSON.

@@ -101,7 +101,7 @@ fn is_plain_host(host: &str) -> bool {
 impl PeerAddress {
     /// Parses HOST or HOST:PORT from a client or another node. Other nodes put it into URLs and log lines, so the host must be a
     /// plain name or address.
-    pub(crate) fn parse(node_id: i32, address: &str) -> Result<Self, String> {
+    pub fn parse(node_id: i32, address: &str) -> Result<Self, String> {
         if node_id < 0 {
             return Err(format!("{node_id} is not a node's id"));
         }
@@ -117,13 +117,13 @@ impl PeerAddress {
     }
 
     /// Returns HOST:PORT.
-    pub(crate) fn address(&self) -> String {
+    pub fn address(&self) -> String {
         super::address::joined(&self.host, self.port)
     }
 
     /// Returns the default address to listen on for peers: the listed IP address, or all addresses if the list has a
     /// name, because in a container a name can resolve to any of them.
-    pub(crate) fn bind(&self) -> String {
+    pub fn bind(&self) -> String {
         match self.host.parse::<IpAddr>() {
             Ok(address) => std::net::SocketAddr::new(address, self.port).to_string(),
             Err(_) if self.host == "localhost" => format!("127.0.0.1:{}", self.port),

@@ -14,15 +14,15 @@ const MAX_RANGES: usize = 1000;
 
 /// Settings of the PROXY protocol.
 #[derive(Clone, Debug)]
-pub(crate) struct ProxySettings {
+pub struct ProxySettings {
     listeners: Vec<String>,
     ranges: Vec<IpNet>,
 }
 
 impl ProxySettings {
     /// The names of the HTTP ports in `proxy.listeners`.
-    pub(crate) const HTTP: &str = "http";
-    pub(crate) const REGISTRY: &str = "registry";
+    pub const HTTP: &str = "http";
+    pub const REGISTRY: &str = "registry";
 
     pub(super) fn read(given: &RawConfig, listeners: &[KafkaListener]) -> Result<Self, ConfigError> {
         let text = |key: &str| given.own.get(key).map_or("", String::as_str);
@@ -32,7 +32,7 @@ impl ProxySettings {
     }
 
     /// Whether a connection from this address has to begin with a header. No other one may.
-    pub(crate) fn expects_header(&self, listener: &str, address: IpAddr) -> bool {
+    pub fn expects_header(&self, listener: &str, address: IpAddr) -> bool {
         self.listeners.iter().any(|name| name.eq_ignore_ascii_case(listener))
             && self.ranges.iter().any(|range| range.contains(&address.to_canonical()))
     }

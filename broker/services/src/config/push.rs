@@ -5,9 +5,9 @@ use std::net::IpAddr;
 
 use super::{ConfigError, PemSource, RawConfig};
 
-pub(crate) const ALLOW: &str = "push.allow";
-pub(crate) const MIRROR_ALLOW: &str = "mirror.allow";
-pub(crate) const MIRROR_IAM_HOSTS: &str = "mirror.iam.hosts";
+pub const ALLOW: &str = "push.allow";
+pub const MIRROR_ALLOW: &str = "mirror.allow";
+pub const MIRROR_IAM_HOSTS: &str = "mirror.iam.hosts";
 pub(super) const CA_FILE: &str = "push.ca.file";
 
 /// What `dev` adds to both lists.
@@ -19,14 +19,14 @@ const DESTINATIONS: usize = 1000;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PushSettings {
     /// Without any, subscriptions send nothing.
-    pub(crate) allowed: Vec<Destination>,
+    pub allowed: Vec<Destination>,
     /// CAs beside those of the system.
-    pub(crate) authorities: Option<PemSource>,
+    pub authorities: Option<PemSource>,
 }
 
 /// An entry of `push.allow` or `mirror.allow`.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Destination {
+pub struct Destination {
     pub(crate) hosts: Hosts,
     /// `None` for every port.
     pub(crate) port: Option<u16>,

@@ -38,7 +38,7 @@ impl Password {
         Self(text.to_owned())
     }
 
-    pub(crate) fn text(&self) -> &str {
+    pub fn text(&self) -> &str {
         &self.0
     }
 }
@@ -53,21 +53,21 @@ impl fmt::Debug for Password {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct SecuritySettings {
     /// Whether ACLs decide what clients may do. Otherwise each may do everything.
-    pub(crate) has_acls: bool,
+    pub has_acls: bool,
     /// Whether clients and nodes are served that lack TLS, a login or a right: `security.enforce=false`. That is only reported, so that
     /// a cluster can change over without an outage.
-    pub(crate) reports_only: bool,
+    pub reports_only: bool,
     /// Principals that may do everything, as in `User:admin`.
     pub(crate) super_users: BTreeSet<String>,
     /// `allow.everyone.if.no.acl.found`
-    pub(crate) allows_without_rules: bool,
+    pub allows_without_rules: bool,
     /// Users to create with these passwords if the cluster does not know them.
-    pub(crate) first_users: BTreeMap<String, Password>,
+    pub first_users: BTreeMap<String, Password>,
 }
 
 /// A way to log in.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum SaslMechanism {
+pub enum SaslMechanism {
     Plain,
     ScramSha256,
     ScramSha512,
@@ -77,7 +77,7 @@ pub(crate) enum SaslMechanism {
 impl SaslMechanism {
     const ALL: [Self; 4] = [Self::ScramSha512, Self::ScramSha256, Self::Plain, Self::OauthBearer];
 
-    pub(crate) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Self::Plain => "PLAIN",
             Self::ScramSha256 => "SCRAM-SHA-256",
@@ -91,15 +91,15 @@ impl SaslMechanism {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LoginSettings {
     /// `sasl.enabled.mechanisms`
-    pub(crate) mechanisms: Vec<SaslMechanism>,
+    pub mechanisms: Vec<SaslMechanism>,
     /// Users that only this node knows, from `user_NAME="PASSWORD"` in a login configuration. They log in with PLAIN.
-    pub(crate) users: BTreeMap<String, Password>,
+    pub users: BTreeMap<String, Password>,
     /// How tokens are checked, if clients may log in with them.
-    pub(crate) tokens: Option<TokenSettings>,
+    pub tokens: Option<TokenSettings>,
     /// `connections.max.reauth.ms`: after this time a client has to log in again.
-    pub(crate) session_times: BTreeMap<SaslMechanism, Duration>,
+    pub session_times: BTreeMap<SaslMechanism, Duration>,
     /// Whether a client with a certificate need not log in.
-    pub(crate) accepts_certificates: bool,
+    pub accepts_certificates: bool,
 }
 
 impl SecuritySettings {
@@ -135,7 +135,7 @@ impl SecuritySettings {
     }
 
     /// Returns the listeners whose clients are administrators if they have no certificate.
-    pub(crate) fn open_listeners<'a>(&self, listeners: &'a [KafkaListener]) -> impl Iterator<Item = &'a KafkaListener> {
+    pub fn open_listeners<'a>(&self, listeners: &'a [KafkaListener]) -> impl Iterator<Item = &'a KafkaListener> {
         let is_open = self.has_acls && self.super_users.contains(ANONYMOUS);
         listeners.iter().filter(move |listener| is_open && listener.login.is_none() && !listener.needs_certificate())
     }

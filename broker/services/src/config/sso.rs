@@ -20,29 +20,29 @@ pub(super) const URL: &str = "sso.url";
 
 /// What the node takes from the identity provider of its people.
 #[derive(Clone, Debug)]
-pub(crate) struct SsoSettings {
+pub struct SsoSettings {
     /// Those of the first listener that trusts the provider.
-    pub(crate) tokens: TokenSettings,
-    pub(crate) groups_claim: Option<String>,
-    pub(crate) client: Option<SsoClient>,
+    pub tokens: TokenSettings,
+    pub groups_claim: Option<String>,
+    pub client: Option<SsoClient>,
 }
 
 /// How the provider knows this cluster.
 #[derive(Clone, Debug)]
-pub(crate) struct SsoClient {
-    pub(crate) id: String,
+pub struct SsoClient {
+    pub id: String,
     secret_file: Option<PathBuf>,
     /// The id that `highwater login` uses.
-    pub(crate) device_id: String,
-    pub(crate) scopes: Vec<String>,
+    pub device_id: String,
+    pub scopes: Vec<String>,
     /// Some providers issue a refresh token only with `consent`, and others then reject users who may not consent.
-    pub(crate) prompt: Option<String>,
+    pub prompt: Option<String>,
     /// Where browsers reach the HTTP port.
-    pub(crate) url: Option<Url>,
+    pub url: Option<Url>,
     /// Without it, a session that cannot be renewed ends with its ID token.
-    pub(crate) session_time: Option<Duration>,
+    pub session_time: Option<Duration>,
     /// The longest time for which a session goes on without asking the provider. Without it, sessions are not renewed.
-    pub(crate) renewal_time: Option<Duration>,
+    pub renewal_time: Option<Duration>,
 }
 
 impl SsoSettings {
@@ -74,7 +74,7 @@ impl SsoSettings {
         Ok(Some(settings))
     }
 
-    pub(crate) fn issuer(&self) -> &str {
+    pub fn issuer(&self) -> &str {
         self.tokens.issuer.as_deref().expect("only a provider with an issuer is chosen")
     }
 }
@@ -109,7 +109,7 @@ impl SsoClient {
     }
 
     /// Reads the file again, so that a new secret needs no restart.
-    pub(crate) fn secret(&self) -> Result<Option<String>, String> {
+    pub fn secret(&self) -> Result<Option<String>, String> {
         let Some(path) = &self.secret_file else { return Ok(None) };
         let secret = highwater_text::file::read_secret(path);
         secret.map(Some).map_err(|error| format!("cannot read {CLIENT_SECRET_FILE} {}: {error}", path.display()))

@@ -37,7 +37,7 @@ pub struct TlsSettings {
 
 /// The passwords of a key store and of the keys in it.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(crate) struct StorePasswords {
+pub struct StorePasswords {
     pub(crate) store: Option<Password>,
     pub(crate) key: Option<Password>,
 }
@@ -58,7 +58,7 @@ pub(crate) enum ClientAuth {
 
 /// Where certificates or a key are.
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) enum PemSource {
+pub enum PemSource {
     /// A file, or a directory as `highwater certificates` writes it, and the name of the file in it.
     File(PathBuf, &'static str),
     Inline(String),

@@ -19,7 +19,7 @@ const VALIDATOR: &str = "sasl.oauthbearer.jwt.validator.class";
 
 /// How a listener checks tokens.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct TokenSettings {
+pub struct TokenSettings {
     pub(crate) keys: KeySource,
     /// CAs that may have issued the certificate of the identity provider, beside those of the system.
     pub(crate) authorities: Option<PemSource>,
@@ -27,7 +27,7 @@ pub(crate) struct TokenSettings {
     /// Who must have issued a token. Nothing allows any issuer that signs with these keys.
     pub(crate) issuer: Option<String>,
     /// A token must be for one of these. None allow a token for any other service.
-    pub(crate) audiences: Vec<String>,
+    pub audiences: Vec<String>,
     /// How far the clocks may differ.
     pub(crate) clock_skew: Duration,
     /// The claim that names the user.

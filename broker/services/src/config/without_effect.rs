@@ -138,7 +138,7 @@ impl Config {
     }
 
     /// Whether the settings ask for logins between nodes without TLS. Nodes know each other only by certificates.
-    pub(crate) fn has_ignored_peer_login(&self) -> bool {
+    pub fn has_ignored_peer_login(&self) -> bool {
         let given = RawConfig { kafka: self.kafka_settings.clone(), ..RawConfig::default() };
         self.peer.is_some() && self.peer_tls.is_none() && listeners::has_login_for_peers(&given)
     }

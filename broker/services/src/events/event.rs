@@ -9,25 +9,25 @@ use super::limits::EVENT_TEXT_BYTES;
 
 /// Something that happened on a node.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct Event {
+pub struct Event {
     /// Grows with each event of a node. The file assigns it.
-    pub(crate) sequence: i64,
-    pub(crate) timestamp_ms: i64,
-    pub(crate) level: String,
-    pub(crate) message: String,
+    pub sequence: i64,
+    pub timestamp_ms: i64,
+    pub level: String,
+    pub message: String,
     /// Names and values, in the order of the log line.
-    pub(crate) fields: Vec<(String, String)>,
+    pub fields: Vec<(String, String)>,
 }
 
 impl Event {
     /// Returns an event that happens now.
-    pub(crate) fn new(level: Level, message: impl Display) -> Self {
+    pub fn new(level: Level, message: impl Display) -> Self {
         let timestamp_ms = jiff::Timestamp::now().as_millisecond();
         Self { sequence: 0, timestamp_ms, level: level.to_string(), message: cut(message), fields: Vec::new() }
     }
 
     /// Adds a field. As in `tracing`, the one named `message` is the message.
-    pub(crate) fn add(&mut self, name: &str, value: impl Display) {
+    pub fn add(&mut self, name: &str, value: impl Display) {
         match name {
             "message" => self.message = cut(value),
             _ => self.fields.push((name.to_owned(), cut(value))),

@@ -17,10 +17,10 @@ const TAIL_BYTES: u64 = 16 * 1024;
 
 /// Which events to read: the newest `limit` of those that are recent enough.
 #[derive(Clone, Copy)]
-pub(crate) struct EventSelection {
-    pub(crate) since_ms: i64,
-    pub(crate) after_sequence: i64,
-    pub(crate) limit: usize,
+pub struct EventSelection {
+    pub since_ms: i64,
+    pub after_sequence: i64,
+    pub limit: usize,
 }
 
 /// The events of a data directory. The file is open only while it is used, so an operator may delete it.

@@ -12,7 +12,9 @@ use tracing_subscriber::{EnvFilter, Registry, reload};
 /// The logger for all lines without a level of their own.
 const ROOT: &str = "root";
 /// The names whose level can be changed. All but the first are beginnings of the targets of lines.
-pub(crate) const LOGGERS: &[&str] = &[ROOT, "highwater", "highwater_node", "raft"];
+pub const LOGGERS: &[&str] = &[ROOT, "highwater", "highwater_node", "raft"];
+/// The crates whose modules a filter can name as those of `highwater`.
+const CRATES: [&str; 4] = ["highwater_services", "highwater_features", "highwater_kafka", "highwater_web"];
 
 static LEVELS: OnceLock<Levels> = OnceLock::new();
 
@@ -31,12 +33,12 @@ pub fn filter(configured: &str) -> reload::Layer<EnvFilter, Registry> {
 }
 
 /// Returns the level of a logger.
-pub(crate) fn get(logger: &str) -> LevelFilter {
+pub fn get(logger: &str) -> LevelFilter {
     LEVELS.get().map_or(LevelFilter::OFF, |levels| level_in(&levels.text(&levels.changed.lock()), logger))
 }
 
 /// Sets the level of a logger. With `None`, `log.level` decides again.
-pub(crate) fn set(logger: &'static str, level: Option<LevelFilter>) {
+pub fn set(logger: &'static str, level: Option<LevelFilter>) {
     let Some(levels) = LEVELS.get() else { return };
     let mut changed = levels.changed.lock();
     match level {
@@ -63,7 +65,16 @@ impl Levels {
 }
 
 fn parsed(filter: &str) -> EnvFilter {
-    EnvFilter::try_new(filter).unwrap_or_else(|_| EnvFilter::new("info"))
+    EnvFilter::try_new(in_all_crates(filter)).unwrap_or_else(|_| EnvFilter::new("info"))
+}
+
+/// Makes `highwater::push=debug` hold for that module in whichever crate of the broker has it.
+fn in_all_crates(filter: &str) -> String {
+    let mut parts = vec![filter.to_owned()];
+    for module in filter.split(',').filter_map(|part| part.trim().strip_prefix("highwater::")) {
+        parts.extend(CRATES.map(|name| format!("{name}::{module}")));
+    }
+    parts.join(",")
 }
 
 /// Returns the most detailed level that a filter lets pass for a logger.
@@ -72,4 +83,16 @@ fn level_in(filter: &str, logger: &str) -> LevelFilter {
     let targets: Targets = of_targets.join(",").parse().unwrap_or_default();
     let levels = [Level::TRACE, Level::DEBUG, Level::INFO, Level::WARN, Level::ERROR];
     levels.into_iter().find(|level| targets.would_enable(logger, level)).into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_module_of_the_broker_is_found_without_its_crate() {
+        let filter = in_all_crates("warn, highwater::push=debug");
+        assert_eq!(level_in(&filter, "highwater_features::push::worker"), LevelFilter::DEBUG);
+        assert_eq!(level_in(&filter, "highwater_features::mirror"), LevelFilter::WARN);
+    }
 }

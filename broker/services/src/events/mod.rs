@@ -22,17 +22,16 @@ use std::time::Instant;
 use parking_lot::{Condvar, Mutex};
 
 use self::budget::EventBudget;
-pub(crate) use self::event::Event;
+pub use self::event::Event;
 use self::file::EventFile;
-pub(crate) use self::file::EventSelection;
+pub use self::file::EventSelection;
 pub use self::layer::layer;
 use self::limits::{EVENT_RETRY, EVENT_WRITE_WAIT, QUEUED_EVENTS};
-pub use self::runtime::NodeRuntime;
-pub(crate) use self::runtime::{current, inheriting};
+pub use self::runtime::{NodeRuntime, current, inheriting};
 
 /// Takes the events of one node, and writes them on a thread of its own.
 #[derive(Default)]
-pub(crate) struct EventLog {
+pub struct EventLog {
     queue: Mutex<EventQueue>,
     changed: Condvar,
     /// `None` until the node has opened its directory. Locked before `queue`.
@@ -48,7 +47,7 @@ struct EventQueue {
 
 impl EventLog {
     /// Takes an event. If there are too many like it, only counts it.
-    pub(crate) fn record(&self, event: Event) {
+    pub fn record(&self, event: Event) {
         let mut queue = self.queue.lock();
         let has_room = queue.events.len() < QUEUED_EVENTS;
         if queue.budget.admit(&event, has_room, Instant::now()) {
@@ -58,20 +57,20 @@ impl EventLog {
     }
 
     /// Starts the thread that writes the events into a data directory.
-    pub(crate) fn start(self: &Arc<Self>, dir: &Path) -> std::io::Result<JoinHandle<()>> {
+    pub fn start(self: &Arc<Self>, dir: &Path) -> std::io::Result<JoinHandle<()>> {
         *self.file.lock() = Some(EventFile::new(dir));
         let log = Arc::clone(self);
         std::thread::Builder::new().name("events".to_owned()).spawn(inheriting(move || log.write_until_stopped()))
     }
 
     /// Ends the thread.
-    pub(crate) fn stop(&self) {
+    pub fn stop(&self) {
         self.queue.lock().is_stopping = true;
         self.changed.notify_one();
     }
 
     /// Writes the last events of a process. Does not wait long for a thread that the disk holds up.
-    pub(crate) fn write_last(&self) {
+    pub fn write_last(&self) {
         if let Some(mut file) = self.file.try_lock_for(EVENT_WRITE_WAIT) {
             // The log has these lines, too.
             drop(self.write(&mut file, true));
@@ -79,7 +78,7 @@ impl EventLog {
     }
 
     /// Returns events, the oldest first. Waits for the disk.
-    pub(crate) fn read(&self, selection: EventSelection) -> std::io::Result<Vec<Event>> {
+    pub fn read(&self, selection: EventSelection) -> std::io::Result<Vec<Event>> {
         let mut file = self.file.lock();
         // Events that cannot be written are read from memory.
         drop(self.write(&mut file, false));

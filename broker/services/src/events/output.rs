@@ -66,7 +66,7 @@ impl LineOutput {
     }
 
     /// Returns the number of lines that found no room, or could not be written.
-    pub(crate) fn lost_lines(&self) -> u64 {
+    pub fn lost_lines(&self) -> u64 {
         self.queue.lock().lost
     }
 

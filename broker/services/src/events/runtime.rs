@@ -59,12 +59,12 @@ impl NodeRuntime {
 }
 
 /// Returns the events of the node that this thread works for.
-pub(crate) fn current() -> Option<Arc<EventLog>> {
+pub fn current() -> Option<Arc<EventLog>> {
     CURRENT.try_with(|current| current.borrow().clone()).ok().flatten()
 }
 
 /// Returns work for a new thread, which then works for the same node as this one.
-pub(crate) fn inheriting(work: impl FnOnce() + Send) -> impl FnOnce() + Send {
+pub fn inheriting(work: impl FnOnce() + Send) -> impl FnOnce() + Send {
     let events = current();
     move || {
         CURRENT.set(events);

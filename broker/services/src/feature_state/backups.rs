@@ -6,33 +6,33 @@ use tokio::time::Instant;
 
 /// What this node does for backups and restores.
 #[derive(Default)]
-pub(crate) struct Backups {
-    pub(crate) status: Mutex<BackupStatus>,
+pub struct Backups {
+    pub status: Mutex<BackupStatus>,
     /// One restore at a time writes plans.
-    pub(crate) turn: tokio::sync::Mutex<()>,
-    pub(crate) kept: tokio::sync::Mutex<KeptWarnings>,
+    pub turn: tokio::sync::Mutex<()>,
+    pub kept: tokio::sync::Mutex<KeptWarnings>,
 }
 
 /// How the backups of state and groups go. All is `None` while another node leads the controller.
 #[derive(Clone, Default, Debug)]
-pub(crate) struct BackupStatus {
+pub struct BackupStatus {
     /// When the last complete backup by this node began. Without a controller, the last one in the bucket.
-    pub(crate) saved_at: Option<Timestamp>,
+    pub saved_at: Option<Timestamp>,
     /// Since when backups are this node's job.
-    pub(crate) led_since: Option<Timestamp>,
+    pub led_since: Option<Timestamp>,
     /// Why the last one failed, or is incomplete. If backups have ended without anybody saying so, when the last one was.
-    pub(crate) failure: Option<String>,
+    pub failure: Option<String>,
 }
 
 impl Backups {
-    pub(crate) fn status(&self) -> BackupStatus {
+    pub fn status(&self) -> BackupStatus {
         self.status.lock().clone()
     }
 }
 
 /// What `cluster health` was last told.
 #[derive(Default)]
-pub(crate) struct KeptWarnings {
-    pub(crate) asked_at: Option<Instant>,
-    pub(crate) warnings: Vec<String>,
+pub struct KeptWarnings {
+    pub asked_at: Option<Instant>,
+    pub warnings: Vec<String>,
 }

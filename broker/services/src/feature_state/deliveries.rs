@@ -13,11 +13,11 @@ use crate::base::page::Page;
 
 /// The deliveries of a node, by subscription and topic.
 #[derive(Default)]
-pub(crate) struct Deliveries(Mutex<BTreeMap<(String, String), Arc<TopicDelivery>>>);
+pub struct Deliveries(Mutex<BTreeMap<(String, String), Arc<TopicDelivery>>>);
 
 /// The delivery of one topic to one subscription.
 #[derive(Default)]
-pub(crate) struct TopicDelivery {
+pub struct TopicDelivery {
     subscription: String,
     topic: String,
     partitions: Mutex<BTreeMap<i32, PartitionStatus>>,
@@ -30,17 +30,17 @@ pub(crate) struct TopicDelivery {
 
 /// What the leader of a partition does.
 #[derive(Clone, Default)]
-pub(crate) struct PartitionStatus {
-    pub(crate) state: DeliveryState,
-    pub(crate) since_ms: i64,
-    pub(crate) in_flight: usize,
+pub struct PartitionStatus {
+    pub state: DeliveryState,
+    pub since_ms: i64,
+    pub in_flight: usize,
     /// The text and the time.
-    pub(crate) last_error: Option<(String, i64)>,
+    pub last_error: Option<(String, i64)>,
 }
 
 /// How a request has ended, in the order of [`REQUEST_OUTCOMES`].
 #[derive(Clone, Copy)]
-pub(crate) enum RequestOutcome {
+pub enum RequestOutcome {
     Done,
     Partial,
     Failed,
@@ -51,7 +51,7 @@ const REQUEST_OUTCOMES: [&str; 4] = ["done", "partial", "failed", "unavailable"]
 
 /// What became of a record or of its attempt, in the order of [`RECORD_OUTCOMES`].
 #[derive(Clone, Copy)]
-pub(crate) enum RecordOutcome {
+pub enum RecordOutcome {
     Done,
     Filtered,
     Retried,
@@ -62,7 +62,7 @@ const RECORD_OUTCOMES: [&str; 4] = ["done", "filtered", "retried", "exhausted"];
 
 impl Deliveries {
     /// Returns the delivery of a topic to a subscription, which is new at the first call.
-    pub(crate) fn open(&self, subscription: &str, topic: &str) -> Arc<TopicDelivery> {
+    pub fn open(&self, subscription: &str, topic: &str) -> Arc<TopicDelivery> {
         let subscription = subscription.to_owned();
         let topic = topic.to_owned();
         let mut all = self.0.lock();
@@ -70,17 +70,17 @@ impl Deliveries {
         Arc::clone(entry.or_insert_with(|| Arc::new(TopicDelivery { subscription, topic, ..Default::default() })))
     }
 
-    pub(crate) fn remove(&self, subscription: &str, topic: &str) {
+    pub fn remove(&self, subscription: &str, topic: &str) {
         self.0.lock().remove(&(subscription.to_owned(), topic.to_owned()));
     }
 
     /// Returns the partitions of a topic that this node delivers to a subscription.
-    pub(crate) fn partitions(&self, subscription: &str, topic: &str) -> BTreeMap<i32, PartitionStatus> {
+    pub fn partitions(&self, subscription: &str, topic: &str) -> BTreeMap<i32, PartitionStatus> {
         let delivery = self.0.lock().get(&(subscription.to_owned(), topic.to_owned())).cloned();
         delivery.map(|delivery| delivery.partitions.lock().clone()).unwrap_or_default()
     }
 
-    pub(crate) fn write_metrics(&self, page: &mut Page) {
+    pub fn write_metrics(&self, page: &mut Page) {
         let mut all = Vec::new();
         for delivery in self.0.lock().values() {
             let labels = format!("subscription=\"{}\",topic=\"{}\"", delivery.subscription, delivery.topic);
@@ -115,23 +115,23 @@ impl Deliveries {
 
 impl TopicDelivery {
     /// Lists a partition, which this node now leads.
-    pub(crate) fn add_partition(&self, partition: i32, now_ms: i64) {
+    pub fn add_partition(&self, partition: i32, now_ms: i64) {
         self.partitions.lock().insert(partition, PartitionStatus { since_ms: now_ms, ..PartitionStatus::default() });
     }
 
-    pub(crate) fn remove_partition(&self, partition: i32) {
+    pub fn remove_partition(&self, partition: i32) {
         self.partitions.lock().remove(&partition);
     }
 
     /// Notes why a request has failed, or why delivery stops.
-    pub(crate) fn set_error(&self, partition: i32, error: &str, now_ms: i64) {
+    pub fn set_error(&self, partition: i32, error: &str, now_ms: i64) {
         if let Some(status) = self.partitions.lock().get_mut(&partition) {
             status.last_error = Some((error.to_owned(), now_ms));
         }
     }
 
     /// Notes the state of a partition. Warns if it is the first that needs somebody to act.
-    pub(crate) fn set_state(&self, partition: i32, state: DeliveryState, in_flight: usize, now_ms: i64) {
+    pub fn set_state(&self, partition: i32, state: DeliveryState, in_flight: usize, now_ms: i64) {
         let mut partitions = self.partitions.lock();
         let Some(status) = partitions.get_mut(&partition) else { return };
         if status.state != state {
@@ -150,17 +150,17 @@ impl TopicDelivery {
         }
     }
 
-    pub(crate) fn count_request(&self, outcome: RequestOutcome, took: Duration) {
+    pub fn count_request(&self, outcome: RequestOutcome, took: Duration) {
         self.requests[outcome as usize].fetch_add(1, Ordering::Relaxed);
         self.seconds.add(took);
     }
 
-    pub(crate) fn count_records(&self, outcome: RecordOutcome, records: usize) {
+    pub fn count_records(&self, outcome: RecordOutcome, records: usize) {
         self.records[outcome as usize].fetch_add(records as u64, Ordering::Relaxed);
     }
 
     /// Notes that the endpoint has taken records, which ends a stop that was reported.
-    pub(crate) fn note_success(&self) {
+    pub fn note_success(&self) {
         if self.is_reported.load(Ordering::Relaxed)
             && self.halted() == 0
             && self.is_reported.swap(false, Ordering::Relaxed)

@@ -7,9 +7,9 @@ pub(super) const SCHEMA_CACHE_BYTES: usize = 32 << 20;
 /// Ends of a mirror's source that a lagging partition remembers with their times.
 pub(super) const MIRROR_LAG_SAMPLES: usize = 64;
 /// Characters of a mirrored partition's error.
-pub(crate) const MIRROR_ERROR_CHARACTERS: usize = 1000;
+pub const MIRROR_ERROR_CHARACTERS: usize = 1000;
 /// Requests that one pass of a mirror has in flight, and unknown schemas that a node looks for at a time.
-pub(crate) const MIRROR_STATE_REQUESTS: usize = 8;
+pub const MIRROR_STATE_REQUESTS: usize = 8;
 /// The time between paced requests to the registry of a mirror's source. Confluent Cloud allows 75 a second, for all clients
 /// together.
 pub(super) const MIRROR_REGISTRY_INTERVAL: Duration = Duration::from_millis(25);

@@ -3,8 +3,8 @@
 //!
 //! Nothing here knows `Shell`, or starts a task. That code is in `push`, `backup`, `mirror` and `registry`.
 
-pub(crate) mod backups;
-pub(crate) mod deliveries;
-pub(crate) mod limits;
-pub(crate) mod mirrors;
-pub(crate) mod schemas;
+pub mod backups;
+pub mod deliveries;
+pub mod limits;
+pub mod mirrors;
+pub mod schemas;

@@ -10,19 +10,19 @@ use crate::config::address::joined;
 use crate::config::{Destination, Hosts};
 
 /// What the operator allows, less the cluster's own ports.
-pub(crate) struct Guard {
+pub struct Guard {
     /// The name of the list.
-    pub(crate) setting: &'static str,
-    pub(crate) allowed: Vec<Destination>,
-    pub(crate) own: OwnPorts,
+    pub setting: &'static str,
+    pub allowed: Vec<Destination>,
+    pub own: OwnPorts,
 }
 
 /// The ports of the cluster.
-pub(crate) struct OwnPorts {
+pub struct OwnPorts {
     /// Where this node listens.
-    pub(crate) bound: Vec<SocketAddr>,
+    pub bound: Vec<SocketAddr>,
     /// Returns the hosts and ports that the nodes tell clients and each other.
-    pub(crate) advertised: Box<dyn Fn() -> Vec<(String, u16)> + Send + Sync>,
+    pub advertised: Box<dyn Fn() -> Vec<(String, u16)> + Send + Sync>,
 }
 
 #[async_trait]

@@ -9,7 +9,7 @@ pub(super) const MEASUREMENT_WAIT: Duration = Duration::from_secs(1);
 /// A measurement that has found no room rejects records for this long, so that a full prefix keeps no node busy.
 pub(super) const REJECTION_MS: u64 = 250;
 /// How long a request waits for earlier records, if they decide whether it fits.
-pub(crate) const RESERVATION_WAIT: Duration = Duration::from_secs(1);
+pub const RESERVATION_WAIT: Duration = Duration::from_secs(1);
 /// It measures again after a random pause up to this long. Otherwise two nodes could keep seeing each other's attempts.
 pub(super) const RESERVATION_PAUSE_MS: u64 = 40;
 /// The log says that a prefix has room again below this part of its limit. So one that stays near it does not fill the log.

@@ -19,7 +19,7 @@ use crate::base::actions::Actions;
 use crate::shell::Shell;
 
 /// Measures all prefixes regularly, and frees what the settings of full ones allow.
-pub(crate) async fn watch(shell: Arc<Shell>) {
+pub async fn watch(shell: Arc<Shell>) {
     let mut reports = Reports::default();
     loop {
         shell.node.forget_old_measurements();
@@ -35,7 +35,7 @@ pub(crate) async fn watch(shell: Arc<Shell>) {
 }
 
 /// Asks all nodes, and returns the use of each limit.
-pub(crate) async fn measure(shell: &Shell, limits: &[DiskLimit]) -> Vec<MeasuredUse> {
+pub async fn measure(shell: &Shell, limits: &[DiskLimit]) -> Vec<MeasuredUse> {
     if limits.is_empty() {
         return Vec::new();
     }
@@ -50,7 +50,7 @@ pub(crate) async fn measure(shell: &Shell, limits: &[DiskLimit]) -> Vec<Measured
 }
 
 /// Returns what a prefix uses. For the disk that is the last measurement, if there was one.
-pub(crate) fn used(shell: &Shell, image: &Image, limits: &PrefixLimits, amount: Amount) -> Option<u64> {
+pub fn used(shell: &Shell, image: &Image, limits: &PrefixLimits, amount: Amount) -> Option<u64> {
     Some(match amount {
         Amount::Disk => shell.node.disk_account(&limits.disk()?).last_use()?.stored_bytes,
         Amount::Partitions => image.partitions_with_prefix(&limits.prefix),
@@ -59,7 +59,7 @@ pub(crate) fn used(shell: &Shell, image: &Image, limits: &PrefixLimits, amount: 
 }
 
 /// Checks that topics may grow at once by so many bytes, which are those of all replicas.
-pub(crate) async fn check_growth(shell: &Shell, topics: &[(&str, u64)]) -> Result<(), Rejection> {
+pub async fn check_growth(shell: &Shell, topics: &[(&str, u64)]) -> Result<(), Rejection> {
     let image = shell.image();
     let mut growth: BTreeMap<DiskLimit, u64> = BTreeMap::new();
     for (topic, bytes) in topics.iter().filter(|(_, bytes)| *bytes > 0) {

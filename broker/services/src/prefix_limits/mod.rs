@@ -8,6 +8,6 @@ mod measurement;
 mod reports;
 mod reservation;
 
-pub(crate) use self::limits::RESERVATION_WAIT;
-pub(crate) use self::measurement::{check_growth, measure, used, watch};
-pub(crate) use self::reservation::{DiskClaim, NoDisk};
+pub use self::limits::RESERVATION_WAIT;
+pub use self::measurement::{check_growth, measure, used, watch};
+pub use self::reservation::{DiskClaim, NoDisk};

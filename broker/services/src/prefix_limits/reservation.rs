@@ -13,16 +13,16 @@ use crate::base::random;
 use crate::shell::Shell;
 
 /// Records that need room within all limits of their topic. Their reservations must be kept until the replica has answered.
-pub(crate) struct DiskClaim<'a> {
+pub struct DiskClaim<'a> {
     limits: &'a [DiskLimit],
     /// On all replicas.
     bytes: u64,
     /// Tombstones may exceed a limit a little, because they free space.
-    pub(crate) has_only_tombstones: bool,
+    pub has_only_tombstones: bool,
 }
 
 /// Why records get no room. Each has the reason as text.
-pub(crate) enum NoDisk {
+pub enum NoDisk {
     /// Somebody has to free space first.
     FreeSpace(String),
     /// Earlier records are still on their way, and may take the rest.
@@ -30,19 +30,19 @@ pub(crate) enum NoDisk {
 }
 
 impl<'a> DiskClaim<'a> {
-    pub(crate) fn new(image: &Image, key: &ReplicaKey, config: &'a TopicConfig, bytes: usize) -> Self {
+    pub fn new(image: &Image, key: &ReplicaKey, config: &'a TopicConfig, bytes: usize) -> Self {
         // The replica of a deleted partition rejects the records itself.
         let replicas = image.partition(key.topic_id, key.partition).map_or(1, |partition| partition.replicas.len());
         Self { limits: &config.disk_limits, bytes: (bytes * replicas) as u64, has_only_tombstones: false }
     }
 
     /// Reserves the room if that needs no other node.
-    pub(crate) fn reserve_at_once(&self, shell: &Shell) -> Option<Vec<DiskReservation>> {
+    pub fn reserve_at_once(&self, shell: &Shell) -> Option<Vec<DiskReservation>> {
         self.limits.iter().rev().map(|limit| shell.node.disk_account(limit).reserve_on_credit(self.bytes)).collect()
     }
 
     /// Reserves the room. After the deadline, it no longer waits for earlier records.
-    pub(crate) async fn reserve(&self, shell: &Shell, deadline: Instant) -> Result<Vec<DiskReservation>, NoDisk> {
+    pub async fn reserve(&self, shell: &Shell, deadline: Instant) -> Result<Vec<DiskReservation>, NoDisk> {
         let mut reservations = Vec::new();
         // The longest prefix comes first, so that a full one takes no turns of a prefix that it shares with others.
         for limit in self.limits.iter().rev() {

@@ -1,7 +1,7 @@
 //! The only way to the queues of the partitions that this node leads, for share consumers, workers over HTTP and push. It
 //! checks no rights, and charges no quotas.
 
-pub(crate) mod limits;
+pub mod limits;
 mod sessions;
 mod take;
 mod watch;
@@ -24,9 +24,11 @@ use parking_lot::Mutex;
 use uuid::Uuid;
 
 use self::limits::QUEUE_LOOKERS;
-pub(crate) use self::sessions::{ShareSession, ShareSessions};
-pub(crate) use self::take::{Found, Taken};
-pub(crate) use self::watch::{News, PartitionId, Watch, Watches};
+pub use self::sessions::ShareSession;
+pub(crate) use self::sessions::ShareSessions;
+pub use self::take::{Found, Taken};
+pub(crate) use self::watch::Watches;
+pub use self::watch::{News, PartitionId, Watch};
 use crate::base::actions::Actions;
 use crate::base::clocks::Clocks;
 use crate::base::counters::Metrics;
@@ -37,24 +39,24 @@ use crate::read::Reads;
 use crate::read::remote::DownloadSignal;
 
 /// Why a cluster has no queues, and what to do.
-pub(crate) const QUEUES_OFF: &str =
+pub const QUEUES_OFF: &str =
     "queues need share.version 1: upgrade all nodes, then run `highwater cluster upgrade finish`";
 
 /// The client id with which nodes write dead letters, in quotas and in the audit log.
-pub(crate) const LETTER_CLIENT_ID: &str = "dead-letters";
+pub const LETTER_CLIENT_ID: &str = "dead-letters";
 
 /// The parts of a node that its queues use.
-pub(crate) struct QueueServices {
-    pub(crate) node: Arc<Node>,
-    pub(crate) notifiers: Arc<Notifiers>,
-    pub(crate) clocks: Clocks,
-    pub(crate) metrics: Arc<Metrics>,
-    pub(crate) reads: Arc<Reads>,
-    pub(crate) heavy: Arc<HeavyTasks>,
+pub struct QueueServices {
+    pub node: Arc<Node>,
+    pub notifiers: Arc<Notifiers>,
+    pub clocks: Clocks,
+    pub metrics: Arc<Metrics>,
+    pub reads: Arc<Reads>,
+    pub heavy: Arc<HeavyTasks>,
 }
 
 /// What all queues of a node share.
-pub(crate) struct Queues {
+pub struct Queues {
     services: QueueServices,
     /// The last number of a holder or of a wait.
     last_number: AtomicU64,
@@ -62,16 +64,16 @@ pub(crate) struct Queues {
     turns: AtomicUsize,
     /// The tasks that may go on looking at many queues.
     looks: Arc<Pool>,
-    pub(crate) sessions: ShareSessions,
-    pub(crate) watches: Watches,
+    pub sessions: ShareSessions,
+    pub watches: Watches,
     /// The number of dead letters that were written, by group and topic id.
-    pub(crate) written_dead_letters: Mutex<BTreeMap<(String, Uuid), u64>>,
+    pub written_dead_letters: Mutex<BTreeMap<(String, Uuid), u64>>,
     /// The queues whose letters cannot be written, with their number and the reason.
-    pub(crate) unwritten_dead_letters: Mutex<BTreeMap<Arc<QueueId>, (usize, String)>>,
+    pub unwritten_dead_letters: Mutex<BTreeMap<Arc<QueueId>, (usize, String)>>,
 }
 
 impl Queues {
-    pub(crate) fn new(services: QueueServices, pools: &Pools) -> Self {
+    pub fn new(services: QueueServices, pools: &Pools) -> Self {
         Self {
             services,
             last_number: AtomicU64::default(),
@@ -86,17 +88,17 @@ impl Queues {
 
     /// Lets other work run before a task looks at more queues. Yielding alone is not enough: a thousand such tasks would each
     /// run between two steps of any other request.
-    pub(crate) async fn wait_for_next_looks(&self, party: Party) {
+    pub async fn wait_for_next_looks(&self, party: Party) {
         let _turn = self.looks.take(party, 1).await;
         tokio::task::yield_now().await;
     }
 
-    pub(crate) fn new_holder(&self) -> Holder {
+    pub fn new_holder(&self) -> Holder {
         Holder(self.new_number())
     }
 
     /// Returns a number that spreads evenly over any number of partitions, however many clients take turns.
-    pub(crate) fn next_turn(&self) -> usize {
+    pub fn next_turn(&self) -> usize {
         self.turns.fetch_add(1, Ordering::Relaxed).wrapping_mul(0x9E37_79B9) >> 12
     }
 
@@ -107,13 +109,13 @@ impl Queues {
 
 /// One group's queue of a partition that has a replica on this node.
 #[derive(Clone)]
-pub(crate) struct Queue {
+pub struct Queue {
     queues: Arc<Queues>,
     replica: Arc<Replica<DataMachine>>,
-    pub(crate) id: Arc<QueueId>,
+    pub id: Arc<QueueId>,
     origin: Origin,
     /// As whom it takes turns for reads and threads.
-    pub(crate) party: Party,
+    pub party: Party,
     /// Set if the last take has found that its records are on their way from the bucket.
     download: Arc<Mutex<Option<DownloadSignal>>>,
 }
@@ -134,7 +136,7 @@ impl Drop for WaitGuard<'_> {
 }
 
 impl Queue {
-    pub(crate) fn open(
+    pub fn open(
         queues: &Arc<Queues>,
         group: &str,
         topic_id: Uuid,
@@ -148,31 +150,31 @@ impl Queue {
     }
 
     /// Lets its work count against the share of a user.
-    pub(crate) fn for_user(self, user: &str) -> Self {
+    pub fn for_user(self, user: &str) -> Self {
         Self { party: self.party.with_user(user), ..self }
     }
 
     /// Returns the name of the topic.
-    pub(crate) fn topic(&self) -> &str {
+    pub fn topic(&self) -> &str {
         &self.replica.key().topic
     }
 
-    pub(crate) fn partition(&self) -> Arc<dyn Partition> {
+    pub fn partition(&self) -> Arc<dyn Partition> {
         Arc::clone(&self.replica) as Arc<dyn Partition>
     }
 
     /// Returns the settings of the topic.
-    pub(crate) fn config(&self) -> Arc<TopicConfig> {
+    pub fn config(&self) -> Arc<TopicConfig> {
         self.replica.config()
     }
 
     /// Returns the settings in force, for a group of this queue's origin.
-    pub(crate) fn settings(&self) -> QueueSettings {
+    pub fn settings(&self) -> QueueSettings {
         QueueSettings::of(&self.queues.services.node.cluster(), &self.id, self.origin)
     }
 
     /// Completes when a take may find something. Of those who wait at a queue, one is woken at a time.
-    pub(crate) async fn wait(&self) -> Result<(), QueueError> {
+    pub async fn wait(&self) -> Result<(), QueueError> {
         let download = self.download.lock().take();
         if let Some(change) = download {
             change.wait().await;
@@ -181,7 +183,7 @@ impl Queue {
     }
 
     /// Completes when the queue is loaded.
-    pub(crate) async fn loaded(&self) -> Result<(), QueueError> {
+    pub async fn loaded(&self) -> Result<(), QueueError> {
         self.wait_for(false).await
     }
 
@@ -194,7 +196,7 @@ impl Queue {
     }
 
     /// Settles locked records, all or none. That takes effect at the call, and the future completes once it is saved.
-    pub(crate) fn settle(
+    pub fn settle(
         &self,
         holder: Holder,
         mut settlements: Vec<Settlement>,
@@ -213,10 +215,7 @@ impl Queue {
     }
 
     /// Settles records for callers without a session. Returns the result of each, once it is saved.
-    pub(crate) async fn settle_each(
-        &self,
-        claims: Vec<(Offset, Claim)>,
-    ) -> Result<Vec<Result<(), QueueError>>, QueueError> {
+    pub async fn settle_each(&self, claims: Vec<(Offset, Claim)>) -> Result<Vec<Result<(), QueueError>>, QueueError> {
         let mut results = Vec::new();
         let mut checked = Vec::new();
         for (offset, claim) in claims {
@@ -273,18 +272,18 @@ impl Queue {
     }
 
     /// Ends all locks of a holder.
-    pub(crate) fn release(&self, holder: Holder) {
+    pub fn release(&self, holder: Holder) {
         drop(self.ask(Action::Release(holder)));
     }
 
     /// Makes the records due that wait for a retry.
-    pub(crate) async fn end_backoffs(&self) -> Result<(), QueueError> {
+    pub async fn end_backoffs(&self) -> Result<(), QueueError> {
         self.loaded().await?;
         self.ask(Action::EndBackoffs).await.map(drop)
     }
 
     /// Returns the records that wait for their dead letters, if there are any.
-    pub(crate) async fn dead_letters(&self) -> Result<Option<DeadLetters>, QueueError> {
+    pub async fn dead_letters(&self) -> Result<Option<DeadLetters>, QueueError> {
         match self.ask(Action::DeadLetters).await? {
             QueueReply::DeadLetters(letters) if !letters.records.is_empty() => Ok(Some(letters)),
             _ => Ok(None),
@@ -292,7 +291,7 @@ impl Queue {
     }
 
     /// Finishes records whose letters were written, or given up.
-    pub(crate) fn finish_dead_letters(&self, generation: Generation, offsets: Vec<i64>, are_dropped: bool) {
+    pub fn finish_dead_letters(&self, generation: Generation, offsets: Vec<i64>, are_dropped: bool) {
         drop(self.ask(Action::DeadLettersDone { generation, offsets, are_dropped }));
     }
 

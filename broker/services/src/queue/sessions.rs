@@ -14,13 +14,13 @@ use super::{PartitionId, Queue, Queues};
 
 /// All share sessions of a node, by group and member.
 #[derive(Default)]
-pub(crate) struct ShareSessions(Mutex<BTreeMap<(String, String), Arc<ShareSession>>>);
+pub struct ShareSessions(Mutex<BTreeMap<(String, String), Arc<ShareSession>>>);
 
 /// The session of one member on this node.
-pub(crate) struct ShareSession {
-    pub(crate) group: String,
+pub struct ShareSession {
+    pub group: String,
     member: String,
-    pub(crate) holder: Holder,
+    pub holder: Holder,
     /// Number of the connection that opened it.
     connection: u64,
     is_ended: watch::Sender<bool>,
@@ -38,7 +38,7 @@ struct SessionState {
 
 impl ShareSessions {
     /// Opens a session, and ends the member's earlier one. If that had the same connection, the member keeps its locks.
-    pub(crate) fn open(
+    pub fn open(
         &self,
         queues: &Arc<Queues>,
         (group, member): (&str, &str),
@@ -77,7 +77,7 @@ impl ShareSessions {
     }
 
     /// Returns the session that a request with this epoch continues. The epoch -1 of a last request is always right.
-    pub(crate) fn resume(&self, (group, member): (&str, &str), epoch: i32) -> Result<Arc<ShareSession>, ErrorCode> {
+    pub fn resume(&self, (group, member): (&str, &str), epoch: i32) -> Result<Arc<ShareSession>, ErrorCode> {
         let key = (group.to_owned(), member.to_owned());
         let session = self.0.lock().get(&key).cloned();
         let session = session.ok_or(ErrorCode::ShareSessionNotFound)?;
@@ -94,7 +94,7 @@ impl ShareSessions {
     }
 
     /// Ends a session. The member may have a newer one, which stays.
-    pub(crate) fn close(&self, queues: &Arc<Queues>, session: &ShareSession) {
+    pub fn close(&self, queues: &Arc<Queues>, session: &ShareSession) {
         let key = (session.group.clone(), session.member.clone());
         let mut all = self.0.lock();
         if all.get(&key).is_some_and(|current| std::ptr::eq(&**current, session)) {
@@ -105,26 +105,26 @@ impl ShareSessions {
     }
 
     /// Ends the sessions of a connection that was closed.
-    pub(crate) fn close_connection(&self, queues: &Arc<Queues>, connection: u64) {
+    pub fn close_connection(&self, queues: &Arc<Queues>, connection: u64) {
         let ended: Vec<_> = self.0.lock().extract_if(.., |_, session| session.connection == connection).collect();
         for (_, session) in &ended {
             session.end(queues);
         }
     }
 
-    pub(crate) fn len(&self) -> usize {
+    pub fn len(&self) -> usize {
         self.0.lock().len()
     }
 }
 
 impl ShareSession {
-    pub(crate) fn has(&self, partition: &PartitionId) -> bool {
+    pub fn has(&self, partition: &PartitionId) -> bool {
         self.state.lock().partitions.contains(partition)
     }
 
     /// Adds and removes partitions, and returns all of them. Of those that do not exist, it keeps only a few, which this
     /// node may not know yet.
-    pub(crate) fn update(
+    pub fn update(
         &self,
         added: impl Iterator<Item = PartitionId>,
         forgotten: impl Iterator<Item = PartitionId>,
@@ -147,7 +147,7 @@ impl ShareSession {
     }
 
     /// Notes that the session has got locks in a queue. If it has ended meanwhile, releases them and returns `false`.
-    pub(crate) fn keep_locks(&self, queue: &Queue) -> bool {
+    pub fn keep_locks(&self, queue: &Queue) -> bool {
         // `end` sets its flag first and takes the partitions second. With the opposite order here, one of both releases.
         self.state.lock().used.insert((queue.id.topic_id, queue.id.partition));
         let is_ended = *self.is_ended.borrow();
@@ -158,7 +158,7 @@ impl ShareSession {
     }
 
     /// Completes when the session has ended.
-    pub(crate) async fn ended(&self) {
+    pub async fn ended(&self) {
         drop(self.is_ended.subscribe().wait_for(|is_ended| *is_ended).await);
     }
 

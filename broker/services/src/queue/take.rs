@@ -18,19 +18,19 @@ use crate::read::remote::{Unread, retry_until_read};
 use crate::read::{Reads, Records};
 
 /// Locked records.
-pub(crate) struct Taken {
+pub struct Taken {
     /// Whole batches. They may have other records, too.
-    pub(crate) records: Bytes,
+    pub records: Bytes,
     /// The records that were locked, in ascending order.
-    pub(crate) ranges: Vec<LockedRange>,
+    pub ranges: Vec<LockedRange>,
     /// Names the locks, and has the queue's generation.
-    pub(crate) lock: LockId,
+    pub lock: LockId,
     /// Whether they have failed often, so that the answer must get no others.
-    pub(crate) is_isolated: bool,
+    pub is_isolated: bool,
 }
 
 /// What a look at a queue has found.
-pub(crate) enum Found<T> {
+pub enum Found<T> {
     Records(T),
     Nothing,
     /// The queue waits for its coordinator.
@@ -38,7 +38,7 @@ pub(crate) enum Found<T> {
 }
 
 impl<T> Found<T> {
-    pub(crate) fn map<U>(self, convert: impl FnOnce(T) -> U) -> Found<U> {
+    pub fn map<U>(self, convert: impl FnOnce(T) -> U) -> Found<U> {
         match self {
             Self::Records(records) => Found::Records(convert(records)),
             Self::Nothing => Found::Nothing,
@@ -48,7 +48,7 @@ impl<T> Found<T> {
 }
 
 impl Taken {
-    pub(crate) fn count(&self) -> usize {
+    pub fn count(&self) -> usize {
         self.ranges.iter().map(|range| usize::try_from(range.last - range.first + 1).unwrap_or(0)).sum()
     }
 }
@@ -56,12 +56,7 @@ impl Taken {
 impl Queue {
     /// Locks available records, the lowest offsets first. Without `at_least_one`, a first batch that is larger than the limit
     /// is left.
-    pub(crate) async fn take(
-        &self,
-        holder: Holder,
-        limits: Limits,
-        at_least_one: bool,
-    ) -> Result<Found<Taken>, QueueError> {
+    pub async fn take(&self, holder: Holder, limits: Limits, at_least_one: bool) -> Result<Found<Taken>, QueueError> {
         // A read may find only markers, aborted or delayed records, or records that somebody else has taken meanwhile.
         let mut last_start = None;
         for _ in 0..QUEUE_READS {
@@ -123,7 +118,7 @@ impl Queue {
     }
 
     /// Returns what a take of so many records would read. Locks nothing.
-    pub(crate) async fn peek(&self, max_records: usize) -> Result<Found<Wanted>, QueueError> {
+    pub async fn peek(&self, max_records: usize) -> Result<Found<Wanted>, QueueError> {
         let view = self.serving()?.view;
         match self.ask(Action::Peek(view, max_records)).await? {
             QueueReply::Read(wanted) => Ok(Found::Records(wanted)),
@@ -143,7 +138,7 @@ impl Queue {
     }
 
     /// Returns the size of the batches that a take would read, up to about `max_bytes`. Reads none of them.
-    pub(crate) async fn available_bytes(&self, max_bytes: usize) -> Result<usize, QueueError> {
+    pub async fn available_bytes(&self, max_bytes: usize) -> Result<usize, QueueError> {
         let Found::Records(wanted) = self.peek(usize::MAX).await? else { return Ok(0) };
         let end = wanted.offsets.end;
         let slice = match self.reads().find_wanted(self.party, &self.partition(), &wanted, end, max_bytes) {
@@ -160,7 +155,7 @@ impl Queue {
     }
 
     /// Reads the batches of some offsets, from the first on, as far as they fit. Empty if the log no longer has any of them.
-    pub(crate) async fn read(&self, offsets: RangeInclusive<i64>, max_bytes: usize) -> Result<Bytes, QueueError> {
+    pub async fn read(&self, offsets: RangeInclusive<i64>, max_bytes: usize) -> Result<Bytes, QueueError> {
         let partition = self.partition();
         let end = Offset(offsets.end().saturating_add(1));
         let search = retry_until_read(|| {

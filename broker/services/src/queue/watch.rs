@@ -20,14 +20,14 @@ use super::{Queue, Queues};
 use crate::base::sharing::Party;
 
 /// A topic id and a partition's number.
-pub(crate) type PartitionId = (Uuid, i32);
+pub type PartitionId = (Uuid, i32);
 
 /// The watches of a node, by group.
 #[derive(Default)]
-pub(crate) struct Watches(Mutex<BTreeMap<String, Weak<Watch>>>);
+pub struct Watches(Mutex<BTreeMap<String, Weak<Watch>>>);
 
 /// The quiet queues of one group.
-pub(crate) struct Watch {
+pub struct Watch {
     /// Other settings may make records available without waking anybody, so a new image gets a new watch.
     image: ImagePosition,
     /// `None` once the watch has ended.
@@ -50,11 +50,11 @@ struct Alarm {
 }
 
 /// The alarms that ring from now on.
-pub(crate) struct News(broadcast::Receiver<PartitionId>);
+pub struct News(broadcast::Receiver<PartitionId>);
 
 impl Watches {
     /// Returns the current watch of a group.
-    pub(crate) fn of(&self, queues: &Arc<Queues>, group: &str) -> Arc<Watch> {
+    pub fn of(&self, queues: &Arc<Queues>, group: &str) -> Arc<Watch> {
         let mut watches = self.0.lock();
         let image = queues.services.node.image().position;
         match watches.get(group).and_then(Weak::upgrade) {
@@ -81,12 +81,12 @@ impl Watches {
 
 impl Watch {
     /// Call this before looking, so that no alarm is missed.
-    pub(crate) fn news(&self) -> News {
+    pub fn news(&self) -> News {
         News(self.news.subscribe())
     }
 
     /// Returns those of some sorted partitions that may have records.
-    pub(crate) fn not_quiet(&self, partitions: &[PartitionId]) -> Vec<PartitionId> {
+    pub fn not_quiet(&self, partitions: &[PartitionId]) -> Vec<PartitionId> {
         let quiet = self.quiet.lock();
         let Some(quiet) = quiet.as_ref() else { return partitions.to_vec() };
         let Some(first) = partitions.first() else { return Vec::new() };
@@ -105,7 +105,7 @@ impl Watch {
     }
 
     /// Watches a queue in which a take has found nothing. Returns false if the caller has to wait at that queue itself.
-    pub(crate) fn add(&self, queue: &Queue) -> bool {
+    pub fn add(&self, queue: &Queue) -> bool {
         let mut quiet = self.quiet.lock();
         let Some(quiet) = quiet.as_mut() else { return false };
         if queue.download.lock().is_some() {
@@ -162,7 +162,7 @@ impl Wake for Alarm {
 
 impl News {
     /// Completes when one of some sorted partitions may have records.
-    pub(crate) async fn about(&mut self, partitions: &[PartitionId]) {
+    pub async fn about(&mut self, partitions: &[PartitionId]) {
         // An error ends the wait, too: alarms may have been missed.
         while let Ok(partition) = self.0.recv().await {
             if partitions.binary_search(&partition).is_ok() {

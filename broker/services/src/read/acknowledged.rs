@@ -11,7 +11,7 @@ use highwater_protocol::ids::Offset;
 use super::limits::ACKNOWLEDGED_WAIT;
 
 /// Waits until the records that these partitions have acknowledged by now are readable, or the disk has taken too long.
-pub(crate) async fn wait_until_readable(partitions: &[Arc<dyn Partition>]) {
+pub async fn wait_until_readable(partitions: &[Arc<dyn Partition>]) {
     let ends: Vec<Offset> = partitions.iter().map(|partition| partition.acknowledged_end()).collect();
     let all_readable = async {
         for (partition, end) in partitions.iter().zip(ends) {

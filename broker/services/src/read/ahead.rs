@@ -66,7 +66,7 @@ impl ReadAheads {
 impl Reads {
     /// Starts to read what follows a slice, unless enough of that is verified. `response_bytes` counts the slices of all partitions, so that
     /// a consumer of many does not flood the page cache.
-    pub(crate) fn read_ahead(
+    pub fn read_ahead(
         &self,
         party: Party,
         partition: &dyn Partition,

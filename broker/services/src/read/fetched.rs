@@ -26,25 +26,25 @@ const TOPIC_BYTES: usize = 300;
 
 /// One partition of a fetch request.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct PartitionRequest {
+pub struct PartitionRequest {
     /// Shared by all partitions of the topic in a request.
-    pub(crate) topic: Arc<str>,
-    pub(crate) topic_id: Uuid,
-    pub(crate) partition: i32,
-    pub(crate) offset: i64,
-    pub(crate) current_leader_epoch: i32,
-    pub(crate) last_fetched_epoch: i32,
-    pub(crate) max_bytes: usize,
+    pub topic: Arc<str>,
+    pub topic_id: Uuid,
+    pub partition: i32,
+    pub offset: i64,
+    pub current_leader_epoch: i32,
+    pub last_fetched_epoch: i32,
+    pub max_bytes: usize,
 }
 
 /// All that decides the result of a read beside the partition and the request for it.
-pub(crate) struct Basis {
-    pub(crate) image: Weak<Image>,
-    pub(crate) login: Weak<Session>,
-    pub(crate) version: i16,
-    pub(crate) isolation: Isolation,
+pub struct Basis {
+    pub image: Weak<Image>,
+    pub login: Weak<Session>,
+    pub version: i16,
+    pub isolation: Isolation,
     /// Whether the leader answers for itself: the request names no rack, and does not claim to be from a follower.
-    pub(crate) is_plain: bool,
+    pub is_plain: bool,
 }
 
 /// The offsets that a response gives for a partition.
@@ -68,7 +68,7 @@ struct FetchedPartition {
 }
 
 /// A partition is known by its slot, which stays the same until the consumer forgets it.
-pub(crate) struct FetchedPartitions {
+pub struct FetchedPartitions {
     slots: Vec<Option<FetchedPartition>>,
     free_slots: Vec<usize>,
     by_topic: BTreeMap<(Arc<str>, Uuid), BTreeMap<i32, usize>>,
@@ -79,7 +79,7 @@ pub(crate) struct FetchedPartitions {
     /// Each resting slot whose offsets the consumer does not know, and perhaps others.
     unsent: Vec<usize>,
     basis: Option<Basis>,
-    pub(crate) waiter: Arc<FetchWaiter>,
+    pub waiter: Arc<FetchWaiter>,
     /// What it has of the memory for fetches that wait.
     pub(super) memory: Option<Permit>,
 }
@@ -112,7 +112,7 @@ impl FetchedPartitions {
         self.order_due();
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.by_topic.is_empty()
     }
 
@@ -122,7 +122,7 @@ impl FetchedPartitions {
     }
 
     /// Resets the waiter, and returns the slots to read, in their order. Call [`Self::rest`] or [`Self::keep_due`] for each.
-    pub(crate) fn take_due(&mut self, basis: Basis, min_bytes: usize) -> Vec<usize> {
+    pub fn take_due(&mut self, basis: Basis, min_bytes: usize) -> Vec<usize> {
         if !self.basis.as_ref().is_some_and(|known| known.is_same(&basis)) {
             self.waiter = FetchWaiter::new(min_bytes, basis.isolation == Isolation::ReadCommitted);
             self.basis = Some(basis);
@@ -136,17 +136,17 @@ impl FetchedPartitions {
         std::mem::take(&mut self.due)
     }
 
-    pub(crate) fn request(&self, slot: usize) -> &PartitionRequest {
+    pub fn request(&self, slot: usize) -> &PartitionRequest {
         &self.get(slot).request
     }
 
     /// The replica that was last watched, unless it has gone offline since. Another one may then have its place.
-    pub(crate) fn replica(&self, slot: usize) -> Option<Arc<dyn Partition>> {
+    pub fn replica(&self, slot: usize) -> Option<Arc<dyn Partition>> {
         self.get(slot).replica.as_ref()?.upgrade().filter(|replica| !replica.is_offline())
     }
 
     /// Call this before the read, so that no change between the two is missed.
-    pub(crate) fn watch(&mut self, slot: usize, replica: &Arc<dyn Partition>) {
+    pub fn watch(&mut self, slot: usize, replica: &Arc<dyn Partition>) {
         let watch = replica.waiters().watch(&self.waiter, slot);
         let partition = self.get_mut(slot);
         partition.watch = Some(watch);
@@ -154,7 +154,7 @@ impl FetchedPartitions {
     }
 
     /// Lets a watched partition rest that has nothing to send but these offsets.
-    pub(crate) fn rest(&mut self, slot: usize, data: &PartitionData) {
+    pub fn rest(&mut self, slot: usize, data: &PartitionData) {
         let partition = self.get_mut(slot);
         let was_unsent = partition.unsent_offsets().is_some();
         partition.resting = Some(Offsets::of(data));
@@ -163,13 +163,13 @@ impl FetchedPartitions {
         }
     }
 
-    pub(crate) fn keep_due(&mut self, slot: usize) {
+    pub fn keep_due(&mut self, slot: usize) {
         self.get_mut(slot).resting = None;
         self.due.push(slot);
     }
 
     /// Returns all that the consumer does not know yet, given the results of the due slots.
-    pub(crate) fn respond(
+    pub fn respond(
         &mut self,
         mut results: Vec<(usize, PartitionData)>,
         isolation: Isolation,
@@ -287,7 +287,7 @@ impl FetchedPartitions {
 
 impl PartitionRequest {
     /// Both must be of one fetch or session.
-    pub(crate) fn has_topic_of(&self, other: &Self) -> bool {
+    pub fn has_topic_of(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.topic, &other.topic) && self.topic_id == other.topic_id
     }
 
@@ -344,7 +344,7 @@ impl Offsets {
 }
 
 /// Returns a partition's part of a response, still without offsets and records.
-pub(crate) fn empty_data(partition_index: i32, isolation: Isolation) -> PartitionData {
+pub fn empty_data(partition_index: i32, isolation: Isolation) -> PartitionData {
     PartitionData {
         partition_index,
         high_watermark: -1,
@@ -355,7 +355,7 @@ pub(crate) fn empty_data(partition_index: i32, isolation: Isolation) -> Partitio
 }
 
 /// Whether the consumer must learn of this at once: an error, a replica in its rack, or truncation.
-pub(crate) fn is_urgent(data: &PartitionData) -> bool {
+pub fn is_urgent(data: &PartitionData) -> bool {
     data.error_code != 0 || data.preferred_read_replica >= 0 || data.diverging_epoch.end_offset >= 0
 }
 

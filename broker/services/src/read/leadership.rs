@@ -10,7 +10,7 @@ use crate::base::actions::Actions;
 impl Reads {
     /// Waits until a majority has confirmed that these replicas lead, or until they no longer do. Afterwards their views
     /// are at least as new as this call. Without this, a leader that was paused during an election could serve old data.
-    pub(crate) async fn confirm_leadership(&self, partitions: &[Arc<dyn Partition>]) {
+    pub async fn confirm_leadership(&self, partitions: &[Arc<dyn Partition>]) {
         let confirmations: Vec<_> = {
             let mut actions = Actions::default();
             let replies =

@@ -5,11 +5,11 @@
 
 mod acknowledged;
 mod ahead;
-pub(crate) mod fetched;
+pub mod fetched;
 mod leadership;
 mod limits;
-pub(crate) mod remote;
-pub(crate) mod sessions;
+pub mod remote;
+pub mod sessions;
 mod timestamps;
 mod waiting;
 
@@ -29,7 +29,7 @@ use highwater_storage::error::StorageError;
 use highwater_storage::index::aborted::AbortedTransaction as Aborted;
 use highwater_storage::reader::{Isolation, Slice};
 
-pub(crate) use self::acknowledged::wait_until_readable;
+pub use self::acknowledged::wait_until_readable;
 use self::ahead::ReadAheads;
 use self::limits::COLD_BYTES;
 use self::remote::{RemoteReads, RemoteSlice, Unread};
@@ -42,18 +42,18 @@ use crate::base::notifiers::Notifiers;
 use crate::base::sharing::{Hold, Party, Pool, Pools};
 
 /// Reads from all replicas of a node.
-pub(crate) struct Reads {
+pub struct Reads {
     notifiers: Arc<Notifiers>,
     metrics: Arc<Metrics>,
     /// Memory for reads that have to wait for the disk.
     cold_memory: Arc<Pool>,
     ahead: ReadAheads,
-    pub(crate) remote: Arc<RemoteReads>,
-    pub(crate) waiting: WaitingFetches,
+    pub remote: Arc<RemoteReads>,
+    pub waiting: WaitingFetches,
 }
 
 /// Consecutive whole batches.
-pub(crate) enum Records {
+pub enum Records {
     /// On the disk, and not read yet.
     Local(Slice),
     /// From the bucket, in memory.
@@ -62,7 +62,7 @@ pub(crate) enum Records {
 
 impl Records {
     /// The offsets of the first record and of the next read.
-    pub(crate) fn offsets(&self) -> Range<Offset> {
+    pub fn offsets(&self) -> Range<Offset> {
         match self {
             Self::Local(slice) => slice.first..slice.next,
             Self::Remote(slice) => slice.batches.first..slice.batches.next,
@@ -70,7 +70,7 @@ impl Records {
     }
 
     /// Their length in bytes.
-    pub(crate) fn length(&self) -> usize {
+    pub fn length(&self) -> usize {
         match self {
             Self::Local(slice) => slice.length,
             Self::Remote(slice) => slice.batches.bytes.len(),
@@ -78,7 +78,7 @@ impl Records {
     }
 
     /// Returns how much of them a response copies into memory. The others stay in their file or block.
-    pub(crate) fn copied_bytes(&self) -> usize {
+    pub fn copied_bytes(&self) -> usize {
         match self {
             Self::Local(slice) if slice.length < SENDFILE_BYTES => slice.length,
             Self::Local(_) | Self::Remote(_) => 0,
@@ -86,7 +86,7 @@ impl Records {
     }
 
     /// For a read of committed records: the aborted transactions among them, ordered by first offset.
-    pub(crate) fn aborted(&self) -> &[Aborted] {
+    pub fn aborted(&self) -> &[Aborted] {
         match self {
             Self::Local(slice) => &slice.aborted,
             Self::Remote(slice) => &slice.batches.aborted,
@@ -95,12 +95,12 @@ impl Records {
 }
 
 /// Returns the isolation that a request names by its number.
-pub(crate) fn isolation(level: i8) -> Isolation {
+pub fn isolation(level: i8) -> Isolation {
     if level == 1 { Isolation::ReadCommitted } else { Isolation::ReadUncommitted }
 }
 
 /// Returns the offsets that a reader may see.
-pub(crate) fn readable(view: &View, isolation: Isolation) -> Range<Offset> {
+pub fn readable(view: &View, isolation: Isolation) -> Range<Offset> {
     match isolation {
         Isolation::ReadUncommitted => view.log_start..view.high_watermark,
         Isolation::ReadCommitted => view.log_start..view.last_stable_offset,
@@ -108,7 +108,7 @@ pub(crate) fn readable(view: &View, isolation: Isolation) -> Range<Offset> {
 }
 
 /// Returns aborted transactions as a response to Fetch lists them.
-pub(crate) fn aborted_transactions(aborted: &[Aborted]) -> Vec<AbortedTransaction> {
+pub fn aborted_transactions(aborted: &[Aborted]) -> Vec<AbortedTransaction> {
     aborted
         .iter()
         .map(|aborted| AbortedTransaction { producer_id: aborted.producer_id, first_offset: aborted.first_offset.0 })
@@ -116,12 +116,7 @@ pub(crate) fn aborted_transactions(aborted: &[Aborted]) -> Vec<AbortedTransactio
 }
 
 impl Reads {
-    pub(crate) fn new(
-        notifiers: Arc<Notifiers>,
-        metrics: Arc<Metrics>,
-        remote: Arc<RemoteReads>,
-        pools: &Pools,
-    ) -> Self {
+    pub fn new(notifiers: Arc<Notifiers>, metrics: Arc<Metrics>, remote: Arc<RemoteReads>, pools: &Pools) -> Self {
         let cold_memory = pools.add("disk_read_bytes", scaled(COLD_BYTES), Hold::Brief);
         Self {
             notifiers,
@@ -135,7 +130,7 @@ impl Reads {
 
     /// Finds whole batches from the start of `offsets`, which must be [`readable`]. With `at_least_one`, the first batch
     /// may be larger than `max_bytes`. [`Self::bytes_later`] or [`Self::payload`] reads them. Never waits for the bucket.
-    pub(crate) fn find(
+    pub fn find(
         &self,
         party: Party,
         partition: &Arc<dyn Partition>,
@@ -148,7 +143,7 @@ impl Reads {
     }
 
     /// Like [`Self::find`], if the batches are on the disk. [`Self::bytes`] reads them.
-    pub(crate) fn find_local(
+    pub fn find_local(
         &self,
         partition: &Arc<dyn Partition>,
         offsets: Range<Offset>,
@@ -192,12 +187,12 @@ impl Reads {
     }
 
     /// Reads and verifies a slice. Blocks the thread while it waits for the disk.
-    pub(crate) fn bytes(&self, partition: &Arc<dyn Partition>, slice: &Slice) -> Result<Bytes, ErrorCode> {
+    pub fn bytes(&self, partition: &Arc<dyn Partition>, slice: &Slice) -> Result<Bytes, ErrorCode> {
         slice.read_verified().map_err(|error| self.report(partition, error))
     }
 
     /// Reads and verifies batches. Another thread waits for the disk, within the memory limit.
-    pub(crate) async fn bytes_later(
+    pub async fn bytes_later(
         &self,
         party: Party,
         partition: &Arc<dyn Partition>,
@@ -221,7 +216,7 @@ impl Reads {
 
     /// Returns batches as part of a response. A large slice that is verified and in the page cache joins `slices` instead of
     /// being read, and is sent by sendfile.
-    pub(crate) async fn payload(
+    pub async fn payload(
         &self,
         party: Party,
         partition: &Arc<dyn Partition>,

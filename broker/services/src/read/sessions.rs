@@ -43,14 +43,14 @@ struct FetchSession {
 }
 
 /// A fetch request, combined with its session.
-pub(crate) struct SessionRequest {
-    pub(crate) session_id: i32,
-    pub(crate) partitions: FetchedPartitions,
+pub struct SessionRequest {
+    pub session_id: i32,
+    pub partitions: FetchedPartitions,
     session: Option<Arc<Mutex<FetchSession>>>,
 }
 
 /// All sessions, limited in number and memory.
-pub(crate) struct Sessions(RwLock<SessionTable>);
+pub struct Sessions(RwLock<SessionTable>);
 
 /// Its lock is taken before that of a session.
 struct SessionTable {
@@ -60,12 +60,12 @@ struct SessionTable {
 }
 
 impl SessionRequest {
-    pub(crate) fn without_session(request: &FetchRequest) -> Self {
+    pub fn without_session(request: &FetchRequest) -> Self {
         Self { session_id: 0, partitions: FetchedPartitions::new(&request.topics), session: None }
     }
 
     /// Leaves the partitions to the next request of the session. Call it before the response leaves.
-    pub(crate) fn finish(self) {
+    pub fn finish(self) {
         if let Some(session) = self.session {
             session.lock().partitions = Some(self.partitions);
         }
@@ -73,26 +73,21 @@ impl SessionRequest {
 }
 
 /// Whether a request continues a session. It may change the session, too.
-pub(crate) fn continues(request: &FetchRequest) -> bool {
+pub fn continues(request: &FetchRequest) -> bool {
     !matches!(request.session_epoch, FINAL_EPOCH | INITIAL_EPOCH)
 }
 
 impl Sessions {
-    pub(crate) fn new(max_sessions: usize, first_id: i32) -> Self {
+    pub fn new(max_sessions: usize, first_id: i32) -> Self {
         Self(RwLock::new(SessionTable { sessions: BTreeMap::new(), max_sessions, next_id: first_id.max(1) }))
     }
 
     /// Returns the number of sessions.
-    pub(crate) fn len(&self) -> usize {
+    pub fn count(&self) -> usize {
         self.0.read().sessions.len()
     }
 
-    pub(crate) fn begin(
-        &self,
-        request: &FetchRequest,
-        owner: Owner,
-        now: Instant,
-    ) -> Result<SessionRequest, ErrorCode> {
+    pub fn begin(&self, request: &FetchRequest, owner: Owner, now: Instant) -> Result<SessionRequest, ErrorCode> {
         let named = self.0.read().sessions.get(&request.session_id).cloned();
         let own = named.filter(|session| identity(&session.lock().owner) == identity(&owner));
         if continues(request) {
@@ -212,10 +207,10 @@ mod tests {
         for id in 1..=6 {
             assert_eq!(fetch(&sessions, &named(0, 0, SESSION_BYTES / 4), None, now), Ok(id));
         }
-        assert_eq!(sessions.len(), 3);
+        assert_eq!(sessions.count(), 3);
         assert_eq!(fetch(&sessions, &named(0, 0, SESSION_BYTES), None, now), Ok(0), "served without a session");
         assert_eq!(fetch(&sessions, &named(6, 1, SESSION_BYTES), None, now), Ok(6), "served one last time");
-        assert_eq!(sessions.len(), 0);
+        assert_eq!(sessions.count(), 0);
     }
 
     /// A client that guessed the id of another client's session got the names of its topics, and could end it.
@@ -256,7 +251,7 @@ mod tests {
         let next = |id, epoch, now| fetch(&sessions, &request(id, epoch, &[(0, 1)]), None, now);
         assert_eq!([(); 3].map(|()| next(0, 0, start)), [Ok(1), Ok(2), Ok(0)], "the third request gets no session");
         assert_eq!(next(2, 1, start + IN_USE / 2), Ok(2));
-        assert_eq!((next(0, 0, start + IN_USE), sessions.len()), (Ok(3), 2));
+        assert_eq!((next(0, 0, start + IN_USE), sessions.count()), (Ok(3), 2));
         assert!(next(1, 1, start + IN_USE).is_err(), "the first session is the least recently used");
         assert_eq!(next(2, 2, start + IN_USE), Ok(2));
     }

@@ -16,7 +16,7 @@ use crate::base::sharing::Party;
 
 impl Reads {
     /// Finds the first record with this timestamp or a later one.
-    pub(crate) async fn find_timestamp(
+    pub async fn find_timestamp(
         &self,
         party: Party,
         partition: &Arc<dyn Partition>,
@@ -45,7 +45,7 @@ impl Reads {
     }
 
     /// Finds the first record with the highest timestamp.
-    pub(crate) async fn find_max_timestamp(
+    pub async fn find_max_timestamp(
         &self,
         party: Party,
         partition: &Arc<dyn Partition>,
@@ -68,7 +68,7 @@ impl Reads {
     }
 
     /// Like [`Self::find_timestamp`], on the disk alone. Blocks the thread. `None` if the bucket may have the record.
-    pub(crate) fn find_local_timestamp(
+    pub fn find_local_timestamp(
         &self,
         partition: &Arc<dyn Partition>,
         offsets: Range<Offset>,

@@ -11,7 +11,7 @@ use crate::base::memory_limit::available_bytes;
 use crate::base::sharing::{Hold, Party, Pool, Pools};
 
 /// The fetches of a node that wait.
-pub(crate) struct WaitingFetches {
+pub struct WaitingFetches {
     memory: Arc<Pool>,
     /// When the log last said that consumers poll.
     logged_at: Mutex<Option<Instant>>,
@@ -24,7 +24,7 @@ impl WaitingFetches {
     }
 
     /// Returns whether a fetch may wait. Its partitions keep their memory, so a session asks again only when it has grown.
-    pub(crate) fn admit(&self, party: Party, partitions: &mut FetchedPartitions) -> bool {
+    pub fn admit(&self, party: Party, partitions: &mut FetchedPartitions) -> bool {
         let bytes = partitions.bytes();
         if bytes <= SMALL_FETCH_BYTES {
             return true;

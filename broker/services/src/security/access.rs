@@ -9,7 +9,7 @@ use super::{Access, Audit, AuditEvent, Authorizer, EventKind, Session};
 
 /// Something that ACLs protect.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Resource<'a> {
+pub enum Resource<'a> {
     Topic(&'a str),
     Group(&'a str),
     Cluster,
@@ -17,7 +17,7 @@ pub(crate) enum Resource<'a> {
 }
 
 impl Resource<'_> {
-    pub(crate) fn kind(self) -> ResourceType {
+    pub fn kind(self) -> ResourceType {
         match self {
             Self::Topic(_) => ResourceType::Topic,
             Self::Group(_) => ResourceType::Group,
@@ -26,7 +26,7 @@ impl Resource<'_> {
         }
     }
 
-    pub(crate) fn name(&self) -> &str {
+    pub fn name(&self) -> &str {
         match self {
             Self::Topic(name) | Self::Group(name) | Self::TransactionalId(name) => name,
             Self::Cluster => CLUSTER,
@@ -34,7 +34,7 @@ impl Resource<'_> {
     }
 
     /// Returns all operations that make sense for it, one bit for each of Kafka's.
-    pub(crate) fn operations(self) -> i32 {
+    pub fn operations(self) -> i32 {
         match self {
             Self::Topic(_) => 3576,
             Self::Group(_) => 3400,
@@ -44,7 +44,7 @@ impl Resource<'_> {
         }
     }
 
-    pub(crate) fn denied(self) -> ErrorCode {
+    pub fn denied(self) -> ErrorCode {
         match self {
             Self::Topic(_) => ErrorCode::TopicAuthorizationFailed,
             Self::Group(_) => ErrorCode::GroupAuthorizationFailed,
@@ -56,16 +56,16 @@ impl Resource<'_> {
 
 /// Who sends a request, as the audit log names them.
 #[derive(Clone, Copy)]
-pub(crate) struct Requester<'a> {
-    pub(crate) session: &'a Session,
-    pub(crate) client_id: &'a str,
+pub struct Requester<'a> {
+    pub session: &'a Session,
+    pub client_id: &'a str,
     /// The request, or the Kafka request that does the same.
-    pub(crate) key: ApiKey,
+    pub key: ApiKey,
 }
 
 impl Requester<'_> {
     /// Starts an event of the audit log.
-    pub(crate) fn event(self, kind: EventKind) -> AuditEvent {
+    pub fn event(self, kind: EventKind) -> AuditEvent {
         AuditEvent::new(kind)
             .with("principal", &self.session.principal)
             .with_name(self.session.name.as_deref())
@@ -75,7 +75,7 @@ impl Requester<'_> {
     }
 
     /// Checks the right to do something with a resource that the request names. Returns Kafka's error for a denial.
-    pub(crate) fn require(
+    pub fn require(
         self,
         authorizer: &Authorizer,
         audit: &Audit,
@@ -112,7 +112,7 @@ fn describe_rule(rule: &Acl) -> String {
 }
 
 /// Names the resource of a rule by the numbers of its types, as in `topic:orders*`.
-pub(crate) fn acl_resource(kind: i8, pattern: i8, name: &str) -> String {
+pub fn acl_resource(kind: i8, pattern: i8, name: &str) -> String {
     let kind = ResourceType::from_number(kind).map_or("unknown", ResourceType::name).to_lowercase();
     let star = if PatternType::from_number(pattern) == Some(PatternType::Prefixed) { "*" } else { "" };
     format!("{kind}:{name}{star}")

@@ -11,7 +11,7 @@ use super::limits::REMEMBERED_TOPICS;
 
 /// The decisions for one session. They are no part of its value: a copy starts without any, and comparisons ignore them.
 #[derive(Debug, Default)]
-pub(crate) struct AllowedTopics(Mutex<Decisions>);
+pub struct AllowedTopics(Mutex<Decisions>);
 
 #[derive(Debug, Default)]
 struct Decisions {

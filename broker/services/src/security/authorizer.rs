@@ -10,7 +10,7 @@ use super::Session;
 use crate::config::SecuritySettings;
 
 /// The rules of this node for all clients.
-pub(crate) struct Authorizer {
+pub struct Authorizer {
     settings: SecuritySettings,
     /// How often ACLs would have denied something, if they were enforced.
     would_deny: AtomicU64,
@@ -18,30 +18,30 @@ pub(crate) struct Authorizer {
 
 /// A decision.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Access {
+pub enum Access {
     Allowed,
     /// Denied, with the rule that forbids it, if there is one.
     Denied(Option<Acl>),
 }
 
 impl Authorizer {
-    pub(crate) fn new(settings: SecuritySettings) -> Self {
+    pub fn new(settings: SecuritySettings) -> Self {
         Self { settings, would_deny: AtomicU64::new(0) }
     }
 
     /// How often a client would have been denied something, if ACLs were enforced.
-    pub(crate) fn would_deny(&self) -> u64 {
+    pub fn would_deny(&self) -> u64 {
         self.would_deny.load(Ordering::Relaxed)
     }
 
     /// Whether ACLs decide what clients may do.
-    pub(crate) fn has_acls(&self) -> bool {
+    pub fn has_acls(&self) -> bool {
         self.settings.has_acls
     }
 
     /// Whether a client may do everything. While brokers of an older release may be in the cluster, nobody can create ACLs, so
     /// they do not count yet.
-    pub(crate) fn allows_everything(&self, image: &Image, session: &Session) -> bool {
+    pub fn allows_everything(&self, image: &Image, session: &Session) -> bool {
         self.settings.reports_only || self.is_super_user(session) || image.lacks_security()
     }
 
@@ -69,7 +69,7 @@ impl Authorizer {
     }
 
     /// Returns a client whose view of the topics its rights limit.
-    pub(crate) fn viewer(&self, session: &Session) -> Viewer {
+    pub fn viewer(&self, session: &Session) -> Viewer {
         let Session { principal, host, token_groups, .. } = session;
         let allows_without_rules = self.settings.allows_without_rules;
         Viewer {
@@ -81,7 +81,7 @@ impl Authorizer {
     }
 
     /// Decides about one resource.
-    pub(crate) fn decide(
+    pub fn decide(
         &self,
         image: &Image,
         session: &Session,
@@ -124,13 +124,7 @@ impl Authorizer {
     }
 
     /// Whether a client may do something with at least one resource of a type, existing or not.
-    pub(crate) fn allows_any(
-        &self,
-        image: &Image,
-        session: &Session,
-        operation: Operation,
-        kind: ResourceType,
-    ) -> bool {
+    pub fn allows_any(&self, image: &Image, session: &Session, operation: Operation, kind: ResourceType) -> bool {
         // Stands for all names that have no rules of their own.
         let any_other = "\0";
         self.decide(image, session, operation, kind, any_other) == Access::Allowed

@@ -28,6 +28,6 @@ pub(super) const COMMIT_SERIES: usize = 50_000;
 pub(super) const COMMIT_SERIES_PAUSE: Duration = Duration::from_secs(15 * 60);
 pub(super) const RESETS_OF_A_SERIES: u32 = 3;
 /// Bytes of the groups in a token, each with its quotes and a comma.
-pub(crate) const TOKEN_GROUP_BYTES: usize = 64 * 1024;
+pub const TOKEN_GROUP_BYTES: usize = 64 * 1024;
 /// Topics for which a connection remembers what it may do.
 pub(super) const REMEMBERED_TOPICS: usize = 256;

@@ -1,23 +1,24 @@
 //! Who the client of a connection is, and what it may do.
 
-pub(crate) mod access;
+pub mod access;
 mod allowed_topics;
 mod audit;
 mod authorizer;
 mod limits;
-pub(crate) mod password;
+pub mod password;
 mod password_checker;
-pub(crate) mod session;
+pub mod session;
 mod tokens;
 
-pub(crate) use self::audit::own_changes::OwnChanges;
-pub(crate) use self::audit::resets::Resets;
-pub(crate) use self::audit::{Audit, AuditEvent, EventKind};
-pub(crate) use self::authorizer::{Access, Authorizer};
-pub(crate) use self::limits::TOKEN_GROUP_BYTES;
-pub(crate) use self::password_checker::PasswordChecker;
-pub(crate) use self::session::{Login, Session, SessionEnd, announce_changes};
-pub(crate) use self::tokens::{AccessToken, IdentityProvider, TokenCheckers, TokenHolder};
+pub use self::audit::own_changes::OwnChanges;
+pub use self::audit::resets::Resets;
+pub use self::audit::{Audit, AuditEvent, EventKind};
+pub use self::authorizer::{Access, Authorizer};
+pub use self::limits::TOKEN_GROUP_BYTES;
+pub use self::password_checker::PasswordChecker;
+pub use self::session::{Login, Session, SessionEnd, announce_changes};
+pub(crate) use self::tokens::TokenHolder;
+pub use self::tokens::{AccessToken, IdentityProvider, TokenCheckers};
 
 #[cfg(test)]
 mod tests {

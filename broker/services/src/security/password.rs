@@ -8,7 +8,7 @@ use ring::{digest, hmac, pbkdf2};
 use zeroize::Zeroizing;
 
 /// Derives a credential with a new salt and the fewest iterations that Kafka allows.
-pub(crate) fn credential(mechanism: ScramMechanism, password: &str) -> Credential {
+pub fn credential(mechanism: ScramMechanism, password: &str) -> Credential {
     let mut random = [0; SALT_BYTES];
     getrandom::fill(&mut random).expect("the operating system gives random numbers");
     let salt = salt(random).into_bytes();
@@ -18,7 +18,7 @@ pub(crate) fn credential(mechanism: ScramMechanism, password: &str) -> Credentia
 }
 
 /// Derives a credential from a salted password, with which anybody could log in: it must not be stored.
-pub(crate) fn credential_of_salted(
+pub fn credential_of_salted(
     mechanism: ScramMechanism,
     salted_password: &[u8],
     salt: Vec<u8>,
@@ -40,7 +40,7 @@ pub(crate) fn credential_of_salted(
 }
 
 /// Returns the salted password. This takes milliseconds. Panics if there are no iterations.
-pub(crate) fn salted(mechanism: ScramMechanism, password: &[u8], salt: &[u8], iterations: i32) -> Zeroizing<Vec<u8>> {
+pub fn salted(mechanism: ScramMechanism, password: &[u8], salt: &[u8], iterations: i32) -> Zeroizing<Vec<u8>> {
     let (algorithm, length) = match mechanism {
         ScramMechanism::Sha256 => (pbkdf2::PBKDF2_HMAC_SHA256, digest::SHA256_OUTPUT_LEN),
         ScramMechanism::Sha512 => (pbkdf2::PBKDF2_HMAC_SHA512, digest::SHA512_OUTPUT_LEN),

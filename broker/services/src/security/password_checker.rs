@@ -25,7 +25,7 @@ use crate::base::sharing::{Hold, Party, Pool, Pools};
 const NICENESS: i32 = 10;
 
 /// Remembered passwords, each as an HMAC of user, password and credential, so that it is forgotten with the credential.
-pub(crate) struct PasswordChecker {
+pub struct PasswordChecker {
     key: hmac::Key,
     known: Mutex<BTreeMap<Vec<u8>, Instant>>,
     /// Checks that may run at the same time.
@@ -33,7 +33,7 @@ pub(crate) struct PasswordChecker {
 }
 
 impl PasswordChecker {
-    pub(crate) fn new(pools: &Pools) -> Self {
+    pub fn new(pools: &Pools) -> Self {
         let mut key = [0; 32];
         getrandom::fill(&mut key).expect("the operating system gives random numbers");
         let processors = std::thread::available_parallelism().map_or(1, usize::from);
@@ -45,7 +45,7 @@ impl PasswordChecker {
     }
 
     /// Returns the credential that a password fits. It takes the same time whether the password is wrong or there is no such user.
-    pub(crate) async fn fits(
+    pub async fn fits(
         &self,
         image: &Image,
         address: IpAddr,

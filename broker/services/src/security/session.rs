@@ -20,36 +20,36 @@ const ANONYMOUS: &str = "User:ANONYMOUS";
 
 /// Who a connection belongs to.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Session {
+pub struct Session {
     /// As in `User:orders`.
-    pub(crate) principal: String,
+    pub principal: String,
     /// What people call the user, if an identity provider has said that. It decides nothing.
-    pub(crate) name: Option<String>,
+    pub name: Option<String>,
     /// The client's address, as ACLs name it.
-    pub(crate) host: String,
+    pub host: String,
     /// Whether it may do everything, whatever the ACLs say.
-    pub(crate) is_administrator: bool,
+    pub is_administrator: bool,
     /// How the client logged in, if it did.
-    pub(crate) login: Option<Login>,
+    pub login: Option<Login>,
     /// The groups in its token. The image has the cluster's own groups.
-    pub(crate) token_groups: TokenGroups,
-    pub(crate) allowed_topics: AllowedTopics,
+    pub token_groups: TokenGroups,
+    pub allowed_topics: AllowedTopics,
 }
 
 /// A successful login.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Login {
-    pub(crate) mechanism: SaslMechanism,
-    pub(crate) user: String,
-    pub(crate) proof: Proof,
-    pub(crate) at: Instant,
+pub struct Login {
+    pub mechanism: SaslMechanism,
+    pub user: String,
+    pub proof: Proof,
+    pub at: Instant,
     /// When the client has to have logged in again.
-    pub(crate) ends: Option<Instant>,
+    pub ends: Option<Instant>,
 }
 
 /// What a client has proven.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Proof {
+pub enum Proof {
     /// That it knows the password of this credential.
     Password { credential: ScramMechanism, since: u64 },
     /// That it knows the password of a user in this node's settings.
@@ -60,7 +60,7 @@ pub(crate) enum Proof {
 
 /// Why a session ends before its connection does.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
-pub(crate) enum SessionEnd {
+pub enum SessionEnd {
     #[error("its user was deleted, or got a new password with --disconnect")]
     Deleted,
     #[error("the client has not logged in again, as connections.max.reauth.ms or its token demands")]
@@ -69,7 +69,7 @@ pub(crate) enum SessionEnd {
 
 impl Session {
     /// A client that has not logged in, and need not.
-    pub(crate) fn anonymous(address: IpAddr) -> Self {
+    pub fn anonymous(address: IpAddr) -> Self {
         Self {
             principal: ANONYMOUS.to_owned(),
             name: None,
@@ -82,29 +82,29 @@ impl Session {
     }
 
     /// A client that has presented a certificate with this name.
-    pub(crate) fn certified(address: IpAddr, principal: String, is_administrator: bool) -> Self {
+    pub fn certified(address: IpAddr, principal: String, is_administrator: bool) -> Self {
         Self { principal, is_administrator, ..Self::anonymous(address) }
     }
 
     /// The client for which the nodes go on working after its connection has ended.
-    pub(crate) fn of_owner(owner: &Owner) -> Self {
+    pub fn of_owner(owner: &Owner) -> Self {
         Self {
             token_groups: owner.token_groups(),
             ..Self::certified(owner.address, owner.principal.clone(), owner.is_administrator)
         }
     }
 
-    pub(crate) fn is_anonymous(&self) -> bool {
+    pub fn is_anonymous(&self) -> bool {
         self.principal == ANONYMOUS
     }
 
     /// Returns the principal without `User:`.
-    pub(crate) fn user(&self) -> &str {
+    pub fn user(&self) -> &str {
         self.principal.strip_prefix("User:").unwrap_or(&self.principal)
     }
 
     /// How the client has proven who it is, for metrics.
-    pub(crate) fn proven_by(&self) -> &'static str {
+    pub fn proven_by(&self) -> &'static str {
         match &self.login {
             Some(login) => login.mechanism.name(),
             None if self.is_anonymous() => "none",
@@ -113,7 +113,7 @@ impl Session {
     }
 
     /// A client that has logged in.
-    pub(crate) fn logged_in(address: IpAddr, login: Login) -> Self {
+    pub fn logged_in(address: IpAddr, login: Login) -> Self {
         let (token_groups, name) = match &login.proof {
             Proof::Token(holder) => (holder.groups.clone(), holder.name.clone()),
             Proof::Password { .. } | Proof::Settings => (TokenGroups::default(), None),
@@ -128,7 +128,7 @@ impl Session {
     }
 
     /// Completes when the session ends. `postponed` replaces the time at which it expires.
-    pub(crate) async fn ended(
+    pub async fn ended(
         self: Arc<Self>,
         node: Arc<Node>,
         notifiers: Arc<Notifiers>,
@@ -147,7 +147,7 @@ impl Session {
     }
 
     /// Completes when the user is deleted.
-    pub(crate) async fn deleted(&self, node: &Node, notifiers: &Notifiers) {
+    pub async fn deleted(&self, node: &Node, notifiers: &Notifiers) {
         if self.login.is_none() {
             return std::future::pending().await;
         }
@@ -167,7 +167,7 @@ impl Session {
 }
 
 /// Tells the connections of clients that logged in when users or ACLs have changed.
-pub(crate) async fn announce_changes(node: Arc<Node>, notifiers: Arc<Notifiers>) {
+pub async fn announce_changes(node: Arc<Node>, notifiers: Arc<Notifiers>) {
     loop {
         let epoch = node.image().security.epoch;
         notifiers.security.send_if_modified(|known| std::mem::replace(known, epoch) != epoch);

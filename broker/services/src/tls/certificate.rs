@@ -51,7 +51,7 @@ struct LastReading {
 }
 
 /// A certificate with its key, from the settings of a listener or of the port for other nodes.
-pub(crate) struct Certificate {
+pub struct Certificate {
     settings: TlsSettings,
     /// The listeners that present it, with the hosts that they advertise.
     listeners: Vec<(String, String)>,
@@ -73,11 +73,11 @@ struct NodeList {
 
 /// All certificates of this node. Listeners with the same settings share one.
 #[derive(Clone, Default)]
-pub(crate) struct Certificates(Vec<Arc<Certificate>>);
+pub struct Certificates(Vec<Arc<Certificate>>);
 
 impl Certificates {
     /// Reads all certificates that the configuration names.
-    pub(crate) fn open(config: &Config, clocks: &Clocks) -> Result<Self, String> {
+    pub fn open(config: &Config, clocks: &Clocks) -> Result<Self, String> {
         let mut all = Self::default();
         let of_listeners = config.listeners.iter().filter_map(|listener| listener.tls.as_ref());
         for settings in of_listeners.chain(&config.peer_tls).chain(&config.tls) {
@@ -88,21 +88,21 @@ impl Certificates {
         Ok(all)
     }
 
-    pub(crate) fn get(&self, settings: &TlsSettings) -> Option<Arc<Certificate>> {
+    pub fn get(&self, settings: &TlsSettings) -> Option<Arc<Certificate>> {
         self.0.iter().find(|certificate| certificate.settings == *settings).cloned()
     }
 
     /// Returns why new files are not used, for each certificate that has such files.
-    pub(crate) fn unusable(&self) -> impl Iterator<Item = String> {
+    pub fn unusable(&self) -> impl Iterator<Item = String> {
         self.0.iter().filter_map(|certificate| certificate.last.lock().problem.clone())
     }
 
     /// Returns the listeners whose certificate lacks their advertised host, with that host.
-    pub(crate) fn missing_hosts(&self) -> impl Iterator<Item = &(String, String)> {
+    pub fn missing_hosts(&self) -> impl Iterator<Item = &(String, String)> {
         self.0.iter().flat_map(|certificate| certificate.missing_hosts())
     }
 
-    pub(crate) fn write_metrics(&self, page: &mut Page) {
+    pub fn write_metrics(&self, page: &mut Page) {
         if self.0.is_empty() {
             return;
         }
@@ -127,7 +127,7 @@ impl Certificates {
     }
 
     /// Looks for new files until the node stops. They are compared by content: Kubernetes swaps a link.
-    pub(crate) async fn reload_when_changed(self) {
+    pub async fn reload_when_changed(self) {
         let mut checks = tokio::time::interval(CERTIFICATE_CHECK);
         loop {
             checks.tick().await;
@@ -172,32 +172,32 @@ impl Certificate {
     }
 
     /// The configuration for a new connection of a client.
-    pub(crate) fn current(&self) -> Arc<ServerConfig> {
+    pub fn current(&self) -> Arc<ServerConfig> {
         Arc::clone(&self.current.lock().server)
     }
 
     /// The configuration for a new connection to another node, if this certificate is for that.
-    pub(crate) fn for_connecting(&self) -> Option<Arc<ClientConfig>> {
+    pub fn for_connecting(&self) -> Option<Arc<ClientConfig>> {
         self.current.lock().client.clone()
     }
 
     /// Changes with each new certificate.
-    pub(crate) fn renewals(&self) -> watch::Receiver<()> {
+    pub fn renewals(&self) -> watch::Receiver<()> {
         self.renewals.subscribe()
     }
 
     /// Returns the principal of a client that has presented a certificate, as in `User:CN=orders`.
-    pub(crate) fn principal(&self, certificate: &[u8], is_of_node: bool) -> Result<String, String> {
+    pub fn principal(&self, certificate: &[u8], is_of_node: bool) -> Result<String, String> {
         certificate_name::principal(certificate, &self.settings.name_rules, is_of_node)
     }
 
     /// Returns which nodes of the cluster a verified certificate belongs to.
-    pub(crate) fn nodes_named_by(&self, presented: &CertificateDer<'_>) -> Vec<i32> {
+    pub fn nodes_named_by(&self, presented: &CertificateDer<'_>) -> Vec<i32> {
         self.nodes.as_ref().map_or(Vec::new(), |list| nodes_named_by(presented, &list.nodes.lock()))
     }
 
     /// Sets the nodes of the cluster.
-    pub(crate) fn set_nodes(&self, nodes: &[PeerAddress]) {
+    pub fn set_nodes(&self, nodes: &[PeerAddress]) {
         if let Some(list) = &self.nodes {
             *list.nodes.lock() = nodes.to_vec();
         }
@@ -205,7 +205,7 @@ impl Certificate {
 
     /// Whether a verified certificate is one of a node, which makes its holder an administrator: the port for nodes would let the holder
     /// do more.
-    pub(crate) fn is_of_node(&self, presented: &CertificateDer<'_>) -> bool {
+    pub fn is_of_node(&self, presented: &CertificateDer<'_>) -> bool {
         if !self.nodes_named_by(presented).is_empty() {
             return true;
         }
@@ -399,7 +399,7 @@ fn verifier(
 
 /// The cryptography of TLS.
 #[allow(deprecated, reason = "`ring` has no post-quantum key exchange; the alternative, aws-lc, is a large C build")]
-pub(crate) fn crypto_provider() -> CryptoProvider {
+pub fn crypto_provider() -> CryptoProvider {
     rustls::crypto::ring::default_provider()
 }
 

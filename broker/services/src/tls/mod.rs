@@ -1,11 +1,11 @@
 //! Certificates: their files, their checks, and the names in them. Handshakes are in `server` and `peer`.
 
-pub(crate) mod certificate;
+pub mod certificate;
 pub(crate) mod certificate_name;
 pub(crate) mod identity;
 mod limits;
 pub(crate) mod pem;
-pub(crate) mod verifier;
+pub mod verifier;
 
 /// The first byte of a TLS connection. A Kafka request begins with its length, whose first byte is smaller.
-pub(crate) const TLS_HANDSHAKE: u8 = 0x16;
+pub const TLS_HANDSHAKE: u8 = 0x16;

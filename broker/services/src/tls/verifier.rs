@@ -8,7 +8,7 @@ use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, 
 
 /// Accepts the certificates that this node trusts.
 #[derive(Debug)]
-pub(crate) struct CertificateVerifier {
+pub struct CertificateVerifier {
     trust: Trust,
     subjects: Vec<DistinguishedName>,
     /// Whether clients without a certificate are rejected.
@@ -16,12 +16,12 @@ pub(crate) struct CertificateVerifier {
 }
 
 impl CertificateVerifier {
-    pub(crate) fn new(trust: Trust, is_required: bool) -> Self {
+    pub fn new(trust: Trust, is_required: bool) -> Self {
         Self { subjects: trust.issuers(), trust, is_required }
     }
 
     /// Checks everything but the name: that the certificate is trusted, and valid now.
-    pub(crate) fn verify(
+    pub fn verify(
         &self,
         certificate: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
@@ -37,7 +37,7 @@ pub(crate) fn date(time: UnixTime) -> String {
 }
 
 /// Says what is wrong with a certificate.
-pub(crate) fn explain(error: &Error) -> String {
+pub fn explain(error: &Error) -> String {
     match error {
         Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. }) => {
             format!("the certificate expired on {}", date(*not_after))

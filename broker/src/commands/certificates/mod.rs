@@ -10,6 +10,8 @@ use std::time::{Duration, SystemTime};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use highwater_keystore::Trust;
+use highwater_services::tls::certificate::crypto_provider;
+use highwater_services::tls::verifier::{CertificateVerifier, explain};
 use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose,
     PKCS_ECDSA_P256_SHA256,
@@ -18,8 +20,6 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 
 use self::renewal::Renewal;
-use crate::tls::certificate::crypto_provider;
-use crate::tls::verifier::{CertificateVerifier, explain};
 
 /// An expired certificate stops a cluster, and a short life gains little for a key that never leaves its node.
 const LIFETIME: Duration = Duration::from_secs(10 * 365 * 24 * 60 * 60);

@@ -7,6 +7,11 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use highwater_client::embedded::Duplex;
+use highwater_kafka::peer::limits::SILENCE_GRACE;
+use highwater_kafka::server::limits::HANDSHAKE_TIME;
+use highwater_services::base::budget::{Claim, Socket};
+use highwater_services::base::limits::{SHORTAGE_CHECK, SHORTAGE_STALL, WRITE_STALL};
+use highwater_services::base::sharing::Party;
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::Notify;
@@ -15,11 +20,6 @@ use tokio::time::{Instant, timeout_at};
 use super::Port;
 use super::limits::LINGER_TIME;
 use super::memory::MemoryShare;
-use crate::base::budget::{Claim, Socket};
-use crate::base::limits::{SHORTAGE_CHECK, SHORTAGE_STALL, WRITE_STALL};
-use crate::base::sharing::Party;
-use crate::peer::limits::SILENCE_GRACE;
-use crate::server::limits::HANDSHAKE_TIME;
 
 /// The activity of one connection.
 pub(super) struct Activity {

@@ -10,6 +10,11 @@ use axum::http::header::CONNECTION;
 use axum::http::request::Parts;
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use highwater_features::push::CLUSTER_HEADER;
+use highwater_kafka::server::limits::REJECTION_INTERVAL;
+use highwater_services::base::budget::{ConnectionLimit, PortKind};
+use highwater_services::base::limits::READ_BYTES;
+use highwater_services::base::sharing::Party;
 use tokio::time::Instant;
 
 use super::activity::HttpExchange;
@@ -18,11 +23,6 @@ use super::error::HttpError;
 use super::limits::PROBE_GRACE;
 use super::memory::RequestMemory;
 use super::{Port, body};
-use crate::base::budget::{ConnectionLimit, PortKind};
-use crate::base::limits::READ_BYTES;
-use crate::base::sharing::Party;
-use crate::push::CLUSTER_HEADER;
-use crate::server::limits::REJECTION_INTERVAL;
 
 /// Runs a request if the node has a connection left for it.
 pub(super) async fn admit_caller(

@@ -9,9 +9,12 @@ use axum::extract::Request;
 use axum::http::header::{CONTENT_ENCODING, TRANSFER_ENCODING};
 use axum::http::{HeaderMap, HeaderName};
 use bytes::Bytes;
+use highwater_kafka::server::limits::{MEMORY_WAIT, READ_STALL, READ_STALL_BYTES};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::records::batch::RecordsError;
 use highwater_protocol::records::compression::{Compression, decompress};
+use highwater_services::base::limits::{READ_BYTES, SHORTAGE_CHECK, SHORTAGE_STALL, SMALL_BYTES};
+use highwater_services::base::sharing::Permit;
 use http_body_util::BodyExt;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
@@ -20,9 +23,6 @@ use super::Port;
 use super::error::HttpError;
 use super::limits::HTTP_BODY_BYTES;
 use super::memory::{MemoryShare, RequestMemory};
-use crate::base::limits::{READ_BYTES, SHORTAGE_CHECK, SHORTAGE_STALL, SMALL_BYTES};
-use crate::base::sharing::Permit;
-use crate::server::limits::{MEMORY_WAIT, READ_STALL, READ_STALL_BYTES};
 
 /// What a route has read of a body. The memory for it is free again when this and the body are dropped.
 pub(super) struct BodyIntake {

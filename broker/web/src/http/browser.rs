@@ -10,11 +10,11 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use highwater_services::config::Config;
 
 use super::Port;
 use super::error::HttpError;
 use super::extract::{content_type, header};
-use crate::config::Config;
 
 /// Content types that a page may send to another site without asking it first.
 const SIMPLE_TYPES: [&str; 4] = ["", "text/plain", "application/x-www-form-urlencoded", "multipart/form-data"];

@@ -16,6 +16,9 @@ use highwater_core::rejection::Rejection;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::AlterUserGroupsRequest;
 use highwater_protocol::user_group::TokenGroups;
+use highwater_services::base::actions::Actions;
+use highwater_services::base::memory_limit::available_bytes;
+use highwater_services::shell::Shell;
 use subtle::ConstantTimeEq;
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::{Instant, sleep, timeout};
@@ -29,9 +32,6 @@ use super::limits::{
 use super::login::{HttpLogin, password_stamp};
 use super::session_secret::SessionSecret;
 use super::sso::renew;
-use crate::base::actions::Actions;
-use crate::base::memory_limit::available_bytes;
-use crate::shell::Shell;
 
 const CSRF_TOKEN: HeaderName = HeaderName::from_static("x-csrf-token");
 

@@ -9,9 +9,15 @@ use axum::http::header::{AUTHORIZATION, HOST};
 use axum::http::request::Parts;
 use highwater_client::Client;
 use highwater_client::embedded::explain_denial;
+use highwater_features::record_schemas::{Decoder, SchemaIds};
+use highwater_kafka::server::delegated::{Delegate, Delegation};
 use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_services::config::HttpOpen;
+use highwater_services::security::access::{Requester, Resource};
+use highwater_services::security::{Access, Session};
+use highwater_services::shell::Shell;
 
 use super::browser_sessions::BrowserSession;
 use super::connection::{Administrator, Remote};
@@ -20,12 +26,6 @@ use super::extract::header;
 use super::login::{HttpLogin, Secret, login_listeners};
 use super::memory::RequestMemory;
 use super::{Port, browser};
-use crate::config::HttpOpen;
-use crate::record_schemas::{Decoder, SchemaIds};
-use crate::security::access::{Requester, Resource};
-use crate::security::{Access, Session};
-use crate::server::delegated::{Delegate, Delegation};
-use crate::shell::Shell;
 
 /// The client id of all callers, in quotas and in the audit log.
 pub(super) const CLIENT_ID: &str = "http";

@@ -6,11 +6,11 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
+use highwater_services::security::access::Resource;
 
 use super::caller::Caller;
 use super::error::HttpError;
 use super::{Port, browser};
-use crate::security::access::Resource;
 
 /// Runs before a request waits for its turn, so that strangers take none.
 pub(super) async fn check(State(port): State<Port>, request: Request, next: Next) -> Response {

@@ -11,6 +11,13 @@ use axum::Router;
 use axum::body::{Body, HttpBody};
 use bytes::Bytes;
 use highwater_client::embedded::Duplex;
+use highwater_kafka::peer::limits::SILENCE_GRACE;
+use highwater_kafka::server::proxy::{self, ProxyError};
+use highwater_services::base::budget::Socket;
+use highwater_services::base::limits::READ_BYTES;
+use highwater_services::config::ProxySettings;
+use highwater_services::tls::TLS_HANDSHAKE;
+use highwater_services::tls::certificate::Certificate;
 use hyper::body::{Frame, Incoming, SizeHint};
 use hyper::server::conn::http1;
 use hyper::service::{Service, service_fn};
@@ -25,13 +32,6 @@ use super::Port;
 use super::activity::{Activity, HttpExchange, WatchedStream};
 use super::admission::closing;
 use super::limits::{HANDSHAKE_GRACE, HTTP_HEAD_BYTES, LINGER_PAUSE, LINGER_TIME};
-use crate::base::budget::Socket;
-use crate::base::limits::READ_BYTES;
-use crate::config::ProxySettings;
-use crate::peer::limits::SILENCE_GRACE;
-use crate::server::proxy::{self, ProxyError};
-use crate::tls::TLS_HANDSHAKE;
-use crate::tls::certificate::Certificate;
 
 /// The other end of a connection. Each request has it as an extension.
 #[derive(Clone, Copy, Debug)]

@@ -5,9 +5,9 @@ use std::time::Duration;
 use axum::http::header::{COOKIE, HOST, SET_COOKIE};
 use axum::http::{HeaderMap, HeaderName};
 use highwater_common::sso::Url;
+use highwater_services::shell::Shell;
 
 use super::extract::header;
-use crate::shell::Shell;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Cookie {

@@ -11,6 +11,7 @@ use axum::http::{HeaderMap, HeaderName, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
+use highwater_services::base::sharing::Permit;
 use serde_json::Value;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
@@ -19,7 +20,6 @@ use super::error::HttpError;
 use super::extract::header;
 use super::limits::{EVENT_BYTES, EVENT_KEEPALIVE};
 use super::memory::{MemoryShare, RequestMemory};
-use crate::base::sharing::Permit;
 
 pub(super) const TAIL: &str = "/v1/tail";
 pub(super) const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");

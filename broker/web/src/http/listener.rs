@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
+use highwater_services::base::budget::PortKind;
+use highwater_services::tls::certificate::Certificate;
 use tokio::net::TcpListener;
 
 use super::{Port, connection};
-use crate::base::budget::PortKind;
-use crate::tls::certificate::Certificate;
 
 /// Accepts connections until the node stops.
 pub(super) async fn accept(socket: TcpListener, certificate: Option<Arc<Certificate>>, router: Router, port: Port) {

@@ -7,16 +7,16 @@ use std::time::Duration;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use highwater_core::controller::security::credentials::ScramMechanism;
+use highwater_kafka::server::handshake::attempt_login;
+use highwater_kafka::server::login::log_in_at_once;
 use highwater_protocol::user_group::TokenGroups;
+use highwater_services::config::{LoginSettings, SaslMechanism};
+use highwater_services::shell::Shell;
 use ring::digest;
 use zeroize::Zeroizing;
 
 use super::Port;
 use super::error::HttpError;
-use crate::config::{LoginSettings, SaslMechanism};
-use crate::server::handshake::attempt_login;
-use crate::server::login::log_in_at_once;
-use crate::shell::Shell;
 
 /// What a caller presents.
 pub(super) enum Secret {

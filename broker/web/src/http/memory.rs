@@ -5,16 +5,16 @@
 use std::sync::Arc;
 
 use axum::http::Uri;
+use highwater_kafka::server::limits::MEMORY_WAIT;
+use highwater_services::base::budget::Budget;
+use highwater_services::base::limits::READ_BYTES;
+use highwater_services::base::memory_limit::scaled;
+use highwater_services::base::sharing::{Hold, Party, Permit, Pool};
 use parking_lot::Mutex;
 use tokio::time::timeout;
 
 use super::error::HttpError;
 use super::limits::{LEAST_PROBE_BYTES, PROBE_BYTES};
-use crate::base::budget::Budget;
-use crate::base::limits::READ_BYTES;
-use crate::base::memory_limit::scaled;
-use crate::base::sharing::{Hold, Party, Permit, Pool};
-use crate::server::limits::MEMORY_WAIT;
 
 /// A pool of its own, and any that it is a part of.
 pub(super) struct HttpMemory {

@@ -43,7 +43,16 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Router, middleware};
+use highwater_kafka::api::leaders::leaderless::leaderless_reason;
+use highwater_kafka::peer::PeerPort;
+use highwater_kafka::server::handshake::Entrance;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_services::base::budget::Budget;
+use highwater_services::base::memory_limit::scaled;
+use highwater_services::base::sharing::{Hold, Pool};
+use highwater_services::config::{Config, HttpSettings, ProxySettings};
+use highwater_services::shell::Shell;
+use highwater_services::tls::certificate::Certificate;
 use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -55,26 +64,17 @@ use self::limits::{LEAST_METRICS_PAGES, METRICS_PAGES};
 use self::memory::HttpMemory;
 use self::queues::KeptQueues;
 use self::records::{RecordRoutes, rest_proxy};
-use crate::api::leaders::leaderless::leaderless_reason;
-use crate::base::budget::Budget;
-use crate::base::memory_limit::scaled;
-use crate::base::sharing::{Hold, Pool};
-use crate::config::{Config, HttpSettings, ProxySettings};
 use crate::metrics;
-use crate::peer::PeerPort;
-use crate::server::handshake::Entrance;
-use crate::shell::Shell;
-use crate::tls::certificate::Certificate;
 
 /// Holds the node once it is ready.
-pub(crate) type StartedShell = Arc<OnceLock<Arc<Shell>>>;
+pub type StartedShell = Arc<OnceLock<Arc<Shell>>>;
 
 const STARTING: &str =
     "the node is starting: it is recovering its log, or waiting for the other nodes of its cluster\n";
 
 /// What the routes share.
 #[derive(Clone)]
-pub(crate) struct Port {
+pub struct Port {
     started: StartedShell,
     /// The way to other nodes, if there are any.
     peers: Option<PeerPort>,
@@ -101,7 +101,7 @@ pub(crate) struct Port {
 }
 
 impl Port {
-    pub(crate) fn new(
+    pub fn new(
         config: &Config,
         budget: Arc<Budget>,
         started: StartedShell,
@@ -134,7 +134,7 @@ impl Port {
     }
 
     /// Returns the second port, which shares all limits with this one.
-    pub(crate) fn for_registry(&self) -> Self {
+    pub fn for_registry(&self) -> Self {
         Self { is_registry: true, ..self.clone() }
     }
 
@@ -145,7 +145,7 @@ impl Port {
 }
 
 /// Serves until the node stops.
-pub(crate) async fn serve(socket: TcpListener, certificate: Option<Arc<Certificate>>, port: Port) {
+pub async fn serve(socket: TcpListener, certificate: Option<Arc<Certificate>>, port: Port) {
     let router = if port.is_registry { guarded(Router::new().fallback(registry::serve), &port) } else { router(&port) };
     listener::accept(socket, certificate, router, port).await;
 }

@@ -9,12 +9,12 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use highwater_common::wording::count;
 use highwater_core::controller::image::{Image, Partition, Topic};
+use highwater_kafka::api::leaders::current::{PartitionLeader, ReplicaNodes};
 use highwater_node::Node;
+use highwater_services::shell::Shell;
 use uuid::Uuid;
 
 use super::{Port, STARTING};
-use crate::api::leaders::current::{PartitionLeader, ReplicaNodes};
-use crate::shell::Shell;
 
 /// How long a partition whose disks still exist may seem to have no leader. The leader may only not have reached this node yet, as
 /// when DNS still has its old address.

@@ -12,6 +12,8 @@ use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::user_group::TokenGroups;
+use highwater_services::security::access::Resource;
+use highwater_services::shell::Shell;
 use ring::hmac;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -23,8 +25,6 @@ use super::extract::{Json, Query};
 use super::limits::{HTTP_SESSION_TIME, TICKET_BYTES, TICKET_TOPICS};
 use super::login::{HttpLogin, password_stamp};
 use super::{Port, browser};
-use crate::security::access::Resource;
-use crate::shell::Shell;
 
 const DEFAULT_SECONDS: u64 = 3600;
 

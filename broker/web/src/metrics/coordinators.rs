@@ -11,11 +11,11 @@ use highwater_core::group::{GroupReport, GroupSummary, LastUse};
 use highwater_core::machine::Machine;
 use highwater_core::txn::{Description, TxnMachine};
 use highwater_node::Replica;
+use highwater_services::base::memory_limit::scaled;
+use highwater_services::shell::Shell;
 use highwater_storage::journal::record::LogId;
 
 use super::limits::{COORDINATOR_WAIT, GROUP_SERIES_BYTES};
-use crate::base::memory_limit::scaled;
-use crate::shell::Shell;
 
 /// A line of a group without the names of group and topic, and how many a partition and a topic have.
 const LINE_BYTES: usize = 80;

@@ -1,11 +1,10 @@
 //! Metrics of who uses the disk, and who waits for it.
 
+use highwater_services::base::disk_load::name_of;
+use highwater_services::base::inodes::Inodes;
+use highwater_services::base::page::Page;
+use highwater_services::shell::Shell;
 use highwater_storage::disk_queue::DiskWork;
-
-use crate::base::disk_load::name_of;
-use crate::base::inodes::Inodes;
-use crate::base::page::Page;
-use crate::shell::Shell;
 
 pub(super) fn write(page: &mut Page, shell: &Shell) {
     let help = "Share of the last 10 s in which producers or background work waited for the disk.";

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use highwater_core::group::GroupReport;
+use highwater_kafka::api::groups::lag::{Lags, offset_position, queue_positions};
 use highwater_node::Lag;
+use highwater_services::base::page::Page;
+use highwater_services::shell::Shell;
 
 use super::coordinators::Coordinated;
 use super::limits::{LAG_TIME, PEER_LAG_WAIT};
-use crate::api::groups::lag::{Lags, offset_position, queue_positions};
-use crate::base::page::Page;
-use crate::shell::Shell;
 
 /// Asks other nodes for the lag of groups in the partitions that have no replica here.
 pub(super) async fn fetch(shell: &Shell, reports: &[GroupReport]) -> Lags {

@@ -2,10 +2,10 @@
 
 use highwater_protocol::message::describe_mirrors_response::MirroredPartition;
 use highwater_protocol::mirror::Severity;
+use highwater_services::base::page::Page;
+use highwater_services::shell::Shell;
 
 use super::labels;
-use crate::base::page::Page;
-use crate::shell::Shell;
 
 pub(super) fn write(page: &mut Page, shell: &Shell) {
     write_partitions(page, shell);

@@ -16,17 +16,17 @@ use std::sync::Arc;
 
 use highwater_core::controller::image::Image;
 use highwater_core::memory::StateKind;
+use highwater_features::registry::write::max_bytes;
+use highwater_kafka::api::groups::lag::Lags;
+use highwater_kafka::api::leaders::current::{PartitionLeader, ReplicaNodes};
 use highwater_node::Partition;
+use highwater_services::base::page::Page;
+use highwater_services::base::sharing::{Party, Pool};
+use highwater_services::events::output::STDERR;
+use highwater_services::shell::Shell;
 use tokio::task::JoinError;
 
 use self::coordinators::Coordinated;
-use crate::api::groups::lag::Lags;
-use crate::api::leaders::current::{PartitionLeader, ReplicaNodes};
-use crate::base::page::Page;
-use crate::base::sharing::{Party, Pool};
-use crate::events::output::STDERR;
-use crate::registry::write::max_bytes;
-use crate::shell::Shell;
 
 /// Returns all metrics in Prometheus' text format.
 pub(crate) async fn scrape(shell: &Arc<Shell>, threads: &Arc<Pool>) -> Result<String, JoinError> {
@@ -101,7 +101,7 @@ fn write_state(page: &mut Page, shell: &Shell) {
         store.journal_free_bytes(),
     );
     page.counter("highwater_lost_log_lines_total", "Log lines that standard error did not take.", STDERR.lost_lines());
-    page.gauge("highwater_fetch_sessions", "Fetch sessions (KIP-227).", shell.sessions.len());
+    page.gauge("highwater_fetch_sessions", "Fetch sessions (KIP-227).", shell.sessions.count());
 
     shell.schemas.cache.write_metrics(page);
     let registry = &shell.image().registry;

@@ -1,10 +1,9 @@
 //! Metrics of what prefixes use, beside their limits. Each node shows the figures of the whole cluster.
 
 use highwater_protocol::limit::Amount;
-
-use crate::base::page::Page;
-use crate::prefix_limits::used;
-use crate::shell::Shell;
+use highwater_services::base::page::Page;
+use highwater_services::prefix_limits::used;
+use highwater_services::shell::Shell;
 
 pub(super) fn write(page: &mut Page, shell: &Shell) {
     let image = shell.image();

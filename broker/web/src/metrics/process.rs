@@ -2,9 +2,8 @@
 
 use std::fs;
 
+use highwater_services::base::page::Page;
 use rustix::process::{Resource, getrlimit};
-
-use crate::base::page::Page;
 
 /// Numbers of fields in `/proc/self/stat`, as in proc(5).
 const USER_TICKS: usize = 14;

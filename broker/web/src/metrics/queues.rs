@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use highwater_core::controller::image::Image;
+use highwater_services::base::page::Page;
+use highwater_services::shell::Shell;
 use uuid::Uuid;
 
 use super::lag::escape_label;
-use crate::base::page::Page;
-use crate::shell::Shell;
 
 pub(super) fn write(page: &mut Page, shell: &Shell) {
     let image = shell.image();

@@ -1,12 +1,12 @@
 //! Metrics of tiered storage and backups.
 
+use highwater_kafka::api::cluster::remote_storage::RemoteView;
 use highwater_node::tiering::Ownership;
 use highwater_protocol::message::describe_remote_storage_response::{DescribedBucket, RemotePartition, RemoteTopic};
+use highwater_services::base::page::Page;
+use highwater_services::shell::Shell;
 
 use super::labels;
-use crate::api::cluster::remote_storage::RemoteView;
-use crate::base::page::Page;
-use crate::shell::Shell;
 
 pub(super) fn write(page: &mut Page, shell: &Shell) {
     let image = shell.image();

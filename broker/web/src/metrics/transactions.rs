@@ -1,9 +1,8 @@
 //! Metrics of the transactions that this node coordinates.
 
 use highwater_core::txn::Description;
-
-use crate::base::page::Page;
-use crate::shell::Shell;
+use highwater_services::base::page::Page;
+use highwater_services::shell::Shell;
 
 pub(super) fn write(page: &mut Page, shell: &Shell, unfinished: &[Description]) {
     let now = shell.clock().wall.0;

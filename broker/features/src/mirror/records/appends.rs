@@ -8,12 +8,12 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt as _, StreamExt as _};
 use highwater_core::data::mirror::MirrorRequest;
 use highwater_node::DiskReservation;
+use highwater_services::base::admission::Share;
+use highwater_services::prefix_limits::{DiskClaim, NoDisk, RESERVATION_WAIT};
+use highwater_services::shell::Shell;
 use tokio::time::Instant;
 
 use super::partition::{CopyFailure, LedPartition};
-use crate::base::admission::Share;
-use crate::prefix_limits::{DiskClaim, NoDisk, RESERVATION_WAIT};
-use crate::shell::Shell;
 
 /// A topic's name, and a partition.
 type Key = (Arc<str>, i32);

@@ -10,14 +10,14 @@ use highwater_protocol::ids::Offset;
 use highwater_protocol::message::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use highwater_protocol::message::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
 use highwater_protocol::message::{ListOffsetsRequest, OffsetForLeaderEpochRequest};
+use highwater_services::base::by_topic::{ByTopic, by_topic};
+use highwater_services::shell::Shell;
 use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::fetch::{self, Following, READ_COMMITTED};
 use super::partition::{CopyFailure, LedPartition, check_code};
-use crate::base::by_topic::{ByTopic, by_topic};
 use crate::mirror::limits::MIRROR_COMPARISONS;
-use crate::shell::Shell;
 
 /// The special timestamps of ListOffsets, and the isolation with which the latest offset is the high watermark.
 const LATEST: i64 = -1;

@@ -8,6 +8,8 @@ use highwater_client::embedded::BrokerConnection;
 use highwater_core::data::mirror::Fetched;
 use highwater_protocol::ids::Timestamp;
 use highwater_protocol::mirror::CopyState;
+use highwater_services::base::memory_limit::scaled;
+use highwater_services::shell::Shell;
 use parking_lot::Mutex;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 use tokio::time::{Instant, sleep_until};
@@ -16,13 +18,11 @@ use super::appends::Appends;
 use super::checks::check;
 use super::fetch::{FetchAnswers, FetchSession, Following};
 use super::partition::{CopyFailure, LedPartition};
-use crate::base::memory_limit::scaled;
 use crate::mirror::Source;
 use crate::mirror::limits::{
     MIRROR_BYTES, MIRROR_IDLE_NOTICE, MIRROR_IDLE_PAUSE, MIRROR_MAX_FETCH_BYTES, MIRROR_MIN_FETCH_BYTES,
     MIRROR_PARTITION_PAUSE, MIRROR_STALL_TIME,
 };
-use crate::shell::Shell;
 
 /// The fetches whose records a link's part of the memory has room for, and that a second of the mirror's rate has.
 const FETCHES: usize = 4;

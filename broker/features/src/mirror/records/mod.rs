@@ -15,4 +15,4 @@ mod partition;
 mod router;
 mod supervisor;
 
-pub(crate) use self::supervisor::copy_records;
+pub use self::supervisor::copy_records;

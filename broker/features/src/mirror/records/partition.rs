@@ -7,12 +7,11 @@ use highwater_core::data::{self, Reply};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::LeaderEpoch;
 use highwater_protocol::mirror::CopyState;
+use highwater_services::base::actions::Actions;
+use highwater_services::feature_state::mirrors::progress::Progress;
+use highwater_services::shell::Shell;
 use tokio::time::Instant;
 use uuid::Uuid;
-
-use crate::base::actions::Actions;
-use crate::feature_state::mirrors::progress::Progress;
-use crate::shell::Shell;
 
 /// A partition, for one term of this node and one revision of its mirror.
 pub(super) struct LedPartition {

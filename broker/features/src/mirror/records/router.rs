@@ -9,16 +9,16 @@ use highwater_core::controller::mirrors::Mirror;
 use highwater_core::data::mirror::{MirrorRequest, Stop, StopReason};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::mirror::CopyState;
+use highwater_services::base::owned_task::OwnedTask;
+use highwater_services::shell::Shell;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::link::{self, Shared};
 use super::partition::{CopyFailure, LedPartition, check_code};
-use crate::base::owned_task::OwnedTask;
 use crate::mirror::Source;
 use crate::mirror::limits::{MIRROR_BACKOFF, MIRROR_CHECK, MIRROR_GONE_TIME, MIRROR_QUIET_FAILURES};
-use crate::shell::Shell;
 
 /// The task for one revision of a mirror. Dropping it ends that task and its links.
 ///

@@ -9,17 +9,17 @@ use highwater_core::data::DataMachine;
 use highwater_node::Replica;
 use highwater_protocol::ids::LeaderEpoch;
 use highwater_protocol::mirror::CopyState;
+use highwater_services::feature_state::mirrors::progress::Progress;
+use highwater_services::shell::Shell;
 use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::partition::LedPartition;
 use super::router::{Router, Step};
-use crate::feature_state::mirrors::progress::Progress;
 use crate::mirror::limits::MIRROR_CHECK;
-use crate::shell::Shell;
 
 /// Starts and ends the copying as the image and the leaders change. All of it ends when this future is dropped.
-pub(crate) async fn copy_records(shell: Arc<Shell>) {
+pub async fn copy_records(shell: Arc<Shell>) {
     let mut supervisor =
         RecordSupervisor { shell: Arc::clone(&shell), routers: BTreeMap::new(), jobs: BTreeMap::new() };
     loop {

@@ -12,10 +12,10 @@ use highwater_core::controller::security::quotas::{Entity, Name, QuotaKey, addre
 use highwater_protocol::acl::ResourceType;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::mirror::Severity;
+use highwater_services::feature_state::mirrors::findings::{Finding, FindingKind};
 
 use super::pass::{Pass, is_unsupported};
 use super::reach::Reach;
-use crate::feature_state::mirrors::findings::{Finding, FindingKind};
 
 const WITHOUT_ACLS: &str = "use --no-acls and write the ACLs here yourself";
 

@@ -8,10 +8,10 @@ use highwater_core::controller::holdings::Holding;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::message::ApiVersionsRequest;
 use highwater_protocol::mirror::Severity;
+use highwater_services::feature_state::mirrors::findings::{Finding, FindingKind};
 
 use super::groups::subscriptions;
 use super::pass::Pass;
-use crate::feature_state::mirrors::findings::{Finding, FindingKind};
 
 /// The first version of Fetch for records in format 2.
 const OLDEST_FETCH: i16 = 4;

@@ -15,10 +15,10 @@ use highwater_protocol::message::{
     OffsetFetchRequest,
 };
 use highwater_protocol::mirror::Severity;
+use highwater_services::feature_state::mirrors::findings::FindingKind;
 use tokio::time::timeout;
 
 use super::pass::{Pass, concurrently, is_unsupported};
-use crate::feature_state::mirrors::findings::FindingKind;
 use crate::mirror::limits::{MIRROR_FETCHED_GROUPS, MIRROR_GROUPS_WAIT};
 
 /// What follows the name of a subscription in the id of the group with its position.
@@ -332,7 +332,7 @@ async fn starts_in_kafka(client: &Client, broker: i32, ids: &[String]) -> Result
 }
 
 /// Returns the consumer group that has the position of one of the source's subscriptions.
-pub(crate) fn position_group(subscription: &str) -> String {
+pub fn position_group(subscription: &str) -> String {
     format!("{subscription}{POSITION_SUFFIX}")
 }
 

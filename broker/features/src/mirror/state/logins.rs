@@ -2,9 +2,9 @@
 
 use highwater_client::admin::ConfigEntry;
 use highwater_protocol::mirror::Severity;
+use highwater_services::feature_state::mirrors::findings::FindingKind;
 
 use super::pass::Pass;
-use crate::feature_state::mirrors::findings::FindingKind;
 
 /// The ends of the host names of managed services, and what their clients may rely on that no request shows.
 const SERVICES: [(&str, &str); 3] = [

@@ -5,9 +5,9 @@ use highwater_client::{Client, Kind};
 use highwater_core::controller::holdings::Holding;
 use highwater_core::controller::mirrors::Action;
 use highwater_protocol::mirror::Severity;
+use highwater_services::feature_state::mirrors::findings::{Finding, FindingKind};
 
 use super::pass::{Pass, is_unsupported};
-use crate::feature_state::mirrors::findings::{Finding, FindingKind};
 
 const WITHOUT_GROUPS: &str = "leave out --user-groups";
 

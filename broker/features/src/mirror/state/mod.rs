@@ -23,17 +23,17 @@ mod topics;
 use std::sync::Arc;
 
 use highwater_core::controller::mirrors::Mirror;
+use highwater_services::shell::Shell;
 
-pub(crate) use self::groups::position_group;
+pub use self::groups::position_group;
 use self::pass::Pass;
-pub(crate) use self::report::{Report, dry_run};
-pub(crate) use self::schemas::fetch_from_source;
-pub(crate) use self::supervisor::run;
+pub use self::report::{Report, dry_run};
+pub use self::schemas::fetch_from_source;
+pub use self::supervisor::run;
 use super::source::Source;
-use crate::shell::Shell;
 
 /// Copies ACLs, and new topics and partitions, once. Fails unless what `topics` need of them is here afterwards.
-pub(crate) async fn copy_topics(
+pub async fn copy_topics(
     shell: &Arc<Shell>,
     mirror: &Mirror,
     source: &Source,

@@ -9,6 +9,8 @@ use highwater_core::controller::image::Image;
 use highwater_core::group::{SavedGroup, SavedOffset};
 use highwater_node::GroupsRequest;
 use highwater_protocol::mirror::Severity;
+use highwater_services::feature_state::mirrors::findings::{Finding, FindingKind};
+use highwater_services::shell::Shell;
 use tokio::time::Instant;
 use uuid::Uuid;
 
@@ -16,9 +18,7 @@ use super::groups::{SourceGroup, SourceOffset};
 use super::pass::{Pass, concurrently};
 use super::topics::is_same_topic;
 use crate::backup::groups::{ask, batches, gather};
-use crate::feature_state::mirrors::findings::{Finding, FindingKind};
 use crate::mirror::limits::MIRROR_STATE_INTERVAL;
-use crate::shell::Shell;
 
 /// The log starts and high watermarks of this cluster's partitions, by topic id. Asking for them wakes a partition that hibernates,
 /// so they are used for a while, unless a group has passed them.

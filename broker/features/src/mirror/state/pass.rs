@@ -9,12 +9,12 @@ use highwater_core::controller::Reply;
 use highwater_core::controller::holdings::Holding;
 use highwater_core::controller::mirrors::{Action, Mirror};
 use highwater_protocol::mirror::Severity;
+use highwater_services::feature_state::limits::MIRROR_STATE_REQUESTS;
+use highwater_services::feature_state::mirrors::findings::{Finding, FindingKind, Findings, concerns_topics};
+use highwater_services::shell::Shell;
 use parking_lot::Mutex;
 
-use crate::feature_state::limits::MIRROR_STATE_REQUESTS;
-use crate::feature_state::mirrors::findings::{Finding, FindingKind, Findings, concerns_topics};
 use crate::mirror::source::Source;
-use crate::shell::Shell;
 
 /// The other files of this folder add its methods. One that returns an error has ended the pass.
 pub(super) struct Pass<'a> {

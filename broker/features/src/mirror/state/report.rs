@@ -13,26 +13,26 @@ use highwater_protocol::limit::Amount;
 use highwater_protocol::message::MetadataRequest;
 use highwater_protocol::message::alter_mirrors_response::PlannedTopic;
 use highwater_protocol::mirror::Severity;
+use highwater_services::feature_state::mirrors::findings::{Finding, FindingKind};
+use highwater_services::prefix_limits;
+use highwater_services::shell::Shell;
 
 use super::pass::Pass;
 use super::sizes;
 use super::topics::LEAVE_OUT;
-use crate::feature_state::mirrors::findings::{Finding, FindingKind};
 use crate::mirror::source::Source;
-use crate::prefix_limits;
-use crate::shell::Shell;
 
 /// What a mirror would copy. A count is missing if it is unknown, or if the mirror does not copy such things.
 #[derive(Default)]
-pub(crate) struct Report {
-    pub(crate) findings: Vec<Finding>,
-    pub(crate) topics: Vec<PlannedTopic>,
-    pub(crate) groups: Option<usize>,
-    pub(crate) acls: Option<usize>,
-    pub(crate) quotas: Option<usize>,
-    pub(crate) schemas: Option<usize>,
+pub struct Report {
+    pub findings: Vec<Finding>,
+    pub topics: Vec<PlannedTopic>,
+    pub groups: Option<usize>,
+    pub acls: Option<usize>,
+    pub quotas: Option<usize>,
+    pub schemas: Option<usize>,
     /// How many bytes of records fit on the disks of this cluster, with all their replicas.
-    pub(crate) free_bytes: Option<i64>,
+    pub free_bytes: Option<i64>,
 }
 
 /// What the new topics add to a prefix that has limits.
@@ -43,7 +43,7 @@ struct PrefixNeed {
 }
 
 /// Fails only if the source's topics cannot be listed.
-pub(crate) async fn dry_run(shell: &Arc<Shell>, mirror: &Mirror, source: &Source) -> Result<Report, String> {
+pub async fn dry_run(shell: &Arc<Shell>, mirror: &Mirror, source: &Source) -> Result<Report, String> {
     let pass = Pass::new(shell, mirror, source);
     let client = source.client().await?;
     let topics = pass.list_topics(&client).await?;

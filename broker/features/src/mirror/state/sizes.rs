@@ -6,9 +6,9 @@ use highwater_client::embedded::{self, Target, call};
 use highwater_client::{Client, Error, StartFrom, Topic};
 use highwater_protocol::message::alter_mirrors_response::PlannedTopic;
 use highwater_protocol::message::list_offsets_request::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
+use highwater_services::shell::Shell;
 
 use super::pass::Pass;
-use crate::shell::Shell;
 
 /// Asks ListOffsets for the first offset that is not only in tiered storage.
 const EARLIEST_LOCAL: i64 = -4;

@@ -10,6 +10,9 @@ use highwater_core::controller::mirrors::Mirror;
 use highwater_core::controller::restore::Step;
 use highwater_core::rejection::Rejection;
 use highwater_protocol::mirror::Severity;
+use highwater_services::feature_state::mirrors::MirrorPart;
+use highwater_services::feature_state::mirrors::findings::{Finding, FindingKind};
+use highwater_services::shell::Shell;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
@@ -17,53 +20,16 @@ use uuid::Uuid;
 use super::offsets::LocalRanges;
 use super::pass::Pass;
 use crate::backup::make_step;
-use crate::feature_state::mirrors::MirrorPart;
-use crate::feature_state::mirrors::findings::{Finding, FindingKind};
 use crate::mirror::limits::{
     MIRROR_ITEM_INTERVAL, MIRROR_LONGEST_INTERVAL, MIRROR_OFFSETS_INTERVAL, MIRROR_STATE_CHECK, MIRROR_STATE_INTERVAL,
     MIRROR_STATE_RETRY,
 };
 use crate::mirror::source::Source;
-use crate::shell::Shell;
 
 /// A slow pass is followed by a longer pause, of up to this many intervals, so that a large source is not asked all the time.
 const LONGEST_PAUSE: u32 = 6;
 /// The kinds of findings that end with the copying.
 const ABOUT_COPYING: [FindingKind; 3] = [FindingKind::Source, FindingKind::Retention, FindingKind::Pattern];
-
-impl MirrorPart {
-    fn name(self) -> &'static str {
-        match self {
-            Self::Topics => "topics and ACLs",
-            Self::Settings => "the settings of topics",
-            Self::Clients => "quotas",
-            Self::Schemas => "schemas",
-            Self::Offsets => "the offsets of groups",
-        }
-    }
-
-    /// The more there is to read, the less often it is read.
-    fn interval(self, image: &Image, mirror: &Mirror) -> Duration {
-        let items = match self {
-            Self::Offsets => return MIRROR_OFFSETS_INTERVAL,
-            Self::Topics | Self::Clients => 0,
-            Self::Settings => image.mirrors.topics_of(&mirror.name).count(),
-            Self::Schemas => image.registry.schema_count(),
-        };
-        MIRROR_ITEM_INTERVAL.saturating_mul(items as u32).clamp(MIRROR_STATE_INTERVAL, MIRROR_LONGEST_INTERVAL)
-    }
-
-    /// Consumers may move after the promotion. All else is this cluster's own from then on.
-    fn of(mirror: &Mirror) -> &'static [Self] {
-        if mirror.is_paused {
-            &[]
-        } else if mirror.is_promoted {
-            &[Self::Offsets]
-        } else {
-            &[Self::Topics, Self::Settings, Self::Clients, Self::Schemas, Self::Offsets]
-        }
-    }
-}
 
 /// The tasks of a mirror, and the state of that mirror for which they were started.
 struct MirrorTasks {
@@ -72,7 +38,7 @@ struct MirrorTasks {
 }
 
 /// Starts the tasks of a mirror, and starts them again whenever it changes. All of them end when this future is dropped.
-pub(crate) async fn run(shell: Arc<Shell>) {
+pub async fn run(shell: Arc<Shell>) {
     let mut running: BTreeMap<Uuid, MirrorTasks> = BTreeMap::new();
     loop {
         sleep(MIRROR_STATE_CHECK).await;
@@ -132,7 +98,7 @@ fn start(shell: &Arc<Shell>, mirror: &Arc<Mirror>) -> JoinSet<()> {
     let mut tasks = JoinSet::new();
     match Source::new(shell, mirror).map(Arc::new) {
         Ok(source) => {
-            for &part in MirrorPart::of(mirror) {
+            for &part in copied_parts(mirror) {
                 tasks.spawn(repeat(Arc::clone(shell), Arc::clone(mirror), Arc::clone(&source), part));
             }
         }
@@ -157,7 +123,7 @@ async fn repeat(shell: Arc<Shell>, mirror: Arc<Mirror>, source: Arc<Source>, par
             MirrorPart::Offsets => pass.copy_offsets(&mut ranges).await,
         };
 
-        let mut interval = part.interval(&shell.image(), &mirror);
+        let mut interval = interval_of(part, &shell.image(), &mirror);
         if let Some(why) = result.err().or(pass.take_failure()) {
             let failing_for = failing_since.get_or_insert(began).elapsed();
             if failing_for < MIRROR_STATE_INTERVAL {
@@ -179,10 +145,42 @@ async fn repeat(shell: Arc<Shell>, mirror: Arc<Mirror>, source: Arc<Source>, par
 }
 
 fn failure(part: MirrorPart, why: &str) -> Finding {
-    let message = format!("failed to copy {}, and will try again: {why:.2000}", part.name());
+    let message = format!("failed to copy {}, and will try again: {why:.2000}", name_of(part));
     Finding::new(Severity::Warning, FindingKind::Source, "", &message)
 }
 
 fn publish(shell: &Shell, mirror: &Mirror, part: MirrorPart, findings: Vec<Finding>) {
     shell.mirrors.findings.lock().entry(mirror.uuid()).or_default().insert(part, findings);
+}
+
+fn name_of(part: MirrorPart) -> &'static str {
+    match part {
+        MirrorPart::Topics => "topics and ACLs",
+        MirrorPart::Settings => "the settings of topics",
+        MirrorPart::Clients => "quotas",
+        MirrorPart::Schemas => "schemas",
+        MirrorPart::Offsets => "the offsets of groups",
+    }
+}
+
+/// The more there is to read, the less often it is read.
+fn interval_of(part: MirrorPart, image: &Image, mirror: &Mirror) -> Duration {
+    let items = match part {
+        MirrorPart::Offsets => return MIRROR_OFFSETS_INTERVAL,
+        MirrorPart::Topics | MirrorPart::Clients => 0,
+        MirrorPart::Settings => image.mirrors.topics_of(&mirror.name).count(),
+        MirrorPart::Schemas => image.registry.schema_count(),
+    };
+    MIRROR_ITEM_INTERVAL.saturating_mul(items as u32).clamp(MIRROR_STATE_INTERVAL, MIRROR_LONGEST_INTERVAL)
+}
+
+/// Consumers may move after the promotion. All else is this cluster's own from then on.
+fn copied_parts(mirror: &Mirror) -> &'static [MirrorPart] {
+    if mirror.is_paused {
+        &[]
+    } else if mirror.is_promoted {
+        &[MirrorPart::Offsets]
+    } else {
+        &[MirrorPart::Topics, MirrorPart::Settings, MirrorPart::Clients, MirrorPart::Schemas, MirrorPart::Offsets]
+    }
 }

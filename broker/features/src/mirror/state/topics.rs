@@ -7,10 +7,10 @@ use highwater_core::controller::Reply;
 use highwater_core::controller::image::{Image, ResourceType};
 use highwater_core::controller::mirrors::{Action, MirroredTopic, SourceTopic, SourceTopics, TOPICS_PER_EDIT};
 use highwater_protocol::mirror::Severity;
+use highwater_services::feature_state::mirrors::findings::FindingKind;
 
 use super::pass::Pass;
 use super::settings::{Chosen, LeftOut, choose};
-use crate::feature_state::mirrors::findings::FindingKind;
 use crate::mirror::limits::MIRROR_DESCRIBED_TOPICS;
 
 pub(super) const LEAVE_OUT: &str = "leave the topic out with --topics";

@@ -14,14 +14,14 @@ use highwater_protocol::message::{
     CreateAclsRequest, CreateAclsResponse, DeleteAclsRequest, DeleteAclsResponse, DescribeAclsRequest,
     DescribeAclsResponse,
 };
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::CONTROLLER_WAIT;
+use highwater_services::security::access::{Resource, acl_resource};
 
 use crate::api::request::changes::{Change, ChangeRequest, change};
 use crate::api::request::errors::unconfirmed;
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::base::limits::CONTROLLER_WAIT;
-use crate::security::access::{Resource, acl_resource};
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeAclsRequest, _: &mut Actions) -> Answer {
     context.respond(&match describe_acls(context, &request) {

@@ -3,9 +3,9 @@
 use highwater_protocol::acl::Acl;
 use highwater_protocol::message::describe_identity_response::OwnAcl;
 use highwater_protocol::message::{DescribeIdentityRequest, DescribeIdentityResponse};
+use highwater_services::base::actions::Actions;
 
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
 
 /// It needs no right, because it says nothing about others.
 pub(crate) fn describe(context: &RequestContext, request: DescribeIdentityRequest, _: &mut Actions) -> Answer {

@@ -6,14 +6,14 @@ use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::{ImportUsersRequest, ImportUsersResponse};
 use highwater_protocol::scram::ImportOutcome;
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::CONTROLLER_WAIT;
+use highwater_services::security::access::Resource;
 
 use crate::api::request::changes::{Change, ChangeRequest, change};
 use crate::api::request::errors::controller_code;
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::base::limits::CONTROLLER_WAIT;
-use crate::security::access::Resource;
 
 /// A leader of an older release cannot decode the request, and answers as if it did not lead.
 const NO_ANSWER: &str = "the controller did not confirm the import: repeat it, once all nodes have this release";

@@ -11,15 +11,15 @@ use highwater_protocol::message::describe_limits_response::DescribedLimit;
 use highwater_protocol::message::{
     AlterLimitsRequest, AlterLimitsResponse, DescribeLimitsRequest, DescribeLimitsResponse,
 };
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::CONTROLLER_WAIT;
+use highwater_services::prefix_limits::{measure, used};
+use highwater_services::security::access::Resource;
 
 use crate::api::request::changes::{Change, ChangeRequest, change};
 use crate::api::request::errors::controller_code;
 use crate::api::request::rights::{Rights, missing_right};
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::base::limits::CONTROLLER_WAIT;
-use crate::prefix_limits::{measure, used};
-use crate::security::access::Resource;
 
 /// Most topics that a response names as outside one bound.
 const NAMED_TOPICS: usize = 10;

@@ -16,14 +16,14 @@ use highwater_protocol::message::{
     AlterClientQuotasRequest, AlterClientQuotasResponse, DescribeClientQuotasRequest, DescribeClientQuotasResponse,
     alter_client_quotas_response as altered,
 };
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::CONTROLLER_WAIT;
+use highwater_services::security::access::Resource;
 
 use crate::api::request::changes::{Change, ChangeRequest, change};
 use crate::api::request::errors::controller_code;
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::base::limits::CONTROLLER_WAIT;
-use crate::security::access::Resource;
 
 /// Which names of a type a filter finds.
 enum NameFilter {

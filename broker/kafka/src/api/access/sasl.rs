@@ -3,9 +3,9 @@
 
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::{SaslAuthenticateResponse, SaslHandshakeResponse};
+use highwater_services::base::actions::Actions;
 
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
 
 pub(crate) fn handshake(context: &RequestContext, (): (), _: &mut Actions) -> Answer {
     let error_code = ErrorCode::IllegalSaslState.number();

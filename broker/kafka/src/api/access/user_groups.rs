@@ -8,14 +8,14 @@ use highwater_protocol::message::describe_user_groups_response::DescribedUserGro
 use highwater_protocol::message::{
     AlterUserGroupsRequest, AlterUserGroupsResponse, DescribeUserGroupsRequest, DescribeUserGroupsResponse,
 };
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::CONTROLLER_WAIT;
+use highwater_services::security::access::Resource;
 
 use crate::api::request::changes::{Change, ChangeRequest, change};
 use crate::api::request::errors::controller_code;
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::base::limits::CONTROLLER_WAIT;
-use crate::security::access::Resource;
 
 pub(crate) fn alter(context: &RequestContext, request: AlterUserGroupsRequest, actions: &mut Actions) -> Answer {
     if let Err(code) = context.require(Operation::Alter, Resource::Cluster) {

@@ -18,15 +18,15 @@ use highwater_protocol::message::{
     AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, DescribeUserScramCredentialsRequest,
     DescribeUserScramCredentialsResponse,
 };
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::CONTROLLER_WAIT;
+use highwater_services::security::access::Resource;
+use highwater_services::security::password::credential_of_salted;
 
 use crate::api::request::changes::{Change, ChangeRequest, change, codes};
 use crate::api::request::errors::unconfirmed;
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::base::limits::CONTROLLER_WAIT;
-use crate::security::access::Resource;
-use crate::security::password::credential_of_salted;
 
 /// Describes all users, or those that are named. Nobody can learn more than the mechanisms and numbers of iterations.
 pub(crate) fn describe(

@@ -4,11 +4,11 @@ use highwater_core::controller::image::Broker;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::describe_cluster_response::DescribeClusterBroker;
 use highwater_protocol::message::{DescribeClusterRequest, DescribeClusterResponse};
+use highwater_services::base::actions::Actions;
+use highwater_services::security::access::Resource;
 
 use crate::api::leaders::current::controller;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::security::access::Resource;
 
 /// The types of endpoints that a request can ask for.
 const BROKERS: i8 = 1;

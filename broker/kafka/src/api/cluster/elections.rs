@@ -15,6 +15,11 @@ use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::elect_leaders_response::{PartitionResult, ReplicaElectionResult};
 use highwater_protocol::message::{ElectLeadersRequest, ElectLeadersResponse};
+use highwater_services::base::actions::Actions;
+use highwater_services::base::by_topic::{ByTopic, by_topic};
+use highwater_services::base::limits::CONTROLLER_WAIT;
+use highwater_services::security::access::Resource;
+use highwater_services::shell::Shell;
 use tokio::time::Instant;
 use uuid::Uuid;
 
@@ -24,11 +29,6 @@ use crate::api::request::changes::{Change, ChangeRequest, change, topic_resource
 use crate::api::request::rights::missing_right;
 use crate::api::request::timeouts::{has_time, request_timeout};
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::base::by_topic::{ByTopic, by_topic};
-use crate::base::limits::CONTROLLER_WAIT;
-use crate::security::access::Resource;
-use crate::shell::Shell;
 
 const PREFERRED: i8 = 0;
 const UNCLEAN: i8 = 1;

@@ -7,12 +7,12 @@ use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::describe_events_response::{DescribedEvent, EventField};
 use highwater_protocol::message::{DescribeEventsRequest, DescribeEventsResponse};
+use highwater_services::base::actions::Actions;
+use highwater_services::events::{Event, EventSelection};
+use highwater_services::security::access::Resource;
 
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::events::{Event, EventSelection};
-use crate::security::access::Resource;
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeEventsRequest, _: &mut Actions) -> Answer {
     if let Err(code) = context.require(Operation::Describe, Resource::Cluster) {

@@ -4,14 +4,14 @@ use highwater_core::controller::{Reply, Request};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::{UpdateFeaturesRequest, UpdateFeaturesResponse};
+use highwater_services::base::actions::Actions;
+use highwater_services::security::access::Resource;
 
 use crate::api::request::changes::{Change, ChangeRequest, change};
 use crate::api::request::errors::controller_code;
 use crate::api::request::rights::missing_right;
 use crate::api::request::timeouts::{has_time, request_timeout};
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::security::access::Resource;
 
 pub(crate) fn update(context: &RequestContext, request: UpdateFeaturesRequest, actions: &mut Actions) -> Answer {
     if let Err(code) = context.require(Operation::Alter, Resource::Cluster) {

@@ -2,10 +2,10 @@
 
 use highwater_protocol::acl::Operation;
 use highwater_protocol::message::{DescribeLoadRequest, DescribeLoadResponse};
+use highwater_services::base::actions::Actions;
+use highwater_services::security::access::Resource;
 
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::security::access::Resource;
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeLoadRequest, _: &mut Actions) -> Answer {
     if let Err(code) = context.require(Operation::Describe, Resource::Cluster) {

@@ -18,13 +18,13 @@ use highwater_protocol::message::describe_log_dirs_response::{
 use highwater_protocol::message::{
     AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, DescribeLogDirsRequest, DescribeLogDirsResponse,
 };
+use highwater_services::base::actions::Actions;
+use highwater_services::base::broad_requests;
+use highwater_services::base::by_topic::by_topic;
+use highwater_services::security::access::Resource;
 use uuid::Uuid;
 
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::base::broad_requests;
-use crate::base::by_topic::by_topic;
-use crate::security::access::Resource;
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeLogDirsRequest, _: &mut Actions) -> Answer {
     if let Err(code) = context.require(Operation::Describe, Resource::Cluster) {

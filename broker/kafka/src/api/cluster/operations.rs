@@ -10,12 +10,12 @@ use highwater_core::controller::operations::{Operation, Plan, Removal, Usage, pl
 use highwater_core::rejection::Rejection;
 use highwater_node::NodeUsage;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::{CONTROLLER_WAIT, IMAGE_CHECK, USAGE_WAIT};
+use highwater_services::shell::Shell;
 use tokio::time::{Instant, timeout};
 
 use crate::api::limits::{AUTO_BALANCE_CHECK, AUTO_BALANCE_WAIT};
-use crate::base::actions::Actions;
-use crate::base::limits::{CONTROLLER_WAIT, IMAGE_CHECK, USAGE_WAIT};
-use crate::shell::Shell;
 
 /// Returns the answers of the nodes that answer in time. They list all replicas, or those of moving partitions. Afterwards, this
 /// node's image is as new as theirs, unless it is far behind: so a client that asks node after node does not go back in time.
@@ -62,7 +62,7 @@ async fn plan_from(image: Arc<Image>, usage: Usage, leaving: Option<i32>) -> Res
 }
 
 /// Balances the cluster whenever that is due and this node leads the controller.
-pub(crate) async fn balance_automatically(shell: Arc<Shell>) {
+pub async fn balance_automatically(shell: Arc<Shell>) {
     let mut waits_since = None;
     loop {
         tokio::time::sleep(AUTO_BALANCE_CHECK).await;

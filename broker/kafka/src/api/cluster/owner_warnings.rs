@@ -3,11 +3,10 @@
 use highwater_core::controller::image::{Image, ResourceType};
 use highwater_core::controller::subscriptions::{LETTER_OWNER, LETTER_TOPIC, OwnerState};
 use highwater_core::rejection::Rejection;
+use highwater_features::mirror::settings::copies_all_acls_unasked;
+use highwater_services::security::Session;
+use highwater_services::shell::Shell;
 use highwater_text::terminal::escaped;
-
-use crate::mirror::settings::copies_all_acls_unasked;
-use crate::security::Session;
-use crate::shell::Shell;
 
 /// Most warnings of one kind.
 const WARNINGS: usize = 20;

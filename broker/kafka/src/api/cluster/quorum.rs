@@ -7,12 +7,12 @@ use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::describe_quorum_response::{Listener, Node, PartitionData, ReplicaState, TopicData};
 use highwater_protocol::message::{DescribeQuorumRequest, DescribeQuorumResponse};
+use highwater_services::base::actions::Actions;
+use highwater_services::security::access::Resource;
 
 use crate::api::request::errors::controller_error_code;
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::security::access::Resource;
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeQuorumRequest, actions: &mut Actions) -> Answer {
     if let Err(code) = context.require(Operation::Describe, Resource::Cluster) {

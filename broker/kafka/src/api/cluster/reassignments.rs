@@ -16,16 +16,16 @@ use highwater_protocol::message::{
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, ListPartitionReassignmentsRequest,
     ListPartitionReassignmentsResponse,
 };
+use highwater_services::base::actions::Actions;
+use highwater_services::prefix_limits::{check_growth, measure};
+use highwater_services::security::access::Resource;
+use highwater_services::shell::Shell;
 
 use crate::api::request::changes::{Change, ChangeRequest, change, codes, topic_resource};
 use crate::api::request::errors::controller_code;
 use crate::api::request::rights::missing_right;
 use crate::api::request::timeouts::{has_time, request_timeout};
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::prefix_limits::{check_growth, measure};
-use crate::security::access::Resource;
-use crate::shell::Shell;
 
 pub(crate) fn alter(
     context: &RequestContext,

@@ -10,16 +10,16 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Timestamp;
 use highwater_protocol::message::describe_remote_storage_response::{DescribedBucket, RemotePartition, RemoteTopic};
 use highwater_protocol::message::{DescribeRemoteStorageRequest, DescribeRemoteStorageResponse};
+use highwater_services::base::actions::Actions;
+use highwater_services::security::access::Resource;
+use highwater_services::shell::Shell;
 
 use crate::api::limits::{DESCRIBED_FAILURE_CHARACTERS, REMOTE_TOPICS};
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::security::access::Resource;
-use crate::shell::Shell;
 
 /// What a node knows about its bucket at one moment.
-pub(crate) struct RemoteView<'a> {
+pub struct RemoteView<'a> {
     shell: &'a Shell,
     image: &'a Image,
     now: Timestamp,
@@ -77,13 +77,13 @@ fn named(view: &RemoteView<'_>, rights: &Rights<'_>, name: String) -> Option<Rem
 }
 
 impl<'a> RemoteView<'a> {
-    pub(crate) fn new(shell: &'a Shell, image: &'a Image) -> Self {
+    pub fn new(shell: &'a Shell, image: &'a Image) -> Self {
         let has_jobs = image.has_tiering() && shell.buckets.current().is_some();
         let unknown_led_ms = if has_jobs { 0 } else { milliseconds(shell.clocks.uptime()) };
         Self { shell, image, now: shell.clock().wall, backup_ms: shell.node.remote_config().backup_ms, unknown_led_ms }
     }
 
-    pub(crate) fn bucket(&self) -> DescribedBucket {
+    pub fn bucket(&self) -> DescribedBucket {
         let shell = self.shell;
         let status = shell.node.bucket_status();
         let (ownership, owner) = match status.ownership {
@@ -118,7 +118,7 @@ impl<'a> RemoteView<'a> {
     }
 
     /// Returns the topics that use the bucket, with the partitions that this node leads.
-    pub(crate) fn topics(&self) -> impl Iterator<Item = RemoteTopic> {
+    pub fn topics(&self) -> impl Iterator<Item = RemoteTopic> {
         self.image.topics().filter_map(|topic| self.topic(topic))
     }
 

@@ -6,21 +6,21 @@ use std::sync::Arc;
 use highwater_client::embedded::{RestoreOperation, explain_denial};
 use highwater_core::controller::restore::Step;
 use highwater_core::rejection::Rejection;
+use highwater_features::backup::{Restore, back_up_before_trim, make_step};
 use highwater_node::peer::backups::TaskKind;
 use highwater_node::tiering::RestorePoint;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::delete_topics_request::DeleteTopicState;
 use highwater_protocol::message::{DeleteTopicsRequest, RestoreBackupRequest, RestoreBackupResponse};
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::CONTROLLER_WAIT;
+use highwater_services::security::access::Resource;
 
 use crate::api::request::changes::{Change, ChangeRequest, change, topic_resource};
 use crate::api::request::deletion::{self, Deletion, LastBackup};
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
-use crate::backup::{Restore, back_up_before_trim, make_step};
-use crate::base::actions::Actions;
-use crate::base::limits::CONTROLLER_WAIT;
-use crate::security::access::Resource;
 
 pub(crate) fn handle(context: &RequestContext, request: RestoreBackupRequest, actions: &mut Actions) -> Answer {
     if request.operation == RestoreOperation::BackUpTopic as i8 && !request.validate_only {

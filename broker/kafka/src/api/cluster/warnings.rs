@@ -6,12 +6,12 @@ use std::collections::BTreeMap;
 
 use highwater_core::memory::{MemoryRoom, StateKind};
 use highwater_protocol::user_group::TOKEN_GROUP;
+use highwater_services::base::inodes::Inodes;
+use highwater_services::base::memory_limit;
+use highwater_services::shell::Shell;
 use highwater_text::terminal::escaped;
 
 use super::owner_warnings;
-use crate::base::inodes::Inodes;
-use crate::base::memory_limit;
-use crate::shell::Shell;
 
 /// Most groups that the warnings of one kind name.
 const WARNED_GROUPS: usize = 20;
@@ -163,7 +163,7 @@ fn short_memory(shell: &Shell, kind: StateKind) -> Option<String> {
 }
 
 /// Logs, once at the start, what the cluster has and this node does not enforce.
-pub(crate) fn log_unenforced(shell: &Shell) {
+pub fn log_unenforced(shell: &Shell) {
     for warning in unenforced(shell) {
         tracing::warn!("this node {warning}");
     }

@@ -10,6 +10,7 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use highwater_protocol::message::alter_configs_response::AlterConfigsResourceResponse;
 use highwater_protocol::message::{AlterConfigsRequest, AlterConfigsResponse};
+use highwater_services::base::actions::Actions;
 
 use super::dead_letters::{self, OwnerChange};
 use super::forwarding::{all_failed, ask_and_apply};
@@ -18,7 +19,6 @@ use crate::api::request::bucket::{BucketTest, NewSetting};
 use crate::api::request::changes::{Change, ChangeRequest, change, codes, settings};
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
 
 pub(crate) fn handle(context: &RequestContext, mut request: AlterConfigsRequest, actions: &mut Actions) -> Answer {
     let shell = &context.shell;

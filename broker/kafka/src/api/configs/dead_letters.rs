@@ -6,9 +6,9 @@ use highwater_core::controller::subscriptions::{LETTER_OWNER, LETTER_TOPIC};
 use highwater_core::rejection::Rejection;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_services::security::access::Resource;
 
 use crate::api::request::rights::Rights;
-use crate::security::access::Resource;
 
 /// What a request does to [`LETTER_OWNER`].
 pub(super) enum OwnerChange {

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use highwater_core::controller::{Reply, Request};
 use highwater_core::rejection::Rejection;
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::CONTROLLER_WAIT;
+use highwater_services::shell::Shell;
 
 use crate::api::request::errors::controller_error_code;
-use crate::base::actions::Actions;
-use crate::base::limits::CONTROLLER_WAIT;
-use crate::shell::Shell;
 
 /// Asks the controller at once. The future waits for its reply, and then until this node has applied the image.
 pub(super) fn ask_and_apply(

@@ -10,6 +10,7 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use highwater_protocol::message::incremental_alter_configs_response::AlterConfigsResourceResponse;
 use highwater_protocol::message::{IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse};
+use highwater_services::base::actions::Actions;
 
 use super::dead_letters::{self, OwnerChange};
 use super::forwarding::{all_failed, ask_and_apply};
@@ -18,7 +19,6 @@ use crate::api::request::bucket::{BucketTest, NewSetting};
 use crate::api::request::changes::{Change, ChangeRequest, change, codes, settings};
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
 
 /// The operation that gives a setting a value.
 const SET: i8 = 0;

@@ -7,11 +7,11 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::describe_configs_request::DescribeConfigsResource;
 use highwater_protocol::message::describe_configs_response::DescribeConfigsResourceResult;
 use highwater_protocol::message::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
+use highwater_services::events::log_levels::{self, LOGGERS};
+use highwater_services::security::access::Resource;
 use tracing::level_filters::LevelFilter;
 
 use crate::api::request::rights::{Rights, missing_right};
-use crate::events::log_levels::{self, LOGGERS};
-use crate::security::access::Resource;
 
 /// The number of the resource type, and of the source of its values.
 pub(super) const BROKER_LOGGER: i8 = 8;

@@ -23,13 +23,13 @@ use highwater_protocol::message::list_config_resources_response::ConfigResource;
 use highwater_protocol::message::{
     DescribeConfigsRequest, DescribeConfigsResponse, ListConfigResourcesRequest, ListConfigResourcesResponse,
 };
+use highwater_services::base::actions::Actions;
+use highwater_services::base::broad_requests;
+use highwater_services::security::access::Resource;
 
 use self::loggers::BROKER_LOGGER;
 use super::request::rights::{Rights, missing_right};
 use super::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::base::broad_requests;
-use crate::security::access::Resource;
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeConfigsRequest, _: &mut Actions) -> Answer {
     if request.resources.len() < broad_requests::BROAD {

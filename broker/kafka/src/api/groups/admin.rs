@@ -11,13 +11,13 @@ use highwater_protocol::message::{
     DeleteGroupsRequest, DeleteGroupsResponse, DescribeGroupsRequest, DescribeGroupsResponse, ListGroupsRequest,
     ListGroupsResponse, Message,
 };
+use highwater_services::base::actions::Actions;
+use highwater_services::base::broad_requests;
+use highwater_services::security::access::Resource;
 
 use super::{PendingReply, coordinator_reply, submit, submit_to};
 use crate::api::request::changes::{Change, ChangeRequest, change, codes};
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::base::broad_requests;
-use crate::security::access::Resource;
 
 /// First version that reports a missing group as an error.
 const GROUP_NOT_FOUND: i16 = 6;

@@ -8,10 +8,10 @@ use highwater_protocol::message::{
     HeartbeatRequest, HeartbeatResponse, JoinGroupRequest, JoinGroupResponse, LeaveGroupRequest, LeaveGroupResponse,
     SyncGroupRequest, SyncGroupResponse,
 };
+use highwater_services::base::actions::Actions;
 
 use super::{check_group, coordinator_reply, submit};
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
 
 /// First version in which the protocol may be null.
 const NULLABLE_PROTOCOL: i16 = 7;

@@ -10,12 +10,12 @@ use highwater_protocol::message::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerGroupHeartbeatRequest,
     ConsumerGroupHeartbeatResponse,
 };
+use highwater_services::base::actions::Actions;
+use highwater_services::security::access::Resource;
 
 use super::{check_group, coordinator_reply, distinct, pace_waiting_member, submit};
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::security::access::Resource;
 
 pub(crate) fn heartbeat(
     context: &RequestContext,

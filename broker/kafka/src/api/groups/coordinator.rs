@@ -13,6 +13,10 @@ use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::find_coordinator_response::Coordinator;
 use highwater_protocol::message::{FindCoordinatorRequest, FindCoordinatorResponse};
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::CONTROLLER_WAIT;
+use highwater_services::security::access::Resource;
+use highwater_services::shell::Shell;
 use uuid::Uuid;
 
 use crate::api::leaders::changing::leadership_transfers;
@@ -21,10 +25,6 @@ use crate::api::leaders::leaderless::has_majority;
 use crate::api::request::errors::NO_TRANSACTIONS;
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::base::limits::CONTROLLER_WAIT;
-use crate::security::access::Resource;
-use crate::shell::Shell;
 
 /// First version with several keys per request.
 const BATCHED: i16 = 4;

@@ -13,6 +13,8 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::describe_lags_request::LagOffset;
 use highwater_protocol::message::describe_lags_response::{DelayedRecords, DescribedLag};
 use highwater_protocol::message::{DescribeLagsRequest, DescribeLagsResponse};
+use highwater_services::base::actions::Actions;
+use highwater_services::security::access::Resource;
 use tokio::task::spawn_blocking;
 use uuid::Uuid;
 
@@ -21,8 +23,6 @@ use super::share::{message_of, submit_share};
 use crate::api::limits::LAG_OFFSETS;
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::security::access::Resource;
 
 /// An offset in a partition that this node leads.
 struct LocalOffset {

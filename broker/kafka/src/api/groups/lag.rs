@@ -7,25 +7,25 @@ use futures_util::future::join_all;
 use highwater_core::controller::image::Image;
 use highwater_core::group::{ReportedOffset, ReportedQueue};
 use highwater_node::{Lag, PartitionOffset};
+use highwater_services::base::actions::Actions;
+use highwater_services::shell::Shell;
 
 use crate::api::limits::LAG_WAIT;
-use crate::base::actions::Actions;
-use crate::shell::Shell;
 
 /// A topic name, a partition number, an offset, and the term that it belongs to, if that is known.
 pub(crate) type Position<'a> = (&'a str, i32, i64, Option<i32>);
 
 /// Measures lag. It holds the answers of other nodes about partitions that have no replica here.
-pub(crate) struct Lags(BTreeMap<PartitionOffset, Lag>);
+pub struct Lags(BTreeMap<PartitionOffset, Lag>);
 
 impl Lags {
     /// Asks other nodes about the positions that this one cannot measure. Ignores nodes that do not answer in time.
-    pub(crate) async fn fetch(shell: &Shell, positions: Vec<Position<'_>>) -> Self {
+    pub async fn fetch(shell: &Shell, positions: Vec<Position<'_>>) -> Self {
         Self::fetch_within(shell, positions, LAG_WAIT).await
     }
 
     /// The same with another time for the answers.
-    pub(crate) async fn fetch_within(shell: &Shell, positions: Vec<Position<'_>>, wait: Duration) -> Self {
+    pub async fn fetch_within(shell: &Shell, positions: Vec<Position<'_>>, wait: Duration) -> Self {
         let image = shell.image();
         let mut elsewhere = Vec::new();
         for position in positions {
@@ -54,13 +54,13 @@ impl Lags {
     }
 
     /// Returns the lag of a position that was given to [`Self::fetch`]. It may read from the disk.
-    pub(crate) fn of(&self, shell: &Shell, image: &Image, position: Position<'_>) -> Option<Lag> {
+    pub fn of(&self, shell: &Shell, image: &Image, position: Position<'_>) -> Option<Lag> {
         let position = by_id(image, position)?;
         shell.node.lag_at(&position).or_else(|| self.0.get(&position).copied())
     }
 
     /// Returns the records that a queue has yet to finish, without those that are not due, and the age of its start.
-    pub(crate) fn of_queue(&self, shell: &Shell, image: &Image, queue: &ReportedQueue) -> Option<Lag> {
+    pub fn of_queue(&self, shell: &Shell, image: &Image, queue: &ReportedQueue) -> Option<Lag> {
         let mut lags = queue_positions(queue).map(|position| self.of(shell, image, position));
         // A queue that has not begun has no position. The inner `None` is a lag that is unknown.
         let from_start = lags.next()??;
@@ -74,12 +74,12 @@ impl Lags {
     }
 }
 
-pub(crate) fn offset_position(offset: &ReportedOffset) -> Position<'_> {
+pub fn offset_position(offset: &ReportedOffset) -> Position<'_> {
     (&offset.topic, offset.partition, offset.committed, None)
 }
 
 /// Returns the start offset of a queue, if it has one, and its end if that differs.
-pub(crate) fn queue_positions(queue: &ReportedQueue) -> impl Iterator<Item = Position<'_>> {
+pub fn queue_positions(queue: &ReportedQueue) -> impl Iterator<Item = Position<'_>> {
     let offsets = [(queue.start >= 0).then_some(queue.start), (queue.end != queue.start).then_some(queue.end)];
     let term = (queue.leader_epoch > 0).then_some(queue.leader_epoch);
     offsets.into_iter().flatten().map(move |offset| (queue.topic.as_str(), queue.partition, offset, term))

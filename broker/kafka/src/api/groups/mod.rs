@@ -5,7 +5,7 @@ pub(super) mod classic;
 pub(super) mod consumer;
 pub(super) mod coordinator;
 pub(super) mod describe_lags;
-pub(crate) mod lag;
+pub mod lag;
 pub(super) mod offsets;
 mod resets;
 pub(super) mod share;
@@ -21,11 +21,11 @@ use highwater_core::machine::Machine;
 use highwater_node::{Replica, ReplicaError, coordinator_partition};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_services::base::actions::Actions;
+use highwater_services::security::access::Resource;
 
 use super::leaders::leaderless::has_majority;
 use super::request::RequestContext;
-use crate::base::actions::Actions;
-use crate::security::access::Resource;
 
 const WAITING_MEMBER_PAUSE: Duration = Duration::from_millis(500);
 

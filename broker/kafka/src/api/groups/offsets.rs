@@ -25,15 +25,15 @@ use highwater_protocol::message::{
     OffsetCommitRequest, OffsetCommitResponse, OffsetDeleteRequest, OffsetDeleteResponse, OffsetFetchRequest,
     OffsetFetchResponse, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
 };
+use highwater_services::base::actions::Actions;
+use highwater_services::base::by_topic::by_topic;
+use highwater_services::security::access::Resource;
 use uuid::Uuid;
 
 use super::{PendingReply, check_group, coordinator_reply, resets, submit};
 use crate::api::request::changes::{Change, ChangeRequest, change, codes};
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::base::by_topic::by_topic;
-use crate::security::access::Resource;
 
 /// First version with topic ids instead of names.
 const BY_ID: i16 = 10;

@@ -7,12 +7,12 @@ use highwater_protocol::message::share_group_describe_response::DescribedGroup;
 use highwater_protocol::message::{
     ShareGroupDescribeRequest, ShareGroupDescribeResponse, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse,
 };
+use highwater_services::base::actions::Actions;
+use highwater_services::security::access::Resource;
 
 use super::{PendingReply, check_group, coordinator_reply, distinct, pace_waiting_member, submit};
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::security::access::Resource;
 
 /// Why a cluster rejects the requests of share groups.
 const SHARE_GROUPS_OFF: &str =

@@ -25,6 +25,9 @@ use highwater_protocol::message::{
     AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, DeleteShareGroupOffsetsRequest,
     DeleteShareGroupOffsetsResponse, DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse,
 };
+use highwater_services::base::actions::Actions;
+use highwater_services::security::access::Resource;
+use highwater_services::shell::Shell;
 use uuid::Uuid;
 
 use super::lag::{Lags, queue_positions};
@@ -33,9 +36,6 @@ use super::{coordinator_reply, distinct};
 use crate::api::request::changes::{Change, ChangeRequest, change, codes};
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::security::access::Resource;
-use crate::shell::Shell;
 
 /// First version with lag.
 const WITH_LAG: i16 = 1;

@@ -4,12 +4,12 @@ use std::pin::Pin;
 
 use highwater_core::controller::image::Image;
 use highwater_node::{Leader, Node};
+use highwater_services::shell::Shell;
 use tokio::time::Instant;
 use uuid::Uuid;
 
 use crate::api::limits::NEW_LEADER_WAIT;
 use crate::api::request::RequestContext;
-use crate::shell::Shell;
 
 /// Waits for a partition's new leader, which may be this node. A client that got its error earlier would find no
 /// leader, pause, and retry.

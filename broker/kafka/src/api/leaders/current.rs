@@ -3,8 +3,7 @@
 use highwater_core::controller::image::{Partition, ReplicaId, Topic};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::LeaderEpoch;
-
-use crate::shell::Shell;
+use highwater_services::shell::Shell;
 
 /// Epoch of a partition of which this node knows no leader, not even a former one. Every leader has a higher one.
 const BEFORE_ALL_LEADERS: LeaderEpoch = LeaderEpoch(0);
@@ -15,15 +14,15 @@ pub(crate) fn controller(shell: &Shell) -> i32 {
 }
 
 /// The nodes that have replicas of a partition.
-pub(crate) struct ReplicaNodes {
-    pub(crate) replicas: Vec<i32>,
+pub struct ReplicaNodes {
+    pub replicas: Vec<i32>,
     /// Nodes that are alive, and whose replicas vote and have caught up with the leader.
-    pub(crate) in_sync: Vec<i32>,
+    pub in_sync: Vec<i32>,
     pub(crate) offline: Vec<i32>,
 }
 
 impl ReplicaNodes {
-    pub(crate) fn of(shell: &Shell, partition: &Partition, leader: &PartitionLeader) -> Self {
+    pub fn of(shell: &Shell, partition: &Partition, leader: &PartitionLeader) -> Self {
         let replicas = partition.assignment().replicas;
         let (mut in_sync, mut offline): (Vec<i32>, Vec<i32>) =
             replicas.iter().partition(|node_id| shell.node.is_reachable(**node_id));
@@ -40,16 +39,16 @@ impl ReplicaNodes {
 }
 
 /// A partition's leader, as far as this node knows.
-pub(crate) struct PartitionLeader {
-    pub(crate) error: ErrorCode,
-    pub(crate) node_id: i32,
+pub struct PartitionLeader {
+    pub error: ErrorCode,
+    pub node_id: i32,
     pub(crate) epoch: i32,
     /// Nodes whose replicas are not in sync.
     behind: Vec<i32>,
 }
 
 impl PartitionLeader {
-    pub(crate) fn of(shell: &Shell, topic: &Topic, partition: i32) -> Self {
+    pub fn of(shell: &Shell, topic: &Topic, partition: i32) -> Self {
         match shell.node.leader(topic.id, partition) {
             Some(leader) if serves(shell, leader.node_id, topic, partition) => Self {
                 error: ErrorCode::None,

@@ -1,10 +1,10 @@
 //! Explains why a partition has no leader, and what to do.
 
 use highwater_core::controller::image::{Image, Partition, ReplicaId, Topic};
+use highwater_services::shell::Shell;
 use uuid::Uuid;
 
 use super::current::PartitionLeader;
-use crate::shell::Shell;
 
 /// Whether enough replicas of a partition are available to elect a leader.
 pub(crate) fn has_majority(shell: &Shell, image: &Image, topic: Uuid, partition: i32) -> bool {
@@ -20,7 +20,7 @@ pub(crate) fn recoverable_replica(shell: &Shell, partition: &Partition) -> Optio
 }
 
 /// Returns why a partition has no leader, and what to do. `None` if it has one.
-pub(crate) fn leaderless_reason(shell: &Shell, topic: &Topic, partition: i32) -> Option<String> {
+pub fn leaderless_reason(shell: &Shell, topic: &Topic, partition: i32) -> Option<String> {
     if PartitionLeader::of(shell, topic, partition).error.is_none() {
         return None;
     }

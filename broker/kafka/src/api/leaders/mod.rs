@@ -1,5 +1,5 @@
 //! What responses say about the leader of a partition: who it is, who it will be, or why there is none.
 
 pub(crate) mod changing;
-pub(crate) mod current;
-pub(crate) mod leaderless;
+pub mod current;
+pub mod leaderless;

@@ -4,21 +4,21 @@ use std::sync::Arc;
 
 use highwater_core::controller::mirrors::{self, Action, CONFLICT, Edit, Mirror, Pause, not_found, own_topic};
 use highwater_core::rejection::Rejection;
+use highwater_features::mirror::promotion::Attempt;
+use highwater_features::mirror::settings::without_secrets;
+use highwater_features::mirror::{self, Source};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::{AlterMirrorsRequest, AlterMirrorsResponse};
 use highwater_protocol::mirror::MirrorOperation;
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
+use highwater_services::shell::Shell;
 use tokio::time::Instant;
 
 use super::{require, settings};
 use crate::api::request::changes::{Change, ChangeRequest, change};
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
-use crate::mirror::promotion::Attempt;
-use crate::mirror::settings::without_secrets;
-use crate::mirror::{self, Source};
-use crate::shell::Shell;
 
 pub(crate) fn handle(context: &RequestContext, request: AlterMirrorsRequest, _: &mut Actions) -> Answer {
     if let Err(denial) = require(context, Operation::Alter) {
@@ -176,7 +176,7 @@ async fn resync(shell: &Arc<Shell>, request: &AlterMirrorsRequest, mirror: &Mirr
     }
 
     // Until they are back, `status` would not miss them.
-    if !crate::registry::catch_up(shell).await {
+    if !highwater_features::registry::catch_up(shell).await {
         return Err(not_created_yet("the controller does not answer".to_owned()));
     }
     mirror::state::copy_topics(shell, mirror, &source, &request.topics).await.map_err(not_created_yet)

@@ -3,16 +3,16 @@
 use highwater_core::controller::image::Image;
 use highwater_core::controller::mirrors::{Mirror, MirroredTopic, Phase, not_found};
 use highwater_core::rejection::Rejection;
+use highwater_features::mirror::settings;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::message::describe_mirrors_response::{self as response, DescribedMirror, MirrorFinding};
 use highwater_protocol::message::{DescribeMirrorsRequest, DescribeMirrorsResponse};
+use highwater_services::base::actions::Actions;
+use highwater_services::feature_state::mirrors::findings::Finding;
+use highwater_services::shell::Shell;
 
 use super::require;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::feature_state::mirrors::findings::Finding;
-use crate::mirror::settings;
-use crate::shell::Shell;
 
 pub(crate) fn handle(context: &RequestContext, request: DescribeMirrorsRequest, _: &mut Actions) -> Answer {
     if let Err(denial) = require(context, Operation::Describe) {

@@ -7,9 +7,9 @@ mod settings;
 use highwater_client::embedded::explain_denial;
 use highwater_core::rejection::Rejection;
 use highwater_protocol::acl::Operation;
+use highwater_services::security::access::Resource;
 
 use crate::api::request::RequestContext;
-use crate::security::access::Resource;
 
 /// Checks a right on the cluster. A mirror may create any topic and any ACL, so no smaller right will do.
 fn require(context: &RequestContext, operation: Operation) -> Result<(), Rejection> {

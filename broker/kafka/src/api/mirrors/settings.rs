@@ -4,17 +4,16 @@ use std::sync::Arc;
 
 use highwater_core::controller::mirrors::{Action, Edit, Mirror};
 use highwater_core::rejection::Rejection;
+use highwater_features::mirror::settings::{self, side_of};
+use highwater_features::mirror::state::{self, Report};
+use highwater_features::mirror::{self, Source};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::alter_mirrors_response::AlterFinding;
 use highwater_protocol::message::{AlterMirrorsRequest, AlterMirrorsResponse};
 use highwater_protocol::mirror::Severity;
-
-use crate::feature_state::mirrors::findings::Finding;
-use crate::feature_state::mirrors::{REGISTRY, SOURCE};
-use crate::mirror::settings::{self, side_of};
-use crate::mirror::state::{self, Report};
-use crate::mirror::{self, Source};
-use crate::shell::Shell;
+use highwater_services::feature_state::mirrors::findings::Finding;
+use highwater_services::feature_state::mirrors::{REGISTRY, SOURCE};
+use highwater_services::shell::Shell;
 
 pub(super) async fn create(
     shell: &Arc<Shell>,

@@ -12,12 +12,12 @@ use highwater_core::controller::topics::is_internal;
 use highwater_core::queue::{MAX_GROUP_ID_BYTES, Origin, QueueError};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_services::queue::{PartitionId, QUEUES_OFF, Queue};
+use highwater_services::security::access::Resource;
 use uuid::Uuid;
 
 use super::request::RequestContext;
 use super::request::rights::Rights;
-use crate::queue::{PartitionId, QUEUES_OFF, Queue};
-use crate::security::access::Resource;
 
 /// Checks that the cluster has queues, and that the client may use those of a group.
 fn check_group(rights: &Rights<'_>, group: Option<&str>) -> Result<(), QueueError> {

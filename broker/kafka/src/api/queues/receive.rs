@@ -7,14 +7,14 @@ use highwater_core::internal_topics::OFFSETS_TOPIC;
 use highwater_core::queue::{Limits, LockTime, Mode, Origin, QueueError};
 use highwater_protocol::message::receive_records_response::{LockedRange, ReceivedPartition};
 use highwater_protocol::message::{ReceiveRecordsRequest, ReceiveRecordsResponse};
+use highwater_services::base::actions::Actions;
+use highwater_services::queue::Taken;
 
 use super::taking::Taking;
 use super::{PartitionId, check_group, error_fields, invalid, lock_ms};
 use crate::api::groups::coordinator::create_topic;
 use crate::api::limits::{QUEUE_LOCK_MS, RECEIVE_WAIT_MS};
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::queue::Taken;
 
 pub(crate) fn handle(context: &RequestContext, request: ReceiveRecordsRequest, _: &mut Actions) -> Answer {
     let owned_context = context.clone();

@@ -11,15 +11,15 @@ use highwater_protocol::message::settle_records_request::RecordToSettle;
 use highwater_protocol::message::settle_records_response::SettleResult;
 use highwater_protocol::message::{SettleRecordsRequest, SettleRecordsResponse};
 use highwater_protocol::queue::AcknowledgeType;
+use highwater_services::base::actions::Actions;
+use highwater_services::security::EventKind;
+use highwater_services::security::access::Resource;
 
 use super::receive::lock_time;
 use super::{PartitionId, check_group, error_fields, invalid, open};
 use crate::api::limits::{SETTLE_DELAY_MS, SETTLE_RECORDS};
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::security::EventKind;
-use crate::security::access::Resource;
 
 /// What a request says about the records of one partition.
 #[derive(Default)]

@@ -7,6 +7,7 @@ use highwater_protocol::message::share_acknowledge_response::{
     LeaderIdAndEpoch, NodeEndpoint, PartitionData, ShareAcknowledgeTopicResponse,
 };
 use highwater_protocol::message::{ShareAcknowledgeRequest, ShareAcknowledgeResponse};
+use highwater_services::base::actions::Actions;
 use tokio::time::Instant;
 
 use super::acknowledgements::{AcknowledgedRange, Acknowledgements, check_member, leader_for, session_error};
@@ -14,7 +15,6 @@ use super::{error_fields, lock_ms};
 use crate::api::leaders::changing::endpoints;
 use crate::api::limits::NEW_LEADER_WAIT;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
 
 pub(crate) fn handle(context: &RequestContext, request: ShareAcknowledgeRequest, _: &mut Actions) -> Answer {
     match submit(context, request) {

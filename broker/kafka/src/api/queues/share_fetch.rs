@@ -12,6 +12,8 @@ use highwater_protocol::message::share_fetch_response::{
 };
 use highwater_protocol::message::{ShareFetchRequest, ShareFetchResponse};
 use highwater_protocol::wire::Payload;
+use highwater_services::base::actions::Actions;
+use highwater_services::queue::{ShareSession, Taken};
 use tokio::time::Instant;
 
 use super::acknowledgements::{
@@ -22,8 +24,6 @@ use super::{PartitionId, error_fields, invalid, lock_ms};
 use crate::api::leaders::changing::endpoints;
 use crate::api::limits::NEW_LEADER_WAIT;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::queue::{ShareSession, Taken};
 
 /// The acquire mode in which MaxRecords is exact.
 const RECORD_LIMIT: i8 = 1;

@@ -7,6 +7,8 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Offset;
 use highwater_protocol::message::delete_records_response::{DeleteRecordsPartitionResult, DeleteRecordsTopicResult};
 use highwater_protocol::message::{DeleteRecordsRequest, DeleteRecordsResponse};
+use highwater_services::base::actions::Actions;
+use highwater_services::base::by_topic::by_topic;
 use uuid::Uuid;
 
 use super::commit_deadline::CommitDeadline;
@@ -15,8 +17,6 @@ use crate::api::request::errors::replica_error_code;
 use crate::api::request::rights::Rights;
 use crate::api::request::timeouts::request_timeout;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::base::by_topic::by_topic;
 
 pub(crate) fn handle(context: &RequestContext, request: DeleteRecordsRequest, actions: &mut Actions) -> Answer {
     let deadline = CommitDeadline::after(request_timeout(request.timeout_ms));

@@ -9,11 +9,11 @@ use highwater_node::{DiskReservation, Replica};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::records::batch::{Batch, BatchHeader};
 use highwater_protocol::records::record::records;
+use highwater_services::prefix_limits::{DiskClaim, NoDisk};
+use highwater_services::shell::Shell;
 use tokio::time::Instant;
 
 use super::batch::INFLATED_HERE;
-use crate::prefix_limits::{DiskClaim, NoDisk};
-use crate::shell::Shell;
 
 pub(super) async fn reserve(
     shell: &Shell,

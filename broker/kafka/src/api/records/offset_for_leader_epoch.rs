@@ -7,10 +7,10 @@ use highwater_protocol::ids::LeaderEpoch;
 use highwater_protocol::message::offset_for_leader_epoch_request::OffsetForLeaderPartition;
 use highwater_protocol::message::offset_for_leader_epoch_response::{EpochEndOffset, OffsetForLeaderTopicResult};
 use highwater_protocol::message::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
+use highwater_services::base::actions::Actions;
 use uuid::Uuid;
 
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
 
 pub(crate) fn handle(context: &RequestContext, request: OffsetForLeaderEpochRequest, _: &mut Actions) -> Answer {
     let owned_context = context.clone();

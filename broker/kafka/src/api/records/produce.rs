@@ -22,6 +22,14 @@ use highwater_protocol::message::produce_response::{
 use highwater_protocol::message::{ProduceRequest, ProduceResponse};
 use highwater_protocol::records::batch::{BatchHeader, RecordsError, validate};
 use highwater_protocol::records::compression::Compression;
+use highwater_services::base::actions::Actions;
+use highwater_services::base::by_topic::{ByTopic, by_topic};
+use highwater_services::base::traffic::{Direction, Volume};
+use highwater_services::prefix_limits::{DiskClaim, RESERVATION_WAIT};
+use highwater_services::queue::LETTER_CLIENT_ID;
+use highwater_services::queue::limits::LARGEST_LETTER_BYTES;
+use highwater_services::security::access::Resource;
+use highwater_services::shell::Shell;
 use tokio::time::Instant;
 use uuid::Uuid;
 
@@ -34,14 +42,6 @@ use crate::api::limits::{NEW_LEADER_WAIT, OWN_WORK_MS};
 use crate::api::request::errors::{NO_TRANSACTIONS, replica_error_code};
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::base::by_topic::{ByTopic, by_topic};
-use crate::base::traffic::{Direction, Volume};
-use crate::prefix_limits::{DiskClaim, RESERVATION_WAIT};
-use crate::queue::LETTER_CLIENT_ID;
-use crate::queue::limits::LARGEST_LETTER_BYTES;
-use crate::security::access::Resource;
-use crate::shell::Shell;
 
 /// First version with topic ids instead of names.
 const BY_ID: i16 = 13;

@@ -7,14 +7,14 @@ use bytes::BytesMut;
 use highwater_core::config::topic::TopicConfig;
 use highwater_core::controller::registry::Code;
 use highwater_core::data::BadRecord;
+use highwater_features::registry::validation::{Failure, validate};
+use highwater_features::registry::{Reader, catch_up};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::records::batch::{BatchHeader, RecordsError};
+use highwater_services::shell::Shell;
 
 use super::batch::INFLATED_HERE;
 use crate::api::request::RequestContext;
-use crate::registry::validation::{Failure, validate};
-use crate::registry::{Reader, catch_up};
-use crate::shell::Shell;
 
 /// What a batch gets for its decompressed records at first. Only one that needs more takes the memory of the topic's limit.
 const FIRST_LIMIT: usize = 16 << 20;

@@ -2,12 +2,12 @@
 
 use highwater_bucket::url::BucketUrl;
 use highwater_core::controller::image::{Image, ResourceType};
+use highwater_services::base::actions::Actions;
+use highwater_services::bucket::{Buckets, Choice};
+use highwater_services::shell::Shell;
 
 use super::{Answer, RequestContext};
 use crate::api::limits::BUCKET_TEST_WAIT;
-use crate::base::actions::Actions;
-use crate::bucket::{Buckets, Choice};
-use crate::shell::Shell;
 
 /// A setting that a request gives a value.
 pub(crate) struct NewSetting<'a> {

@@ -12,15 +12,15 @@ use highwater_protocol::frame::{LENGTH_BYTES, concatenated, response_header};
 use highwater_protocol::message::create_topics_response::CreatableTopicResult;
 use highwater_protocol::message::{Message, Request};
 use highwater_protocol::wire::Reader;
+use highwater_services::base::actions::Actions;
+use highwater_services::events::Event;
+use highwater_services::events::log_levels::LOGGERS;
+use highwater_services::security::EventKind;
 use tracing::Level;
 
 use super::response::Response;
 use super::route::Handler;
 use super::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::events::Event;
-use crate::events::log_levels::LOGGERS;
-use crate::security::EventKind;
 
 const UNKNOWN_OUTCOME: &str = "unknown, because the client has disconnected";
 

@@ -16,6 +16,13 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::frame::{LENGTH_BYTES, RequestHeader, concatenated, response};
 use highwater_protocol::message::Message;
 use highwater_protocol::wire::Chunk;
+use highwater_services::base::broad_requests::SharedRequest;
+use highwater_services::base::limits::READ_BYTES;
+use highwater_services::base::sharing::{Party, Permit};
+use highwater_services::config::listeners::other_name;
+use highwater_services::security::Session;
+use highwater_services::security::access::Requester;
+use highwater_services::shell::{RemoteClient, Shell};
 use highwater_storage::reader::Slice;
 use parking_lot::Mutex;
 
@@ -23,13 +30,6 @@ use super::mute::Mute;
 use super::response::Response;
 use super::rights::RightsChecked;
 use super::route::{ApiRoute, Needs};
-use crate::base::broad_requests::SharedRequest;
-use crate::base::limits::READ_BYTES;
-use crate::base::sharing::{Party, Permit};
-use crate::config::listeners::other_name;
-use crate::security::Session;
-use crate::security::access::Requester;
-use crate::shell::{RemoteClient, Shell};
 
 /// Outcome of handling a request.
 pub(crate) enum Answer {

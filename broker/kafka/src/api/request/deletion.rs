@@ -6,21 +6,21 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use highwater_core::controller::{Reply, Request};
+use highwater_features::backup::{back_up_last, gets_last_backup};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::delete_topics_response::DeletableTopicResult;
 use highwater_protocol::message::{DeleteTopicsRequest, DeleteTopicsResponse};
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::CONTROLLER_WAIT;
+use highwater_services::security::access::Resource;
+use highwater_services::shell::Shell;
 use uuid::Uuid;
 
 use super::RequestContext;
 use super::errors::controller_code;
 use super::rights::{Rights, missing_right};
 use super::timeouts::{has_time, request_timeout};
-use crate::backup::{back_up_last, gets_last_backup};
-use crate::base::actions::Actions;
-use crate::base::limits::CONTROLLER_WAIT;
-use crate::security::access::Resource;
-use crate::shell::Shell;
 
 /// First version whose clients know the error for too many changes of partitions.
 const DELETE_TOPICS_WITH_QUOTA: i16 = 5;

@@ -5,10 +5,10 @@ use highwater_core::controller::subscriptions::Owner;
 use highwater_core::rejection::Rejection;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::user_group::TokenGroups;
+use highwater_services::security::access::Resource;
+use highwater_services::security::{Access, Session};
 
 use super::RequestContext;
-use crate::security::access::Resource;
-use crate::security::{Access, Session};
 
 impl RequestContext {
     pub(crate) fn as_owner(&self) -> Owner {

@@ -6,14 +6,14 @@ use std::os::fd::BorrowedFd;
 
 use bytes::Bytes;
 use highwater_protocol::wire::Chunk;
+use highwater_services::base::limits::{SENDFILE_BYTES, WRITE_STALL, WRITE_YIELD_BYTES};
+use highwater_services::base::platform;
+use highwater_services::base::sharing::Permit;
 use highwater_storage::reader::Slice;
 use tokio::io::Interest;
 use tokio::net::TcpStream;
 
 use crate::api::limits::COPY_BYTES;
-use crate::base::limits::{SENDFILE_BYTES, WRITE_STALL, WRITE_YIELD_BYTES};
-use crate::base::platform;
-use crate::base::sharing::Permit;
 
 /// Maximum number of buffers in one system call.
 const SLICES: usize = 64;

@@ -14,13 +14,13 @@ use highwater_node::{Node, Partition, Replica};
 use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_services::security::Access;
+use highwater_services::security::access::Resource;
 use uuid::Uuid;
 
 use super::RequestContext;
 use super::context::RequestParts;
 use super::route::Needs;
-use crate::security::Access;
-use crate::security::access::Resource;
 
 /// Notes in debug builds whether a request's handler has asked what the client may do.
 #[derive(Clone)]

@@ -5,10 +5,10 @@ use highwater_protocol::api::ApiKey;
 use highwater_protocol::error::DecodeError;
 use highwater_protocol::message::Message;
 use highwater_protocol::wire::Reader;
+use highwater_services::base::actions::Actions;
 
 use super::changes::{self, ChangeRequest};
 use super::{Answer, RequestContext};
-use crate::base::actions::Actions;
 
 /// An API key that is served.
 pub(crate) struct ApiRoute {

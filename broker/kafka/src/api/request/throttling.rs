@@ -5,10 +5,10 @@ use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
 use highwater_core::controller::security::quotas::QuotaKey;
+use highwater_services::base::meters::BURST;
 
 use super::response::Response;
 use super::{Answer, RequestContext};
-use crate::base::meters::BURST;
 
 /// The longest time for which one response stops a connection. Clients would give up if it were longer. What is left of the
 /// debt counts for the next request.

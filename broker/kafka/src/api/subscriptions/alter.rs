@@ -12,16 +12,16 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::alter_subscriptions_request::AlteredSetting;
 use highwater_protocol::message::{AlterSubscriptionsRequest, AlterSubscriptionsResponse};
 use highwater_protocol::subscription::SubscriptionOperation;
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
+use highwater_services::security::access::Resource;
+use highwater_services::shell::Shell;
 use tokio::time::Instant;
 
 use super::{Rejection, creation};
 use crate::api::request::changes::{Change, ChangeRequest, change};
 use crate::api::request::errors::controller_outcome;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
-use crate::security::access::Resource;
-use crate::shell::Shell;
 
 pub(crate) fn handle(context: &RequestContext, request: AlterSubscriptionsRequest, _: &mut Actions) -> Answer {
     if let Err(denial) = require(context, Operation::AlterConfigs, Resource::Group(&request.name)) {

@@ -11,17 +11,17 @@ use highwater_common::units;
 use highwater_core::controller::image::Topic;
 use highwater_core::controller::subscriptions::{START, Subscription};
 use highwater_core::internal_topics::OFFSETS_TOPIC;
+use highwater_features::mirror::state::position_group;
 use highwater_node::coordinator_partition;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::ListGroupsRequest;
+use highwater_services::base::limits::CONTROLLER_WAIT;
+use highwater_services::shell::Shell;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::Rejection;
 use crate::api::groups::coordinator::create_topic;
 use crate::api::limits::{GROUP_REMOVAL_CHECK, GROUP_REMOVAL_WAIT};
-use crate::base::limits::CONTROLLER_WAIT;
-use crate::mirror::state::position_group;
-use crate::shell::Shell;
 
 /// The first version of ListGroups with the types of groups.
 const WITH_TYPES: i16 = 5;

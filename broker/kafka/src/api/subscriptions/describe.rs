@@ -11,14 +11,14 @@ use highwater_protocol::message::describe_subscriptions_response::{
 };
 use highwater_protocol::message::{DescribeSubscriptionsRequest, DescribeSubscriptionsResponse};
 use highwater_protocol::subscription::DeliveryState;
+use highwater_services::base::actions::Actions;
+use highwater_services::feature_state::deliveries::PartitionStatus;
+use highwater_services::security::access::Resource;
+use highwater_services::shell::Shell;
 
 use crate::api::limits::DESCRIBED_SUBSCRIPTIONS;
 use crate::api::request::rights::{Rights, missing_right};
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::feature_state::deliveries::PartitionStatus;
-use crate::security::access::Resource;
-use crate::shell::Shell;
 
 pub(crate) fn handle(context: &RequestContext, request: DescribeSubscriptionsRequest, _: &mut Actions) -> Answer {
     context.respond_broad(move |context| {

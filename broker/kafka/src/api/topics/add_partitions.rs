@@ -8,14 +8,14 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::create_partitions_request::CreatePartitionsTopic;
 use highwater_protocol::message::create_partitions_response::CreatePartitionsTopicResult;
 use highwater_protocol::message::{CreatePartitionsRequest, CreatePartitionsResponse};
+use highwater_services::base::actions::Actions;
+use highwater_services::security::access::Resource;
 use tokio::time::Instant;
 
 use crate::api::request::changes::{Change, ChangeRequest, change, codes, topic_resource};
 use crate::api::request::errors::controller_code;
 use crate::api::request::timeouts::{has_time, request_timeout};
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::security::access::Resource;
 
 /// First version whose clients know the error for too many changes of partitions.
 const CREATE_PARTITIONS_WITH_QUOTA: i16 = 3;

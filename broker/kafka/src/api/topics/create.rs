@@ -9,6 +9,8 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::create_topics_request::CreatableTopic;
 use highwater_protocol::message::create_topics_response::CreatableTopicResult;
 use highwater_protocol::message::{CreateTopicsRequest, CreateTopicsResponse};
+use highwater_services::base::actions::Actions;
+use highwater_services::security::access::Resource;
 use tokio::time::Instant;
 
 use crate::api::request::bucket::{BucketTest, NewSetting};
@@ -17,8 +19,6 @@ use crate::api::request::errors::controller_code;
 use crate::api::request::rights::missing_right;
 use crate::api::request::timeouts::{has_time, request_timeout};
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::security::access::Resource;
 
 /// First version whose clients know the error for too many changes of partitions.
 const CREATE_TOPICS_WITH_QUOTA: i16 = 6;

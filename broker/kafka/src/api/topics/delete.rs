@@ -1,11 +1,11 @@
 //! DeleteTopics (key 20). The controller decides, after the last backup of the topics.
 
 use highwater_protocol::message::DeleteTopicsRequest;
+use highwater_services::base::actions::Actions;
 
 use crate::api::request::changes::{Change, ChangeRequest, change, topic_resource};
 use crate::api::request::deletion::{self, Deletion, LastBackup};
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
 
 pub(crate) fn handle(context: &RequestContext, request: DeleteTopicsRequest, actions: &mut Actions) -> Answer {
     match deletion::begin(context, request, LastBackup::Make, actions) {

@@ -11,12 +11,12 @@ use highwater_protocol::message::describe_topic_partitions_response::{
     Cursor, DescribeTopicPartitionsResponsePartition, DescribeTopicPartitionsResponseTopic,
 };
 use highwater_protocol::message::{DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse};
+use highwater_services::base::actions::Actions;
+use highwater_services::security::access::Resource;
+use highwater_services::shell::Shell;
 
 use crate::api::leaders::current::{PartitionLeader, ReplicaNodes};
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::security::access::Resource;
-use crate::shell::Shell;
 
 /// Maximum number of partitions in one response of DescribeTopicPartitions, as in Kafka.
 const PARTITIONS: usize = 2000;

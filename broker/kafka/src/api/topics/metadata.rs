@@ -19,16 +19,16 @@ use highwater_protocol::message::metadata_response::{
     MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
 };
 use highwater_protocol::message::{CreateTopicsRequest, CreateTopicsResponse, MetadataRequest, MetadataResponse};
+use highwater_services::base::actions::Actions;
+use highwater_services::base::broad_requests;
+use highwater_services::security::access::Resource;
+use highwater_services::shell::Shell;
 use uuid::Uuid;
 
 use crate::api::leaders::changing::leadership_transfers;
 use crate::api::leaders::current::{PartitionLeader, ReplicaNodes, controller};
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext, changes};
-use crate::base::actions::Actions;
-use crate::base::broad_requests;
-use crate::security::access::Resource;
-use crate::shell::Shell;
 
 /// First version that can request topics by id.
 const BY_ID: i16 = 12;

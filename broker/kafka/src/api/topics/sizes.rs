@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::message::describe_sizes_response::{SizedPartition, SizedTopic};
 use highwater_protocol::message::{DescribeSizesRequest, DescribeSizesResponse};
+use highwater_services::base::actions::Actions;
+use highwater_services::security::access::Resource;
 
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::security::access::Resource;
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeSizesRequest, _: &mut Actions) -> Answer {
     context.respond_broad(move |context| {

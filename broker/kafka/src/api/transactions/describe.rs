@@ -10,12 +10,12 @@ use highwater_protocol::message::{
     DescribeTransactionsRequest, DescribeTransactionsResponse, ListTransactionsRequest, ListTransactionsResponse,
     list_transactions_response,
 };
+use highwater_services::base::actions::Actions;
+use highwater_services::security::access::Resource;
 
 use super::ask;
 use crate::api::groups::{coordinator_reply, submit_to};
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::security::access::Resource;
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeTransactionsRequest, _: &mut Actions) -> Answer {
     let image = context.shell.image();

@@ -9,13 +9,13 @@ use highwater_protocol::message::write_txn_markers_response::{
     WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
 };
 use highwater_protocol::message::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
+use highwater_services::base::actions::Actions;
+use highwater_services::security::access::Resource;
+use highwater_services::shell::Shell;
 
 use crate::api::request::changes::{Change, ChangeRequest, change, topic_resource};
 use crate::api::request::errors::replica_error_code;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::security::access::Resource;
-use crate::shell::Shell;
 
 pub(crate) fn write_markers(context: &RequestContext, request: WriteTxnMarkersRequest, _: &mut Actions) -> Answer {
     let is_broker = context.rights(&context.shell.image()).may(Operation::ClusterAction, Resource::Cluster);

@@ -30,13 +30,13 @@ use highwater_protocol::message::{
     EndTxnRequest, EndTxnResponse, InitProducerIdRequest, InitProducerIdResponse,
 };
 use highwater_protocol::records::marker::Marker;
+use highwater_services::base::actions::Actions;
+use highwater_services::security::access::Resource;
 
 use self::producers::{init_failed, next_id};
 use super::groups::coordinator::create_topic;
 use super::groups::{coordinator_reply, submit_to};
 use super::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::security::access::Resource;
 
 /// First version of EndTxn whose answer brings a new epoch.
 const END_RENEWS_EPOCH: i16 = 5;

@@ -10,14 +10,14 @@ use highwater_protocol::message::describe_producers_response::{PartitionResponse
 use highwater_protocol::message::{
     DescribeProducersRequest, DescribeProducersResponse, InitProducerIdRequest, InitProducerIdResponse,
 };
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::CONTROLLER_WAIT;
+use highwater_services::security::access::Resource;
 use uuid::Uuid;
 
 use crate::api::request::errors::{controller_error_code, replica_error_code};
 use crate::api::request::{Answer, RequestContext};
 use crate::api::transactions;
-use crate::base::actions::Actions;
-use crate::base::limits::CONTROLLER_WAIT;
-use crate::security::access::Resource;
 
 pub(crate) fn init(context: &RequestContext, request: InitProducerIdRequest, _: &mut Actions) -> Answer {
     if let Err(code) = check_rights(context, request.transactional_id.as_deref()) {

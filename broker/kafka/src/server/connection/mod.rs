@@ -19,6 +19,12 @@ use highwater_protocol::api::ApiKey;
 use highwater_protocol::error::DecodeError;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::frame::LENGTH_BYTES;
+use highwater_services::base::actions::Actions;
+use highwater_services::base::admission::Share;
+use highwater_services::base::counters::CountedClient;
+use highwater_services::base::sharing::{Party, Permit};
+use highwater_services::security::{Session, SessionEnd};
+use highwater_services::shell::{RemoteClient, Shell};
 use tokio::sync::watch;
 use tokio::time::{Instant, Sleep};
 
@@ -35,12 +41,6 @@ use crate::api::request::Answer;
 use crate::api::request::mute::Mute;
 use crate::api::request::response::Response;
 use crate::api::request::throttling::longest_mute;
-use crate::base::actions::Actions;
-use crate::base::admission::Share;
-use crate::base::counters::CountedClient;
-use crate::base::sharing::{Party, Permit};
-use crate::security::{Session, SessionEnd};
-use crate::shell::{RemoteClient, Shell};
 
 /// The requests that return records.
 const FETCHES: [ApiKey; 3] = [ApiKey::Fetch, ApiKey::ShareFetch, ApiKey::ReceiveRecords];

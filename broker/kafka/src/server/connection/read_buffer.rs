@@ -6,11 +6,11 @@ use std::sync::atomic::Ordering;
 use bytes::{Buf, BytesMut};
 use futures_util::FutureExt;
 use highwater_protocol::frame::{LENGTH_BYTES, checked_length};
+use highwater_services::base::limits::{READ_BYTES, SMALL_BYTES};
 use tokio::io::AsyncReadExt;
 use tokio::time::Instant;
 
 use super::{CloseReason, Connection};
-use crate::base::limits::{READ_BYTES, SMALL_BYTES};
 use crate::server::limits::{MEMORY_WAIT, READ_STALL_BYTES, REUSED_BUFFER_BYTES, WIDE_READ_BYTES};
 use crate::server::proxy;
 

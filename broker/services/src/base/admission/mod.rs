@@ -16,16 +16,16 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use self::flush_limit::FlushLimit;
-pub(crate) use self::share::Share;
+pub use self::share::Share;
 use super::limits::RESERVE_ROUND_BYTES;
 use super::notifiers::Notifiers;
 use super::workers::Workers;
 
 /// Decides which producers may append.
-pub(crate) struct Admission {
+pub struct Admission {
     node: Arc<Node>,
     notifiers: Arc<Notifiers>,
-    pub(crate) workers: Arc<Workers>,
+    pub workers: Arc<Workers>,
     limit: Mutex<FlushLimit>,
     round: AtomicU64,
     /// The node's count of appended bytes at which the next flush is full.
@@ -47,7 +47,7 @@ struct Wait<'a> {
 }
 
 impl Admission {
-    pub(crate) fn new(node: Arc<Node>, notifiers: Arc<Notifiers>, workers: Arc<Workers>) -> Self {
+    pub fn new(node: Arc<Node>, notifiers: Arc<Notifiers>, workers: Arc<Workers>) -> Self {
         let admission = Self {
             node,
             notifiers,
@@ -67,7 +67,7 @@ impl Admission {
     }
 
     /// Whether a producer may append so many bytes now. If it does, it has to call [`Share::spend`].
-    pub(crate) fn allows(&self, share: &mut Share, bytes: usize) -> bool {
+    pub fn allows(&self, share: &mut Share, bytes: usize) -> bool {
         // The request only learns the new leader, and should not wait for this disk for that.
         if self.node.has_handed_over() {
             return true;
@@ -87,7 +87,7 @@ impl Admission {
     }
 
     /// Waits until [`Self::allows`] holds.
-    pub(crate) async fn wait(&self, share: &mut Share, bytes: usize) {
+    pub async fn wait(&self, share: &mut Share, bytes: usize) {
         let _wait = Wait::begin(self);
         loop {
             // This comes before the check, so that no change between the two is missed.
@@ -105,7 +105,7 @@ impl Admission {
     }
 
     /// Lets producers fill the next flush. Call it when a flush begins.
-    pub(crate) fn begin_round(&self) {
+    pub fn begin_round(&self) {
         let limit = self.limit.lock();
         let shared = if self.node.store().nears_unsynced_limit() { RESERVE_ROUND_BYTES } else { limit.bytes };
         // The number falls slowly, because a round may end before most producers have come.
@@ -121,7 +121,7 @@ impl Admission {
     }
 
     /// Wakes producers after work that may have made room. With `flush.mode=os` there are no flushes to begin rounds.
-    pub(crate) fn wake(&self) {
+    pub fn wake(&self) {
         if self.waiting() == 0 {
             return;
         }
@@ -132,24 +132,24 @@ impl Admission {
         }
     }
 
-    pub(crate) fn record_flush(&self, report: &FlushReport, took: Duration) {
+    pub fn record_flush(&self, report: &FlushReport, took: Duration) {
         let disk = self.node.store().journal_queue().estimate();
         self.limit.lock().record(report.bytes as u64, report.logs, took, disk);
         self.wake();
     }
 
     /// The bytes that may wait for the next flush.
-    pub(crate) fn limit_bytes(&self) -> u64 {
+    pub fn limit_bytes(&self) -> u64 {
         self.limit.lock().bytes
     }
 
     /// The number of producers that wait.
-    pub(crate) fn waiting(&self) -> usize {
+    pub fn waiting(&self) -> usize {
         self.waiting.load(Ordering::SeqCst)
     }
 
     /// The time that all producers have waited so far.
-    pub(crate) fn waited(&self) -> Duration {
+    pub fn waited(&self) -> Duration {
         *self.waited.lock()
     }
 }

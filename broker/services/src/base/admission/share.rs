@@ -1,7 +1,7 @@
 //! What one producer may still append while the next flush is full.
 
 #[derive(Default)]
-pub(crate) struct Share {
+pub struct Share {
     round: u64,
     bytes: u64,
     /// The size of a request that had to wait. So much is kept from one round to the next.
@@ -27,7 +27,7 @@ impl Share {
         self.saves_for = bytes as u64;
     }
 
-    pub(crate) fn spend(&mut self, bytes: usize) {
+    pub fn spend(&mut self, bytes: usize) {
         self.bytes = self.bytes.saturating_sub(bytes as u64);
         self.saves_for = 0;
     }

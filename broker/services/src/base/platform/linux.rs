@@ -9,46 +9,41 @@ use rustix::net::sockopt;
 use rustix::process::Rlimit;
 
 /// The folder that lists the descriptors of this process.
-pub(crate) const DESCRIPTORS: &str = "/proc/self/fd";
+pub const DESCRIPTORS: &str = "/proc/self/fd";
 
 /// Sends up to `length` bytes of a file, and moves `position` past them.
-pub(crate) fn send_file(
-    socket: impl AsFd,
-    file: BorrowedFd<'_>,
-    position: &mut u64,
-    length: usize,
-) -> io::Result<usize> {
+pub fn send_file(socket: impl AsFd, file: BorrowedFd<'_>, position: &mut u64, length: usize) -> io::Result<usize> {
     Ok(rustix::fs::sendfile(socket, file, Some(position), length)?)
 }
 
 /// A corked socket sends only full packets.
-pub(crate) fn set_cork(socket: impl AsFd, is_corked: bool) -> io::Result<()> {
+pub fn set_cork(socket: impl AsFd, is_corked: bool) -> io::Result<()> {
     Ok(sockopt::set_tcp_cork(socket, is_corked)?)
 }
 
 /// Chooses a congestion control that needs no timer for each packet.
-pub(crate) fn avoid_pacing(socket: impl AsFd) -> io::Result<()> {
+pub fn avoid_pacing(socket: impl AsFd) -> io::Result<()> {
     // Without privileges, only Reno may be allowed.
     let choose = |name| sockopt::set_tcp_congestion(&socket, name);
     Ok(choose("cubic").or_else(|_| choose("reno"))?)
 }
 
 /// Has a connection fail once sent bytes stay unacknowledged for this long.
-pub(crate) fn limit_retransmission(socket: impl AsFd, limit: Duration) -> io::Result<()> {
+pub fn limit_retransmission(socket: impl AsFd, limit: Duration) -> io::Result<()> {
     Ok(sockopt::set_tcp_user_timeout(socket, u32::try_from(limit.as_millis()).unwrap_or(u32::MAX))?)
 }
 
 /// Returns whether an entry of [`DESCRIPTORS`] is a socket.
-pub(crate) fn is_socket(descriptor: &DirEntry) -> bool {
+pub fn is_socket(descriptor: &DirEntry) -> bool {
     descriptor.path().read_link().is_ok_and(|target| target.to_string_lossy().starts_with("socket:"))
 }
 
-pub(crate) fn is_listener(socket: impl AsFd) -> io::Result<bool> {
+pub fn is_listener(socket: impl AsFd) -> io::Result<bool> {
     Ok(sockopt::socket_acceptconn(socket)?)
 }
 
 /// Lowers the priority of the current thread. After a failure, its work is merely less polite.
-pub(crate) fn set_thread_niceness(niceness: i32) {
+pub fn set_thread_niceness(niceness: i32) {
     let _ = rustix::process::setpriority_process(None, niceness);
 }
 
@@ -62,7 +57,7 @@ pub(crate) fn host_name() -> Option<String> {
 }
 
 /// Returns a UUID that changes with each boot of the host.
-pub(crate) fn boot_id() -> Option<String> {
+pub fn boot_id() -> Option<String> {
     line_of("/proc/sys/kernel/random/boot_id")
 }
 

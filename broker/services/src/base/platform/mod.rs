@@ -7,4 +7,4 @@ mod calls;
 #[path = "posix.rs"]
 mod calls;
 
-pub(crate) use calls::*;
+pub use calls::*;

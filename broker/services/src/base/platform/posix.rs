@@ -10,19 +10,14 @@ use std::time::Duration;
 
 use rustix::process::Rlimit;
 
-pub(crate) const DESCRIPTORS: &str = "/dev/fd";
+pub const DESCRIPTORS: &str = "/dev/fd";
 
 /// What a full socket does not take of this is read again.
 const SEND_BYTES: usize = 64 << 10;
 /// `OPEN_MAX` of macOS. A process there starts with 256 open files, and cannot reach its maximum, which is infinite.
 const OPEN_FILES: u64 = 10_240;
 
-pub(crate) fn send_file(
-    socket: impl AsFd,
-    file: BorrowedFd<'_>,
-    position: &mut u64,
-    length: usize,
-) -> io::Result<usize> {
+pub fn send_file(socket: impl AsFd, file: BorrowedFd<'_>, position: &mut u64, length: usize) -> io::Result<usize> {
     let mut buffer = vec![0; length.min(SEND_BYTES)];
     let read = rustix::io::pread(file, &mut buffer[..], *position)?;
     let sent = rustix::io::write(socket, &buffer[..read])?;
@@ -30,30 +25,30 @@ pub(crate) fn send_file(
     Ok(sent)
 }
 
-pub(crate) fn set_cork(_: impl AsFd, _is_corked: bool) -> io::Result<()> {
+pub fn set_cork(_: impl AsFd, _is_corked: bool) -> io::Result<()> {
     Ok(())
 }
 
-pub(crate) fn avoid_pacing(_: impl AsFd) -> io::Result<()> {
+pub fn avoid_pacing(_: impl AsFd) -> io::Result<()> {
     Ok(())
 }
 
 /// The system's own limit stays.
-pub(crate) fn limit_retransmission(_: impl AsFd, _: Duration) -> io::Result<()> {
+pub fn limit_retransmission(_: impl AsFd, _: Duration) -> io::Result<()> {
     Ok(())
 }
 
-pub(crate) fn is_socket(descriptor: &DirEntry) -> bool {
+pub fn is_socket(descriptor: &DirEntry) -> bool {
     descriptor.path().metadata().is_ok_and(|metadata| metadata.file_type().is_socket())
 }
 
 /// macOS cannot read `SO_ACCEPTCONN`. So a connection that has ended counts too, and then accepts nothing.
-pub(crate) fn is_listener(socket: impl AsFd) -> io::Result<bool> {
+pub fn is_listener(socket: impl AsFd) -> io::Result<bool> {
     Ok(rustix::net::getpeername(socket).is_err())
 }
 
 /// Does nothing, because `setpriority` would slow down the whole process.
-pub(crate) fn set_thread_niceness(_: i32) {}
+pub fn set_thread_niceness(_: i32) {}
 
 pub(crate) fn max_open_files(limit: Rlimit) -> Option<u64> {
     let allowed = limit.maximum.map_or(OPEN_FILES, |maximum| maximum.min(OPEN_FILES));
@@ -66,7 +61,7 @@ pub(crate) fn host_name() -> Option<String> {
 }
 
 /// Only macOS has this setting. Elsewhere a killed node assumes that the page cache is lost.
-pub(crate) fn boot_id() -> Option<String> {
+pub fn boot_id() -> Option<String> {
     static ID: OnceLock<Option<String>> = OnceLock::new();
     ID.get_or_init(|| output_of("/usr/sbin/sysctl", &["-n", "kern.bootsessionuuid"])).clone()
 }

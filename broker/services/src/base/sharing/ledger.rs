@@ -9,7 +9,7 @@ use crate::base::limits::READ_BYTES;
 
 /// How long callers keep what they take of a pool.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Hold {
+pub enum Hold {
     /// It comes back soon, or can be taken back. One party may have all of it while no other waits.
     Brief,
     /// It may stay away long, so some is left for the next caller. A party holds no more than it leaves free, and all members of a

@@ -12,24 +12,24 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-pub(crate) use self::ledger::Hold;
-pub(crate) use self::party::Party;
-pub(crate) use self::pool::{Permit, Pool};
+pub use self::ledger::Hold;
+pub use self::party::Party;
+pub use self::pool::{Permit, Pool};
 use super::page::Page;
 
 /// All pools of a node.
 #[derive(Default)]
-pub(crate) struct Pools(Mutex<Vec<(&'static str, Arc<Pool>)>>);
+pub struct Pools(Mutex<Vec<(&'static str, Arc<Pool>)>>);
 
 impl Pools {
     /// Creates a pool that has this name in the metrics.
-    pub(crate) fn add(&self, name: &'static str, capacity: usize, hold: Hold) -> Arc<Pool> {
+    pub fn add(&self, name: &'static str, capacity: usize, hold: Hold) -> Arc<Pool> {
         let pool = Pool::new(capacity, hold);
         self.0.lock().push((name, Arc::clone(&pool)));
         pool
     }
 
-    pub(crate) fn write_metrics(&self, page: &mut Page) {
+    pub fn write_metrics(&self, page: &mut Page) {
         let mut rows = Vec::new();
         for (name, pool) in self.0.lock().iter() {
             rows.push((format!("resource=\"{name}\""), pool.figures()));

@@ -9,7 +9,7 @@ static HASHER: LazyLock<RandomState> = LazyLock::new(RandomState::new);
 ///
 /// It keeps hashes of the names, so that a copy costs nothing.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) struct Party {
+pub struct Party {
     user: u64,
     subject: u64,
     member: u64,
@@ -17,11 +17,11 @@ pub(crate) struct Party {
 
 impl Party {
     /// The subject is what the user works on, such as a topic or an endpoint. A member is a client or a subscription.
-    pub(crate) fn new(user: &str, subject: impl Hash, member: impl Hash) -> Self {
+    pub fn new(user: &str, subject: impl Hash, member: impl Hash) -> Self {
         Self { user: hash(user), subject: hash(subject), member: hash(member) }
     }
 
-    pub(crate) fn with_user(self, user: &str) -> Self {
+    pub fn with_user(self, user: &str) -> Self {
         Self { user: hash(user), ..self }
     }
 

@@ -11,14 +11,14 @@ use super::party::Party;
 use crate::base::limits::{RECLAIM_WAIT, SHORTAGE_CHECK, SHORTAGE_STALL};
 
 /// Bytes, threads or places that callers share.
-pub(crate) struct Pool {
+pub struct Pool {
     ledger: Mutex<Ledger>,
     has_new_waiter: Notify,
     waited: Mutex<Duration>,
 }
 
 /// A part of a pool. Dropping it returns that part, also when its future is cancelled.
-pub(crate) struct Permit {
+pub struct Permit {
     pool: Arc<Pool>,
     party: Party,
     amount: usize,
@@ -47,25 +47,25 @@ impl Pool {
     }
 
     /// Returns a permit for nothing, which may grow.
-    pub(crate) fn empty(self: &Arc<Self>, party: Party) -> Permit {
+    pub fn empty(self: &Arc<Self>, party: Party) -> Permit {
         Permit { pool: Arc::clone(self), party, amount: 0 }
     }
 
     /// Waits for the party's turn, and takes an amount.
-    pub(crate) async fn take(self: &Arc<Self>, party: Party, amount: usize) -> Permit {
+    pub async fn take(self: &Arc<Self>, party: Party, amount: usize) -> Permit {
         let mut permit = self.empty(party);
         permit.grow_to(amount).await;
         permit
     }
 
     /// Takes an amount if the party may have it now.
-    pub(crate) fn try_take(self: &Arc<Self>, party: Party, amount: usize) -> Option<Permit> {
+    pub fn try_take(self: &Arc<Self>, party: Party, amount: usize) -> Option<Permit> {
         let mut permit = self.empty(party);
         permit.try_resize(amount).then_some(permit)
     }
 
     /// Takes a free place, or one of a party that has at least two more. Holders have to await [`Permit::reclaimed`].
-    pub(crate) async fn claim_place(self: &Arc<Self>, party: Party) -> Option<Permit> {
+    pub async fn claim_place(self: &Arc<Self>, party: Party) -> Option<Permit> {
         let free = self.try_take(party, 1);
         if free.is_some() || !self.ledger.lock().has_richer_than(party, 1) {
             return free;
@@ -73,7 +73,7 @@ impl Pool {
         tokio::time::timeout(RECLAIM_WAIT, self.take(party, 1)).await.ok()
     }
 
-    pub(crate) fn capacity(&self) -> usize {
+    pub fn capacity(&self) -> usize {
         self.ledger.lock().capacity
     }
 
@@ -83,21 +83,21 @@ impl Pool {
         ledger.serve();
     }
 
-    pub(crate) fn used(&self) -> usize {
+    pub fn used(&self) -> usize {
         self.ledger.lock().used
     }
 
-    pub(crate) fn has_waiters(&self) -> bool {
+    pub fn has_waiters(&self) -> bool {
         self.ledger.lock().has_waiters()
     }
 
     /// Whether a holder should give some up: it has more than a party that waits, by more than a margin.
-    pub(crate) fn is_wanted_from(&self, holder: Party, margin: usize) -> bool {
+    pub fn is_wanted_from(&self, holder: Party, margin: usize) -> bool {
         self.ledger.lock().is_wanted_from(holder, margin)
     }
 
     /// Completes when a slow client has had its memory for too long, and a party with less waits for it.
-    pub(crate) async fn overstayed(&self, holder: Party, since: tokio::time::Instant) {
+    pub async fn overstayed(&self, holder: Party, since: tokio::time::Instant) {
         tokio::time::sleep_until(since + SHORTAGE_STALL).await;
         while !self.is_wanted_from(holder, 0) {
             tokio::time::sleep(SHORTAGE_CHECK).await;
@@ -111,16 +111,16 @@ impl Pool {
 }
 
 impl Permit {
-    pub(crate) fn party(&self) -> Party {
+    pub fn party(&self) -> Party {
         self.party
     }
 
-    pub(crate) fn amount(&self) -> usize {
+    pub fn amount(&self) -> usize {
         self.amount
     }
 
     /// Waits until it has an amount, or the most that one permit has to wait for.
-    pub(crate) async fn grow_to(&mut self, amount: usize) {
+    pub async fn grow_to(&mut self, amount: usize) {
         let (mut wait, granted) = {
             let mut ledger = self.pool.ledger.lock();
             let demand = self.demand(&ledger, amount);
@@ -140,7 +140,7 @@ impl Permit {
     }
 
     /// Changes the amount, unless that is more than the party may have now.
-    pub(crate) fn try_resize(&mut self, amount: usize) -> bool {
+    pub fn try_resize(&mut self, amount: usize) -> bool {
         if amount <= self.amount {
             self.resize(amount);
             return true;
@@ -155,7 +155,7 @@ impl Permit {
     }
 
     /// Counts what is in use already, even beyond the capacity. Later callers then wait longer.
-    pub(crate) fn resize(&mut self, amount: usize) {
+    pub fn resize(&mut self, amount: usize) {
         let before = std::mem::replace(&mut self.amount, amount);
         if amount > before {
             self.pool.ledger.lock().add(self.party, amount - before);
@@ -167,7 +167,7 @@ impl Permit {
     }
 
     /// Completes when its place has gone to a caller of [`Pool::claim_place`].
-    pub(crate) async fn reclaimed(&mut self) {
+    pub async fn reclaimed(&mut self) {
         loop {
             let new_waiter = self.pool.has_new_waiter.notified();
             {

@@ -10,20 +10,20 @@ use crate::feature_state::limits::{MIRROR_FINDING_BYTES, MIRROR_FINDINGS};
 
 /// One thing to know. The worst sort first.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Finding {
-    pub(crate) severity: Severity,
-    pub(crate) kind: FindingKind,
+pub struct Finding {
+    pub severity: Severity,
+    pub kind: FindingKind,
     /// Which one, or nothing if it is about several.
-    pub(crate) name: String,
+    pub name: String,
     /// A whole statement, which needs neither kind nor name beside it.
-    pub(crate) message: String,
+    pub message: String,
     /// If it says that the thing of this name is not copied: its kind.
-    pub(crate) left_out: Option<Holding>,
+    pub left_out: Option<Holding>,
 }
 
 /// What sort of thing a finding is about. Lists have this order, which is that of the names.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum FindingKind {
+pub enum FindingKind {
     Acl,
     Feature,
     Group,
@@ -44,7 +44,7 @@ pub(crate) enum FindingKind {
 
 impl FindingKind {
     /// Returns its name in a response.
-    pub(crate) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Self::Acl => "acl",
             Self::Feature => "feature",
@@ -67,7 +67,7 @@ impl FindingKind {
 }
 
 impl Finding {
-    pub(crate) fn new(severity: Severity, kind: FindingKind, name: &str, message: &str) -> Self {
+    pub fn new(severity: Severity, kind: FindingKind, name: &str, message: &str) -> Self {
         let cut = |text: &str| text[..text.floor_char_boundary(MIRROR_FINDING_BYTES)].to_owned();
         Self { severity, kind, name: cut(name), message: cut(message), left_out: None }
     }
@@ -87,13 +87,13 @@ impl PartialOrd for Finding {
 }
 
 /// Whether a finding about the topic of this name matters to some topics. An empty list stands for all.
-pub(crate) fn concerns_topics(name: &str, topics: &[String]) -> bool {
+pub fn concerns_topics(name: &str, topics: &[String]) -> bool {
     topics.is_empty() || topics.iter().any(|topic| topic == name)
 }
 
 /// The findings of one pass. Of each severity and kind it keeps the first in their order, and counts the others.
 #[derive(Default)]
-pub(crate) struct Findings(BTreeMap<(Severity, FindingKind), FindingsOfKind>);
+pub struct Findings(BTreeMap<(Severity, FindingKind), FindingsOfKind>);
 
 #[derive(Default)]
 struct FindingsOfKind {
@@ -102,7 +102,7 @@ struct FindingsOfKind {
 }
 
 impl Findings {
-    pub(crate) fn add(&mut self, finding: Finding) {
+    pub fn add(&mut self, finding: Finding) {
         let FindingsOfKind { kept, unlisted } = self.0.entry((finding.severity, finding.kind)).or_default();
         kept.insert(finding);
         if kept.len() > MIRROR_FINDINGS {
@@ -111,7 +111,7 @@ impl Findings {
         }
     }
 
-    pub(crate) fn list(&self) -> Vec<Finding> {
+    pub fn list(&self) -> Vec<Finding> {
         let mut list = Vec::new();
         for (&(severity, kind), FindingsOfKind { kept, unlisted }) in &self.0 {
             list.extend(kept.iter().cloned());

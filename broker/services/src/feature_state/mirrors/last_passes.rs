@@ -15,18 +15,18 @@ const ABANDONED_AFTER: Duration = Duration::from_secs(120);
 
 /// The passes between two attempts, by the id of their mirror.
 #[derive(Default)]
-pub(crate) struct LastPasses(Mutex<BTreeMap<Uuid, LastPass>>);
+pub struct LastPasses(Mutex<BTreeMap<Uuid, LastPass>>);
 
 /// What must not change during a pass.
 #[derive(PartialEq, Eq)]
-pub(crate) struct Standstill {
-    pub(crate) revision: u64,
-    pub(crate) source_ends: Vec<i64>,
+pub struct Standstill {
+    pub revision: u64,
+    pub source_ends: Vec<i64>,
 }
 
 /// How a wait for a pass has ended.
 #[derive(PartialEq, Eq, Debug)]
-pub(crate) enum PassState {
+pub enum PassState {
     Done,
     Running,
     Failed(String),
@@ -41,7 +41,7 @@ struct LastPass {
 
 impl LastPasses {
     /// Waits for the pass of an earlier attempt, or else runs this one.
-    pub(crate) async fn wait(
+    pub async fn wait(
         &self,
         mirror_id: Uuid,
         standstill: Standstill,

@@ -1,8 +1,8 @@
 //! What a node keeps in memory for all mirrors: the progress of partitions, and what the passes over each source have found.
 
-pub(crate) mod findings;
-pub(crate) mod last_passes;
-pub(crate) mod progress;
+pub mod findings;
+pub mod last_passes;
+pub mod progress;
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -22,31 +22,31 @@ use crate::feature_state::limits::{MIRROR_REGISTRY_INTERVAL, MIRROR_STATE_REQUES
 use crate::outgoing::Guard;
 
 /// The settings with the addresses of the source's brokers and of its registry. Each is also the prefix of its client's properties.
-pub(crate) const SOURCE: &str = "source";
-pub(crate) const REGISTRY: &str = "registry";
+pub const SOURCE: &str = "source";
+pub const REGISTRY: &str = "registry";
 
 /// What all mirrors of a node share.
-pub(crate) struct Mirrors {
-    pub(crate) guard: Arc<Guard>,
+pub struct Mirrors {
+    pub guard: Arc<Guard>,
     /// The hosts that may get tokens for IAM.
-    pub(crate) iam_guard: Arc<Guard>,
-    pub(crate) progress: ProgressTable,
-    pub(crate) last_passes: LastPasses,
+    pub iam_guard: Arc<Guard>,
+    pub progress: ProgressTable,
+    pub last_passes: LastPasses,
     /// Each connection that gets records holds this, so it counts them.
-    pub(crate) links: Arc<()>,
+    pub links: Arc<()>,
     /// The pace of each registry, by its URLs. Passes, commands and readers of unknown schemas share it.
     paces: Mutex<BTreeMap<String, Arc<Pace>>>,
     /// What the last pass of each part has found, by the id of its mirror. Only the controller's leader has any.
-    pub(crate) findings: Mutex<BTreeMap<Uuid, BTreeMap<MirrorPart, Vec<Finding>>>>,
+    pub findings: Mutex<BTreeMap<Uuid, BTreeMap<MirrorPart, Vec<Finding>>>>,
     /// What is compared of each mirror's registry.
     compared: Mutex<BTreeMap<RegistryKey, Arc<Compared>>>,
     /// Limits how many unknown schemas are looked for at once.
-    pub(crate) lookups: Semaphore,
+    pub lookups: Semaphore,
 }
 
 /// What is copied at its own pace, so that a slow registry does not hold up offsets.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum MirrorPart {
+pub enum MirrorPart {
     Topics,
     Settings,
     Clients,
@@ -59,10 +59,10 @@ type RegistryKey = (Uuid, Option<String>);
 
 /// The versions that are known to be the same on both sides, so that each is read only once.
 #[derive(Default)]
-pub(crate) struct Compared(pub(crate) Mutex<HashSet<VersionName>>);
+pub struct Compared(pub Mutex<HashSet<VersionName>>);
 
 impl Mirrors {
-    pub(crate) fn new(guard: Guard, iam_guard: Guard) -> Self {
+    pub fn new(guard: Guard, iam_guard: Guard) -> Self {
         Self {
             guard: Arc::new(guard),
             iam_guard: Arc::new(iam_guard),
@@ -77,7 +77,7 @@ impl Mirrors {
     }
 
     /// Returns the pace of the registry at these URLs, and forgets those that nobody needs.
-    pub(crate) fn pace(&self, image: &Image, urls: &str) -> Arc<Pace> {
+    pub fn pace(&self, image: &Image, urls: &str) -> Arc<Pace> {
         let mut paces = self.paces.lock();
         let pace = paces.entry(urls.to_owned()).or_insert_with(|| Arc::new(Pace::new(MIRROR_REGISTRY_INTERVAL)));
         let pace = Arc::clone(pace);
@@ -90,7 +90,7 @@ impl Mirrors {
     }
 
     /// Returns what is compared of a mirror's registry, and forgets that of registries that are no longer copied.
-    pub(crate) fn compared(&self, image: &Image, mirror: &Mirror) -> Arc<Compared> {
+    pub fn compared(&self, image: &Image, mirror: &Mirror) -> Arc<Compared> {
         let key = |mirror: &Mirror| (mirror.uuid(), mirror.settings.get(REGISTRY).cloned());
         let mut all = self.compared.lock();
         all.retain(|known, _| image.mirrors.iter().any(|mirror| mirror.copies_schemas() && key(mirror) == *known));
@@ -98,7 +98,7 @@ impl Mirrors {
     }
 
     /// Returns what a mirror does not copy, or what will not work here, the worst first.
-    pub(crate) fn findings_of(&self, mirror_id: Uuid) -> Vec<Finding> {
+    pub fn findings_of(&self, mirror_id: Uuid) -> Vec<Finding> {
         let all = self.findings.lock();
         let mut findings: Vec<_> =
             all.get(&mirror_id).into_iter().flat_map(BTreeMap::values).flatten().cloned().collect();

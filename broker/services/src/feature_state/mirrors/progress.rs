@@ -18,19 +18,19 @@ const FIRST_LAG_MS: i64 = 1000;
 
 /// The progress of each partition, by our topic id and its number.
 #[derive(Default)]
-pub(crate) struct ProgressTable(pub(crate) Mutex<BTreeMap<(Uuid, i32), Arc<Progress>>>);
+pub struct ProgressTable(pub Mutex<BTreeMap<(Uuid, i32), Arc<Progress>>>);
 
 impl ProgressTable {
     /// Returns the partitions of a topic that this node leads.
-    pub(crate) fn partitions(&self, topic_id: Uuid) -> Vec<MirroredPartition> {
+    pub fn partitions(&self, topic_id: Uuid) -> Vec<MirroredPartition> {
         let table = self.0.lock();
         table.range((topic_id, 0)..=(topic_id, i32::MAX)).filter_map(|(_, progress)| progress.describe()).collect()
     }
 }
 
 /// The progress of one partition, for as long as this node leads it.
-pub(crate) struct Progress {
-    pub(crate) replica: Arc<Replica<DataMachine>>,
+pub struct Progress {
+    pub replica: Arc<Replica<DataMachine>>,
     status: Mutex<Status>,
 }
 
@@ -41,24 +41,24 @@ struct Status {
 }
 
 impl Progress {
-    pub(crate) fn new(replica: Arc<Replica<DataMachine>>) -> Self {
+    pub fn new(replica: Arc<Replica<DataMachine>>) -> Self {
         let described = MirroredPartition { partition: replica.key().partition, ..MirroredPartition::default() };
         let lag = Lag { complete_at: Instant::now(), earlier_ms: None, ends: VecDeque::new() };
         Self { replica, status: Mutex::new(Status { described, state: CopyState::Unknown, lag }) }
     }
 
-    pub(crate) fn state(&self) -> CopyState {
+    pub fn state(&self) -> CopyState {
         self.status.lock().state
     }
 
-    pub(crate) fn set_state(&self, state: CopyState, error: Option<&str>) {
+    pub fn set_state(&self, state: CopyState, error: Option<&str>) {
         let mut status = self.status.lock();
         status.state = state;
         status.described.error = error.map(|error| format!("{error:.MIRROR_ERROR_CHARACTERS$}"));
     }
 
     /// Notes the high watermark and the last stable offset that the source has just reported.
-    pub(crate) fn note_source(&self, end: i64, stable_end: i64, now: Instant) {
+    pub fn note_source(&self, end: i64, stable_end: i64, now: Instant) {
         let copied_end = self.replica.committed().map_or(0, |view| view.high_watermark.0);
         let mut status = self.status.lock();
         status.described.source_end = end;
@@ -68,15 +68,15 @@ impl Progress {
     }
 
     /// Begins with the lag that the log shows, so that an election does not hide an outage of the source.
-    pub(crate) fn begin_with_lag(&self, ms: i64) {
+    pub fn begin_with_lag(&self, ms: i64) {
         self.status.lock().lag.earlier_ms.get_or_insert(ms.max(FIRST_LAG_MS));
     }
 
-    pub(crate) fn add_copied_bytes(&self, bytes: usize) {
+    pub fn add_copied_bytes(&self, bytes: usize) {
         self.status.lock().described.copied_bytes += bytes as i64;
     }
 
-    pub(crate) fn set_missed_offsets(&self, count: i64) {
+    pub fn set_missed_offsets(&self, count: i64) {
         self.status.lock().described.missed_offsets = count;
     }
 

@@ -15,7 +15,7 @@ use crate::feature_state::limits::SCHEMA_CACHE_BYTES;
 /// The key of an entry is the address of its definition, which the entry keeps alive. So an id that gets another schema by a
 /// forced import never finds the old one.
 #[derive(Default)]
-pub(crate) struct SchemaCache(Mutex<Generations>);
+pub struct SchemaCache(Mutex<Generations>);
 
 /// Once `recent` has half of the bytes, it replaces `earlier`.
 #[derive(Default)]
@@ -29,7 +29,7 @@ struct Generations {
 type Entry = (Arc<Definition>, Arc<Schema>);
 
 impl SchemaCache {
-    pub(crate) fn get(&self, definition: &Arc<Definition>) -> Option<Arc<Schema>> {
+    pub fn get(&self, definition: &Arc<Definition>) -> Option<Arc<Schema>> {
         let mut generations = self.0.lock();
         if let Some((_, schema)) = generations.recent.get(&key(definition)) {
             return Some(Arc::clone(schema));
@@ -40,11 +40,7 @@ impl SchemaCache {
     }
 
     /// Parses a schema of this registry, unless the cache has it. May take long.
-    pub(crate) fn parsed(
-        &self,
-        registry: &Registry,
-        definition: &Arc<Definition>,
-    ) -> Result<Arc<Schema>, RegistryError> {
+    pub fn parsed(&self, registry: &Registry, definition: &Arc<Definition>) -> Result<Arc<Schema>, RegistryError> {
         if let Some(schema) = self.get(definition) {
             return Ok(schema);
         }
@@ -63,7 +59,7 @@ impl SchemaCache {
         Ok(schema)
     }
 
-    pub(crate) fn write_metrics(&self, page: &mut Page) {
+    pub fn write_metrics(&self, page: &mut Page) {
         let help = "Stored schemas that were parsed because the cache did not have them.";
         page.counter("highwater_registry_cache_misses_total", help, self.0.lock().misses);
     }

@@ -1,7 +1,7 @@
 //! The parsed schemas of a node, and its threads and turns for work on schemas.
 
-pub(crate) mod cache;
-pub(crate) mod sources;
+pub mod cache;
+pub mod sources;
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
@@ -14,21 +14,21 @@ use crate::base::budget::Budget;
 use crate::base::heavy_tasks::HeavyTasks;
 
 /// What all users of schemas on a node share.
-pub(crate) struct Schemas {
-    pub(crate) cache: SchemaCache,
+pub struct Schemas {
+    pub cache: SchemaCache,
     /// Producers have other threads, so that they never wait behind a long comparison.
-    pub(crate) parsing: HeavyTasks,
+    pub parsing: HeavyTasks,
     /// Changes of one subject take turns, because all but one would have to start again.
     turns: parking_lot::Mutex<HashMap<SubjectName, Weak<Mutex<()>>>>,
 }
 
 impl Schemas {
-    pub(crate) fn new(budget: &Budget) -> Self {
+    pub fn new(budget: &Budget) -> Self {
         let parsing = HeavyTasks::new(budget, "schema_threads");
         Self { cache: SchemaCache::default(), parsing, turns: parking_lot::Mutex::default() }
     }
 
-    pub(crate) fn turn(&self, subject: &SubjectName) -> Arc<Mutex<()>> {
+    pub fn turn(&self, subject: &SubjectName) -> Arc<Mutex<()>> {
         let mut turns = self.turns.lock();
         if let Some(turn) = turns.get(subject).and_then(Weak::upgrade) {
             return turn;
@@ -40,6 +40,6 @@ impl Schemas {
     }
 }
 
-pub(crate) fn invalid_schema(reason: impl std::fmt::Display) -> RegistryError {
+pub fn invalid_schema(reason: impl std::fmt::Display) -> RegistryError {
     RegistryError::new(Code::InvalidSchema, format!("invalid schema: {reason}"))
 }

@@ -10,16 +10,13 @@ use super::invalid_schema;
 
 /// Returns each name once, after those that its schema references. If a name leads to several versions of a subject, the first
 /// counts, as in Java's client and in ours.
-pub(crate) fn collect<'a>(
-    registry: &'a Registry,
-    references: &'a [Reference],
-) -> Result<Vec<Source<'a>>, RegistryError> {
+pub fn collect<'a>(registry: &'a Registry, references: &'a [Reference]) -> Result<Vec<Source<'a>>, RegistryError> {
     let mut walk = Walk { registry, versions_may_differ: true, seen: HashMap::new(), sources: Vec::new() };
     walk.visit(references, 1).map(|()| walk.sources)
 }
 
 /// Returns the newest version of each name, in no order, if any name leads to several.
-pub(crate) fn newest<'a>(registry: &'a Registry, references: &'a [Reference]) -> Option<Vec<Source<'a>>> {
+pub fn newest<'a>(registry: &'a Registry, references: &'a [Reference]) -> Option<Vec<Source<'a>>> {
     let mut by_name: HashMap<&str, (i32, &str)> = HashMap::new();
     let mut seen = HashSet::new();
     let mut unvisited = Vec::from_iter(references);
@@ -36,7 +33,7 @@ pub(crate) fn newest<'a>(registry: &'a Registry, references: &'a [Reference]) ->
 }
 
 /// Checks that no name leads to two texts. Every change of an Avro type changes its bytes, and Python's client takes the last.
-pub(crate) fn check_one_version_each(registry: &Registry, references: &[Reference]) -> Result<(), RegistryError> {
+pub fn check_one_version_each(registry: &Registry, references: &[Reference]) -> Result<(), RegistryError> {
     Walk { registry, versions_may_differ: false, seen: HashMap::new(), sources: Vec::new() }.visit(references, 1)
 }
 

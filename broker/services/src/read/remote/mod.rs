@@ -30,7 +30,7 @@ use crate::bucket::Buckets;
 use crate::read::limits::{REMOTE_BLOCKS_AHEAD, REMOTE_CHECK, REMOTE_LOG_INTERVAL};
 
 /// The reads of a node from its bucket.
-pub(crate) struct RemoteReads {
+pub struct RemoteReads {
     buckets: Arc<Buckets>,
     cluster_id: Uuid,
     runtime: Handle,
@@ -45,19 +45,19 @@ pub(crate) struct RemoteReads {
 
 /// Figures for operators.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct RemoteCounts {
-    pub(crate) cache_bytes: usize,
-    pub(crate) downloads: u64,
-    pub(crate) downloaded_bytes: u64,
+pub struct RemoteCounts {
+    pub cache_bytes: usize,
+    pub downloads: u64,
+    pub downloaded_bytes: u64,
     /// Blocks that had to go before anybody had read them.
-    pub(crate) evicted_unread: u64,
+    pub evicted_unread: u64,
     /// Reads that were answered with an error.
-    pub(crate) failed_reads: u64,
-    pub(crate) last_failure: Option<(Instant, String)>,
+    pub failed_reads: u64,
+    pub last_failure: Option<(Instant, String)>,
 }
 
 /// Batches from the bucket.
-pub(crate) struct RemoteSlice {
+pub struct RemoteSlice {
     pub(crate) batches: BlockSlice,
     /// Their block, if they are its last ones.
     finishes: Option<BlockKey>,
@@ -67,7 +67,7 @@ pub(crate) struct RemoteSlice {
 }
 
 /// Why a read has no result.
-pub(crate) enum Unread {
+pub enum Unread {
     /// Try again after this.
     Later(DownloadSignal),
     /// The bucket cannot deliver the records.
@@ -82,7 +82,7 @@ impl From<ErrorCode> for Unread {
 }
 
 /// The next moment at which a read may get further.
-pub(crate) struct DownloadSignal(watch::Receiver<()>);
+pub struct DownloadSignal(watch::Receiver<()>);
 
 impl DownloadSignal {
     /// Take it before looking, so that no change is missed.
@@ -91,13 +91,13 @@ impl DownloadSignal {
     }
 
     /// Completes after a short time at the latest, because time alone ends pauses and frees blocks.
-    pub(crate) async fn wait(mut self) {
+    pub async fn wait(mut self) {
         drop(tokio::time::timeout(REMOTE_CHECK, self.0.changed()).await);
     }
 }
 
 impl RemoteReads {
-    pub(crate) fn new(node: &Node, buckets: Arc<Buckets>, pools: &Pools) -> Arc<Self> {
+    pub fn new(node: &Node, buckets: Arc<Buckets>, pools: &Pools) -> Arc<Self> {
         Arc::new(Self {
             buckets,
             cluster_id: node.identity().cluster_id,
@@ -112,18 +112,18 @@ impl RemoteReads {
     }
 
     /// Takes the settings in force, and frees unused memory. Call it about once a second.
-    pub(crate) fn maintain(&self, config: RemoteConfig) {
+    pub fn maintain(&self, config: RemoteConfig) {
         *self.config.lock() = config;
         self.usage.bytes.set_capacity(config.cache_bytes);
         self.usage.downloads.set_capacity(config.downloads);
         self.cache.lock().expire(Instant::now());
     }
 
-    pub(crate) fn config(&self) -> RemoteConfig {
+    pub fn config(&self) -> RemoteConfig {
         *self.config.lock()
     }
 
-    pub(crate) fn counts(&self) -> RemoteCounts {
+    pub fn counts(&self) -> RemoteCounts {
         RemoteCounts { cache_bytes: self.usage.bytes.used(), ..self.counts.lock().clone() }
     }
 

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 const MAX_BYTES: usize = 256;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum EventKind {
+pub enum EventKind {
     Login,
     Denied,
     /// A denial that is not enforced yet.
@@ -21,14 +21,14 @@ pub(crate) enum EventKind {
 
 /// Something that happened, without its time. Fields are in the order of the line.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct AuditEvent {
+pub struct AuditEvent {
     kind: EventKind,
     fields: Vec<(&'static str, Option<String>)>,
     is_rejected: bool,
 }
 
 impl AuditEvent {
-    pub(crate) fn new(kind: EventKind) -> Self {
+    pub fn new(kind: EventKind) -> Self {
         Self { kind, fields: Vec::new(), is_rejected: false }
     }
 
@@ -37,18 +37,18 @@ impl AuditEvent {
     }
 
     /// Adds a field.
-    pub(crate) fn with(self, name: &'static str, text: impl Display) -> Self {
+    pub fn with(self, name: &'static str, text: impl Display) -> Self {
         self.with_some(name, Some(text))
     }
 
     /// Adds a field that may be null.
-    pub(crate) fn with_some(mut self, name: &'static str, text: Option<impl Display>) -> Self {
+    pub fn with_some(mut self, name: &'static str, text: Option<impl Display>) -> Self {
         self.fields.push((name, text.map(|text| cut(text.to_string()))));
         self
     }
 
     /// Adds what people call the principal, if it has such a name.
-    pub(crate) fn with_name(self, name: Option<&str>) -> Self {
+    pub fn with_name(self, name: Option<&str>) -> Self {
         match name {
             Some(name) => self.with("name", name),
             None => self,
@@ -56,7 +56,7 @@ impl AuditEvent {
     }
 
     /// Adds how it ended: `ok`, or why it failed.
-    pub(crate) fn with_outcome(mut self, failure: Option<impl Display>) -> Self {
+    pub fn with_outcome(mut self, failure: Option<impl Display>) -> Self {
         self.is_rejected = failure.is_some();
         match failure {
             Some(failure) => self.with("outcome", failure),

@@ -14,7 +14,7 @@ use jiff::Timestamp;
 use parking_lot::{Condvar, Mutex};
 use tokio::time::Instant;
 
-pub(crate) use self::event::{AuditEvent, EventKind};
+pub use self::event::{AuditEvent, EventKind};
 use self::output::Output;
 use crate::config::AuditSettings;
 use crate::events::inheriting;
@@ -26,8 +26,8 @@ const COUNTING: Duration = Duration::from_secs(60);
 const ROUND: Duration = Duration::from_secs(1);
 
 /// Takes events, and writes them on a thread of its own.
-pub(crate) struct Audit {
-    pub(crate) settings: AuditSettings,
+pub struct Audit {
+    pub settings: AuditSettings,
     events: Mutex<AuditQueue>,
     changed: Condvar,
 }
@@ -57,12 +57,12 @@ struct Repeated {
 }
 
 impl Audit {
-    pub(crate) fn new(settings: AuditSettings) -> Self {
+    pub fn new(settings: AuditSettings) -> Self {
         Self { settings, events: Mutex::default(), changed: Condvar::new() }
     }
 
     /// Starts the thread that writes the events of a node.
-    pub(crate) fn start(self: &Arc<Self>, node_id: i32) -> std::io::Result<std::thread::JoinHandle<()>> {
+    pub fn start(self: &Arc<Self>, node_id: i32) -> std::io::Result<std::thread::JoinHandle<()>> {
         let audit = Arc::clone(self);
         let mut output = Output::new(audit.settings.to.clone(), node_id);
         std::thread::Builder::new().name("audit".to_owned()).spawn(inheriting(move || {
@@ -73,13 +73,13 @@ impl Audit {
     }
 
     /// Writes everything that is left, and ends the thread.
-    pub(crate) fn stop(&self) {
+    pub fn stop(&self) {
         self.events.lock().is_stopping = true;
         self.changed.notify_one();
     }
 
     /// Takes an event. The first of equal ones is written at once, the others are counted for a minute.
-    pub(crate) fn record(&self, event: AuditEvent) {
+    pub fn record(&self, event: AuditEvent) {
         let mut events = self.events.lock();
         if let Some(repeated) = events.recent.get_mut(&event) {
             repeated.count += 1;

@@ -8,7 +8,7 @@ use highwater_protocol::api::ApiKey;
 use super::{Audit, AuditEvent, EventKind};
 
 /// Changes that were asked for. They are written when this is dropped, because the controller also makes those of a cancelled task.
-pub(crate) struct OwnChanges<'a> {
+pub struct OwnChanges<'a> {
     audit: &'a Audit,
     event: AuditEvent,
     changes: Vec<Summary>,
@@ -17,20 +17,20 @@ pub(crate) struct OwnChanges<'a> {
 
 impl<'a> OwnChanges<'a> {
     /// `key` is the request that has started the work. Its own line names the user.
-    pub(crate) fn new(audit: &'a Audit, client: &str, key: ApiKey, changes: Vec<Summary>) -> Self {
+    pub fn new(audit: &'a Audit, client: &str, key: ApiKey, changes: Vec<Summary>) -> Self {
         let event = AuditEvent::new(EventKind::Change).with("principal", NODE_PRINCIPAL).with("address", "127.0.0.1");
         Self { audit, event: event.with("client", client).with("key", key.name()), changes, is_confirmed: false }
     }
 
     /// Takes the controller's reply.
-    pub(crate) fn finish(mut self, reply: &Reply) {
+    pub fn finish(mut self, reply: &Reply) {
         if matches!(reply, Reply::Rejected { .. }) {
             self.changes.clear();
         }
         self.confirm();
     }
 
-    pub(crate) fn confirm(mut self) {
+    pub fn confirm(mut self) {
         self.is_confirmed = true;
     }
 }

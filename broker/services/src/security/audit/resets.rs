@@ -13,7 +13,7 @@ use crate::security::limits::{COMMIT_SERIES, COMMIT_SERIES_PAUSE, RESETS_OF_A_SE
 
 /// Series of commits without a member.
 #[derive(Default)]
-pub(crate) struct Resets {
+pub struct Resets {
     /// The time of the last commit and the number of commits, by a hash of connection and group.
     series: Mutex<HashMap<u64, (Instant, u32)>>,
     hasher: RandomState,
@@ -21,7 +21,7 @@ pub(crate) struct Resets {
 
 impl Resets {
     /// Counts a commit without a member, and returns whether it is a reset.
-    pub(crate) fn count(&self, connection: u64, group: &str) -> bool {
+    pub fn count(&self, connection: u64, group: &str) -> bool {
         let mut series = self.series.lock();
         let now = Instant::now();
         if series.len() >= COMMIT_SERIES {

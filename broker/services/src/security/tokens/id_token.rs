@@ -8,7 +8,7 @@ use crate::config::TokenSettings;
 
 impl TokenChecker {
     /// Like [`Self::check`], but the token has to be for this client. Only a renewed one needs no nonce.
-    pub(crate) async fn check_id_token(
+    pub async fn check_id_token(
         &self,
         token: &str,
         client_id: &str,
@@ -35,7 +35,7 @@ impl TokenChecker {
 
 impl TokenSettings {
     /// At some providers, people can give themselves the address of another user.
-    pub(crate) fn check_email(&self, claims: &Claims) -> Result<(), String> {
+    pub fn check_email(&self, claims: &Claims) -> Result<(), String> {
         // Some providers send the flag as text.
         let is_unverified = claims.get("email_verified").is_some_and(|flag| flag == false || flag == "false");
         if self.user_claim == "email" && is_unverified {

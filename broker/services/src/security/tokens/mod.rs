@@ -15,27 +15,28 @@ use serde_json::Value;
 use tokio::task::JoinHandle;
 
 use self::keys::KeyStore;
-pub(crate) use self::provider::{AccessToken, IdentityProvider, TokenHolder};
+pub(crate) use self::provider::TokenHolder;
+pub use self::provider::{AccessToken, IdentityProvider};
 use crate::base::clocks::Clocks;
 use crate::config::{KafkaListener, TokenSettings};
 use crate::security::limits::{KEY_INTERVAL, TOKEN_TIME};
 
 /// What a good token says.
 #[derive(PartialEq, Eq, Debug)]
-pub(crate) struct Token {
-    pub(crate) user: String,
+pub struct Token {
+    pub user: String,
     /// How long it is still good.
-    pub(crate) lifetime: Duration,
+    pub lifetime: Duration,
 }
 
 /// Checks the tokens of one identity provider.
-pub(crate) struct TokenChecker(Arc<KeyStore>);
+pub struct TokenChecker(Arc<KeyStore>);
 
 /// Everything that checks tokens on this node. Listeners with the same settings share a checker.
-pub(crate) struct TokenCheckers(Vec<TokenChecker>);
+pub struct TokenCheckers(Vec<TokenChecker>);
 
 impl TokenCheckers {
-    pub(crate) fn open(listeners: &[KafkaListener]) -> Result<Self, String> {
+    pub fn open(listeners: &[KafkaListener]) -> Result<Self, String> {
         let mut all = Self(Vec::new());
         for settings in listeners.iter().filter_map(|listener| listener.login.as_ref()?.tokens.as_ref()) {
             if all.get(settings).is_none() {
@@ -45,19 +46,19 @@ impl TokenCheckers {
         Ok(all)
     }
 
-    pub(crate) fn get(&self, settings: &TokenSettings) -> Option<&TokenChecker> {
+    pub fn get(&self, settings: &TokenSettings) -> Option<&TokenChecker> {
         self.0.iter().find(|checker| checker.0.settings == *settings)
     }
 
     /// Starts the tasks that keep the keys up to date.
-    pub(crate) fn start(&self, proxy: Proxy) -> impl Iterator<Item = JoinHandle<()>> {
+    pub fn start(&self, proxy: Proxy) -> impl Iterator<Item = JoinHandle<()>> {
         self.0.iter().map(move |checker| tokio::spawn(Arc::clone(&checker.0).keep_current(proxy.clone())))
     }
 }
 
 impl TokenChecker {
     /// Checks a token, or returns why it is rejected. May wait for new keys.
-    pub(crate) async fn check(&self, token: &str, clocks: &Clocks) -> Result<(Token, Claims), String> {
+    pub async fn check(&self, token: &str, clocks: &Clocks) -> Result<(Token, Claims), String> {
         let token = SignedToken::parse(token)?;
         let claims = self.0.verify(&token).await?;
         let now = clocks.since_1970();

@@ -20,15 +20,15 @@ use crate::security::limits::{DISCOVERY_RETRY, DISCOVERY_TIME, USER_INFO_TIME, U
 
 /// What the provider says about the holder of a token, beside the user.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct TokenHolder {
-    pub(crate) groups: TokenGroups,
+pub struct TokenHolder {
+    pub groups: TokenGroups,
     /// Only for display.
-    pub(crate) name: Option<String>,
+    pub name: Option<String>,
 }
 
 /// The token with which to ask UserInfo.
 #[derive(Clone, Copy)]
-pub(crate) enum AccessToken<'a> {
+pub enum AccessToken<'a> {
     None,
     /// The provider has issued it together with the checked token.
     OfSameLogin(&'a str),
@@ -37,7 +37,7 @@ pub(crate) enum AccessToken<'a> {
 }
 
 /// The way to the provider.
-pub(crate) struct IdentityProvider {
+pub struct IdentityProvider {
     proxy: Proxy,
     /// Strangers begin logins, so they must not cause a request each.
     discovery: tokio::sync::Mutex<Option<Discovery>>,
@@ -52,11 +52,11 @@ struct Discovery {
 }
 
 impl IdentityProvider {
-    pub(crate) fn new(proxy: Proxy) -> Self {
+    pub fn new(proxy: Proxy) -> Self {
         Self { proxy, discovery: Default::default(), holders: Mutex::default() }
     }
 
-    pub(crate) async fn discover(&self, settings: &SsoSettings) -> Result<Arc<Provider>, String> {
+    pub async fn discover(&self, settings: &SsoSettings) -> Result<Arc<Provider>, String> {
         let mut kept = self.discovery.lock().await;
         if let Some(discovery) = kept.as_ref().filter(|discovery| Instant::now() < discovery.ends) {
             return discovery.provider.clone();
@@ -70,7 +70,7 @@ impl IdentityProvider {
     }
 
     /// Describes the holder of a token that has passed the checks of `checked_by`. Without UserInfo, missing groups stay unknown.
-    pub(crate) async fn holder(
+    pub async fn holder(
         &self,
         sso: Option<&SsoSettings>,
         checked_by: &TokenSettings,
@@ -110,7 +110,7 @@ impl IdentityProvider {
     }
 
     /// Asks UserInfo for the groups of a login, whatever its ID token has.
-    pub(crate) async fn current_groups(&self, sso: &SsoSettings, access_token: &str) -> Result<TokenGroups, String> {
+    pub async fn current_groups(&self, sso: &SsoSettings, access_token: &str) -> Result<TokenGroups, String> {
         let claims = self.discover(sso).await?.user_info(access_token).await?;
         Ok(token_groups(Some(sso), &sso.tokens, &claims))
     }

@@ -10,12 +10,12 @@ use highwater_client::{ErrorCode, ScramMechanism};
 use highwater_common::{prefix_limits, quota_limits, token_denials, user_name};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::user_group::{TOKEN_GROUP, TokenGroups};
+use highwater_services::security::access::Resource;
+use highwater_services::security::{Access, Session};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, required};
-use crate::security::access::Resource;
-use crate::security::{Access, Session};
 
 pub(super) async fn users(caller: Caller) -> Answer {
     let users = caller.client().await?.admin().list_users().await?;

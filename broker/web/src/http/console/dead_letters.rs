@@ -8,6 +8,8 @@ use highwater_common::dead_letters::{
     progress_group,
 };
 use highwater_common::json::http::{Encoding, Format};
+use highwater_features::record_schemas::limits::DECODING_BYTES;
+use highwater_features::record_schemas::{Decoder, SchemaIds};
 use highwater_protocol::error_code::ErrorCode;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -16,8 +18,6 @@ use tokio::time::{Instant, timeout_at};
 use super::limits::{LETTER_PREVIEW_BYTES, LETTER_READ_TIME, LETTERS, RESEND_TIME};
 use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, required};
 use crate::http::records::stored;
-use crate::record_schemas::limits::DECODING_BYTES;
-use crate::record_schemas::{Decoder, SchemaIds};
 
 impl From<DeadLetterError> for HttpError {
     fn from(error: DeadLetterError) -> Self {

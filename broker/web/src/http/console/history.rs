@@ -12,14 +12,14 @@ use highwater_protocol::acl::{CLUSTER, Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::message::DescribeLoadRequest;
 use highwater_protocol::message::describe_load_response::LoadSample;
+use highwater_services::base::counters::Metrics;
+use highwater_services::shell::Shell;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use super::limits::{HISTORY_INTERVAL, HISTORY_SAMPLES, PART_WAIT};
 use super::{Answer, Caller, HttpError, Json, note_missing, part};
-use crate::base::counters::Metrics;
 use crate::http::Port;
-use crate::shell::Shell;
 
 const INTERVAL_MS: i64 = HISTORY_INTERVAL.as_millis() as i64;
 

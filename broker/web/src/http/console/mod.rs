@@ -1,5 +1,5 @@
 //! The web console: its files under `/console/`, and the JSON routes under `/console/api/` that only they use. The pages are in
-//! `broker/console`, whose `src/api.ts` has the form of each answer. Records are read and written through `/v1`,
+//! `broker/web/console`, whose `src/api.ts` has the form of each answer. Records are read and written through `/v1`,
 //! and schemas through the routes of the registry.
 //!
 //! The routes translate calls of the admin client that acts for the caller, so ACLs, quotas and the audit log treat the console

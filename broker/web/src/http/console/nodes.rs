@@ -1,11 +1,11 @@
 //! Nodes, and the moves of partitions between them.
 
 use highwater_client::admin::{ConfigResource, NodeChange, PartitionMove};
+use highwater_services::config::address::joined;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, required, topics};
-use crate::config::address::joined;
 
 pub(super) async fn list(caller: Caller) -> Answer {
     let found = caller.client().await?.admin().describe_nodes().await?;

@@ -6,6 +6,7 @@ use futures_util::{StreamExt, stream};
 use highwater_client::admin::{ResourceType, TransactionDescription, TransactionListing};
 use highwater_common::transaction::is_unfinished;
 use highwater_core::internal_topics::TRANSACTIONS_TOPIC;
+use highwater_kafka::api::leaders::current::PartitionLeader;
 use highwater_protocol::error_code::ErrorCode;
 use serde::Deserialize;
 use serde_json::json;
@@ -13,7 +14,6 @@ use tokio::time::Instant;
 
 use super::limits::{CONCURRENT_TRANSACTIONS, PART_WAIT};
 use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, note_missing, part, required};
-use crate::api::leaders::current::PartitionLeader;
 
 /// Returns the age of a transaction that is unfinished.
 fn open_ms(caller: &Caller, transaction: &TransactionDescription) -> Option<i64> {

@@ -12,19 +12,19 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use highwater_client::queue::Queue;
+use highwater_kafka::api::limits::QUEUE_LOCK_MS;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::user_group::TokenGroups;
+use highwater_services::queue::QUEUES_OFF;
+use highwater_services::security::access::Resource;
 use serde_json::Value;
 
 use super::caller::Caller;
 use super::error::HttpError;
 use super::kept::Kept;
-use crate::api::limits::QUEUE_LOCK_MS;
 use crate::http::limits::{HTTP_GROUP_BYTES, HTTP_QUEUE_TIME, HTTP_QUEUES};
-use crate::queue::QUEUES_OFF;
-use crate::security::access::Resource;
 
 /// The queues of recent callers, with their connections to the leaders.
 pub(super) struct KeptQueues(Kept<QueueKey, Queue>);

@@ -8,15 +8,16 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use highwater_client::queue::{Queue, Receive, Received, ReceivedRecord, Settlement};
 use highwater_common::json::http::Format;
+use highwater_features::record_schemas::{Decoder, SchemaIds};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_services::base::limits::SMALL_BYTES;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
 
 use super::{check_group, lock_time, number};
-use crate::base::limits::SMALL_BYTES;
 use crate::http::Port;
 use crate::http::caller::Caller;
 use crate::http::error::HttpError;
@@ -27,7 +28,6 @@ use crate::http::limits::{
 };
 use crate::http::records::answer::RecordsAnswer;
 use crate::http::records::{find_topic, format, stored};
-use crate::record_schemas::{Decoder, SchemaIds};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]

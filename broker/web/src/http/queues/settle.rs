@@ -8,12 +8,12 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use highwater_client::queue::{Receipt, Settlement};
 use highwater_core::queue::MAX_REASON_BYTES;
+use highwater_kafka::api::limits::{SETTLE_DELAY_MS, SETTLE_RECORDS};
 use highwater_protocol::api::ApiKey;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use super::{check_group, lock_time, number};
-use crate::api::limits::{SETTLE_DELAY_MS, SETTLE_RECORDS};
 use crate::http::Port;
 use crate::http::caller::Caller;
 use crate::http::error::HttpError;

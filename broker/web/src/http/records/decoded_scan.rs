@@ -4,14 +4,14 @@ use std::ops::Range;
 
 use highwater_common::json::http::{DecodedRecord, Format};
 use highwater_core::filter::Filter;
+use highwater_features::record_schemas::limits::DECODING_BYTES;
+use highwater_features::record_schemas::{Decoder, SchemaIds};
 
 use super::reader::Chunk;
 use super::scan::{Scan, ScanDirection, Scanned};
 use crate::http::caller::Caller;
 use crate::http::error::HttpError;
 use crate::http::limits::{DECODING_RECORDS, DECODING_SCHEMAS};
-use crate::record_schemas::limits::DECODING_BYTES;
-use crate::record_schemas::{Decoder, SchemaIds};
 
 /// The schemas for the first records of a scan.
 pub(super) struct ScanSchemas {

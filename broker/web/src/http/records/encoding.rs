@@ -3,18 +3,18 @@
 use std::sync::Arc;
 
 use highwater_common::json::http::{Encoder, Encoders};
+use highwater_features::record_schemas::Finder;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_schema::Format;
 use highwater_schema::frame::SchemaId;
+use highwater_services::base::sharing::Party;
+use highwater_services::shell::Shell;
 use parking_lot::Mutex;
 
-use crate::base::sharing::Party;
 use crate::http::caller::{CLIENT_ID, Caller};
 use crate::http::error::HttpError;
 use crate::http::extract::Query;
 use crate::http::limits::HTTP_BODY_BYTES;
-use crate::record_schemas::Finder;
-use crate::shell::Shell;
 
 pub(super) const OF_VALUES: SchemaParameters =
     SchemaParameters { subject: "schema", version: "version", message: "message" };

@@ -28,18 +28,18 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::records::batch::Batch;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
+use highwater_services::base::budget::Budget;
+use highwater_services::base::heavy_tasks::HeavyTasks;
+use highwater_services::base::limits::SMALL_BYTES;
+use highwater_services::base::memory_limit::scaled;
+use highwater_services::base::sharing::{Hold, Party, Pool};
+use highwater_services::security::access::Resource;
 
 use self::produce::Producers;
 use self::reader::Chunk;
 use super::caller::Caller;
 use super::error::HttpError;
-use crate::base::budget::Budget;
-use crate::base::heavy_tasks::HeavyTasks;
-use crate::base::limits::SMALL_BYTES;
-use crate::base::memory_limit::scaled;
-use crate::base::sharing::{Hold, Party, Pool};
 use crate::http::limits::{SEARCHES, TAILS};
-use crate::security::access::Resource;
 
 /// What these routes share.
 pub(super) struct RecordRoutes {

@@ -14,13 +14,13 @@ use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::user_group::TokenGroups;
 use highwater_schema::frame::Part;
+use highwater_services::base::clocks::Clocks;
 use serde::Serialize;
 use uuid::Uuid;
 
 use super::body_type::BodyType;
 use super::encoding::{self, WriteSchemas};
 use super::find_topic;
-use crate::base::clocks::Clocks;
 use crate::http::Port;
 use crate::http::caller::Caller;
 use crate::http::error::HttpError;

@@ -24,6 +24,7 @@ use highwater_protocol::message::list_offsets_request::{ListOffsetsPartition, Li
 use highwater_protocol::message::{FetchRequest, ListOffsetsRequest, Request};
 use highwater_protocol::records::batch::Batch;
 use highwater_protocol::wire::Payload;
+use highwater_services::read;
 use highwater_storage::reader::Isolation;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -36,7 +37,6 @@ use crate::http::error::HttpError;
 use crate::http::extract::Query;
 use crate::http::limits::{HTTP_BUCKET_WAIT, HTTP_CHUNK_BYTES, HTTP_LEADER_RETRY, HTTP_LEADER_WAIT};
 use crate::http::ticket::ReadingCaller;
-use crate::read;
 
 pub(super) const PARAMETERS: &[&str] = &["isolation", "ticket"];
 

@@ -14,6 +14,8 @@ use highwater_common::json::http::Format;
 use highwater_common::position::Position;
 use highwater_core::filter::Filter;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_services::base::limits::WRITE_STALL;
+use highwater_services::base::platform;
 use serde_json::{Value, json};
 
 use super::cursor::Cursor;
@@ -22,8 +24,6 @@ use super::format;
 use super::reader::{self, Chunk, LocatedOffset, RecordReader, TopicPartition};
 use super::scan::{Scan, ScanDirection};
 use super::{RecordRoutes, no_topic};
-use crate::base::limits::WRITE_STALL;
-use crate::base::platform;
 use crate::http::Port;
 use crate::http::error::HttpError;
 use crate::http::events::{EventBuffer, EventStream};

@@ -20,6 +20,7 @@ use highwater_common::position::Position;
 use highwater_core::controller::image::{Image, Topic};
 use highwater_core::filter::Filter;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_services::base::sharing::Party;
 use serde_json::json;
 use tokio::time::Instant;
 
@@ -31,7 +32,6 @@ use super::reader::{
 };
 use super::scan::Scan;
 use super::{RecordRoutes, no_topic};
-use crate::base::sharing::Party;
 use crate::http::Port;
 use crate::http::error::HttpError;
 use crate::http::events::{EventBuffer, EventStream, LAST_EVENT_ID, is_event_source};

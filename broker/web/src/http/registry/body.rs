@@ -2,6 +2,7 @@
 
 use axum::http::StatusCode;
 use highwater_core::controller::registry::{Code, NAME_BYTES, Reference, RegistryError, SubjectName};
+use highwater_features::registry::{Submission, contract};
 use highwater_schema::Format;
 use highwater_schema::limits::{SCHEMA_BYTES, SOURCES};
 use serde::de::{DeserializeOwned, Error as _};
@@ -13,7 +14,6 @@ use super::{Call, CallError};
 use crate::http::error::HttpError;
 use crate::http::extract::{Charset, whole_body};
 use crate::http::limits::{REGISTRY_BODY_BYTES, SCHEMA_EXTRA_BYTES};
-use crate::registry::{Submission, contract};
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -18,6 +18,8 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use highwater_core::config::schema::DEFAULT_CONTEXT;
 use highwater_core::controller::registry::{Code, RegistryError, SubjectName, Version, context_name};
+use highwater_features::registry::Reader;
+use highwater_features::registry::write::Writer;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_schema::Format;
 use percent_encoding::percent_decode_str;
@@ -31,8 +33,6 @@ use super::caller::{CLIENT_ID, Caller, ONLY_READS};
 use super::error::HttpError;
 use super::extract::Query;
 use super::memory::RequestMemory;
-use crate::registry::Reader;
-use crate::registry::write::Writer;
 
 const ANSWER_TYPE: &str = "application/vnd.schemaregistry.v1+json";
 /// The longest message of an error.

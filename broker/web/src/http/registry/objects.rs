@@ -6,13 +6,13 @@ use std::sync::Arc;
 use axum::http::HeaderName;
 use axum::http::header::USER_AGENT;
 use highwater_core::controller::registry::{Code, Definition, Reference, RegistryError, SubjectName, Version};
+use highwater_features::registry::{parse_with, parsed};
 use highwater_schema::{Form, Format};
 use serde::Serialize;
 use serde_json::value::RawValue;
 
 use super::{Call, CallResult, reply, reply_text};
 use crate::http::extract::header;
-use crate::registry::{parse_with, parsed};
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]

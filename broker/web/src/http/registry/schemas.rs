@@ -6,6 +6,8 @@ use highwater_core::config::schema::DEFAULT_CONTEXT;
 use highwater_core::controller::registry::{
     Code, RegistryError, StoredSchema, Subject, SubjectName, Version, VersionName,
 };
+use highwater_features::mirror::state::fetch_from_source;
+use highwater_features::registry::Reader;
 use highwater_schema::frame::SchemaId;
 use serde_json::json;
 use uuid::Uuid;
@@ -14,8 +16,6 @@ use super::objects::SchemaObject;
 use super::subjects::{prefixes, visible};
 use super::{Call, CallResult, ListPage, ShownVersions, reply};
 use crate::http::limits::{LISTED_SCHEMA_BYTES, LISTED_SCHEMAS};
-use crate::mirror::state::fetch_from_source;
-use crate::registry::Reader;
 
 /// About what the JSON of a version adds to its schema.
 const FIELD_BYTES: usize = 200;

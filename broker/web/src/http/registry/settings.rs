@@ -1,12 +1,12 @@
 //! The routes under `/config` and `/mode`. Without a subject, they belong to a context.
 
 use highwater_core::controller::registry::{Code, Config, Mode, Registry, RegistryError, SubjectName, SubjectSettings};
+use highwater_features::registry::config::{POLICIES, choose, supported_fields, unsupported_field};
 use highwater_protocol::acl::Operation;
 use serde_json::{Map, Value, json};
 
 use super::{Call, CallResult, reply};
 use crate::http::limits::SCHEMA_EXTRA_BYTES;
-use crate::registry::config::{POLICIES, choose, supported_fields, unsupported_field};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum SettingKind {

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use highwater_core::config::schema::DEFAULT_CONTEXT;
 use highwater_core::controller::registry::{Code, RegistryError, Subject, SubjectName, Version};
+use highwater_features::registry::{self, Reader, Scope};
 use highwater_protocol::acl::Operation;
 use serde_json::{Value, json};
 
 use super::objects::SchemaObject;
 use super::{Call, CallError, CallResult, reply};
 use crate::http::error::HttpError;
-use crate::registry::{self, Reader, Scope};
 
 /// The value of `subjectPrefix` that stands for all contexts.
 const ALL_CONTEXTS: &str = ":*:";

@@ -4,6 +4,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use highwater_common::sso::CodeSecrets;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_services::shell::Shell;
 use ring::hmac;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -11,7 +12,6 @@ use subtle::ConstantTimeEq;
 
 use crate::http::error::HttpError;
 use crate::http::limits::{SIGN_ON_PAGE_BYTES, SIGN_ON_TIME};
-use crate::shell::Shell;
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct SignOnAttempt {

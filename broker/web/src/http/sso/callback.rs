@@ -3,6 +3,9 @@
 use axum::http::request::Parts;
 use axum::response::{AppendHeaders, IntoResponse, Redirect, Response};
 use highwater_common::sso::{CodeError, code_in};
+use highwater_kafka::server::handshake::attempt_login;
+use highwater_kafka::server::login::report_sign_on;
+use highwater_services::shell::Shell;
 use subtle::ConstantTimeEq;
 
 use super::attempt::SignOnAttempt;
@@ -15,9 +18,6 @@ use crate::http::error::HttpError;
 use crate::http::extract::Query;
 use crate::http::limits::{HTTP_SESSION_TIME, REFRESH_TOKEN_BYTES};
 use crate::http::login::HttpLogin;
-use crate::server::handshake::attempt_login;
-use crate::server::login::report_sign_on;
-use crate::shell::Shell;
 
 /// Starts a session, and sends the browser to the page that it came from.
 pub(super) async fn finish(port: &Port, request: &Parts) -> Result<Response, HttpError> {

@@ -15,6 +15,9 @@ use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use highwater_common::sso::{DeviceClient, IssuedTokens, SignOnOffer, TokenKind, Url, UserInfoOffer};
 use highwater_protocol::error_code::ErrorCode;
+use highwater_services::config::{SsoClient, SsoSettings};
+use highwater_services::security::AccessToken;
+use highwater_services::shell::Shell;
 
 use self::attempt::SignOnAttempt;
 pub(super) use self::renewal::renew;
@@ -25,9 +28,6 @@ use super::error::HttpError;
 use super::extract::{Json, Query};
 use super::limits::SIGN_ON_TIME;
 use super::login::{HttpLogin, password_stamp};
-use crate::config::{SsoClient, SsoSettings};
-use crate::security::AccessToken;
-use crate::shell::Shell;
 
 const LOGIN: &str = "/console/sso/login";
 const CALLBACK: &str = "/console/sso/callback";

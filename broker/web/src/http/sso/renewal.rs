@@ -7,6 +7,7 @@ use highwater_common::sso::{IssuedTokens, RefreshError};
 use highwater_core::controller::logins::{LoginUpdate, StoredLogin};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::user_group::TokenGroups;
+use highwater_services::shell::Shell;
 use tokio::time::timeout;
 
 use super::ConsoleSignOn;
@@ -14,7 +15,6 @@ use crate::http::browser_sessions::{BrowserSessions, NotUpdated};
 use crate::http::error::HttpError;
 use crate::http::limits::{REFRESH_TOKEN_BYTES, RENEWAL_CLAIM, RENEWAL_PATIENCE, RENEWAL_PAUSE, RENEWAL_TIME};
 use crate::http::session_secret::SessionSecret;
-use crate::shell::Shell;
 
 /// Afterwards the session is renewed, or another request is at it.
 pub(in crate::http) async fn renew(

@@ -6,10 +6,10 @@ use highwater_client::Topic;
 use highwater_client::registry::{Config as Fields, RegistryError, RegistryErrorKind};
 use highwater_core::controller::registry::{Config, SubjectName, SubjectSettings};
 use highwater_protocol::mirror::Severity;
+use highwater_services::feature_state::mirrors::findings::FindingKind;
 
 use super::super::pass::concurrently;
 use super::{SchemaPass, Subject};
-use crate::feature_state::mirrors::findings::FindingKind;
 use crate::registry::config::{supported_fields, unsupported_field};
 use crate::registry::copy::writer;
 

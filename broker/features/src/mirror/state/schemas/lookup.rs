@@ -5,6 +5,7 @@ use std::sync::Arc;
 use highwater_client::registry::{RegistryError as SourceError, RegistryErrorKind, in_context};
 use highwater_core::controller::registry::{Code, RegistryError};
 use highwater_schema::frame::SchemaId;
+use highwater_services::shell::Shell;
 use tokio::time::timeout;
 
 use super::super::pass::Pass;
@@ -12,14 +13,9 @@ use super::SchemaPass;
 use crate::mirror::limits::MIRROR_SCHEMA_WAIT;
 use crate::mirror::source::Source;
 use crate::registry::Reader;
-use crate::shell::Shell;
 
 /// Gives a reader an image that has a schema, if it is missing and the source of a mirror has it.
-pub(crate) async fn fetch_from_source(
-    reader: &mut Reader,
-    context: &str,
-    schema_id: SchemaId,
-) -> Result<(), RegistryError> {
+pub async fn fetch_from_source(reader: &mut Reader, context: &str, schema_id: SchemaId) -> Result<(), RegistryError> {
     let registry = &reader.image.registry;
     let is_here = match schema_id {
         SchemaId::Id(id) => registry.schema(context, id).is_some(),

@@ -11,12 +11,12 @@ use highwater_client::registry::{Registry, RegistryError, RegistryErrorKind};
 use highwater_core::config::schema::DEFAULT_CONTEXT;
 use highwater_core::controller::registry::{Code, Deletion, SubjectName, VersionName};
 use highwater_protocol::mirror::Severity;
+use highwater_services::feature_state::mirrors::Compared;
+use highwater_services::feature_state::mirrors::findings::FindingKind;
 use tokio::time::{Instant, timeout_at};
 
-pub(crate) use self::lookup::fetch_from_source;
+pub use self::lookup::fetch_from_source;
 use super::pass::{Pass, concurrently};
-use crate::feature_state::mirrors::Compared;
-use crate::feature_state::mirrors::findings::FindingKind;
 use crate::mirror::limits::MIRROR_REGISTRY_CHECK_TIME;
 use crate::registry::copy::writer;
 

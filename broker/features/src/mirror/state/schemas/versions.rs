@@ -6,10 +6,10 @@ use highwater_core::controller::registry::{Code, RegistryError, VersionName};
 use highwater_protocol::mirror::Severity;
 use highwater_schema::limits::NESTING;
 use highwater_schema::{Checks, Schema, Source};
+use highwater_services::base::sharing::Party;
+use highwater_services::feature_state::mirrors::findings::FindingKind;
 
 use super::SchemaPass;
-use crate::base::sharing::Party;
-use crate::feature_state::mirrors::findings::FindingKind;
 use crate::registry::copy::{has_other_schema, submission, writer};
 use crate::registry::register::register;
 use crate::registry::{Submission, parse_with};

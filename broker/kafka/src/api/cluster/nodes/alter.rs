@@ -12,6 +12,11 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::alter_nodes_response::PlannedMove;
 use highwater_protocol::message::{AlterNodesRequest, AlterNodesResponse};
 use highwater_protocol::node_operation::NodeOperation;
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::{CONTROLLER_WAIT, IMAGE_CHECK, USAGE_WAIT};
+use highwater_services::config::PeerAddress;
+use highwater_services::security::access::Resource;
+use highwater_services::shell::Shell;
 use tokio::time::Instant;
 
 use super::recover::recover;
@@ -21,11 +26,6 @@ use crate::api::request::changes::{Change, ChangeRequest, change};
 use crate::api::request::errors::controller_outcome;
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::base::limits::{CONTROLLER_WAIT, IMAGE_CHECK, USAGE_WAIT};
-use crate::config::PeerAddress;
-use crate::security::access::Resource;
-use crate::shell::Shell;
 
 pub(crate) fn handle(context: &RequestContext, request: AlterNodesRequest, _: &mut Actions) -> Answer {
     if let Err(code) = context.require(Alter, Resource::Cluster) {

@@ -11,14 +11,14 @@ use highwater_protocol::acl::Operation::Describe;
 use highwater_protocol::message::describe_nodes_response::{DescribedMove, DescribedNode, DescribedReplica};
 use highwater_protocol::message::{DescribeNodesRequest, DescribeNodesResponse};
 use highwater_protocol::node_fault::NodeFault;
+use highwater_services::base::actions::Actions;
+use highwater_services::security::access::Resource;
 
 use super::recover::{StopCause, stopped_replicas};
 use super::signed;
 use crate::api::cluster::operations::usage;
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::security::access::Resource;
 
 pub(crate) fn handle(context: &RequestContext, request: DescribeNodesRequest, _: &mut Actions) -> Answer {
     if request.only_http_port {
@@ -45,7 +45,7 @@ pub(crate) fn handle(context: &RequestContext, request: DescribeNodesRequest, _:
         let shell = Arc::clone(&context.shell);
         return context.respond_later(async move {
             let mut warnings = crate::api::cluster::warnings::current(&shell);
-            warnings.extend(crate::backup::warnings(&shell).await);
+            warnings.extend(highwater_features::backup::warnings(&shell).await);
             let waited = shell.metrics.stuck_flush().unwrap_or_default();
             let stuck_flush_ms = i64::try_from(waited.as_millis()).unwrap_or(i64::MAX);
             let faults = shell.node.known_faults().into_iter().map(NodeFault::described).collect();

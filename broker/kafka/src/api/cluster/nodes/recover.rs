@@ -10,21 +10,21 @@ use highwater_core::controller::image::{Image, Partition};
 use highwater_core::controller::operations::PartitionId;
 use highwater_core::controller::topics::is_internal;
 use highwater_core::rejection::Rejection;
+use highwater_features::backup::{LostOffsets, Restore};
 use highwater_node::{Node, NodeUsage};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::AlterNodesRequest;
 use highwater_protocol::message::alter_nodes_request::NamedPartition;
 use highwater_protocol::node_operation::NodeOperation;
+use highwater_services::base::actions::Actions;
+use highwater_services::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
+use highwater_services::shell::Shell;
 use tokio::time::Instant;
 use uuid::Uuid;
 
 use crate::api::cluster::operations::usage;
 use crate::api::leaders::current::PartitionLeader;
 use crate::api::request::errors::controller_outcome;
-use crate::backup::{LostOffsets, Restore};
-use crate::base::actions::Actions;
-use crate::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
-use crate::shell::Shell;
 
 /// The replicas that are offline because of their logs, by partition and node.
 pub(super) type StoppedReplicas = BTreeMap<(PartitionId, i32), StopCause>;

@@ -14,10 +14,10 @@ use highwater_protocol::records::batch::{Batch, stamp, stamp_last_offset_delta};
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::{Record, records};
+use highwater_services::read::{Reads, Records};
 use highwater_storage::reader::Isolation;
 
 use crate::api::records::batch::INFLATED_HERE;
-use crate::read::{Reads, Records};
 
 /// Key and value of a bridge that has no record to repeat. Deserializers of text, numbers and JSON all accept it.
 const PLACEHOLDER: &str = "0";

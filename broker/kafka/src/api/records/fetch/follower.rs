@@ -10,9 +10,9 @@ use highwater_core::view::View;
 use highwater_node::{Partition, ReplicaKey};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::LeaderEpoch;
+use highwater_services::shell::Shell;
 
 use super::FetchOptions;
-use crate::shell::Shell;
 
 /// What may be read of a partition on this node.
 pub(super) struct ReadableView {

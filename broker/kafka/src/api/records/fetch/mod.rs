@@ -23,6 +23,14 @@ use highwater_protocol::message::fetch_response::{EpochEndOffset, LeaderIdAndEpo
 use highwater_protocol::message::{FetchRequest, FetchResponse};
 use highwater_protocol::records::batch::HEADER_BYTES;
 use highwater_protocol::wire::Payload;
+use highwater_services::base::actions::Actions;
+use highwater_services::base::traffic::{Direction, Volume};
+use highwater_services::read::fetched::{Basis, FetchedPartitions, PartitionRequest, empty_data, is_urgent};
+use highwater_services::read::remote::{DownloadSignal, Unread};
+use highwater_services::read::sessions::{self, SessionRequest};
+use highwater_services::read::{self, Records, wait_until_readable};
+use highwater_services::security::access::Resource;
+use highwater_services::shell::Shell;
 use highwater_storage::reader::{Isolation, Slice};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
@@ -33,14 +41,6 @@ use crate::api::limits::{NEW_LEADER_WAIT, POLLING_PAUSE, WIDE_FETCH_TIME};
 use crate::api::request::response::Response;
 use crate::api::request::rights::{AllowedTopic, Rights};
 use crate::api::request::{Answer, RequestContext};
-use crate::base::actions::Actions;
-use crate::base::traffic::{Direction, Volume};
-use crate::read::fetched::{Basis, FetchedPartitions, PartitionRequest, empty_data, is_urgent};
-use crate::read::remote::{DownloadSignal, Unread};
-use crate::read::sessions::{self, SessionRequest};
-use crate::read::{self, Records, wait_until_readable};
-use crate::security::access::Resource;
-use crate::shell::Shell;
 
 /// First version with fetch sessions.
 const WITH_SESSIONS: i16 = 7;
