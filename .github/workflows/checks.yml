@@ -41,7 +41,6 @@ jobs:
       - run: rustup toolchain install
       - uses: Swatinem/rust-cache@v2
       - run: cargo test --locked --workspace --no-fail-fast
-      - run: cargo test --locked --workspace --doc
 
   macos:
     runs-on: macos-15

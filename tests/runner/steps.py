@@ -13,7 +13,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 # How the commands that count their tests end.
-COUNTS = re.compile(r"(\d+) passed, (\d+) failed(?:, (\d+) skipped)?")
+COUNTS = re.compile(r"(\d+) passed, (\d+) failed")
 SHOWN_CHARACTERS = 130
 
 
@@ -38,13 +38,13 @@ class Result:
         times = f"clock {self.clock_seconds:4.0f} s  processor {self.processor_seconds:4.0f} s"
         return f"{verdict}  {times}  {self.name:<14}  {self.last_line[:SHOWN_CHARACTERS]}"
 
-    def counts(self) -> tuple[int, int, int]:
-        """Returns the tests that passed, failed and were skipped. A command that does not count its tests is one test."""
+    def counts(self) -> tuple[int, int]:
+        """Returns the tests that passed and that failed. A command that does not count its tests is one test."""
         counted = COUNTS.fullmatch(self.last_line)
         if not counted:
-            return int(self.has_passed), int(not self.has_passed), 0
-        passed, failed, skipped = (int(number or 0) for number in counted.groups())
-        return passed, max(failed, int(not self.has_passed)), skipped
+            return int(self.has_passed), int(not self.has_passed)
+        passed, failed = (int(number) for number in counted.groups())
+        return passed, max(failed, int(not self.has_passed))
 
 
 class Runner:
@@ -118,5 +118,5 @@ def end_group(group: int) -> None:
 
 
 def closing_line(results: list[Result]) -> str:
-    passed, failed, skipped = (sum(column) for column in zip((0, 0, 0), *(result.counts() for result in results), strict=True))
-    return f"tests: {passed} passed, {failed} failed, {skipped} skipped"
+    passed, failed = (sum(column) for column in zip((0, 0), *(result.counts() for result in results), strict=True))
+    return f"tests: {passed} passed, {failed} failed"

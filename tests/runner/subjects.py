@@ -61,7 +61,7 @@ SUBJECTS = [
         "cluster",
         [f"tests/binaries {CLUSTER}"],
         [
-            "tests/binaries clusters --only cluster::killed_nodes",
+            "tests/binaries clusters --only cluster::killed_nodes_lose_no_acknowledged_record_with_all_clients",
             "tests/binaries clusters --only cluster::power_cuts",
             # A hundred rounds of its eight faults take more than an hour, and leave a history of gigabytes.
             *["CLUSTER_ROUNDS=25 tests/binaries clusters --only cluster::network_and_disk"] * 4,

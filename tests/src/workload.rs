@@ -24,7 +24,7 @@ use tokio::task::JoinHandle;
 
 use crate::foreign::{self, Library, Pace};
 use crate::recorder::Recorder;
-use crate::size::{Size, leaves_out, scaled, size};
+use crate::size::{Size, scaled, size};
 
 /// The topic of all clients.
 pub const TOPIC: &str = "log";
@@ -60,6 +60,15 @@ const WATCH_INTERVAL: Duration = Duration::from_millis(100);
 const BEGIN_DEADLINE: Duration = Duration::from_secs(30);
 /// How long the clients may take to finish once the cluster is healthy.
 const END_DEADLINE: Duration = Duration::from_secs(60);
+
+/// Whose clients carry a load.
+#[derive(Clone, Copy)]
+pub enum Clients {
+    /// Only those of our client crate.
+    Ours,
+    /// Also those of other projects, which `tests/interop/install` installs.
+    All,
+}
 
 /// Running clients.
 pub struct Workload {
@@ -120,8 +129,13 @@ struct Shared {
 }
 
 impl Workload {
-    /// Creates the topic and starts the clients. Returns once all of them work.
+    /// Creates the topic and starts all clients. Returns once all of them work.
     pub fn start(bootstrap: &str) -> Self {
+        Self::start_with(bootstrap, Clients::All)
+    }
+
+    /// Starts like [`Self::start`], with these clients.
+    pub fn start_with(bootstrap: &str, clients: Clients) -> Self {
         let runtime = Runtime::new().expect("a runtime");
         let shared = Arc::new(Shared {
             bootstrap: bootstrap.to_owned(),
@@ -142,8 +156,10 @@ impl Workload {
                 foreign::Member::start(library, bootstrap, TOPIC, member, group),
             )
         };
-        let are_installed = !leaves_out(Size::Full, "the clients of other projects");
-        let mut foreign: Vec<_> = FOREIGN.into_iter().filter(|_| are_installed).map(start_foreign).collect();
+        let mut foreign = match clients {
+            Clients::Ours => Vec::new(),
+            Clients::All => Vec::from(FOREIGN.map(start_foreign)),
+        };
         [READER, MEMBER].iter().for_each(|client| shared.recorder.reads(*client, BEGIN_DEADLINE));
         foreign.iter_mut().for_each(|(_, member)| member.wait_for_a_commit());
         Self { runtime, shared, tasks, foreign }

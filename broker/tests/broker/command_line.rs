@@ -5,7 +5,6 @@ use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
 use highwater_storage::disk::os::is_in_memory;
-use highwater_tests::size::{Size, skips};
 
 use crate::ports;
 
@@ -93,13 +92,11 @@ fn a_directory_in_use_is_rejected() {
 }
 
 #[test]
+#[ignore = "needs target/tmp on a disk"]
 fn a_journal_on_tmpfs_is_rejected() {
     let [data, journal] =
         [env!("CARGO_TARGET_TMPDIR"), "/dev/shm"].map(|parent| tempfile::tempdir_in(parent).expect("a directory"));
-    // A reboot would take both, so there is nothing to reject.
-    if is_in_memory(data.path()) && skips(Size::Full, "target/tmp on a disk") {
-        return;
-    }
+    // If both were in memory, a reboot would take both, and there would be nothing to reject.
     assert!(!is_in_memory(data.path()), "this test needs target/tmp on a disk");
 
     let setting = format!("log.journal.dir={}", journal.path().display());

@@ -9,7 +9,6 @@ use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::command::{DEADLINE, OK, UNHEALTHY, USAGE, finish, spawn, spawn_with};
 use highwater_tests::loopback::unused_address;
 use highwater_tests::node::TestNode;
-use highwater_tests::size::{Size, leaves_out, skips};
 use highwater_tests::wrong_clock::Clock;
 
 /// Runs the doctor, and checks that a step of this name and outcome says this. Only a problem changes the exit status.
@@ -101,17 +100,26 @@ fn each_step_to_a_secured_topic_is_explained() {
 
 #[test]
 fn the_dates_of_a_certificate_are_checked() {
+    let (broker, dir) = node_whose_certificate_expires_in_three_days();
+    let tls = dir.path().to_str().expect("text");
+    check(&broker.bootstrap(), &["--tls", tls], &[("warning", "certificate", "Renew it soon")]);
+}
+
+#[test]
+#[ignore = "needs libfaketime"]
+fn an_expired_certificate_is_named() {
+    let (broker, dir) = node_whose_certificate_expires_in_three_days();
+    let tls = dir.path().to_str().expect("text");
+    let output = with_clock("+5d", &["-b", &broker.bootstrap(), "--tls", tls]);
+    assert!(output.contains("its certificate expired 2 days ago"), "{output}");
+}
+
+/// Also returns the directory of the certificates.
+fn node_whose_certificate_expires_in_three_days() -> (TestNode, tempfile::TempDir) {
     let (ca, dir, day) = (TestCa::create(), tempfile::tempdir().expect("a directory"), Duration::from_secs(24 * 3600));
     ca.write(dir.path(), "node", Some("127.0.0.1"), 1, SystemTime::now() + 3 * day);
     let tls = dir.path().to_str().expect("text");
-    let broker = TestNode::start(&[("tls.dir", tls)]);
-    check(&broker.bootstrap(), &["--tls", tls], &[("warning", "certificate", "Renew it soon")]);
-    if leaves_out(Size::Full, "the expired certificate, which needs libfaketime") {
-        return;
-    }
-    assert!(
-        with_clock("+5d", &["-b", &broker.bootstrap(), "--tls", tls]).contains("its certificate expired 2 days ago")
-    );
+    (TestNode::start(&[("tls.dir", tls)]), dir)
 }
 
 /// Returns the output of a doctor whose clock is wrong.
@@ -124,10 +132,8 @@ fn with_clock(offset: &str, options: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "needs libfaketime"]
 fn a_wrong_clock_is_named() {
-    if skips(Size::Full, "libfaketime") {
-        return;
-    }
     let broker = TestNode::start(&[]);
     check(&broker.bootstrap(), &[], &[("ok", "clock", "agree")]);
     let ahead = with_clock("+2h", &["-b", &broker.bootstrap()]);

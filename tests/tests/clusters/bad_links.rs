@@ -7,7 +7,6 @@ use highwater_protocol::message::ProduceRequest;
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::record::Record as StoredRecord;
 use highwater_tests::cluster::{Cluster, Setup};
-use highwater_tests::size::{Size, skips};
 use highwater_tests::wire::Wire;
 use highwater_tests::{calls, wait};
 use tokio::runtime::Runtime;
@@ -59,10 +58,8 @@ fn expect_records_at_risk(cluster: &Cluster, leader: usize, wire: &mut Wire, cut
 
 /// It learned of its successor before it missed its majority, and lost records without a warning.
 #[test]
+#[ignore = "needs root and network namespaces"]
 fn a_replaced_leader_says_what_it_may_lose() {
-    if skips(Size::Full, "root and network namespaces") {
-        return;
-    }
     let (cluster, leader) = start();
     let mut wire = Wire::connect(cluster.kafka(leader)).expect("connects");
     let from_leader =
@@ -74,10 +71,8 @@ fn a_replaced_leader_says_what_it_may_lose() {
 
 /// With a wrong MTU, the leader's heartbeats arrived and its entries did not, so the partition stood still for good.
 #[test]
+#[ignore = "needs root and network namespaces"]
 fn a_partition_goes_on_if_its_leader_loses_large_packets() {
-    if skips(Size::Full, "root and network namespaces") {
-        return;
-    }
     let (cluster, leader) = start();
     // The heartbeats of many partitions filled large packets too, and health then blamed a firewall.
     cluster.network().send_single_packets(leader);
@@ -93,10 +88,8 @@ fn a_partition_goes_on_if_its_leader_loses_large_packets() {
 
 /// No node was better than another, so all partitions stood still.
 #[test]
+#[ignore = "needs root and network namespaces"]
 fn records_take_small_packets_if_all_links_lose_large_ones() {
-    if skips(Size::Full, "root and network namespaces") {
-        return;
-    }
     let (cluster, _) = start();
     for node in 0..3 {
         cluster.network().send_single_packets(node);
@@ -116,10 +109,8 @@ fn records_take_small_packets_if_all_links_lose_large_ones() {
 
 /// A few bytes kept arriving, so it went on leading, and committed a small part of its load.
 #[test]
+#[ignore = "needs root and network namespaces"]
 fn a_leader_that_loses_some_packets_is_replaced() {
-    if skips(Size::Full, "root and network namespaces") {
-        return;
-    }
     let (cluster, leader) = start();
     cluster.network().send_single_packets(leader);
     let from = cluster.network().address(leader);
@@ -142,10 +133,8 @@ fn a_leader_that_loses_some_packets_is_replaced() {
 
 /// It knew no leader, and new producers that asked it waited for ever.
 #[test]
+#[ignore = "needs root and network namespaces"]
 fn a_node_behind_a_firewall_sends_clients_away() {
-    if skips(Size::Full, "root and network namespaces") {
-        return;
-    }
     let (cluster, leader) = start();
     cluster.network().drop_if(leader, &format!("tcp dport {}", cluster.peer(leader).port()));
 
@@ -157,10 +146,8 @@ fn a_node_behind_a_firewall_sends_clients_away() {
 
 /// It lost records without a word, held new producers for 10 s, and the other nodes advised to start it.
 #[test]
+#[ignore = "needs root and network namespaces"]
 fn a_node_that_is_cut_off_says_what_it_may_lose_and_holds_no_new_producer() {
-    if skips(Size::Full, "root and network namespaces") {
-        return;
-    }
     let (cluster, leader) = start();
     let mut wire = Wire::connect(cluster.kafka(leader)).expect("connects");
     expect_records_at_risk(&cluster, leader, &mut wire, || cluster.network().deafen(leader, &cluster.others(leader)));
@@ -181,10 +168,8 @@ fn a_node_that_is_cut_off_says_what_it_may_lose_and_holds_no_new_producer() {
 }
 
 #[test]
+#[ignore = "needs root and network namespaces"]
 fn each_node_serves_new_clients_while_one_link_is_cut() {
-    if skips(Size::Full, "root and network namespaces") {
-        return;
-    }
     let (cluster, leader) = start();
     let other = (leader + 1) % 3;
     cluster.network().deafen(other, &[cluster.network().address(leader)]);
@@ -195,10 +180,8 @@ fn each_node_serves_new_clients_while_one_link_is_cut() {
 
 /// The producer was faster than the links, and the leader stopped with half of the acknowledged records.
 #[test]
+#[ignore = "needs root and network namespaces"]
 fn a_planned_stop_behind_a_slow_link_loses_no_record_of_acks_1() {
-    if skips(Size::Full, "root and network namespaces") {
-        return;
-    }
     let (mut cluster, leader) = start();
     cluster.network().limit(leader, 16_000);
     write(cluster.bootstrap(), Acks::Leader, 800);
@@ -211,10 +194,8 @@ fn a_planned_stop_behind_a_slow_link_loses_no_record_of_acks_1() {
 
 /// The first batch of a producer timed out behind a backlog and was dropped. The second was written, so the first no longer could be.
 #[test]
+#[ignore = "needs root and network namespaces"]
 fn a_timeout_behind_a_backlog_leaves_no_gap_in_the_batches_of_a_producer() {
-    if skips(Size::Full, "root and network namespaces") {
-        return;
-    }
     let (cluster, leader) = start();
     // A leader whose links alone are slow would be replaced.
     (0..3).for_each(|node| cluster.network().limit(node, 16_000));

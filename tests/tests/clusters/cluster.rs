@@ -11,9 +11,9 @@ use highwater_protocol::random::Random;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::network::Network;
 use highwater_tests::recorder::Mark;
-use highwater_tests::size::{Size, scaled, skips};
+use highwater_tests::size::scaled;
 use highwater_tests::wait;
-use highwater_tests::workload::{TOPIC, Workload, partitions};
+use highwater_tests::workload::{Clients, TOPIC, Workload, partitions};
 
 /// Number of nodes.
 const NODES: usize = 3;
@@ -83,29 +83,35 @@ struct Victim {
 
 #[test]
 fn killed_nodes_lose_no_acknowledged_record() {
-    let setup = Setup { nodes: NODES, has_network: false, disk_bytes: None, settings: SETTINGS };
-    let faults = [Fault::KilledLeader, Fault::KilledFollower, Fault::KilledAll];
-    Trial::start(setup).run(&faults, rounds());
+    kill_nodes(Clients::Ours);
 }
 
 #[test]
+#[ignore = "needs the clients of other projects"]
+fn killed_nodes_lose_no_acknowledged_record_with_all_clients() {
+    kill_nodes(Clients::All);
+}
+
+fn kill_nodes(clients: Clients) {
+    let setup = Setup { nodes: NODES, has_network: false, disk_bytes: None, settings: SETTINGS };
+    let faults = [Fault::KilledLeader, Fault::KilledFollower, Fault::KilledAll];
+    Trial::start(setup, clients).run(&faults, rounds());
+}
+
+#[test]
+#[ignore = "needs root, loop devices and network namespaces"]
 fn network_and_disk_faults_lose_no_acknowledged_record() {
-    if skips(Size::Full, "root, loop devices and network namespaces") {
-        return;
-    }
     let setup = Setup { nodes: NODES, has_network: true, disk_bytes: Some(disk_bytes()), settings: SETTINGS };
     let network = [Fault::Paused, Fault::HearsNobody, Fault::HeardByNobody, Fault::CutOff];
     let disks = [Fault::FullDisk, Fault::SlowDisk, Fault::LostPower, Fault::LostPowerAll];
-    Trial::start(setup).run(&[network, disks].concat(), rounds());
+    Trial::start(setup, Clients::All).run(&[network, disks].concat(), rounds());
 }
 
 #[test]
+#[ignore = "needs root, loop devices and an hour; only tests/long runs it"]
 fn power_cuts_lose_no_acknowledged_record() {
-    if skips(Size::Long, "root, loop devices and an hour") {
-        return;
-    }
     let setup = Setup { nodes: NODES, has_network: false, disk_bytes: Some(disk_bytes()), settings: SETTINGS };
-    Trial::start(setup).run(&[Fault::LostPower, Fault::LostPowerAll], rounds());
+    Trial::start(setup, Clients::All).run(&[Fault::LostPower, Fault::LostPowerAll], rounds());
 }
 
 fn rounds() -> usize {
@@ -119,9 +125,9 @@ fn disk_bytes() -> u64 {
 }
 
 impl Trial {
-    fn start(setup: Setup) -> Self {
+    fn start(setup: Setup, clients: Clients) -> Self {
         let cluster = Cluster::start(setup);
-        let workload = Workload::start(&cluster.bootstrap());
+        let workload = Workload::start_with(&cluster.bootstrap(), clients);
         Self { cluster, workload, random: Random(SEED), outages: BTreeMap::new() }
     }
 

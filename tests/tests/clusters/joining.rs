@@ -12,7 +12,6 @@ use highwater_protocol::message::{MetadataRequest, MetadataResponse};
 use highwater_tests::calls;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::process::{binary, segment_of};
-use highwater_tests::size::{Size, skips};
 use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 use highwater_tests::workload::{Workload, partitions};
@@ -63,10 +62,8 @@ fn cut_off(cluster: &Cluster, node: usize) {
 
 /// In the end all disks have been replaced.
 #[test]
+#[ignore = "needs forty seconds of a processor; only tests/long runs it"]
 fn no_record_is_lost_when_every_disk_is_replaced_in_turn() {
-    if skips(Size::Long, "forty seconds of a processor") {
-        return;
-    }
     let mut cluster = start(3);
     let workload = Workload::start(&cluster.bootstrap());
     for node in 0..3 {
@@ -111,10 +108,8 @@ fn a_single_node_grows_to_a_cluster_and_can_be_removed() {
 
 /// The kernel doubled its pause between retries while packets were dropped, and kept it when the network was back.
 #[test]
+#[ignore = "needs root and network namespaces"]
 fn a_node_reconnects_soon_after_the_network_is_back() {
-    if skips(Size::Full, "root and network namespaces") {
-        return;
-    }
     let cluster = start_apart();
     let network = cluster.network();
     cut_off(&cluster, 0);
@@ -143,10 +138,8 @@ fn most_retries(pid: u32) -> u32 {
 /// Where only the link between the controller and a broker was cut, the third node returned that broker as leader of partitions, but
 /// not in its list of brokers. The two ends of the link named no leader for the partitions of each other.
 #[test]
+#[ignore = "needs root and network namespaces"]
 fn metadata_of_each_node_lists_all_leaders_while_one_link_is_cut() {
-    if skips(Size::Full, "root and network namespaces") {
-        return;
-    }
     let cluster = start_apart();
     let network = cluster.network();
     // These leaders cannot move.
@@ -174,10 +167,8 @@ fn metadata_of_each_node_lists_all_leaders_while_one_link_is_cut() {
 
 /// A request to a controller that was cut off used up the whole timeout, so that no time was left to ask the next controller.
 #[test]
+#[ignore = "needs root and network namespaces"]
 fn a_change_does_not_wait_for_a_controller_that_was_cut_off() {
-    if skips(Size::Full, "root and network namespaces") {
-        return;
-    }
     let cluster = start_apart();
     let controller = controller(&cluster);
     let mut other = wire(&cluster, (controller + 1) % 3);
@@ -214,11 +205,9 @@ fn a_node_can_be_stopped_while_it_waits_for_the_others() {
 
 /// Old records are only read again when a client asks for them: that is when the damage is found.
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn a_damaged_replica_goes_offline_and_is_replaced() {
     const RECORDS: usize = 200;
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let mut cluster = start(3);
     let runtime = Runtime::new().expect("a runtime");
     let client = runtime.block_on(Client::builder(cluster.bootstrap()).connect()).expect("connects");

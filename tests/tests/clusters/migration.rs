@@ -12,7 +12,6 @@ use highwater_tests::certificates::Certificates;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::http;
 use highwater_tests::load::{Load, check_records};
-use highwater_tests::size::{Size, skips};
 use highwater_tests::wait;
 use tokio::runtime::Runtime;
 
@@ -49,10 +48,8 @@ fn restart_with_tls(cluster: &mut Cluster, certificates: &Certificates, more: &[
 }
 
 #[test]
+#[ignore = "needs twenty seconds of a processor or more; only tests/long runs it"]
 fn a_live_cluster_changes_over_to_tls_without_an_error() {
-    if skips(Size::Long, "twenty seconds of a processor or more") {
-        return;
-    }
     let (mut cluster, certificates) = start_without_tls();
     let runtime = Runtime::new().expect("a runtime");
     let bootstrap = cluster.bootstrap();

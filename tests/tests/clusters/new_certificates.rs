@@ -10,7 +10,7 @@ use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::http;
 use highwater_tests::load::{Load, TOPIC, check_records};
 use highwater_tests::process::pause;
-use highwater_tests::size::{Size, scaled, skips};
+use highwater_tests::size::scaled;
 use highwater_tests::wrong_clock::Clock;
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
@@ -87,10 +87,8 @@ fn wait_for(cluster: &Cluster, node: usize, text: &str) {
 }
 
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn unusable_files_leave_the_old_certificate_in_use() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let (mut cluster, all) = start();
     let of_node = |node, name: &str| all.of_node(node).join(name);
     let certificate = fs::read_to_string(of_node(0, "tls.crt")).expect("reads");
@@ -117,10 +115,8 @@ fn unusable_files_leave_the_old_certificate_in_use() {
 
 /// Open connections outlast their certificates, so the next restart is the first to fail.
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn a_cluster_goes_on_when_its_certificates_have_expired() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let (mut cluster, all) = start();
     let (runtime, bootstrap) = (Runtime::new().expect("a runtime"), cluster.bootstrap());
     let load = Load::start(&runtime, &bootstrap, "load", Some(Tls::directory(all.of_operator())));
@@ -148,10 +144,8 @@ fn a_cluster_goes_on_when_its_certificates_have_expired() {
 
 /// A wrong clock is noticed, and costs neither records nor writes.
 #[test]
+#[ignore = "needs libfaketime"]
 fn a_clock_that_jumps_a_year_stops_no_running_node() {
-    if skips(Size::Full, "libfaketime") {
-        return;
-    }
     let (mut cluster, all) = start();
     cluster.operate(&["topic", "alter", TOPIC, "--set", "retention.ms=-1"]);
     let clocks: Vec<Clock> = (0..NODES).map(|_| Clock::create()).collect();
@@ -185,10 +179,8 @@ fn a_clock_that_jumps_a_year_stops_no_running_node() {
 }
 
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn a_new_ca_replaces_the_old_one_in_three_steps() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let mut cluster = Cluster::prepare(SETUP);
     let certificates = Certificates::new(&hosts(&cluster));
     for (node, host) in hosts(&cluster).iter().enumerate() {

@@ -6,7 +6,6 @@ use std::process::{Command, Stdio};
 
 use highwater_tests::cluster::Cluster;
 use highwater_tests::process::binary;
-use highwater_tests::size::{Size, skips};
 use highwater_tests::wait;
 use tempfile::TempDir;
 
@@ -102,10 +101,8 @@ fn touch_controller(cluster: &Cluster) {
 
 /// The old copy and a node that was behind elected leaders without acknowledged records, and the good copy was replaced.
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn an_old_copy_is_refused_at_every_start_until_it_rejoins() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let mut cluster = start(3);
     cluster.operate(&["topic", "create", "t", "-r", "3"]);
     cluster.stop(1);
@@ -139,10 +136,8 @@ fn an_old_copy_is_refused_at_every_start_until_it_rejoins() {
 /// Nobody who runs has seen the newer directory, so diverged logs come about. The node with the first one lost it, and health said
 /// `healthy`.
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn a_node_with_records_that_the_cluster_has_lost_keeps_them() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let mut cluster = start(3);
     cluster.operate(&["topic", "create", "t", "-p", "3", "-r", "3"]);
     cluster.wait_until_healthy(WHOLE_WITHIN);
@@ -182,10 +177,8 @@ fn a_node_with_records_that_the_cluster_has_lost_keeps_them() {
 /// After one start on an empty mount point, the real directory was refused with the advice to use an empty one. And a partition without
 /// any replica could only be deleted with its topic.
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn a_start_without_the_volume_strands_nothing() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let mut cluster = start(3);
     cluster.operate(&["topic", "create", "t", "-p", "2", "-r", "1"]);
     for partition in 0..2 {
@@ -231,10 +224,8 @@ fn a_start_without_the_volume_strands_nothing() {
 
 /// One came back under its old Raft id with an empty copy of the controller's log, and exited. If all did, no copy was left.
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn nodes_that_rejoin_without_need_come_back() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let mut cluster = start(3);
     cluster.operate(&["topic", "create", "t", "-r", "3"]);
     produce(&cluster, 0, "before");

@@ -18,7 +18,7 @@ use highwater_tests::process::binary;
 use highwater_tests::recorder::Recorder;
 use highwater_tests::wait;
 use highwater_tests::wire::Wire;
-use highwater_tests::workload::{TOPIC, Workload, partitions};
+use highwater_tests::workload::{Clients, TOPIC, Workload, partitions};
 use serde_json::{Value, json};
 use tokio::runtime::Runtime;
 
@@ -93,8 +93,18 @@ fn a_partition_that_began_with_one_replica_elects_a_leader_without_it() {
 
 #[test]
 fn partitions_move_under_load_and_lose_nothing() {
+    move_partitions_under_load(Clients::Ours);
+}
+
+#[test]
+#[ignore = "needs the clients of other projects"]
+fn partitions_move_under_load_and_lose_nothing_with_all_clients() {
+    move_partitions_under_load(Clients::All);
+}
+
+fn move_partitions_under_load(clients: Clients) {
     let cluster = start(4, &[("group.initial.rebalance.delay.ms", "0")]);
-    let workload = Workload::start(&cluster.bootstrap());
+    let workload = Workload::start_with(&cluster.bootstrap(), clients);
     let runtime = Runtime::new().expect("a runtime");
     let admin = client(&cluster, &runtime).admin();
     let begun = Recorder::now();

@@ -10,7 +10,6 @@ use highwater_protocol::message::offset_fetch_request::OffsetFetchRequestGroup;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::http::get;
 use highwater_tests::process::binary;
-use highwater_tests::size::{Size, skips};
 use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 use tokio::runtime::Runtime;
@@ -46,10 +45,8 @@ fn said(bootstrap: &str, arguments: &[&str]) -> String {
 
 /// One of two nodes lost its disk. The other one had every record, but no client could read them.
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn a_cluster_of_two_can_be_recovered_after_one_lost_its_disk() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let mut cluster = start(2);
     let runtime = Runtime::new().expect("a runtime");
     let connect =
@@ -115,10 +112,8 @@ fn a_cluster_of_two_can_be_recovered_after_one_lost_its_disk() {
 
 /// If the remaining replica had been the leader, all nodes still considered it the leader, and recovery did nothing.
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn partitions_can_be_recovered_from_one_of_two_replicas() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let mut cluster = start(3);
     cluster.wait_until_healthy(WHOLE_WITHIN);
     cluster.operate(&["topic", "create", "t", "-p", "3", "-r", "2"]);
@@ -158,10 +153,8 @@ fn a_node_answers_probes_while_it_waits_for_the_others() {
 
 /// After an interruption between both steps, a second run found nothing to do, and the group skipped new records.
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn groups_move_back_before_their_partition_is_recovered() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let mut cluster = start(3);
     Runtime::new().expect("a runtime").block_on(async {
         let client = Client::builder(cluster.bootstrap()).connect().await.expect("connects");

@@ -5,9 +5,8 @@ use std::time::Duration;
 use highwater_tests::certificates::Certificates;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::recorder::Recorder;
-use highwater_tests::size::{Size, skips};
 use highwater_tests::wait;
-use highwater_tests::workload::{Workload, partitions};
+use highwater_tests::workload::{Clients, Workload, partitions};
 use serde_json::Value;
 
 const WITHIN: Duration = Duration::from_secs(60);
@@ -48,10 +47,10 @@ fn is_even(counts: &[Value]) -> bool {
 }
 
 /// Grows a single node to four, and removes the first. `during` runs while replicas move.
-fn one_four_three(during: impl Fn(&mut Cluster, usize)) -> (Cluster, Vec<String>) {
+fn one_four_three(clients: Clients, during: impl Fn(&mut Cluster, usize)) -> (Cluster, Vec<String>) {
     let mut cluster = prepare(1, SETTINGS);
     cluster.start_missing();
-    let workload = Workload::start(&cluster.bootstrap());
+    let workload = Workload::start_with(&cluster.bootstrap(), clients);
     let work = || {
         workload.recorder().writes(LOAD, WITHIN);
         workload.recorder().writes_after(workload.recorder().mark(), &partitions(), WITHIN);
@@ -99,7 +98,17 @@ fn one_four_three(during: impl Fn(&mut Cluster, usize)) -> (Cluster, Vec<String>
 
 #[test]
 fn one_node_grows_to_four_and_shrinks_to_three_without_a_client_error() {
-    let (mut cluster, errors) = one_four_three(|_, _| {});
+    grow_and_shrink_without_a_client_error(Clients::Ours);
+}
+
+#[test]
+#[ignore = "needs the clients of other projects"]
+fn one_node_grows_to_four_and_shrinks_to_three_without_a_client_error_with_all_clients() {
+    grow_and_shrink_without_a_client_error(Clients::All);
+}
+
+fn grow_and_shrink_without_a_client_error(clients: Clients) {
+    let (mut cluster, errors) = one_four_three(clients, |_, _| {});
     assert!(errors.is_empty(), "{errors:#?}");
     let refusal =
         cluster.try_operate(&["cluster", "remove", "2", "--yes"]).expect_err("three replicas need three nodes");
@@ -113,11 +122,9 @@ fn one_node_grows_to_four_and_shrinks_to_three_without_a_client_error() {
 }
 
 #[test]
+#[ignore = "needs half a minute; only tests/long runs it"]
 fn moves_continue_when_a_node_is_killed_in_the_middle() {
-    if skips(Size::Long, "half a minute") {
-        return;
-    }
-    let (cluster, _) = one_four_three(|cluster, node| {
+    let (cluster, _) = one_four_three(Clients::All, |cluster, node| {
         cluster.kill(&[node]);
         let moves = cluster.operate(&["cluster", "moves"]);
         assert!(moves.contains(&format!("node {} is silent", node + 1)), "the kill came after the moves: {moves}");
@@ -147,12 +154,10 @@ fn a_node_that_is_lost_for_good_is_replaced_by_one_with_another_id() {
 }
 
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn a_node_joins_with_tls_and_gets_its_share_automatically() {
     const WITH_TLS: &[(&str, &str)] =
         &[("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL"), ("cluster.balance", "auto")];
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let mut cluster = prepare(3, WITH_TLS);
     let hosts: Vec<String> = (0..4).map(|node| cluster.peer(node).ip().to_string()).collect();
     let certificates = Certificates::new(&hosts);

@@ -9,7 +9,6 @@ use highwater_client::{Client, Record};
 use highwater_protocol::message::DescribeRemoteStorageRequest;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::process::binary;
-use highwater_tests::size::{Size, skips};
 use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 use serde_json::Value;
@@ -101,10 +100,8 @@ fn check_groups(cluster: &Cluster, partitions: i32) {
 }
 
 #[test]
+#[ignore = "needs an optimized build for its 100 partitions; only tests/long runs it"]
 fn three_nodes_with_100_partitions_are_restored() {
-    if skips(Size::Long, "an optimized build for its 100 partitions") {
-        return;
-    }
     let bucket = tempfile::tempdir().expect("a directory");
     let mut cluster = start(bucket.path());
     let id = fill_and_lose(&mut cluster, 25);
@@ -140,10 +137,8 @@ fn interrupt_restore(bucket: &Path) -> (Cluster, String) {
 }
 
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn three_nodes_finish_a_restore_that_a_kill_has_interrupted() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let bucket = tempfile::tempdir().expect("a directory");
     let (cluster, id) = interrupt_restore(bucket.path());
 
@@ -156,10 +151,8 @@ fn three_nodes_finish_a_restore_that_a_kill_has_interrupted() {
 
 /// The only way to give it a leader was to switch tiering off, which cost the records of the topic's other partitions.
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn a_partition_without_any_replica_comes_back_in_its_place() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let bucket = tempfile::tempdir().expect("a directory");
     let mut cluster = start(bucket.path());
     tokio::runtime::Runtime::new().expect("a runtime").block_on(fill(&cluster.bootstrap(), 2));
@@ -197,10 +190,8 @@ fn a_partition_without_any_replica_comes_back_in_its_place() {
 
 /// The groups lost their offsets, and the next backup replaced the one that had them.
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn a_lost_coordinator_gets_its_offsets_from_the_backup() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let bucket = tempfile::tempdir().expect("a directory");
     let settings = &[
         ("remote.backup.ms", "1000"),
@@ -221,10 +212,8 @@ fn a_lost_coordinator_gets_its_offsets_from_the_backup() {
 
 /// The command advised to start the partition empty.
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn a_folder_that_is_not_mounted_is_not_taken_for_a_bucket_without_backups() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let bucket = tempfile::tempdir().expect("a directory");
     let mut cluster = start(bucket.path());
     cluster.operate(&["topic", "create", "orders"]);
@@ -244,10 +233,8 @@ fn a_folder_that_is_not_mounted_is_not_taken_for_a_bucket_without_backups() {
 
 /// The plans of topics that never came back counted as their records.
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn a_take_over_keeps_the_topics_of_a_cancelled_restore() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let bucket = tempfile::tempdir().expect("a directory");
     let (cluster, _) = interrupt_restore(bucket.path());
     cluster.operate(&["restore", "--cancel", "--yes"]);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use highwater_checker::history::{Action, Operation, Outcome};
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::recorder::Recorder;
-use highwater_tests::size::{Size, scaled, skips};
+use highwater_tests::size::scaled;
 use highwater_tests::wire::Wire;
 use highwater_tests::workload::{Recording, Workload};
 use highwater_tests::{calls, wait};
@@ -17,10 +17,8 @@ pub(crate) const WITHIN: Duration = Duration::from_secs(60);
 const EXPECTED: &[&str] = &["connection closed"];
 
 #[test]
+#[ignore = "needs the clients of other projects"]
 fn a_rolling_restart_shows_clients_no_error() {
-    if skips(Size::Full, "the clients of other projects") {
-        return;
-    }
     restart_each_node_under_load(Cluster::start(SETUP));
 }
 

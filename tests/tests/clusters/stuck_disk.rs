@@ -4,17 +4,14 @@ use std::time::{Duration, Instant};
 
 use highwater_client::{Client, Record};
 use highwater_tests::cluster::{Cluster, Setup};
-use highwater_tests::size::{Size, skips};
 use highwater_tests::wait;
 use tokio::runtime::Runtime;
 
 const WITHIN: Duration = Duration::from_secs(90);
 
 #[test]
+#[ignore = "needs root and loop devices"]
 fn a_node_with_a_frozen_disk_sends_its_clients_to_the_others_and_comes_back() {
-    if skips(Size::Full, "root and loop devices") {
-        return;
-    }
     let settings = &[("log.free.space.floor.bytes", "1048576")];
     let cluster = Cluster::start(Setup { nodes: 3, has_network: false, disk_bytes: Some(1 << 30), settings });
     cluster.operate(&["topic", "create", "orders", "-p", "1", "-r", "3", "--if-not-exists"]);
@@ -51,10 +48,8 @@ fn a_node_with_a_frozen_disk_sends_its_clients_to_the_others_and_comes_back() {
 
 /// Its disk was known to be slow after 1.5 s, but a blocked write kept the leadership there, or a request to the former leader.
 #[test]
+#[ignore = "needs root and loop devices"]
 fn a_blocked_leader_is_replaced_once_the_other_disks_prove_faster() {
-    if skips(Size::Full, "root and loop devices") {
-        return;
-    }
     let settings = &[("log.free.space.floor.bytes", "1048576")];
     let cluster = Cluster::start(Setup { nodes: 3, has_network: false, disk_bytes: Some(1 << 30), settings });
     cluster.operate(&["topic", "create", "orders", "-p", "3", "-r", "3", "--if-not-exists"]);

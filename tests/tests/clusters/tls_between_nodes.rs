@@ -8,7 +8,6 @@ use std::time::Duration;
 use highwater_tests::certificates::Certificates;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::process::{binary, raise_open_files};
-use highwater_tests::size::{Size, scaled, skips};
 
 const DEADLINE: Duration = Duration::from_secs(20);
 const HEALTHY_WITHIN: Duration = Duration::from_secs(60);
@@ -41,10 +40,8 @@ fn start() -> (Cluster, Certificates) {
 }
 
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn nodes_form_a_cluster_restart_and_are_replaced_with_tls() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let (mut cluster, _certificates) = start();
     cluster.operate(&["topic", "create", "t", "-p", "3", "-r", "3"]);
     cluster.restart(0);

@@ -7,7 +7,6 @@ use highwater_client::{Client, Record};
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::process::binary;
 use highwater_tests::released;
-use highwater_tests::size::{Size, skips};
 use highwater_tests::workload::Workload;
 use tokio::runtime::Runtime;
 
@@ -47,34 +46,40 @@ fn commit_a_transaction(cluster: &Cluster) -> highwater_client::Result<()> {
 }
 
 #[test]
+#[ignore = "needs the program of 7cc6982; only tests/long runs it"]
 fn a_cluster_without_acls_is_upgraded() {
     upgrade("7cc6982", 1);
 }
 
 #[test]
+#[ignore = "needs the program of a6ab0a3; only tests/long runs it"]
 fn a_cluster_without_transactions_is_upgraded() {
     upgrade("a6ab0a3", 2);
 }
 
 #[test]
+#[ignore = "needs the program of 04ab41e; only tests/long runs it"]
 fn a_cluster_without_a_list_of_nodes_is_upgraded() {
     upgrade("04ab41e", 3);
 }
 
 #[test]
+#[ignore = "needs the program of 44660c6; only tests/long runs it"]
 fn a_cluster_without_the_check_for_old_copies_is_upgraded() {
     upgrade("44660c6", 4);
 }
 
 #[test]
+#[ignore = "needs the program of d35f0b7; only tests/long runs it"]
 fn a_cluster_without_tiered_storage_is_upgraded() {
     upgrade("d35f0b7", 7);
 }
 
 /// Old leaders know no window, and old followers send no reports.
 #[test]
+#[ignore = "needs the program of 5c6356fd; only tests/long runs it"]
 fn a_cluster_without_windows_is_upgraded_while_a_node_lags() {
-    let Some(previous) = released::program("5c6356fd") else { return };
+    let previous = released::program("5c6356fd");
     let mut cluster = Cluster::start_program(SETUP, &previous);
     let workload = Workload::start(&cluster.bootstrap());
 
@@ -100,8 +105,9 @@ fn a_cluster_without_windows_is_upgraded_while_a_node_lags() {
 
 /// Nodes of 0.3.0 and new ones lead and follow each other, catch up with each other, and share new topics.
 #[test]
+#[ignore = "needs the program of b154004a; only tests/long runs it"]
 fn a_cluster_of_release_0_3_0_is_upgraded() {
-    let Some(previous) = released::program("b154004a") else { return };
+    let previous = released::program("b154004a");
     let mut cluster = Cluster::start_program(SETUP, &previous);
     let workload = Workload::start(&cluster.bootstrap());
     workload.recorder().writes(LOAD, WITHIN);
@@ -123,8 +129,9 @@ fn a_cluster_of_release_0_3_0_is_upgraded() {
 }
 
 #[test]
+#[ignore = "needs the program of d7336341; only tests/long runs it"]
 fn a_cluster_that_overwrites_its_backups_is_upgraded() {
-    let Some(previous) = released::program("d7336341") else { return };
+    let previous = released::program("d7336341");
     let bucket = tempfile::tempdir().expect("a folder");
     let with_bucket = format!("remote.bucket=file://{}", bucket.path().display());
     let settings = &[("remote.backup.ms", "1000"), ("remote.delete.delay.ms", "10000")];
@@ -159,10 +166,8 @@ fn a_cluster_that_overwrites_its_backups_is_upgraded() {
 
 /// The part of an upgrade that needs no old program: three nodes run on the data of a release with level 2, and finish under load.
 #[test]
+#[ignore = "needs the clients of other projects"]
 fn the_level_of_old_data_is_raised_under_load() {
-    if skips(Size::Full, "the clients of other projects") {
-        return;
-    }
     let mut cluster = Cluster::prepare(Setup { nodes: 1, ..SETUP });
     let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/one_node/released/level-2.tar.gz");
     let folder = cluster.directory(0).with_file_name("");
@@ -206,7 +211,7 @@ fn check_clients(workload: Workload) {
 /// Upgrades the last release with a level of `highwater.version`. Nothing new is stored before the upgrade is finished, and no old node
 /// joins after that.
 fn upgrade(commit: &str, level: i16) {
-    let Some(previous) = released::program(commit) else { return };
+    let previous = released::program(commit);
     let bucket = tempfile::tempdir().expect("a folder");
     let with_bucket = format!("remote.bucket=file://{}", bucket.path().display());
     let arguments = [&WITH_ACLS[..], &["-D", &with_bucket]].concat();

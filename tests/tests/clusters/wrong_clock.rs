@@ -5,7 +5,6 @@ use std::time::Duration;
 use highwater_tests::caller::Caller;
 use highwater_tests::clock::now_ms;
 use highwater_tests::cluster::{Cluster, Setup};
-use highwater_tests::size::{Size, skips};
 use highwater_tests::wire::Wire;
 use highwater_tests::wrong_clock::Clock;
 use highwater_tests::{calls, wait};
@@ -21,10 +20,8 @@ const GROUPS: [&str; 3] = ["a", "b", "c"];
 
 /// The node deleted the records and offsets that it led, on every replica, while health said `healthy`.
 #[test]
+#[ignore = "needs libfaketime"]
 fn a_wrong_clock_deletes_nothing_and_is_named() {
-    if skips(Size::Full, "libfaketime") {
-        return;
-    }
     let clock = Clock::create();
     let mut cluster = Cluster::prepare(Setup { nodes: 3, has_network: false, disk_bytes: None, settings: SETTINGS });
     cluster.set_program(0, &clock.program());

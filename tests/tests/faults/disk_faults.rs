@@ -17,7 +17,6 @@ use highwater_tests::calls;
 use highwater_tests::http::get;
 use highwater_tests::loop_disk::{ENDS_WITH_THE_TEST, LoopDisk};
 use highwater_tests::process::{Process, Start, any_port, binary, segment_of};
-use highwater_tests::size::{Size, skips};
 use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 use highwater_tests::writer::Writer;
@@ -92,10 +91,8 @@ fn refused(answer: PartitionProduceResponse) -> String {
 }
 
 #[test]
+#[ignore = "needs strace"]
 fn a_failed_sync_of_the_journal_ends_the_process_and_loses_no_record() {
-    if skips(Size::Full, "strace") {
-        return;
-    }
     let temp = tempfile::tempdir().expect("a directory");
     let (dir, log) = (temp.path().join("data"), temp.path().join("syncs"));
     let start = Start { dir: &dir, settings: &[], kafka: any_port() };
@@ -124,10 +121,8 @@ fn a_failed_sync_of_the_journal_ends_the_process_and_loses_no_record() {
 
 /// The node said that it was ready and healthy while all producers waited.
 #[test]
+#[ignore = "needs strace"]
 fn a_flush_that_is_stuck_is_reported_until_it_ends() {
-    if skips(Size::Full, "strace") {
-        return;
-    }
     let temp = tempfile::tempdir().expect("a directory");
     let (dir, log) = (temp.path().join("data"), temp.path().join("syncs"));
     let start = Start { dir: &dir, settings: &[], kafka: any_port() };
@@ -158,10 +153,8 @@ fn a_flush_that_is_stuck_is_reported_until_it_ends() {
 }
 
 #[test]
+#[ignore = "needs strace"]
 fn a_failed_sync_of_a_segment_takes_only_its_partition_offline() {
-    if skips(Size::Full, "strace") {
-        return;
-    }
     let temp = tempfile::tempdir().expect("a directory");
     let (dir, log) = (temp.path().join("data"), temp.path().join("syncs"));
     let start = Start { dir: &dir, settings: &[], kafka: any_port() };
@@ -199,10 +192,8 @@ fn a_failed_sync_of_a_segment_takes_only_its_partition_offline() {
 }
 
 #[test]
+#[ignore = "needs root and loop devices"]
 fn a_full_disk_rejects_records_until_there_is_space() {
-    if skips(Size::Full, "root and loop devices") {
-        return;
-    }
     let disk = LoopDisk::new("full", 192 << 20);
     let dir = disk.path().join("data");
     let floor = FLOOR.to_string();
@@ -253,10 +244,8 @@ fn fill_up(wire: &mut Wire) -> (usize, String) {
 
 /// Spare journal files took most of a small volume, and a trim freed nothing if all records were in the active segment.
 #[test]
+#[ignore = "needs root and loop devices"]
 fn a_small_volume_holds_mostly_records_and_a_trim_frees_space() {
-    if skips(Size::Full, "root and loop devices") {
-        return;
-    }
     let disk = LoopDisk::new("small", 96 << 20);
     let dir = disk.path().join("data");
     let start = Start { dir: &dir, settings: &[("log.free.space.floor.bytes", "1048576")], kafka: any_port() };
@@ -283,10 +272,8 @@ fn a_small_volume_holds_mostly_records_and_a_trim_frees_space() {
 
 /// Without a limit for free space the write itself fails: this takes the partition offline until a restart with free space.
 #[test]
+#[ignore = "needs root and loop devices"]
 fn a_write_to_a_full_disk_takes_only_its_partition_offline() {
-    if skips(Size::Full, "root and loop devices") {
-        return;
-    }
     let disk = LoopDisk::new("brim", 96 << 20);
     let dir = disk.path().join("data");
     let settings = &[("log.free.space.floor.bytes", "0"), ("log.journal.file.bytes", "1048576")];

@@ -15,7 +15,7 @@ use highwater_tests::calls;
 use highwater_tests::foreign::Numbered;
 use highwater_tests::loop_disk::{ENDS_WITH_THE_TEST, LoopDisk, as_root};
 use highwater_tests::process::{Process, Start, any_port, binary, pause};
-use highwater_tests::size::{Size, size, skips};
+use highwater_tests::size::{Size, size};
 use highwater_tests::wire::Wire;
 use highwater_tests::writer::Writer;
 
@@ -34,10 +34,8 @@ const JOURNAL_FAILED: Option<i32> = Some(70);
 const SETTINGS: &[(&str, &str)] = &[("log.segment.bytes", "8388608"), ("log.journal.file.bytes", "4194304")];
 
 #[test]
+#[ignore = "needs root and loop devices"]
 fn a_disk_is_mounted_again_while_another_test_has_a_mount_namespace() {
-    if skips(Size::Full, "root and loop devices") {
-        return;
-    }
     let disk = LoopDisk::new("namespace", 16 << 20);
     let mut command = as_root("unshare");
     command.args(["--mount", "sh", "-c", "echo && cat"]).stdin(Stdio::piped()).stdout(Stdio::piped());
@@ -51,10 +49,8 @@ fn a_disk_is_mounted_again_while_another_test_has_a_mount_namespace() {
 }
 
 #[test]
+#[ignore = "needs root and loop devices"]
 fn no_acknowledged_record_is_lost_by_power_cuts() {
-    if skips(Size::Full, "root and loop devices") {
-        return;
-    }
     let wanted = if size() == Size::Long { 100 } else { 5 };
     let disk = LoopDisk::new("power", DISK_BYTES);
     let dir = disk.path().join("data");
@@ -161,10 +157,8 @@ fn check_undamaged(dir: &std::path::Path) {
 
 /// Tests the simulated power cut itself.
 #[test]
+#[ignore = "needs root and loop devices"]
 fn a_power_cut_loses_exactly_what_was_not_synced() {
-    if skips(Size::Full, "root and loop devices") {
-        return;
-    }
     let disk = LoopDisk::new("cut", 64 << 20);
     let write = |name: &str| {
         let mut file = File::create(disk.path().join(name)).expect("creates");

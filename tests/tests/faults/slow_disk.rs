@@ -7,7 +7,6 @@ use highwater_protocol::message::{DescribeNodesRequest, ProduceRequest};
 use highwater_tests::loop_disk::{ENDS_WITH_THE_TEST, LoopDisk};
 use highwater_tests::node::TestNode;
 use highwater_tests::process::{Process, Start, any_port};
-use highwater_tests::size::{Size, skips};
 use highwater_tests::wire::Wire;
 use highwater_tests::{calls, wait};
 
@@ -36,10 +35,8 @@ fn write(wire: &mut Wire, topic: &str, acks: i16, bytes: usize) {
 
 /// Each blocked write took one of the threads that serve all connections.
 #[test]
+#[ignore = "needs root and loop devices"]
 fn blocked_writes_hold_up_no_other_connection() {
-    if skips(Size::Full, "root and loop devices") {
-        return;
-    }
     let disk = LoopDisk::new("blocked", 1 << 30);
     let partitions = std::thread::available_parallelism().map_or(1, |cores| cores.get() as i32) + 4;
     let (node, mut bystander) = start(&disk.path().join("data"), &[], partitions);
@@ -64,10 +61,8 @@ fn blocked_writes_hold_up_no_other_connection() {
 
 /// At the limit of unflushed bytes, the node read no request of any connection.
 #[test]
+#[ignore = "needs root and loop devices"]
 fn only_the_producer_that_fills_the_flush_waits() {
-    if skips(Size::Full, "root and loop devices") {
-        return;
-    }
     let journal = LoopDisk::new("behind", 1 << 30);
     let journal_dir = journal.path().display().to_string();
     let dir = tempfile::tempdir().expect("a directory");

@@ -149,12 +149,10 @@ fn a_huge_fetch_takes_little_memory() {
 
 /// Batches with invented producer ids: a partition remembers a limited number of producers.
 #[test]
+#[ignore = "needs a quarter of a million requests"]
 fn the_number_of_producers_is_limited() {
     const MOST: i64 = 250_000;
     const MORE: i64 = 1000;
-    if test_size::skips(test_size::Size::Full, "a quarter of a million requests") {
-        return;
-    }
     let node = TestNode::start(&[]);
     let mut wire = node.connect();
     create(&mut wire, "t", 1, &[]);

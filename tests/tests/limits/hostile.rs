@@ -23,7 +23,7 @@ use highwater_tests::login_node::LoginNode;
 use highwater_tests::node::TestNode;
 use highwater_tests::process::{Process, raise_open_files};
 use highwater_tests::sasl::{self, Scram};
-use highwater_tests::size::{Size, scaled, skips};
+use highwater_tests::size::scaled;
 use highwater_tests::wire::Wire;
 
 const IDLE_CONNECTIONS: usize = 10_000;
@@ -33,7 +33,6 @@ const IDLE_CONNECTION_BYTES: u64 = 16 * 1024;
 const READ_BUFFER: u64 = 64 * 1024;
 /// Taken by tests with many connections: a process may have only 20,000 files.
 static CROWD: Mutex<()> = Mutex::new(());
-const MANY_FILES: &str = "a limit of more than 10,000 open files";
 /// How often a user logs in beside hostile clients.
 const LOGINS: usize = 100;
 const LOG_DEADLINE: Duration = Duration::from_secs(60);
@@ -145,10 +144,8 @@ fn announced_bytes_take_no_memory() {
 
 /// After 15 seconds the broker closes the connection of a very slow request.
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn a_very_slow_request_is_not_awaited() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let node = TestNode::start(&[]);
     let begun = Instant::now();
     let mut trickling: Vec<Wire> = (0..200).map(|_| node.connect()).collect();
@@ -201,10 +198,8 @@ fn an_idle_connection_is_closed_without_a_warning() {
 
 /// The incomplete request begins in the TCP segment that ends the previous one.
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn an_incomplete_request_after_a_complete_one_is_not_awaited() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let node = TestNode::start(&[]);
     let mut wire = node.connect();
     let request = frame::request(1, "hostile", &ApiVersionsRequest::default(), 0).expect("encodes");
@@ -282,10 +277,8 @@ fn every_truncation_of_a_request_is_survived() {
 }
 
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn ten_thousand_idle_connections_take_little_memory() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let _crowd = CROWD.lock().unwrap_or_else(PoisonError::into_inner);
     raise_open_files(IDLE_CONNECTIONS);
     let node = TestNode::start(&[]);
@@ -342,11 +335,9 @@ fn a_burst_without_acknowledgements_is_stored() {
 
 /// Beside 10,000 idle connections, a new connection and a record cost a node what they cost without them.
 #[test]
+#[ignore = "needs a limit of more than 10,000 open files"]
 fn idle_connections_do_not_make_other_requests_dearer() {
     const REQUESTS: usize = 1000;
-    if skips(Size::Full, MANY_FILES) {
-        return;
-    }
     let _crowd = CROWD.lock().unwrap_or_else(PoisonError::into_inner);
     raise_open_files(IDLE_CONNECTIONS);
     let node = TestNode::start(&[]);
@@ -381,11 +372,9 @@ fn assert_logs_in(node: &LoginNode) {
 
 /// Clients that connect and send nothing, from one address and from many, could use up the room for logins.
 #[test]
+#[ignore = "needs a limit of more than 10,000 open files"]
 fn half_open_connections_do_not_keep_others_from_logging_in() {
     const HALF_OPEN: usize = 10_000;
-    if skips(Size::Full, MANY_FILES) {
-        return;
-    }
     let _crowd = CROWD.lock().unwrap_or_else(PoisonError::into_inner);
     raise_open_files(HALF_OPEN);
     let node = LoginNode::start(&[]);
@@ -405,12 +394,10 @@ fn half_open_connections_do_not_keep_others_from_logging_in() {
 /// Checking a password is slow on purpose. While somebody guesses far more than a node can check, others log in and produce, and
 /// the checks run with a low priority.
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn wrong_passwords_do_not_hold_up_the_others() {
     const GUESSES_PER_LOGIN: usize = 20;
     const OPEN: usize = 2000;
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let _crowd = CROWD.lock().unwrap_or_else(PoisonError::into_inner);
     raise_open_files(OPEN);
     let node = LoginNode::start(&[]);
@@ -442,10 +429,8 @@ fn wrong_passwords_do_not_hold_up_the_others() {
 }
 
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn a_client_that_never_reads_is_closed() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let node = TestNode::start(&[]);
     let mut wire = node.connect();
     calls::create_topic(&mut wire, "large", 1, &[]).expect("answers").expect("creates");

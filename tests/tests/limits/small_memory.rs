@@ -19,7 +19,6 @@ use highwater_protocol::records::record::Record;
 use highwater_tests::clock::now_ms;
 use highwater_tests::node::TestNode;
 use highwater_tests::process::raise_open_files;
-use highwater_tests::size::{Size, skips};
 use highwater_tests::wire::Wire;
 use highwater_tests::{calls, http};
 
@@ -86,10 +85,8 @@ fn check_warning(node: &TestNode, expected: &str) {
 
 /// With 12,000 abandoned groups, each scrape got the node killed.
 #[test]
+#[ignore = "needs root"]
 fn abandoned_groups_fill_neither_the_memory_nor_the_page_of_metrics() {
-    if skips(Size::Full, "root") {
-        return;
-    }
     let node = start();
     node.ok(&["group", "reset", "g0", "-t", "t", "--to", "start", "--yes"], "");
     let mut wire = node.connect();
@@ -115,10 +112,8 @@ fn abandoned_groups_fill_neither_the_memory_nor_the_page_of_metrics() {
 
 /// Each partition had a limit, but their sum had none.
 #[test]
+#[ignore = "needs root"]
 fn producers_of_all_partitions_share_a_limit() {
-    if skips(Size::Full, "root") {
-        return;
-    }
     let node = start();
     let mut wire = node.connect();
     let producers = (0..1000).find(|id| produce(&mut wire, *id).0 != 0).expect("a producer has to wait");
@@ -130,10 +125,8 @@ fn producers_of_all_partitions_share_a_limit() {
 
 /// 3,000 connections in the middle of a small request took all of the memory.
 #[test]
+#[ignore = "needs root"]
 fn connections_follow_the_memory_unless_their_limit_is_set() {
-    if skips(Size::Full, "root") {
-        return;
-    }
     raise_open_files(3000);
     let node = start();
     let connect = || {
@@ -151,10 +144,8 @@ fn connections_follow_the_memory_unless_their_limit_is_set() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn limits_of_schemas_batches_requests_and_tails_follow_the_memory() {
-    if skips(Size::Full, "root") {
-        return;
-    }
     let node = start();
     let (_, page) = http::get(node.process.http(), "/metrics").expect("answers");
     assert!(page.contains("\nhighwater_registry_max_bytes 8388608\n"), "{page}");
@@ -185,11 +176,9 @@ fn produce_frame(value_bytes: usize) -> Vec<u8> {
 
 /// Each held a part of its memory and waited for more, until the node closed most of them.
 #[test]
+#[ignore = "needs root"]
 fn large_requests_that_arrive_together_are_all_answered() {
     const CLIENTS: usize = 150;
-    if skips(Size::Full, "root") {
-        return;
-    }
     let node = start();
     let request = produce_frame(900_000);
     let (beginning, rest) = request.split_at(100_000);
@@ -210,10 +199,8 @@ fn large_requests_that_arrive_together_are_all_answered() {
 
 /// 250 producers that had each sent one large batch got the node killed.
 #[test]
+#[ignore = "needs root"]
 fn busy_connections_do_not_keep_the_buffers_of_their_largest_requests() {
-    if skips(Size::Full, "root") {
-        return;
-    }
     let node = start();
     let before = node.process.resident();
     // The next request begins at once, so no buffer is ever empty.
@@ -229,10 +216,8 @@ fn busy_connections_do_not_keep_the_buffers_of_their_largest_requests() {
 
 /// 1,000 consumers that waited for 1,000 partitions got the node killed.
 #[test]
+#[ignore = "needs root"]
 fn consumers_poll_if_there_is_no_memory_to_wait_for_their_partitions() {
-    if skips(Size::Full, "root") {
-        return;
-    }
     raise_open_files(3000);
     let node = start();
     let partition = |partition| FetchPartition { partition, partition_max_bytes: 1000, ..Default::default() };
@@ -267,10 +252,8 @@ fn consumers_poll_if_there_is_no_memory_to_wait_for_their_partitions() {
 
 /// 1,000 HTTP callers in the middle of their bodies got the node killed.
 #[test]
+#[ignore = "needs root"]
 fn http_bodies_take_turns() {
-    if skips(Size::Full, "root") {
-        return;
-    }
     raise_open_files(3000);
     let node = start();
     let body = format!(r#"{{"value":"{}"}}"#, "v".repeat(63_000));

@@ -6,7 +6,6 @@ use std::process::Command;
 use std::time::Duration;
 
 use highwater_tests::node::TestNode;
-use highwater_tests::size::{Size, skips};
 use highwater_tests::wrong_clock::Clock;
 use highwater_tests::{calls, wait};
 
@@ -53,10 +52,8 @@ fn a_reader_that_comes_back_gets_the_audit_log_and_the_number_of_lost_lines() {
 
 /// Overlayfs does not rename the directories of an image. The deletion failed, and so did each later start.
 #[test]
+#[ignore = "needs root"]
 fn a_topic_in_the_lower_layer_of_an_overlay_can_be_deleted() {
-    if skips(Size::Full, "root") {
-        return;
-    }
     let mut image = TestNode::start(&[]);
     image.ok(&["produce", "t", "--create"], "v\n");
     image.stop();
@@ -79,10 +76,8 @@ fn a_topic_in_the_lower_layer_of_an_overlay_can_be_deleted() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn health_warns_before_inodes_run_out() {
-    if skips(Size::Full, "root") {
-        return;
-    }
     let dir = tempfile::tempdir().expect("a directory");
     let script = format!("mount -t tmpfs -o nr_inodes=350 none {:?} && exec \"$@\"", dir.path());
     let node = TestNode::builder().dir(dir).wrapper(&["unshare", "--mount", "sh", "-c", &script, "sh"]).start(&[]);
@@ -93,10 +88,8 @@ fn health_warns_before_inodes_run_out() {
 }
 
 #[test]
+#[ignore = "needs libfaketime"]
 fn a_single_node_logs_a_jump_of_its_clock() {
-    if skips(Size::Full, "libfaketime") {
-        return;
-    }
     let clock = Clock::create();
     let script = format!("shift && exec sh {:?} \"$@\"", clock.program());
     let node = TestNode::start_under(&["sh", "-c", &script, "sh"], &[]);

@@ -17,7 +17,6 @@ use highwater_protocol::message::describe_user_scram_credentials_request::UserNa
 use highwater_protocol::message::*;
 use highwater_tests::node::TestNode;
 use highwater_tests::process::{binary, pause};
-use highwater_tests::size::{Size, skips};
 
 use highwater_tests::login_node::LoginNode;
 
@@ -154,12 +153,10 @@ async fn write_until_an_error(client: Client, written: Arc<AtomicU64>) -> highwa
 }
 
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn a_new_password_cuts_off_a_hundred_writing_clients_only_with_disconnect() {
     const CLIENTS: usize = 100;
     const DEADLINE: Duration = Duration::from_secs(20);
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let node = LoginNode::start(&[]);
     let operate = |inside: SocketAddr, verb: &[&str]| {
         let done = Command::new(binary()).args(verb).args(["-b", &inside.to_string()]).output().expect("runs");

@@ -12,7 +12,6 @@ use highwater_client::{
     TopicPartition,
 };
 use highwater_tests::node::TestNode;
-use highwater_tests::size::{Size, skips};
 use highwater_tests::wait;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::sync::oneshot;
@@ -557,10 +556,8 @@ async fn a_user_that_stays_away_is_told_and_comes_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs ten seconds or more"]
 async fn a_pattern_finds_topics_that_come_later() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     for protocol in BOTH {
         let stand = Stand::new().await;
         let builder = stand.client.consumer().group(GROUP).protocol(protocol).pattern("orders-.*");

@@ -14,7 +14,6 @@ use highwater_protocol::api::ApiKey;
 use highwater_tests::lossy_proxy::LossyProxy;
 use highwater_tests::node::TestNode;
 use highwater_tests::process::any_port;
-use highwater_tests::size::{Size, skips};
 use highwater_tests::wait;
 use tokio::net::{TcpListener, TcpSocket};
 use tokio::sync::Notify;
@@ -362,10 +361,8 @@ async fn a_commit_with_an_unknown_result_is_resolved_before_the_consumer_rewinds
 
 /// The slow member has a valid generation again when it commits, so only the client can tell that its records are stale.
 #[tokio::test]
+#[ignore = "needs ten seconds or more"]
 async fn results_for_a_partition_that_moved_meanwhile_are_not_committed() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     for (key, value) in [
         ("partition.assignment.strategy", "range"),
         ("partition.assignment.strategy", "cooperative-sticky"),

@@ -18,7 +18,7 @@ use highwater_tests::calls::serves;
 use highwater_tests::certificates::Certificates;
 use highwater_tests::login_node::{LoginNode, is_closed};
 use highwater_tests::sasl::{self, Scram};
-use highwater_tests::size::{Size, scaled, skips};
+use highwater_tests::size::scaled;
 use highwater_tests::wire::Wire;
 use highwater_tests::{calls, http};
 
@@ -185,10 +185,8 @@ fn impossible_lengths_and_tls_close_the_connection() {
 
 /// Clients that send a byte a second do not reach the end of their TLS handshake or login.
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn slow_logins_end_after_ten_seconds() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let certificates = Certificates::new(&["localhost".to_owned()]);
     let node = LoginNode::start(&[
         ("listeners", "SASL_PLAINTEXT://127.0.0.1:0,INSIDE://127.0.0.1:0,SSL://127.0.0.1:0"),

@@ -9,7 +9,6 @@ use highwater_protocol::message::MetadataRequest;
 use highwater_tests::network::Network;
 use highwater_tests::node::TestNode;
 use highwater_tests::process::binary;
-use highwater_tests::size::{Size, skips};
 use tempfile::TempDir;
 
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../broker/container/kafka.sh");
@@ -230,10 +229,8 @@ impl Scripts {
 
 /// Each of these files is written for another image, and only its `image:` changes.
 #[test]
+#[ignore = "needs root"]
 fn compose_files_with_tls_and_passwords_need_no_change() {
-    if skips(Size::Full, "root") {
-        return;
-    }
     let network = Network::new(1);
     for (file, user) in
         [("secure-apache.yaml", "orders"), ("secure-bitnami.yaml", "orders"), ("secure-confluent.yaml", "admin")]

@@ -101,24 +101,6 @@ fn optimized_tests_keep_assertions_and_overflow_checks() {
     }
 }
 
-/// The hunt for planted bugs in storage returned at once outside `tests/long`, and counted as passed.
-#[test]
-fn no_test_returns_early_without_saying_so() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let mut announced = 0;
-    for file in ["broker", "client", "protocol", "storage", "tests"].iter().flat_map(|at| sources(&root.join(at))) {
-        let source = std::fs::read_to_string(&file).expect("text");
-        let lines: Vec<&str> = source.lines().collect();
-        for number in early_returns(&lines) {
-            let code = lines[number - 1..=number].concat();
-            let is_announced = ["skips(", "leaves_out(", "released::program("].iter().any(|call| code.contains(call));
-            assert!(is_announced, "{}:{}: ask `skips` or `leaves_out` before returning", file.display(), number + 1);
-            announced += 1;
-        }
-    }
-    assert!(announced > 30, "only {announced} skips were found");
-}
-
 /// The compiler ignores a file that no `mod` line names, so its tests would silently not run.
 #[test]
 fn every_file_of_tests_is_compiled() {
@@ -176,31 +158,6 @@ fn help_and_log_lines_use_plain_words() {
         }
     }
     assert!(wrong.is_empty(), "{} old words:\n{}", wrong.len(), wrong.join("\n"));
-}
-
-/// Finds the lines at which a test returns as passed. In a loop, that is how a search ends, so those do not count.
-fn early_returns(lines: &[&str]) -> Vec<usize> {
-    let mut numbers = Vec::new();
-    let mut test_indent = None;
-    let mut loop_indent = None;
-    for (number, line) in lines.iter().enumerate() {
-        let code = line.trim_start();
-        let indent = line.len() - code.len();
-        let returns = ["return;", "return,", "return };", "return Ok(());"].iter().any(|end| code.ends_with(end));
-
-        if code == "#[test]" || code.starts_with("#[tokio::test") {
-            test_indent = Some(indent);
-            loop_indent = None;
-        } else if ["for ", "while ", "loop "].iter().any(|word| code.starts_with(word)) && !code.ends_with('}') {
-            loop_indent.get_or_insert(indent);
-        } else if code == "}" {
-            test_indent.take_if(|opened| *opened >= indent);
-            loop_indent.take_if(|opened| *opened >= indent);
-        } else if returns && test_indent.is_some() && loop_indent.is_none() {
-            numbers.push(number);
-        }
-    }
-    numbers
 }
 
 /// Adds the help of a command and of all commands below it, line by line.

@@ -23,7 +23,6 @@ use highwater_tests::clock::now_ms;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::node::{TestNode, start_and_connect};
 use highwater_tests::process::Process;
-use highwater_tests::size::{Size, skips};
 use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 
@@ -269,10 +268,8 @@ fn a_delayed_commit_does_not_end_the_next_transaction() {
 
 /// The only replica of the coordinator is restored from a copy that is older than two open transactions.
 #[test]
+#[ignore = "needs ten seconds or more"]
 fn transactions_that_no_coordinator_knows_are_aborted() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
     let mut cluster =
         Cluster::start(Setup { nodes: 3, has_network: false, disk_bytes: None, settings: ONE_COORDINATOR });
     let connect = |cluster: &Cluster| Wire::connect(cluster.process(0).kafka()).expect("connects");

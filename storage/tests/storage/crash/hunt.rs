@@ -3,7 +3,6 @@
 use std::fmt::Write as _;
 
 use highwater_storage::planted::{Bug, current, plant};
-use test_size::{Size, skips};
 
 use super::explore::{Effort, Report, explore, guarded, in_parallel};
 use super::print_uncaptured;
@@ -28,10 +27,8 @@ struct HuntResult {
 }
 
 #[test]
+#[ignore = "needs minutes of a processor; only tests/long runs it"]
 fn every_planted_mistake_is_caught() {
-    if skips(Size::Long, "minutes of a processor") {
-        return;
-    }
     std::panic::set_hook(without_expected_panics(std::panic::take_hook()));
     let mut results = in_parallel(Bug::ALL, |bug| {
         plant(Some(*bug));

@@ -90,9 +90,13 @@ fn every_crash_point() {
         report.actions,
     ));
     assert_eq!(report.coverage.unlisted(), [], "operations that are not listed");
-    if test_size::leaves_out(test_size::Size::Long, "the check that crashes reach every kind of operation") {
-        return;
+    if is_long() {
+        check_coverage(&report);
     }
+}
+
+/// Checks that crashes have reached every kind of operation, which takes the seeds of a long run.
+fn check_coverage(report: &Report) {
     assert_eq!(report.coverage.missing(), [], "operations that no crash has interrupted");
     assert!(
         ACTIONS.iter().all(|action| report.actions.contains_key(action)),

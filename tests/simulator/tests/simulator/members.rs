@@ -161,10 +161,8 @@ fn a_node_that_was_away_for_long_takes_the_place_of_a_lost_leader() {
 /// A node receives segment files from a leader that is replaced meanwhile. It gets the missing entries from the next
 /// leader. Then the files are complete, but end before entries that the node has acknowledged.
 #[test]
+#[ignore = "needs 70 seeds to show its planted bug; only tests/long runs it"]
 fn files_that_come_too_late_take_nothing_away() {
-    if test_size::skips(test_size::Size::Long, "70 seeds to show its planted bug") {
-        return;
-    }
     let story = |world: &mut World| {
         world.fail(&[2], true, 250_000);
         world.live(246_000)?;

@@ -4,7 +4,7 @@
 use highwater_simulator::ledger::{PartitionId, Violation};
 use highwater_simulator::planted::{Bug, plant};
 use highwater_simulator::world::World;
-use test_size::{Size, leaves_out, scaled};
+use test_size::{Size, scaled, size};
 
 /// What happens to a cluster without other faults.
 pub(crate) type Story = fn(&mut World) -> Result<(), Violation>;
@@ -17,7 +17,7 @@ const PATIENCE: u64 = 100;
 /// Runs a story with a few seeds, then with each mistake. A small run has no mistakes.
 pub(crate) fn check<M: Copy + Into<Bug>>(story: Story, nodes: i32, mistakes: &[M]) {
     let good = scaled(1, GOOD);
-    let mistakes = if mistakes.is_empty() || leaves_out(Size::Full, "its planted bugs") { &[] } else { mistakes };
+    let mistakes = if size() == Size::Small { &[] } else { mistakes };
     for seed in 0..good {
         if let Err(violation) = told(story, nodes, seed) {
             panic!("seed {seed}: {}", violation.0);

@@ -23,7 +23,7 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use highwater_protocol::random::Random;
 use highwater_tests::s3::Call;
-use highwater_tests::size::{Size, scaled, skips};
+use highwater_tests::size::scaled;
 use highwater_tests::wait;
 
 use self::contents::State;
@@ -51,10 +51,8 @@ const EXPECTED: &[&str] = &[
 ];
 
 #[test]
+#[ignore = "needs DuckDB, and a minute or two"]
 fn each_way_out_has_each_record_as_often_as_it_promises() {
-    if skips(Size::Full, "DuckDB, and a minute or two") {
-        return;
-    }
     let new_seed = UNIX_EPOCH.elapsed().expect("it is after 1970").as_secs();
     let seed = number_in("EVERYTHING_SEED").unwrap_or(scaled(1, new_seed));
     let minutes = number_in("EVERYTHING_MINUTES").unwrap_or(scaled(0, 60));

@@ -39,7 +39,7 @@ fn counts_have_a_limit_and_deleting_makes_room() {
         (MAX_USERS, ("credential", "u# 256"), ("credential", "u# 256 gone")),
         (MAX_QUOTAS, ("quota", "user=u# producer_byte_rate=1"), ("quota", "user=u# producer_byte_rate=")),
     ];
-    let is_long = !test_size::leaves_out(test_size::Size::Long, "the limits above 1,000");
+    let is_long = test_size::size() == test_size::Size::Long;
     for (limit, (create, new), (delete, old)) in kinds.into_iter().filter(|(limit, ..)| is_long || *limit <= 1000) {
         let mut bench = TestController::large();
         let rejected = |answer: String| answer.matches(&format!("the limit is {limit}: delete unused ones")).count();

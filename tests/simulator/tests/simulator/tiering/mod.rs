@@ -56,8 +56,7 @@ fn check(nodes: i32, mistakes: &[(Bug, &str)], schedule: Schedule) {
 
 /// Waiting for deletions takes long, so only `tests/long` makes the mistakes.
 fn check_run(mistakes: &[(Bug, &str)], run: impl Fn() -> Verdict) {
-    let is_shortened = !mistakes.is_empty() && test_size::leaves_out(test_size::Size::Long, "its planted bugs");
-    crate::schedule::check_run(if is_shortened { &[] } else { mistakes }, run);
+    crate::schedule::check_run(test_size::scaled(&[], mistakes), run);
 }
 
 fn plan() -> TieringPlan {
