@@ -9,8 +9,8 @@ use highwater_tests::process::binary;
 
 use crate::layers::sources;
 
-const CONFIGURATION: &str = include_str!("../../../docs/reference/configuration.md");
-const WORKSPACE: &str = include_str!("../../../Cargo.toml");
+const CONFIGURATION: &str = include_str!("../../docs/reference/configuration.md");
+const WORKSPACE: &str = include_str!("../../Cargo.toml");
 
 /// How the documentation of a setting begins that does nothing.
 const INERT: &str = "Has no effect";
@@ -54,7 +54,7 @@ fn the_documentation_lists_exactly_the_settings_with_an_effect() {
 
 #[test]
 fn the_documentation_says_how_each_kind_of_thing_moves() {
-    let page = include_str!("../../../docs/reference/moving.md");
+    let page = include_str!("../../docs/reference/moving.md");
     let rows = page.lines().filter_map(|line| line.strip_prefix("| ")?.split('|').next()).skip(1);
     let documented: Vec<String> = rows.map(|name| name.replace(' ', "").to_lowercase()).collect();
     let kinds: Vec<String> = Holding::all().map(|holding| format!("{holding:?}").to_lowercase()).collect();
@@ -82,8 +82,8 @@ fn every_dependency_has_a_reason() {
 
 #[test]
 fn images_have_the_version_of_the_toolchain() {
-    let version = include_str!("../../../rust-toolchain.toml").split('"').nth(1).expect("a channel");
-    for file in [include_str!("../../../Dockerfile"), include_str!("../../../.github/workflows/release.yml")] {
+    let version = include_str!("../../rust-toolchain.toml").split('"').nth(1).expect("a channel");
+    for file in [include_str!("../../Dockerfile"), include_str!("../../.github/workflows/release.yml")] {
         assert!(file.contains(&format!(" rust:{version}-")), "Rust {version} is not in {file}");
     }
 }

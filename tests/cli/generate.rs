@@ -14,11 +14,11 @@ fn generate(arguments: &[&str]) -> String {
 
 #[test]
 fn the_compose_file_of_the_repository_is_the_generated_one() {
-    let file = include_str!("../../../broker/container/compose.yaml");
+    let file = include_str!("../../broker/container/compose.yaml");
     assert!(generate(&["compose"]) == file, "run `highwater generate compose > broker/container/compose.yaml`");
 
     let (_, after_image) = file.split_once("  restart:").expect("a setting");
-    assert!(include_str!("../../../compose.yaml").ends_with(after_image), "change compose.yaml in the same way");
+    assert!(include_str!("../../compose.yaml").ends_with(after_image), "change compose.yaml in the same way");
 }
 
 /// The host got 403 from the console and the registry, while every other host could use the Kafka ports.

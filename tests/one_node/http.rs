@@ -14,7 +14,7 @@ use highwater_tests::http::get;
 use highwater_tests::node::TestNode;
 
 const COORDINATOR_WITHIN: Duration = Duration::from_secs(30);
-const METRICS_PAGE: &str = include_str!("../../../docs/reference/metrics.md");
+const METRICS_PAGE: &str = include_str!("../../docs/reference/metrics.md");
 
 fn batch() -> bytes::BytesMut {
     let mut builder = BatchBuilder::new(Compression::None);

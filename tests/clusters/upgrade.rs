@@ -169,7 +169,7 @@ fn a_cluster_that_overwrites_its_backups_is_upgraded() {
 #[ignore = "needs the clients of other projects"]
 fn the_level_of_old_data_is_raised_under_load() {
     let mut cluster = Cluster::prepare(Setup { nodes: 1, ..SETUP });
-    let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/one_node/released/level-2.tar.gz");
+    let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join("one_node/released/level-2.tar.gz");
     let folder = cluster.directory(0).with_file_name("");
     assert!(Command::new("tar").arg("xzf").arg(archive).arg("-C").arg(folder).status().expect("tar runs").success());
     cluster.grow(NODES);

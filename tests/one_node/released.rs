@@ -77,7 +77,7 @@ const SHOWN: &[(&str, &str)] = &[
 ];
 
 pub(crate) fn archive(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/one_node/released/{name}.tar.gz"))
+    Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("one_node/released/{name}.tar.gz"))
 }
 
 pub(crate) fn unpacked(name: &str) -> TempDir {

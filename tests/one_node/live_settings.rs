@@ -221,7 +221,7 @@ fn the_command_says_why_a_change_would_not_act() {
 #[test]
 fn the_documentation_says_which_settings_are_live() {
     let mut stand = Stand::start(&[]);
-    let page = include_str!("../../../docs/reference/configuration.md");
+    let page = include_str!("../../docs/reference/configuration.md");
     let tables = page.split("| setting | default | live | meaning |\n").skip(1);
     let rows: Vec<&str> = tables.flat_map(|table| table.lines().skip(1).take_while(|row| !row.is_empty())).collect();
     assert!(rows.len() > 50, "the tables were found");

@@ -118,7 +118,7 @@ fn an_export_of_the_cluster_has_its_schemas() {
 
 #[test]
 fn the_file_in_the_manual_can_be_applied() {
-    let page = include_str!("../../../../docs/build/schema-files.md");
+    let page = include_str!("../../../docs/build/schema-files.md");
     let example = page.split("```toml").nth(1).and_then(|rest| rest.split("```").next());
     let stand = Stand::new();
     stand.write("manual.toml", example.expect("an example"));

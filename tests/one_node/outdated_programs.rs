@@ -57,7 +57,7 @@ fn a_change_that_needs_no_build_is_accepted() {
 
 fn complaint_after_change(program: &str, source: &str, time: u64) -> String {
     let checkout = tempfile::tempdir().expect("a directory");
-    write(&checkout, "tests/built", include_str!("../../built"), WRITTEN);
+    write(&checkout, "tests/built", include_str!("../built"), WRITTEN);
     for (name, text, time) in BUILD {
         write(&checkout, &format!("target/debug/{name}"), text, *time);
     }
