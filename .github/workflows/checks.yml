@@ -26,10 +26,10 @@ jobs:
       - uses: actions/setup-python@v5
         with:
           python-version: "3.11"
-      # tests/tools would ask for Debian's versions of these.
-      - run: tests/apt-install kcat libfaketime nftables shellcheck strace
-      - run: rm -rf target/tools && tests/tools
-      - run: tests/lint
+      # tests/scripts/install-tools would ask for Debian's versions of these.
+      - run: tests/scripts/apt-install kcat libfaketime nftables shellcheck strace
+      - run: rm -rf target/tools && tests/scripts/install-tools
+      - run: tests/scripts/lint
       - run: tests/manual/links
       - run: target/tools/bin/cargo-deny check advisories bans licenses sources
 
@@ -73,5 +73,5 @@ jobs:
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
-      - run: tests/apt-install kcat
+      - run: tests/scripts/apt-install kcat
       - run: tests/compose/cluster

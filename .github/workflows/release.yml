@@ -51,7 +51,7 @@ jobs:
       - name: Install the tools
         run: |
           git config --global --add safe.directory "$PWD"
-          tests/apt-install buildah busybox-static gh skopeo systemd
+          tests/scripts/apt-install buildah busybox-static gh skopeo systemd
           rustup target add aarch64-unknown-linux-gnu
       - name: Build and try the packages
         run: |

@@ -1,5 +1,5 @@
 //! Tests ran whatever was in `target`, so they passed with a broker from before the change that they should check.
-//! `tests/built` prevents that.
+//! `tests/scripts/built` prevents that.
 
 use std::fs::File;
 use std::process::Command;
@@ -57,14 +57,18 @@ fn a_change_that_needs_no_build_is_accepted() {
 
 fn complaint_after_change(program: &str, source: &str, time: u64) -> String {
     let checkout = tempfile::tempdir().expect("a directory");
-    write(&checkout, "tests/built", include_str!("../built"), WRITTEN);
+    write(&checkout, "tests/scripts/built", include_str!("../scripts/built"), WRITTEN);
     for (name, text, time) in BUILD {
         write(&checkout, &format!("target/debug/{name}"), text, *time);
     }
     write(&checkout, source, "", time);
 
     let mut command = Command::new("bash");
-    command.arg(checkout.path().join("tests/built")).arg(program).env_remove("CARGO_TARGET_DIR").env("LC_ALL", "C");
+    command
+        .arg(checkout.path().join("tests/scripts/built"))
+        .arg(program)
+        .env_remove("CARGO_TARGET_DIR")
+        .env("LC_ALL", "C");
     let output = command.output().expect("bash runs");
     assert_eq!(output.status.success(), output.stderr.is_empty(), "{output:?}");
     String::from_utf8(output.stderr).expect("text")

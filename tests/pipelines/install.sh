@@ -24,7 +24,7 @@ install_once() { # name, text that pins the versions, command...
 
 install_python() { install_once "$1" "$(cat "$2")" create_venv "$2"; } # name, requirements.txt with all dependencies
 create_venv() {
-  python3 -c 'import ensurepip, venv' 2> /dev/null || "$root/tests/apt-install" python3-venv
+  python3 -c 'import ensurepip, venv' 2> /dev/null || "$root/tests/scripts/apt-install" python3-venv
   python3 -m venv "$2"
   "$2/bin/python3" -m pip install -q --disable-pip-version-check --no-deps --no-compile -r "$1"
 }
@@ -36,11 +36,11 @@ install_duckdb() {
 }
 
 install_jars() { # name, pom.xml
-  command -v javac > /dev/null || "$root/tests/apt-install" openjdk-17-jdk-headless
+  command -v javac > /dev/null || "$root/tests/scripts/apt-install" openjdk-17-jdk-headless
   install_once "$1" "$(cat "$2")" copy_jars "$2"
 }
 copy_jars() {
-  command -v mvn > /dev/null || "$root/tests/apt-install" maven
+  command -v mvn > /dev/null || "$root/tests/scripts/apt-install" maven
   MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}" \
     mvn -q -B -f "$1" dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$2"
 }
@@ -77,7 +77,7 @@ unpack_debian() {
 drive() { # name of the Python environment, driver, arguments...
   [ -z "${INSTALL_ONLY:-}" ] || exit 0
   export HIGHWATER=${HIGHWATER:-${BINARY:-}}
-  if [ -z "$HIGHWATER" ] && ! HIGHWATER=$("$root/tests/built" highwater 2> /dev/null); then
+  if [ -z "$HIGHWATER" ] && ! HIGHWATER=$("$root/tests/scripts/built" highwater 2> /dev/null); then
     command -v cargo > /dev/null || { echo "cargo is missing, and has to build Highwater: install Rust with rustup" >&2; exit 1; }
     (cd "$root" && cargo build --locked --workspace --bin highwater)
     HIGHWATER=${CARGO_TARGET_DIR:-$root/target}/debug/highwater

@@ -55,7 +55,9 @@ impl Program {
         let mut command = library.command(name);
         let started = command.args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
         let mut child = started.unwrap_or_else(|error| {
-            panic!("{command:?} does not run ({error}): run tests/tools and tests/interop/install first")
+            panic!(
+                "{command:?} does not run ({error}): run tests/scripts/install-tools and tests/interop/install first"
+            )
         });
         let said = lines(child.stdout.take().expect("piped"));
         Self { child, said }

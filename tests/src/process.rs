@@ -357,8 +357,8 @@ pub fn built(name: &str) -> PathBuf {
     let test = std::env::current_exe().expect("a path of this test");
     let program = test.ancestors().nth(2).expect("target/<profile>/deps/<test>").join(name);
 
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("built");
-    let output = Command::new(script).arg(&program).output().expect("tests/built runs");
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/built");
+    let output = Command::new(script).arg(&program).output().expect("tests/scripts/built runs");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     program
 }

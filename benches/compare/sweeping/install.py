@@ -24,7 +24,7 @@ def everything() -> None:
         fcntl.flock(lock, fcntl.LOCK_EX)
 
         if not all(shutil.which(program) for program in ("ip", "ss", "mkfs.ext4")):
-            run(ROOT / "tests" / "apt-install", "iproute2", "e2fsprogs")
+            run(ROOT / "tests/scripts/apt-install", "iproute2", "e2fsprogs")
         if is_outdated(volume.PROGRAM, HERE / "volume.c") or not shutil.which("fusermount3"):
             volume.build()
         if is_outdated(LINK, SOURCES / "link.c"):

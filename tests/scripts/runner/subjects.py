@@ -23,11 +23,11 @@ def same(name: str, command: str, computes: bool = False, install: str = "") -> 
 
 BROKER = '"${BINARY:-target/debug/highwater}"'
 PYTHON = "target/interop/venv/bin/python -B"
-SIMULATOR = "tests/cargo optimized && target/long/highwater-sim"
-# Sources may change in the hours of tests/long, and tests/built would then reject the programs with our client.
-BUILD_CLIENTS = "tests/cargo build"
+SIMULATOR = "tests/scripts/shared-build optimized && target/long/highwater-sim"
+# Sources may change in the hours of tests/long, and tests/scripts/built would then reject the programs with our client.
+BUILD_CLIENTS = "tests/scripts/shared-build build"
 # Builds leave the processors to the tests that run beside them.
-OTHER_CHECKOUT = "nice tests/other-checkout"
+OTHER_CHECKOUT = "nice tests/scripts/other-checkout"
 OLD_RELEASES = ["7cc6982", "a6ab0a3", "04ab41e", "44660c6", "d35f0b7", "d7336341", "5c6356fd", "b154004a"]
 PIPELINES = ["logs", "databases", "legacy", "batch-and-live", "functions", "windows"]
 ARCHIVE_CHECKS = "catalog changes current kafka kills minio nessie other-engines partitions schemas small-commits spark sql sql-shell".split()
@@ -49,25 +49,25 @@ OF_OTHER_SUBJECTS = "clusters faults limits one_node cli agreement broker order_
 SUBJECTS = [
     Subject(
         "everything",
-        [f"tests/binaries {EVERYTHING}"],
+        [f"tests/scripts/binaries {EVERYTHING}"],
         # Its load has a fixed rate, and needs a whole core.
-        [f"nice -n -10 tests/binaries {EVERYTHING}"],
+        [f"nice -n -10 tests/scripts/binaries {EVERYTHING}"],
         install="tests/archive/install",
     ),
     # It waits for its clocks and for idle nodes, which takes too long for a short form.
     Subject("age", [], ["tests/age/run"]),
-    same("operations", f"tests/binaries {OTHER_CLUSTERS}"),
+    same("operations", f"tests/scripts/binaries {OTHER_CLUSTERS}"),
     Subject(
         "cluster",
-        [f"tests/binaries {CLUSTER}"],
+        [f"tests/scripts/binaries {CLUSTER}"],
         [
-            "tests/binaries clusters --only cluster::killed_nodes_lose_no_acknowledged_record_with_all_clients",
-            "tests/binaries clusters --only cluster::power_cuts",
+            "tests/scripts/binaries clusters --only cluster::killed_nodes_lose_no_acknowledged_record_with_all_clients",
+            "tests/scripts/binaries clusters --only cluster::power_cuts",
             # A hundred rounds of its eight faults take more than an hour, and leave a history of gigabytes.
-            *["CLUSTER_ROUNDS=25 tests/binaries clusters --only cluster::network_and_disk"] * 4,
+            *["CLUSTER_ROUNDS=25 tests/scripts/binaries clusters --only cluster::network_and_disk"] * 4,
         ],
     ),
-    Subject("node", ["tests/binaries one_node"], ["tests/binaries one_node", "tests/client/on-kafka"]),
+    Subject("node", ["tests/scripts/binaries one_node"], ["tests/scripts/binaries one_node", "tests/client/on-kafka"]),
     Subject(
         "mirror",
         ["tests/mirror/run 3.9"],
@@ -76,8 +76,8 @@ SUBJECTS = [
     ),
     Subject(
         "clients",
-        ["tests/with-broker tests/quickstart", "tests/interop/run --nodes 3"],
-        ["tests/with-broker tests/interop/run", "tests/interop/run --nodes 3"],
+        ["tests/scripts/with-broker tests/quickstart", "tests/interop/run --nodes 3"],
+        ["tests/scripts/with-broker tests/interop/run", "tests/interop/run --nodes 3"],
     ),
     same("compacted", f"{PYTHON} tests/interop/compacted.py {BROKER}"),
     Subject(
@@ -86,18 +86,18 @@ SUBJECTS = [
         ["tests/console/run", "tests/console/with-keycloak"],
         install="INSTALL_ONLY=1 tests/console/run",
     ),
-    same("commands", "tests/binaries cli broker order_service"),
-    same("limits", "tests/binaries limits"),
-    same("agreement", "tests/binaries agreement"),
-    same("disks", "tests/binaries faults --skip no_acknowledged_record_is_lost"),
-    Subject("kills", [f"tests/binaries {KILLS}"], [f"tests/binaries --threads 1 {KILLS}"]),
-    same("restart", f"tests/binaries {RESTART}"),
+    same("commands", "tests/scripts/binaries cli broker order_service"),
+    same("limits", "tests/scripts/binaries limits"),
+    same("agreement", "tests/scripts/binaries agreement"),
+    same("disks", "tests/scripts/binaries faults --skip no_acknowledged_record_is_lost"),
+    Subject("kills", [f"tests/scripts/binaries {KILLS}"], [f"tests/scripts/binaries --threads 1 {KILLS}"]),
+    same("restart", f"tests/scripts/binaries {RESTART}"),
     Subject(
         "upgrade",
-        [f"tests/binaries {UPGRADE}"],
-        [*(f"{OTHER_CHECKOUT} tests/old-release {commit}" for commit in OLD_RELEASES), f"tests/binaries --threads 1 {UPGRADE}"],
+        [f"tests/scripts/binaries {UPGRADE}"],
+        [*(f"{OTHER_CHECKOUT} tests/scripts/old-release {commit}" for commit in OLD_RELEASES), f"tests/scripts/binaries --threads 1 {UPGRADE}"],
     ),
-    Subject("restore", [f"tests/binaries {RESTORE}"], [f"tests/binaries --threads 1 {RESTORE}"]),
+    Subject("restore", [f"tests/scripts/binaries {RESTORE}"], [f"tests/scripts/binaries --threads 1 {RESTORE}"]),
     Subject(
         "groups",
         ["tests/interop/groups/run --nodes 3 --only '^(java-4.4 consumer|confluent-kafka cooperative|franz-go)$'"],
@@ -147,8 +147,8 @@ SUBJECTS = [
         "kubernetes",
         ["tests/kubernetes/check-files"],
         [
-            f"{OTHER_CHECKOUT} tests/old-release d7336341",
-            f"{OTHER_CHECKOUT} tests/old-release 5c6356fd",
+            f"{OTHER_CHECKOUT} tests/scripts/old-release d7336341",
+            f"{OTHER_CHECKOUT} tests/scripts/old-release 5c6356fd",
             "tests/kubernetes/check-files && tests/kubernetes/run",
         ],
         install="tests/kubernetes/install --helm",
@@ -159,7 +159,7 @@ SUBJECTS = [
         "install",
         [],
         [
-            "tests/apt-install buildah busybox-static && nice broker/package/build --all && broker/package/try tarball deb",
+            "tests/scripts/apt-install buildah busybox-static && nice broker/package/build --all && broker/package/try tarball deb",
             "tests/portable/run",
             *(f"{OTHER_CHECKOUT} broker/package/try {way}" for way in ("install", "client", "crates")),
         ],
@@ -177,11 +177,11 @@ SUBJECTS = [
         ],
     ),
     # A fuzzer counts its time and finds hangs by the clock, so it cannot have the lowest priority.
-    Subject("fuzz", ["tests/binaries corpus"], [f"tests/fuzz/run {target} 180" for target in FUZZ_TARGETS]),
-    Subject("models", ["tests/binaries simulator machines"], ["tests/binaries --optimized simulator machines"], computes=True),
-    Subject("crashes", ["tests/binaries storage"], ["tests/binaries --optimized storage"], computes=True),
-    same("units", f"tests/binaries --all-but {OF_OTHER_SUBJECTS}", computes=True),
-    same("examples", "tests/cargo test --doc", computes=True),
+    Subject("fuzz", ["tests/scripts/binaries corpus"], [f"tests/fuzz/run {target} 180" for target in FUZZ_TARGETS]),
+    Subject("models", ["tests/scripts/binaries simulator machines"], ["tests/scripts/binaries --optimized simulator machines"], computes=True),
+    Subject("crashes", ["tests/scripts/binaries storage"], ["tests/scripts/binaries --optimized storage"], computes=True),
+    same("units", f"tests/scripts/binaries --all-but {OF_OTHER_SUBJECTS}", computes=True),
+    same("examples", "tests/scripts/shared-build test --doc", computes=True),
     same("api", "tests/client/api-pages", computes=True),
     Subject(
         "macos",

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 # How the commands that count their tests end.
 COUNTS = re.compile(r"(\d+) passed, (\d+) failed")
 SHOWN_CHARACTERS = 130
