@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Functions for the scripts beside this one, which source it. They run one node, whose directory and log are in $work.
-binary=${BINARY:-$("$(dirname "${BASH_SOURCE[0]}")/../scripts/built" highwater)}
+binary=${BINARY:-$("$(dirname "${BASH_SOURCE[0]}")/../scripts/debug-broker")}
 work=$(mktemp -d)
 trap 'jobs -p | xargs -r kill; wait; rm -rf "$work"' EXIT
 

@@ -95,7 +95,7 @@ fn the_records_after_a_recovery_are_lag_at_once() {
 #[test]
 fn a_record_that_is_not_written_out_is_not_accepted() {
     let broker = broker_with("a\nb\n");
-    let mut command = std::process::Command::new(highwater_tests::process::binary());
+    let mut command = std::process::Command::new(highwater_tests::programs::binary());
     command.args(["consume", "jobs", "--share", "workers", "-e", "-b", &broker.process.kafka().to_string()]);
     let full = std::fs::File::options().write(true).open("/dev/full").expect("opens");
     assert_eq!(command.stdout(full).output().expect("runs").status.code(), Some(ERROR));

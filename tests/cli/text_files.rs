@@ -5,7 +5,7 @@ use std::process::Command;
 
 use highwater_tests::command::{OK, USAGE, finish, spawn_with};
 use highwater_tests::node::TestNode;
-use highwater_tests::process::binary;
+use highwater_tests::programs::binary;
 
 const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
 const PROVIDER: &str =

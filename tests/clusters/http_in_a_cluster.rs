@@ -8,7 +8,7 @@ use std::time::Duration;
 use highwater_tests::caller::Caller;
 use highwater_tests::certificates::Certificates;
 use highwater_tests::cluster::{Cluster, Setup};
-use highwater_tests::process::binary;
+use highwater_tests::programs::binary;
 use highwater_tests::wait;
 use serde_json::json;
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use highwater_client::{Client, Record};
 use highwater_tests::cluster::{Cluster, Setup};
-use highwater_tests::process::binary;
+use highwater_tests::programs::binary;
 use tokio::runtime::Runtime;
 
 #[test]

@@ -4,6 +4,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use highwater_tests::process::Process;
 use highwater_tests::sasl;
+use highwater_tests::size::scaled;
 use highwater_tests::wire::Wire;
 use tempfile::TempDir;
 

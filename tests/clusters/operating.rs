@@ -14,7 +14,7 @@ use highwater_protocol::records::record;
 use highwater_tests::calls::{self, FETCH};
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::http::get;
-use highwater_tests::process::binary;
+use highwater_tests::programs::binary;
 use highwater_tests::recorder::Recorder;
 use highwater_tests::wait;
 use highwater_tests::wire::Wire;

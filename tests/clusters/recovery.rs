@@ -9,7 +9,7 @@ use highwater_protocol::message::OffsetFetchRequest;
 use highwater_protocol::message::offset_fetch_request::OffsetFetchRequestGroup;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::http::get;
-use highwater_tests::process::binary;
+use highwater_tests::programs::binary;
 use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 use tokio::runtime::Runtime;

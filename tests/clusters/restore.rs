@@ -8,7 +8,7 @@ use highwater_client::admin::{CommittedOffset, NewTopic};
 use highwater_client::{Client, Record};
 use highwater_protocol::message::DescribeRemoteStorageRequest;
 use highwater_tests::cluster::{Cluster, Setup};
-use highwater_tests::process::binary;
+use highwater_tests::programs::binary;
 use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 use serde_json::Value;

@@ -4,7 +4,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use highwater_tests::cluster::{Cluster, Setup};
-use highwater_tests::{http, process, wait};
+use highwater_tests::{http, programs, wait};
 
 const DEADLINE: Duration = Duration::from_secs(60);
 const EXPECTED: &[&str] = &[
@@ -23,7 +23,7 @@ fn wait_for(cluster: &Cluster, node: usize, path: &str, status: u16, text: &str)
 }
 
 fn hook(cluster: &Cluster, node: usize, wait: &str) -> Command {
-    let mut command = Command::new(process::binary());
+    let mut command = Command::new(programs::binary());
     command.args(["health", "--may-stop", wait, "--http", &cluster.http(node).to_string()]);
     command
 }

@@ -7,7 +7,9 @@ use std::time::Duration;
 
 use highwater_tests::certificates::Certificates;
 use highwater_tests::cluster::{Cluster, Setup};
-use highwater_tests::process::{binary, raise_open_files};
+use highwater_tests::process::raise_open_files;
+use highwater_tests::programs::binary;
+use highwater_tests::size::scaled;
 
 const DEADLINE: Duration = Duration::from_secs(20);
 const HEALTHY_WITHIN: Duration = Duration::from_secs(60);

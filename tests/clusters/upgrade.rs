@@ -5,7 +5,7 @@ use std::process::{Command, Output};
 
 use highwater_client::{Client, Record};
 use highwater_tests::cluster::{Cluster, Setup};
-use highwater_tests::process::binary;
+use highwater_tests::programs::binary;
 use highwater_tests::released;
 use highwater_tests::workload::Workload;
 use tokio::runtime::Runtime;

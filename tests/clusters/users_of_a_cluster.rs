@@ -7,6 +7,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use highwater_client::{Client, ErrorCode, Kind, Record, Sasl, StartFrom, Tls};
 use highwater_tests::certificates::Certificates;
 use highwater_tests::cluster::{Cluster, Setup};
+use highwater_tests::size::scaled;
 use tokio::runtime::Runtime;
 
 const HEALTHY_WITHIN: Duration = Duration::from_secs(60);

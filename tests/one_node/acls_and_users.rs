@@ -16,7 +16,8 @@ use highwater_protocol::message::delete_acls_request::DeleteAclsFilter;
 use highwater_protocol::message::describe_user_scram_credentials_request::UserName;
 use highwater_protocol::message::*;
 use highwater_tests::node::TestNode;
-use highwater_tests::process::{binary, pause};
+use highwater_tests::process::pause;
+use highwater_tests::programs::binary;
 
 use highwater_tests::login_node::LoginNode;
 

@@ -10,7 +10,7 @@ use highwater_protocol::message::incremental_alter_configs_request::{AlterConfig
 use highwater_protocol::message::{DescribeConfigsRequest, IncrementalAlterConfigsRequest};
 use highwater_tests::calls;
 use highwater_tests::node::TestNode;
-use highwater_tests::process::binary;
+use highwater_tests::programs::binary;
 use highwater_tests::sasl::{self, Scram};
 use highwater_tests::wire::Wire;
 use serde_json::Value;

@@ -1,5 +1,6 @@
 //! Runs the examples of the client together. `client_transactions.rs` has the one for exactly once.
 
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::Receiver;
 use std::time::Duration;
@@ -7,8 +8,8 @@ use std::time::Duration;
 use highwater_client::admin::ConfigChange;
 use highwater_client::{Client, Record};
 use highwater_tests::node::TestNode;
-use highwater_tests::process::{built, lines};
-use highwater_tests::wait;
+use highwater_tests::process::lines;
+use highwater_tests::{programs, wait};
 use rustix::process::{Pid, Signal, kill_process};
 
 const DEADLINE: Duration = Duration::from_secs(60);
@@ -20,8 +21,7 @@ struct Example {
 }
 
 impl Example {
-    fn start(name: &str, arguments: &[&str]) -> Self {
-        let program = built(&format!("examples/{name}"));
+    fn start(program: &Path, arguments: &[&str]) -> Self {
         let child = Command::new(program).args(arguments).stdout(Stdio::piped()).spawn();
         let mut child = child.expect("starts");
         Self { lines: lines(child.stdout.take().expect("is piped")), child }
@@ -46,6 +46,7 @@ impl Drop for Example {
 
 #[tokio::test]
 async fn orders_from_the_web_reach_the_worker_and_the_database_once() {
+    let [web, worker, database] = ["web", "worker", "database"].map(|name| programs::example(name, &["json"]));
     let dir = tempfile::tempdir().expect("a directory");
     let node = TestNode::start(&[]);
     let bootstrap = node.bootstrap();
@@ -54,9 +55,9 @@ async fn orders_from_the_web_reach_the_worker_and_the_database_once() {
     client.admin().alter_group_configs("receipts", &[from_start], false).await.expect("is valid");
     client.producer().build().send(Record::new("orders").value("no JSON")).await.expect("is written");
 
-    let web = Example::start("web", &[&bootstrap, "127.0.0.1:0"]);
+    let web = Example::start(&web, &[&bootstrap, "127.0.0.1:0"]);
     let address = web.line();
-    let worker = Example::start("worker", &[&bootstrap]);
+    let worker = Example::start(&worker, &[&bootstrap]);
     let file = dir.path().join("totals.db").display().to_string();
     for (cents, total, signal) in [(100, 100, None), (20, 120, Some(Signal::INT)), (3, 123, Some(Signal::TERM))] {
         let mut post = std::net::TcpStream::connect(&address).expect("listens");
@@ -65,7 +66,7 @@ async fn orders_from_the_web_reach_the_worker_and_the_database_once() {
         assert!(std::io::read_to_string(post).expect("answers").contains("201 Created"));
 
         assert_eq!(worker.line(), format!("ann has paid {cents} cents"));
-        let database = Example::start("database", &[&bootstrap, &file]);
+        let database = Example::start(&database, &[&bootstrap, &file]);
         assert_eq!(database.line(), format!("ann: {total}"));
         if let Some(signal) = signal {
             database.stop(signal);

@@ -11,7 +11,8 @@ use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::node::TestNode;
-use highwater_tests::process::{Process, binary, segment_of};
+use highwater_tests::process::{Process, segment_of};
+use highwater_tests::programs::binary;
 use highwater_tests::wire::Wire;
 use highwater_tests::{calls, wait};
 

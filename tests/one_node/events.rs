@@ -11,7 +11,7 @@ use highwater_protocol::message::{DescribeEventsRequest, OffsetCommitRequest};
 use highwater_tests::calls;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::node::TestNode;
-use highwater_tests::process::binary;
+use highwater_tests::programs::binary;
 use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 use serde_json::{Value, json};

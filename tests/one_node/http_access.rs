@@ -9,7 +9,7 @@ use highwater_tests::certificates::Certificates;
 use highwater_tests::identity_provider::{AUDIENCE, ISSUER, SigningKey, published};
 use highwater_tests::login_node::LoginNode;
 use highwater_tests::node::TestNode;
-use highwater_tests::process::binary;
+use highwater_tests::programs::binary;
 use highwater_tests::sasl::{self, Scram};
 use serde_json::json;
 

@@ -11,7 +11,7 @@ use highwater_tests::caller::{Caller, Request};
 use highwater_tests::calls;
 use highwater_tests::login_node::LoginNode;
 use highwater_tests::node::TestNode;
-use highwater_tests::process::binary;
+use highwater_tests::programs::binary;
 use highwater_tests::sasl::{self, Scram};
 use serde_json::{Value, json};
 

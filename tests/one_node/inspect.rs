@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use highwater_tests::calls;
 use highwater_tests::node::TestNode;
-use highwater_tests::process::binary;
+use highwater_tests::programs::binary;
 use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 use highwater_tests::writer::Writer;

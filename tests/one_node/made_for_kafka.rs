@@ -8,7 +8,7 @@ use std::time::Duration;
 use highwater_protocol::message::MetadataRequest;
 use highwater_tests::network::Network;
 use highwater_tests::node::TestNode;
-use highwater_tests::process::binary;
+use highwater_tests::programs::binary;
 use tempfile::TempDir;
 
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../broker/container/kafka.sh");

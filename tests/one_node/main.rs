@@ -36,7 +36,6 @@ mod made_for_kafka;
 mod mirror;
 mod mirror_state;
 mod openapi;
-mod outdated_programs;
 mod proxy;
 mod push;
 mod queues;

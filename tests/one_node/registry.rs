@@ -6,7 +6,7 @@ use highwater_tests::caller::Caller;
 use highwater_tests::calls;
 use highwater_tests::login_node::LoginNode;
 use highwater_tests::node::TestNode;
-use highwater_tests::process::binary;
+use highwater_tests::programs::binary;
 use highwater_tests::registry::{order, with};
 use serde_json::{Value, json};
 

@@ -19,7 +19,8 @@ use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::calls;
 use highwater_tests::node::TestNode;
-use highwater_tests::process::{binary, pause};
+use highwater_tests::process::pause;
+use highwater_tests::programs::binary;
 use highwater_tests::wire::Wire;
 
 const TOPIC_RESOURCE: i8 = 2;

@@ -8,7 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use highwater_tests::caller::Caller;
 use highwater_tests::endpoint::{Endpoint, Reply};
 use highwater_tests::login_node::LoginNode;
-use highwater_tests::process::binary;
+use highwater_tests::programs::binary;
 use highwater_tests::wait;
 use serde_json::{Value, json};
 

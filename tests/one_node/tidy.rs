@@ -5,7 +5,7 @@ use std::process::Command;
 
 use highwater_core::config::{ConfigDef, table};
 use highwater_core::controller::holdings::Holding;
-use highwater_tests::process::binary;
+use highwater_tests::programs::binary;
 
 use crate::layers::sources;
 

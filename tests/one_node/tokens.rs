@@ -8,6 +8,7 @@ use highwater_tests::certificates::Certificates;
 use highwater_tests::identity_provider::{AUDIENCE, ISSUER, IdentityProvider, Reply, SigningKey, published};
 use highwater_tests::login_node::{LoginNode, is_closed};
 use highwater_tests::sasl;
+use highwater_tests::size::scaled;
 use highwater_tests::wait;
 use serde_json::json;
 

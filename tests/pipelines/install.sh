@@ -73,13 +73,13 @@ unpack_debian() {
   rm -rf lists ./*.deb
 }
 
-# Builds the broker if it is missing or outdated, and runs a driver, which can import support.py. With INSTALL_ONLY=1, the script ends here.
+# Builds the broker unless one is given, and runs a driver, which can import support.py. With INSTALL_ONLY=1, the script ends here.
 drive() { # name of the Python environment, driver, arguments...
   [ -z "${INSTALL_ONLY:-}" ] || exit 0
   export HIGHWATER=${HIGHWATER:-${BINARY:-}}
-  if [ -z "$HIGHWATER" ] && ! HIGHWATER=$("$root/tests/scripts/built" highwater 2> /dev/null); then
+  if [ -z "$HIGHWATER" ]; then
     command -v cargo > /dev/null || { echo "cargo is missing, and has to build Highwater: install Rust with rustup" >&2; exit 1; }
-    (cd "$root" && cargo build --locked --workspace --bin highwater)
+    (cd "$root" && cargo build --locked)
     HIGHWATER=${CARGO_TARGET_DIR:-$root/target}/debug/highwater
   fi
   PYTHONPATH=$pipelines:$root/tests/interop exec "$installed/$1/bin/python3" "${@:2}"

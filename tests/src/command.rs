@@ -8,7 +8,8 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 
 use crate::node::TestNode;
-use crate::process::{binary, pause};
+use crate::process::pause;
+use crate::programs::binary;
 
 /// How long a command may take.
 pub const DEADLINE: Duration = Duration::from_secs(60);

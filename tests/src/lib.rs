@@ -21,6 +21,7 @@ pub mod mirror;
 pub mod network;
 pub mod node;
 pub mod process;
+pub mod programs;
 pub mod recorder;
 pub mod registry;
 pub mod released;

@@ -10,7 +10,8 @@ use highwater_client::{Client, Record, Tls};
 use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 
-use crate::process::{binary, pause};
+use crate::process::pause;
+use crate::programs::binary;
 
 /// The topic, which must exist.
 pub const TOPIC: &str = "t";

@@ -6,11 +6,12 @@ use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::str::FromStr;
-use std::sync::{OnceLock, mpsc};
+use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Resource, Signal, WaitOptions, getrlimit, kill_process, setrlimit, waitpid};
 
+use crate::programs::binary;
 use crate::task_stat::TaskStat;
 
 /// How long a start or a stop may take.
@@ -338,29 +339,6 @@ pub fn raise_open_files(connections: usize) {
 /// An address on the loopback whose port the kernel picks.
 pub fn any_port() -> SocketAddr {
     SocketAddr::from(([127, 0, 0, 1], 0))
-}
-
-/// Returns the path of the broker's binary: the variable `BINARY`, or else the one next to the test's own.
-pub fn binary() -> PathBuf {
-    static CHECKED: OnceLock<PathBuf> = OnceLock::new();
-
-    if let Some(binary) = std::env::var_os("BINARY").map(PathBuf::from) {
-        assert!(binary.is_absolute() && binary.exists(), "BINARY must be the full path of a program, not {binary:?}");
-        return binary;
-    }
-    CHECKED.get_or_init(|| built("highwater")).clone()
-}
-
-/// Returns the path of a program of another package, which cargo does not build for this test. Panics if it is missing
-/// or older than its sources.
-pub fn built(name: &str) -> PathBuf {
-    let test = std::env::current_exe().expect("a path of this test");
-    let program = test.ancestors().nth(2).expect("target/<profile>/deps/<test>").join(name);
-
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/built");
-    let output = Command::new(script).arg(&program).output().expect("tests/scripts/built runs");
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    program
 }
 
 /// Returns the arguments that every test broker needs.

@@ -1,5 +1,4 @@
-//! The `highwater` program, and the broker as a library. Cargo builds the program for this test, so `--test broker` also
-//! provides it to the tests of other packages.
+//! The `highwater` program, and the broker as a library.
 
 mod command_line;
 mod example;

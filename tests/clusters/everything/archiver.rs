@@ -6,7 +6,8 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::Receiver;
 
-use highwater_tests::process::{binary, lines};
+use highwater_tests::process::lines;
+use highwater_tests::programs::binary;
 use serde_json::Value;
 use tempfile::TempDir;
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use highwater_client::{Client, Sasl, Tls};
 use highwater_tests::certificates::Certificates;
 use highwater_tests::cluster::{Cluster, Setup};
-use highwater_tests::process::binary;
+use highwater_tests::programs::binary;
 use highwater_tests::s3::S3;
 use highwater_tests::size::scaled;
 use serde_json::Value;

@@ -125,7 +125,7 @@ def main():
     given = parser.parse_args()
     labels = [one for one in (ONCE if given.once else [*MIGRATIONS, *CLIENTS]) if re.search(given.only, one)]
     has_our_client = any("highwater" in label for label in labels)
-    if has_our_client and subprocess.call([f"{INTEROP}/../scripts/built", "group_member"], stdout=subprocess.DEVNULL):
+    if has_our_client and subprocess.call([f"{INTEROP}/../scripts/shared-build", "build"]):
         return 1
     with concurrent.futures.ThreadPoolExecutor(AT_A_TIME) as pool:
         passed = list(pool.map(lambda label: run(label, given.binary, given.nodes), labels))

@@ -7,7 +7,7 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::{AlterMirrorsRequest, AlterMirrorsResponse};
 use highwater_protocol::mirror::{CopyState, MirrorOperation};
 use highwater_tests::mirror::{self, DEADLINE, accepted, rejected, request};
-use highwater_tests::process::binary;
+use highwater_tests::programs::binary;
 use highwater_tests::{calls, wait};
 use rustix::process::{Pid, Signal, kill_process};
 

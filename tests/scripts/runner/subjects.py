@@ -24,8 +24,6 @@ def same(name: str, command: str, computes: bool = False, install: str = "") -> 
 BROKER = '"${BINARY:-target/debug/highwater}"'
 PYTHON = "target/interop/venv/bin/python -B"
 SIMULATOR = "tests/scripts/shared-build optimized && target/long/highwater-sim"
-# Sources may change in the hours of tests/long, and tests/scripts/built would then reject the programs with our client.
-BUILD_CLIENTS = "tests/scripts/shared-build build"
 # Builds leave the processors to the tests that run beside them.
 OTHER_CHECKOUT = "nice tests/scripts/other-checkout"
 OLD_RELEASES = ["7cc6982", "a6ab0a3", "04ab41e", "44660c6", "d35f0b7", "d7336341", "5c6356fd", "b154004a"]
@@ -101,13 +99,13 @@ SUBJECTS = [
     Subject(
         "groups",
         ["tests/interop/groups/run --nodes 3 --only '^(java-4.4 consumer|confluent-kafka cooperative|franz-go)$'"],
-        [f"{BUILD_CLIENTS} && tests/interop/groups/run", f"{BUILD_CLIENTS} && tests/interop/groups/run --nodes 3 --once"],
+        ["tests/interop/groups/run", "tests/interop/groups/run --nodes 3 --once"],
     ),
     Subject("share", ["tests/interop/share/run --short"], ["tests/interop/share/run"]),
     Subject(
         "transactions",
         [f"{PYTHON} tests/interop/transactions.py {BROKER} 12 --seed 1 --faults kill"],
-        [f"{BUILD_CLIENTS} && {PYTHON} tests/interop/transactions.py {BROKER}"],
+        [f"{PYTHON} tests/interop/transactions.py {BROKER}"],
     ),
     Subject(
         "connect",

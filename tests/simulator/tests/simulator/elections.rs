@@ -3,6 +3,7 @@
 use highwater_simulator::client::Producer;
 use highwater_simulator::ledger::{PartitionId, Violation};
 use highwater_simulator::world::{DiskSpeed, Traffic, World};
+use test_size::scaled;
 
 /// Runs a story on idle clusters of 3 and 5 nodes. It gets a time limit: a second plus twenty flushes and round trips.
 fn check(flush_ms: u64, round_trip_ms: u64, story: fn(&mut World, u64) -> Result<(), Violation>) {
