@@ -63,7 +63,7 @@ jobs:
       - uses: actions/checkout@v4
       - run: rustup toolchain install
       - uses: Swatinem/rust-cache@v2
-      - run: cargo build --locked --package highwater-client --all-features
+      - run: cargo build --locked --package highwater-client --features json,opentelemetry,protobuf,registry
 
   compose:
     strategy:

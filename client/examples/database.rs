@@ -2,7 +2,7 @@
 //! transaction stores the totals together with the offsets:
 //!
 //! ```text
-//! cargo run -p highwater-client --features json --example database -- localhost:9092 totals.db
+//! cargo run -p highwater-client --features database-example --example database -- localhost:9092 totals.db
 //! ```
 //!
 //! It needs no group, so run only one for each database.

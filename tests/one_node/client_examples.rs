@@ -45,8 +45,11 @@ impl Drop for Example {
 }
 
 #[tokio::test]
+#[ignore = "needs a build of SQLite"]
 async fn orders_from_the_web_reach_the_worker_and_the_database_once() {
-    let [web, worker, database] = ["web", "worker", "database"].map(|name| programs::example(name, &["json"]));
+    let web = programs::example("web", &["json"]);
+    let worker = programs::example("worker", &["json"]);
+    let database = programs::example("database", &["database-example"]);
     let dir = tempfile::tempdir().expect("a directory");
     let node = TestNode::start(&[]);
     let bootstrap = node.bootstrap();
