@@ -11,15 +11,15 @@ use serde_json::{Value, json};
 const TOKEN: &str = "Bearer t0ken";
 
 /// A broker with the topic `orders`, and an endpoint that it may call.
-struct Stand {
+struct NodeWithEndpoint {
     broker: TestNode,
     url: String,
     endpoint: Endpoint,
-    /// How many accepted requests [`Stand::delivery`] has returned.
+    /// How many accepted requests [`NodeWithEndpoint::delivery`] has returned.
     deliveries: Cell<usize>,
 }
 
-impl Stand {
+impl NodeWithEndpoint {
     fn new() -> Self {
         let endpoint = Endpoint::start(|_| closing(200));
         let address = endpoint.address().to_string();
@@ -72,62 +72,63 @@ fn closing(status: u16) -> Reply {
 
 #[test]
 fn a_subscription_is_created_changed_replayed_and_deleted() {
-    let stand = Stand::new();
-    stand.broker.ok(&["produce", "orders"], "a\n");
-    assert!(stand.create(ERROR, &["--dead-letter", "failed", "--set", "lanes=0"]).stderr.contains("lanes=0"));
-    stand.create(USAGE, &["--header", TOKEN]);
-    stand.create(OK, &["--dead-letter", "failed", "--dry-run"]);
-    assert_eq!(stand.run(OK, &["topics", "--json"]).objects().len(), 1);
-    let created = stand.create(OK, &["--start", "earliest", "--header-env", "Authorization:TOKEN", "--timeout", "5s"]);
+    let fixture = NodeWithEndpoint::new();
+    fixture.broker.ok(&["produce", "orders"], "a\n");
+    assert!(fixture.create(ERROR, &["--dead-letter", "failed", "--set", "lanes=0"]).stderr.contains("lanes=0"));
+    fixture.create(USAGE, &["--header", TOKEN]);
+    fixture.create(OK, &["--dead-letter", "failed", "--dry-run"]);
+    assert_eq!(fixture.run(OK, &["topics", "--json"]).objects().len(), 1);
+    let created =
+        fixture.create(OK, &["--start", "earliest", "--header-env", "Authorization:TOKEN", "--timeout", "5s"]);
     assert!(created.text().starts_with("whsec_"), "{}", created.text());
-    assert_eq!(stand.delivery(), (true, json!("a")));
+    assert_eq!(fixture.delivery(), (true, json!("a")));
 
-    let altered = stand.run(OK, &["subscription", "alter", "billing", "--new-secret", "--set", "retry.max_ms=1m"]);
+    let altered = fixture.run(OK, &["subscription", "alter", "billing", "--new-secret", "--set", "retry.max_ms=1m"]);
     assert!(altered.text().starts_with("whsec_") && altered.text() != created.text());
-    let text = stand.run(OK, &["subscription", "describe", "billing"]).text().to_owned();
+    let text = fixture.run(OK, &["subscription", "describe", "billing"]).text().to_owned();
     assert!(["60000", "5000", "(secret)"].iter().all(|part| text.contains(part)) && !text.contains("whsec_"), "{text}");
-    assert!(stand.run(NOT_FOUND, &["subscription", "pause", "biling"]).stderr.contains("did you mean billing?"));
-    stand.run(USAGE, &["consume", "orders", "--share", "billing"]);
+    assert!(fixture.run(NOT_FOUND, &["subscription", "pause", "biling"]).stderr.contains("did you mean billing?"));
+    fixture.run(USAGE, &["consume", "orders", "--share", "billing"]);
 
-    stand.run(OK, &["subscription", "replay", "billing", "--from", "2h", "--yes"]);
-    assert_eq!(stand.delivery(), (true, json!("a")));
-    stand.run(OK, &["subscription", "pause", "billing"]);
-    stand.run(OK, &["subscription", "replay", "billing", "--from", "start", "--yes"]);
-    let listed = stand.run(OK, &["subscription", "list", "--json"]).objects().remove(0);
+    fixture.run(OK, &["subscription", "replay", "billing", "--from", "2h", "--yes"]);
+    assert_eq!(fixture.delivery(), (true, json!("a")));
+    fixture.run(OK, &["subscription", "pause", "billing"]);
+    fixture.run(OK, &["subscription", "replay", "billing", "--from", "start", "--yes"]);
+    let listed = fixture.run(OK, &["subscription", "list", "--json"]).objects().remove(0);
     assert_eq!((&listed["state"], &listed["lag"]), (&json!("paused"), &json!(1)));
-    stand.run(OK, &["subscription", "resume", "billing"]);
-    assert_eq!(stand.delivery(), (true, json!("a")));
+    fixture.run(OK, &["subscription", "resume", "billing"]);
+    assert_eq!(fixture.delivery(), (true, json!("a")));
 
-    stand.run(USAGE, &["subscription", "delete", "billing"]);
-    stand.run(OK, &["subscription", "delete", "billing", "--yes"]);
-    assert_eq!(stand.run(OK, &["subscription", "list", "--json"]).text(), "");
+    fixture.run(USAGE, &["subscription", "delete", "billing"]);
+    fixture.run(OK, &["subscription", "delete", "billing", "--yes"]);
+    assert_eq!(fixture.run(OK, &["subscription", "list", "--json"]).text(), "");
 }
 
 #[test]
 fn a_blocked_subscription_is_explained_and_its_letter_is_sent_again() {
-    let stand = Stand::new();
-    stand.endpoint.set(|_| closing(500));
-    stand.create(OK, &["--retries", "0", "--set", "retry.min_ms=50", "--set", "retry.max_ms=200"]);
-    stand.broker.ok(&["produce", "orders"], "a\n");
-    let warns = || stand.run(OK, &["cluster", "health"]).stderr.contains("subscription billing is blocked");
+    let fixture = NodeWithEndpoint::new();
+    fixture.endpoint.set(|_| closing(500));
+    fixture.create(OK, &["--retries", "0", "--set", "retry.min_ms=50", "--set", "retry.max_ms=200"]);
+    fixture.broker.ok(&["produce", "orders"], "a\n");
+    let warns = || fixture.run(OK, &["cluster", "health"]).stderr.contains("subscription billing is blocked");
     wait::until("health names it", DEADLINE, warns);
-    let partition = stand.describe()["partitions"][0].take();
+    let partition = fixture.describe()["partitions"][0].take();
     assert!(
         partition["last_error"].to_string().contains("500") && partition["oldest_timestamp"].is_i64(),
         "{partition}"
     );
 
-    stand.run(OK, &["subscription", "alter", "billing", "--dead-letter", "failed"]);
-    let has_dead_letter = || stand.run(OK, &["dead-letter", "list", "billing"]).text().contains("500");
+    fixture.run(OK, &["subscription", "alter", "billing", "--dead-letter", "failed"]);
+    let has_dead_letter = || fixture.run(OK, &["dead-letter", "list", "billing"]).text().contains("500");
     wait::until("the letter is written", DEADLINE, has_dead_letter);
-    stand.endpoint.set(|_| closing(200));
-    stand.run(OK, &["dead-letter", "resend", "billing"]);
-    assert_eq!(stand.delivery(), (false, json!("a")));
+    fixture.endpoint.set(|_| closing(200));
+    fixture.run(OK, &["dead-letter", "resend", "billing"]);
+    assert_eq!(fixture.delivery(), (false, json!("a")));
 }
 
 #[test]
 fn an_export_has_no_secret_and_applying_it_changes_nothing() {
-    let stand = Stand::new();
+    let fixture = NodeWithEndpoint::new();
     let file = format!(
         r#"[topics.refunds]
 [topics.failed]
@@ -139,7 +140,7 @@ url = "{}"
 headers.Authorization = {{ value_env = "TOKEN" }}
 settings = {{ order = "None", timeout_ms = "5s", dead_letter = "failed", start = "earliest" }}
 "#,
-        stand.url
+        fixture.url
     );
     for (wrong, why) in [
         (file.replace("5s", "5h"), "line 9: creating subscription billing"),
@@ -148,30 +149,30 @@ settings = {{ order = "None", timeout_ms = "5s", dead_letter = "failed", start =
         (file.replace("[topics.failed]", ""), "topic failed does not exist: add it to the file"),
         (file.replace("value_env = \"TOKEN\"", ""), "needs value_env or value_file"),
     ] {
-        let stderr = stand.apply(ERROR, &wrong, &[]).stderr;
+        let stderr = fixture.apply(ERROR, &wrong, &[]).stderr;
         assert!(stderr.contains("nothing was changed") && stderr.contains(why), "{stderr}");
     }
-    stand.apply(USAGE, &file.replace("{ value_env = \"TOKEN\" }", &format!("\"{TOKEN}\"")), &[]);
-    stand.apply(OK, &file, &[]);
-    assert_eq!(stand.apply(OK, &file, &[]).text(), "");
+    fixture.apply(USAGE, &file.replace("{ value_env = \"TOKEN\" }", &format!("\"{TOKEN}\"")), &[]);
+    fixture.apply(OK, &file, &[]);
+    assert_eq!(fixture.apply(OK, &file, &[]).text(), "");
 
-    stand.run(OK, &["subscription", "alter", "billing", "--set", "filter.text= a "]);
-    let exported = stand.run(OK, &["export"]).text().to_owned();
+    fixture.run(OK, &["subscription", "alter", "billing", "--set", "filter.text= a "]);
+    let exported = fixture.run(OK, &["export"]).text().to_owned();
     assert!(exported.contains("[groups.workers.settings]") && !exported.contains("whsec_"), "{exported}");
-    assert_eq!(stand.apply(OK, &exported, &["--prune", "topics,settings,subscriptions"]).text(), "");
-    stand.apply(ERROR, &exported.replace("/orders", "/other"), &[]);
-    stand.broker.ok(&["produce", "orders"], "just a test\n");
-    assert_eq!(stand.delivery(), (true, json!("just a test")));
+    assert_eq!(fixture.apply(OK, &exported, &["--prune", "topics,settings,subscriptions"]).text(), "");
+    fixture.apply(ERROR, &exported.replace("/orders", "/other"), &[]);
+    fixture.broker.ok(&["produce", "orders"], "just a test\n");
+    assert_eq!(fixture.delivery(), (true, json!("just a test")));
 
-    assert_eq!(stand.apply(OK, "[subscriptions]", &["--prune", "subscriptions"]).text(), "- subscription billing\n");
+    assert_eq!(fixture.apply(OK, "[subscriptions]", &["--prune", "subscriptions"]).text(), "- subscription billing\n");
 }
 
 #[test]
 fn a_subscription_with_dead_letters_may_come_before_its_topic() {
-    let stand = Stand::new();
-    stand.run(OK, &["topic", "delete", "orders", "--yes"]);
-    stand.create(OK, &["--dead-letter", "failed", "--start", "earliest"]);
+    let fixture = NodeWithEndpoint::new();
+    fixture.run(OK, &["topic", "delete", "orders", "--yes"]);
+    fixture.create(OK, &["--dead-letter", "failed", "--start", "earliest"]);
 
-    stand.broker.ok(&["produce", "orders", "--create"], "a\n");
-    assert_eq!(stand.delivery(), (false, json!("a")));
+    fixture.broker.ok(&["produce", "orders", "--create"], "a\n");
+    assert_eq!(fixture.delivery(), (false, json!("a")));
 }

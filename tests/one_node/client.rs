@@ -19,12 +19,12 @@ const LONG: Duration = Duration::from_secs(3600);
 const NOVEMBER: i64 = 1_700_000_000_000;
 
 /// A broker, and a client that is connected to it.
-struct Stand {
+struct ConnectedClient {
     node: TestNode,
     client: Client,
 }
 
-impl Stand {
+impl ConnectedClient {
     async fn new() -> Self {
         let mut node = TestNode::start(&[]);
         node.keep_address();
@@ -33,9 +33,9 @@ impl Stand {
     }
 
     async fn with_topic(name: &str, partitions: i32) -> Self {
-        let stand = Self::new().await;
-        stand.create(NewTopic::new(name).partitions(partitions)).await;
-        stand
+        let fixture = Self::new().await;
+        fixture.create(NewTopic::new(name).partitions(partitions)).await;
+        fixture
     }
 
     async fn create(&self, topic: NewTopic) {
@@ -99,13 +99,13 @@ async fn send_numbers(producer: &Producer, topic: &str, partition: i32, numbers:
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_codec_and_every_acks_bring_records_as_they_were() {
-    let stand = Stand::new().await;
+    let fixture = ConnectedClient::new().await;
     let codecs = [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
     for codec in codecs {
         for (acks, name) in [(Acks::All, "all"), (Acks::Leader, "leader"), (Acks::None, "none")] {
             let topic = format!("{}-{name}", codec.name());
-            stand.create(NewTopic::new(&topic).partitions(1)).await;
-            let producer = stand.client.producer().acks(acks).compression(codec).build();
+            fixture.create(NewTopic::new(&topic).partitions(1)).await;
+            let producer = fixture.client.producer().acks(acks).compression(codec).build();
             let record = |number: i64| {
                 let record = Record::new(&topic).key(format!("k{number}")).timestamp(NOVEMBER + number);
                 let record = record.header("h", "1").header("h", vec![0xff]).null_header("n");
@@ -121,7 +121,7 @@ async fn every_codec_and_every_acks_bring_records_as_they_were() {
                 assert_eq!((meta.topic.as_str(), meta.partition, meta.offset), (topic.as_str(), 0, offset));
                 assert_eq!(meta.timestamp, NOVEMBER + number);
             }
-            for (number, record) in (0..).zip(all(&stand.client, &topic, 50).await) {
+            for (number, record) in (0..).zip(all(&fixture.client, &topic, 50).await) {
                 assert_eq!((record.offset, record.timestamp), (number, NOVEMBER + number), "{topic}");
                 assert_eq!(record.key.as_deref(), Some(format!("k{number}").as_bytes()));
                 assert_eq!(record.value.as_ref().map(|value| value.len()), (number != 3).then_some(200));
@@ -133,38 +133,38 @@ async fn every_codec_and_every_acks_bring_records_as_they_were() {
             producer.close().await;
         }
     }
-    stand.assert_no_warning();
+    fixture.assert_no_warning();
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_batch_lingers_until_its_time_or_a_flush() {
-    let stand = Stand::with_topic("t", 1).await;
+    let fixture = ConnectedClient::with_topic("t", 1).await;
     let linger = Duration::from_millis(300);
-    let producer = stand.client.producer().linger(linger).build();
+    let producer = fixture.client.producer().linger(linger).build();
     let begun = Instant::now();
     within("a lingering record", producer.send(Record::new("t").value("a"))).await.expect("is written");
     assert!(begun.elapsed() >= linger, "it was sent after {:?}", begun.elapsed());
-    let producer = stand.client.producer().linger(LONG).build();
+    let producer = fixture.client.producer().linger(LONG).build();
     let deliveries = [
         producer.enqueue(Record::new("t").value("b")).await.expect("there is room"),
         producer.enqueue(Record::new("t").value("c")).await.expect("there is room"),
     ];
-    assert_eq!(ends(&stand.client, "t", 1).await, [1], "they linger");
+    assert_eq!(ends(&fixture.client, "t", 1).await, [1], "they linger");
     within("a flush", producer.flush()).await;
-    assert_eq!(ends(&stand.client, "t", 1).await, [3]);
+    assert_eq!(ends(&fixture.client, "t", 1).await, [3]);
     for (offset, delivery) in (1..).zip(deliveries) {
         assert_eq!(within("a delivery", delivery).await.expect("is written").offset, offset);
     }
     within("a flush of nothing", producer.flush()).await;
-    stand.assert_no_warning();
+    fixture.assert_no_warning();
 }
 
 /// A record with an impossible timestamp ended the sending task, and callers waited forever.
 #[tokio::test(flavor = "multi_thread")]
 async fn endless_durations_are_cut() {
     const ENDLESS: Duration = Duration::MAX;
-    let stand = Stand::with_topic("t", 1).await;
-    let client = Client::builder(stand.node.bootstrap()).request_timeout(ENDLESS).connect_timeout(ENDLESS);
+    let fixture = ConnectedClient::with_topic("t", 1).await;
+    let client = Client::builder(fixture.node.bootstrap()).request_timeout(ENDLESS).connect_timeout(ENDLESS);
     let client = within("a connection", client.connect()).await.expect("connects");
     let builder = client.producer().linger(ENDLESS).delivery_timeout(ENDLESS).max_block(ENDLESS);
     let builder = builder.set("retry.backoff.ms", &u64::MAX.to_string()).expect("known");
@@ -180,8 +180,8 @@ async fn endless_durations_are_cut() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_waits_is_bounded_and_makes_the_sender_wait() {
-    let stand = Stand::with_topic("t", 1).await;
-    let builder = stand.client.producer().linger(LONG).compression(Compression::None);
+    let fixture = ConnectedClient::with_topic("t", 1).await;
+    let builder = fixture.client.producer().linger(LONG).compression(Compression::None);
     let builder = builder.batch_bytes(16 << 10).max_buffered_bytes(64 << 10);
     let producer = builder.max_block(Duration::from_millis(300)).delivery_timeout(LONG).build();
     let record = || Record::new("t").value("v".repeat(1000));
@@ -189,7 +189,7 @@ async fn what_waits_is_bounded_and_makes_the_sender_wait() {
     let first = producer.enqueue(record()).await.expect("there is room");
     producer.flush().await;
     within("the first", first).await.expect("is written");
-    stand.node.process.pause();
+    fixture.node.process.pause();
     let mut deliveries: Vec<Delivery> = Vec::new();
     let refused = loop {
         match producer.try_enqueue(record()) {
@@ -202,7 +202,7 @@ async fn what_waits_is_bounded_and_makes_the_sender_wait() {
     let error = producer.enqueue(record()).await.expect_err("no room while the broker is silent");
     assert_eq!(error.kind(), Kind::TimedOut);
     assert!(error.to_string().contains("no buffer space"), "{error}");
-    stand.node.process.resume();
+    fixture.node.process.resume();
     let count = deliveries.len() + 1;
     for delivery in deliveries {
         within("a delivery", delivery).await.expect("is written");
@@ -213,34 +213,34 @@ async fn what_waits_is_bounded_and_makes_the_sender_wait() {
         drop(delivery);
     }
     within("the end", producer.close()).await;
-    assert_eq!(ends(&stand.client, "t", 1).await, [i64::try_from(count + 200).expect("small")]);
+    assert_eq!(ends(&fixture.client, "t", 1).await, [i64::try_from(count + 200).expect("small")]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_partition_that_another_client_has_added_can_be_used_at_once() {
-    let stand = Stand::new().await;
-    stand.create(NewTopic::new("t").partitions(1)).await;
-    let producer = stand.client.producer().build();
+    let fixture = ConnectedClient::new().await;
+    fixture.create(NewTopic::new("t").partitions(1)).await;
+    let producer = fixture.client.producer().build();
     producer.send(Record::new("t").value("old")).await.expect("is written");
-    let other = Client::builder(stand.client.bootstrap().join(",")).connect().await.expect("connects");
+    let other = Client::builder(fixture.client.bootstrap().join(",")).connect().await.expect("connects");
 
     other.admin().create_partitions("t", 2, false).await.expect("adds one");
     producer.send(Record::new("t").partition(1).value("new")).await.expect("is written");
 
     other.admin().create_partitions("t", 3, false).await.expect("adds one");
-    stand.client.consumer().assign("t", [2]).build().await.expect("finds the partition");
+    fixture.client.consumer().assign("t", [2]).build().await.expect("finds the partition");
 
     other.admin().create_partitions("t", 4, false).await.expect("adds one");
-    let whole = stand.client.consumer().topic("t").build().await.expect("builds");
+    let whole = fixture.client.consumer().topic("t").build().await.expect("builds");
     assert_eq!(whole.assignment().len(), 4);
-    assert_eq!(ends(&stand.client, "t", 4).await, [1, 1, 0, 0]);
+    assert_eq!(ends(&fixture.client, "t", 4).await, [1, 1, 0, 0]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_record_over_a_limit_fails_alone_and_says_why() {
-    let stand = Stand::new().await;
-    stand.create(NewTopic::new("t").partitions(2).config("max.message.bytes", "2000")).await;
-    let producer = stand.client.producer().compression(Compression::None).max_request_bytes(100_000).build();
+    let fixture = ConnectedClient::new().await;
+    fixture.create(NewTopic::new("t").partitions(2).config("max.message.bytes", "2000")).await;
+    let producer = fixture.client.producer().compression(Compression::None).max_request_bytes(100_000).build();
     let record = |partition, bytes| Record::new("t").partition(partition).value("v".repeat(bytes));
     let error = producer.send(record(0, 200_000)).await.expect_err("over max.request.size");
     assert_eq!((error.kind(), error.possibly_written()), (Kind::Config, false));
@@ -251,20 +251,20 @@ async fn a_record_over_a_limit_fails_alone_and_says_why() {
     for partition in [0, 1, 0] {
         within("what comes after", producer.send(record(partition, 10))).await.expect("is written");
     }
-    assert_eq!(ends(&stand.client, "t", 2).await, [2, 1]);
+    assert_eq!(ends(&fixture.client, "t", 2).await, [2, 1]);
     let error = producer.send(record(2, 10)).await.expect_err("no such partition");
     assert!(error.to_string().contains("there is no partition 2"), "{error}");
     let error = producer.send(Record::new("")).await.expect_err("no topic");
     assert_eq!(error.kind(), Kind::Config);
-    stand.assert_no_warning();
+    fixture.assert_no_warning();
 }
 
 /// A topic may allow only smaller batches: the client halves a batch until it fits. Only a record that is too large by itself fails.
 #[tokio::test(flavor = "multi_thread")]
 async fn batches_that_a_topic_does_not_allow_are_halved() {
-    let stand = Stand::new().await;
-    stand.create(NewTopic::new("t").partitions(1).config("max.message.bytes", "3000")).await;
-    let builder = stand.client.producer().compression(Compression::None).linger(LONG).batch_bytes(60_000);
+    let fixture = ConnectedClient::new().await;
+    fixture.create(NewTopic::new("t").partitions(1).config("max.message.bytes", "3000")).await;
+    let builder = fixture.client.producer().compression(Compression::None).linger(LONG).batch_bytes(60_000);
     let producer = builder.build();
     let mut deliveries = Vec::new();
     for number in 0..1000 {
@@ -279,17 +279,17 @@ async fn batches_that_a_topic_does_not_allow_are_halved() {
             Err(error) => assert_eq!((number, error.code()), (500, Some(ErrorCode::MessageTooLarge)), "{error}"),
         }
     }
-    let found = texts(&all(&stand.client, "t", 999).await);
+    let found = texts(&all(&fixture.client, "t", 999).await);
     let numbers: Vec<usize> = found.iter().map(|text| text[..3].parse().expect("a number")).collect();
     assert_eq!(numbers, (0..1000).filter(|number| *number != 500).collect::<Vec<_>>());
-    assert_eq!(ends(&stand.client, "t", 1).await, [999]);
+    assert_eq!(ends(&fixture.client, "t", 1).await, [999]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn closing_sends_what_is_left_and_ends_the_clones() {
-    let stand = Stand::with_topic("t", 1).await;
+    let fixture = ConnectedClient::with_topic("t", 1).await;
     for acks in [Acks::All, Acks::None] {
-        let producer = stand.client.producer().acks(acks).linger(LONG).build();
+        let producer = fixture.client.producer().acks(acks).linger(LONG).build();
         let clone = producer.clone();
         let mut deliveries = Vec::new();
         for _ in 0..100 {
@@ -303,18 +303,18 @@ async fn closing_sends_what_is_left_and_ends_the_clones() {
         assert_eq!(error.kind(), Kind::Closed);
     }
     // Dropping a producer sends its buffered records, too.
-    let producer = stand.client.producer().linger(LONG).build();
+    let producer = fixture.client.producer().linger(LONG).build();
     let delivery = producer.enqueue(Record::new("t").value("last")).await.expect("there is room");
     drop(producer);
     within("the delivery", delivery).await.expect("is written");
-    assert_eq!(texts(&all(&stand.client, "t", 201).await)[200], "last");
-    stand.assert_no_warning();
+    assert_eq!(texts(&all(&fixture.client, "t", 201).await)[200], "last");
+    fixture.assert_no_warning();
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn keys_decide_the_partition_as_in_java() {
-    let stand = Stand::with_topic("t", 7).await;
-    let producer = stand.client.producer().build();
+    let fixture = ConnectedClient::with_topic("t", 7).await;
+    let producer = fixture.client.producer().build();
     for key in ["foobar", "21", "abc", "a-little-bit-long-string"] {
         let expected = highwater_client::producer::partitioner::partition_for_key(key.as_bytes(), 7);
         let first = producer.send(Record::new("t").key(key)).await.expect("is written");
@@ -327,19 +327,19 @@ async fn keys_decide_the_partition_as_in_java() {
 /// Records without a key stayed on the first partition for ever, because lingering batches were sent before they were full.
 #[tokio::test(flavor = "multi_thread")]
 async fn records_without_a_key_go_to_all_partitions() {
-    let stand = Stand::with_topic("t", 3).await;
-    let producer = stand.client.producer().batch_bytes(1000).linger(Duration::ZERO).build();
+    let fixture = ConnectedClient::with_topic("t", 3).await;
+    let producer = fixture.client.producer().batch_bytes(1000).linger(Duration::ZERO).build();
     for _ in 0..30 {
         producer.send(Record::new("t").value("v".repeat(100))).await.expect("is written");
     }
-    assert_eq!(ends(&stand.client, "t", 3).await, [10, 10, 10]);
+    assert_eq!(ends(&fixture.client, "t", 3).await, [10, 10, 10]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_producer_finds_new_partitions_and_brings_no_deleted_topic_back() {
-    let stand = Stand::with_topic("t", 1).await;
-    let other = Client::builder(stand.node.bootstrap()).connect().await.expect("connects");
-    let producer = stand.client.producer().set("metadata.max.age.ms", "50").expect("known").build();
+    let fixture = ConnectedClient::with_topic("t", 1).await;
+    let other = Client::builder(fixture.node.bootstrap()).connect().await.expect("connects");
+    let producer = fixture.client.producer().set("metadata.max.age.ms", "50").expect("known").build();
     producer.send(Record::new("t").value("a")).await.expect("is written");
     other.admin().create_partitions("t", 2, false).await.expect("grows");
     within("a record to the new partition", async {
@@ -364,12 +364,13 @@ async fn a_producer_finds_new_partitions_and_brings_no_deleted_topic_back() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_consumer_begins_where_it_is_told() {
-    let stand = Stand::with_topic("t", 3).await;
-    let producer = stand.client.producer().build();
+    let fixture = ConnectedClient::with_topic("t", 3).await;
+    let producer = fixture.client.producer().build();
     for partition in 0..3 {
         send_numbers(&producer, "t", partition, 0..10).await;
     }
-    let build = async |start| stand.client.consumer().assign("t", [1]).start_from(start).build().await.expect("builds");
+    let build =
+        async |start| fixture.client.consumer().assign("t", [1]).start_from(start).build().await.expect("builds");
     let first = async |start| text(&take(&mut build(start).await, 1).await[0]);
     assert_eq!(first(StartFrom::Earliest).await, "0");
     assert_eq!(first(StartFrom::Offset(7)).await, "7");
@@ -383,7 +384,7 @@ async fn a_consumer_begins_where_it_is_told() {
         assert_eq!(texts(&take(consumer, 1).await), ["new"]);
         assert_eq!(consumer.positions(), [("t".to_owned(), 1, 11)]);
     }
-    let consumer = stand.client.consumer().topic("t").start_from(StartFrom::Latest);
+    let consumer = fixture.client.consumer().topic("t").start_from(StartFrom::Latest);
     let consumer = consumer.start_partition_from("t", 2, StartFrom::Offset(8));
     let mut consumer = consumer.start_partition_from("t", 0, StartFrom::Earliest).build().await.expect("builds");
     let mut found: Vec<(i32, i64)> =
@@ -392,21 +393,21 @@ async fn a_consumer_begins_where_it_is_told() {
     let expected: Vec<(i32, i64)> = (0..10).map(|offset| (0, offset)).chain([(2, 8), (2, 9)]).collect();
     assert_eq!(found, expected);
     assert!(consumer.lag().iter().all(|(_, _, lag)| *lag == 0), "{:?}", consumer.lag());
-    let missing = stand.client.consumer().topic("nope").build().await.expect_err("no such topic");
+    let missing = fixture.client.consumer().topic("nope").build().await.expect_err("no such topic");
     assert_eq!(missing.code(), Some(ErrorCode::UnknownTopicOrPartition));
-    let missing = stand.client.consumer().assign("t", [9]).build().await.expect_err("no such partition");
+    let missing = fixture.client.consumer().assign("t", [9]).build().await.expect_err("no such partition");
     assert!(missing.to_string().contains("there is no partition 9"), "{missing}");
-    stand.assert_no_warning();
+    fixture.assert_no_warning();
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_consumer_moves_pauses_and_resumes() {
-    let stand = Stand::with_topic("t", 2).await;
-    let producer = stand.client.producer().build();
+    let fixture = ConnectedClient::with_topic("t", 2).await;
+    let producer = fixture.client.producer().build();
     for partition in 0..2 {
         send_numbers(&producer, "t", partition, 0..100).await;
     }
-    let consumer = stand.client.consumer().topic("t").start_from(StartFrom::Earliest);
+    let consumer = fixture.client.consumer().topic("t").start_from(StartFrom::Earliest);
     let mut consumer = consumer.build().await.expect("builds");
     take(&mut consumer, 150).await;
     consumer.pause("t", 1).expect("is assigned");
@@ -419,31 +420,31 @@ async fn a_consumer_moves_pauses_and_resumes() {
     consumer.resume("t", 1).expect("is assigned");
     assert_eq!(texts(&take(&mut consumer, 2).await), ["98", "99"]);
     assert!(consumer.seek("t", 7, 0).is_err() && consumer.pause("other", 0).is_err());
-    stand.assert_no_warning();
+    fixture.assert_no_warning();
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_offset_that_is_gone_is_told_and_left_behind() {
-    let stand = Stand::with_topic("t", 1).await;
-    send_numbers(&stand.client.producer().build(), "t", 0, 0..10).await;
-    let consumer = stand.client.consumer().topic("t").start_from(StartFrom::Offset(2));
-    stand.client.admin().delete_records("t", &[(0, 6)]).await.expect("trims");
+    let fixture = ConnectedClient::with_topic("t", 1).await;
+    send_numbers(&fixture.client.producer().build(), "t", 0, 0..10).await;
+    let consumer = fixture.client.consumer().topic("t").start_from(StartFrom::Offset(2));
+    fixture.client.admin().delete_records("t", &[(0, 6)]).await.expect("trims");
     let mut consumer = consumer.build().await.expect("builds");
     let error = within("an error", consumer.next()).await.expect("an item").expect_err("2 is gone");
     assert_eq!(error.code(), Some(ErrorCode::OffsetOutOfRange));
     assert!(error.to_string().contains("offset 2 does not exist; continuing at 6"), "{error}");
     assert_eq!(texts(&take(&mut consumer, 4).await), ["6", "7", "8", "9"]);
-    stand.assert_no_warning();
+    fixture.assert_no_warning();
 }
 
 /// Offsets and epochs of a deleted topic were taken for those of the next one of that name, whose first records were skipped.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_topic_that_is_made_anew_is_read_from_its_beginning() {
-    let stand = Stand::with_topic("t", 1).await;
-    let consumer = stand.client.consumer().topic("t").start_from(StartFrom::Earliest);
+    let fixture = ConnectedClient::with_topic("t", 1).await;
+    let consumer = fixture.client.consumer().topic("t").start_from(StartFrom::Earliest);
     let mut consumer = consumer.build().await.expect("builds");
     for count in [20, 5, 30] {
-        let other = Client::builder(stand.node.bootstrap()).connect().await.expect("connects");
+        let other = Client::builder(fixture.node.bootstrap()).connect().await.expect("connects");
         send_numbers(&other.producer().build(), "t", 0, 0..count).await;
         let mut found = Vec::new();
         while found.len() < usize::try_from(count).expect("small") {
@@ -454,13 +455,13 @@ async fn a_topic_that_is_made_anew_is_read_from_its_beginning() {
         other.admin().delete_topic("t").await.expect("is deleted");
         other.admin().create_topic(NewTopic::new("t").partitions(1), false).await.expect("is created");
     }
-    stand.assert_no_warning();
+    fixture.assert_no_warning();
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_consumer_that_is_slow_holds_no_more_than_it_may() {
-    let stand = Stand::with_topic("t", 1).await;
-    let producer = stand.client.producer().compression(Compression::None).build();
+    let fixture = ConnectedClient::with_topic("t", 1).await;
+    let producer = fixture.client.producer().compression(Compression::None).build();
     let mut deliveries = Vec::new();
     for number in 0..2000 {
         let record = Record::new("t").value(format!("{number:05}{}", "v".repeat(5000)));
@@ -469,7 +470,7 @@ async fn a_consumer_that_is_slow_holds_no_more_than_it_may() {
     for delivery in deliveries {
         within("a delivery", delivery).await.expect("is written");
     }
-    let consumer = stand.client.consumer().topic("t").start_from(StartFrom::Earliest);
+    let consumer = fixture.client.consumer().topic("t").start_from(StartFrom::Earliest);
     let consumer = consumer.set("queued.max.bytes", "100000").expect("known");
     let mut consumer =
         consumer.set("max.partition.fetch.bytes", "50000").expect("known").build().await.expect("builds");
@@ -477,13 +478,13 @@ async fn a_consumer_that_is_slow_holds_no_more_than_it_may() {
     for (number, record) in found.iter().enumerate() {
         assert_eq!(text(record)[..5], format!("{number:05}"));
     }
-    stand.assert_no_warning();
+    fixture.assert_no_warning();
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_admin_changes_topics_and_tells_of_them() {
-    let stand = Stand::new().await;
-    let admin = stand.client.admin();
+    let fixture = ConnectedClient::new().await;
+    let admin = fixture.client.admin();
     let topic = || NewTopic::new("t").partitions(2).replication(1).config("retention.ms", "60000");
     admin.create_topic(topic(), true).await.expect("could be created");
     assert_eq!(admin.list_topics().await.expect("lists"), []);
@@ -526,7 +527,7 @@ async fn an_admin_changes_topics_and_tells_of_them() {
     let error = admin.create_partitions("t", 3, false).await.expect_err("it does not shrink");
     assert_eq!(error.code(), Some(ErrorCode::InvalidPartitions));
 
-    let producer = stand.client.producer().build();
+    let producer = fixture.client.producer().build();
     send_numbers(&producer, "t", 3, 0..10).await;
     assert_eq!(admin.delete_records("t", &[(3, 4), (0, -1)]).await.expect("trims"), [(0, 0), (3, 4)]);
     let error = admin.delete_records("t", &[(3, 11)]).await.expect_err("beyond the end");
@@ -545,23 +546,23 @@ async fn an_admin_changes_topics_and_tells_of_them() {
 
     let cluster = admin.describe_cluster().await.expect("describes");
     assert_eq!((cluster.controller, cluster.brokers.len()), (1, 1));
-    assert_eq!(cluster.brokers[0].address(), stand.node.bootstrap());
+    assert_eq!(cluster.brokers[0].address(), fixture.node.bootstrap());
     admin.delete_topic("t").await.expect("is deleted");
     for error in [admin.describe_topic("t").await.err(), admin.delete_topic("t").await.err()] {
         assert_eq!(error.expect("it is gone").code(), Some(ErrorCode::UnknownTopicOrPartition));
     }
-    stand.assert_no_warning();
+    fixture.assert_no_warning();
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_connection_is_diagnosed() {
-    let stand = Stand::new().await;
-    let reached = stand.client.diagnose().await;
+    let fixture = ConnectedClient::new().await;
+    let reached = fixture.client.diagnose().await;
     assert_eq!(reached.len(), 1);
-    assert!(reached[0].error.is_none() && reached[0].broker.address() == stand.node.bootstrap());
+    assert!(reached[0].error.is_none() && reached[0].broker.address() == fixture.node.bootstrap());
     let closed = unused_address();
     // One reachable address is enough.
-    let both = format!("{closed},{}", stand.node.process.kafka());
+    let both = format!("{closed},{}", fixture.node.process.kafka());
     Client::builder(both).connect().await.expect("the second one answers");
     let error = Client::builder(format!("{closed}")).connect().await.expect_err("nobody is there");
     assert_eq!((error.kind(), error.is_retriable()), (Kind::Connect, true));
@@ -573,7 +574,7 @@ async fn a_connection_is_diagnosed() {
     let error = error.expect_err("nobody speaks");
     assert!(error.to_string().contains(&address) && error.to_string().contains("in time"), "{error}");
     // A server of another protocol.
-    let other = stand.node.process.http().to_string();
+    let other = fixture.node.process.http().to_string();
     let error = Client::builder(&other).connect().await.expect_err("HTTP is not Kafka");
     assert!(error.to_string().contains(&other), "{error}");
     let error = Client::builder("x:1").set("reqest.timeout.ms", "5").expect_err("a typing error");
@@ -587,8 +588,8 @@ async fn killing_the_broker_neither_loses_nor_doubles_nor_reorders() {
     const PARTITIONS: i32 = 3;
     const RECORDS: i64 = 30_000;
     const KILLS: i64 = 4;
-    let mut stand = Stand::with_topic("t", PARTITIONS).await;
-    let builder = stand.client.producer().linger(Duration::from_millis(1)).batch_bytes(4 << 10);
+    let mut fixture = ConnectedClient::with_topic("t", PARTITIONS).await;
+    let builder = fixture.client.producer().linger(Duration::from_millis(1)).batch_bytes(4 << 10);
     let producer = builder.max_buffered_bytes(256 << 10).build();
     let sender = tokio::spawn({
         let producer = producer.clone();
@@ -607,13 +608,13 @@ async fn killing_the_broker_neither_loses_nor_doubles_nor_reorders() {
         // So that each kill meets a producer at work. The bound on bytes keeps it from having sent all by then.
         let until = RECORDS / (KILLS + 1) * kill / i64::from(PARTITIONS);
         within("progress", async {
-            while ends(&stand.client, "t", PARTITIONS).await[0] < until {
+            while ends(&fixture.client, "t", PARTITIONS).await[0] < until {
                 tokio::task::yield_now().await;
             }
         })
         .await;
         killed += i64::from(!sender.is_finished());
-        stand.node.restart();
+        fixture.node.restart();
     }
     assert!(killed >= 2, "the producer was at work at {killed} of {KILLS} kills");
     let deliveries = within("sending", sender).await.expect("does not panic");
@@ -624,9 +625,9 @@ async fn killing_the_broker_neither_loses_nor_doubles_nor_reorders() {
     }
     within("closing", producer.close()).await;
     let expected = RECORDS / i64::from(PARTITIONS);
-    assert_eq!(ends(&stand.client, "t", PARTITIONS).await, [expected; 3], "nothing is lost, nothing is there twice");
+    assert_eq!(ends(&fixture.client, "t", PARTITIONS).await, [expected; 3], "nothing is lost, nothing is there twice");
     let mut found = vec![Vec::new(); 3];
-    for record in all(&stand.client, "t", 30_000).await {
+    for record in all(&fixture.client, "t", 30_000).await {
         found[usize::try_from(record.partition).expect("small")].push((record.offset, text(&record)));
     }
     for (told, found) in told.into_iter().zip(found) {
@@ -640,25 +641,25 @@ async fn killing_the_broker_neither_loses_nor_doubles_nor_reorders() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_consumer_goes_on_after_the_broker_was_killed() {
-    let mut stand = Stand::with_topic("t", 1).await;
-    let producer = stand.client.producer().build();
-    let consumer = stand.client.consumer().topic("t").start_from(StartFrom::Earliest);
+    let mut fixture = ConnectedClient::with_topic("t", 1).await;
+    let producer = fixture.client.producer().build();
+    let consumer = fixture.client.consumer().topic("t").start_from(StartFrom::Earliest);
     let mut consumer = consumer.build().await.expect("builds");
     for round in 0..3 {
         send_numbers(&producer, "t", 0, round * 100..(round + 1) * 100).await;
         let found = texts(&take(&mut consumer, 100).await);
         assert_eq!(found, (round * 100..(round + 1) * 100).map(|number| number.to_string()).collect::<Vec<_>>());
-        stand.node.restart();
+        fixture.node.restart();
     }
     assert_eq!(consumer.positions(), [("t".to_owned(), 0, 300)]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_record_that_nobody_takes_fails_in_time() {
-    let mut stand = Stand::with_topic("t", 1).await;
-    let producer = stand.client.producer().delivery_timeout(Duration::from_millis(500)).build();
+    let mut fixture = ConnectedClient::with_topic("t", 1).await;
+    let producer = fixture.client.producer().delivery_timeout(Duration::from_millis(500)).build();
     producer.send(Record::new("t").value("a")).await.expect("is written");
-    stand.node.process.kill();
+    fixture.node.process.kill();
     let error = within("an error", producer.send(Record::new("t").value("b"))).await.expect_err("nobody is there");
     assert_eq!(error.kind(), Kind::TimedOut);
     assert!(error.to_string().contains("t-0") && error.to_string().contains("500ms"), "{error}");

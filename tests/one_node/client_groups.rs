@@ -40,12 +40,12 @@ const SETTINGS: &[(&str, &str)] = &[
 ];
 
 /// A broker with a topic, and a client.
-struct Stand {
+struct TopicForGroups {
     node: TestNode,
     client: Client,
 }
 
-impl Stand {
+impl TopicForGroups {
     async fn new() -> Self {
         let mut node = TestNode::start(SETTINGS);
         node.keep_address();
@@ -175,24 +175,24 @@ async fn seen(readers: &[&Reader], each: i64) {
 #[tokio::test(flavor = "multi_thread")]
 async fn members_come_and_go_and_go_on_where_the_group_is() {
     for protocol in BOTH {
-        let stand = Stand::new().await;
-        stand.send(10).await;
-        let one = Reader::start(stand.consumer(protocol)).await;
+        let fixture = TopicForGroups::new().await;
+        fixture.send(10).await;
+        let one = Reader::start(fixture.consumer(protocol)).await;
         seen(&[&one], 10).await;
-        let two = Reader::start(stand.consumer(protocol)).await;
+        let two = Reader::start(fixture.consumer(protocol)).await;
         shared(&[&one, &two]).await;
-        stand.send(10).await;
+        fixture.send(10).await;
         seen(&[&one, &two], 20).await;
-        let group = stand.described().await;
+        let group = fixture.described().await;
         assert_eq!((group.state.as_str(), group.members.len()), ("Stable", 2));
         assert_eq!(group.kind, if protocol == GroupProtocol::Classic { "classic" } else { "consumer" });
         two.close().await;
         shared(&[&one]).await;
         one.close().await;
-        assert_eq!(stand.described().await.state, "Empty");
-        assert_eq!(stand.committed().await, (0..PARTITIONS).map(|partition| (partition, 20)).collect());
-        stand.send(1).await;
-        let next = Reader::start(stand.consumer(protocol)).await;
+        assert_eq!(fixture.described().await.state, "Empty");
+        assert_eq!(fixture.committed().await, (0..PARTITIONS).map(|partition| (partition, 20)).collect());
+        fixture.send(1).await;
+        let next = Reader::start(fixture.consumer(protocol)).await;
         wait::until_async("the new records", DEADLINE, async || next.count() >= 4).await;
         assert_eq!(next.seen(), (0..PARTITIONS).map(|partition| (partition, 20)).collect(), "only what is new");
         next.close().await;
@@ -202,15 +202,15 @@ async fn members_come_and_go_and_go_on_where_the_group_is() {
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_dead_member_had_goes_to_the_others() {
     for protocol in BOTH {
-        let stand = Stand::new().await;
-        let one = Reader::start(stand.consumer(protocol)).await;
-        let two = Reader::start(stand.consumer(protocol)).await;
+        let fixture = TopicForGroups::new().await;
+        let one = Reader::start(fixture.consumer(protocol)).await;
+        let two = Reader::start(fixture.consumer(protocol)).await;
         shared(&[&one, &two]).await;
-        stand.send(10).await;
+        fixture.send(10).await;
         seen(&[&one, &two], 10).await;
         let before = two.seen();
         drop(two.stopped().await);
-        stand.send(10).await;
+        fixture.send(10).await;
         let of_both = async || &one.seen() | &before;
         wait::until_async("every record", DEADLINE, async || of_both().await == expected(20)).await;
         shared(&[&one]).await;
@@ -223,8 +223,8 @@ async fn what_a_dead_member_had_goes_to_the_others() {
 #[tokio::test(flavor = "multi_thread")]
 async fn whoever_leaves_while_it_joins_holds_up_nobody() {
     const JOINS: u64 = 300;
-    let stand = Stand::new().await;
-    let consumer = || stand.consumer(GroupProtocol::Classic).session_timeout(DEADLINE * 2);
+    let fixture = TopicForGroups::new().await;
+    let consumer = || fixture.consumer(GroupProtocol::Classic).session_timeout(DEADLINE * 2);
     let one = Reader::start(consumer()).await;
     shared(&[&one]).await;
     // With growing delays, so that some leave at every step of a join.
@@ -236,7 +236,7 @@ async fn whoever_leaves_while_it_joins_holds_up_nobody() {
     }
     let two = Reader::start(consumer()).await;
     shared(&[&one, &two]).await;
-    assert_eq!(stand.described().await.members.len(), 2, "all others have left");
+    assert_eq!(fixture.described().await.members.len(), 2, "all others have left");
     one.close().await;
     two.close().await;
 }
@@ -277,10 +277,10 @@ impl RebalanceListener for Diary {
 async fn what_need_not_move_stands_still() {
     let cooperative = |builder: ConsumerBuilder| builder.assignors([Assignor::CooperativeSticky]);
     for protocol in BOTH {
-        let (stand, diary) = (Stand::new().await, Diary::default());
-        let one = Reader::start(cooperative(stand.consumer(protocol)).listener(diary.clone())).await;
+        let (fixture, diary) = (TopicForGroups::new().await, Diary::default());
+        let one = Reader::start(cooperative(fixture.consumer(protocol)).listener(diary.clone())).await;
         shared(&[&one]).await;
-        let two = Reader::start(cooperative(stand.consumer(protocol))).await;
+        let two = Reader::start(cooperative(fixture.consumer(protocol))).await;
         shared(&[&one, &two]).await;
         let heard = diary.read();
         let given: Vec<i32> = two.has().into_iter().collect();
@@ -294,13 +294,13 @@ async fn what_need_not_move_stands_still() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_eager_group_gives_up_all_and_is_given_its_share() {
     for assignor in [Assignor::Range, Assignor::RoundRobin] {
-        let (stand, diary) = (Stand::new().await, Diary::default());
-        let builder = || stand.consumer(GroupProtocol::Classic).assignors([assignor]);
+        let (fixture, diary) = (TopicForGroups::new().await, Diary::default());
+        let builder = || fixture.consumer(GroupProtocol::Classic).assignors([assignor]);
         let one = Reader::start(builder().listener(diary.clone())).await;
         shared(&[&one]).await;
         let two = Reader::start(builder()).await;
         shared(&[&one, &two]).await;
-        assert_eq!(stand.described().await.protocol, assignor.name());
+        assert_eq!(fixture.described().await.protocol, assignor.name());
         let heard = diary.read();
         assert_eq!(heard[..2], [("assigned", vec![0, 1, 2, 3]), ("revoked", vec![0, 1, 2, 3])]);
         assert_eq!(heard.last(), Some(&("assigned", one.has().into_iter().collect())));
@@ -310,16 +310,16 @@ async fn an_eager_group_gives_up_all_and_is_given_its_share() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_static_member_is_restarted_and_nobody_else_moves() {
     for protocol in BOTH {
-        let (stand, diary) = (Stand::new().await, Diary::default());
-        let one = Reader::start(stand.consumer(protocol).instance_id("one").listener(diary.clone())).await;
-        let builder = || stand.consumer(protocol).instance_id("two");
+        let (fixture, diary) = (TopicForGroups::new().await, Diary::default());
+        let one = Reader::start(fixture.consumer(protocol).instance_id("one").listener(diary.clone())).await;
+        let builder = || fixture.consumer(protocol).instance_id("two");
         let two = Reader::start(builder()).await;
         shared(&[&one, &two]).await;
         let (heard, had) = (diary.read(), two.has());
         two.close().await;
         let two = Reader::start(builder()).await;
         wait::until_async("what it had", DEADLINE, async || two.has() == had).await;
-        stand.send(5).await;
+        fixture.send(5).await;
         seen(&[&one, &two], 5).await;
         assert_eq!(diary.read(), heard, "{protocol:?}: the other one heard of nothing");
     }
@@ -328,29 +328,29 @@ async fn a_static_member_is_restarted_and_nobody_else_moves() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_broker_that_is_killed_costs_no_record() {
     for protocol in BOTH {
-        let mut stand = Stand::new().await;
-        let one = Reader::start(stand.consumer(protocol)).await;
-        let two = Reader::start(stand.consumer(protocol)).await;
+        let mut fixture = TopicForGroups::new().await;
+        let one = Reader::start(fixture.consumer(protocol)).await;
+        let two = Reader::start(fixture.consumer(protocol)).await;
         shared(&[&one, &two]).await;
         for round in 1..=3 {
-            stand.send(50).await;
-            stand.node.restart();
-            stand.send(50).await;
+            fixture.send(50).await;
+            fixture.node.restart();
+            fixture.send(50).await;
             seen(&[&one, &two], round * 100).await;
         }
         shared(&[&one, &two]).await;
         one.close().await;
         two.close().await;
-        assert_eq!(stand.committed().await, (0..PARTITIONS).map(|partition| (partition, 300)).collect());
+        assert_eq!(fixture.committed().await, (0..PARTITIONS).map(|partition| (partition, 300)).collect());
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn manual_commits_are_where_the_next_one_begins() {
     for protocol in BOTH {
-        let stand = Stand::new().await;
-        stand.send(10).await;
-        let mut consumer = stand.consumer(protocol).commit(Commit::Manual).build().await.expect("builds");
+        let fixture = TopicForGroups::new().await;
+        fixture.send(10).await;
+        let mut consumer = fixture.consumer(protocol).commit(Commit::Manual).build().await.expect("builds");
         let mut taken = BTreeMap::new();
         while taken.len() < 4 || taken.values().any(|offset| *offset < 5) {
             let record = within("a record", consumer.next()).await.expect("goes on").expect("no error");
@@ -373,11 +373,11 @@ async fn manual_commits_are_where_the_next_one_begins() {
         assert_eq!(consumer.commit_offsets(foreign).await.expect_err("not assigned").kind(), Kind::Lost);
         within("a close", consumer.close()).await.expect("closes");
         assert_eq!(
-            stand.committed().await,
+            fixture.committed().await,
             BTreeMap::from([(0, 3), (1, 6), (2, 6), (3, 6)]),
             "a close commits nothing"
         );
-        let next = Reader::start(stand.consumer(protocol)).await;
+        let next = Reader::start(fixture.consumer(protocol)).await;
         wait::until_async("the rest", DEADLINE, async || next.count() == 7 + 4 * 3).await;
         assert_eq!(next.seen().first(), Some(&(0, 3)));
         next.close().await;
@@ -388,8 +388,8 @@ async fn manual_commits_are_where_the_next_one_begins() {
 #[tokio::test(flavor = "multi_thread")]
 async fn commits_keep_the_order_of_their_calls() {
     const COMMITS: i64 = 20;
-    let stand = Stand::new().await;
-    let mut consumer = stand.consumer(GroupProtocol::Classic).commit(Commit::Manual).build().await.expect("builds");
+    let fixture = TopicForGroups::new().await;
+    let mut consumer = fixture.consumer(GroupProtocol::Classic).commit(Commit::Manual).build().await.expect("builds");
     wait::until_async("partitions", DEADLINE, async || {
         assert!(consumer.poll(1, LOOK).await.expect("polls").is_empty(), "nobody writes");
         !consumer.assignment().is_empty()
@@ -404,15 +404,15 @@ async fn commits_keep_the_order_of_their_calls() {
         }
     });
     calls.await.expect("does not panic");
-    assert_eq!(stand.committed().await, BTreeMap::from([(0, COMMITS)]));
+    assert_eq!(fixture.committed().await, BTreeMap::from([(0, COMMITS)]));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn without_a_commit_the_reset_decides() {
     for protocol in BOTH {
-        let stand = Stand::new().await;
-        stand.send(3).await;
-        let mut none = stand.consumer(protocol).require_committed().build().await.expect("builds");
+        let fixture = TopicForGroups::new().await;
+        fixture.send(3).await;
+        let mut none = fixture.consumer(protocol).require_committed().build().await.expect("builds");
         let error = within("an error", none.next()).await.expect("goes on").expect_err("nothing is committed");
         assert_eq!(error.kind(), Kind::NoOffset);
         assert!(error.to_string().contains("auto.offset.reset is none"), "{error}");
@@ -425,10 +425,10 @@ async fn without_a_commit_the_reset_decides() {
         };
         assert_eq!((record.partition, record.offset), (2, 1), "a seek says where");
         within("a close", none.leave()).await.expect("leaves");
-        let latest = Reader::start(stand.consumer(protocol).start_from(StartFrom::Latest)).await;
+        let latest = Reader::start(fixture.consumer(protocol).start_from(StartFrom::Latest)).await;
         shared(&[&latest]).await;
         wait::until_async("ends", DEADLINE, async || {
-            stand.send(1).await;
+            fixture.send(1).await;
             latest.seen().iter().any(|(partition, _)| *partition != 2)
         })
         .await;
@@ -440,9 +440,9 @@ async fn without_a_commit_the_reset_decides() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_place_that_was_looked_up_is_where_the_next_one_begins() {
     for protocol in BOTH {
-        let stand = Stand::new().await;
-        stand.send(3).await;
-        let latest = || stand.consumer(protocol).start_from(StartFrom::Latest).commit(Commit::Auto(DEADLINE));
+        let fixture = TopicForGroups::new().await;
+        fixture.send(3).await;
+        let latest = || fixture.consumer(protocol).start_from(StartFrom::Latest).commit(Commit::Auto(DEADLINE));
         let mut first = latest().build().await.expect("builds");
         wait::until_async("the ends", DEADLINE, async || {
             assert!(first.poll(1, LOOK).await.expect("polls").is_empty(), "it begins at the ends");
@@ -450,8 +450,8 @@ async fn a_place_that_was_looked_up_is_where_the_next_one_begins() {
         })
         .await;
         within("a close", first.close()).await.expect("closes");
-        assert_eq!(stand.committed().await, (0..PARTITIONS).map(|partition| (partition, 3)).collect());
-        stand.send(2).await;
+        assert_eq!(fixture.committed().await, (0..PARTITIONS).map(|partition| (partition, 3)).collect());
+        fixture.send(2).await;
         let next = Reader::start(latest()).await;
         wait::until_async("what came in between", DEADLINE, async || next.count() == 8).await;
         assert_eq!(next.seen(), &expected(5) - &expected(3));
@@ -471,9 +471,9 @@ impl RebalanceListener for Clumsy {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_listener_that_breaks_ends_its_consumer() {
     for protocol in BOTH {
-        let stand = Stand::new().await;
-        stand.send(1).await;
-        let mut consumer = stand.consumer(protocol).listener(Clumsy).build().await.expect("builds");
+        let fixture = TopicForGroups::new().await;
+        fixture.send(1).await;
+        let mut consumer = fixture.consumer(protocol).listener(Clumsy).build().await.expect("builds");
         let error = within("an error", consumer.next()).await.expect("an error first").expect_err("it broke");
         assert_eq!(error.kind(), Kind::Closed);
         assert!(error.to_string().contains(GROUP), "{error}");
@@ -486,12 +486,12 @@ async fn a_listener_that_breaks_ends_its_consumer() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn durations_that_make_no_sense_are_refused_or_cut() {
-    let stand = Stand::new().await;
-    let classic = || stand.consumer(GroupProtocol::Classic);
+    let fixture = TopicForGroups::new().await;
+    let classic = || fixture.consumer(GroupProtocol::Classic);
     for wrong in [classic().heartbeat_interval(Duration::ZERO), classic().commit(Commit::Auto(Duration::ZERO))] {
         assert_eq!(wrong.build().await.expect_err("it is refused").kind(), Kind::Config);
     }
-    stand.send(1).await;
+    fixture.send(1).await;
     let mut endless = classic().max_poll_interval(Duration::MAX).commit(Commit::Auto(Duration::MAX));
     endless = endless.set("metadata.max.age.ms", &i64::MAX.to_string()).expect("is known");
     let mut consumer = endless.build().await.expect("builds");
@@ -501,11 +501,11 @@ async fn durations_that_make_no_sense_are_refused_or_cut() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_member_pauses_seeks_and_knows_its_lag() {
-    let stand = Stand::new().await;
-    stand.send(10).await;
+    let fixture = TopicForGroups::new().await;
+    fixture.send(10).await;
     for protocol in BOTH {
         let group = format!("{protocol:?}");
-        let mut consumer = stand.consumer(protocol).group(group).build().await.expect("builds");
+        let mut consumer = fixture.consumer(protocol).group(group).build().await.expect("builds");
         let mut count = 0;
         while count < 40 {
             count += within("records", consumer.poll(100, LOOK)).await.expect("polls").len();
@@ -534,9 +534,9 @@ async fn a_member_pauses_seeks_and_knows_its_lag() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_user_that_stays_away_is_told_and_comes_back() {
     for protocol in BOTH {
-        let (stand, diary) = (Stand::new().await, Diary::default());
-        stand.send(2).await;
-        let builder = stand.consumer(protocol).max_poll_interval(Duration::from_secs(1)).listener(diary.clone());
+        let (fixture, diary) = (TopicForGroups::new().await, Diary::default());
+        fixture.send(2).await;
+        let builder = fixture.consumer(protocol).max_poll_interval(Duration::from_secs(1)).listener(diary.clone());
         let mut consumer = builder.build().await.expect("builds");
         let first = within("a record", consumer.next()).await.expect("goes on").expect("no error");
         wait::until_async("the loss", DEADLINE, async || diary.read().last().map(|(what, _)| *what) == Some("lost"))
@@ -559,8 +559,8 @@ async fn a_user_that_stays_away_is_told_and_comes_back() {
 #[ignore = "needs ten seconds or more"]
 async fn a_pattern_finds_topics_that_come_later() {
     for protocol in BOTH {
-        let stand = Stand::new().await;
-        let builder = stand.client.consumer().group(GROUP).protocol(protocol).pattern("orders-.*");
+        let fixture = TopicForGroups::new().await;
+        let builder = fixture.client.consumer().group(GROUP).protocol(protocol).pattern("orders-.*");
         let builder = builder.start_from(StartFrom::Earliest).set("metadata.max.age.ms", "100").expect("is known");
         let mut consumer = builder
             .heartbeat_interval(Duration::from_millis(200))
@@ -569,8 +569,8 @@ async fn a_pattern_finds_topics_that_come_later() {
             .await
             .expect("builds");
         for name in ["orders-a", "orders-b", "xorders-a"] {
-            stand.client.admin().create_topic(NewTopic::new(name).partitions(1), false).await.expect("is created");
-            stand.client.producer().build().send(Record::new(name).value("v")).await.expect("is written");
+            fixture.client.admin().create_topic(NewTopic::new(name).partitions(1), false).await.expect("is created");
+            fixture.client.producer().build().send(Record::new(name).value("v")).await.expect("is written");
         }
         let mut topics = BTreeSet::new();
         while topics.len() < 2 {
@@ -586,29 +586,29 @@ async fn a_pattern_finds_topics_that_come_later() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_command_line_is_a_member_and_leaves_at_a_signal() {
     for protocol in ["classic", "consumer"] {
-        let stand = Stand::new().await;
-        stand.send(3).await;
+        let fixture = TopicForGroups::new().await;
+        fixture.send(3).await;
         let consume = ["consume", TOPIC, "--group", GROUP, "--protocol", protocol];
-        let first = stand.node.ok(&[&consume[..], &["-n", "12"]].concat(), "");
+        let first = fixture.node.ok(&[&consume[..], &["-n", "12"]].concat(), "");
         assert_eq!(first.objects().len(), 12);
-        assert_eq!(stand.committed().await, (0..PARTITIONS).map(|partition| (partition, 3)).collect());
-        let mut second = stand.node.spawn(&consume);
+        assert_eq!(fixture.committed().await, (0..PARTITIONS).map(|partition| (partition, 3)).collect());
+        let mut second = fixture.node.spawn(&consume);
         wait::until_async("a member", DEADLINE, async || {
-            stand.described().await.members.iter().any(|one| !one.partitions.is_empty())
+            fixture.described().await.members.iter().any(|one| !one.partitions.is_empty())
         })
         .await;
-        let shown = stand.node.ok(&["group", "describe", GROUP, "--json"], "");
+        let shown = fixture.node.ok(&["group", "describe", GROUP, "--json"], "");
         let shown: serde_json::Value = serde_json::from_slice(&shown.stdout).expect("an object");
         assert_eq!((&shown["type"], &shown["state"]), (&protocol.into(), &"Stable".into()), "{shown}");
         assert_eq!(shown["members"][0]["partitions"][TOPIC].as_array().map(Vec::len), Some(4), "{shown}");
         assert_eq!(shown["epoch"].is_null(), protocol == "classic", "{shown}");
-        let listed = stand.node.ok(&["group", "list", "--json", "--type", protocol], "");
+        let listed = fixture.node.ok(&["group", "list", "--json", "--type", protocol], "");
         assert!(listed.text().contains(GROUP), "{}", listed.text());
         kill_process(Pid::from_child(&second), Signal::TERM).expect("it runs");
         assert!(second.wait().expect("ends").success(), "a signal is no failure");
-        assert_eq!(stand.described().await.members.len(), 0, "it left");
-        stand.node.ok(&["group", "reset", GROUP, "-t", TOPIC, "--to", "start", "--yes"], "");
-        stand.node.ok(&["group", "delete", GROUP, "--yes"], "");
+        assert_eq!(fixture.described().await.members.len(), 0, "it left");
+        fixture.node.ok(&["group", "reset", GROUP, "-t", TOPIC, "--to", "start", "--yes"], "");
+        fixture.node.ok(&["group", "delete", GROUP, "--yes"], "");
     }
 }
 
@@ -616,30 +616,30 @@ async fn the_command_line_is_a_member_and_leaves_at_a_signal() {
 /// were read again.
 #[tokio::test(flavor = "multi_thread")]
 async fn offsets_of_a_recreated_topic_are_committed() {
-    let stand = Stand::new().await;
+    let fixture = TopicForGroups::new().await;
     let all_read: BTreeMap<i32, i64> = (0..PARTITIONS).map(|partition| (partition, 5)).collect();
-    stand.send(5).await;
-    let reader = Reader::start(stand.consumer(GroupProtocol::Consumer)).await;
-    wait::until_async("offsets of the first topic", DEADLINE, async || stand.committed().await == all_read).await;
-    let admin = stand.client.admin();
+    fixture.send(5).await;
+    let reader = Reader::start(fixture.consumer(GroupProtocol::Consumer)).await;
+    wait::until_async("offsets of the first topic", DEADLINE, async || fixture.committed().await == all_read).await;
+    let admin = fixture.client.admin();
     admin.delete_topic(TOPIC).await.expect("is deleted");
     admin.create_topic(NewTopic::new(TOPIC).partitions(PARTITIONS), false).await.expect("is created");
     // The first client still knows the old topic.
-    let stand = Stand { client: stand.node.client().await, ..stand };
-    stand.send(5).await;
+    let fixture = TopicForGroups { client: fixture.node.client().await, ..fixture };
+    fixture.send(5).await;
     let twice = 2 * 5 * usize::try_from(PARTITIONS).expect("small");
     wait::until_async("records of both topics", DEADLINE, async || reader.count() >= twice).await;
     reader.close().await;
-    assert_eq!(stand.committed().await, all_read);
+    assert_eq!(fixture.committed().await, all_read);
 }
 
 /// After a partition was lost, `commit` and `close` returned `Ok` although they had committed nothing.
 #[tokio::test(flavor = "multi_thread")]
 async fn records_of_a_lost_partition_fail_the_commit_and_the_close() {
-    let stand = Stand::new().await;
-    stand.send(2).await;
+    let fixture = TopicForGroups::new().await;
+    fixture.send(2).await;
     let overdue = async |protocol, name: &str, commit| {
-        let builder = stand.consumer(protocol).group(format!("{protocol:?}-{name}")).commit(commit);
+        let builder = fixture.consumer(protocol).group(format!("{protocol:?}-{name}")).commit(commit);
         let mut consumer = builder.max_poll_interval(Duration::from_secs(1)).build().await.expect("builds");
         // On a slow host, the consumer may be overdue before its first record.
         while within("a record", consumer.next()).await.expect("goes on").is_err() {}
@@ -663,9 +663,9 @@ async fn records_of_a_lost_partition_fail_the_commit_and_the_close() {
 /// After an eager rebalance, `commit` returned `Ok`, and the records came again.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_commit_fails_if_an_eager_rebalance_brings_its_records_again() {
-    let stand = Stand::new().await;
-    stand.send(1).await;
-    let builder = || stand.consumer(GroupProtocol::Classic).commit(Commit::Manual);
+    let fixture = TopicForGroups::new().await;
+    fixture.send(1).await;
+    let builder = || fixture.consumer(GroupProtocol::Classic).commit(Commit::Manual);
     let mut consumer = builder().build().await.expect("builds");
     let read = async |consumer: &mut Consumer, records| {
         for _ in 0..records {
@@ -678,16 +678,17 @@ async fn a_commit_fails_if_an_eager_rebalance_brings_its_records_again() {
     assert_eq!(consumer.commit().await.expect_err("all partitions were revoked").kind(), Kind::Lost);
     read(&mut consumer, 2).await;
     consumer.commit().await.expect("commits");
-    assert_eq!(stand.committed().await, consumer.assignment().iter().map(|one| (one.partition, 1)).collect());
+    assert_eq!(fixture.committed().await, consumer.assignment().iter().map(|one| (one.partition, 1)).collect());
 }
 
 /// A consumer with buffered records never yielded, so heartbeats and commits stopped on a runtime with one thread.
 #[tokio::test]
 async fn a_busy_member_lets_other_tasks_run() {
     const WORK: Duration = Duration::from_millis(10);
-    let stand = Stand::new().await;
-    stand.send(10).await;
-    let mut consumer = stand.consumer(GroupProtocol::Classic).session_timeout(DEADLINE).build().await.expect("builds");
+    let fixture = TopicForGroups::new().await;
+    fixture.send(10).await;
+    let mut consumer =
+        fixture.consumer(GroupProtocol::Classic).session_timeout(DEADLINE).build().await.expect("builds");
     within("a record", consumer.next()).await.expect("goes on").expect("no error");
     for form in ["next", "poll", "next_batch"] {
         let (other, begun) = (tokio::spawn(async {}), Instant::now());

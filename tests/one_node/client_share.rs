@@ -22,12 +22,12 @@ const SETTINGS: &[(&str, &str)] = &[
 ];
 
 /// A broker with a topic of one partition, which the group reads from its start.
-struct Stand {
+struct SharedTopic {
     _node: TestNode,
     client: Client,
 }
 
-impl Stand {
+impl SharedTopic {
     /// The topic has one batch with this number of records.
     async fn new(records: usize, settings: &[(&str, &str)]) -> Self {
         let node = TestNode::start(SETTINGS);
@@ -83,8 +83,8 @@ fn offsets(records: &[ShareRecord]) -> BTreeSet<i64> {
 
 #[tokio::test]
 async fn only_accepted_and_rejected_records_are_finished() {
-    let stand = Stand::new(4, &[]).await;
-    let mut consumer = stand.consumer().await;
+    let fixture = SharedTopic::new(4, &[]).await;
+    let mut consumer = fixture.consumer().await;
     let records = take(&mut consumer, 4).await;
     assert_eq!(deliveries(&records), [(0, 1), (1, 1), (2, 1), (3, 1)]);
     consumer.accept(&records[0]);
@@ -92,7 +92,7 @@ async fn only_accepted_and_rejected_records_are_finished() {
     consumer.reject(&records[3]);
     assert_eq!(commit(&mut consumer).await, [Ok(())]);
     assert_eq!(commit(&mut consumer).await, []);
-    assert_eq!(stand.lag().await, Some(2));
+    assert_eq!(fixture.lag().await, Some(2));
 
     let again = take(&mut consumer, 1).await;
     assert_eq!(deliveries(&again), [(2, 2)]);
@@ -100,21 +100,21 @@ async fn only_accepted_and_rejected_records_are_finished() {
     assert_eq!(commit(&mut consumer).await, [Err(Kind::Lost)], "the first delivery is over");
     consumer.accept(&again[0]);
     consumer.close().await.expect("closes");
-    assert_eq!((stand.lag().await, stand.members().await), (Some(1), 0));
+    assert_eq!((fixture.lag().await, fixture.members().await), (Some(1), 0));
 
     // Offset 1 never had an acknowledgement. It also survives a consumer that is dropped.
-    assert_eq!(offsets(&take(&mut stand.consumer().await, 1).await), [1].into());
-    assert_eq!(offsets(&take(&mut stand.consumer().await, 1).await), [1].into());
+    assert_eq!(offsets(&take(&mut fixture.consumer().await, 1).await), [1].into());
+    assert_eq!(offsets(&take(&mut fixture.consumer().await, 1).await), [1].into());
 }
 
 #[tokio::test]
 async fn a_poll_locks_its_limit_or_a_whole_batch() {
-    let stand = Stand::new(10, &[]).await;
-    let (mut first, mut second) = (stand.consumer().await, stand.consumer().await);
+    let fixture = SharedTopic::new(10, &[]).await;
+    let (mut first, mut second) = (fixture.consumer().await, fixture.consumer().await);
     assert_eq!(offsets(&take(&mut first, 3).await), (0..3).collect());
     assert_eq!(offsets(&take(&mut second, 2).await), (3..5).collect());
 
-    let builder = stand.client.share_consumer(GROUP).topic(TOPIC).acquire_mode(AcquireMode::BatchOptimized);
+    let builder = fixture.client.share_consumer(GROUP).topic(TOPIC).acquire_mode(AcquireMode::BatchOptimized);
     let mut greedy = builder.build().await.expect("joins");
     assert_eq!(offsets(&take(&mut greedy, 1).await), [5].into());
     assert_eq!(first.poll(10, WAIT).await.expect("polls"), []);
@@ -123,8 +123,8 @@ async fn a_poll_locks_its_limit_or_a_whole_batch() {
 
 #[tokio::test]
 async fn a_renewed_lock_outlasts_another_whose_end_spoils_no_acknowledgement() {
-    let stand = Stand::new(2, &[("share.record.lock.duration.ms", "2000")]).await;
-    let mut consumer = stand.consumer().await;
+    let fixture = SharedTopic::new(2, &[("share.record.lock.duration.ms", "2000")]).await;
+    let mut consumer = fixture.consumer().await;
     let records = take(&mut consumer, 2).await;
     wait::until_async("the other lock ends", DEADLINE, async || {
         consumer.renew(&records[0]);
@@ -135,20 +135,20 @@ async fn a_renewed_lock_outlasts_another_whose_end_spoils_no_acknowledgement() {
 
     records.iter().for_each(|record| consumer.accept(record));
     assert_eq!(commit(&mut consumer).await, [Err(Kind::Lost)]);
-    assert_eq!(stand.lag().await, Some(1));
+    assert_eq!(fixture.lag().await, Some(1));
     assert_eq!(deliveries(&take(&mut consumer, 1).await), [(1, 2)]);
 }
 
 /// A renewal failed, and the worker went on with a record that `lock_time_left` called its own.
 #[tokio::test]
 async fn a_lock_ends_with_its_failed_renewal_unless_renewals_are_only_forbidden() {
-    let stand = Stand::new(1, &[("share.renew.acknowledge.enable", "false")]).await;
-    let mut consumer = stand.consumer().await;
+    let fixture = SharedTopic::new(1, &[("share.renew.acknowledge.enable", "false")]).await;
+    let mut consumer = fixture.consumer().await;
     let record = take(&mut consumer, 1).await.remove(0);
     consumer.renew(&record);
     assert!(commit(&mut consumer).await[0].is_err() && consumer.lock_time_left(&record).is_some());
 
-    stand.client.admin().delete_topic(TOPIC).await.expect("is deleted");
+    fixture.client.admin().delete_topic(TOPIC).await.expect("is deleted");
     consumer.renew(&record);
     assert!(commit(&mut consumer).await[0].is_err());
     assert_eq!(consumer.lock_time_left(&record), None);
@@ -156,20 +156,20 @@ async fn a_lock_ends_with_its_failed_renewal_unless_renewals_are_only_forbidden(
 
 #[tokio::test]
 async fn a_member_leaves_while_it_does_not_poll_and_changes_its_topics() {
-    let stand = Stand::new(1, &[]).await;
-    let builder = stand.client.share_consumer(GROUP).topic("later").max_poll_interval(Duration::from_millis(300));
+    let fixture = SharedTopic::new(1, &[]).await;
+    let builder = fixture.client.share_consumer(GROUP).topic("later").max_poll_interval(Duration::from_millis(300));
     let mut consumer = builder.build().await.expect("joins");
-    wait::until_async("it leaves", DEADLINE, async || stand.members().await == 0).await;
+    wait::until_async("it leaves", DEADLINE, async || fixture.members().await == 0).await;
     consumer.subscribe([TOPIC]).expect("has a topic");
     assert_eq!(deliveries(&take(&mut consumer, 1).await), [(0, 1)]);
 }
 
 #[tokio::test]
 async fn offsets_are_reset_and_deleted_only_without_members() {
-    let stand = Stand::new(2, &[]).await;
-    let (admin, topics) = (stand.client.admin(), [TOPIC.to_owned()]);
+    let fixture = SharedTopic::new(2, &[]).await;
+    let (admin, topics) = (fixture.client.admin(), [TOPIC.to_owned()]);
     let start = [highwater_client::admin::CommittedOffset { topic: TOPIC.to_owned(), partition: 0, offset: 1 }];
-    let consumer = stand.consumer().await;
+    let consumer = fixture.consumer().await;
     for result in
         [admin.alter_share_group_offsets(GROUP, &start).await, admin.delete_share_group_offsets(GROUP, &topics).await]
     {
@@ -178,11 +178,11 @@ async fn offsets_are_reset_and_deleted_only_without_members() {
     consumer.close().await.expect("closes");
 
     admin.alter_share_group_offsets(GROUP, &start).await.expect("is empty");
-    assert_eq!(stand.lag().await, Some(1));
+    assert_eq!(fixture.lag().await, Some(1));
     admin.delete_share_group_offsets(GROUP, &topics).await.expect("is empty");
     assert_eq!(admin.share_group_offsets(GROUP).await.expect("offsets"), []);
 
     admin.alter_group_offsets("readers", &start).await.expect("commits");
-    let refused = stand.client.share_consumer("readers").topic(TOPIC).build().await.expect_err("another type");
+    let refused = fixture.client.share_consumer("readers").topic(TOPIC).build().await.expect_err("another type");
     assert_eq!(refused.code(), Some(ErrorCode::GroupIdNotFound));
 }

@@ -28,14 +28,14 @@ const OLDER: i16 = 0;
 const NEWER: i16 = 2;
 
 /// A broker behind a proxy, with two topics of two partitions.
-struct Stand {
+struct ProxiedTopics {
     _node: TestNode,
     proxy: LossyProxy,
     client: Client,
     level: i16,
 }
 
-impl Stand {
+impl ProxiedTopics {
     async fn new(level: i16) -> Self {
         let listener = TcpListener::bind(any_port()).await.expect("a port");
         let address = listener.local_addr().expect("an address");
@@ -124,10 +124,10 @@ impl Stand {
     }
 }
 
-async fn in_both_protocols(test: impl AsyncFn(&Stand)) {
+async fn in_both_protocols(test: impl AsyncFn(&ProxiedTopics)) {
     for level in [NEWER, OLDER] {
         println!("transaction.version {level}");
-        tokio::time::timeout(DEADLINE, test(&Stand::new(level).await)).await.expect("the test ends in time");
+        tokio::time::timeout(DEADLINE, test(&ProxiedTopics::new(level).await)).await.expect("the test ends in time");
     }
 }
 
@@ -158,28 +158,28 @@ async fn copy(records: Vec<ConsumerRecord>, transaction: &Transaction<'_>) -> Re
 
 #[tokio::test]
 async fn only_committed_records_are_read() {
-    in_both_protocols(async |stand| {
-        let (mut one, mut other) = (stand.producer("one").await, stand.producer("other").await);
+    in_both_protocols(async |fixture| {
+        let (mut one, mut other) = (fixture.producer("one").await, fixture.producer("other").await);
         let long = written(&mut other, 0..2).await;
         written(&mut one, 100..120).await.abort().await.expect("aborts");
         written(&mut one, 2..6).await.commit().await.expect("commits");
         written(&mut one, 0..0).await.commit().await.expect("commits nothing");
         written(&mut one, 0..0).await.abort().await.expect("aborts nothing");
-        assert_eq!(stand.output_ends(Isolation::ReadCommitted).await, [0, 0]);
+        assert_eq!(fixture.output_ends(Isolation::ReadCommitted).await, [0, 0]);
         drop(written(&mut one, 120..124).await);
         long.commit().await.expect("commits");
-        stand.assert_committed(0..6).await;
-        assert_eq!(stand.output(Isolation::ReadUncommitted).await.len(), 30);
-        let epoch = stand.client.admin().describe_transaction("other").await.expect("exists").producer_epoch;
-        assert_eq!(epoch, i16::from(stand.level == NEWER), "only the newer protocol renews the epoch with a commit");
+        fixture.assert_committed(0..6).await;
+        assert_eq!(fixture.output(Isolation::ReadUncommitted).await.len(), 30);
+        let epoch = fixture.client.admin().describe_transaction("other").await.expect("exists").producer_epoch;
+        assert_eq!(epoch, i16::from(fixture.level == NEWER), "only the newer protocol renews the epoch with a commit");
     })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_transaction_that_is_cancelled_at_any_time_is_all_or_nothing() {
-    in_both_protocols(async |stand| {
-        let (mut producer, mut confirmed) = (stand.producer("one").await, Vec::new());
+    in_both_protocols(async |fixture| {
+        let (mut producer, mut confirmed) = (fixture.producer("one").await, Vec::new());
         for round in 0..60 {
             let transaction = producer.begin().await.expect("begins");
             for number in [2 * round, 2 * round + 1] {
@@ -191,7 +191,7 @@ async fn a_transaction_that_is_cancelled_at_any_time_is_all_or_nothing() {
                 confirmed.push(2 * round);
             }
         }
-        let found = stand.output(Isolation::ReadCommitted).await;
+        let found = fixture.output(Isolation::ReadCommitted).await;
         assert!(found.chunks(2).all(|pair| pair == [pair[0] & !1, pair[0] | 1]), "{found:?}");
         assert!(confirmed.iter().all(|number| found.contains(number)), "{confirmed:?} in {found:?}");
     })
@@ -200,8 +200,8 @@ async fn a_transaction_that_is_cancelled_at_any_time_is_all_or_nothing() {
 
 #[tokio::test]
 async fn one_failed_record_fails_the_commit_and_the_producer_continues() {
-    in_both_protocols(async |stand| {
-        let builder = stand.client.producer().compression(highwater_client::Compression::None);
+    in_both_protocols(async |fixture| {
+        let builder = fixture.client.producer().compression(highwater_client::Compression::None);
         let mut producer = builder.transactional("one").build().await.expect("builds");
         for (bytes, kind) in [(200_000, Kind::Broker(ErrorCode::MessageTooLarge)), (2_000_000, Kind::Config)] {
             let transaction = written(&mut producer, 100..102).await;
@@ -215,75 +215,75 @@ async fn one_failed_record_fails_the_commit_and_the_producer_continues() {
             transaction.enqueue(record(OUTPUT, number).key(vec![0; 40_000])).await.expect("is accepted");
         }
         transaction.commit().await.expect("commits");
-        stand.assert_committed(0..8).await;
+        fixture.assert_committed(0..8).await;
     })
     .await;
 }
 
 #[tokio::test]
 async fn batches_that_are_in_flight_together_are_written_once() {
-    in_both_protocols(async |stand| {
-        let mut producer = stand.client.producer().batch_bytes(1).transactional("one").build().await.expect("builds");
+    in_both_protocols(async |fixture| {
+        let mut producer = fixture.client.producer().batch_bytes(1).transactional("one").build().await.expect("builds");
         for round in 0..4 {
-            stand.proxy.lose(ApiKey::Produce, 1);
+            fixture.proxy.lose(ApiKey::Produce, 1);
             let transaction = producer.begin().await.expect("begins");
             for number in round * 20..(round + 1) * 20 {
                 transaction.enqueue(record(OUTPUT, number)).await.expect("is accepted");
             }
             transaction.commit().await.expect("commits");
         }
-        stand.assert_committed(0..80).await;
+        fixture.assert_committed(0..80).await;
     })
     .await;
 }
 
 #[tokio::test]
 async fn a_new_instance_fences_the_old_one() {
-    in_both_protocols(async |stand| {
-        let mut idle = stand.producer("one").await;
-        let mut old = stand.producer("one").await;
+    in_both_protocols(async |fixture| {
+        let mut idle = fixture.producer("one").await;
+        let mut old = fixture.producer("one").await;
         let stale = written(&mut old, 100..102).await;
-        let mut new = stand.producer("one").await;
+        let mut new = fixture.producer("one").await;
         let current = written(&mut new, 0..2).await;
         assert_eq!(stale.commit().await.expect_err("fails").kind(), Kind::Fenced);
         assert_eq!(old.begin().await.expect_err("fails").kind(), Kind::Fenced);
-        stand.write_input(100..102).await;
-        let mut consumer = stand.member().build().await.expect("builds");
+        fixture.write_input(100..102).await;
+        let mut consumer = fixture.member().build().await.expect("builds");
         let error = idle.process(&mut consumer, 10, pending::<()>(), copy).await.expect_err("fails");
         assert_eq!(error.kind(), Kind::Fenced, "{error}");
         current.commit().await.expect("commits");
-        stand.assert_committed(0..2).await;
+        fixture.assert_committed(0..2).await;
     })
     .await;
 }
 
 #[tokio::test]
 async fn the_loop_repeats_a_transaction_that_timed_out_unless_that_fenced_it() {
-    in_both_protocols(async |stand| {
-        stand.write_input(0..10).await;
-        let builder = stand.client.producer().transactional("slow").transaction_timeout(Duration::from_secs(2));
+    in_both_protocols(async |fixture| {
+        fixture.write_input(0..10).await;
+        let builder = fixture.client.producer().transactional("slow").transaction_timeout(Duration::from_secs(2));
         let mut producer = builder.build().await.expect("builds");
-        let (mut consumer, mut is_first) = (stand.member().build().await.expect("builds"), true);
+        let (mut consumer, mut is_first) = (fixture.member().build().await.expect("builds"), true);
         let result: Result<()> = producer
-            .process(&mut consumer, 10, stand.until_processed(10), async |records, transaction| {
+            .process(&mut consumer, 10, fixture.until_processed(10), async |records, transaction| {
                 copy(records, transaction).await?;
                 if std::mem::take(&mut is_first) {
-                    stand.until_aborted("slow").await;
+                    fixture.until_aborted("slow").await;
                 }
                 Ok(())
             })
             .await;
-        if stand.level == OLDER {
+        if fixture.level == OLDER {
             assert_eq!(result.expect_err("fails").kind(), Kind::Fenced);
-            let mut producer = stand.producer("slow").await;
-            producer.process(&mut consumer, 10, stand.until_processed(10), copy).await.expect("continues");
+            let mut producer = fixture.producer("slow").await;
+            producer.process(&mut consumer, 10, fixture.until_processed(10), copy).await.expect("continues");
         } else {
             result.expect("continues");
             let late = written(&mut producer, 100..101).await;
-            stand.until_aborted("slow").await;
+            fixture.until_aborted("slow").await;
             assert_eq!(late.commit().await.expect_err("fails").kind(), Kind::Aborted);
         }
-        stand.assert_committed(0..10).await;
+        fixture.assert_committed(0..10).await;
     })
     .await;
 }
@@ -291,36 +291,37 @@ async fn the_loop_repeats_a_transaction_that_timed_out_unless_that_fenced_it() {
 /// `process` took the same number of records again and again, and committed nothing.
 #[tokio::test]
 async fn the_loop_takes_fewer_records_after_a_timeout() {
-    let stand = Stand::new(NEWER).await;
-    stand.write_input(0..10).await;
-    let builder = stand.client.producer().transactional("slow").transaction_timeout(Duration::from_secs(2));
+    let fixture = ProxiedTopics::new(NEWER).await;
+    fixture.write_input(0..10).await;
+    let builder = fixture.client.producer().transactional("slow").transaction_timeout(Duration::from_secs(2));
     let mut producer = builder.build().await.expect("builds");
-    let mut consumer = stand.member().build().await.expect("builds");
+    let mut consumer = fixture.member().build().await.expect("builds");
 
     let mut counts = Vec::new();
-    let processing = producer.process(&mut consumer, 10, stand.until_processed(10), async |records, transaction| {
+    let processing = producer.process(&mut consumer, 10, fixture.until_processed(10), async |records, transaction| {
         counts.push(records.len());
         copy(records, transaction).await?;
         if counts.len() == 1 {
-            stand.until_aborted("slow").await;
+            fixture.until_aborted("slow").await;
         }
         Result::Ok(())
     });
     processing.await.expect("continues");
     assert!(counts[1] <= counts[0] / 2, "{counts:?}");
-    stand.assert_committed(0..10).await;
+    fixture.assert_committed(0..10).await;
 }
 
 #[tokio::test]
 async fn lost_responses_and_errors_of_the_application_neither_lose_nor_repeat_a_record() {
-    in_both_protocols(async |stand| {
-        stand.write_input(0..30).await;
-        let (mut producer, mut consumer) = (stand.producer("one").await, stand.member().build().await.expect("builds"));
+    in_both_protocols(async |fixture| {
+        fixture.write_input(0..30).await;
+        let (mut producer, mut consumer) =
+            (fixture.producer("one").await, fixture.member().build().await.expect("builds"));
         let mut keys = vec![ApiKey::Produce, ApiKey::TxnOffsetCommit, ApiKey::EndTxn];
-        if stand.level == OLDER {
+        if fixture.level == OLDER {
             keys.extend([ApiKey::InitProducerId, ApiKey::AddPartitionsToTxn, ApiKey::AddOffsetsToTxn]);
         }
-        keys.iter().for_each(|key| stand.proxy.lose(*key, 1));
+        keys.iter().for_each(|key| fixture.proxy.lose(*key, 1));
         let failed: std::result::Result<(), Box<dyn std::error::Error>> = producer
             .process(&mut consumer, 7, pending::<()>(), async |records, transaction| {
                 copy(records, transaction).await?;
@@ -328,33 +329,33 @@ async fn lost_responses_and_errors_of_the_application_neither_lose_nor_repeat_a_
             })
             .await;
         assert_eq!(failed.expect_err("fails").to_string(), "the database is down");
-        keys.iter().for_each(|key| stand.proxy.lose(*key, 2));
-        producer.process(&mut consumer, 7, stand.until_processed(30), copy).await.expect("continues");
-        assert_eq!(stand.proxy.pending_losses(), 0);
-        stand.assert_committed(0..30).await;
+        keys.iter().for_each(|key| fixture.proxy.lose(*key, 2));
+        producer.process(&mut consumer, 7, fixture.until_processed(30), copy).await.expect("continues");
+        assert_eq!(fixture.proxy.pending_losses(), 0);
+        fixture.assert_committed(0..30).await;
     })
     .await;
 }
 
 #[tokio::test]
 async fn a_commit_with_an_unknown_result_is_resolved_before_the_consumer_rewinds() {
-    in_both_protocols(async |stand| {
-        stand.write_input(0..10).await;
-        let mut consumer = stand.member().build().await.expect("builds");
+    in_both_protocols(async |fixture| {
+        fixture.write_input(0..10).await;
+        let mut consumer = fixture.member().build().await.expect("builds");
         let records = consumer.poll(3, DEADLINE).await.expect("polls");
         // A patient producer waits until there is a coordinator.
-        drop(stand.producer("one").await);
-        let builder = stand.client.producer().max_block(Duration::from_secs(1));
+        drop(fixture.producer("one").await);
+        let builder = fixture.client.producer().max_block(Duration::from_secs(1));
         let mut producer = builder.transactional("one").build().await.expect("builds");
         let transaction = producer.begin().await.expect("begins");
         copy(records, &transaction).await.expect("copies");
         transaction.add_offsets(&consumer).await.expect("adds");
-        stand.proxy.lose(ApiKey::EndTxn, usize::MAX);
+        fixture.proxy.lose(ApiKey::EndTxn, usize::MAX);
         let error = transaction.commit().await.expect_err("fails");
         assert_eq!((error.kind(), error.possibly_written()), (Kind::TimedOut, true));
-        stand.proxy.lose(ApiKey::EndTxn, 1);
-        producer.process(&mut consumer, 3, stand.until_processed(10), copy).await.expect("continues");
-        stand.assert_committed(0..10).await;
+        fixture.proxy.lose(ApiKey::EndTxn, 1);
+        producer.process(&mut consumer, 3, fixture.until_processed(10), copy).await.expect("continues");
+        fixture.assert_committed(0..10).await;
     })
     .await;
 }
@@ -368,25 +369,25 @@ async fn results_for_a_partition_that_moved_meanwhile_are_not_committed() {
         ("partition.assignment.strategy", "cooperative-sticky"),
         ("group.protocol", "consumer"),
     ] {
-        in_both_protocols(async |stand| {
-            stand.write_input(0..20).await;
-            let member = async || stand.member().set(key, value).expect("known").build().await.expect("builds");
-            let (mut slow, mut consumer, mut records) = (stand.producer("slow").await, member().await, Vec::new());
+        in_both_protocols(async |fixture| {
+            fixture.write_input(0..20).await;
+            let member = async || fixture.member().set(key, value).expect("known").build().await.expect("builds");
+            let (mut slow, mut consumer, mut records) = (fixture.producer("slow").await, member().await, Vec::new());
             while records.len() < 20 {
                 records.extend(consumer.poll(20, DEADLINE).await.expect("polls"));
             }
             let transaction = slow.begin().await.expect("begins");
             copy(records, &transaction).await.expect("copies");
 
-            let (mut fast, mut visitor) = (stand.producer("fast").await, member().await);
-            fast.process(&mut visitor, 20, stand.until_processed(10), copy).await.expect("copies a partition");
+            let (mut fast, mut visitor) = (fixture.producer("fast").await, member().await);
+            fast.process(&mut visitor, 20, fixture.until_processed(10), copy).await.expect("copies a partition");
             visitor.close().await.expect("leaves");
             wait::until_async("two partitions are assigned", DEADLINE, async || consumer.assignment().len() == 2).await;
 
             assert_eq!(transaction.add_offsets(&consumer).await.expect_err("fails").kind(), Kind::Lost);
             assert_eq!(transaction.commit().await.expect_err("fails").kind(), Kind::Aborted);
-            slow.process(&mut consumer, 20, stand.until_processed(20), copy).await.expect("copies the rest");
-            stand.assert_committed(0..20).await;
+            slow.process(&mut consumer, 20, fixture.until_processed(20), copy).await.expect("copies the rest");
+            fixture.assert_committed(0..20).await;
         })
         .await;
     }
@@ -394,17 +395,17 @@ async fn results_for_a_partition_that_moved_meanwhile_are_not_committed() {
 
 #[tokio::test]
 async fn the_next_owner_of_a_partition_waits_for_offsets_in_an_open_transaction() {
-    in_both_protocols(async |stand| {
-        stand.write_input(0..10).await;
-        let member = async || stand.member().protocol(GroupProtocol::Consumer).build().await.expect("builds");
-        let (mut first, mut consumer) = (stand.producer("first").await, member().await);
+    in_both_protocols(async |fixture| {
+        fixture.write_input(0..10).await;
+        let member = async || fixture.member().protocol(GroupProtocol::Consumer).build().await.expect("builds");
+        let (mut first, mut consumer) = (fixture.producer("first").await, member().await);
         let transaction = first.begin().await.expect("begins");
         copy(consumer.poll(4, DEADLINE).await.expect("polls"), &transaction).await.expect("copies");
         transaction.add_offsets(&consumer).await.expect("adds");
         consumer.close().await.expect("leaves");
 
-        let lookups = stand.proxy.responses(ApiKey::OffsetFetch);
-        let (mut second, mut consumer) = (stand.producer("second").await, member().await);
+        let lookups = fixture.proxy.responses(ApiKey::OffsetFetch);
+        let (mut second, mut consumer) = (fixture.producer("second").await, member().await);
         let stop = std::sync::Arc::new(Notify::new());
         let stopped = std::sync::Arc::clone(&stop).notified_owned();
         // The loop can run as a task.
@@ -414,22 +415,22 @@ async fn the_next_owner_of_a_partition_waits_for_offsets_in_an_open_transaction(
                 .await
         });
         wait::until_async("the offsets are fetched again", DEADLINE, async || {
-            stand.proxy.responses(ApiKey::OffsetFetch) >= lookups + 2
+            fixture.proxy.responses(ApiKey::OffsetFetch) >= lookups + 2
         })
         .await;
         transaction.commit().await.expect("commits");
-        stand.until_processed(10).await;
+        fixture.until_processed(10).await;
         stop.notify_one();
         task.await.expect("no panic").expect("copies the rest");
-        stand.assert_committed(0..10).await;
+        fixture.assert_committed(0..10).await;
     })
     .await;
 }
 
 #[tokio::test]
 async fn settings_that_would_break_the_guarantee_are_errors() {
-    let stand = Stand::new(NEWER).await;
-    let plain = || stand.client.producer();
+    let fixture = ProxiedTopics::new(NEWER).await;
+    let plain = || fixture.client.producer();
     for (builder, why) in [
         (plain().transactional(""), "id is empty"),
         (plain().idempotent(false).transactional("one"), "enable.idempotence"),
@@ -438,11 +439,11 @@ async fn settings_that_would_break_the_guarantee_are_errors() {
         let error = builder.build().await.expect_err("fails");
         assert!(error.to_string().contains(why), "{error}");
     }
-    let mut producer = stand.producer("one").await;
+    let mut producer = fixture.producer("one").await;
     for (builder, why) in [
-        (stand.client.consumer().topic(INPUT), "no group"),
-        (stand.member().commit(Commit::Auto(DEADLINE)), "Commit::Manual"),
-        (stand.member().isolation(Isolation::ReadUncommitted), "Isolation::ReadCommitted"),
+        (fixture.client.consumer().topic(INPUT), "no group"),
+        (fixture.member().commit(Commit::Auto(DEADLINE)), "Commit::Manual"),
+        (fixture.member().isolation(Isolation::ReadUncommitted), "Isolation::ReadCommitted"),
     ] {
         let mut consumer = builder.build().await.expect("builds");
         let error = producer.process(&mut consumer, 1, async {}, copy).await.expect_err("fails");
@@ -458,22 +459,23 @@ async fn the_example_survives_being_killed() {
             self.0.kill().and_then(|()| self.0.wait()).expect("is killed");
         }
     }
-    in_both_protocols(async |stand| {
+    in_both_protocols(async |fixture| {
         let mut example = Command::new(env!("CARGO_BIN_EXE_invoices"));
-        example.args([&stand.client.bootstrap()[0], "billing-0"]);
-        stand.write_input(0..1000).await;
+        example.args([&fixture.client.bootstrap()[0], "billing-0"]);
+        fixture.write_input(0..1000).await;
         // It is killed with records, with offsets, and with a commit whose response it did not get.
         for key in [ApiKey::Produce, ApiKey::TxnOffsetCommit, ApiKey::EndTxn] {
-            stand.proxy.lose(key, usize::MAX);
+            fixture.proxy.lose(key, usize::MAX);
             let running = Running(example.spawn().expect("starts"));
-            wait::until_async("a response is lost", DEADLINE, async || stand.proxy.pending_losses() < usize::MAX).await;
+            wait::until_async("a response is lost", DEADLINE, async || fixture.proxy.pending_losses() < usize::MAX)
+                .await;
             drop(running);
-            stand.proxy.lose(key, 0);
+            fixture.proxy.lose(key, 0);
         }
         let _running = Running(example.spawn().expect("starts"));
-        stand.until_processed(1000).await;
-        stand.assert_committed(0..1000).await;
-        assert!(stand.output(Isolation::ReadUncommitted).await.len() > 1000, "some work was done twice");
+        fixture.until_processed(1000).await;
+        fixture.assert_committed(0..1000).await;
+        assert!(fixture.output(Isolation::ReadUncommitted).await.len() > 1000, "some work was done twice");
     })
     .await;
 }

@@ -26,16 +26,16 @@ const DEADLINE: Duration = Duration::from_secs(60);
 const NAMED: i16 = calls::FETCH;
 const NEWEST: i16 = 18;
 
-struct Stand {
+struct FetchedTopic {
     node: TestNode,
     wire: Wire,
 }
 
-fn start(partitions: i32) -> Stand {
+fn start(partitions: i32) -> FetchedTopic {
     let node = TestNode::start(&[]);
     node.create_topic(TOPIC, partitions, &[]);
     let wire = node.connect();
-    Stand { node, wire }
+    FetchedTopic { node, wire }
 }
 
 fn batch() -> BytesMut {
@@ -46,7 +46,7 @@ fn batch() -> BytesMut {
     builder.build().expect("a batch")
 }
 
-impl Stand {
+impl FetchedTopic {
     fn fill(&mut self, partition: i32, batches: usize) {
         for _ in 0..batches {
             let answer = calls::produce(&mut self.wire, TOPIC, partition, -1, batch()).expect("answers");
@@ -118,14 +118,14 @@ fn a_deleted_topic_stays_deleted_for_its_consumers() {
 
 #[test]
 fn min_bytes_counts_all_partitions() {
-    let mut stand = start(2);
+    let mut fixture = start(2);
     let bytes = i32::try_from(batch().len()).expect("small");
-    let mut reader = stand.node.connect();
+    let mut reader = fixture.node.connect();
     let waiting =
         FetchRequest { max_wait_ms: ENDLESS_WAIT_MS, min_bytes: 2 * bytes, ..request(vec![from(0, 0), from(1, 0)]) };
     reader.send(&waiting, NAMED).expect("sends");
-    stand.fill(0, 1);
-    stand.fill(1, 1);
+    fixture.fill(0, 1);
+    fixture.fill(1, 1);
     let (_, response) = reader.receive::<FetchRequest>(NAMED).expect("answers");
     let partitions = found(response);
     assert_eq!(partitions.iter().map(|data| batches(data).len()).sum::<usize>(), 2, "one batch did not wake it");
@@ -133,64 +133,64 @@ fn min_bytes_counts_all_partitions() {
 
 #[test]
 fn min_bytes_counts_existing_records() {
-    let mut stand = start(1);
-    stand.fill(0, 1);
-    let mut reader = stand.node.connect();
+    let mut fixture = start(1);
+    fixture.fill(0, 1);
+    let mut reader = fixture.node.connect();
     let min_bytes = i32::try_from(2 * batch().len()).expect("small");
     reader
         .send(&FetchRequest { max_wait_ms: ENDLESS_WAIT_MS, min_bytes, ..request(vec![from(0, 0)]) }, NAMED)
         .expect("sends");
-    stand.fill(0, 1);
+    fixture.fill(0, 1);
     let (_, response) = reader.receive::<FetchRequest>(NAMED).expect("answers");
     assert_eq!(batches(&only(response)).len(), 2);
 }
 
 #[test]
 fn a_fetch_without_new_records_ends_after_max_wait() {
-    let mut stand = start(1);
+    let mut fixture = start(1);
     let begun = Instant::now();
-    let data = only(stand.fetch(&FetchRequest { max_wait_ms: 300, min_bytes: 1, ..request(vec![from(0, 0)]) }));
+    let data = only(fixture.fetch(&FetchRequest { max_wait_ms: 300, min_bytes: 1, ..request(vec![from(0, 0)]) }));
     assert!(begun.elapsed() >= Duration::from_millis(300), "after {:?}", begun.elapsed());
     assert_eq!((batches(&data).len(), data.high_watermark), (0, 0), "no records, and not null: librdkafka insists");
 }
 
 #[test]
 fn the_first_batch_is_complete_despite_smaller_limits() {
-    let mut stand = start(2);
-    stand.fill(0, 3);
-    stand.fill(1, 3);
+    let mut fixture = start(2);
+    fixture.fill(0, 3);
+    fixture.fill(1, 3);
     let small = |partition| FetchPartition { partition_max_bytes: 1, ..from(partition, 0) };
-    let partitions = found(stand.fetch(&FetchRequest { max_bytes: 1, ..request(vec![small(0), small(1)]) }));
+    let partitions = found(fixture.fetch(&FetchRequest { max_bytes: 1, ..request(vec![small(0), small(1)]) }));
     let counts: Vec<usize> = partitions.iter().map(|data| batches(data).len()).collect();
     assert_eq!(counts, [1, 0], "one batch of the first, so that a reader never stands still, and no more");
 }
 
 #[test]
 fn limits_apply_to_whole_batches() {
-    let mut stand = start(2);
-    stand.fill(0, 5);
-    stand.fill(1, 5);
+    let mut fixture = start(2);
+    fixture.fill(0, 5);
+    fixture.fill(1, 5);
     let bytes = i32::try_from(batch().len()).expect("small");
     let limited = |partition, bytes| FetchPartition { partition_max_bytes: bytes, ..from(partition, 0) };
-    let counts = |stand: &mut Stand, request: &FetchRequest| -> Vec<usize> {
-        found(stand.fetch(request)).iter().map(|data| batches(data).len()).collect()
+    let counts = |fixture: &mut FetchedTopic, request: &FetchRequest| -> Vec<usize> {
+        found(fixture.fetch(request)).iter().map(|data| batches(data).len()).collect()
     };
     let by_partition = request(vec![limited(0, 2 * bytes + 5), limited(1, 3 * bytes)]);
-    assert_eq!(counts(&mut stand, &by_partition), [2, 3]);
+    assert_eq!(counts(&mut fixture, &by_partition), [2, 3]);
     let by_request = FetchRequest { max_bytes: 6 * bytes + 5, ..request(vec![from(0, 0), from(1, 0)]) };
-    assert_eq!(counts(&mut stand, &by_request), [5, 1]);
+    assert_eq!(counts(&mut fixture, &by_request), [5, 1]);
 }
 
 /// Only whole batches are sent, so a partition never filled its limit. With fetch.min.bytes equal to the limit, each fetch waited for
 /// its timeout, although there were records.
 #[test]
 fn a_fetch_does_not_wait_for_records_beyond_its_limits() {
-    let mut stand = start(1);
-    stand.fill(0, 3);
+    let mut fixture = start(1);
+    fixture.fill(0, 3);
     let bytes = i32::try_from(2 * batch().len()).expect("small") + 5;
     let limited = FetchPartition { partition_max_bytes: bytes, ..from(0, 0) };
     let data =
-        only(stand.fetch(&FetchRequest { max_wait_ms: ENDLESS_WAIT_MS, min_bytes: bytes, ..request(vec![limited]) }));
+        only(fixture.fetch(&FetchRequest { max_wait_ms: ENDLESS_WAIT_MS, min_bytes: bytes, ..request(vec![limited]) }));
     assert_eq!(batches(&data).len(), 2);
 }
 
@@ -198,22 +198,22 @@ fn a_fetch_does_not_wait_for_records_beyond_its_limits() {
 /// position.
 #[test]
 fn an_offset_that_is_not_committed_yet_is_in_range() {
-    let mut stand = start(1);
+    let mut fixture = start(1);
     for _ in 0..100 {
-        let answer = calls::produce(&mut stand.wire, TOPIC, 0, 1, batch()).expect("answers");
-        let data = only(stand.fetch(&request(vec![from(0, answer.base_offset + BATCH_RECORDS)])));
+        let answer = calls::produce(&mut fixture.wire, TOPIC, 0, 1, batch()).expect("answers");
+        let data = only(fixture.fetch(&request(vec![from(0, answer.base_offset + BATCH_RECORDS)])));
         assert_eq!(code(&data), ErrorCode::None);
     }
-    let data = only(stand.fetch(&request(vec![from(0, 100 * BATCH_RECORDS + 1)])));
+    let data = only(fixture.fetch(&request(vec![from(0, 100 * BATCH_RECORDS + 1)])));
     assert_eq!(code(&data), ErrorCode::OffsetOutOfRange, "what is behind the end of the log is not");
 }
 
 #[test]
 fn an_offset_inside_a_batch_returns_the_whole_batch() {
-    let mut stand = start(1);
-    stand.fill(0, 3);
+    let mut fixture = start(1);
+    fixture.fill(0, 3);
     for offset in 0..3 * BATCH_RECORDS {
-        let data = only(stand.fetch(&request(vec![from(0, offset)])));
+        let data = only(fixture.fetch(&request(vec![from(0, offset)])));
         let first = batches(&data).first().map(|batch| batch.header.base_offset);
         assert_eq!(first, Some(offset - offset % BATCH_RECORDS));
     }
@@ -221,91 +221,91 @@ fn an_offset_inside_a_batch_returns_the_whole_batch() {
 
 #[test]
 fn offsets_outside_the_log_are_out_of_range() {
-    let mut stand = start(1);
-    stand.fill(0, 3);
-    calls::delete_records(&mut stand.wire, TOPIC, 0, BATCH_RECORDS).expect("answers").expect("moves the start");
-    let outcome = |stand: &mut Stand, offset| code(&only(stand.fetch(&request(vec![from(0, offset)]))));
-    assert_eq!(outcome(&mut stand, BATCH_RECORDS - 1), ErrorCode::OffsetOutOfRange);
-    assert_eq!(outcome(&mut stand, BATCH_RECORDS), ErrorCode::None);
-    assert_eq!(outcome(&mut stand, 3 * BATCH_RECORDS), ErrorCode::None);
-    assert_eq!(outcome(&mut stand, 3 * BATCH_RECORDS + 1), ErrorCode::OffsetOutOfRange);
-    assert_eq!(outcome(&mut stand, -1), ErrorCode::OffsetOutOfRange);
-    let elsewhere = only(stand.fetch(&request(vec![from(7, 0)])));
+    let mut fixture = start(1);
+    fixture.fill(0, 3);
+    calls::delete_records(&mut fixture.wire, TOPIC, 0, BATCH_RECORDS).expect("answers").expect("moves the start");
+    let outcome = |fixture: &mut FetchedTopic, offset| code(&only(fixture.fetch(&request(vec![from(0, offset)]))));
+    assert_eq!(outcome(&mut fixture, BATCH_RECORDS - 1), ErrorCode::OffsetOutOfRange);
+    assert_eq!(outcome(&mut fixture, BATCH_RECORDS), ErrorCode::None);
+    assert_eq!(outcome(&mut fixture, 3 * BATCH_RECORDS), ErrorCode::None);
+    assert_eq!(outcome(&mut fixture, 3 * BATCH_RECORDS + 1), ErrorCode::OffsetOutOfRange);
+    assert_eq!(outcome(&mut fixture, -1), ErrorCode::OffsetOutOfRange);
+    let elsewhere = only(fixture.fetch(&request(vec![from(7, 0)])));
     assert_eq!(code(&elsewhere), ErrorCode::UnknownTopicOrPartition);
 }
 
 #[test]
 fn wrong_leader_epochs_are_rejected() {
-    let mut stand = start(1);
-    stand.fill(0, 1);
-    let epoch = calls::metadata(&mut stand.wire, Some(&[TOPIC])).expect("answers")[0].partitions[0].leader_epoch;
-    let outcome = |stand: &mut Stand, epoch| {
+    let mut fixture = start(1);
+    fixture.fill(0, 1);
+    let epoch = calls::metadata(&mut fixture.wire, Some(&[TOPIC])).expect("answers")[0].partitions[0].leader_epoch;
+    let outcome = |fixture: &mut FetchedTopic, epoch| {
         let partition = FetchPartition { current_leader_epoch: epoch, ..from(0, 0) };
-        code(&only(stand.fetch(&request(vec![partition]))))
+        code(&only(fixture.fetch(&request(vec![partition]))))
     };
-    assert_eq!(outcome(&mut stand, epoch), ErrorCode::None);
-    assert_eq!(outcome(&mut stand, epoch + 1), ErrorCode::UnknownLeaderEpoch);
-    assert_eq!(outcome(&mut stand, epoch - 1), ErrorCode::FencedLeaderEpoch);
+    assert_eq!(outcome(&mut fixture, epoch), ErrorCode::None);
+    assert_eq!(outcome(&mut fixture, epoch + 1), ErrorCode::UnknownLeaderEpoch);
+    assert_eq!(outcome(&mut fixture, epoch - 1), ErrorCode::FencedLeaderEpoch);
 }
 
 #[test]
 fn new_versions_use_topic_ids() {
-    let mut stand = start(1);
-    stand.fill(0, 2);
-    let id = calls::metadata(&mut stand.wire, Some(&[TOPIC])).expect("answers")[0].topic_id;
+    let mut fixture = start(1);
+    fixture.fill(0, 2);
+    let id = calls::metadata(&mut fixture.wire, Some(&[TOPIC])).expect("answers")[0].topic_id;
     let by_id = |topic_id| {
         let mut request = request(vec![from(0, 0)]);
         (request.topics[0].topic, request.topics[0].topic_id) = (String::new(), topic_id);
         request
     };
     for version in 13..=NEWEST {
-        let data = only(stand.wire.call(&by_id(id), version).expect("answers"));
+        let data = only(fixture.wire.call(&by_id(id), version).expect("answers"));
         assert_eq!(batches(&data).len(), 2, "version {version}");
-        let unknown = only(stand.wire.call(&by_id(Uuid::from_u128(7)), version).expect("answers"));
+        let unknown = only(fixture.wire.call(&by_id(Uuid::from_u128(7)), version).expect("answers"));
         assert_eq!(code(&unknown), ErrorCode::UnknownTopicId, "version {version}");
     }
 }
 
 #[test]
 fn a_session_returns_only_changes() {
-    let mut stand = start(3);
-    stand.fill(0, 1);
+    let mut fixture = start(3);
+    fixture.fill(0, 1);
     let whole = FetchRequest { session_epoch: 0, ..request(vec![from(0, 0), from(1, 0), from(2, 0)]) };
-    let first = stand.fetch(&whole);
+    let first = fixture.fetch(&whole);
     let session_id = first.session_id;
     assert!(session_id > 0, "a session is begun");
     assert_eq!(found(first).len(), 3, "the first answer names all partitions");
 
     let next = |session_epoch, partitions| FetchRequest { session_id, session_epoch, ..request(partitions) };
-    let quiet = stand.fetch(&FetchRequest { topics: Vec::new(), ..next(1, vec![from(0, BATCH_RECORDS)]) });
+    let quiet = fixture.fetch(&FetchRequest { topics: Vec::new(), ..next(1, vec![from(0, BATCH_RECORDS)]) });
     assert_eq!(found(quiet).len(), 1, "the records of partition 0 come again: its position did not move");
-    assert!(found(stand.fetch(&next(2, vec![from(0, BATCH_RECORDS)]))).is_empty(), "nothing is new");
-    stand.fill(2, 1);
-    let news = found(stand.fetch(&FetchRequest { topics: Vec::new(), ..next(3, Vec::new()) }));
+    assert!(found(fixture.fetch(&next(2, vec![from(0, BATCH_RECORDS)]))).is_empty(), "nothing is new");
+    fixture.fill(2, 1);
+    let news = found(fixture.fetch(&FetchRequest { topics: Vec::new(), ..next(3, Vec::new()) }));
     assert_eq!(news.iter().map(|data| data.partition_index).collect::<Vec<_>>(), [2]);
 
     let forgotten = vec![ForgottenTopic { topic: TOPIC.to_owned(), partitions: vec![2], ..ForgottenTopic::default() }];
     let forgetting = FetchRequest { topics: Vec::new(), forgotten_topics_data: forgotten, ..next(4, Vec::new()) };
-    assert!(found(stand.fetch(&forgetting)).is_empty(), "partition 2 is left out from now on");
-    stand.fill(2, 1);
-    assert!(found(stand.fetch(&FetchRequest { topics: Vec::new(), ..next(5, Vec::new()) })).is_empty());
+    assert!(found(fixture.fetch(&forgetting)).is_empty(), "partition 2 is left out from now on");
+    fixture.fill(2, 1);
+    assert!(found(fixture.fetch(&FetchRequest { topics: Vec::new(), ..next(5, Vec::new()) })).is_empty());
 
-    let wrong = stand.fetch(&FetchRequest { topics: Vec::new(), ..next(5, Vec::new()) });
+    let wrong = fixture.fetch(&FetchRequest { topics: Vec::new(), ..next(5, Vec::new()) });
     assert_eq!(ErrorCode::from_number(wrong.error_code), ErrorCode::InvalidFetchSessionEpoch);
-    let ended = stand.fetch(&FetchRequest { topics: Vec::new(), ..next(-1, Vec::new()) });
+    let ended = fixture.fetch(&FetchRequest { topics: Vec::new(), ..next(-1, Vec::new()) });
     assert_eq!((ended.session_id, ended.error_code), (0, 0));
-    let gone = stand.fetch(&FetchRequest { topics: Vec::new(), ..next(6, Vec::new()) });
+    let gone = fixture.fetch(&FetchRequest { topics: Vec::new(), ..next(6, Vec::new()) });
     assert_eq!(ErrorCode::from_number(gone.error_code), ErrorCode::FetchSessionIdNotFound);
 }
 
 #[test]
 fn records_are_the_same_after_a_restart() {
-    let mut stand = start(1);
-    stand.fill(0, 40);
-    let before = calls::batches(&mut stand.wire, TOPIC, 0, 0).expect("reads");
-    stand.node.restart();
-    stand.wire = stand.node.connect();
-    let after = calls::batches(&mut stand.wire, TOPIC, 0, 0).expect("reads");
+    let mut fixture = start(1);
+    fixture.fill(0, 40);
+    let before = calls::batches(&mut fixture.wire, TOPIC, 0, 0).expect("reads");
+    fixture.node.restart();
+    fixture.wire = fixture.node.connect();
+    let after = calls::batches(&mut fixture.wire, TOPIC, 0, 0).expect("reads");
     assert_eq!(before.len(), 40);
     assert!(before.iter().zip(&after).all(|(one, other)| one.bytes == other.bytes), "byte for byte");
     assert_eq!(after.len(), before.len());
@@ -315,7 +315,7 @@ fn records_are_the_same_after_a_restart() {
 #[test]
 fn what_follows_old_records_is_read_before_it_is_fetched() {
     const BATCHES: i64 = 6;
-    let Stand { mut node, mut wire } = start(1);
+    let FetchedTopic { mut node, mut wire } = start(1);
     calls::set_config(&mut wire, TOPIC, "segment.bytes", "1048576").expect("answers").expect("sets");
     let value = |number: i64| number.to_string().repeat(200_000);
     // The last one is in a new segment, which a start may check.
@@ -327,8 +327,8 @@ fn what_follows_old_records_is_read_before_it_is_fetched() {
     }
     node.stop();
     node.restart_with(&[("log.scrub.bytes.per.second", "0")]);
-    let mut stand = Stand { wire: node.connect(), node };
-    let address = stand.node.process.http();
+    let mut fixture = FetchedTopic { wire: node.connect(), node };
+    let address = fixture.node.process.http();
     let cold_reads = || {
         let (_, page) = http::get(address, "/metrics").expect("answers");
         page.lines().find_map(|line| line.strip_prefix("highwater_cold_reads_total ")?.parse::<i64>().ok())
@@ -337,7 +337,7 @@ fn what_follows_old_records_is_read_before_it_is_fetched() {
     for number in 0..BATCHES {
         let partitions = vec![FetchPartition { partition_max_bytes: 210_000, ..from(0, number) }];
         let topics = vec![FetchTopic { topic: TOPIC.to_owned(), partitions, ..FetchTopic::default() }];
-        let response = stand.fetch(&FetchRequest { topics, ..FetchRequest::default() });
+        let response = fixture.fetch(&FetchRequest { topics, ..FetchRequest::default() });
         let records = response.responses[0].partitions[0].records.as_ref().and_then(|records| records.bytes());
         let batches = Batch::all(records.expect("records").clone()).expect("whole batches");
         assert!(batches.len() == 1 && batches[0].bytes.ends_with(format!("{}\0", value(number)).as_bytes()));
@@ -354,16 +354,16 @@ fn what_follows_old_records_is_read_before_it_is_fetched() {
 /// are read and checked, copied to the socket, and sent by sendfile.
 #[test]
 fn a_fetch_continues_past_internal_entries() {
-    let mut stand = start(3);
+    let mut fixture = start(3);
     for (partition, between) in [(0, 1), (1, 5), (2, 40)] {
         for deleted in 1..8 {
-            stand.fill(partition, between);
+            fixture.fill(partition, between);
             // Each leaves a command in the log, and the first batch stays.
-            calls::delete_records(&mut stand.wire, TOPIC, partition, deleted).expect("answers").expect("deletes");
+            calls::delete_records(&mut fixture.wire, TOPIC, partition, deleted).expect("answers").expect("deletes");
         }
         for isolation_level in [0, 1] {
             let request = FetchRequest { isolation_level, ..request(vec![from(partition, 8)]) };
-            let data = only(stand.fetch(&request));
+            let data = only(fixture.fetch(&request));
             let found = batches(&data);
             found.iter().for_each(|batch| verify_crc(&batch.bytes).expect("the bytes of the batch"));
             let offsets: Vec<i64> = found.iter().map(|batch| batch.header.base_offset / BATCH_RECORDS).collect();
@@ -375,9 +375,9 @@ fn a_fetch_continues_past_internal_entries() {
 /// With one replica, `acks=1` was answered before the flush, and a look right after that did not find the record.
 #[test]
 fn what_a_single_replica_has_acknowledged_is_visible() {
-    let mut stand = start(1);
-    let mut other = stand.node.connect();
-    let mut produce = || calls::produce(&mut stand.wire, TOPIC, 0, 1, batch()).expect("answers").base_offset;
+    let mut fixture = start(1);
+    let mut other = fixture.node.connect();
+    let mut produce = || calls::produce(&mut fixture.wire, TOPIC, 0, 1, batch()).expect("answers").base_offset;
     for _ in 0..20 {
         let end = produce() + BATCH_RECORDS;
         assert_eq!(calls::list_offset(&mut other, TOPIC, 0, -1).expect("answers").offset, end);

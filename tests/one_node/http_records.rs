@@ -21,13 +21,13 @@ const READ: &str = "/v1/topics/t/partitions/0/records";
 const NDJSON: &str = "application/x-ndjson";
 
 /// A node with a topic `t`.
-struct Stand {
+struct HttpTopic {
     node: TestNode,
     http: Caller,
     wire: Wire,
 }
 
-impl Stand {
+impl HttpTopic {
     fn start(partitions: i32) -> Self {
         let node = TestNode::start(&[]);
         node.create_topic("t", partitions, &[]);
@@ -70,20 +70,20 @@ fn column(records: &Value, field: &str) -> Value {
 
 #[test]
 fn what_is_written_comes_back_byte_for_byte() {
-    let mut stand = Stand::start(1);
+    let mut fixture = HttpTopic::start(1);
     let exact = "{\"id\": 9007199254740993,\r\n \"price\":412.50}";
     let body = format!(
         "\u{feff}[{{\"key\":\"ü\",\"value\":{exact},\"timestamp\":5,\"headers\":[[\"a\",\"b\"],[\"c\",null],[\"d\",{{\"base64\":\"/w==\"}}]]}},
         {{\"key_base64\":\"/w==\",\"value_text\":\"null\"}}, {{\"value_base64\":\"/wA=\"}}, {{\"key\":\"gone\",\"value\":null}}]"
     );
-    let written = stand.http.post_as("Application/JSON; charset=utf-8", WRITE, body.as_bytes()).json(200);
+    let written = fixture.http.post_as("Application/JSON; charset=utf-8", WRITE, body.as_bytes()).json(200);
     assert_eq!(column(&written["results"], "offset"), json!(["0", "1", "2", "3"]));
-    stand.http.post_as("image/png", &format!("{WRITE}?key=a+b&partition=0"), "aaü\n".as_bytes()).json(200);
-    let stored = calls::read_all(&mut stand.wire, "t", 0, 0).expect("reads");
+    fixture.http.post_as("image/png", &format!("{WRITE}?key=a+b&partition=0"), "aaü\n".as_bytes()).json(200);
+    let stored = calls::read_all(&mut fixture.wire, "t", 0, 0).expect("reads");
     assert_eq!((&stored[0].key, &stored[0].value), (&calls::text("ü"), &calls::text(exact)));
     assert_eq!((&stored[3].value, &stored[4].key), (&None, &calls::text("a b")));
 
-    let text = String::from_utf8(stand.http.get(READ).bytes(200)).expect("text");
+    let text = String::from_utf8(fixture.http.get(READ).bytes(200)).expect("text");
     assert!(text.contains(exact) && text.ends_with("\"next\":\"5\",\"start\":\"0\",\"end\":\"5\"}\n"), "{text}");
     let read: Value = serde_json::from_str(&text).expect("JSON");
     assert_eq!(read["records"][0]["headers"], json!([["a", "b"], ["c", null], ["d", { "base64": "/w==" }]]));
@@ -91,27 +91,27 @@ fn what_is_written_comes_back_byte_for_byte() {
     assert_eq!(column(&read["records"], "value_text"), json!([null, "null", null, null, "aaü\n"]));
     assert_eq!(column(&read["records"], "value_base64"), json!([null, null, "/wA=", null, null]));
     assert_eq!(read["records"][3].get("value"), Some(&Value::Null));
-    assert_eq!(stand.http.get(&format!("{READ}?as=TEXT")).json(200)["records"][0]["value_text"], exact);
-    let records = stand.http.get("/v1/topics/t/search?key=ü").found().records;
+    assert_eq!(fixture.http.get(&format!("{READ}?as=TEXT")).json(200)["records"][0]["value_text"], exact);
+    let records = fixture.http.get("/v1/topics/t/search?key=ü").found().records;
     assert_eq!(records[0]["value"]["id"], 9_007_199_254_740_993_u64);
 
-    let cut = &stand.http.get(&format!("{READ}?from=4&preview=3")).json(200)["records"][0];
+    let cut = &fixture.http.get(&format!("{READ}?from=4&preview=3")).json(200)["records"][0];
     assert_eq!((&cut["value_text"], &cut["value_bytes"]), (&json!("aa"), &json!(5)));
-    let whole = stand.http.get(&format!("{READ}/0/value"));
+    let whole = fixture.http.get(&format!("{READ}/0/value"));
     assert_eq!(whole.header("content-disposition"), Some("attachment; filename=\"t-0-0.bin\""));
     assert_eq!(whole.bytes(200), exact.as_bytes());
-    stand.http.get(&format!("{READ}/3/value")).bytes(204);
+    fixture.http.get(&format!("{READ}/3/value")).bytes(204);
     for offset in ["5", "99", "-1", "x"] {
-        stand.http.get(&format!("{READ}/{offset}/value")).fails(404, "has no record at offset");
+        fixture.http.get(&format!("{READ}/{offset}/value")).fails(404, "has no record at offset");
     }
 
-    stand.http.post(WRITE, &read["records"].to_string()).json(200);
-    assert_eq!(calls::read_all(&mut stand.wire, "t", 0, 0).expect("reads")[7].value, stored[2].value);
+    fixture.http.post(WRITE, &read["records"].to_string()).json(200);
+    assert_eq!(calls::read_all(&mut fixture.wire, "t", 0, 0).expect("reads")[7].value, stored[2].value);
 }
 
 #[test]
 fn mistakes_of_a_writer_are_named() {
-    let mut stand = Stand::start(7);
+    let mut fixture = HttpTopic::start(7);
     let too_many = format!("[{}{{}}]", "{},".repeat(10_000));
     for (body, status, reason) in [
         (r#"[{"value":1},{"price":1}]"#, 400, "record 2: unknown field `price`"),
@@ -124,29 +124,29 @@ fn mistakes_of_a_writer_are_named() {
         ("{\0}\0", 400, "UTF-16"),
         (&too_many, 413, "10000 records at most"),
     ] {
-        stand.http.post(WRITE, body).fails(status, reason);
+        fixture.http.post(WRITE, body).fails(status, reason);
     }
-    stand.http.post("/v1/topics/other/records", "{}").fails(404, "topic other does not exist");
-    stand.http.post(&format!("{WRITE}?key=a"), "{}").fails(400, "unknown parameter key");
-    let huge = stand.http.with("Content-Type", "application/json").with("Content-Length", "10485761");
+    fixture.http.post("/v1/topics/other/records", "{}").fails(404, "topic other does not exist");
+    fixture.http.post(&format!("{WRITE}?key=a"), "{}").fails(400, "unknown parameter key");
+    let huge = fixture.http.with("Content-Type", "application/json").with("Content-Length", "10485761");
     huge.begin("POST", WRITE).answer().fails(413, "limit of 10485760 bytes");
-    assert_eq!(stand.search(""), "", "nothing was written");
+    assert_eq!(fixture.search(""), "", "nothing was written");
 
     let lines = "{\"key\":\"foobar\"}\r\n\r\noops\n{\"key\":\"b\",\"partition\":1}";
-    let results = &stand.http.post_as(NDJSON, WRITE, lines.as_bytes()).json(207)["results"];
+    let results = &fixture.http.post_as(NDJSON, WRITE, lines.as_bytes()).json(207)["results"];
     // Java's murmur2 of "foobar" is -790332482.
     assert_eq!(column(results, "partition"), json!([(-790_332_482 & i32::MAX) % 7, null, 1]));
     assert!(results[1]["message"].as_str().is_some_and(|why| why.starts_with("line 3: ")), "{results}");
-    calls::set_config(&mut stand.wire, "t", "max.message.bytes", "70").expect("answers").expect("sets");
-    stand.http.post(WRITE, r#"{"value":"more than the topic allows"}"#).fails(413, "MESSAGE_TOO_LARGE");
+    calls::set_config(&mut fixture.wire, "t", "max.message.bytes", "70").expect("answers").expect("sets");
+    fixture.http.post(WRITE, r#"{"value":"more than the topic allows"}"#).fails(413, "MESSAGE_TOO_LARGE");
 }
 
 #[test]
 fn a_read_starts_at_any_position_and_waits_for_records() {
-    let mut stand = Stand::start(1);
-    stand.write(0, Compression::Lz4, 0..10, "v");
-    stand.write(0, Compression::None, 10..20, "v");
-    calls::delete_records(&mut stand.wire, "t", 0, 3).expect("answers").expect("deletes");
+    let mut fixture = HttpTopic::start(1);
+    fixture.write(0, Compression::Lz4, 0..10, "v");
+    fixture.write(0, Compression::None, 10..20, "v");
+    calls::delete_records(&mut fixture.wire, "t", 0, 3).expect("answers").expect("deletes");
     for (from, keys, next) in [
         ("earliest", json!(["3", "4"]), "5"),
         ("9", json!(["9", "10"]), "11"),
@@ -157,7 +157,7 @@ fn a_read_starts_at_any_position_and_waits_for_records() {
         ("2023-11-14T23:13:20.012+01:00", json!(["12", "13"]), "14"),
         ("2099-01-01T00:00:00Z", json!([]), "20"),
     ] {
-        let read = stand.http.get(&format!("{READ}?max=2&from={from}")).json(200);
+        let read = fixture.http.get(&format!("{READ}?max=2&from={from}")).json(200);
         assert_eq!((column(&read["records"], "key"), &read["next"]), (keys, &json!(next)), "{from}");
     }
     for (query, status, reason) in [
@@ -169,61 +169,61 @@ fn a_read_starts_at_any_position_and_waits_for_records() {
         ("preview=x", 400, "preview=x: write a whole number"),
         ("form=1", 400, "unknown parameter form"),
     ] {
-        stand.http.get(&format!("{READ}?{query}")).fails(status, reason);
+        fixture.http.get(&format!("{READ}?{query}")).fails(status, reason);
     }
-    stand.http.get("/v1/topics/t/partitions/1/records").fails(404, "topic t has no partition 1");
-    stand.http.get(WRITE).fails(405, "GET /v1/topics/TOPIC/partitions/N/records");
-    stand.http.get("/v1/topics").fails(404, "there is no route /v1/topics: the routes are POST");
+    fixture.http.get("/v1/topics/t/partitions/1/records").fails(404, "topic t has no partition 1");
+    fixture.http.get(WRITE).fails(405, "GET /v1/topics/TOPIC/partitions/N/records");
+    fixture.http.get("/v1/topics").fails(404, "there is no route /v1/topics: the routes are POST");
 
-    let waiting = stand.http.begin("GET", &format!("{READ}?from=20&wait_ms=20000"));
+    let waiting = fixture.http.begin("GET", &format!("{READ}?from=20&wait_ms=20000"));
     // A line is written when it arrives, long before its request ends.
-    let mut lines = stand.http.with("Content-Type", NDJSON).with("Content-Length", "1000").begin("POST", WRITE);
+    let mut lines = fixture.http.with("Content-Type", NDJSON).with("Content-Length", "1000").begin("POST", WRITE);
     lines.write(b"{\"key\":\"first\"}\n{\"key\":");
     assert_eq!(column(&waiting.answer().json(200)["records"], "key"), json!(["first"]));
 }
 
 #[test]
 fn a_search_returns_the_records_of_all_partitions_in_the_order_of_time() {
-    let mut stand = Stand::start(3);
+    let mut fixture = HttpTopic::start(3);
     // Sizes that change make reads backward too short and too long.
     for (round, size) in (0..).zip([10, 30_000, 10, 10, 9000, 10]) {
         for partition in 0..3 {
             let numbers = (round * 90 + i64::from(partition)..(round + 1) * 90).step_by(3);
             let codec = [Compression::None, Compression::Lz4, Compression::Snappy][partition as usize];
-            stand.write(partition, codec, numbers, &"x".repeat(size));
+            fixture.write(partition, codec, numbers, &"x".repeat(size));
         }
     }
-    assert_eq!(stand.search("preview=0"), numbers((490..540).rev()));
-    assert_eq!(stand.search("preview=0&from=earliest&max=4&partition=0,2"), "0 2 3 5");
-    assert_eq!(stand.search("preview=0&from=@1700000000100&max=3"), "100 101 102");
-    assert_eq!(stand.search("preview=0&from=@1700000000100&max=3&direction=backward"), "99 98 97");
-    assert_eq!(stand.search("preview=0&from=-1"), "537 538 539");
+    assert_eq!(fixture.search("preview=0"), numbers((490..540).rev()));
+    assert_eq!(fixture.search("preview=0&from=earliest&max=4&partition=0,2"), "0 2 3 5");
+    assert_eq!(fixture.search("preview=0&from=@1700000000100&max=3"), "100 101 102");
+    assert_eq!(fixture.search("preview=0&from=@1700000000100&max=3&direction=backward"), "99 98 97");
+    assert_eq!(fixture.search("preview=0&from=-1"), "537 538 539");
     for (query, expected) in [("from=latest", numbers((0..540).rev())), ("from=earliest", numbers(0..540))] {
         let (mut pages, mut cursor) = (Vec::new(), json!(""));
         while let Some(at) = cursor.as_str() {
-            let found = stand.http.get(&format!("/v1/topics/t/search?{query}&preview=0&max=200&cursor={at}")).found();
+            let found = fixture.http.get(&format!("/v1/topics/t/search?{query}&preview=0&max=200&cursor={at}")).found();
             assert_eq!(found.end["reason"], if pages.len() < 2 { "max" } else { "done" });
             pages.push(found.keys());
             cursor = found.end["cursor"].clone();
         }
         assert_eq!(pages.join(" "), expected);
     }
-    let end = stand.http.get("/v1/topics/t/search?key=1&partition=1").found().end;
+    let end = fixture.http.get("/v1/topics/t/search?key=1&partition=1").found().end;
     assert_eq!([&end["matched"], &end["scanned"], &end["total"]], [1, 180, 180]);
     assert!(end["bytes"].as_u64().is_some_and(|bytes| (1_170_000..1_200_000).contains(&bytes)), "{end}");
-    stand.http.get("/v1/topics/t/search?cursor=1_0_0").fails(400, "another topic");
+    fixture.http.get("/v1/topics/t/search?cursor=1_0_0").fails(400, "another topic");
 }
 
 #[test]
 fn filters_compare_text_keys_headers_and_fields() {
-    let stand = Stand::start(1);
+    let fixture = HttpTopic::start(1);
     let records = r#"[
         {"key":"a","value":{"price":400,"id":9007199254740993,"user":{"name":"Zoë","tags":["x","y"]}},"headers":[["trace","t=1"]]},
         {"key":"b","value":{"price":400.01,"id":9007199254740992,"paid":true,"http.status":404},"headers":[["trace",null]]},
         {"key":"ab","value":{"price":"4.5e2","paid":null}},
         {"key":"c","value":{"price":-0.5}},
         {"key":"d","value_text":"price > 400, says Zoë"}]"#;
-    stand.http.post(WRITE, records).json(200);
+    fixture.http.post(WRITE, records).json(200);
     for (filter, keys) in [
         ("text=Zoë", "a d"),
         ("text=ab", "ab"),
@@ -244,8 +244,8 @@ fn filters_compare_text_keys_headers_and_fields() {
         ("where=http.status = 404", "b"),
         ("where=paid != null", "b"),
     ] {
-        assert_eq!(stand.search(&format!("from=earliest&{filter}")), keys, "{filter}");
-        let read = stand.http.get(&format!("{READ}?{filter}")).json(200);
+        assert_eq!(fixture.search(&format!("from=earliest&{filter}")), keys, "{filter}");
+        let read = fixture.http.get(&format!("{READ}?{filter}")).json(200);
         assert_eq!(column(&read["records"], "key"), json!(keys.split_whitespace().collect::<Vec<_>>()), "{filter}");
         assert_eq!(read["next"], "5");
     }
@@ -255,27 +255,27 @@ fn filters_compare_text_keys_headers_and_fields() {
         ("price > 4,5", "a number"),
         ("a=1 and b=2", "repeat"),
     ] {
-        stand.http.get(&format!("/v1/topics/t/search?where={comparison}")).fails(400, reason);
+        fixture.http.get(&format!("/v1/topics/t/search?where={comparison}")).fails(400, reason);
     }
 }
 
 /// A path of 30,000 names overflowed the stack, which ended the node.
 #[test]
 fn the_path_of_a_comparison_has_a_limit() {
-    let stand = Stand::start(1);
+    let fixture = HttpTopic::start(1);
     let nested = |depth: usize| format!(r#"{{"key":"{depth}","value":{}1{}}}"#, "[".repeat(depth), "]".repeat(depth));
-    stand.http.post(WRITE, &format!("[{},{}]", nested(64), nested(30_000))).json(200);
+    fixture.http.post(WRITE, &format!("[{},{}]", nested(64), nested(30_000))).json(200);
     let filter = |depth: usize| format!("preview=0&where={}=1", vec!["0"; depth].join("."));
-    assert_eq!(stand.search(&filter(64)), "64");
+    assert_eq!(fixture.search(&filter(64)), "64");
     for route in ["/v1/topics/t/search?", "/v1/tail?topic=t&", &format!("{READ}?")] {
-        stand.http.get(&format!("{route}{}", filter(30_000))).fails(400, "a path has 64 names at most");
+        fixture.http.get(&format!("{route}{}", filter(30_000))).fails(400, "a path has 64 names at most");
     }
 }
 
 #[tokio::test]
 async fn readers_get_aborted_and_open_transactions_only_if_they_ask() {
-    let stand = Stand::start(1);
-    let client = Client::builder(stand.node.bootstrap()).connect().await.expect("connects");
+    let fixture = HttpTopic::start(1);
+    let client = Client::builder(fixture.node.bootstrap()).connect().await.expect("connects");
     let mut producer = client.producer().transactional("x").build().await.expect("starts");
     for key in ["aborted", "committed"] {
         let transaction = producer.begin().await.expect("begins");
@@ -284,45 +284,45 @@ async fn readers_get_aborted_and_open_transactions_only_if_they_ask() {
     }
     let open = producer.begin().await.expect("begins");
     open.send(NewRecord::new("t").key("open")).await.expect("writes");
-    assert_eq!((stand.search(""), stand.search("from=0")), ("committed".to_owned(), "committed".to_owned()));
-    assert_eq!(stand.search("isolation=read_uncommitted"), "open committed aborted");
-    let read = stand.http.get(READ).json(200);
+    assert_eq!((fixture.search(""), fixture.search("from=0")), ("committed".to_owned(), "committed".to_owned()));
+    assert_eq!(fixture.search("isolation=read_uncommitted"), "open committed aborted");
+    let read = fixture.http.get(READ).json(200);
     assert_eq!((column(&read["records"], "key"), &read["next"]), (json!(["committed"]), &json!("4")));
-    stand.http.get(&format!("{READ}/0/value")).fails(404, "no record");
-    assert_eq!(stand.http.get("/v1/tail?topic=t&from=earliest").next("message")["key"], "committed");
+    fixture.http.get(&format!("{READ}/0/value")).fails(404, "no record");
+    assert_eq!(fixture.http.get("/v1/tail?topic=t&from=earliest").next("message")["key"], "committed");
 }
 
 #[test]
 fn a_search_never_returns_damaged_bytes() {
-    let mut stand = Stand::start(2);
-    stand.write(0, Compression::None, [0], "precious");
-    stand.write(1, Compression::None, [1], "precious");
-    let path = segment_of(stand.node.dir.path(), "t-0");
+    let mut fixture = HttpTopic::start(2);
+    fixture.write(0, Compression::None, [0], "precious");
+    fixture.write(1, Compression::None, [1], "precious");
+    let path = segment_of(fixture.node.dir.path(), "t-0");
     let at = std::fs::read(&path).expect("reads").windows(8).position(|bytes| bytes == b"precious").expect("stored");
     std::fs::File::options().write(true).open(&path).expect("opens").write_all_at(b"P", at as u64).expect("writes");
-    let found = stand.http.get("/v1/topics/t/search?text=recious").found();
+    let found = fixture.http.get("/v1/topics/t/search?text=recious").found();
     assert_eq!(found.records.iter().map(|record| &record["key"]).collect::<Vec<_>>(), ["1"]);
     assert_eq!(found.failures.iter().map(|failure| &failure["partition"]).collect::<Vec<_>>(), [0]);
 }
 
 #[test]
 fn readers_get_past_a_batch_that_a_producer_has_encoded_wrongly() {
-    let mut stand = Stand::start(1);
-    stand.write(0, Compression::None, [0], "v");
+    let mut fixture = HttpTopic::start(1);
+    fixture.write(0, Compression::None, [0], "v");
     let mut batch = BatchBuilder::new(Compression::Gzip);
     batch.push(&Record::new(None, Some("v"), 1));
     let mut batch = batch.build().expect("a batch");
     batch[HEADER_BYTES..].fill(0);
     stamp_crc(&mut batch);
-    assert_eq!(calls::produce(&mut stand.wire, "t", 0, -1, batch).expect("answers").error_code, 0);
-    stand.write(0, Compression::None, [2], "v");
+    assert_eq!(calls::produce(&mut fixture.wire, "t", 0, -1, batch).expect("answers").error_code, 0);
+    fixture.write(0, Compression::None, [2], "v");
     for from in ["earliest", "latest"] {
-        let found = stand.http.get(&format!("/v1/topics/t/search?from={from}")).found();
+        let found = fixture.http.get(&format!("/v1/topics/t/search?from={from}")).found();
         assert_eq!((found.records.len(), found.failures.len()), (2, 1), "{found:?}");
     }
-    assert_eq!(stand.http.get(READ).json(200)["next"], "1");
-    stand.http.get(&format!("{READ}?from=1")).fails(500, "t-0: cannot read offsets 1 to 1");
-    let mut tail = stand.http.get("/v1/tail?topic=t&from=1");
+    assert_eq!(fixture.http.get(READ).json(200)["next"], "1");
+    fixture.http.get(&format!("{READ}?from=1")).fails(500, "t-0: cannot read offsets 1 to 1");
+    let mut tail = fixture.http.get("/v1/tail?topic=t&from=1");
     assert_eq!(
         (&tail.next("failure")["error"], &tail.next("message")["key"]),
         (&json!("CORRUPT_MESSAGE"), &json!("2"))
@@ -331,64 +331,64 @@ fn readers_get_past_a_batch_that_a_producer_has_encoded_wrongly() {
 
 #[test]
 fn searches_keep_to_the_quota_are_limited_and_end_with_their_caller() {
-    let mut stand = Stand::start(1);
-    stand.write(0, Compression::None, [0], &"x".repeat(100_000));
-    calls::set_quota(&mut stand.wire, ("client-id", "http"), "consumer_byte_rate", 100.0)
+    let mut fixture = HttpTopic::start(1);
+    fixture.write(0, Compression::None, [0], &"x".repeat(100_000));
+    calls::set_quota(&mut fixture.wire, ("client-id", "http"), "consumer_byte_rate", 100.0)
         .expect("answers")
         .expect("sets");
-    let throttled: Vec<_> = (0..16).map(|_| stand.http.get("/v1/topics/t/search")).collect();
-    stand.wait_for_searches(16);
-    stand.http.get("/v1/topics/t/search").fails(429, "16 searches");
+    let throttled: Vec<_> = (0..16).map(|_| fixture.http.get("/v1/topics/t/search")).collect();
+    fixture.wait_for_searches(16);
+    fixture.http.get("/v1/topics/t/search").fails(429, "16 searches");
     drop(throttled);
-    stand.wait_for_searches(0);
-    assert_eq!(stand.search("from=1"), "");
+    fixture.wait_for_searches(0);
+    assert_eq!(fixture.search("from=1"), "");
 }
 
 #[test]
 fn a_tail_follows_topics_and_continues_after_its_last_id() {
-    let mut stand = Stand::start(2);
-    calls::create_topic(&mut stand.wire, "u", 1, &[]).expect("answers").expect("creates");
-    stand.write(0, Compression::None, [0], "wanted, but old");
+    let mut fixture = HttpTopic::start(2);
+    calls::create_topic(&mut fixture.wire, "u", 1, &[]).expect("answers").expect("creates");
+    fixture.write(0, Compression::None, [0], "wanted, but old");
     let path = "/v1/tail?topic=t&topic=u&text=wanted";
-    let mut tail = stand.http.get(path);
+    let mut tail = fixture.http.get(path);
     assert_eq!(tail.header("content-type"), Some("text/event-stream"));
-    stand.write(1, Compression::None, [1], "other");
-    stand.write(1, Compression::Gzip, [2], "wanted");
+    fixture.write(1, Compression::None, [1], "other");
+    fixture.write(1, Compression::Gzip, [2], "wanted");
     assert_eq!(tail.next("message")["key"], "2");
-    stand.http.post("/v1/topics/u/records", "{\"value\":[\n\"wanted\"\n]}").json(200);
+    fixture.http.post("/v1/topics/u/records", "{\"value\":[\n\"wanted\"\n]}").json(200);
     assert_eq!(tail.next("message")["value"], json!(["wanted"]));
     // The id of a record follows it, so a reader may get the last one again.
-    let reconnecting = stand.http.with("Last-Event-ID", &tail.last_id.take().expect("an id"));
-    calls::delete_records(&mut stand.wire, "u", 0, 1).expect("answers").expect("deletes");
+    let reconnecting = fixture.http.with("Last-Event-ID", &tail.last_id.take().expect("an id"));
+    calls::delete_records(&mut fixture.wire, "u", 0, 1).expect("answers").expect("deletes");
     drop(tail);
 
     let mut tail = reconnecting.get(path);
     assert_eq!(tail.next("gap"), json!({ "topic": "u", "partition": 0, "from": "0", "to": "1" }));
     let admin = async {
-        Client::builder(stand.node.bootstrap()).connect().await?.admin().create_partitions("t", 3, false).await
+        Client::builder(fixture.node.bootstrap()).connect().await?.admin().create_partitions("t", 3, false).await
     };
     tokio::runtime::Runtime::new().expect("a runtime").block_on(admin).expect("adds a partition");
-    stand.http.post(WRITE, r#"{"key":"wanted","partition":2}"#).json(200);
+    fixture.http.post(WRITE, r#"{"key":"wanted","partition":2}"#).json(200);
     assert_eq!(tail.next("message")["partition"], 2);
-    calls::delete_topic(&mut stand.wire, "u").expect("answers").expect("deletes");
+    calls::delete_topic(&mut fixture.wire, "u").expect("answers").expect("deletes");
     assert_eq!(tail.next("failure")["message"], "topic u does not exist");
     assert!(tail.event().is_none());
-    stand.http.get("/v1/tail").fails(400, "name a topic");
-    stand.http.with("Last-Event-ID", "x").get("/v1/tail?topic=t").fails(400, "no cursor");
+    fixture.http.get("/v1/tail").fails(400, "name a topic");
+    fixture.http.with("Last-Event-ID", "x").get("/v1/tail?topic=t").fails(400, "no cursor");
 
-    let _open = stand.http.get("/v1/tail?topic=t");
-    let warnings: Vec<_> = stand.node.process.log().into_iter().filter(|line| line.contains("WARN")).collect();
+    let _open = fixture.http.get("/v1/tail?topic=t");
+    let warnings: Vec<_> = fixture.node.process.log().into_iter().filter(|line| line.contains("WARN")).collect();
     assert!(warnings.is_empty(), "readers that leave are normal: {warnings:#?}");
     // A tail does not hold up a stop.
-    stand.node.stop();
+    fixture.node.stop();
 }
 
 /// The id came in blocks without data. Libraries that ignore those reconnected without it, and lost records.
 #[test]
 fn an_event_source_gets_each_id_with_an_event() {
-    let mut stand = Stand::start(1);
+    let mut fixture = HttpTopic::start(1);
     let path = "/v1/tail?topic=t&where=a=1&where=b=2";
-    let mut tail = stand.http.with("Accept", "text/event-stream").get(path);
+    let mut tail = fixture.http.with("Accept", "text/event-stream").get(path);
     let mut check = |first: &str, offset: i64| {
         let block = tail.block();
         let has_id =
@@ -399,26 +399,26 @@ fn an_event_source_gets_each_id_with_an_event() {
         );
     };
     check("event: position", 0);
-    stand.write(0, Compression::None, [0], r#"{"a":1,"b":2}"#);
+    fixture.write(0, Compression::None, [0], r#"{"a":1,"b":2}"#);
     check("data: {\"topic\"", 1);
-    stand.write(0, Compression::None, [1], r#"{"a":1,"b":3}"#);
+    fixture.write(0, Compression::None, [1], r#"{"a":1,"b":3}"#);
     check("event: position", 2);
     // Other callers may take every line of data for a record.
-    assert!(matches!(&stand.http.get(path).block()[..], [line] if line.starts_with("id: ")));
+    assert!(matches!(&fixture.http.get(path).block()[..], [line] if line.starts_with("id: ")));
 }
 
 #[test]
 fn a_slow_reader_of_a_tail_gets_a_gap_unless_it_wants_all() {
     const RECORDS: i64 = 24;
-    let mut stand = Stand::start(1);
+    let mut fixture = HttpTopic::start(1);
     // JSON needs six bytes for each, so these are more than the sockets hold.
     let value = "\u{1}".repeat(100_000);
-    (0..RECORDS).for_each(|number| stand.write(0, Compression::None, [number], &value));
+    (0..RECORDS).for_each(|number| fixture.write(0, Compression::None, [number], &value));
     let has_gap = |is_lossless: bool, busy_reads: usize| {
-        let mut tail = stand.http.get(&format!("/v1/tail?topic=t&from=earliest&lossless={is_lossless}"));
+        let mut tail = fixture.http.get(&format!("/v1/tail?topic=t&from=earliest&lossless={is_lossless}"));
         // The reader is busy with reads that find nothing.
         for _ in 0..busy_reads {
-            stand.http.get(&format!("{READ}?from=latest&wait_ms=3000")).json(200);
+            fixture.http.get(&format!("{READ}?from=latest&wait_ms=3000")).json(200);
         }
         let (mut next, mut has_gap) = (0, false);
         while next < RECORDS {

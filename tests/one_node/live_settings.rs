@@ -20,12 +20,12 @@ use highwater_tests::wire::Wire;
 
 const WITHIN: Duration = Duration::from_secs(20);
 
-struct Stand {
+struct ConfigurableNode {
     node: TestNode,
     wire: Wire,
 }
 
-impl Stand {
+impl ConfigurableNode {
     fn start(settings: &[(&str, &str)]) -> Self {
         let node = TestNode::start(settings);
         Self { wire: node.connect(), node }
@@ -74,41 +74,41 @@ impl Stand {
 /// The limits were stored and shown, but the node kept those of its start.
 #[test]
 fn limits_of_connections_change_at_once() {
-    let mut stand = Stand::start(&[]);
-    stand.change("--set max.connections.per.ip=2");
-    let open = [2, 2, 2, 3].map(|host| stand.connect_from(host));
+    let mut fixture = ConfigurableNode::start(&[]);
+    fixture.change("--set max.connections.per.ip=2");
+    let open = [2, 2, 2, 3].map(|host| fixture.connect_from(host));
     assert_eq!(open.each_ref().map(Option::is_some), [true, true, false, true]);
-    assert_eq!(stand.alter(4, "max.connections", "4", false).0, ErrorCode::None);
-    wait::until("the command's connections are closed", WITHIN, || stand.metric("highwater_connections ") == 4);
-    assert!(stand.connect_from(4).is_none());
-    assert_eq!(stand.alter(4, "max.connections", "2", false).0, ErrorCode::None);
+    assert_eq!(fixture.alter(4, "max.connections", "4", false).0, ErrorCode::None);
+    wait::until("the command's connections are closed", WITHIN, || fixture.metric("highwater_connections ") == 4);
+    assert!(fixture.connect_from(4).is_none());
+    assert_eq!(fixture.alter(4, "max.connections", "2", false).0, ErrorCode::None);
 
     // The lowest limits survive a restart, and still let an operator in.
-    stand.node.stop();
-    stand.node.restart_with(&[]);
-    stand.wire = stand.node.connect();
-    assert!(stand.connect_from(2).zip(stand.connect_from(3)).is_none());
-    stand.wire.stream().shutdown(std::net::Shutdown::Both).expect("closes");
-    wait::until("no client is connected", WITHIN, || stand.metric("highwater_connections ") == 0);
-    stand.change("1 --unset max.connections --set max.connections.per.ip=100");
-    assert!([2; 5].map(|host| stand.connect_from(host)).iter().all(Option::is_some));
+    fixture.node.stop();
+    fixture.node.restart_with(&[]);
+    fixture.wire = fixture.node.connect();
+    assert!(fixture.connect_from(2).zip(fixture.connect_from(3)).is_none());
+    fixture.wire.stream().shutdown(std::net::Shutdown::Both).expect("closes");
+    wait::until("no client is connected", WITHIN, || fixture.metric("highwater_connections ") == 0);
+    fixture.change("1 --unset max.connections --set max.connections.per.ip=100");
+    assert!([2; 5].map(|host| fixture.connect_from(host)).iter().all(Option::is_some));
 }
 
 #[test]
 fn defaults_of_topics_apply_to_existing_topics() {
-    let mut stand = Stand::start(&[("log.retention.check.interval.ms", "20"), ("log.retention.ms", "-1")]);
-    calls::create_topic(&mut stand.wire, "t", 1, &[]).expect("answers").expect("creates");
-    stand.change("--set message.max.bytes=1KiB");
-    assert_eq!(stand.produce(2000), ErrorCode::MessageTooLarge);
-    stand.change("1 --set message.max.bytes=4KiB");
-    assert_eq!(stand.produce(2000), ErrorCode::None);
-    stand.change("1 --unset message.max.bytes");
-    assert_eq!(stand.produce(2000), ErrorCode::MessageTooLarge);
-    stand.change("--unset message.max.bytes --set log.segment.bytes=1MiB");
-    (0..3).for_each(|_| assert_eq!(stand.produce(700_000), ErrorCode::None));
-    stand.change("--set log.retention.bytes=1");
+    let mut fixture = ConfigurableNode::start(&[("log.retention.check.interval.ms", "20"), ("log.retention.ms", "-1")]);
+    calls::create_topic(&mut fixture.wire, "t", 1, &[]).expect("answers").expect("creates");
+    fixture.change("--set message.max.bytes=1KiB");
+    assert_eq!(fixture.produce(2000), ErrorCode::MessageTooLarge);
+    fixture.change("1 --set message.max.bytes=4KiB");
+    assert_eq!(fixture.produce(2000), ErrorCode::None);
+    fixture.change("1 --unset message.max.bytes");
+    assert_eq!(fixture.produce(2000), ErrorCode::MessageTooLarge);
+    fixture.change("--unset message.max.bytes --set log.segment.bytes=1MiB");
+    (0..3).for_each(|_| assert_eq!(fixture.produce(700_000), ErrorCode::None));
+    fixture.change("--set log.retention.bytes=1");
     wait::until("old records are deleted", WITHIN, || {
-        calls::fetch(&mut stand.wire, "t", 0, 0).expect("answers").error_code != 0
+        calls::fetch(&mut fixture.wire, "t", 0, 0).expect("answers").error_code != 0
     });
 }
 
@@ -116,29 +116,32 @@ fn defaults_of_topics_apply_to_existing_topics() {
 #[test]
 fn the_cleaner_gets_new_settings_while_it_waits_and_while_it_works() {
     let slow = [("log.cleaner.backoff.ms", "3600000"), ("log.cleaner.io.max.bytes.per.second", "1")];
-    let mut stand = Stand::start(&slow);
+    let mut fixture = ConfigurableNode::start(&slow);
     let settings = [("cleanup.policy", "compact"), ("segment.bytes", "1048576")];
-    calls::create_topic(&mut stand.wire, "t", 1, &settings).expect("answers").expect("creates");
-    (0..4).for_each(|_| assert_eq!(stand.produce(700_000), ErrorCode::None));
+    calls::create_topic(&mut fixture.wire, "t", 1, &settings).expect("answers").expect("creates");
+    (0..4).for_each(|_| assert_eq!(fixture.produce(700_000), ErrorCode::None));
     let task = |entry: std::io::Result<std::fs::DirEntry>| entry.expect("a thread").path();
-    let mut threads = std::fs::read_dir(format!("/proc/{}/task", stand.node.process.pid())).expect("it runs").map(task);
+    let mut threads =
+        std::fs::read_dir(format!("/proc/{}/task", fixture.node.process.pid())).expect("it runs").map(task);
     let read = |thread: &std::path::Path, file| std::fs::read_to_string(thread.join(file)).unwrap_or_default();
     let cleaner = threads.find(|thread| read(thread, "comm") == "cleaner\n").expect("a cleaner");
-    stand.change("--set log.cleaner.backoff.ms=10");
+    fixture.change("--set log.cleaner.backoff.ms=10");
     wait::until("the cleaner reads the log", WITHIN, || !read(&cleaner, "io").starts_with("rchar: 0\n"));
-    assert_eq!(stand.metric("highwater_compactions_total "), 0);
-    stand.change("--set log.cleaner.io.max.bytes.per.second=1e12");
-    wait::until("the log is compacted", WITHIN, || stand.metric("highwater_compactions_total ") > 0);
+    assert_eq!(fixture.metric("highwater_compactions_total "), 0);
+    fixture.change("--set log.cleaner.io.max.bytes.per.second=1e12");
+    wait::until("the log is compacted", WITHIN, || fixture.metric("highwater_compactions_total ") > 0);
 }
 
 #[test]
 fn groups_get_a_new_assignment_interval() {
     let settings = [("group.consumer.assignment.interval.ms", "15000"), ("offsets.topic.num.partitions", "1")];
-    let mut stand = Stand::start(&settings);
-    calls::create_topic(&mut stand.wire, "t", 4, &[]).expect("answers").expect("creates");
+    let mut fixture = ConfigurableNode::start(&settings);
+    calls::create_topic(&mut fixture.wire, "t", 4, &[]).expect("answers").expect("creates");
     let find = highwater_protocol::message::FindCoordinatorRequest { key: "g".to_owned(), ..Default::default() };
-    wait::until("the group has a coordinator", WITHIN, || stand.wire.call(&find, 3).expect("answers").error_code == 0);
-    let join = |stand: &mut Stand, member: &str| {
+    wait::until("the group has a coordinator", WITHIN, || {
+        fixture.wire.call(&find, 3).expect("answers").error_code == 0
+    });
+    let join = |fixture: &mut ConfigurableNode, member: &str| {
         let request = ConsumerGroupHeartbeatRequest {
             group_id: "g".to_owned(),
             member_id: member.to_owned(),
@@ -149,51 +152,51 @@ fn groups_get_a_new_assignment_interval() {
         };
         let mut epoch = None;
         wait::until("the member joins", WITHIN, || {
-            let response = stand.wire.call(&request, 1).expect("answers");
+            let response = fixture.wire.call(&request, 1).expect("answers");
             epoch = (response.error_code == 0).then_some(response.member_epoch);
             epoch.is_some()
         });
         epoch
     };
-    let first = join(&mut stand, "a");
-    assert_eq!(join(&mut stand, "b"), first, "no new assignment yet");
-    stand.change("--set group.consumer.assignment.interval.ms=0");
-    assert!(join(&mut stand, "c") > first);
+    let first = join(&mut fixture, "a");
+    assert_eq!(join(&mut fixture, "b"), first, "no new assignment yet");
+    fixture.change("--set group.consumer.assignment.interval.ms=0");
+    assert!(join(&mut fixture, "c") > first);
 }
 
 #[test]
 fn the_level_of_the_log_changes_but_not_that_of_the_audit_log() {
     const LOGGERS: i8 = 8;
-    let mut stand = Stand::start(&[]);
-    let levels = |stand: &mut Stand| {
+    let mut fixture = ConfigurableNode::start(&[]);
+    let levels = |fixture: &mut ConfigurableNode| {
         let resource =
             DescribeConfigsResource { resource_type: LOGGERS, resource_name: "1".to_owned(), configuration_keys: None };
         let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
-        let configs = stand.wire.call(&request, 4).expect("answers").results.remove(0).configs;
+        let configs = fixture.wire.call(&request, 4).expect("answers").results.remove(0).configs;
         configs
             .into_iter()
             .map(|one| format!("{}={}", one.name, one.value.expect("a level")))
             .collect::<Vec<_>>()
             .join(" ")
     };
-    stand.change("--set log.level=Off");
-    calls::create_topic(&mut stand.wire, "quiet", 1, &[]).expect("answers").expect("creates");
-    let mut lines = std::iter::from_fn(|| stand.node.process.wait_for_log("quiet", WITHIN));
+    fixture.change("--set log.level=Off");
+    calls::create_topic(&mut fixture.wire, "quiet", 1, &[]).expect("answers").expect("creates");
+    let mut lines = std::iter::from_fn(|| fixture.node.process.wait_for_log("quiet", WITHIN));
     assert!(lines.next().expect("a line").contains("\"target\":\"audit\""));
-    assert_eq!(stand.alter(LOGGERS, "raft", "DEBUG", false).0, ErrorCode::None);
-    assert_eq!(levels(&mut stand), "root=OFF highwater=OFF highwater_node=OFF raft=DEBUG");
-    stand.change("--unset log.level");
-    assert_eq!(levels(&mut stand), "root=INFO highwater=INFO highwater_node=INFO raft=DEBUG");
-    calls::create_topic(&mut stand.wire, "loud", 1, &[]).expect("answers").expect("creates");
-    let line = stand.node.process.wait_for_log("\"level\":\"DEBUG\"", WITHIN).expect("a line");
+    assert_eq!(fixture.alter(LOGGERS, "raft", "DEBUG", false).0, ErrorCode::None);
+    assert_eq!(levels(&mut fixture), "root=OFF highwater=OFF highwater_node=OFF raft=DEBUG");
+    fixture.change("--unset log.level");
+    assert_eq!(levels(&mut fixture), "root=INFO highwater=INFO highwater_node=INFO raft=DEBUG");
+    calls::create_topic(&mut fixture.wire, "loud", 1, &[]).expect("answers").expect("creates");
+    let line = fixture.node.process.wait_for_log("\"level\":\"DEBUG\"", WITHIN).expect("a line");
     assert!(line.contains("\"target\":\"raft\""));
-    assert!(stand.node.process.wait_for_log("topics created", WITHIN).expect("a line").contains("loud"));
-    assert_eq!(stand.alter(LOGGERS, "audit", "OFF", false).0, ErrorCode::InvalidConfig);
+    assert!(fixture.node.process.wait_for_log("topics created", WITHIN).expect("a line").contains("loud"));
+    assert_eq!(fixture.alter(LOGGERS, "audit", "OFF", false).0, ErrorCode::InvalidConfig);
 }
 
 #[test]
 fn the_command_says_why_a_change_would_not_act() {
-    let stand = Stand::start(&[]);
+    let fixture = ConfigurableNode::start(&[]);
     for (arguments, status, text) in [
         ("--set max.conections=9", 2, "unknown node setting max.conections: did you mean max.connections?"),
         ("--unset retention.ms", 2, "did you mean log.retention.ms?"),
@@ -211,16 +214,16 @@ fn the_command_says_why_a_change_would_not_act() {
         ("1 --set max.connections=90 --json", 0, r#""brokers":[1]"#),
         ("--set max.connections=80", 0, "node 1 keeps its own value of max.connections; to remove it, run"),
     ] {
-        let found = stand.config(arguments);
+        let found = fixture.config(arguments);
         assert!(found.0 == status && found.1.contains(text), "{arguments}: {found:?}");
     }
-    let (_, shown) = stand.config("");
+    let (_, shown) = fixture.config("");
     assert!(shown.contains("max.connections") && !shown.contains("log.retention.ms"), "{shown}");
 }
 
 #[test]
 fn the_documentation_says_which_settings_are_live() {
-    let mut stand = Stand::start(&[]);
+    let mut fixture = ConfigurableNode::start(&[]);
     let page = include_str!("../../docs/reference/configuration.md");
     let tables = page.split("| setting | default | live | meaning |\n").skip(1);
     let rows: Vec<&str> = tables.flat_map(|table| table.lines().skip(1).take_while(|row| !row.is_empty())).collect();
@@ -232,7 +235,7 @@ fn the_documentation_says_which_settings_are_live() {
         for name in cells[1].split('`').skip(1).step_by(2) {
             let default = find(table::BROKER, name).expect("a setting").default;
             let value = if name == "remote.bucket" { &bucket } else { default.unwrap_or("1") };
-            let (code, message) = stand.alter(4, name, value, true);
+            let (code, message) = fixture.alter(4, name, value, true);
             let is_live = code == ErrorCode::None || message.contains("is a setting of the whole cluster");
             assert_eq!(cells[3], if is_live { "yes" } else { "no" }, "{name}: {message}");
         }

@@ -24,13 +24,13 @@ const WITH_ACLS: [(&str, &str); 2] = [
     ("super.users", "User:ANONYMOUS"),
 ];
 
-struct Stand {
+struct AdministeredNode {
     node: TestNode,
     admin: Admin,
     http: Caller,
 }
 
-impl Stand {
+impl AdministeredNode {
     async fn start(settings: &[(&str, &str)]) -> Self {
         let settings = [&SETTINGS, settings].concat();
         let node = TestNode::start(&settings);
@@ -118,7 +118,8 @@ fn assert_says(text: &str, parts: &[&str]) {
 
 #[tokio::test]
 async fn topics_follow_the_source_but_keep_what_an_operator_sets() {
-    let (source, target) = (Stand::start(&[("log.retention.ms", "-1")]).await, Stand::start(&[]).await);
+    let (source, target) =
+        (AdministeredNode::start(&[("log.retention.ms", "-1")]).await, AdministeredNode::start(&[]).await);
     source.run("topic create orders -p 2 -c max.message.bytes=5000 -c segment.ms=70000 -c flush.mode=os");
     source.run("topic create other");
     target.run(&format!("mirror create old --source {} --topics orders.*", source.address()));
@@ -142,7 +143,7 @@ async fn topics_follow_the_source_but_keep_what_an_operator_sets() {
 
 #[tokio::test]
 async fn groups_continue_where_they_were_whenever_they_move() {
-    let (source, target) = (Stand::start(&[]).await, Stand::start(&[]).await);
+    let (source, target) = (AdministeredNode::start(&[]).await, AdministeredNode::start(&[]).await);
     source.run("topic create orders");
     source.write("orders", 100);
     for group in ["early", "late", "skipped"] {
@@ -167,7 +168,7 @@ async fn groups_continue_where_they_were_whenever_they_move() {
 
 #[tokio::test]
 async fn offsets_in_a_topic_that_was_created_again_are_not_copied() {
-    let (source, target) = (Stand::start(&[]).await, Stand::start(&[]).await);
+    let (source, target) = (AdministeredNode::start(&[]).await, AdministeredNode::start(&[]).await);
     source.run("topic create orders clock");
     source.write("orders", 10);
     source.run("group reset billing -t orders --to 8 --yes");
@@ -188,7 +189,8 @@ async fn offsets_in_a_topic_that_was_created_again_are_not_copied() {
 
 #[tokio::test]
 async fn a_share_group_starts_at_its_first_delayed_record() {
-    let (source, target) = (Stand::start(&[("push.allow", "127.0.0.1:*")]).await, Stand::start(&[]).await);
+    let (source, target) =
+        (AdministeredNode::start(&[("push.allow", "127.0.0.1:*")]).await, AdministeredNode::start(&[]).await);
     source.run("topic create jobs -c delivery.delay.enable=true");
     source.run("group reset workers --share -t jobs --to 0 --yes");
     source.write("jobs", 2);
@@ -211,7 +213,7 @@ async fn a_share_group_starts_at_its_first_delayed_record() {
 
 #[tokio::test]
 async fn a_mirror_removes_only_the_acls_and_quotas_that_it_has_added() {
-    let (source, target) = (Stand::start(&WITH_ACLS).await, Stand::start(&WITH_ACLS).await);
+    let (source, target) = (AdministeredNode::start(&WITH_ACLS).await, AdministeredNode::start(&WITH_ACLS).await);
     source.run("topic create orders");
     source.run("user create billing");
     for line in
@@ -242,7 +244,7 @@ async fn a_mirror_removes_only_the_acls_and_quotas_that_it_has_added() {
 
 #[tokio::test]
 async fn no_topic_is_copied_without_its_acls() {
-    let (source, target) = (LoginNode::start(&WITH_ACLS), Stand::start(&WITH_ACLS).await);
+    let (source, target) = (LoginNode::start(&WITH_ACLS), AdministeredNode::start(&WITH_ACLS).await);
     let (inside, dir) = (source.address("INSIDE").to_string(), tempfile::tempdir().expect("a directory"));
     let on_source = |line: &str| run(&inside, line, "", 0);
     let password = dir.path().join("password");
@@ -262,7 +264,7 @@ async fn no_topic_is_copied_without_its_acls() {
     );
     on_source("acl allow orders read,describe-configs topic:*");
     on_source("acl allow orders describe cluster");
-    let open = Stand::start(&[]).await;
+    let open = AdministeredNode::start(&[]).await;
     assert_says(&run(&open.address(), &format!("mirror create old {login}"), "", 1), &["enforces none"]);
     target.run(&format!("mirror create old {login}"));
     target.wait_for_topic("first", 1, "").await;
@@ -278,7 +280,8 @@ async fn no_topic_is_copied_without_its_acls() {
 
 #[tokio::test]
 async fn a_dry_run_counts_and_changes_nothing() {
-    let (source, target) = (Stand::start(&[("num.partitions", "2")]).await, Stand::start(&[]).await);
+    let (source, target) =
+        (AdministeredNode::start(&[("num.partitions", "2")]).await, AdministeredNode::start(&[]).await);
     source.run("topic create orders taken");
     source.write("orders -p 0", 100);
     source.run("topic trim orders -p 0 --offset 30 --yes");
@@ -315,7 +318,7 @@ fn versions(http: &Caller) -> Value {
 
 #[tokio::test]
 async fn schemas_keep_their_ids_and_an_id_is_unknown_only_if_the_source_says_so() {
-    let (mut source, target) = (Stand::start(&[]).await, Stand::start(&[]).await);
+    let (mut source, target) = (AdministeredNode::start(&[]).await, AdministeredNode::start(&[]).await);
     let user = |subject: &str| {
         let text = r#"{"type":"record","name":"Cart","fields":[{"name":"last","type":"Order"}]}"#;
         json!({ "schema": text, "references": [{ "name": "Order", "subject": subject, "version": 1 }] })
@@ -360,10 +363,10 @@ async fn schemas_keep_their_ids_and_an_id_is_unknown_only_if_the_source_says_so(
 
 #[tokio::test]
 async fn a_schema_in_the_way_has_a_way_out() {
-    let (source, target) = (Stand::start(&[]).await, Stand::start(&[]).await);
-    let remove = |stand: &Stand| {
+    let (source, target) = (AdministeredNode::start(&[]).await, AdministeredNode::start(&[]).await);
+    let remove = |fixture: &AdministeredNode| {
         for query in ["", "?permanent=true"] {
-            stand.http.registry(&format!("DELETE /subjects/orders-value{query}"), &Value::Null).json(200);
+            fixture.http.registry(&format!("DELETE /subjects/orders-value{query}"), &Value::Null).json(200);
         }
     };
     source.http.register("orders-value", &order("a"));
@@ -386,8 +389,8 @@ async fn a_schema_in_the_way_has_a_way_out() {
 /// Each topic cost a connection, and each job the metadata of its whole topic.
 #[tokio::test]
 async fn verify_needs_no_more_connections_or_metadata_for_more_topics() {
-    let source = Stand::start(&[]).await;
-    let target = Stand::start(&[]).await;
+    let source = AdministeredNode::start(&[]).await;
+    let target = AdministeredNode::start(&[]).await;
     for number in 1..=8 {
         source.write(&format!("t{number} --create"), number);
     }
@@ -413,8 +416,8 @@ async fn verify_needs_no_more_connections_or_metadata_for_more_topics() {
 /// A forced promotion follows the loss of the source, which had erased all findings. So did a pause.
 #[tokio::test]
 async fn findings_outlast_the_source_and_a_pause() {
-    let mut source = Stand::start(&[]).await;
-    let target = Stand::start(&[]).await;
+    let mut source = AdministeredNode::start(&[]).await;
+    let target = AdministeredNode::start(&[]).await;
     source.run("topic create orders");
     target.run(&format!("mirror create old --source {}", source.address()));
     target.wait_for_topic("orders", 1, "").await;
@@ -435,8 +438,8 @@ async fn findings_outlast_the_source_and_a_pause() {
 #[tokio::test]
 async fn a_tiered_copy_of_a_topic_that_becomes_compacted_keeps_all_records() {
     let bucket = tempfile::tempdir().expect("a directory");
-    let source = Stand::start(&[]).await;
-    let target = Stand::start(&[("remote.bucket", &format!("file://{}", bucket.path().display()))]).await;
+    let source = AdministeredNode::start(&[]).await;
+    let target = AdministeredNode::start(&[("remote.bucket", &format!("file://{}", bucket.path().display()))]).await;
     source.run("topic create prices");
     target.run(&format!("mirror create old --source {} --tier", source.address()));
     target.wait_for_topic("prices", 1, "remote.storage.enable=true").await;
@@ -458,8 +461,8 @@ async fn a_tiered_copy_of_a_topic_that_becomes_compacted_keeps_all_records() {
 
 #[tokio::test]
 async fn a_mirror_without_a_registry_says_that_schemas_are_left_behind() {
-    let source = Stand::start(&[]).await;
-    let target = Stand::start(&[]).await;
+    let source = AdministeredNode::start(&[]).await;
+    let target = AdministeredNode::start(&[]).await;
     source.run("topic create orders -c value.schema.validation=id");
     source.run("topic create _schemas");
 
@@ -483,8 +486,8 @@ async fn a_dry_run_names_the_subject_of_a_topic_that_is_an_alias() {
         };
         Reply::Body(body.to_string())
     });
-    let source = Stand::start(&[]).await;
-    let target = Stand::start(&[]).await;
+    let source = AdministeredNode::start(&[]).await;
+    let target = AdministeredNode::start(&[]).await;
     source.run("topic create orders returns");
 
     let sources = format!("--source {} --source-registry http://{}", source.address(), registry.address());
@@ -497,11 +500,11 @@ async fn a_dry_run_names_the_subject_of_a_topic_that_is_an_alias() {
 #[tokio::test]
 async fn clients_of_a_promoted_standby_see_the_same_or_health_says_why_not() {
     let endpoint = Endpoint::start(|_| Reply::Status(200));
-    let source = Stand::start(&[("push.allow", "127.0.0.1:*")]).await;
-    let target = Stand::start(&[("push.allow", "127.0.0.1:*")]).await;
-    let receive = |stand: &Stand, topic: &str| {
+    let source = AdministeredNode::start(&[("push.allow", "127.0.0.1:*")]).await;
+    let target = AdministeredNode::start(&[("push.allow", "127.0.0.1:*")]).await;
+    let receive = |fixture: &AdministeredNode, topic: &str| {
         let request = json!({ "topics": [topic], "wait_ms": 1000 }).to_string();
-        stand.http.post("/v1/queues/billing/receive", &request).json(200)["records"] != json!([])
+        fixture.http.post("/v1/queues/billing/receive", &request).json(200)["records"] != json!([])
     };
     let subscribe = format!("subscription create hook --topic orders --url {}", endpoint.url());
     run(&source.address(), "produce orders --create", "pushed\n", 0);

@@ -27,7 +27,7 @@ const GROUP: &str = "workers";
 const VERSION: i16 = 2;
 
 /// A node with a topic of one partition, and a group that reads it from the start.
-struct Stand {
+struct TopicWithQueue {
     node: TestNode,
     wire: Wire,
     topic_id: Uuid,
@@ -41,7 +41,7 @@ struct Member {
     epoch: i32,
 }
 
-impl Stand {
+impl TopicWithQueue {
     fn start(settings: &[(&str, &str)], of_topic: &[(&str, &str)], of_group: &[(&str, &str)]) -> Self {
         let settings = [&[("offsets.topic.num.partitions", "1")], settings].concat();
         let node = TestNode::start(&settings);
@@ -184,9 +184,9 @@ fn header(record: &Record, name: &str) -> String {
 /// A member is back on a new connection, and then its old one closes. That must not end the locks of the new session.
 #[test]
 fn a_session_ends_with_its_own_connection() {
-    let mut stand = Stand::start(&[], &[], &[]);
-    stand.produce(&[job("a"), job("b")]);
-    let (mut old, mut new, mut other) = (stand.member("m"), stand.member("m"), stand.member("other"));
+    let mut fixture = TopicWithQueue::start(&[], &[], &[]);
+    fixture.produce(&[job("a"), job("b")]);
+    let (mut old, mut new, mut other) = (fixture.member("m"), fixture.member("m"), fixture.member("other"));
     assert_eq!(old.fetch(0), [(0, 1, 1)]);
     assert_eq!(new.fetch(0), [(0, 1, 2)]);
     old.hang_up();
@@ -202,8 +202,9 @@ fn a_session_ends_with_its_own_connection() {
 /// The table of sessions is full. Clients ask again at once after the error, so it has to wait, or they would spin.
 #[test]
 fn a_full_table_of_sessions_answers_after_the_wait() {
-    let stand = Stand::start(&[("group.share.max.share.sessions", "1"), ("group.share.max.size", "1")], &[], &[]);
-    let (mut first, mut second) = (stand.member("first"), stand.member("second"));
+    let fixture =
+        TopicWithQueue::start(&[("group.share.max.share.sessions", "1"), ("group.share.max.size", "1")], &[], &[]);
+    let (mut first, mut second) = (fixture.member("first"), fixture.member("second"));
     assert_eq!(first.fetch(0), []);
     let started = Instant::now();
     second.begin_fetch(300);
@@ -211,7 +212,7 @@ fn a_full_table_of_sessions_answers_after_the_wait() {
     assert!(started.elapsed() >= Duration::from_millis(300));
 
     first.hang_up();
-    stand.await_metric("highwater_share_sessions 0");
+    fixture.await_metric("highwater_share_sessions 0");
 }
 
 /// A fetch waits, and meanwhile its client loses READ, or uses up its quota. It must not lock what it cannot deliver.
@@ -221,39 +222,39 @@ fn a_fetch_that_may_not_deliver_locks_nothing() {
         ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
         ("allow.everyone.if.no.acl.found", "true"),
     ];
-    let mut stand = Stand::start(&settings, &[], &[]);
+    let mut fixture = TopicWithQueue::start(&settings, &[], &[]);
     let hosts = [1, 2].map(|last| IpAddr::V4(Ipv4Addr::new(127, 0, 0, last)));
-    stand.wire.call(&creation(&hosts.map(everything).concat()), 3).expect("answers");
+    fixture.wire.call(&creation(&hosts.map(everything).concat()), 3).expect("answers");
 
-    let mut denied = stand.member_at("denied", hosts[1]);
+    let mut denied = fixture.member_at("denied", hosts[1]);
     denied.begin_fetch(20_000);
-    stand.await_metric("highwater_share_sessions 1");
+    fixture.await_metric("highwater_share_sessions 1");
     let rule = Acl { permission: Permission::Deny, ..allow(Operation::Read, ResourceType::Topic, TOPIC, hosts[1]) };
-    stand.wire.call(&creation(&[rule]), 3).expect("answers");
-    stand.produce(&[job("a")]);
+    fixture.wire.call(&creation(&[rule]), 3).expect("answers");
+    fixture.produce(&[job("a")]);
     let code = denied.response().responses[0].partitions[0].error_code;
     assert_eq!(ErrorCode::from_number(code), ErrorCode::TopicAuthorizationFailed);
 
-    calls::set_quota(&mut stand.wire, ("client-id", "greedy"), "consumer_byte_rate", 1.0)
+    calls::set_quota(&mut fixture.wire, ("client-id", "greedy"), "consumer_byte_rate", 1.0)
         .expect("answers")
         .expect("sets");
-    let (mut first, mut second) = (stand.member("first"), stand.member("second"));
+    let (mut first, mut second) = (fixture.member("first"), fixture.member("second"));
     first.wire.set_client_id("greedy");
     second.wire.set_client_id("greedy");
     assert_eq!(first.fetch(0), [(0, 0, 1)]);
-    stand.produce(&[job("b")]);
+    fixture.produce(&[job("b")]);
     second.begin_fetch(0);
     let throttled = second.response();
     assert!(throttled.throttle_time_ms > 0 && acquired(&throttled).is_empty(), "{throttled:?}");
-    assert_eq!(stand.member("modest").fetch(0), [(1, 1, 1)]);
+    assert_eq!(fixture.member("modest").fetch(0), [(1, 1, 1)]);
 }
 
 /// One record in a batch of 500 makes every consumer fail. The other 499 must not be given up with it.
 #[test]
 fn only_the_bad_record_of_a_batch_is_given_up() {
-    let mut stand = Stand::start(&[], &[], &[]);
-    stand.produce(&vec![job("a"); 500]);
-    let (mut member, mut done) = (stand.member("m"), 0);
+    let mut fixture = TopicWithQueue::start(&[], &[], &[]);
+    fixture.produce(&vec![job("a"); 500]);
+    let (mut member, mut done) = (fixture.member("m"), 0);
     while let [(first, last, _)] = member.fetch(0)[..] {
         let fails = (first..=last).contains(&321);
         let kind = if fails { AcknowledgeType::Release } else { AcknowledgeType::Accept };
@@ -261,7 +262,7 @@ fn only_the_bad_record_of_a_batch_is_given_up() {
         done += if fails { 0 } else { last - first + 1 };
     }
     assert_eq!(done, 499);
-    stand.await_metric(r#"highwater_queue_dropped_total{group="workers",topic="jobs",reason="attempts"} 1"#);
+    fixture.await_metric(r#"highwater_queue_dropped_total{group="workers",topic="jobs",reason="attempts"} 1"#);
 }
 
 /// The topic of the letters is gone, and the leader dies meanwhile. The record must not be finished without its letter.
@@ -270,34 +271,34 @@ fn only_the_bad_record_of_a_batch_is_given_up() {
 fn a_record_waits_until_its_letter_is_written() {
     let of_group =
         [("errors.deadletterqueue.topic.name", LETTERS), ("errors.deadletterqueue.copy.record.enable", "true")];
-    let mut stand = Stand::start(&[], &[], &of_group);
+    let mut fixture = TopicWithQueue::start(&[], &[], &of_group);
     let large: String = (0..2000).map(|number| format!("{:x}", number * 7919)).collect();
-    stand.produce(&[with_header(letter::GROUP, "forged", job("a")), job(&large)]);
-    let mut member = stand.member("m");
+    fixture.produce(&[with_header(letter::GROUP, "forged", job("a")), job(&large)]);
+    let mut member = fixture.member("m");
     assert_eq!(member.fetch(0), [(0, 1, 1)]);
     assert_eq!(member.settle(0, 1, AcknowledgeType::Reject), ErrorCode::None);
     let unwritten = r#"highwater_queue_unwritten_letters{group="workers",topic="jobs"} 2"#;
-    stand.await_metric(unwritten);
+    fixture.await_metric(unwritten);
 
-    stand.restart();
-    calls::create_topic(&mut stand.wire, LETTERS, 1, &[("max.message.bytes", "2000")])
+    fixture.restart();
+    calls::create_topic(&mut fixture.wire, LETTERS, 1, &[("max.message.bytes", "2000")])
         .expect("answers")
         .expect("creates");
-    let warning = stand.node.process.wait_for_log("failed to write dead letters", DEADLINE).expect("a warning");
+    let warning = fixture.node.process.wait_for_log("failed to write dead letters", DEADLINE).expect("a warning");
     assert!(warning.contains("does not take dead letters"), "{warning}");
-    let mut member = stand.member("m");
+    let mut member = fixture.member("m");
     assert_eq!(member.fetch(0), []);
 
     // Compaction removed letters with the same key.
     for (name, value) in [("cleanup.policy", "compact"), CONSENT] {
-        calls::set_config(&mut stand.wire, LETTERS, name, value).expect("answers").expect("sets");
+        calls::set_config(&mut fixture.wire, LETTERS, name, value).expect("answers").expect("sets");
     }
     let request = DescribeNodesRequest { only_warnings: true, ..Default::default() };
     wait::until("the node names the compaction", DEADLINE, || {
-        format!("{:?}", stand.wire.call(&request, 0).expect("answers")).contains("compaction would remove")
+        format!("{:?}", fixture.wire.call(&request, 0).expect("answers")).contains("compaction would remove")
     });
-    calls::set_config(&mut stand.wire, LETTERS, "cleanup.policy", "delete").expect("answers").expect("sets");
-    let mut letters = stand.letters(2);
+    calls::set_config(&mut fixture.wire, LETTERS, "cleanup.policy", "delete").expect("answers").expect("sets");
+    let mut letters = fixture.letters(2);
     letters.sort_by_key(|letter| header(letter, letter::OFFSET));
     let names =
         [letter::TOPIC, letter::OFFSET, letter::GROUP, letter::DELIVERY_COUNT, letter::MESSAGE, letter::IS_COPY];
@@ -305,24 +306,24 @@ fn a_record_waits_until_its_letter_is_written() {
     assert_eq!((&letters[0].key, &letters[0].value), (&calls::text("key"), &calls::text("a")));
     assert_eq!(header(&letters[1], letter::IS_COPY), "true", "the limit of the letters' topic does not apply");
     assert!(letters[1].value.is_some());
-    stand.await_metric(r#"highwater_queue_dead_letters_total{group="workers",topic="jobs"} 2"#);
+    fixture.await_metric(r#"highwater_queue_dead_letters_total{group="workers",topic="jobs"} 2"#);
 
     // After a recovery, another record had the offset of a letter, and was sent in its place.
     let epoch = header(&letters[1], letter::LEADER_EPOCH);
-    assert_eq!([stand.resend(1, "0"), stand.resend(2, &epoch)], [ErrorCode::OffsetOutOfRange; 2]);
-    assert_eq!(stand.resend(1, &epoch), ErrorCode::None);
+    assert_eq!([fixture.resend(1, "0"), fixture.resend(2, &epoch)], [ErrorCode::OffsetOutOfRange; 2]);
+    assert_eq!(fixture.resend(1, &epoch), ErrorCode::None);
     assert_eq!(member.fetch(20_000), [(1, 1, 1)]);
 }
 
 /// Dead letters were switched off while some could not be written, and their records were dropped.
 #[test]
 fn records_come_again_if_their_letters_lose_their_topic() {
-    let mut stand = Stand::start(&[], &[], &[("errors.deadletterqueue.topic.name", LETTERS)]);
-    stand.produce(&[job("a")]);
-    let mut member = stand.member("m");
+    let mut fixture = TopicWithQueue::start(&[], &[], &[("errors.deadletterqueue.topic.name", LETTERS)]);
+    fixture.produce(&[job("a")]);
+    let mut member = fixture.member("m");
     assert_eq!(member.fetch(0), [(0, 0, 1)]);
     assert_eq!(member.settle(0, 0, AcknowledgeType::Reject), ErrorCode::None);
-    calls::set_group_config(&mut stand.wire, GROUP, "errors.deadletterqueue.topic.name", "")
+    calls::set_group_config(&mut fixture.wire, GROUP, "errors.deadletterqueue.topic.name", "")
         .expect("answers")
         .expect("sets");
     assert_eq!(member.fetch(20_000), [(0, 0, 2)]);
@@ -330,63 +331,64 @@ fn records_come_again_if_their_letters_lose_their_topic() {
 
 #[test]
 fn a_group_may_drop_the_letters_that_cannot_be_written() {
-    let mut stand = Stand::start(
+    let mut fixture = TopicWithQueue::start(
         &[],
         &[],
         &[("errors.deadletterqueue.topic.name", LETTERS), ("errors.deadletterqueue.on.failure", "drop")],
     );
-    stand.produce(&[job("a")]);
-    let mut member = stand.member("m");
+    fixture.produce(&[job("a")]);
+    let mut member = fixture.member("m");
     assert_eq!(member.fetch(0), [(0, 0, 1)]);
     assert_eq!(member.settle(0, 0, AcknowledgeType::Reject), ErrorCode::None);
-    stand.await_metric(r#"highwater_queue_dropped_total{group="workers",topic="jobs",reason="letter"} 1"#);
+    fixture.await_metric(r#"highwater_queue_dropped_total{group="workers",topic="jobs",reason="letter"} 1"#);
 }
 
 #[test]
 fn an_old_record_becomes_a_dead_letter_and_can_be_sent_again() {
     let of_group = [("errors.deadletterqueue.topic.name", LETTERS), ("share.record.max.age.ms", "600000")];
-    let mut stand = Stand::start(&[("errors.deadletterqueue.auto.create.topics.enable", "true")], &[], &of_group);
-    stand.produce(&[Record { timestamp: now_ms() - 700_000, ..job("old") }, job("new")]);
-    let mut member = stand.member("m");
+    let mut fixture =
+        TopicWithQueue::start(&[("errors.deadletterqueue.auto.create.topics.enable", "true")], &[], &of_group);
+    fixture.produce(&[Record { timestamp: now_ms() - 700_000, ..job("old") }, job("new")]);
+    let mut member = fixture.member("m");
     assert_eq!(member.fetch(0), [(1, 1, 1)]);
-    stand.await_metric(r#"highwater_queue_dead_letters_total{group="workers",topic="jobs"} 1"#);
-    let letters = stand.letters(1);
+    fixture.await_metric(r#"highwater_queue_dead_letters_total{group="workers",topic="jobs"} 1"#);
+    let letters = fixture.letters(1);
     assert_eq!([letter::MESSAGE, letter::DELIVERY_COUNT].map(|name| header(&letters[0], name)), ["too old", "0"]);
 
-    assert_eq!(stand.resend(0, &header(&letters[0], letter::LEADER_EPOCH)), ErrorCode::None);
+    assert_eq!(fixture.resend(0, &header(&letters[0], letter::LEADER_EPOCH)), ErrorCode::None);
     assert_eq!(member.fetch(20_000), [(0, 0, 1)]);
 }
 
 /// 3,000 records are due tomorrow, which is more than the window. They must not hold back others, nor be lost in a restart.
 #[test]
 fn a_delayed_record_comes_at_its_time() {
-    let mut stand = Stand::start(&[], &[("delivery.delay.enable", "true")], &[]);
+    let mut fixture = TopicWithQueue::start(&[], &[("delivery.delay.enable", "true")], &[]);
     let due_at = |time: i64| with_header(DELIVER_AT, &format!(" {time}"), job("later"));
     for wrong in
         [due_at(now_ms() / 1000), due_at(now_ms() + 167 * 3_600_000), with_header(DELIVER_AT, "soon", job("a"))]
     {
-        assert_eq!(stand.produce(&[job("a"), wrong]), ErrorCode::InvalidRecord);
+        assert_eq!(fixture.produce(&[job("a"), wrong]), ErrorCode::InvalidRecord);
     }
 
-    stand.produce(&vec![due_at(now_ms() + 86_400_000); 3000]);
+    fixture.produce(&vec![due_at(now_ms() + 86_400_000); 3000]);
     let due = now_ms() + 1500;
-    stand.produce(&[job("now"), due_at(due)]);
-    let mut member = stand.member("m");
+    fixture.produce(&[job("now"), due_at(due)]);
+    let mut member = fixture.member("m");
     let got = member.fetch(20_000);
     assert!(got == [(3000, 3000, 1)] || got == [(3000, 3001, 1)] && now_ms() >= due, "{got:?}");
     assert_eq!(member.settle(3000, 3000, AcknowledgeType::Accept), ErrorCode::None);
 
-    stand.restart();
-    assert_eq!(stand.member("m").fetch(20_000), [(3001, 3001, 1)]);
+    fixture.restart();
+    assert_eq!(fixture.member("m").fetch(20_000), [(3001, 3001, 1)]);
     assert!(now_ms() >= due);
 }
 
 /// A group went back by a few records, and the delayed ones before them never came.
 #[test]
 fn a_reset_keeps_delayed_records_and_names_the_epoch_of_its_offsets() {
-    let mut stand = Stand::start(&[], &[("delivery.delay.enable", "true")], &[]);
-    stand.produce(&[with_header(DELIVER_AT, &(now_ms() + 3000).to_string(), job("later")), job("a"), job("b")]);
-    let mut member = stand.member("m");
+    let mut fixture = TopicWithQueue::start(&[], &[("delivery.delay.enable", "true")], &[]);
+    fixture.produce(&[with_header(DELIVER_AT, &(now_ms() + 3000).to_string(), job("later")), job("a"), job("b")]);
+    let mut member = fixture.member("m");
     assert!(matches!(member.fetch(20_000)[..], [(_, 2, 1)]));
     assert_eq!(member.settle(1, 2, AcknowledgeType::Accept), ErrorCode::None);
 
@@ -399,7 +401,7 @@ fn a_reset_keeps_delayed_records_and_names_the_epoch_of_its_offsets() {
         partitions,
     }];
     let reset =
-        stand.wire.call(&AlterShareGroupOffsetsRequest { group_id: GROUP.to_owned(), topics }, 0).expect("answers");
+        fixture.wire.call(&AlterShareGroupOffsetsRequest { group_id: GROUP.to_owned(), topics }, 0).expect("answers");
     assert_eq!(reset.error_code, 0);
 
     // Without the epoch, the records that follow a recovery of the partition would be skipped.
@@ -407,19 +409,19 @@ fn a_reset_keeps_delayed_records_and_names_the_epoch_of_its_offsets() {
         group_id: GROUP.to_owned(),
         topics: None,
     }];
-    let described = stand.wire.call(&DescribeShareGroupOffsetsRequest { groups }, 1).expect("answers");
+    let described = fixture.wire.call(&DescribeShareGroupOffsetsRequest { groups }, 1).expect("answers");
     assert!(described.groups[0].topics[0].partitions[0].leader_epoch > 0, "{described:?}");
     assert_eq!(member.fetch(20_000), [(0, 0, 1)]);
 }
 
 #[test]
 fn a_fetch_waits_for_its_minimum_of_bytes() {
-    let mut stand = Stand::start(&[], &[], &[]);
-    stand.produce(&[job("a")]);
-    let mut member = stand.member("m");
+    let mut fixture = TopicWithQueue::start(&[], &[], &[]);
+    fixture.produce(&[job("a")]);
+    let mut member = fixture.member("m");
     let request = ShareFetchRequest { min_bytes: 150, ..member.request(500, 20_000, Vec::new()) };
     member.wire.send(&request, VERSION).expect("sends");
-    stand.await_metric("highwater_share_sessions 1");
-    stand.produce(&[job("b")]);
+    fixture.await_metric("highwater_share_sessions 1");
+    fixture.produce(&[job("b")]);
     assert_eq!(acquired(&member.response()), [(0, 1, 1)]);
 }

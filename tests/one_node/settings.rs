@@ -15,12 +15,12 @@ const HOUR: i64 = 3_600_000;
 const TOPIC: &str = "set";
 
 /// A node with one topic.
-struct Stand {
+struct ConfiguredTopic {
     _node: TestNode,
     wire: Wire,
 }
 
-impl Stand {
+impl ConfiguredTopic {
     fn with(settings: &[(&str, &str)]) -> Self {
         let node = TestNode::start(&[]);
         node.create_topic(TOPIC, 1, settings);
@@ -56,24 +56,24 @@ fn at(timestamp: i64) -> Record {
 #[test]
 fn compression_type_compresses_anew_unless_it_is_the_producers() {
     let codecs = [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
-    let mut stand = Stand::with(&[]);
+    let mut fixture = ConfiguredTopic::with(&[]);
     let sent = [at(now_ms()), at(now_ms() + 1)];
     for producers in codecs {
-        stand.produce(batch(producers, &sent)).expect("taken");
-        let stored = calls::batches(&mut stand.wire, TOPIC, 0, 0).expect("reads").pop().expect("a batch");
+        fixture.produce(batch(producers, &sent)).expect("taken");
+        let stored = calls::batches(&mut fixture.wire, TOPIC, 0, 0).expect("reads").pop().expect("a batch");
         assert_eq!(stored.header.compression(), Ok(producers), "the default keeps it");
     }
     for (name, wanted) in
         [("uncompressed", Compression::None), ("gzip", Compression::Gzip), ("zstd", Compression::Zstd)]
     {
-        stand.set("compression.type", name);
+        fixture.set("compression.type", name);
         for producers in codecs {
-            stand.produce(batch(producers, &sent)).expect("taken");
-            let stored = calls::batches(&mut stand.wire, TOPIC, 0, 0).expect("reads").pop().expect("a batch");
+            fixture.produce(batch(producers, &sent)).expect("taken");
+            let stored = calls::batches(&mut fixture.wire, TOPIC, 0, 0).expect("reads").pop().expect("a batch");
             assert_eq!(stored.header.compression(), Ok(wanted), "{name} from {producers:?}");
         }
     }
-    let read = stand.records();
+    let read = fixture.records();
     assert_eq!(read.len(), 2 * codecs.len() * 4);
     for (number, record) in read.iter().enumerate() {
         let original = &sent[number % 2];
@@ -86,65 +86,69 @@ fn compression_type_compresses_anew_unless_it_is_the_producers() {
 
 #[test]
 fn max_message_bytes_refuses_and_a_change_acts_at_once() {
-    let mut stand = Stand::with(&[("max.message.bytes", "500")]);
-    assert_eq!(stand.produce(batch(Compression::None, &[at(now_ms())])).map(|_| ()), Err(ErrorCode::MessageTooLarge));
-    assert!(stand.records().is_empty(), "nothing of it is kept");
-    stand.set("max.message.bytes", "1000");
-    assert_eq!(stand.produce(batch(Compression::None, &[at(now_ms())])).expect("taken").base_offset, 0);
+    let mut fixture = ConfiguredTopic::with(&[("max.message.bytes", "500")]);
+    assert_eq!(fixture.produce(batch(Compression::None, &[at(now_ms())])).map(|_| ()), Err(ErrorCode::MessageTooLarge));
+    assert!(fixture.records().is_empty(), "nothing of it is kept");
+    fixture.set("max.message.bytes", "1000");
+    assert_eq!(fixture.produce(batch(Compression::None, &[at(now_ms())])).expect("taken").base_offset, 0);
 }
 
 /// As Apache Kafka has it: a batch is measured as it was sent, and once more as it is stored.
 #[test]
 fn max_message_bytes_holds_before_a_batch_is_compressed_anew() {
-    let mut stand = Stand::with(&[("max.message.bytes", "2000"), ("compression.type", "gzip")]);
+    let mut fixture = ConfiguredTopic::with(&[("max.message.bytes", "2000"), ("compression.type", "gzip")]);
     let zeros = |bytes| Record { value: Some(vec![0; bytes].into()), ..at(now_ms()) };
-    assert_eq!(stand.produce(batch(Compression::None, &[zeros(5000)])).map(|_| ()), Err(ErrorCode::MessageTooLarge));
-    stand.produce(batch(Compression::None, &[zeros(1500)])).expect("taken");
-    assert_eq!(stand.records().len(), 1);
+    assert_eq!(fixture.produce(batch(Compression::None, &[zeros(5000)])).map(|_| ()), Err(ErrorCode::MessageTooLarge));
+    fixture.produce(batch(Compression::None, &[zeros(1500)])).expect("taken");
+    assert_eq!(fixture.records().len(), 1);
 }
 
 #[test]
 fn log_append_time_stamps_the_brokers_clock() {
-    let mut stand = Stand::with(&[("message.timestamp.type", "LogAppendTime")]);
+    let mut fixture = ConfiguredTopic::with(&[("message.timestamp.type", "LogAppendTime")]);
     let before = now_ms();
-    let answer = stand.produce(batch(Compression::Lz4, &[at(1), at(2)])).expect("taken");
+    let answer = fixture.produce(batch(Compression::Lz4, &[at(1), at(2)])).expect("taken");
     let stamp = answer.log_append_time_ms;
     assert!((before..=now_ms()).contains(&stamp), "{stamp}");
-    assert_eq!(stand.records().iter().map(|record| record.timestamp).collect::<Vec<_>>(), [stamp, stamp]);
+    assert_eq!(fixture.records().iter().map(|record| record.timestamp).collect::<Vec<_>>(), [stamp, stamp]);
 }
 
 #[test]
 fn timestamps_out_of_range_are_refused() {
-    let mut stand = Stand::with(&[("message.timestamp.before.max.ms", "3600000")]);
-    let outcome = |stand: &mut Stand, timestamp| stand.produce(batch(Compression::None, &[at(timestamp)])).map(|_| ());
-    assert_eq!(outcome(&mut stand, now_ms() - 2 * HOUR), Err(ErrorCode::InvalidTimestamp));
-    assert_eq!(outcome(&mut stand, now_ms() + 2 * HOUR), Err(ErrorCode::InvalidTimestamp));
-    assert_eq!(outcome(&mut stand, now_ms()), Ok(()));
-    stand.set("message.timestamp.after.max.ms", "100000000");
-    assert_eq!(outcome(&mut stand, now_ms() + 2 * HOUR), Ok(()));
+    let mut fixture = ConfiguredTopic::with(&[("message.timestamp.before.max.ms", "3600000")]);
+    let outcome = |fixture: &mut ConfiguredTopic, timestamp| {
+        fixture.produce(batch(Compression::None, &[at(timestamp)])).map(|_| ())
+    };
+    assert_eq!(outcome(&mut fixture, now_ms() - 2 * HOUR), Err(ErrorCode::InvalidTimestamp));
+    assert_eq!(outcome(&mut fixture, now_ms() + 2 * HOUR), Err(ErrorCode::InvalidTimestamp));
+    assert_eq!(outcome(&mut fixture, now_ms()), Ok(()));
+    fixture.set("message.timestamp.after.max.ms", "100000000");
+    assert_eq!(outcome(&mut fixture, now_ms() + 2 * HOUR), Ok(()));
 }
 
 #[test]
 fn a_compacted_topic_takes_no_record_without_a_key() {
-    let mut stand = Stand::with(&[("cleanup.policy", "compact")]);
+    let mut fixture = ConfiguredTopic::with(&[("cleanup.policy", "compact")]);
     let keyless = Record { key: None, ..at(now_ms()) };
     for codec in [Compression::None, Compression::Zstd] {
-        let refused = stand.produce(batch(codec, &[at(now_ms()), keyless.clone()])).map(|_| ());
+        let refused = fixture.produce(batch(codec, &[at(now_ms()), keyless.clone()])).map(|_| ());
         assert_eq!(refused, Err(ErrorCode::InvalidRecord));
-        stand.produce(batch(codec, &[at(now_ms()), at(now_ms())])).expect("taken");
+        fixture.produce(batch(codec, &[at(now_ms()), at(now_ms())])).expect("taken");
     }
-    assert_eq!(stand.records().len(), 4);
-    stand.set("cleanup.policy", "delete");
-    stand.produce(batch(Compression::None, &[keyless])).expect("taken");
+    assert_eq!(fixture.records().len(), 4);
+    fixture.set("cleanup.policy", "delete");
+    fixture.produce(batch(Compression::None, &[keyless])).expect("taken");
 }
 
 #[test]
 fn a_protected_topic_can_be_trimmed_but_not_deleted() {
-    let mut stand = Stand::with(&[("delete.protection", "true")]);
-    stand.produce(batch(Compression::None, &[Record::new(Some("key"), Some("value"), now_ms())])).expect("is accepted");
-    assert_eq!(calls::delete_topic(&mut stand.wire, TOPIC).expect("answers"), Err(ErrorCode::PolicyViolation));
-    assert_eq!(stand.records().len(), 1);
-    assert_eq!(calls::delete_records(&mut stand.wire, TOPIC, 0, 1).expect("answers"), Ok(1));
-    stand.set("delete.protection", "false");
-    assert_eq!(calls::delete_topic(&mut stand.wire, TOPIC).expect("answers"), Ok(()));
+    let mut fixture = ConfiguredTopic::with(&[("delete.protection", "true")]);
+    fixture
+        .produce(batch(Compression::None, &[Record::new(Some("key"), Some("value"), now_ms())]))
+        .expect("is accepted");
+    assert_eq!(calls::delete_topic(&mut fixture.wire, TOPIC).expect("answers"), Err(ErrorCode::PolicyViolation));
+    assert_eq!(fixture.records().len(), 1);
+    assert_eq!(calls::delete_records(&mut fixture.wire, TOPIC, 0, 1).expect("answers"), Ok(1));
+    fixture.set("delete.protection", "false");
+    assert_eq!(calls::delete_topic(&mut fixture.wire, TOPIC).expect("answers"), Ok(()));
 }

@@ -32,7 +32,7 @@ const TIERED: [(&str, &str); 3] =
     [("remote.storage.enable", "true"), ("segment.bytes", "1048576"), ("local.retention.bytes", "0")];
 
 /// A node with a tiered topic `t`.
-struct Stand {
+struct TieredTopic {
     node: TestNode,
     wire: Wire,
     s3: S3,
@@ -40,7 +40,7 @@ struct Stand {
     began: i64,
 }
 
-impl Stand {
+impl TieredTopic {
     fn start(partitions: i32, settings: &[(&'static str, &'static str)]) -> Self {
         let s3 = S3::start();
         let few = [("offsets.topic.num.partitions", "1"), ("transaction.state.log.num.partitions", "1")];
@@ -130,29 +130,29 @@ fn is_read_of_first_block(call: &Call) -> bool {
 
 #[test]
 fn old_records_are_read_like_new_ones() {
-    let mut stand = Stand::start(1, &[]);
-    stand.write("t", 0, 0..6);
-    stand.restart();
-    stand.write("t", 0, 6..14);
-    stand.wait_until_only_in_bucket(0, 12);
-    stand.restart();
-    assert_eq!(stand.objects().len(), 3);
+    let mut fixture = TieredTopic::start(1, &[]);
+    fixture.write("t", 0, 0..6);
+    fixture.restart();
+    fixture.write("t", 0, 6..14);
+    fixture.wait_until_only_in_bucket(0, 12);
+    fixture.restart();
+    assert_eq!(fixture.objects().len(), 3);
 
-    stand.read_to_end(1, 0..14);
-    let lookups = [EARLIEST, EARLIEST_LOCAL, LATEST_TIERED, stand.time(5) - 1, stand.time(12), MAX_TIMESTAMP];
-    assert_eq!(lookups.map(|timestamp| stand.offset(0, timestamp)), [0, 12, 11, 5, 12, 13]);
+    fixture.read_to_end(1, 0..14);
+    let lookups = [EARLIEST, EARLIEST_LOCAL, LATEST_TIERED, fixture.time(5) - 1, fixture.time(12), MAX_TIMESTAMP];
+    assert_eq!(lookups.map(|timestamp| fixture.offset(0, timestamp)), [0, 12, 11, 5, 12, 13]);
 
     // The first epoch ended inside an object. Any other answer would reset a consumer.
-    let leader_epoch = calls::list_offset(&mut stand.wire, "t", 0, EARLIEST).expect("answers").leader_epoch;
+    let leader_epoch = calls::list_offset(&mut fixture.wire, "t", 0, EARLIEST).expect("answers").leader_epoch;
     let partitions = vec![OffsetForLeaderPartition { partition: 0, current_leader_epoch: -1, leader_epoch }];
     let topics = vec![OffsetForLeaderTopic { topic: "t".to_owned(), partitions }];
-    let ends = stand.wire.call(&OffsetForLeaderEpochRequest { replica_id: -1, topics }, 4).expect("answers");
+    let ends = fixture.wire.call(&OffsetForLeaderEpochRequest { replica_id: -1, topics }, 4).expect("answers");
     assert_eq!(ends.topics[0].partitions[0].end_offset, 6);
 
-    let http = stand.node.caller();
+    let http = fixture.node.caller();
     let keys = |range: Range<i64>| range.map(|number| number.to_string()).collect::<Vec<_>>().join(" ");
     assert_eq!(http.get("/v1/topics/t/search?from=earliest&key=5").found().keys(), "5");
-    calls::set_group_config(&mut stand.wire, "work", "share.auto.offset.reset", "earliest")
+    calls::set_group_config(&mut fixture.wire, "work", "share.auto.offset.reset", "earliest")
         .expect("answers")
         .expect("sets");
     let mut received = Vec::new();
@@ -171,18 +171,18 @@ fn old_records_are_read_like_new_ones() {
 
 #[test]
 fn a_transaction_that_aborts_three_segments_later_is_never_read() {
-    let mut stand = Stand::start(1, &[]);
+    let mut fixture = TieredTopic::start(1, &[]);
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
-    let client = runtime.block_on(Client::builder(stand.node.bootstrap()).connect()).expect("connects");
+    let client = runtime.block_on(Client::builder(fixture.node.bootstrap()).connect()).expect("connects");
     let mut producer = runtime.block_on(client.producer().transactional("id").build()).expect("builds");
     let transaction = runtime.block_on(producer.begin()).expect("begins");
     for number in [0, 4, 8] {
         runtime.block_on(transaction.send(highwater_client::Record::new("t").value("aborted"))).expect("is written");
-        stand.write("t", 0, number..number + 4);
+        fixture.write("t", 0, number..number + 4);
     }
-    assert_eq!(stand.objects(), [""; 0], "nothing is uploaded while the transaction is open");
+    assert_eq!(fixture.objects(), [""; 0], "nothing is uploaded while the transaction is open");
     runtime.block_on(transaction.abort()).expect("aborts");
-    stand.wait_until_only_in_bucket(0, 15);
+    fixture.wait_until_only_in_bucket(0, 15);
 
     let keys = runtime.block_on(async {
         let builder = client.consumer().topic("t").start_from(StartFrom::Earliest).isolation(Isolation::ReadCommitted);
@@ -200,43 +200,43 @@ fn a_transaction_that_aborts_three_segments_later_is_never_read() {
 
 #[test]
 fn a_slow_bucket_delays_only_its_own_readers() {
-    let mut stand = Stand::start(1, &[("remote.fetch.max.wait.ms", "50")]);
-    calls::create_topic(&mut stand.wire, "local", 1, &[]).expect("answers").expect("creates");
-    stand.write("local", 0, 0..1);
-    stand.write("t", 0, 0..5);
-    stand.wait_until_only_in_bucket(0, 4);
+    let mut fixture = TieredTopic::start(1, &[("remote.fetch.max.wait.ms", "50")]);
+    calls::create_topic(&mut fixture.wire, "local", 1, &[]).expect("answers").expect("creates");
+    fixture.write("local", 0, 0..1);
+    fixture.write("t", 0, 0..5);
+    fixture.wait_until_only_in_bucket(0, 4);
 
-    stand.s3.set(|call| if is_read_of_first_block(call) { Fault::Hold } else { Fault::None });
+    fixture.s3.set(|call| if is_read_of_first_block(call) { Fault::Hold } else { Fault::None });
     let (nothing, first) = ((ErrorCode::None, vec![]), (ErrorCode::None, vec![0]));
-    assert_eq!(stand.fetch(&[("t", 0, 0)]).remove(0), nothing);
-    stand.s3.wait_for("the download", is_read_of_first_block);
-    assert_eq!(stand.fetch(&[("t", 0, 0), ("local", 0, 0)]), [nothing, first]);
-    assert_eq!(stand.fetch(&[("t", 0, 4)]), [(ErrorCode::None, vec![4])]);
+    assert_eq!(fixture.fetch(&[("t", 0, 0)]).remove(0), nothing);
+    fixture.s3.wait_for("the download", is_read_of_first_block);
+    assert_eq!(fixture.fetch(&[("t", 0, 0), ("local", 0, 0)]), [nothing, first]);
+    assert_eq!(fixture.fetch(&[("t", 0, 4)]), [(ErrorCode::None, vec![4])]);
 
     // Over HTTP, a fetch without records does not mean that the record is missing.
-    let fetches = |stand: &Stand| stand.metric("highwater_requests_total{api=\"Fetch\"").expect("is there");
+    let fetches = |fixture: &TieredTopic| fixture.metric("highwater_requests_total{api=\"Fetch\"").expect("is there");
     let (before, read) =
-        (fetches(&stand), stand.node.caller().begin("GET", "/v1/topics/t/partitions/0/records/0/value"));
-    wait::until("it has fetched in vain", WITHIN, || fetches(&stand) >= before + 2.0);
+        (fetches(&fixture), fixture.node.caller().begin("GET", "/v1/topics/t/partitions/0/records/0/value"));
+    wait::until("it has fetched in vain", WITHIN, || fetches(&fixture) >= before + 2.0);
 
     // The download has outlived all these fetches.
-    stand.s3.heal();
+    fixture.s3.heal();
     assert_eq!(read.answer().bytes(200).len(), VALUE_BYTES);
-    stand.read_to_end(1, 0..5);
-    assert_eq!(stand.s3.count(is_read_of_first_block), 1);
+    fixture.read_to_end(1, 0..5);
+    assert_eq!(fixture.s3.count(is_read_of_first_block), 1);
 }
 
 #[test]
 fn a_lying_bucket_gives_errors_and_takes_no_replica_offline() {
-    let mut stand = Stand::start(1, &[]);
-    stand.write("t", 0, 0..13);
-    stand.wait_until_only_in_bucket(0, 12);
+    let mut fixture = TieredTopic::start(1, &[]);
+    fixture.write("t", 0, 0..13);
+    fixture.wait_until_only_in_bucket(0, 12);
 
     let faults = [(0, Fault::Flip), (4, Fault::Short), (8, Fault::Fail(404, "NoSuchKey"))];
     for (offset, fault) in faults {
-        stand.s3.set(move |call| if is_read_of_first_block(call) { fault } else { Fault::None });
+        fixture.s3.set(move |call| if is_read_of_first_block(call) { fault } else { Fault::None });
         wait::until("the read fails", WITHIN, || {
-            let (code, found) = stand.fetch(&[("t", 0, offset)]).remove(0);
+            let (code, found) = fixture.fetch(&[("t", 0, offset)]).remove(0);
             assert!(
                 found.is_empty() && [ErrorCode::None, ErrorCode::KafkaStorageError].contains(&code),
                 "{code} {found:?}"
@@ -244,75 +244,75 @@ fn a_lying_bucket_gives_errors_and_takes_no_replica_offline() {
             code == ErrorCode::KafkaStorageError
         });
     }
-    let line = stand.node.process.wait_for_log("failed to read records from the bucket", WITHIN).expect("is logged");
-    assert!(line.contains(&stand.objects()[0]), "{line}");
-    stand.write("t", 0, 13..14);
+    let line = fixture.node.process.wait_for_log("failed to read records from the bucket", WITHIN).expect("is logged");
+    assert!(line.contains(&fixture.objects()[0]), "{line}");
+    fixture.write("t", 0, 13..14);
 
-    stand.s3.heal();
+    fixture.s3.heal();
     for offset in [0, 4, 8] {
         wait::until("the read succeeds", WITHIN, || {
-            stand.fetch(&[("t", 0, offset)]) == [(ErrorCode::None, vec![offset])]
+            fixture.fetch(&[("t", 0, offset)]) == [(ErrorCode::None, vec![offset])]
         });
     }
-    stand.read_to_end(1, 0..14);
+    fixture.read_to_end(1, 0..14);
 }
 
 #[test]
 fn many_partitions_are_read_through_a_cache_of_two_blocks() {
     let partitions = scaled(12, 100);
-    let mut stand = Stand::start(partitions, &[("remote.cache.bytes", "2500000")]);
-    (0..partitions).for_each(|partition| stand.write("t", partition, 0..9));
-    (0..partitions).for_each(|partition| stand.wait_until_only_in_bucket(partition, 8));
+    let mut fixture = TieredTopic::start(partitions, &[("remote.cache.bytes", "2500000")]);
+    (0..partitions).for_each(|partition| fixture.write("t", partition, 0..9));
+    (0..partitions).for_each(|partition| fixture.wait_until_only_in_bucket(partition, 8));
 
-    stand.read_to_end(partitions, 0..9);
+    fixture.read_to_end(partitions, 0..9);
     let mut downloads: BTreeMap<String, usize> = BTreeMap::new();
-    for call in stand.s3.calls().into_iter().filter(is_read_of_first_block) {
+    for call in fixture.s3.calls().into_iter().filter(is_read_of_first_block) {
         *downloads.entry(call.key).or_default() += 1;
     }
-    assert_eq!(downloads.len(), stand.objects().len());
+    assert_eq!(downloads.len(), fixture.objects().len());
     assert!(downloads.values().all(|times| *times <= 2), "{downloads:?}");
-    assert!(stand.metric("highwater_remote_cache_bytes").is_some_and(|bytes| bytes <= 2_500_000.0));
+    assert!(fixture.metric("highwater_remote_cache_bytes").is_some_and(|bytes| bytes <= 2_500_000.0));
 }
 
 #[test]
 fn objects_go_after_their_records_and_the_delay() {
-    let mut stand = Stand::start(1, &[("remote.delete.delay.ms", "1000")]);
+    let mut fixture = TieredTopic::start(1, &[("remote.delete.delay.ms", "1000")]);
     // The bucket stores the first object and seems to fail, which leaves an orphan.
     let mut has_failed = false;
-    stand.s3.set(move |call| {
+    fixture.s3.set(move |call| {
         let fails = call.is_block_read() && !std::mem::replace(&mut has_failed, true);
         if fails { Fault::Fail(403, "AccessDenied") } else { Fault::None }
     });
-    stand.write("t", 0, 0..13);
-    stand.wait_until_only_in_bucket(0, 12);
-    assert_eq!(stand.s3.count(|call| call.operation == Operation::Put && call.key.contains("/0000")), 4);
+    fixture.write("t", 0, 0..13);
+    fixture.wait_until_only_in_bucket(0, 12);
+    assert_eq!(fixture.s3.count(|call| call.operation == Operation::Put && call.key.contains("/0000")), 4);
 
-    assert_eq!(calls::delete_records(&mut stand.wire, "t", 0, 5).expect("answers"), Ok(5));
-    wait::until("two objects are left", WITHIN, || stand.objects().len() == 2);
-    assert_eq!(stand.fetch(&[("t", 0, 4)]), [(ErrorCode::OffsetOutOfRange, vec![])]);
-    stand.read_to_end(1, 5..13);
+    assert_eq!(calls::delete_records(&mut fixture.wire, "t", 0, 5).expect("answers"), Ok(5));
+    wait::until("two objects are left", WITHIN, || fixture.objects().len() == 2);
+    assert_eq!(fixture.fetch(&[("t", 0, 4)]), [(ErrorCode::OffsetOutOfRange, vec![])]);
+    fixture.read_to_end(1, 5..13);
 
-    let mut set = |name, value| calls::set_config(&mut stand.wire, "t", name, value).expect("answers");
+    let mut set = |name, value| calls::set_config(&mut fixture.wire, "t", name, value).expect("answers");
     assert_eq!(set("cleanup.policy", "compact"), Err(ErrorCode::InvalidConfig));
     assert_eq!(set("remote.copy.lag.bytes", "1"), Err(ErrorCode::InvalidConfig));
     assert_eq!(set("remote.storage.enable", "false"), Err(ErrorCode::InvalidConfig));
     assert_eq!([set("remote.log.delete.on.disable", "true"), set("remote.storage.enable", "false")], [Ok(()); 2]);
-    wait::until("all objects are deleted", WITHIN, || stand.objects().is_empty());
-    assert_eq!(stand.offset(0, EARLIEST), 12);
+    wait::until("all objects are deleted", WITHIN, || fixture.objects().is_empty());
+    assert_eq!(fixture.offset(0, EARLIEST), 12);
 
-    calls::delete_topic(&mut stand.wire, "t").expect("answers").expect("deletes");
-    wait::until("the folder is empty", WITHIN, || stand.s3.keys().iter().all(|key| key.ends_with("/owner")));
+    calls::delete_topic(&mut fixture.wire, "t").expect("answers").expect("deletes");
+    wait::until("the folder is empty", WITHIN, || fixture.s3.keys().iter().all(|key| key.ends_with("/owner")));
 }
 
 #[test]
 fn a_search_in_a_bucket_that_hangs_ends_at_the_timeout_of_its_request() {
-    let mut stand = Stand::start(2, &[]);
-    stand.write("t", 0, 0..6);
-    stand.write("t", 1, 0..2);
-    stand.wait_until_only_in_bucket(0, 4);
-    stand.s3.set(|_| Fault::Hold);
+    let mut fixture = TieredTopic::start(2, &[]);
+    fixture.write("t", 0, 0..6);
+    fixture.write("t", 1, 0..2);
+    fixture.wait_until_only_in_bucket(0, 4);
+    fixture.s3.set(|_| Fault::Hold);
 
-    let timestamp = stand.time(1);
+    let timestamp = fixture.time(1);
     let partitions = [0, 1].map(|partition_index| ListOffsetsPartition {
         partition_index,
         current_leader_epoch: -1,
@@ -321,34 +321,34 @@ fn a_search_in_a_bucket_that_hangs_ends_at_the_timeout_of_its_request() {
     });
     let topics = vec![ListOffsetsTopic { name: "t".to_owned(), partitions: partitions.into() }];
     let request = ListOffsetsRequest { replica_id: -1, topics, isolation_level: 0, timeout_ms: 1 };
-    let answers = stand.wire.call(&request, 10).expect("answers").topics.remove(0).partitions;
+    let answers = fixture.wire.call(&request, 10).expect("answers").topics.remove(0).partitions;
     assert_eq!(ErrorCode::from_number(answers[0].error_code), ErrorCode::RequestTimedOut);
     assert_eq!((answers[1].error_code, answers[1].offset), (0, 1));
 
-    stand.s3.heal();
-    stand.s3.release();
-    assert_eq!(stand.offset(0, timestamp), 1);
+    fixture.s3.heal();
+    fixture.s3.release();
+    assert_eq!(fixture.offset(0, timestamp), 1);
 }
 
 /// A worker went round its partitions, so none of its blocks counted as unused, and all stayed for a minute.
 #[test]
 fn a_reader_that_fills_the_cache_gives_blocks_up() {
-    let mut stand = Stand::start(4, &[("remote.cache.bytes", "3000000")]);
+    let mut fixture = TieredTopic::start(4, &[("remote.cache.bytes", "3000000")]);
     for partition in 0..4 {
-        stand.write("t", partition, 0..6);
+        fixture.write("t", partition, 0..6);
     }
     for partition in 0..4 {
-        stand.wait_until_only_in_bucket(partition, 3);
+        fixture.wait_until_only_in_bucket(partition, 3);
     }
     let greedy = [("t", 0, 0), ("t", 1, 0), ("t", 2, 0)];
     wait::until("the cache is full", WITHIN, || {
-        stand.fetch(&greedy).iter().filter(|(_, found)| !found.is_empty()).count() >= 2
+        fixture.fetch(&greedy).iter().filter(|(_, found)| !found.is_empty()).count() >= 2
     });
 
-    let http = stand.node.caller();
+    let http = fixture.node.caller();
     let second = std::thread::spawn(move || http.get("/v1/topics/t/partitions/3/records/0/value").bytes(200));
     wait::until("the second reader has its record", WITHIN / 2, || {
-        stand.fetch(&greedy);
+        fixture.fetch(&greedy);
         second.is_finished()
     });
     assert_eq!(second.join().expect("no panic").len(), VALUE_BYTES);

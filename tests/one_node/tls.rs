@@ -29,7 +29,7 @@ const TLS_1_1: &[&[u8]] = &[
 ];
 
 /// A node with a listener for TLS and one without.
-struct Stand {
+struct TlsNode {
     node: TestNode,
     tls: SocketAddr,
     plain: SocketAddr,
@@ -37,7 +37,7 @@ struct Stand {
     dir: tempfile::TempDir,
 }
 
-impl Stand {
+impl TlsNode {
     /// Starts a node whose certificate names `host`.
     fn start(settings: &[(&str, &str)]) -> Self {
         let dir = tempfile::tempdir().expect("a directory");
@@ -124,71 +124,72 @@ fn highwater(arguments: &[String], input: &[u8]) -> Result<Vec<u8>, String> {
 
 #[test]
 fn records_pass_through_tls_and_the_listener_beside_it_has_none() {
-    let stand = Stand::start(&[]);
+    let fixture = TlsNode::start(&[]);
     let text = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect::<Vec<_>>();
-    let (tls, plain, directory) = (stand.tls.to_string(), stand.plain.to_string(), stand.path("tls/orders"));
+    let (tls, plain, directory) = (fixture.tls.to_string(), fixture.plain.to_string(), fixture.path("tls/orders"));
     highwater(&text(&["topic", "create", "t", "-b", &tls, "--tls", &directory]), b"").expect("creates");
     // Batches that are large enough for sendfile where there is no TLS, and small ones.
     let lines: Vec<String> = (0..300).map(|number| format!("{number}:").repeat(number * 13 + 1)).collect();
     let input = lines.join("\n") + "\n";
     highwater(&text(&["produce", "t", "-b", &tls, "--tls", &directory]), input.as_bytes()).expect("produces");
-    let ca = format!("ssl.ca.location={}", stand.path("tls/ca.crt"));
+    let ca = format!("ssl.ca.location={}", fixture.path("tls/ca.crt"));
     for options in [&["-b", &tls, "-X", "security.protocol=ssl", "-X", &ca][..], &["-b", &plain]] {
         let read =
             highwater(&text(&[&["consume", "t", "-e", "-f", "%v\\n"], options].concat()), b"").expect("consumes");
         assert_eq!(read.len(), input.len(), "{options:?}");
         assert!(read == input.as_bytes(), "{options:?}: the records are the same");
     }
-    let metadata = Wire::connect(stand.plain).and_then(|mut wire| wire.call(&MetadataRequest::default(), 12));
-    assert_eq!(metadata.expect("answers").brokers[0].port, i32::from(stand.plain.port()));
+    let metadata = Wire::connect(fixture.plain).and_then(|mut wire| wire.call(&MetadataRequest::default(), 12));
+    assert_eq!(metadata.expect("answers").brokers[0].port, i32::from(fixture.plain.port()));
 }
 
 #[test]
 fn a_failed_connection_says_what_is_wrong() {
-    let stand = Stand::start(&[]);
-    let directory = stand.path("tls/orders");
-    create_certificates(&stand.dir.path().join("other"), &["--client", "orders"]);
-    stand.topics(stand.tls, &["--tls", &directory]).expect("all is right");
-    stand.fails(stand.plain, &["--tls", &directory], "if the port has no TLS, connect without");
-    stand.fails(stand.tls, &["--tls", &stand.path("other/orders")], "not from a CA that this client trusts");
-    stand.fails(stand.tls, &["--tls", &stand.path("nothing")], "nothing/ca.crt");
-    stand.fails(stand.tls, &[], "it speaks TLS: add --tls");
-    let reason = stand.node.process.wait_for_log("the client does not speak TLS", DEADLINE).expect("the log says why");
+    let fixture = TlsNode::start(&[]);
+    let directory = fixture.path("tls/orders");
+    create_certificates(&fixture.dir.path().join("other"), &["--client", "orders"]);
+    fixture.topics(fixture.tls, &["--tls", &directory]).expect("all is right");
+    fixture.fails(fixture.plain, &["--tls", &directory], "if the port has no TLS, connect without");
+    fixture.fails(fixture.tls, &["--tls", &fixture.path("other/orders")], "not from a CA that this client trusts");
+    fixture.fails(fixture.tls, &["--tls", &fixture.path("nothing")], "nothing/ca.crt");
+    fixture.fails(fixture.tls, &[], "it speaks TLS: add --tls");
+    let reason =
+        fixture.node.process.wait_for_log("the client does not speak TLS", DEADLINE).expect("the log says why");
     assert!(reason.contains("security.protocol=SSL"), "{reason}");
-    let elsewhere = Stand::start(&[("listeners", "SSL://127.0.0.2:0,INSIDE://127.0.0.1:0")]);
+    let elsewhere = TlsNode::start(&[("listeners", "SSL://127.0.0.2:0,INSIDE://127.0.0.1:0")]);
     elsewhere.fails(elsewhere.tls, &["--tls", &elsewhere.path("tls/orders")], "not for 127.0.0.2");
 }
 
 /// A Kafka client would take a TLS alert for the length of a response.
 #[test]
 fn a_connection_of_the_wrong_kind_ends_without_a_byte() {
-    let stand = Stand::start(&[]);
+    let fixture = TlsNode::start(&[]);
     for (address, bytes, why) in [
         (
-            stand.tls,
+            fixture.tls,
             API_VERSIONS,
             "the client does not speak TLS, which this listener needs; set security.protocol=SSL",
         ),
-        (stand.plain, &TLS_1_1.concat(), "security.protocol=PLAINTEXT"),
+        (fixture.plain, &TLS_1_1.concat(), "security.protocol=PLAINTEXT"),
     ] {
         assert_eq!(answer_to(address, bytes), b"", "{why}");
-        assert!(stand.node.process.wait_for_log(why, DEADLINE).is_some(), "the log names the setting: {why}");
+        assert!(fixture.node.process.wait_for_log(why, DEADLINE).is_some(), "the log names the setting: {why}");
     }
 }
 
 /// `rustls` has no renegotiation.
 #[test]
 fn old_versions_early_data_and_sessions_of_an_old_certificate_are_refused() {
-    let stand = Stand::start(&[]);
-    let alert = answer_to(stand.tls, &TLS_1_1.concat());
+    let fixture = TlsNode::start(&[]);
+    let alert = answer_to(fixture.tls, &TLS_1_1.concat());
     assert_eq!(alert, [0x15, 3, 3, 0, 2, 2, 70], "the version is not supported");
-    let client = tls_client(&stand.path("tls/ca.crt"));
-    let kind = || ask_with_tls(&client, stand.tls, API_VERSIONS).1;
+    let client = tls_client(&fixture.path("tls/ca.crt"));
+    let kind = || ask_with_tls(&client, fixture.tls, API_VERSIONS).1;
     assert_eq!([kind(), kind()], [HandshakeKind::Full, HandshakeKind::Resumed]);
-    let store = stand.dir.path().join("tls/node.example");
-    create_certificates(&stand.dir.path().join("tls"), &["--renew"]);
+    let store = fixture.dir.path().join("tls/node.example");
+    create_certificates(&fixture.dir.path().join("tls"), &["--renew"]);
     assert!(store.exists());
-    assert!(stand.node.process.wait_for_log("new connections get the new certificate", DEADLINE).is_some());
+    assert!(fixture.node.process.wait_for_log("new connections get the new certificate", DEADLINE).is_some());
     assert_eq!([kind(), kind()], [HandshakeKind::Full, HandshakeKind::Resumed]);
 }
 
@@ -232,31 +233,31 @@ fn a_revoked_certificate_is_rejected() {
 
 #[test]
 fn a_listener_may_ask_for_a_certificate() {
-    let stand = Stand::start(&[("listener.name.ssl.ssl.client.auth", "required")]);
-    let ca = format!("ssl.ca.location={}", stand.path("tls/ca.crt"));
-    stand.topics(stand.tls, &["--tls", &stand.path("tls/orders")]).expect("it has one");
-    stand.fails(stand.tls, &["-X", "security.protocol=ssl", "-X", &ca], "it wants a client certificate");
-    create_certificates(&stand.dir.path().join("other"), &["--client", "orders"]);
-    let (certificate, key) = (stand.path("other/orders/tls.crt"), stand.path("other/orders/tls.key"));
+    let fixture = TlsNode::start(&[("listener.name.ssl.ssl.client.auth", "required")]);
+    let ca = format!("ssl.ca.location={}", fixture.path("tls/ca.crt"));
+    fixture.topics(fixture.tls, &["--tls", &fixture.path("tls/orders")]).expect("it has one");
+    fixture.fails(fixture.tls, &["-X", "security.protocol=ssl", "-X", &ca], "it wants a client certificate");
+    create_certificates(&fixture.dir.path().join("other"), &["--client", "orders"]);
+    let (certificate, key) = (fixture.path("other/orders/tls.crt"), fixture.path("other/orders/tls.key"));
     let (certificate, key) = (format!("ssl.certificate.location={certificate}"), format!("ssl.key.location={key}"));
     let options = ["-X", "security.protocol=ssl", "-X", &ca, "-X", &certificate, "-X", &key];
-    stand.fails(stand.tls, &options, "it does not trust the CA of this client's certificate");
+    fixture.fails(fixture.tls, &options, "it does not trust the CA of this client's certificate");
 }
 
 #[test]
 fn a_new_certificate_needs_no_restart() {
-    let stand = Stand::start(&[]);
-    let (store, old) = (stand.dir.path().join("tls/node.example"), stand.path("tls/orders"));
+    let fixture = TlsNode::start(&[]);
+    let (store, old) = (fixture.dir.path().join("tls/node.example"), fixture.path("tls/orders"));
     std::fs::write(store.join("tls.crt"), "half a certif").expect("writes");
-    assert!(stand.node.process.wait_for_log("the node keeps the old one", DEADLINE).is_some(), "the log says so");
-    stand.topics(stand.tls, &["--tls", &old]).expect("the old one serves");
-    create_certificates(&stand.dir.path().join("new"), &["--nodes", "node.example"]);
+    assert!(fixture.node.process.wait_for_log("the node keeps the old one", DEADLINE).is_some(), "the log says so");
+    fixture.topics(fixture.tls, &["--tls", &old]).expect("the old one serves");
+    create_certificates(&fixture.dir.path().join("new"), &["--nodes", "node.example"]);
     for name in ["tls.crt", "tls.key"] {
-        std::fs::copy(stand.dir.path().join("new/node.example").join(name), store.join(name)).expect("copies");
+        std::fs::copy(fixture.dir.path().join("new/node.example").join(name), store.join(name)).expect("copies");
     }
-    let new = stand.path("new/node.example");
-    wait::until_ok("the new certificate serves", DEADLINE, || stand.topics(stand.tls, &["--tls", &new]));
-    stand.fails(stand.tls, &["--tls", &old], "not from a CA that this client trusts");
+    let new = fixture.path("new/node.example");
+    wait::until_ok("the new certificate serves", DEADLINE, || fixture.topics(fixture.tls, &["--tls", &new]));
+    fixture.fails(fixture.tls, &["--tls", &old], "not from a CA that this client trusts");
 }
 
 #[test]
@@ -278,12 +279,14 @@ fn certificates_are_created_once() {
 /// Nobody knows who sends these bytes, so they cost little.
 #[test]
 fn unfinished_handshakes_are_limited() {
-    let stand = Stand::start(&[]);
-    let silent: Vec<TcpStream> = (0..64).map(|_| TcpStream::connect(stand.tls).expect("connects")).collect();
-    let mut next = TcpStream::connect(stand.tls).expect("connects");
+    let fixture = TlsNode::start(&[]);
+    let silent: Vec<TcpStream> = (0..64).map(|_| TcpStream::connect(fixture.tls).expect("connects")).collect();
+    let mut next = TcpStream::connect(fixture.tls).expect("connects");
     next.set_read_timeout(Some(DEADLINE)).expect("a deadline");
     assert!(next.read(&mut [0]).map_or(true, |read| read == 0), "the 65th is closed at once");
-    assert!(stand.node.process.wait_for_log("too many unfinished TLS handshakes", DEADLINE).is_some());
+    assert!(fixture.node.process.wait_for_log("too many unfinished TLS handshakes", DEADLINE).is_some());
     drop(silent);
-    wait::until_ok("a client connects", DEADLINE, || stand.topics(stand.tls, &["--tls", &stand.path("tls/orders")]));
+    wait::until_ok("a client connects", DEADLINE, || {
+        fixture.topics(fixture.tls, &["--tls", &fixture.path("tls/orders")])
+    });
 }

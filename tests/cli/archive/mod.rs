@@ -26,7 +26,7 @@ const SETTINGS: &[(&str, &str)] = &[
 ];
 
 /// A node with the topic `t`, and a folder for its table.
-struct Stand {
+struct ArchivedTopic {
     broker: TestNode,
     folder: TempDir,
 }
@@ -38,11 +38,11 @@ struct Running {
     messages: Receiver<String>,
 }
 
-impl Stand {
+impl ArchivedTopic {
     fn new() -> Self {
-        let stand = Self { broker: TestNode::start(SETTINGS), folder: tempfile::tempdir().expect("a folder") };
-        stand.ok("topic create t -p 1", "");
-        stand
+        let fixture = Self { broker: TestNode::start(SETTINGS), folder: tempfile::tempdir().expect("a folder") };
+        fixture.ok("topic create t -p 1", "");
+        fixture
     }
 
     /// Spaces separate the arguments, and `~` is the folder.

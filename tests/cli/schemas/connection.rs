@@ -9,7 +9,7 @@ use highwater_tests::http_server::{self, Request, Response};
 use highwater_tests::node::TestNode;
 use highwater_tests::process::any_port;
 
-use super::{ORDER, Stand};
+use super::{NodeWithFolder, ORDER};
 
 const SCHEMA: &str = r#"{"schema":"\"int\""}"#;
 
@@ -65,26 +65,26 @@ impl FakeRegistry {
 
 #[test]
 fn other_urls_and_later_attempts_make_up_for_failures() {
-    let stand = Stand::new();
+    let fixture = NodeWithFolder::new();
     let down = FakeRegistry::start(|_| (502, ""));
     let busy = FakeRegistry::start(|earlier| if earlier == 0 { (429, "") } else { (200, SCHEMA) });
-    assert_eq!(stand.ok(&format!("schema get --id 1 --registry {},{}/sr/", down.url, busy.url)), "\"int\"\n");
+    assert_eq!(fixture.ok(&format!("schema get --id 1 --registry {},{}/sr/", down.url, busy.url)), "\"int\"\n");
     assert!(down.requests().len() == 2 && busy.requests()[1].starts_with("GET /sr/schemas/ids/1 "));
 
     let (moved, page) = (FakeRegistry::start(|_| (307, "")), FakeRegistry::start(|_| (200, "<html>")));
-    stand.says(ERROR, &format!("schema list --registry {}", moved.url), "follows no redirect");
+    fixture.says(ERROR, &format!("schema list --registry {}", moved.url), "follows no redirect");
     assert_eq!(moved.requests().len(), 1);
-    stand.says(ERROR, &format!("schema list --registry {}", page.url), "as a schema registry does");
-    stand.says(USAGE, "schema list --registry localhost:8081", "http://HOST:PORT");
+    fixture.says(ERROR, &format!("schema list --registry {}", page.url), "as a schema registry does");
+    fixture.says(USAGE, "schema list --registry localhost:8081", "http://HOST:PORT");
 }
 
 #[test]
 fn a_login_goes_only_where_it_is_meant_to_go() {
-    let stand = Stand::new();
+    let fixture = NodeWithFolder::new();
     let (own, other) = (FakeRegistry::start(|_| (200, SCHEMA)), FakeRegistry::start(|_| (200, SCHEMA)));
-    stand.write("password", "pw");
-    stand.write("token", "t0ken");
-    stand.write("client.properties", format!("schema.registry.url={}\nbasic.auth.user.info=ann:pw\n", own.url));
+    fixture.write("password", "pw");
+    fixture.write("token", "t0ken");
+    fixture.write("client.properties", format!("schema.registry.url={}\nbasic.auth.user.info=ann:pw\n", own.url));
     let (basic, kafka) =
         (Some("Basic YW5uOnB3"), format!("--registry {} --user ann --password-file ~/password", own.url));
     for (flags, registry, expected) in [
@@ -96,7 +96,7 @@ fn a_login_goes_only_where_it_is_meant_to_go() {
         ("--config ~/client.properties".to_owned(), &own, basic),
         (format!("--config ~/client.properties --registry {}", other.url), &other, None),
     ] {
-        stand.ok(&format!("schema get --id 1 {flags}"));
+        fixture.ok(&format!("schema get --id 1 {flags}"));
         assert_eq!(registry.login().as_deref(), expected, "{flags}");
     }
 }
@@ -118,12 +118,12 @@ fn mapped(target: SocketAddr) -> SocketAddr {
 
 #[test]
 fn the_http_port_of_another_cluster_is_not_taken_for_the_registry() {
-    let stand = Stand::new();
-    let same_port = TcpListener::bind(("127.0.0.2", stand.broker.process.http().port())).expect("a port");
+    let fixture = NodeWithFolder::new();
+    let same_port = TcpListener::bind(("127.0.0.2", fixture.broker.process.http().port())).expect("a port");
     let other = FakeRegistry::start_on(same_port, |_, _| (200, r#"{"scope":{"clusters":{"kafka-cluster":"other"}}}"#));
-    let bootstrap = mapped(stand.broker.process.kafka());
-    stand.says(ERROR, &format!("schema list -b {bootstrap}"), "name one with --registry URL");
-    stand.says(OK, &format!("export -b {bootstrap}"), "belongs to another cluster");
+    let bootstrap = mapped(fixture.broker.process.kafka());
+    fixture.says(ERROR, &format!("schema list -b {bootstrap}"), "name one with --registry URL");
+    fixture.says(OK, &format!("export -b {bootstrap}"), "belongs to another cluster");
     assert!(other.requests().iter().all(|line| line.starts_with("GET /v1/metadata/id ")));
 }
 
@@ -132,22 +132,22 @@ fn the_registry_of_a_secured_node_gets_the_login_for_kafka() {
     let certificates = Certificates::new(&["127.0.0.1".to_owned()]);
     let (admin, ca) = (certificates.text("127.0.0.1"), certificates.text(""));
     let broker = TestNode::start(&[("tls.dir", &admin)]);
-    let stand = Stand { broker, folder: tempfile::tempdir().expect("a folder") };
-    stand.write("password", "secret");
-    stand.write("order.avsc", ORDER);
-    stand.ok(&format!("user create ann --new-password-file ~/password --tls {admin}"));
-    stand.ok(&format!("acl allow ann produce topic:orders --tls {admin}"));
-    stand.ok(&format!("topic create orders --tls {admin}"));
+    let fixture = NodeWithFolder { broker, folder: tempfile::tempdir().expect("a folder") };
+    fixture.write("password", "secret");
+    fixture.write("order.avsc", ORDER);
+    fixture.ok(&format!("user create ann --new-password-file ~/password --tls {admin}"));
+    fixture.ok(&format!("acl allow ann produce topic:orders --tls {admin}"));
+    fixture.ok(&format!("topic create orders --tls {admin}"));
 
     let ann = format!("--tls {ca} --user ann --password-file ~/password");
-    stand.ok(&format!("schema register ~/order.avsc -t orders {ann}"));
-    stand.feed(OK, &format!("produce orders --schema orders-value {ann}"), r#"{"id":1}"#);
-    stand.says(ERROR, &format!("schema register ~/order.avsc -t payments {ann}"), "40301");
-    stand.says(ERROR, &format!("schema register ~/order.avsc -s shop/a,b {ann}"), "subject:shop/a,b");
-    stand.ok(&format!("acl allow ann write subject:shop/a,b --tls {admin}"));
-    stand.ok(&format!("schema register ~/order.avsc -s shop/a,b {ann}"));
-    stand.ok(&format!("schema register ~/order.avsc -t payments --tls {admin}"));
-    stand.says(OK, &format!("export --tls {admin}"), "payments-value");
-    let url = stand.url().replace("http", "https");
-    stand.says(ERROR, &format!("schema list --tls {ca} --registry {url}"), "40101");
+    fixture.ok(&format!("schema register ~/order.avsc -t orders {ann}"));
+    fixture.feed(OK, &format!("produce orders --schema orders-value {ann}"), r#"{"id":1}"#);
+    fixture.says(ERROR, &format!("schema register ~/order.avsc -t payments {ann}"), "40301");
+    fixture.says(ERROR, &format!("schema register ~/order.avsc -s shop/a,b {ann}"), "subject:shop/a,b");
+    fixture.ok(&format!("acl allow ann write subject:shop/a,b --tls {admin}"));
+    fixture.ok(&format!("schema register ~/order.avsc -s shop/a,b {ann}"));
+    fixture.ok(&format!("schema register ~/order.avsc -t payments --tls {admin}"));
+    fixture.says(OK, &format!("export --tls {admin}"), "payments-value");
+    let url = fixture.url().replace("http", "https");
+    fixture.says(ERROR, &format!("schema list --tls {ca} --registry {url}"), "40101");
 }

@@ -18,12 +18,12 @@ const WITH_TOTAL: &str =
     r#"{"type":"record","name":"Order","fields":[{"name":"id","type":"long"},{"name":"total","type":"int"}]}"#;
 
 /// A node, and a folder for files.
-struct Stand {
+struct NodeWithFolder {
     broker: TestNode,
     folder: TempDir,
 }
 
-impl Stand {
+impl NodeWithFolder {
     fn new() -> Self {
         let broker = TestNode::start(&[("offsets.topic.num.partitions", "1")]);
         Self { broker, folder: tempfile::tempdir().expect("a folder") }

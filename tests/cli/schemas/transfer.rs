@@ -4,13 +4,13 @@ use highwater_tests::command::{ERROR, OK, USAGE};
 use serde_json::{Value, json};
 
 use super::connection::FakeRegistry;
-use super::{ORDER, Stand, WITH_NOTE, WITH_TOTAL};
+use super::{NodeWithFolder, ORDER, WITH_NOTE, WITH_TOTAL};
 
 /// A registry with all that an export has to keep.
-fn filled() -> Stand {
-    let stand = Stand::new();
-    stand.write("z.proto", "syntax = \"proto3\"; message Z {}");
-    stand.write("a.proto", "syntax = \"proto3\"; import \"z.proto\"; message A { Z z = 1; }");
+fn filled() -> NodeWithFolder {
+    let fixture = NodeWithFolder::new();
+    fixture.write("z.proto", "syntax = \"proto3\"; message Z {}");
+    fixture.write("a.proto", "syntax = \"proto3\"; import \"z.proto\"; message A { Z z = 1; }");
     let file = format!(
         "[schemas.orders]\nconfig.compatibility = 'full'\nmode = 'readonly'\n\
          versions = [{{ type = 'avro', schema = '{ORDER}' }}, {{ type = 'avro', schema = '{WITH_NOTE}' }}]\n\
@@ -18,22 +18,22 @@ fn filled() -> Stand {
          rule_set = '{{\"domainRules\":[{{\"name\":\"hide\",\"type\":\"ENCRYPT\",\"mode\":\"WRITEREAD\"}}]}}'\n\
          [schemas.':.shop:']\nconfig.normalize = true\n[schemas.':.shop:a']\nfile = 'a.proto'\n"
     );
-    stand.write("first.toml", file);
-    stand.says(OK, "apply ~/first.toml --dry-run", "+ schema z.proto\n");
-    assert_eq!(stand.latest(), [""; 0]);
-    stand.ok("apply ~/first.toml -y");
-    assert_eq!(stand.ok("apply ~/first.toml"), "");
+    fixture.write("first.toml", file);
+    fixture.says(OK, "apply ~/first.toml --dry-run", "+ schema z.proto\n");
+    assert_eq!(fixture.latest(), [""; 0]);
+    fixture.ok("apply ~/first.toml -y");
+    assert_eq!(fixture.ok("apply ~/first.toml"), "");
 
-    stand.ok("schema delete :.shop:a :.shop:z.proto -y");
-    stand.register("again", ORDER);
-    stand.ok("schema delete again -y");
-    stand.register("again", ORDER);
-    stand
+    fixture.ok("schema delete :.shop:a :.shop:z.proto -y");
+    fixture.register("again", ORDER);
+    fixture.ok("schema delete again -y");
+    fixture.register("again", ORDER);
+    fixture
 }
 
 #[test]
 fn a_registry_is_moved_with_all_that_it_has() {
-    let (source, target) = (filled(), Stand::new());
+    let (source, target) = (filled(), NodeWithFolder::new());
     let exported = source.ok("schema export");
     let mut document: Value = serde_json::from_str(&exported).expect("JSON");
     assert_eq!(document["modes"], json!({ "orders": "READONLY" }));
@@ -88,7 +88,7 @@ fn a_registry_is_moved_with_all_that_it_has() {
 
 #[test]
 fn an_export_of_the_cluster_has_its_schemas() {
-    let (source, target) = (filled(), Stand::new());
+    let (source, target) = (filled(), NodeWithFolder::new());
     let exported = source.ok("export");
     target.write("all.toml", &exported);
     target.ok("apply ~/all.toml -y");
@@ -120,26 +120,26 @@ fn an_export_of_the_cluster_has_its_schemas() {
 fn the_file_in_the_manual_can_be_applied() {
     let page = include_str!("../../../docs/build/schema-files.md");
     let example = page.split("```toml").nth(1).and_then(|rest| rest.split("```").next());
-    let stand = Stand::new();
-    stand.write("manual.toml", example.expect("an example"));
-    stand.write("avro/order.avsc", ORDER);
-    stand.write("avro/types/unused.avsc", ORDER);
-    stand.write("money.proto", "syntax = \"proto3\"; message Money {}");
-    stand.write("payment-v1.proto", "syntax = \"proto3\"; import \"money.proto\"; message Payment { Money m = 1; }");
-    stand.ok("apply ~/manual.toml -y");
-    assert_eq!(stand.latest(), ["money:3", "orders-key:1", "orders-value:1", "payments-value:1"]);
+    let fixture = NodeWithFolder::new();
+    fixture.write("manual.toml", example.expect("an example"));
+    fixture.write("avro/order.avsc", ORDER);
+    fixture.write("avro/types/unused.avsc", ORDER);
+    fixture.write("money.proto", "syntax = \"proto3\"; message Money {}");
+    fixture.write("payment-v1.proto", "syntax = \"proto3\"; import \"money.proto\"; message Payment { Money m = 1; }");
+    fixture.ok("apply ~/manual.toml -y");
+    assert_eq!(fixture.latest(), ["money:3", "orders-key:1", "orders-value:1", "payments-value:1"]);
 }
 
 #[test]
 fn export_and_apply_work_without_a_registry() {
-    let (stand, other) = (Stand::new(), FakeRegistry::start(|_| (404, "")));
-    stand.write("client.properties", format!("schema.registry.url={}", other.url));
-    stand.says(OK, "export --config ~/client.properties", "[settings]\nschemas are left out: ");
-    assert_eq!(stand.feed(ERROR, &format!("export --registry {}", other.url), "").text(), "");
+    let (fixture, other) = (NodeWithFolder::new(), FakeRegistry::start(|_| (404, "")));
+    fixture.write("client.properties", format!("schema.registry.url={}", other.url));
+    fixture.says(OK, "export --config ~/client.properties", "[settings]\nschemas are left out: ");
+    assert_eq!(fixture.feed(ERROR, &format!("export --registry {}", other.url), "").text(), "");
 
     let asked = other.requests().len();
-    stand.write("topics.toml", "[topics.t]");
-    stand.ok("apply ~/topics.toml -y --config ~/client.properties");
+    fixture.write("topics.toml", "[topics.t]");
+    fixture.ok("apply ~/topics.toml -y --config ~/client.properties");
     assert_eq!(other.requests().len(), asked);
 }
 
@@ -156,7 +156,7 @@ fn an_export_of_apicurio_has_no_inherited_settings() {
         ("defaultToGlobal=true", r#"{"compatibilityLevel":"FULL"}"#),
         ("/config/", r#"{"compatibilityLevel":"NONE"}"#),
     ]);
-    let exported = Stand::new().ok(&format!("schema export --registry {}", apicurio.url));
+    let exported = NodeWithFolder::new().ok(&format!("schema export --registry {}", apicurio.url));
     let document: Value = serde_json::from_str(&exported).expect("JSON");
     assert_eq!(document["configs"], json!({ ":.:": { "compatibility": "FULL" } }));
     assert_eq!(document["modes"], json!({}));

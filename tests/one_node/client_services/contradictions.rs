@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use highwater_client::{Assignor, GroupProtocol};
 
-use super::Stand;
+use super::TopicWithGroup;
 
 /// The last of `acks=1` and `enable.idempotence=true` won without a word.
 #[tokio::test]
 async fn a_property_that_another_one_overrides_is_logged() -> Result<(), Box<dyn std::error::Error>> {
-    let stand = Stand::new().await;
+    let fixture = TopicWithGroup::new().await;
     let log = tempfile::NamedTempFile::new()?;
     let subscriber = tracing_subscriber::fmt().with_ansi(false).with_writer(Arc::new(log.reopen()?)).finish();
     // With only one subscriber, `tracing` turns a log line off for all threads when another test reaches it first.
@@ -24,10 +24,10 @@ async fn a_property_that_another_one_overrides_is_logged() -> Result<(), Box<dyn
         [("enable.idempotence", "true"), ("max.in.flight", "6")],
         [("linger.ms", "2000"), ("delivery.timeout.ms", "1000")],
     ] {
-        stand.client.producer().set(first.0, first.1)?.set(second.0, second.1)?.build();
+        fixture.client.producer().set(first.0, first.1)?.set(second.0, second.1)?.build();
     }
-    stand.member().remote_assignor("range").build().await?;
-    stand.member().protocol(GroupProtocol::Consumer).assignors([Assignor::Range]).build().await?;
+    fixture.member().remote_assignor("range").build().await?;
+    fixture.member().protocol(GroupProtocol::Consumer).assignors([Assignor::Range]).build().await?;
 
     let expected = [
         r#"ignored="acks=1" used="enable.idempotence=true""#,

@@ -2,13 +2,13 @@
 
 use highwater_client::Record;
 
-use super::Stand;
+use super::TopicWithGroup;
 
 /// With the defaults of both clients, 49 of 60 keys changed their partition. The checksums are those of the partitions
 /// that librdkafka 2.16 reported for the same keys.
 #[tokio::test]
 async fn ten_thousand_keys_get_the_partitions_of_librdkafka() {
-    let stand = Stand::with_partitions(13).await;
+    let fixture = TopicWithGroup::with_partitions(13).await;
     for (name, checksum) in [
         ("consistent", 0xc0f7_c52c),
         ("consistent_random", 0xc0f7_c52c),
@@ -17,11 +17,11 @@ async fn ten_thousand_keys_get_the_partitions_of_librdkafka() {
         ("fnv1a", 0x9435_b247),
         ("fnv1a_random", 0x9435_b247),
     ] {
-        let producer = stand.client.producer().set("partitioner", name).expect("is known").build();
+        let producer = fixture.client.producer().set("partitioner", name).expect("is known").build();
         let mut deliveries = Vec::new();
         for number in 0..10_000 {
             let key = format!("{}{number}", "é".repeat(number % 5));
-            deliveries.push(producer.enqueue(Record::new(&stand.name).key(key)).await.expect("there is room"));
+            deliveries.push(producer.enqueue(Record::new(&fixture.name).key(key)).await.expect("there is room"));
         }
 
         let mut partitions = Vec::new();
@@ -35,14 +35,14 @@ async fn ten_thousand_keys_get_the_partitions_of_librdkafka() {
 /// These names were unknown, and the most similar ones that the errors suggested meant something else.
 #[tokio::test]
 async fn properties_of_librdkafka_take_effect_or_name_ours() -> highwater_client::Result<()> {
-    let stand = Stand::new().await;
-    let producer = stand.client.producer().set("message.timeout.ms", "0")?.set("queue.buffering.max.kbytes", "1")?;
+    let fixture = TopicWithGroup::new().await;
+    let producer = fixture.client.producer().set("message.timeout.ms", "0")?.set("queue.buffering.max.kbytes", "1")?;
     let producer = producer.set("request.required.acks", "0")?.build();
-    assert_eq!(producer.send(stand.record()).await?.offset, -1);
-    let error = producer.send(stand.record().value(vec![0; 2000])).await.expect_err("is too large");
+    assert_eq!(producer.send(fixture.record()).await?.offset, -1);
+    let error = producer.send(fixture.record().value(vec![0; 2000])).await.expect_err("is too large");
     assert!(error.to_string().contains("allows 1024"), "{error}");
 
-    let consumer = stand.client.consumer().set("enable.partition.eof", "false")?.set("fetch.wait.max.ms", "10")?;
+    let consumer = fixture.client.consumer().set("enable.partition.eof", "false")?.set("fetch.wait.max.ms", "10")?;
     for (key, value, ours) in [
         ("enable.partition.eof", "true", "Consumer::lag"),
         ("queued.min.messages", "1000", "queued.max.bytes"),

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use highwater_client::{Compression, ErrorCode, Kind};
 
-use super::{DEADLINE, Stand, in_time};
+use super::{DEADLINE, TopicWithGroup, in_time};
 
 #[tokio::test]
 async fn a_failed_record_fails_the_next_flush_or_close() {
-    let stand = Stand::new().await;
-    let producer = stand.client.producer().compression(Compression::None).build();
-    let too_large = stand.record().value(vec![0; 30_000]);
+    let fixture = TopicWithGroup::new().await;
+    let producer = fixture.client.producer().compression(Compression::None).build();
+    let too_large = fixture.record().value(vec![0; 30_000]);
 
     drop(producer.enqueue(too_large.clone()).await.expect("there is room"));
     let (first, second) = tokio::join!(producer.flush_checked(), producer.flush_checked());
@@ -19,7 +19,7 @@ async fn a_failed_record_fails_the_next_flush_or_close() {
         assert_eq!((error.code(), error.possibly_written()), (Some(ErrorCode::MessageTooLarge), false));
         assert!(error.to_string().contains("for 1 record;"), "{error}");
     }
-    drop(producer.enqueue(stand.record()).await.expect("there is room"));
+    drop(producer.enqueue(fixture.record()).await.expect("there is room"));
     producer.flush_checked().await.expect("nothing has failed since");
 
     // These fail before the call begins.
@@ -33,9 +33,9 @@ async fn a_failed_record_fails_the_next_flush_or_close() {
 
 #[tokio::test]
 async fn a_producer_that_is_dropped_with_unsent_records_logs_that() {
-    let stand = Stand::new().await;
-    let producer = stand.client.producer().linger(DEADLINE).build();
-    drop(producer.enqueue(stand.record()).await.expect("there is room"));
+    let fixture = TopicWithGroup::new().await;
+    let producer = fixture.client.producer().linger(DEADLINE).build();
+    drop(producer.enqueue(fixture.record()).await.expect("there is room"));
 
     let log = tempfile::NamedTempFile::new().expect("a file");
     let subscriber =
@@ -47,9 +47,9 @@ async fn a_producer_that_is_dropped_with_unsent_records_logs_that() {
 
 #[tokio::test]
 async fn the_commit_of_a_queue_has_one_result() {
-    let stand = Stand::new().await;
-    stand.write([stand.record()]).await;
-    let mut consumer = stand.queue().build().await.expect("joins");
+    let fixture = TopicWithGroup::new().await;
+    fixture.write([fixture.record()]).await;
+    let mut consumer = fixture.queue().build().await.expect("joins");
     let delivery = in_time(consumer.poll(1, Duration::MAX)).await.expect("reads").remove(0);
     consumer.accept(&delivery);
     consumer.commit_checked().await.expect("is locked");

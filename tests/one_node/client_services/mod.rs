@@ -24,13 +24,13 @@ const SETTINGS: &[(&str, &str)] = &[
 ];
 
 /// A topic, and a group of the same name that reads it from its start.
-struct Stand {
+struct TopicWithGroup {
     _node: Option<TestNode>,
     client: Client,
     name: String,
 }
 
-impl Stand {
+impl TopicWithGroup {
     async fn new() -> Self {
         Self::with_partitions(2).await
     }
@@ -44,9 +44,9 @@ impl Stand {
         let topic = NewTopic::new(&name).partitions(partitions).config("max.message.bytes", "20000");
         client.admin().create_topic(topic, false).await.expect("is created");
 
-        let stand = Self { _node: node, client, name };
-        stand.set("share.auto.offset.reset", "earliest").await;
-        stand
+        let fixture = Self { _node: node, client, name };
+        fixture.set("share.auto.offset.reset", "earliest").await;
+        fixture
     }
 
     async fn set(&self, setting: &str, value: &str) {

@@ -8,7 +8,7 @@ use highwater_client::{Client, GroupProtocol, Record, TopicPartition};
 use highwater_tests::node::TestNode;
 use highwater_tests::wait;
 
-use super::{DEADLINE, SETTINGS, Stand};
+use super::{DEADLINE, SETTINGS, TopicWithGroup};
 
 struct HungListener;
 
@@ -27,10 +27,10 @@ async fn each_long_wait_is_logged_with_its_reason() -> Result<(), Box<dyn std::e
     let _second = tracing::Dispatch::new(tracing::subscriber::NoSubscriber::new());
     let _logging = tracing::subscriber::set_default(subscriber);
 
-    let stand = Stand::new().await;
-    let _hung = stand.member().listener(HungListener).build().await?;
-    let _misspelt = stand.client.consumer().group("a").topic("odrers").build().await?;
-    let _misspelt_queue = stand.client.share_consumer("b").topic("odrers").build().await?;
+    let fixture = TopicWithGroup::new().await;
+    let _hung = fixture.member().listener(HungListener).build().await?;
+    let _misspelt = fixture.client.consumer().group("a").topic("odrers").build().await?;
+    let _misspelt_queue = fixture.client.share_consumer("b").topic("odrers").build().await?;
 
     let mut node = TestNode::start(SETTINGS);
     let client = Client::builder(node.process.kafka().to_string()).connect().await?;

@@ -4,19 +4,19 @@ use std::time::Duration;
 
 use highwater_client::StartFrom;
 
-use super::{Stand, in_time};
+use super::{TopicWithGroup, in_time};
 
 /// A consumer of a whole topic never read added partitions, and reported neither an error nor a lag.
 #[tokio::test]
 async fn only_the_consumer_of_a_whole_topic_reads_added_partitions() -> highwater_client::Result<()> {
-    let stand = Stand::with_partitions(1).await;
-    stand.write([stand.record()]).await;
-    let named = stand.client.consumer().assign(&stand.name, [0]).set("metadata.max.age.ms", "100")?.build().await?;
-    let whole = stand.client.consumer().topic(&stand.name).start_from(StartFrom::Latest);
+    let fixture = TopicWithGroup::with_partitions(1).await;
+    fixture.write([fixture.record()]).await;
+    let named = fixture.client.consumer().assign(&fixture.name, [0]).set("metadata.max.age.ms", "100")?.build().await?;
+    let whole = fixture.client.consumer().topic(&fixture.name).start_from(StartFrom::Latest);
     let mut whole = whole.set("metadata.max.age.ms", "1000")?.build().await?;
 
-    stand.client.admin().create_partitions(&stand.name, 3, false).await?;
-    stand.write([0, 1, 2, 2].map(|partition| stand.record().partition(partition))).await;
+    fixture.client.admin().create_partitions(&fixture.name, 3, false).await?;
+    fixture.write([0, 1, 2, 2].map(|partition| fixture.record().partition(partition))).await;
     let mut read = Vec::new();
     while read.len() < 4 {
         let records = in_time(whole.poll(10, Duration::MAX)).await?;

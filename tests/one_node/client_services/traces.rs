@@ -13,7 +13,7 @@ use tracing::Instrument;
 use tracing_opentelemetry::OpenTelemetrySpanExt;
 use tracing_subscriber::layer::SubscriberExt;
 
-use super::{Stand, in_time};
+use super::{TopicWithGroup, in_time};
 
 #[derive(Debug)]
 struct Exporter(watch::Sender<Vec<SpanData>>);
@@ -34,23 +34,26 @@ async fn the_span_of_a_worker_links_to_that_of_the_producer() {
     let _second = tracing::Dispatch::new(tracing_subscriber::registry());
     let _default = tracing::subscriber::set_default(tracing_subscriber::registry().with(layer));
 
-    let stand = Stand::new().await;
+    let fixture = TopicWithGroup::new().await;
     let checkout = tracing::info_span!("checkout");
-    stand.write([stand.record(), stand.record().header("Traceparent", "its own")]).instrument(checkout.clone()).await;
-    stand.write([stand.record()]).await;
+    fixture
+        .write([fixture.record(), fixture.record().header("Traceparent", "its own")])
+        .instrument(checkout.clone())
+        .await;
+    fixture.write([fixture.record()]).await;
 
-    let records = stand.read(3).await;
+    let records = fixture.read(3).await;
     let mut expected = HashMap::new();
     TraceContextPropagator::new().inject_context(&checkout.context(), &mut expected);
     assert_eq!(records[0].header("traceparent"), Some(expected["traceparent"].as_bytes()));
     assert_eq!((records[1].headers.len(), records[2].headers.len()), (1, 0));
 
     let has_all = async { drop(spans.wait_for(|spans| spans.len() == 3).await) };
-    in_time(stand.member().work(1, has_all, async |_| Ok(()))).await.expect("stops");
+    in_time(fixture.member().work(1, has_all, async |_| Ok(()))).await.expect("stops");
     let spans = spans.borrow();
     assert_eq!(spans[0].links[0].span_context.span_id(), checkout.context().span().span_context().span_id());
-    assert_eq!((&*spans[0].name, &spans[0].span_kind), (&*format!("process {}", stand.name), &SpanKind::Consumer));
-    for (key, value) in [("messaging.operation.type", "process"), ("messaging.consumer.group.name", &stand.name)] {
+    assert_eq!((&*spans[0].name, &spans[0].span_kind), (&*format!("process {}", fixture.name), &SpanKind::Consumer));
+    for (key, value) in [("messaging.operation.type", "process"), ("messaging.consumer.group.name", &fixture.name)] {
         assert!(spans[0].attributes.contains(&KeyValue::new(key, value.to_owned())), "{key}");
     }
     assert!(spans[1].links.is_empty());

@@ -10,7 +10,7 @@ use highwater_tests::node::TestNode;
 use highwater_tests::process::any_port;
 use serde::{Deserialize, Serialize};
 
-use super::{SETTINGS, Stand};
+use super::{SETTINGS, TopicWithGroup};
 
 #[derive(Serialize, Deserialize, prost::Message, Clone, PartialEq)]
 struct Order {
@@ -26,10 +26,10 @@ fn order() -> Order {
 
 #[tokio::test]
 async fn a_bad_record_has_its_place_and_bytes_and_the_next_ones_follow() {
-    let stand = Stand::new().await;
+    let fixture = TopicWithGroup::new().await;
     let from_windows = "\u{feff}{\"city\": \"Zürich\",\r\n\"cents\": 7}\r\n";
-    let record = || stand.record();
-    stand
+    let record = || fixture.record();
+    fixture
         .write([
             record().value("{"),
             record(),
@@ -38,10 +38,10 @@ async fn a_bad_record_has_its_place_and_bytes_and_the_next_ones_follow() {
             record().protobuf(&order()),
         ])
         .await;
-    let records = stand.read(5).await;
+    let records = fixture.read(5).await;
 
     let error = records[0].json::<Order>().expect_err("is cut off");
-    assert!(error.to_string().contains(&format!("offset 0 of {}-0", stand.name)), "{error}");
+    assert!(error.to_string().contains(&format!("offset 0 of {}-0", fixture.name)), "{error}");
     assert_eq!(error.record(), &records[0]);
     assert!(records[0].protobuf::<Order>().is_err());
 
@@ -72,9 +72,9 @@ async fn types_pass_through_the_registry_in_each_format() {
         encoder("p", Format::Protobuf, proto).await.message("Order").protobuf(&order()),
     ];
 
-    let stand = Stand::new().await;
-    stand.write(values.map(|value| stand.record().value(value.expect("fits")))).await;
-    let records = stand.read(3).await;
+    let fixture = TopicWithGroup::new().await;
+    fixture.write(values.map(|value| fixture.record().value(value.expect("fits")))).await;
+    let records = fixture.read(3).await;
     for record in &records {
         assert_eq!(codec.deserialize::<Order>(record, Part::Value).await.expect("fits"), order());
         assert!(record.json::<Order>().expect_err("has a prefix").to_string().contains("registry::Codec"));
@@ -97,9 +97,9 @@ async fn concurrent_calls_ask_for_a_schema_once() {
     let codec = Codec::new(Registry::builder(&format!("http://{address}")).expect("a URL").build().expect("builds"));
     let encoder = join_all((0..100).map(|_| codec.encoder("s", None))).await.remove(99).expect("exists");
 
-    let stand = Stand::new().await;
-    stand.write([stand.record().value(encoder.serialize(&7).expect("fits"))]).await;
-    let record = stand.read(1).await.remove(0);
+    let fixture = TopicWithGroup::new().await;
+    fixture.write([fixture.record().value(encoder.serialize(&7).expect("fits"))]).await;
+    let record = fixture.read(1).await.remove(0);
     for number in join_all((0..100).map(|_| codec.deserialize::<i64>(&record, Part::Value))).await {
         assert_eq!(number.expect("fits"), 7);
     }
@@ -123,10 +123,10 @@ async fn an_older_record_gets_the_defaults_of_a_newer_schema() -> Result<(), Box
     }
     let codec = Codec::new(registry);
     let old = codec.encoder("prices", Some(1)).await?;
-    let stand = Stand::new().await;
+    let fixture = TopicWithGroup::new().await;
     let values = [old.encode(r#"{"cents":7}"#)?, old.encode(r#"{"cents":300}"#)?, vec![0, 0, 0, 9, 9].into()];
-    stand.write(values.map(|value| stand.record().value(value))).await;
-    let records = stand.read(3).await;
+    fixture.write(values.map(|value| fixture.record().value(value))).await;
+    let records = fixture.read(3).await;
 
     assert_eq!(codec.deserialize::<Price<String>>(&records[0], Part::Value).await?.currency, "EUR");
     let reader = codec.with_reader_schema("prices", None).await?;

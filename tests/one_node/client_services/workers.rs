@@ -11,7 +11,7 @@ use highwater_tests::wait;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 
-use super::{DEADLINE, Stand, in_time};
+use super::{DEADLINE, TopicWithGroup, in_time};
 
 /// Panics in the worker if it is dropped.
 struct Call {
@@ -70,16 +70,16 @@ async fn ask(test: mpsc::UnboundedSender<Call>, record: ConsumerRecord) -> Resul
     answer.await.expect("the test wants a panic")
 }
 
-async fn committed(stand: &Stand) -> Option<i64> {
-    let offsets = stand.client.admin().group_offsets(&stand.name).await.expect("answers");
+async fn committed(fixture: &TopicWithGroup) -> Option<i64> {
+    let offsets = fixture.client.admin().group_offsets(&fixture.name).await.expect("answers");
     offsets.iter().find(|committed| committed.partition == 0).map(|committed| committed.offset)
 }
 
 /// Waits until the members have these numbers of partitions, in ascending order.
-async fn until_assigned(stand: &Stand, expected: &[usize]) {
+async fn until_assigned(fixture: &TopicWithGroup, expected: &[usize]) {
     wait::until_async("the partitions are assigned", DEADLINE, async || {
         let mut counts = Vec::new();
-        for member in stand.client.admin().describe_group(&stand.name).await.expect("exists").members {
+        for member in fixture.client.admin().describe_group(&fixture.name).await.expect("exists").members {
             counts.push(member.partitions.iter().flat_map(|(_, numbers)| numbers).count());
         }
         counts.sort_unstable();
@@ -90,9 +90,9 @@ async fn until_assigned(stand: &Stand, expected: &[usize]) {
 
 #[tokio::test]
 async fn a_queue_worker_settles_each_record_by_its_result() {
-    let stand = Stand::new().await;
-    stand.write(vec![stand.record(); 4]).await;
-    let mut worker = Worker::of_queue(stand.queue(), 4);
+    let fixture = TopicWithGroup::new().await;
+    fixture.write(vec![fixture.record(); 4]).await;
+    let mut worker = Worker::of_queue(fixture.queue(), 4);
     let [done, rejected, failed, panicked] = worker.calls([0, 1, 2, 3]).await;
     done.end(Ok(()));
     rejected.end(Err(WorkError::reject("never")));
@@ -101,8 +101,8 @@ async fn a_queue_worker_settles_each_record_by_its_result() {
     let again = worker.calls([2, 3]).await;
     worker.stop_during(again).await;
 
-    stand.write(vec![stand.record(); 3]).await;
-    let mut worker = Worker::of_queue(stand.queue(), 2);
+    fixture.write(vec![fixture.record(); 3]).await;
+    let mut worker = Worker::of_queue(fixture.queue(), 2);
     let only_two = worker.calls([4, 5]).await;
     worker.stop_during(only_two).await;
 }
@@ -110,14 +110,14 @@ async fn a_queue_worker_settles_each_record_by_its_result() {
 #[tokio::test]
 async fn a_queue_worker_keeps_the_lock_of_a_long_call() {
     // Both members must get the same partition.
-    let stand = Stand::with_partitions(1).await;
-    stand.set("share.record.lock.duration.ms", "5000").await;
-    stand.write(vec![stand.record(); 2]).await;
-    let mut worker = Worker::of_queue(stand.queue(), 1);
+    let fixture = TopicWithGroup::with_partitions(1).await;
+    fixture.set("share.record.lock.duration.ms", "5000").await;
+    fixture.write(vec![fixture.record(); 2]).await;
+    let mut worker = Worker::of_queue(fixture.queue(), 1);
     let long = worker.calls([0]).await;
 
     // A lock that is taken later and not renewed ends meanwhile.
-    let mut other = stand.queue().build().await.expect("joins");
+    let mut other = fixture.queue().build().await.expect("joins");
     for attempt in [1, 2] {
         let deliveries = in_time(other.poll(2, Duration::MAX)).await.expect("reads");
         assert_eq!(
@@ -131,10 +131,10 @@ async fn a_queue_worker_keeps_the_lock_of_a_long_call() {
 /// On Apache Kafka, the lock counted as lost. On both brokers, the records that were accepted beside it came again.
 #[tokio::test]
 async fn a_forbidden_renewal_costs_neither_its_lock_nor_other_acknowledgements() {
-    let stand = Stand::with_partitions(1).await;
-    stand.set("share.renew.acknowledge.enable", "false").await;
-    stand.write(vec![stand.record(); 3]).await;
-    let mut consumer = stand.queue().build().await.expect("joins");
+    let fixture = TopicWithGroup::with_partitions(1).await;
+    fixture.set("share.renew.acknowledge.enable", "false").await;
+    fixture.write(vec![fixture.record(); 3]).await;
+    let mut consumer = fixture.queue().build().await.expect("joins");
     let done = in_time(consumer.poll(1, Duration::MAX)).await.expect("reads").remove(0);
     let slow = in_time(consumer.poll(1, Duration::MAX)).await.expect("reads").remove(0);
     consumer.accept(&done);
@@ -143,15 +143,15 @@ async fn a_forbidden_renewal_costs_neither_its_lock_nor_other_acknowledgements()
     consumer.accept(&slow);
     consumer.close().await.expect("still has the lock");
 
-    let mut next = stand.queue().build().await.expect("joins");
+    let mut next = fixture.queue().build().await.expect("joins");
     assert_eq!(in_time(next.poll(3, Duration::MAX)).await.expect("reads")[0].record.offset, 2);
 }
 
 #[tokio::test]
 async fn a_group_worker_keeps_the_order_of_keys_and_commits_only_what_is_done() {
-    let stand = Stand::new().await;
-    stand.write(["a", "b", "b", "a", "c", "b"].map(|key| stand.record().key(key))).await;
-    let mut worker = Worker::of_group(stand.member().commit(Commit::Auto(Duration::from_millis(100))), 10);
+    let fixture = TopicWithGroup::new().await;
+    fixture.write(["a", "b", "b", "a", "c", "b"].map(|key| fixture.record().key(key))).await;
+    let mut worker = Worker::of_group(fixture.member().commit(Commit::Auto(Duration::from_millis(100))), 10);
     let [a, b, c] = worker.calls([0, 1, 4]).await;
     c.end(Ok(()));
     a.end(Err(WorkError::reject("never")));
@@ -159,23 +159,24 @@ async fn a_group_worker_keeps_the_order_of_keys_and_commits_only_what_is_done() 
     a.end(Ok(()));
     b.end(Err("not now".into()));
     let [b] = worker.calls([1]).await;
-    wait::until_async("the commit is at the open record", DEADLINE, async || committed(&stand).await == Some(1)).await;
+    wait::until_async("the commit is at the open record", DEADLINE, async || committed(&fixture).await == Some(1))
+        .await;
 
     b.end(Ok(()));
     let b = worker.calls([2]).await;
     worker.stop_during(b).await;
-    assert_eq!(committed(&stand).await, Some(5));
+    assert_eq!(committed(&fixture).await, Some(5));
 }
 
 #[tokio::test]
 async fn a_record_that_always_fails_stops_a_group_worker() {
-    let stand = Stand::new().await;
-    stand.write(["1", "two", "3"].map(|value| stand.record().value(value))).await;
+    let fixture = TopicWithGroup::new().await;
+    fixture.write(["1", "two", "3"].map(|value| fixture.record().value(value))).await;
     let work =
-        stand.member().work(10, std::future::pending::<()>(), async |record| Ok(record.json::<u8>().map(drop)?));
+        fixture.member().work(10, std::future::pending::<()>(), async |record| Ok(record.json::<u8>().map(drop)?));
     let error = in_time(work).await.expect_err("gives up");
     assert!(error.kind() == Kind::Handler && error.to_string().contains("offset 1 of"), "{error}");
-    assert_eq!(committed(&stand).await, Some(1));
+    assert_eq!(committed(&fixture).await, Some(1));
 }
 
 #[tokio::test]
@@ -186,17 +187,17 @@ async fn a_rebalance_waits_for_running_calls_and_commits_them() {
         |member| member.protocol(GroupProtocol::Consumer),
     ];
     futures_util::future::join_all(kinds.map(async |kind| {
-        let stand = Stand::new().await;
-        let member = kind(stand.member().commit(Commit::Auto(DEADLINE)));
-        let one_in_each = [0, 1].map(|partition| stand.record().key("a").partition(partition));
-        stand.write(one_in_each.clone()).await;
+        let fixture = TopicWithGroup::new().await;
+        let member = kind(fixture.member().commit(Commit::Auto(DEADLINE)));
+        let one_in_each = [0, 1].map(|partition| fixture.record().key("a").partition(partition));
+        fixture.write(one_in_each.clone()).await;
         let mut first = Worker::of_group(member.clone(), 10);
         let running = [first.calls([0]).await, first.calls([0]).await];
 
-        wait::until_async("the start is committed", DEADLINE, async || committed(&stand).await == Some(0)).await;
+        wait::until_async("the start is committed", DEADLINE, async || committed(&fixture).await == Some(0)).await;
 
         let mut second = Worker::of_group(member, 10);
-        let members = async || stand.client.admin().describe_group(&stand.name).await.expect("exists").members;
+        let members = async || fixture.client.admin().describe_group(&fixture.name).await.expect("exists").members;
         wait::until_async("the second has joined", DEADLINE, async || members().await.len() == 2).await;
         running.into_iter().flatten().for_each(|call| call.end(Ok(())));
         wait::until_async("each has a partition", DEADLINE, async || {
@@ -204,7 +205,7 @@ async fn a_rebalance_waits_for_running_calls_and_commits_them() {
         })
         .await;
 
-        stand.write(one_in_each).await;
+        fixture.write(one_in_each).await;
         let of_first = first.calls([1]).await;
         let of_second = second.calls([1]).await;
         tokio::join!(first.stop_during(of_first), second.stop_during(of_second));
@@ -218,12 +219,12 @@ async fn a_hot_key_holds_back_only_its_partition() {
     const RECORDS: i64 = 12_000;
     // The hot partition overfills the smaller buffer.
     for buffer_bytes in ["1000", "10000000"] {
-        let stand = Stand::new().await;
-        stand.write((0..RECORDS).map(|_| stand.record().key("hot"))).await;
-        let mut worker = Worker::of_group(stand.member().set("queued.max.bytes", buffer_bytes).expect("is valid"), 2);
+        let fixture = TopicWithGroup::new().await;
+        fixture.write((0..RECORDS).map(|_| fixture.record().key("hot"))).await;
+        let mut worker = Worker::of_group(fixture.member().set("queued.max.bytes", buffer_bytes).expect("is valid"), 2);
         let [mut hot] = worker.calls([0]).await;
         for offset in 0..3 {
-            stand.write([stand.record().partition(1)]).await;
+            fixture.write([fixture.record().partition(1)]).await;
             let [other] = worker.calls([offset]).await;
             other.end(Ok(()));
         }
@@ -233,28 +234,28 @@ async fn a_hot_key_holds_back_only_its_partition() {
             [hot] = worker.calls([offset]).await;
         }
         worker.stop_during([hot]).await;
-        assert_eq!(committed(&stand).await, Some(RECORDS));
+        assert_eq!(committed(&fixture).await, Some(RECORDS));
     }
 }
 
 /// A worker that got the partition of a hung call again handled no record of any partition, and logged nothing.
 #[tokio::test]
 async fn a_hung_call_holds_back_only_its_partition_after_a_rebalance() {
-    let stand = Stand::new().await;
-    stand.write(vec![stand.record().key("a"); 2]).await;
-    let member = stand.member().max_poll_interval(Duration::from_secs(2));
+    let fixture = TopicWithGroup::new().await;
+    fixture.write(vec![fixture.record().key("a"); 2]).await;
+    let member = fixture.member().max_poll_interval(Duration::from_secs(2));
     let mut worker = Worker::of_group(member.clone(), 10);
     let [hung] = worker.calls([0]).await;
     let visitor = member.max_poll_interval(DEADLINE).commit(Commit::Manual).build().await.expect("joins");
     wait::until_async("the group has rebalanced", DEADLINE, async || !visitor.assignment().is_empty()).await;
     visitor.leave().await.expect("leaves");
     wait::until_async("the worker has both partitions again", DEADLINE, async || {
-        let members = stand.client.admin().describe_group(&stand.name).await.expect("exists").members;
+        let members = fixture.client.admin().describe_group(&fixture.name).await.expect("exists").members;
         members.iter().flat_map(|member| &member.partitions).any(|(_, numbers)| numbers.len() == 2)
     })
     .await;
 
-    stand.write([stand.record().partition(1)]).await;
+    fixture.write([fixture.record().partition(1)]).await;
     let [other] = worker.calls([0]).await;
     assert_eq!(other.record.partition, 1);
     hung.end(Ok(()));
@@ -268,14 +269,14 @@ async fn a_rebalance_continues_without_the_partition_of_a_hung_call() {
     let kinds: [fn(ConsumerBuilder) -> ConsumerBuilder; 2] =
         [|eager| eager, |member| member.assignors([Assignor::CooperativeSticky])];
     futures_util::future::join_all(kinds.map(async |kind| {
-        let stand = Stand::with_partitions(4).await;
+        let fixture = TopicWithGroup::with_partitions(4).await;
         // The cooperative assignor moves the last partitions.
-        stand.write(vec![stand.record().key("a").partition(3); 2]).await;
-        let mut first = Worker::of_group(kind(stand.member()), 10);
+        fixture.write(vec![fixture.record().key("a").partition(3); 2]).await;
+        let mut first = Worker::of_group(kind(fixture.member()), 10);
         let [hung] = first.calls([0]).await;
-        let mut second = Worker::of_group(kind(stand.member()), 10);
+        let mut second = Worker::of_group(kind(fixture.member()), 10);
         wait::until_async("both have partitions", DEADLINE, async || {
-            let members = stand.client.admin().describe_group(&stand.name).await.expect("exists").members;
+            let members = fixture.client.admin().describe_group(&fixture.name).await.expect("exists").members;
             members.iter().filter(|member| !member.partitions.is_empty()).count() == 2
         })
         .await;
@@ -290,42 +291,42 @@ async fn a_rebalance_continues_without_the_partition_of_a_hung_call() {
             place
         };
         for partition in 0..3 {
-            stand.write([stand.record().partition(partition)]).await;
+            fixture.write([fixture.record().partition(partition)]).await;
             assert_eq!(finish_next().await, (partition, 0));
         }
         hung.end(Ok(()));
         assert_eq!(finish_next().await, (3, 1));
-        until_assigned(&stand, &[2, 2]).await;
+        until_assigned(&fixture, &[2, 2]).await;
     }))
     .await;
 }
 
 #[tokio::test]
 async fn a_kept_partition_moves_after_max_poll_interval() {
-    let stand = Stand::new().await;
-    stand.write([0, 1].map(|partition| stand.record().partition(partition))).await;
-    let mut first = Worker::of_group(stand.member().max_poll_interval(Duration::from_secs(5)), 10);
+    let fixture = TopicWithGroup::new().await;
+    fixture.write([0, 1].map(|partition| fixture.record().partition(partition))).await;
+    let mut first = Worker::of_group(fixture.member().max_poll_interval(Duration::from_secs(5)), 10);
     let _hung = [first.calls([0]).await, first.calls([0]).await];
-    Worker::of_group(stand.member(), 10).calls([0]).await;
+    Worker::of_group(fixture.member(), 10).calls([0]).await;
 }
 
 #[tokio::test]
 async fn a_worker_with_a_hung_call_stays_in_a_group_that_has_only_range() {
-    let stand = Stand::new().await;
-    stand.write([stand.record()]).await;
-    let mut worker = Worker::of_group(stand.member().max_poll_interval(Duration::from_secs(5)), 10);
+    let fixture = TopicWithGroup::new().await;
+    fixture.write([fixture.record()]).await;
+    let mut worker = Worker::of_group(fixture.member().max_poll_interval(Duration::from_secs(5)), 10);
     let _hung = worker.calls([0]).await;
-    let _other = stand.member().assignors([Assignor::Range]).build().await.expect("joins");
-    until_assigned(&stand, &[1, 1]).await;
+    let _other = fixture.member().assignors([Assignor::Range]).build().await.expect("joins");
+    until_assigned(&fixture, &[1, 1]).await;
     assert!(!worker.ended.is_finished());
 }
 
 /// A stop left the records behind a slow key unfinished, so all that were done after them came again.
 #[tokio::test]
 async fn a_stop_finishes_the_records_before_those_that_are_done() {
-    let stand = Stand::new().await;
-    stand.write(["a", "a", "a", "b", "a"].map(|key| stand.record().key(key))).await;
-    let mut worker = Worker::of_group(stand.member(), 10);
+    let fixture = TopicWithGroup::new().await;
+    fixture.write(["a", "a", "a", "b", "a"].map(|key| fixture.record().key(key))).await;
+    let mut worker = Worker::of_group(fixture.member(), 10);
     let running = worker.calls([0, 3]).await;
     drop(worker.stop);
     running.into_iter().for_each(|call| call.end(Ok(())));
@@ -336,20 +337,20 @@ async fn a_stop_finishes_the_records_before_those_that_are_done() {
         call.end(Ok(()));
     }
     in_time(worker.ended).await.expect("does not panic").expect("stops");
-    assert_eq!((offsets, committed(&stand).await), (vec![1, 2], Some(4)));
+    assert_eq!((offsets, committed(&fixture).await), (vec![1, 2], Some(4)));
 }
 
 #[tokio::test]
 async fn a_call_that_reaches_its_time_limit_is_cancelled_and_repeated() {
     let limit = Duration::from_secs(1);
     for is_queue in [false, true] {
-        let stand = Stand::new().await;
-        stand.write([stand.record()]).await;
+        let fixture = TopicWithGroup::new().await;
+        fixture.write([fixture.record()]).await;
         let handle = WorkerHandle::new();
         let mut worker = if is_queue {
-            Worker::of_queue(stand.queue().call_timeout(limit).report_to(&handle), 1)
+            Worker::of_queue(fixture.queue().call_timeout(limit).report_to(&handle), 1)
         } else {
-            Worker::of_group(stand.member().call_timeout(limit).report_to(&handle), 1)
+            Worker::of_group(fixture.member().call_timeout(limit).report_to(&handle), 1)
         };
 
         let [hung] = worker.calls([0]).await;
@@ -366,14 +367,14 @@ async fn a_call_that_reaches_its_time_limit_is_cancelled_and_repeated() {
 async fn a_handle_shows_a_hung_call_and_a_stop_cancels_it() {
     let limit = Duration::from_millis(200);
     for is_queue in [false, true] {
-        let stand = Stand::with_partitions(1).await;
-        stand.write(vec![stand.record(); 4]).await;
+        let fixture = TopicWithGroup::with_partitions(1).await;
+        fixture.write(vec![fixture.record(); 4]).await;
         let handle = WorkerHandle::new();
         let start = || {
             if is_queue {
-                Worker::of_queue(stand.queue().stop_timeout(limit).report_to(&handle), 4)
+                Worker::of_queue(fixture.queue().stop_timeout(limit).report_to(&handle), 4)
             } else {
-                Worker::of_group(stand.member().stop_timeout(limit).report_to(&handle), 4)
+                Worker::of_group(fixture.member().stop_timeout(limit).report_to(&handle), 4)
             }
         };
         let mut worker = start();
@@ -393,7 +394,7 @@ async fn a_handle_shows_a_hung_call_and_a_stop_cancels_it() {
         if is_queue {
             start().calls([1, 3]).await;
         } else {
-            assert_eq!(committed(&stand).await, Some(1));
+            assert_eq!(committed(&fixture).await, Some(1));
         }
     }
 }

@@ -10,7 +10,7 @@ use highwater_tests::certificates::Certificates;
 use highwater_tests::mirror::{self, accepted, rejected, request};
 
 use super::proxy::Proxy;
-use super::{Stand, creation};
+use super::{OneNodeCluster, creation};
 
 #[test]
 fn only_listed_addresses_get_a_connection() {
@@ -18,7 +18,7 @@ fn only_listed_addresses_get_a_connection() {
     source.produce(0, "a");
     let advertised = source.address();
     let allowed = inner.to_string();
-    let mut target = Stand::with_settings(&[("mirror.allow", &allowed)]);
+    let mut target = OneNodeCluster::with_settings(&[("mirror.allow", &allowed)]);
     // The address that the source advertises counts as well as the one that the operator names.
     let unlisted = format!("mirror.allow has no entry for {advertised}");
     for address in [advertised, inner] {
@@ -45,14 +45,14 @@ async fn a_mirror_logs_in_with_tls_and_keeps_its_password_secret() {
     let certificates = Certificates::new(&["127.0.0.1".to_owned()]);
     let tls = certificates.text("127.0.0.1");
     let settings = [("tls.dir", tls.as_str()), ("super.users", "User:mirror")];
-    let source = Stand::with_settings(&settings);
+    let source = OneNodeCluster::with_settings(&settings);
     let client =
         Client::builder(source.address().to_string()).tls(Tls::directory(&tls)).connect().await.expect("connects");
     client.admin().create_topic(NewTopic::new("t").partitions(1), false).await.expect("creates");
     client.admin().set_password("mirror", PASSWORD, &[ScramMechanism::Sha512]).await.expect("sets");
     client.producer().build().send(Record::new("t").value("a")).await.expect("produces");
 
-    let mut target = Stand::start();
+    let mut target = OneNodeCluster::start();
     let ca = std::fs::read_to_string(certificates.path("ca.crt")).expect("a file");
     let with = |protocol, password| {
         let login = [("source.sasl.username", "mirror"), ("source.sasl.password", password), ("acls", "false")];

@@ -31,12 +31,12 @@ const SETTINGS: &[(&str, &str)] = &[
 ];
 
 /// A cluster of one node.
-struct Stand {
+struct OneNodeCluster {
     node: TestNode,
     wire: Wire,
 }
 
-impl Stand {
+impl OneNodeCluster {
     fn start() -> Self {
         Self::with_settings(SETTINGS)
     }
@@ -49,16 +49,16 @@ impl Stand {
 
     /// Starts a node with a topic `t`.
     fn with_topic(partitions: i32) -> Self {
-        let mut stand = Self::start();
-        stand.create_topic(partitions, &[]);
-        stand
+        let mut fixture = Self::start();
+        fixture.create_topic(partitions, &[]);
+        fixture
     }
 
     /// Starts a node with a mirror of a source.
     fn mirroring(source: SocketAddr, settings: &[(&str, &str)]) -> Self {
-        let mut stand = Self::start();
-        accepted(&mut stand.wire, &creation(source, settings));
-        stand
+        let mut fixture = Self::start();
+        accepted(&mut fixture.wire, &creation(source, settings));
+        fixture
     }
 
     fn restart(&mut self) {

@@ -12,7 +12,7 @@ use highwater_tests::{calls, wait};
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::proxy::Proxy;
-use super::{Stand, forced};
+use super::{OneNodeCluster, forced};
 
 /// Returns each partition as `NAME COPIED/SOURCE`.
 fn ends(response: &AlterMirrorsResponse) -> Vec<String> {
@@ -28,7 +28,7 @@ fn ends(response: &AlterMirrorsResponse) -> Vec<String> {
 async fn a_late_producer_is_noticed() {
     let (proxy, mut source, _) = Proxy::default().start();
     source.produce(0, "a");
-    let mut target = Stand::mirroring(source.address(), &[]);
+    let mut target = OneNodeCluster::mirroring(source.address(), &[]);
     target.wait_for(0, CopyState::Copying, 1);
 
     let (promotion, listings) = (request(MirrorOperation::Promote, &[]), proxy.listings.load(Ordering::SeqCst));
@@ -60,9 +60,9 @@ async fn a_late_producer_is_noticed() {
 
 #[test]
 fn only_a_forced_promotion_works_without_the_source() {
-    let mut source = Stand::with_topic(1);
+    let mut source = OneNodeCluster::with_topic(1);
     source.produce(0, "a b");
-    let mut target = Stand::mirroring(source.address(), &[]);
+    let mut target = OneNodeCluster::mirroring(source.address(), &[]);
     target.wait_for(0, CopyState::Copying, 2);
     source.node.process.kill();
 
@@ -86,7 +86,7 @@ fn only_a_forced_promotion_works_without_the_source() {
 fn an_interrupted_command_promotes_nothing() {
     let (proxy, mut source, _) = Proxy::default().start();
     source.produce(0, "a");
-    let mut target = Stand::mirroring(source.address(), &[]);
+    let mut target = OneNodeCluster::mirroring(source.address(), &[]);
     target.wait_for(0, CopyState::Copying, 1);
 
     let listings = proxy.listings.load(Ordering::SeqCst);

@@ -14,7 +14,7 @@ use highwater_tests::node::TestNode;
 use highwater_tests::process::any_port;
 use highwater_tests::wire::Wire;
 
-use super::{SETTINGS, Stand};
+use super::{OneNodeCluster, SETTINGS};
 
 /// The highest versions of Kafka 2.4, which has no topic ids.
 const OLD_VERSIONS: [(ApiKey, i16); 4] =
@@ -33,7 +33,7 @@ pub(super) struct Proxy {
 
 impl Proxy {
     /// Starts a node that advertises the proxy, with a topic `t`. Its wire goes past the proxy, to the returned address.
-    pub(super) fn start(self) -> (Arc<Self>, Stand, SocketAddr) {
+    pub(super) fn start(self) -> (Arc<Self>, OneNodeCluster, SocketAddr) {
         let listener = TcpListener::bind(any_port()).expect("a port");
         // The node prints only its advertised address. It can share a port with a socket that does not listen.
         let reserved = tokio::net::TcpSocket::new_v4().expect("a socket");
@@ -43,8 +43,8 @@ impl Proxy {
             [inner, listener.local_addr().expect("an address")].map(|one| format!("PLAINTEXT://{one}"));
         let settings = [SETTINGS, &[("listeners", &bound), ("advertised.listeners", &advertised)]].concat();
         let node = TestNode::builder().configured_listeners().start(&settings);
-        let mut stand = Stand { node, wire: Wire::connect(inner).expect("connects") };
-        stand.create_topic(1, &[]);
+        let mut fixture = OneNodeCluster { node, wire: Wire::connect(inner).expect("connects") };
+        fixture.create_topic(1, &[]);
 
         let proxy = Arc::new(self);
         let shared = Arc::clone(&proxy);
@@ -55,16 +55,16 @@ impl Proxy {
                 std::thread::spawn(move || proxy.forward(client, inner));
             }
         });
-        (proxy, stand, inner)
+        (proxy, fixture, inner)
     }
 
-    fn forward(&self, mut client: TcpStream, stand: SocketAddr) -> io::Result<()> {
-        let mut stand = TcpStream::connect(stand)?;
+    fn forward(&self, mut client: TcpStream, fixture: SocketAddr) -> io::Result<()> {
+        let mut fixture = TcpStream::connect(fixture)?;
         loop {
             let request = read_frame(&mut client)?;
-            stand.write_all(&request)?;
+            fixture.write_all(&request)?;
             let number = |at: usize| i16::from_be_bytes([request[at], request[at + 1]]);
-            let (key, version, response) = (ApiKey::from_number(number(4)), number(6), read_frame(&mut stand)?);
+            let (key, version, response) = (ApiKey::from_number(number(4)), number(6), read_frame(&mut fixture)?);
             client.write_all(&match key {
                 Some(ApiKey::ApiVersions) if self.is_old => changed(&response, version, lower_versions),
                 Some(ApiKey::Fetch) if self.damages.load(Ordering::SeqCst) => changed(&response, version, damage),

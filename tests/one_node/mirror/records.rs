@@ -9,18 +9,18 @@ use highwater_protocol::records::compression::Compression;
 use highwater_tests::mirror::{self, DEADLINE};
 use highwater_tests::{calls, http, wait};
 
-use super::Stand;
+use super::OneNodeCluster;
 
 #[test]
 fn records_keep_their_offsets_through_restarts_of_both_sides() {
-    let mut source = Stand::with_topic(3);
+    let mut source = OneNodeCluster::with_topic(3);
     for partition in 0..3 {
         source.produce(partition, "a b c");
     }
     // One log starts inside a batch, and one is empty above 0.
     source.delete_records(1, 1);
     source.delete_records(2, 3);
-    let mut target = Stand::mirroring(source.address(), &[]);
+    let mut target = OneNodeCluster::mirroring(source.address(), &[]);
     for (partition, start) in [(0, 0), (1, 1), (2, 3)] {
         let copied = target.wait_for(partition, CopyState::Copying, 3);
         assert_eq!((target.log_start(partition), copied.missed_offsets), (start, 0));
@@ -46,8 +46,8 @@ fn records_keep_their_offsets_through_restarts_of_both_sides() {
 
 #[tokio::test]
 async fn only_committed_transactions_arrive_and_an_open_one_shows_as_lag() {
-    let source = Stand::with_topic(1);
-    let mut target = Stand::mirroring(source.address(), &[]);
+    let source = OneNodeCluster::with_topic(1);
+    let mut target = OneNodeCluster::mirroring(source.address(), &[]);
     let mut producer = source.client().await.producer().transactional("p").build().await.expect("builds");
     for (value, commits) in [("a", true), ("aborted", false), ("b", true)] {
         let transaction = producer.begin().await.expect("begins");
@@ -74,25 +74,25 @@ async fn only_committed_transactions_arrive_and_an_open_one_shows_as_lag() {
 
 #[tokio::test]
 async fn a_consumer_reads_through_the_gaps_of_a_compacted_source() {
-    let mut source = Stand::start();
+    let mut source = OneNodeCluster::start();
     source.create_topic(1, &[("cleanup.policy", "compact"), ("segment.ms", "1"), ("min.cleanable.dirty.ratio", "0")]);
     for (number, words) in (1..).zip(["a b", "c", "c a", "c", "d", "e", "f"]) {
         source.try_produce(0, words, number * 1000).expect("produces");
     }
     wait::until("the source is compacted", DEADLINE, || source.read(0).len() == 6);
 
-    let mut target = Stand::mirroring(source.address(), &[]);
+    let mut target = OneNodeCluster::mirroring(source.address(), &[]);
     target.wait_for(0, CopyState::Copying, 9);
     assert_eq!(target.consume(9).await, "1:b 4:a 5:c 6:d 7:e 8:f");
 }
 
 #[test]
 fn a_mirror_begins_at_a_time() {
-    let mut source = Stand::with_topic(2);
+    let mut source = OneNodeCluster::with_topic(2);
     for (partition, words, timestamp) in [(0, "a b", 1000), (0, "c", 2000), (1, "a", 1000)] {
         source.try_produce(partition, words, timestamp).expect("produces");
     }
-    let mut target = Stand::mirroring(source.address(), &[("from", "1500")]);
+    let mut target = OneNodeCluster::mirroring(source.address(), &[("from", "1500")]);
     target.wait_for(1, CopyState::Copying, 1);
     assert_eq!(target.wait_for(0, CopyState::Copying, 3).missed_offsets, 0);
     assert_eq!((target.log_start(0), target.log_start(1)), (2, 1));
@@ -105,7 +105,7 @@ fn a_mirror_begins_at_a_time() {
 
 #[test]
 fn a_rate_slows_the_copy_down_and_starves_no_partition() {
-    let mut source = Stand::with_topic(2);
+    let mut source = OneNodeCluster::with_topic(2);
     for (partition, batches) in [(0, 20), (1, 1)] {
         for _ in 0..batches {
             let mut batch = BatchBuilder::new(Compression::None);
@@ -114,7 +114,7 @@ fn a_rate_slows_the_copy_down_and_starves_no_partition() {
         }
     }
     let started = Instant::now();
-    let mut target = Stand::mirroring(source.address(), &[("rate", "40000")]);
+    let mut target = OneNodeCluster::mirroring(source.address(), &[("rate", "40000")]);
     target.wait_for(1, CopyState::Copying, 1);
     let busy = mirror::wait_until(&mut target.wire, 0, |one| one.copied_end >= 3);
     assert!(busy.copied_end < 20 && started.elapsed() >= Duration::from_secs(1), "{busy:?}");

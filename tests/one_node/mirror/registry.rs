@@ -8,7 +8,7 @@ use highwater_tests::mirror::{DEADLINE, accepted};
 use highwater_tests::wait;
 use serde_json::json;
 
-use super::{Stand, creation};
+use super::{OneNodeCluster, creation};
 
 const INTERVAL: Duration = Duration::from_millis(25);
 /// The requests that a mirror may have on their way at once.
@@ -30,8 +30,8 @@ fn answer(call: &Call, subjects: usize) -> Reply {
 }
 
 fn dry_run(registry: &Endpoint) -> AlterMirrorsResponse {
-    let source = Stand::with_topic(1);
-    let mut target = Stand::start();
+    let source = OneNodeCluster::with_topic(1);
+    let mut target = OneNodeCluster::start();
     let request = creation(source.address(), &[("registry", &format!("http://{}", registry.address()))]);
     accepted(&mut target.wire, &AlterMirrorsRequest { validate_only: true, ..request })
 }
@@ -48,8 +48,9 @@ fn assert_paced(calls: &[Call], pause: Duration) {
 #[test]
 fn a_running_mirror_paces_its_requests() {
     let registry = Endpoint::start(|call| answer(call, 40));
-    let source = Stand::with_topic(1);
-    let _target = Stand::mirroring(source.address(), &[("registry", &format!("http://{}", registry.address()))]);
+    let source = OneNodeCluster::with_topic(1);
+    let _target =
+        OneNodeCluster::mirroring(source.address(), &[("registry", &format!("http://{}", registry.address()))]);
     registry.take_calls();
 
     wait::until("a pass runs", DEADLINE, || registry.calls().len() >= 120);

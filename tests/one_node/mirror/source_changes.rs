@@ -8,18 +8,18 @@ use highwater_tests::calls;
 use highwater_tests::mirror::{self, accepted, rejected, request};
 
 use super::proxy::Proxy;
-use super::{Stand, for_topic};
+use super::{OneNodeCluster, for_topic};
 
 /// An unclean election replaces the source's tail, and its log grows past our end while we are away. Two histories were joined.
 #[test]
 fn a_replaced_tail_stops_the_partition_until_it_is_copied_again() {
-    let mut source = Stand::with_topic(1);
+    let mut source = OneNodeCluster::with_topic(1);
     source.produce(0, "a");
     source.node.process.pause();
     let older = source.node.copy_dir();
     source.node.process.resume();
     source.produce(0, "lost");
-    let mut target = Stand::mirroring(source.address(), &[]);
+    let mut target = OneNodeCluster::mirroring(source.address(), &[]);
     target.pause_at(2);
 
     source.restart_in(older);
@@ -47,9 +47,9 @@ fn a_replaced_tail_stops_the_partition_until_it_is_copied_again() {
 /// The topic is created again and grows past our end.
 #[test]
 fn another_topic_of_the_same_name_is_not_copied() {
-    let mut source = Stand::with_topic(1);
+    let mut source = OneNodeCluster::with_topic(1);
     source.produce(0, "a");
-    let mut target = Stand::mirroring(source.address(), &[]);
+    let mut target = OneNodeCluster::mirroring(source.address(), &[]);
     target.wait_for(0, CopyState::Copying, 1);
     calls::delete_topic(&mut source.wire, "t").expect("answers").expect("deletes");
     target.wait_for_error(CopyState::SourceDeleted, "no longer has the topic");
@@ -66,7 +66,7 @@ fn another_topic_of_the_same_name_is_not_copied() {
 fn without_topic_ids_the_last_batch_shows_another_topic() {
     let (_proxy, mut source, _) = Proxy { is_old: true, ..Proxy::default() }.start();
     source.produce(0, "a");
-    let mut target = Stand::mirroring(source.address(), &[]);
+    let mut target = OneNodeCluster::mirroring(source.address(), &[]);
     target.pause_at(1);
     source.produce(0, "b");
     target.operate(MirrorOperation::Resume);
@@ -83,14 +83,14 @@ fn without_topic_ids_the_last_batch_shows_another_topic() {
 /// It has the same ids, and repeats its epochs.
 #[test]
 fn a_source_that_is_started_from_an_old_copy_has_diverged() {
-    let mut source = Stand::with_topic(1);
+    let mut source = OneNodeCluster::with_topic(1);
     source.produce(0, "a");
     source.node.process.kill();
     let copy = source.node.copy_dir();
 
     source.restart();
     source.produce(0, "lost");
-    let mut target = Stand::mirroring(source.address(), &[]);
+    let mut target = OneNodeCluster::mirroring(source.address(), &[]);
     target.pause_at(2);
     source.restart_in(copy);
     source.produce(0, "new");
@@ -102,9 +102,9 @@ fn a_source_that_is_started_from_an_old_copy_has_diverged() {
 /// The source's address comes to lead to another cluster, with a longer topic of the same name.
 #[test]
 fn another_cluster_at_the_address_is_not_copied() {
-    let mut source = Stand::with_topic(1);
+    let mut source = OneNodeCluster::with_topic(1);
     source.produce(0, "a");
-    let mut target = Stand::mirroring(source.address(), &[]);
+    let mut target = OneNodeCluster::mirroring(source.address(), &[]);
     target.wait_for(0, CopyState::Copying, 1);
 
     let dir = source.restart_in(tempfile::tempdir().expect("a directory"));
@@ -121,9 +121,9 @@ fn another_cluster_at_the_address_is_not_copied() {
 
 #[test]
 fn records_that_the_source_deletes_first_are_counted() {
-    let mut source = Stand::with_topic(1);
+    let mut source = OneNodeCluster::with_topic(1);
     source.produce(0, "a");
-    let mut target = Stand::mirroring(source.address(), &[]);
+    let mut target = OneNodeCluster::mirroring(source.address(), &[]);
     target.pause_at(1);
     // The source's epoch of our records is deleted with them, which is no divergence.
     source.restart();
@@ -141,7 +141,7 @@ fn a_damaged_batch_stops_the_partition_until_it_is_resumed() {
     let (proxy, mut source, _) = Proxy::default().start();
     source.produce(0, "a");
     proxy.damages.store(true, Ordering::SeqCst);
-    let mut target = Stand::mirroring(source.address(), &[]);
+    let mut target = OneNodeCluster::mirroring(source.address(), &[]);
     assert_eq!(target.wait_for_error(CopyState::Failed, "batch at offset 0").copied_end, 0);
 
     proxy.damages.store(false, Ordering::SeqCst);
