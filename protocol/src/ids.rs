@@ -1,5 +1,10 @@
 //! Types for the numbers that several crates use, so that they cannot be confused.
 
+use uuid::Uuid;
+
+/// A partition: its topic's id and its number.
+pub type PartitionId = (Uuid, i32);
+
 /// Kafka's offset: counts the records of a partition.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Offset(pub i64);

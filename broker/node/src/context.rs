@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, OnceLock, Weak};
 
 use highwater_core::controller::image::LogEnd;
-use highwater_protocol::ids::Monotonic;
+use highwater_protocol::ids::{Monotonic, PartitionId};
 use highwater_storage::journal::record::{Boot, LogId};
 use highwater_storage::log::Snapshot;
 use highwater_storage::scheduler::Scheduler;
@@ -15,7 +15,6 @@ use uuid::Uuid;
 use crate::base::cold_reads::ColdReads;
 use crate::base::deadlines::Deadlines;
 use crate::base::flush::{FlushQueue, FlushTarget};
-use crate::base::ids::PartitionId;
 use crate::base::options::NodeOptions;
 use crate::cluster::delays::Delays;
 use crate::cluster::events::ReplicaProblems;

@@ -37,8 +37,8 @@ use crate::cluster::SILENT_BROKER;
 use crate::error::{Error, Kind, Result, describe_cause, no_partition};
 use crate::record::RecordRef;
 
-/// Topic and partition number.
-pub(crate) type PartitionId = (String, i32);
+/// A partition: its topic's name and its number.
+pub(crate) type NamedPartition = (String, i32);
 
 /// The producer's settings for batches and retries.
 #[derive(Clone, Debug)]
@@ -105,7 +105,7 @@ struct TopicQueues {
     partitions: Option<(u64, i32)>,
     sticky: Sticky,
     /// By partition. Only those that got a record have a queue.
-    queues: Vec<Option<Box<(PartitionId, PartitionQueue)>>>,
+    queues: Vec<Option<Box<(NamedPartition, PartitionQueue)>>>,
 }
 
 #[derive(Debug, Default)]
@@ -348,7 +348,7 @@ impl Accumulator {
     }
 
     /// Returns the partitions with a batch that can be sent now, the one with the oldest batch first.
-    pub(crate) fn ready(&self, now: Instant) -> Vec<PartitionId> {
+    pub(crate) fn ready(&self, now: Instant) -> Vec<NamedPartition> {
         let mut ready = Vec::new();
         for (target, queue) in self.queues.iter() {
             let has_identity = !self.settings.idempotent || queue.identity.is_some() || self.identity.is_some();
@@ -362,7 +362,7 @@ impl Accumulator {
     }
 
     /// Returns the next batch of a partition to send, and marks it as in flight. Give it back to [`Accumulator::keep`].
-    pub(super) fn take(&mut self, target: &PartitionId, now: Instant) -> Option<OutgoingBatch> {
+    pub(super) fn take(&mut self, target: &NamedPartition, now: Instant) -> Option<OutgoingBatch> {
         let queue = self.queues.get_mut(target)?;
         let at = queue.next_to_send(now, &self.settings)?;
         if self.settings.idempotent && queue.identity.is_none() {
@@ -381,14 +381,20 @@ impl Accumulator {
     }
 
     /// Keeps the bytes of a batch in flight, for a retry.
-    pub(crate) fn keep(&mut self, target: &PartitionId, number: u64, bytes: Bytes) {
+    pub(crate) fn keep(&mut self, target: &NamedPartition, number: u64, bytes: Bytes) {
         if let Some(batch) = self.queues.get_mut(target).and_then(|queue| queue.batch(number)) {
             batch.contents = Contents::Sealed(bytes);
         }
     }
 
     /// Handles the result of sending a batch. Returns whether to look up the partition's leader.
-    pub(crate) fn handle_outcome(&mut self, target: &PartitionId, number: u64, outcome: Outcome, now: Instant) -> bool {
+    pub(crate) fn handle_outcome(
+        &mut self,
+        target: &NamedPartition,
+        number: u64,
+        outcome: Outcome,
+        now: Instant,
+    ) -> bool {
         let backoff = self.settings.retry_backoff;
         let delivery_timeout = self.settings.delivery_timeout;
         let Some(queue) = self.queues.get_mut(target) else { return false };
@@ -448,14 +454,14 @@ impl Accumulator {
     }
 
     /// Ends the pause before a retry, because a new leader is known.
-    pub(crate) fn retry_now(&mut self, target: &PartitionId) {
+    pub(crate) fn retry_now(&mut self, target: &NamedPartition) {
         if let Some(queue) = self.queues.get_mut(target) {
             queue.retry_at = None;
         }
     }
 
     /// Notes why nothing can be sent to the partitions for which `why` returns an error.
-    pub(crate) fn set_obstacles(&mut self, why: impl Fn(&PartitionId) -> Option<Error>) {
+    pub(crate) fn set_obstacles(&mut self, why: impl Fn(&NamedPartition) -> Option<Error>) {
         for (target, queue) in self.queues.iter_mut().filter(|(_, queue)| !queue.batches.is_empty()) {
             queue.obstacle = why(target).or(queue.obstacle.take());
         }
@@ -507,7 +513,11 @@ impl Accumulator {
     }
 
     /// Fails the selected batches that are not in flight. `error` gets the partition and the last error of the batch.
-    fn fail_waiting(&mut self, which: impl Fn(&Batch) -> bool, error: impl Fn(&PartitionId, Option<&Error>) -> Error) {
+    fn fail_waiting(
+        &mut self,
+        which: impl Fn(&Batch) -> bool,
+        error: impl Fn(&NamedPartition, Option<&Error>) -> Error,
+    ) {
         let mut changed = Vec::new();
         for (target, queue) in self.queues.iter_mut() {
             let obstacle = queue.obstacle.as_ref();
@@ -525,7 +535,7 @@ impl Accumulator {
 
     /// Removes finished batches. Starts a new epoch after a gap, once no remaining batch may have been written in the
     /// old one.
-    fn remove_finished(&mut self, target: &PartitionId) {
+    fn remove_finished(&mut self, target: &NamedPartition) {
         let Some(queue) = self.queues.get_mut(target) else { return };
         if self.settings.transactional && self.transaction_failure.is_none() {
             let mut failed = queue.batches.iter().filter(|batch| batch.state == State::Done || queue.has_gap);
@@ -618,16 +628,16 @@ fn is_too_large(error: &Error) -> bool {
 }
 
 impl Queues {
-    fn get_mut(&mut self, (topic, partition): &PartitionId) -> Option<&mut PartitionQueue> {
+    fn get_mut(&mut self, (topic, partition): &NamedPartition) -> Option<&mut PartitionQueue> {
         let slot = self.0.get_mut(topic)?.queues.get_mut(usize::try_from(*partition).ok()?)?;
         slot.as_mut().map(|slot| &mut slot.1)
     }
 
-    fn iter(&self) -> impl Iterator<Item = (&PartitionId, &PartitionQueue)> {
+    fn iter(&self) -> impl Iterator<Item = (&NamedPartition, &PartitionQueue)> {
         self.0.values().flat_map(|topic| topic.queues.iter().flatten()).map(|slot| (&slot.0, &slot.1))
     }
 
-    fn iter_mut(&mut self) -> impl Iterator<Item = (&PartitionId, &mut PartitionQueue)> {
+    fn iter_mut(&mut self) -> impl Iterator<Item = (&NamedPartition, &mut PartitionQueue)> {
         self.0.values_mut().flat_map(|topic| topic.queues.iter_mut().flatten()).map(|slot| (&slot.0, &mut slot.1))
     }
 

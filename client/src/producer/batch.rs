@@ -8,7 +8,7 @@ use highwater_protocol::records::record::records;
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::Instant;
 
-use super::accumulator::{Outcome, PartitionId};
+use super::accumulator::{NamedPartition, Outcome};
 use super::delivery::{BatchResult, Delivery, Promise};
 use super::encoder::{BatchEncoder, Contents};
 use super::losses::Losses;
@@ -76,7 +76,7 @@ pub(super) struct Failures {
 /// What the hooks learn about a batch.
 #[derive(Debug)]
 pub(super) struct FinishedBatch {
-    partition: PartitionId,
+    partition: NamedPartition,
     records: usize,
     bytes: usize,
     compressed_bytes: usize,
@@ -168,7 +168,7 @@ impl Batch {
         Ok(second)
     }
 
-    pub(super) fn finish(&mut self, target: &PartitionId, outcome: Outcome, ledger: &mut Ledger) {
+    pub(super) fn finish(&mut self, target: &NamedPartition, outcome: Outcome, ledger: &mut Ledger) {
         self.state = State::Done;
         let (result, error) = match outcome {
             Outcome::Failed(error) | Outcome::Unwritten(error) => (BatchResult::Failed(error.clone()), Some(error)),

@@ -7,7 +7,7 @@ use std::task::{Context, Poll, Waker};
 
 use parking_lot::Mutex;
 
-use super::accumulator::PartitionId;
+use super::accumulator::NamedPartition;
 use crate::error::{Error, Kind, Result};
 use crate::record::RecordMeta;
 
@@ -40,7 +40,7 @@ pub(super) struct Promise(Arc<BatchReceipt>);
 #[derive(Debug)]
 pub(super) enum BatchResult {
     Written {
-        partition: PartitionId,
+        partition: NamedPartition,
         base_offset: i64,
         log_append_time: i64,
     },

@@ -19,7 +19,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::accumulator::{Accumulator, BatchSettings, Outcome, OutgoingBatch, PartitionId, ProducerIdentity};
+use super::accumulator::{Accumulator, BatchSettings, NamedPartition, Outcome, OutgoingBatch, ProducerIdentity};
 use super::request::{LinkedProduceRequest, TOPIC_ID_VERSION, TopicBatches};
 use super::session::Session;
 use crate::buffers::Buffers;
@@ -66,7 +66,7 @@ pub(crate) struct RequestSettings {
 enum SenderEvent {
     Answered {
         leader: i32,
-        sent: Vec<(PartitionId, u64)>,
+        sent: Vec<(NamedPartition, u64)>,
         outcomes: Vec<Outcome>,
         named: NamedLeaders,
         throttle_time_ms: i32,
@@ -92,7 +92,7 @@ struct NamedLeaders {
 }
 
 struct NamedLeader {
-    target: PartitionId,
+    target: NamedPartition,
     topic_id: Uuid,
     broker: i32,
     epoch: i32,
@@ -100,13 +100,13 @@ struct NamedLeader {
 
 /// A batch with its header.
 struct SealedBatch {
-    partition: PartitionId,
+    partition: NamedPartition,
     number: u64,
     bytes: Bytes,
 }
 
 impl SealedBatch {
-    fn id(&self) -> (PartitionId, u64) {
+    fn id(&self) -> (NamedPartition, u64) {
         (self.partition.clone(), self.number)
     }
 }
@@ -116,7 +116,7 @@ struct SentBatches {
     client: Client,
     connection: Arc<Connection>,
     leader: i32,
-    ids: Vec<(PartitionId, u64)>,
+    ids: Vec<(NamedPartition, u64)>,
 }
 
 impl SentBatches {
@@ -267,7 +267,7 @@ impl Sender {
     }
 
     /// Holds back partitions that the coordinator must know before they get records, and starts to add them.
-    fn add_to_transaction(&mut self, ready: &mut Vec<PartitionId>) {
+    fn add_to_transaction(&mut self, ready: &mut Vec<NamedPartition>) {
         let Some(session) = &self.session else { return };
         let Some((identity, missing)) = session.take_missing_partitions(ready) else { return };
         if !std::mem::replace(&mut self.is_adding_partitions, true) {
@@ -279,8 +279,8 @@ impl Sender {
         }
     }
 
-    fn by_leader(&mut self, ready: Vec<PartitionId>) -> BTreeMap<i32, Vec<PartitionId>> {
-        let mut leaders: BTreeMap<i32, Vec<PartitionId>> = BTreeMap::new();
+    fn by_leader(&mut self, ready: Vec<NamedPartition>) -> BTreeMap<i32, Vec<NamedPartition>> {
+        let mut leaders: BTreeMap<i32, Vec<NamedPartition>> = BTreeMap::new();
         for target in ready {
             match self.client.leader(&target.0, target.1) {
                 Some((leader, _)) => leaders.entry(leader).or_default().push(target),
@@ -292,7 +292,7 @@ impl Sender {
         leaders
     }
 
-    fn send_to(&mut self, leader: i32, mut targets: Vec<PartitionId>, now: Instant) {
+    fn send_to(&mut self, leader: i32, mut targets: Vec<NamedPartition>, now: Instant) {
         let Some(connection) = self.client.cached_connection(leader) else {
             self.connect(leader, &targets, now);
             return;
@@ -318,7 +318,7 @@ impl Sender {
     }
 
     /// Takes the next batch of a partition, compresses it and completes its header.
-    fn seal_next(&mut self, leader: i32, partition: PartitionId, now: Instant) -> Option<SealedBatch> {
+    fn seal_next(&mut self, leader: i32, partition: NamedPartition, now: Instant) -> Option<SealedBatch> {
         let OutgoingBatch { number, contents, producer } = self.shared.accumulator.lock().take(&partition, now)?;
         match contents.seal(producer, &self.batch_settings, &mut self.buffers) {
             Ok(bytes) => {
@@ -429,7 +429,7 @@ impl Sender {
     }
 
     /// Ends a request: notes the leaders that its response names, then the outcomes of its batches.
-    fn handle_response(&mut self, leader: i32, answers: Vec<((PartitionId, u64), Outcome)>, named: NamedLeaders) {
+    fn handle_response(&mut self, leader: i32, answers: Vec<((NamedPartition, u64), Outcome)>, named: NamedLeaders) {
         if let Some(count) = self.in_flight.get_mut(&leader) {
             *count = count.saturating_sub(1);
         }
@@ -456,7 +456,7 @@ impl Sender {
         }
     }
 
-    fn handle_outcomes(&mut self, leader: i32, answers: Vec<((PartitionId, u64), Outcome)>) {
+    fn handle_outcomes(&mut self, leader: i32, answers: Vec<((NamedPartition, u64), Outcome)>) {
         let now = Instant::now();
         let mut accumulator = self.shared.accumulator.lock();
         for ((target, number), outcome) in answers {
@@ -481,7 +481,7 @@ impl Sender {
         }
     }
 
-    fn connect(&mut self, leader: i32, targets: &[PartitionId], now: Instant) {
+    fn connect(&mut self, leader: i32, targets: &[NamedPartition], now: Instant) {
         let failure = self.connect_failures.get(&leader);
         let is_paused = failure.is_some_and(|(moment, _)| *moment > now);
         if is_paused || !self.connecting_to.insert(leader) {
@@ -556,7 +556,7 @@ fn by_topic<'a>(client: &Client, batches: &'a [SealedBatch], version: i16) -> BT
 }
 
 /// Returns an error if the client knows no leader of the partition.
-fn missing_leader(client: &Client, (topic, partition): &PartitionId) -> Option<Error> {
+fn missing_leader(client: &Client, (topic, partition): &NamedPartition) -> Option<Error> {
     if client.leader(topic, *partition).is_some() {
         return None;
     }
@@ -621,7 +621,7 @@ fn broker(endpoint: &NodeEndpoint) -> Broker {
 fn partition_response<'a>(
     response: &'a ProduceResponse,
     ids: &HashMap<String, Uuid>,
-    target: &PartitionId,
+    target: &NamedPartition,
 ) -> Option<&'a PartitionProduceResponse> {
     let id = ids.get(&target.0).copied().unwrap_or_default();
     let topic =
@@ -629,7 +629,7 @@ fn partition_response<'a>(
     topic.and_then(|topic| topic.partition_responses.iter().find(|partition| partition.index == target.1))
 }
 
-fn outcome(found: Option<&PartitionProduceResponse>, target: &PartitionId) -> Outcome {
+fn outcome(found: Option<&PartitionProduceResponse>, target: &NamedPartition) -> Outcome {
     let Some(found) = found else {
         let message = format!("the broker's response lacks {}-{}", target.0, target.1);
         return Outcome::Failed(Error::new(Kind::Protocol, message));

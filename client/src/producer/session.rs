@@ -23,7 +23,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::ProducerBuilder;
-use super::accumulator::{PartitionId, ProducerIdentity};
+use super::accumulator::{NamedPartition, ProducerIdentity};
 use super::sender::ProducerShared;
 use crate::admin::TRANSACTION_VERSION;
 use crate::cluster::{Client, Needs, RETRY_BACKOFF};
@@ -92,7 +92,7 @@ struct TransactionContents {
     /// The coordinator may know of the transaction.
     is_started: bool,
     /// The partitions that were added, in the older protocol.
-    partitions: BTreeSet<PartitionId>,
+    partitions: BTreeSet<NamedPartition>,
     offsets: Vec<(Arc<Group>, Offsets)>,
     /// Calls that add offsets and have not succeeded.
     unfinished_calls: usize,
@@ -275,8 +275,8 @@ impl Session {
     /// Notes that these partitions are about to get records. Removes and returns those that must be added first.
     pub(super) fn take_missing_partitions(
         &self,
-        ready: &mut Vec<PartitionId>,
-    ) -> Option<(ProducerIdentity, Vec<PartitionId>)> {
+        ready: &mut Vec<NamedPartition>,
+    ) -> Option<(ProducerIdentity, Vec<NamedPartition>)> {
         let mut state = self.state.lock();
         state.contents.is_started |= !ready.is_empty();
         if self.protocol.renews_epoch {
@@ -284,12 +284,12 @@ impl Session {
         }
 
         let added = &state.contents.partitions;
-        let missing: Vec<PartitionId> = ready.extract_if(.., |partition| !added.contains(partition)).collect();
+        let missing: Vec<NamedPartition> = ready.extract_if(.., |partition| !added.contains(partition)).collect();
         (!missing.is_empty()).then_some((state.identity, missing))
     }
 
     /// Adds partitions to the transaction of this epoch, if it is still open. An error fails the transaction.
-    pub(super) async fn add_partitions(&self, identity: ProducerIdentity, partitions: Vec<PartitionId>) {
+    pub(super) async fn add_partitions(&self, identity: ProducerIdentity, partitions: Vec<NamedPartition>) {
         let _adding = self.adding.lock().await;
         if !self.is_open_as(identity) {
             return;
@@ -305,7 +305,7 @@ impl Session {
         matches!(state.phase, Phase::Open) && state.identity == identity
     }
 
-    async fn send_partitions(&self, identity: ProducerIdentity, partitions: &[PartitionId]) -> Result<()> {
+    async fn send_partitions(&self, identity: ProducerIdentity, partitions: &[NamedPartition]) -> Result<()> {
         let topics =
             partitions.chunk_by(|partition, other| partition.0 == other.0).map(|topic| AddPartitionsToTxnTopic {
                 name: topic[0].0.clone(),

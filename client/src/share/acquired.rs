@@ -10,11 +10,12 @@
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
+use highwater_protocol::ids::PartitionId;
 use highwater_protocol::message::share_fetch_response::{AcquiredRecords, PartitionData};
 use highwater_protocol::queue::AcknowledgeType;
 use highwater_protocol::records::batch::{Batch, HEADER_BYTES, RecordsError, verify_crc};
 
-use super::{SharePartition, ShareRecord};
+use super::ShareRecord;
 use crate::buffers::Buffers;
 use crate::error::{Error, Kind};
 use crate::fetched::batch::ConsumerBatch;
@@ -35,7 +36,7 @@ pub(super) struct Acquired {
 /// All others are released.
 pub(super) fn decode(
     node: i32,
-    partition: SharePartition,
+    partition: PartitionId,
     topic: &Arc<str>,
     data: PartitionData,
     limit: usize,

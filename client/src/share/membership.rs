@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::PartitionId;
 use highwater_protocol::message::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 
-use super::SharePartition;
 use super::builder::ShareSettings;
 use crate::backoff::Backoff;
 use crate::cluster::{Client, Needs, RETRY_BACKOFF};
@@ -27,7 +27,7 @@ const LEAVE: i32 = -1;
 const DEFAULT_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The assigned partitions, or why the group has rejected the member.
-type Assignment = Result<BTreeSet<SharePartition>>;
+type Assignment = Result<BTreeSet<PartitionId>>;
 
 /// The consumer's end of the task. Dropping it ends the heartbeats.
 #[derive(Debug)]
@@ -115,7 +115,7 @@ impl ShareMembership {
     }
 
     /// Returns the assigned partitions. They then no longer count as changed.
-    pub(super) fn assignment(&mut self) -> BTreeSet<SharePartition> {
+    pub(super) fn assignment(&mut self) -> BTreeSet<PartitionId> {
         self.assignment.borrow_and_update().clone().unwrap_or_default()
     }
 

@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::PartitionId;
 use highwater_protocol::message::ShareFetchResponse;
 use highwater_protocol::queue::AcknowledgeType;
 use tokio::task::JoinSet;
@@ -47,9 +48,6 @@ const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
 /// How much longer than a fetch may wait `close` waits for brokers, once all acknowledgements are answered.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// A topic id and a partition.
-type SharePartition = (Uuid, i32);
-
 /// A record that is locked for one consumer. It comes again unless that consumer accepts or rejects it in time.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ShareRecord {
@@ -59,7 +57,7 @@ pub struct ShareRecord {
     pub delivery_count: u16,
     /// The broker that has the lock.
     node: i32,
-    partition: SharePartition,
+    partition: PartitionId,
     /// The application may change the offset in `record`.
     offset: i64,
 }
@@ -95,9 +93,9 @@ pub struct ShareConsumer {
     /// The names of all topics that were assigned.
     names: BTreeMap<Uuid, Arc<str>>,
     /// The assigned partitions, by leader.
-    routes: BTreeMap<i32, BTreeSet<SharePartition>>,
+    routes: BTreeMap<i32, BTreeSet<PartitionId>>,
     /// Partitions that had an error, and until when they are left out.
-    paused: BTreeMap<SharePartition, Instant>,
+    paused: BTreeMap<PartitionId, Instant>,
     refresh: Refresh,
     sessions: BTreeMap<i32, ShareSession>,
     /// The leader that was last asked for records.
@@ -110,13 +108,13 @@ pub struct ShareConsumer {
     buffered: VecDeque<ShareRecord>,
     buffers: Buffers,
     /// What became of the acknowledgements since the last commit. The first error of a partition stays.
-    results: BTreeMap<SharePartition, Result<()>>,
+    results: BTreeMap<PartitionId, Result<()>>,
     /// An error for the next poll.
     error: Option<Error>,
     /// The last error that was only retried, and its time.
     last_retry: Option<(Instant, Error)>,
     /// An assigned partition whose leader is unknown.
-    leaderless: Option<SharePartition>,
+    leaderless: Option<PartitionId>,
     fetch_stall: Stall,
 }
 
@@ -336,14 +334,14 @@ impl ShareConsumer {
         self.note_result(record.partition, Err(Error::new(Kind::Lost, message)));
     }
 
-    fn note_result(&mut self, partition: SharePartition, result: Result<()>) {
+    fn note_result(&mut self, partition: PartitionId, result: Result<()>) {
         if let Err(error) = &result {
             tracing::debug!(%error, "an acknowledgement failed");
         }
         keep_first_error(&mut self.results, partition, result);
     }
 
-    fn name(&self, (topic, _): SharePartition) -> Arc<str> {
+    fn name(&self, (topic, _): PartitionId) -> Arc<str> {
         self.names.get(&topic).map_or_else(|| topic.to_string().into(), Arc::clone)
     }
 
@@ -546,7 +544,7 @@ impl ShareConsumer {
         }
     }
 
-    fn check(&self, action: &str, partition: SharePartition, code: i16, message: Option<&str>) -> Result<()> {
+    fn check(&self, action: &str, partition: PartitionId, code: i16, message: Option<&str>) -> Result<()> {
         if code == 0 {
             return Ok(());
         }
@@ -556,7 +554,7 @@ impl ShareConsumer {
         checked.needs(&self.client, Operation::Read, denied_name(code, group, &topic))
     }
 
-    fn buffer(&mut self, node: i32, partition: SharePartition, acquired: acquired::Acquired, lock_end: Instant) {
+    fn buffer(&mut self, node: i32, partition: PartitionId, acquired: acquired::Acquired, lock_end: Instant) {
         if let Some(session) = self.sessions.get_mut(&node) {
             session.add_locks(partition, &acquired, lock_end);
         }
@@ -567,7 +565,7 @@ impl ShareConsumer {
         }
     }
 
-    fn pause(&mut self, partition: SharePartition, error: Error) {
+    fn pause(&mut self, partition: PartitionId, error: Error) {
         self.refresh.is_needed |= may_pass(&error);
         self.paused.insert(partition, Instant::now() + if may_pass(&error) { RETRY_BACKOFF } else { ERROR_PAUSE });
         self.report(error);

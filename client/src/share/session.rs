@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::PartitionId;
 use highwater_protocol::message::share_acknowledge_request::{self, AcknowledgePartition, AcknowledgeTopic};
 use highwater_protocol::message::share_fetch_request::{self, FetchPartition, FetchTopic, ForgottenTopic};
 use highwater_protocol::message::share_fetch_response::{PartitionData, ShareFetchableTopicResponse};
@@ -19,9 +20,9 @@ use highwater_protocol::queue::AcknowledgeType;
 use tokio::time::Instant;
 use uuid::Uuid;
 
+use super::ShareRecord;
 use super::acquired::Acquired;
 use super::builder::ShareSettings;
-use super::{SharePartition, ShareRecord};
 use crate::backoff::Backoff;
 use crate::cluster::Client;
 use crate::connection::Connection;
@@ -46,10 +47,10 @@ pub(super) struct ShareSession {
     /// The epoch of the next request.
     epoch: i32,
     /// The partitions that the broker has in this session.
-    partitions: BTreeSet<SharePartition>,
+    partitions: BTreeSet<PartitionId>,
     /// The records that wait for the application's last word.
-    locks: BTreeMap<(SharePartition, i64), Lock>,
-    unsent: BTreeMap<SharePartition, Acknowledgements>,
+    locks: BTreeMap<(PartitionId, i64), Lock>,
+    unsent: BTreeMap<PartitionId, Acknowledgements>,
     in_flight: Option<InFlightRequest>,
     /// No fetch begins before this time.
     not_before: Instant,
@@ -65,7 +66,7 @@ struct Lock {
 
 #[derive(Debug)]
 struct InFlightRequest {
-    acknowledgements: BTreeMap<SharePartition, Acknowledgements>,
+    acknowledgements: BTreeMap<PartitionId, Acknowledgements>,
     /// The number of records that it asks for.
     records: usize,
     sent_at: Instant,
@@ -77,7 +78,7 @@ pub(super) struct ShareRequest {
     connection: Option<Arc<Connection>>,
     body: Body,
     /// Those of the session.
-    partitions: Vec<SharePartition>,
+    partitions: Vec<PartitionId>,
     /// How long the broker may hold back the response.
     wait: Duration,
 }
@@ -146,7 +147,7 @@ impl ShareSession {
         }
     }
 
-    pub(super) fn add_locks(&mut self, partition: SharePartition, acquired: &Acquired, end: Instant) {
+    pub(super) fn add_locks(&mut self, partition: PartitionId, acquired: &Acquired, end: Instant) {
         for record in &acquired.records {
             self.locks.insert((partition, record.offset), Lock { delivery_count: record.delivery_count, end });
         }
@@ -170,7 +171,7 @@ impl ShareSession {
 
     /// Returns whether a fetch of these partitions can begin, and take all acknowledgements along. One with renewals would
     /// return no records, and one with those of another partition would fetch that, too.
-    pub(super) fn may_fetch(&self, wanted: &BTreeSet<SharePartition>, now: Instant) -> bool {
+    pub(super) fn may_fetch(&self, wanted: &BTreeSet<PartitionId>, now: Instant) -> bool {
         let fits = !self.has_renewals() && self.unsent.keys().all(|partition| wanted.contains(partition));
         fits && !self.is_busy() && !wanted.is_empty() && now >= self.not_before
     }
@@ -178,7 +179,7 @@ impl ShareSession {
     pub(super) fn fetch(
         &mut self,
         settings: &ShareSettings,
-        wanted: BTreeSet<SharePartition>,
+        wanted: BTreeSet<PartitionId>,
         records: usize,
         wait: Duration,
         now: Instant,
@@ -270,14 +271,14 @@ impl ShareSession {
     }
 
     /// Ends the request that is in flight. Returns error code and message of each partition that it acknowledged.
-    pub(super) fn finish<'a>(&mut self, answer: &'a Answer) -> Vec<(SharePartition, i16, Option<&'a str>)> {
+    pub(super) fn finish<'a>(&mut self, answer: &'a Answer) -> Vec<(PartitionId, i16, Option<&'a str>)> {
         let Some(request) = self.in_flight.take() else { return Vec::new() };
         self.connection = Some(Arc::clone(&answer.connection));
         self.backoff = Backoff::new();
         if self.epoch != END {
             self.epoch = self.epoch.checked_add(1).unwrap_or(1);
         }
-        let mut answered: BTreeMap<SharePartition, &PartitionData> = BTreeMap::new();
+        let mut answered: BTreeMap<PartitionId, &PartitionData> = BTreeMap::new();
         for topic in &answer.response.responses {
             answered.extend(topic.partitions.iter().map(|data| ((topic.topic_id, data.partition_index), data)));
         }
@@ -314,7 +315,7 @@ impl ShareSession {
     }
 
     /// Forgets a lock that the broker may have ended. Its acknowledgement would spoil the others of the partition.
-    fn forget_lock(&mut self, partition: SharePartition, offset: i64) {
+    fn forget_lock(&mut self, partition: PartitionId, offset: i64) {
         self.locks.remove(&(partition, offset));
         if let Some(unsent) = self.unsent.get_mut(&partition) {
             unsent.remove(&offset);
@@ -325,7 +326,7 @@ impl ShareSession {
     }
 
     /// Begins again after a failure. Returns the partitions whose acknowledgements are lost.
-    pub(super) fn reset(&mut self) -> Vec<SharePartition> {
+    pub(super) fn reset(&mut self) -> Vec<PartitionId> {
         let sent = self.in_flight.take().map(|request| request.acknowledgements).unwrap_or_default();
         let lost = sent.into_keys().chain(std::mem::take(&mut self.unsent).into_keys()).collect();
         self.connection = None;
@@ -398,8 +399,8 @@ fn as_fetch_response(response: ShareAcknowledgeResponse) -> ShareFetchResponse {
 }
 
 fn by_topic<'a, T>(
-    partitions: impl Iterator<Item = &'a SharePartition>,
-    entry: impl Fn(SharePartition) -> T,
+    partitions: impl Iterator<Item = &'a PartitionId>,
+    entry: impl Fn(PartitionId) -> T,
 ) -> std::collections::btree_map::IntoIter<Uuid, Vec<T>> {
     let mut topics: BTreeMap<Uuid, Vec<T>> = BTreeMap::new();
     for partition in partitions {

@@ -4,14 +4,14 @@ use bytes::Bytes;
 use highwater_core::data::{Acks, Reply as Answer, Request};
 use highwater_core::view::View;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::ids::Offset;
+use highwater_protocol::ids::{Offset, PartitionId};
 use highwater_protocol::queue::DELIVER_AT;
 use highwater_protocol::records::batch::{Batch, validate};
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::{Header, Record, records};
 
-use crate::ledger::{Ledger, PartitionId, Violation};
+use crate::ledger::{Ledger, Violation};
 use crate::pending_request::{Outcome, PendingRequest};
 
 /// One in this many records is due some seconds later, for a queue.

@@ -4,7 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use crate::ledger::{PartitionId, Violation};
+use highwater_protocol::ids::PartitionId;
+
+use crate::ledger::Violation;
 
 /// How a transaction ended, as far as its producer knows.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -13,13 +13,12 @@ use highwater_core::controller::image::Listener;
 use highwater_core::controller::registration::Registration;
 use highwater_node::limits::{LEAST_PEER_WINDOW_BYTES, LEAST_SEGMENT_SYNC_BYTES};
 use highwater_node::{Clock, DeferredAction, FetchWaiter, Formation, Node, NodeError, NodeOptions, Outbox, Urgency};
-use highwater_protocol::ids::{Monotonic, Timestamp};
+use highwater_protocol::ids::{Monotonic, PartitionId, Timestamp};
 use highwater_storage::disk::sim::SimDisk;
 use highwater_storage::journal::record::Boot;
 use highwater_storage::store::Options;
 
 use crate::chance::Chance;
-use crate::ledger::PartitionId;
 use crate::tiering_thread::TieringThread;
 use crate::world::DiskSpeed;
 

@@ -3,10 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeBounds;
 
-use uuid::Uuid;
-
-/// A partition of a topic.
-pub type PartitionId = (Uuid, i32);
+use highwater_protocol::ids::PartitionId;
 
 #[derive(Default)]
 struct Partition {

@@ -1,8 +1,9 @@
 //! Asks nodes for the end of a partition. Records that were acknowledged before the question must be below that end.
 
 use highwater_core::view::View;
+use highwater_protocol::ids::PartitionId;
 
-use crate::ledger::{PartitionId, Violation};
+use crate::ledger::Violation;
 use crate::pending_request::{Outcome, PendingRequest};
 
 /// A client that asks for the end of a partition.

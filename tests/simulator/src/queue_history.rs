@@ -7,9 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use highwater_core::queue::{DeadLetters, Generation, LockId, QueueId, Verdict};
-use highwater_protocol::ids::LeaderEpoch;
+use highwater_protocol::ids::{LeaderEpoch, PartitionId};
 
-use crate::ledger::{PartitionId, Violation};
+use crate::ledger::Violation;
 
 /// The default of `share.delivery.count.limit`.
 const ATTEMPTS: usize = 5;

@@ -11,6 +11,7 @@ use highwater_core::producer::ProducerIdAndEpoch;
 use highwater_core::txn::{self, Connection};
 use highwater_node::{Clock, Node};
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::PartitionId;
 use highwater_protocol::records::batch::validate;
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
@@ -19,7 +20,6 @@ use highwater_protocol::records::record::Record;
 
 use crate::committer::{commit_request, fetch_request};
 use crate::host::Effects;
-use crate::ledger::PartitionId;
 use crate::pending_request::FutureReply;
 
 /// The topic in whose first partition offsets are committed.

@@ -9,11 +9,12 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::PartitionId;
 use highwater_protocol::records::marker::Marker;
 
 use crate::chance::Chance;
 use crate::history::{Ending, History, Transaction, Write};
-use crate::ledger::{PartitionId, Violation};
+use crate::ledger::Violation;
 use crate::pending_request::PendingRequest;
 use crate::session::{Answer, Call, Protocol, Session};
 

@@ -7,10 +7,11 @@ use std::collections::BTreeMap;
 
 use highwater_core::view::View;
 use highwater_node::RaftStatus;
+use highwater_protocol::ids::PartitionId;
 use highwater_protocol::records::batch::BatchHeader;
 use raft::eraftpb::{Message, MessageType};
 
-use crate::ledger::{PartitionId, Violation};
+use crate::ledger::Violation;
 
 /// The parts of a Raft message that are promises.
 #[derive(Clone, Copy, Debug)]

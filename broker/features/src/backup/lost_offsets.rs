@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use futures_util::stream::{self, StreamExt as _};
 use highwater_client::admin::CommittedOffset;
-use highwater_core::controller::operations::PartitionId;
 use highwater_core::controller::restore::Step;
 use highwater_core::group::SavedGroup;
 use highwater_core::internal_topics::OFFSETS_TOPIC;
 use highwater_core::rejection::Rejection;
 use highwater_node::bucket::BucketError;
 use highwater_node::tiering::RestorePoint;
+use highwater_protocol::ids::PartitionId;
 use highwater_services::shell::Shell;
 use tokio::time::timeout;
 

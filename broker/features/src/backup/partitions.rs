@@ -9,11 +9,10 @@ use highwater_core::config::topic::TopicConfig;
 use highwater_core::controller::backup::SavedTopic;
 use highwater_core::controller::bucket::Beginning;
 use highwater_core::controller::image::Image;
-use highwater_core::controller::operations::PartitionId;
 use highwater_core::group::SavedGroup;
 use highwater_node::bucket::BucketError;
 use highwater_node::tiering::{Contents, Folder, Holder, RestorePlan, RestorePoint};
-use highwater_protocol::ids::Offset;
+use highwater_protocol::ids::{Offset, PartitionId};
 use uuid::Uuid;
 
 use super::earlier_records::{self, EarlierBackup};

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use highwater_core::controller::image::{Image, Topic};
-use highwater_core::controller::operations::PartitionId;
 use highwater_core::controller::topics::is_internal;
 use highwater_node::peer::backups::{CLUSTER_STATE, TaskKind, TaskReport, TaskRequest, TaskResponse};
+use highwater_protocol::ids::PartitionId;
 use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::USAGE_WAIT;
 use highwater_services::base::random;

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use highwater_common::wording::ranges;
 use highwater_core::controller::backup::SavedTopic;
-use highwater_core::controller::operations::PartitionId;
 use highwater_node::peer::backups::Reach;
+use highwater_protocol::ids::PartitionId;
 use prost::Message;
 use uuid::Uuid;
 

@@ -1,5 +1,6 @@
 //! Names and ids of partitions, replicas and logs.
 
+use highwater_protocol::ids::PartitionId;
 use uuid::Uuid;
 
 /// Name of the controller's log and topic.
@@ -48,9 +49,6 @@ impl std::fmt::Display for ReplicaKey {
         write!(formatter, "{}-{}", self.topic, self.partition)
     }
 }
-
-/// A partition: its topic's id and its number. The controller's topic has the nil id.
-pub(crate) type PartitionId = (Uuid, i32);
 
 pub(crate) fn node_of(raft_id: u64) -> i32 {
     highwater_core::controller::image::ReplicaId::from_raft_id(raft_id).node_id

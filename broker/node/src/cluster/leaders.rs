@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use highwater_protocol::ids::{LeaderEpoch, Monotonic};
+use highwater_protocol::ids::{LeaderEpoch, Monotonic, PartitionId};
 use parking_lot::RwLock;
 use uuid::Uuid;
 
-use crate::base::ids::{PartitionId, ReplicaKey};
+use crate::base::ids::ReplicaKey;
 use crate::base::outbox::Outbox;
 use crate::cluster::events::GatheredReplicas;
 use crate::peer::frame::{LeaderAnnouncement, Leadership, PeerMessage};

@@ -4,9 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use highwater_protocol::ids::{LeaderEpoch, Monotonic, Offset};
+use highwater_protocol::ids::{LeaderEpoch, Monotonic, Offset, PartitionId};
 
-use crate::base::ids::PartitionId;
 use crate::base::outbox::Outbox;
 use crate::cluster::leaders::Leader;
 use crate::limits::{RESTORE_MARGIN_BYTES, TASK_MS};

@@ -8,9 +8,9 @@ use std::sync::Arc;
 
 use highwater_core::config::Settings;
 use highwater_core::controller::image::Image;
-use highwater_protocol::ids::Monotonic;
+use highwater_protocol::ids::{Monotonic, PartitionId};
 
-use crate::base::ids::{PartitionId, node_of};
+use crate::base::ids::node_of;
 use crate::node::Node;
 
 /// Kafka's broker settings for the bytes per second that a broker receives and sends of logs that replicas lack.

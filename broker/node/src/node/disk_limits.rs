@@ -10,13 +10,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use highwater_core::config::topic::{DiskLimit, TopicConfig};
 use highwater_core::controller::image::Image;
 use highwater_core::controller::prefix_limits::PrefixLimits;
-use highwater_protocol::ids::Monotonic;
+use highwater_protocol::ids::{Monotonic, PartitionId};
 use parking_lot::{Mutex, RwLock};
 use uuid::Uuid;
 
 use super::Node;
 use super::disk_account::{DiskAccount, MeasuredUse};
-use crate::base::ids::PartitionId;
 use crate::base::outbox::Outbox;
 use crate::cluster::leaders::Leader;
 use crate::limits::SEGMENT_OVERHEAD_BYTES;

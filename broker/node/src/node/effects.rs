@@ -17,10 +17,9 @@ use highwater_core::internal_topics::TRANSACTIONS_TOPIC;
 use highwater_core::queue::StoreRequest;
 use highwater_core::txn;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::ids::DecisionNumber;
+use highwater_protocol::ids::{DecisionNumber, PartitionId};
 
 use crate::base::clock::Clock;
-use crate::base::ids::PartitionId;
 use crate::base::outbox::Outbox;
 use crate::node::Node;
 use crate::peer::effects::PendingEffect;

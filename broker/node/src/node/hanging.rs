@@ -14,10 +14,9 @@ use highwater_core::producer::OpenTransaction;
 use highwater_core::txn::{self, Description};
 use highwater_core::view::ReaderView;
 use highwater_core::{data, group};
-use highwater_protocol::ids::{Monotonic, Offset};
+use highwater_protocol::ids::{Monotonic, Offset, PartitionId};
 
 use crate::base::clock::Clock;
-use crate::base::ids::PartitionId;
 use crate::base::outbox::Outbox;
 use crate::error::ReplicaError;
 use crate::limits::HANGING_CHECK_MS;

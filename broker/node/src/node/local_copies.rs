@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use highwater_protocol::ids::{Monotonic, Offset};
+use highwater_protocol::ids::{Monotonic, Offset, PartitionId};
 
-use crate::base::ids::PartitionId;
 use crate::limits::{OBJECT_CHECK_MS, URGENT_CHECK_MS};
 
 /// What this node knows about those objects.

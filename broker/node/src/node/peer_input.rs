@@ -1,12 +1,13 @@
 //! Input from other nodes: their frames and heartbeats, and what happens when they are lost.
 
 use bytes::Bytes;
+use highwater_protocol::ids::PartitionId;
 use highwater_storage::entry::{Frame, parse_trusted};
 use raft::eraftpb::{Entry, Message, MessageType};
 use uuid::Uuid;
 
 use crate::base::clock::Clock;
-use crate::base::ids::{PartitionId, node_of};
+use crate::base::ids::node_of;
 use crate::base::outbox::Outbox;
 use crate::cluster::heartbeats::SilentNode;
 use crate::error::ReplicaError;

@@ -7,10 +7,11 @@ use std::sync::atomic::Ordering;
 use highwater_core::controller::Request;
 use highwater_core::controller::image::{Image, Partition};
 use highwater_core::controller::operations::{Mode, Observation, Operation};
+use highwater_protocol::ids::PartitionId;
 use uuid::Uuid;
 
 use crate::base::clock::Clock;
-use crate::base::ids::{PartitionId, node_of};
+use crate::base::ids::node_of;
 use crate::base::outbox::Outbox;
 use crate::context::OfflineReplica;
 use crate::limits::{

@@ -5,10 +5,9 @@ use highwater_core::controller::image::Image;
 use highwater_core::controller::mirrors::{Edit, PartitionEnd};
 use highwater_core::data;
 use highwater_core::data::mirror::MirrorRequest;
-use highwater_protocol::ids::Monotonic;
+use highwater_protocol::ids::{Monotonic, PartitionId};
 
 use crate::base::clock::Clock;
-use crate::base::ids::PartitionId;
 use crate::base::outbox::Outbox;
 use crate::limits::PROMOTION_RETRY_MS;
 use crate::node::Node;

@@ -2,9 +2,8 @@
 //!
 //! The wait has a limit, because the partition has one copy less of its new records meanwhile.
 
-use highwater_protocol::ids::{Monotonic, Offset};
+use highwater_protocol::ids::{Monotonic, Offset, PartitionId};
 
-use crate::base::ids::PartitionId;
 use crate::limits::{TRANSFER_CHECK_MS, URGENT_CHECK_MS};
 use crate::node::Node;
 use crate::node::local_copies::{Presence, WaitingTransfer};

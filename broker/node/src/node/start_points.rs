@@ -1,9 +1,9 @@
 //! Saves start points, so that a start reads the last seconds of the active segments instead of all their bytes.
 
 use highwater_core::machine::Machine;
+use highwater_protocol::ids::PartitionId;
 use highwater_storage::log::StartPoint;
 
-use crate::base::ids::PartitionId;
 use crate::limits::BYTES_PER_START_POINT_BYTE;
 use crate::node::Node;
 

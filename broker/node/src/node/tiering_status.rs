@@ -6,11 +6,10 @@ use std::task::Waker;
 
 use highwater_core::config::tiering::RemoteConfig;
 use highwater_core::data::DataMachine;
-use highwater_protocol::ids::{Offset, Timestamp};
+use highwater_protocol::ids::{Offset, PartitionId, Timestamp};
 use parking_lot::Mutex;
 use uuid::Uuid;
 
-use crate::base::ids::PartitionId;
 use crate::node::Node;
 use crate::node::backup_tasks::Tasks;
 use crate::node::local_copies::{LocalCopies, Presences, WaitingTransfer};

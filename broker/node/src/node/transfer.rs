@@ -5,13 +5,13 @@
 
 use std::sync::Arc;
 
-use highwater_protocol::ids::Monotonic;
+use highwater_protocol::ids::{Monotonic, PartitionId};
 use highwater_storage::error::StorageError;
 use highwater_storage::transfer::OutgoingTransfer;
 use uuid::Uuid;
 
 use crate::base::clock::Clock;
-use crate::base::ids::{PartitionId, log_name};
+use crate::base::ids::log_name;
 use crate::base::outbox::Outbox;
 use crate::error::NodeError;
 use crate::limits::{PIECE_BYTES, SMALLEST_PIECE_BYTES, TRANSFER_TIMEOUT_MS, TRANSFERS};

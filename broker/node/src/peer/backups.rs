@@ -1,9 +1,8 @@
 //! Messages by which one node has the others make or verify backups now. It repeats its request until the task is done.
 
+use highwater_protocol::ids::PartitionId;
 use prost::{Enumeration, Message};
 use uuid::Uuid;
-
-use crate::base::ids::PartitionId;
 
 /// Stands for the cluster's state and groups, which the controller's leader backs up.
 pub const CLUSTER_STATE: PartitionId = (Uuid::nil(), -1);

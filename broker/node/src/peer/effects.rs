@@ -6,10 +6,9 @@ use highwater_core::effect::{Effect, VerificationId};
 use highwater_core::producer::ProducerIdAndEpoch;
 use highwater_core::queue::{Fence, QueueId, StoreAnswer};
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::ids::DecisionNumber;
+use highwater_protocol::ids::{DecisionNumber, PartitionId};
 use parking_lot::Mutex;
 
-use crate::base::ids::PartitionId;
 use crate::base::outbox::Outbox;
 
 /// An effect, or the answer to one, that the node has yet to deliver.

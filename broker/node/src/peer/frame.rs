@@ -8,13 +8,12 @@
 //! ```
 
 use bytes::{Buf, BufMut, Bytes};
-use highwater_protocol::ids::Index;
+use highwater_protocol::ids::{Index, PartitionId};
 use highwater_storage::entry::{FrameError, parse};
 use prost::{Message as _, Oneof};
 use raft::eraftpb::{Entry, EntryType, Message, MessageType};
 use uuid::Uuid;
 
-use crate::base::ids::PartitionId;
 use crate::limits::PEER_FRAME_BYTES;
 use crate::peer::directories::DirectoryReport;
 use crate::peer::reports::{ClockReport, LinkReport, LinkTest, MemoryReport, NodeReport};

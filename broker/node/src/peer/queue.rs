@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
+use highwater_protocol::ids::PartitionId;
 use parking_lot::{Mutex, RwLock};
 use raft::eraftpb::MessageType;
 
-use crate::base::ids::PartitionId;
 use crate::base::outbox::Outbox;
 use crate::limits::{APPEND_LANES, CAUGHT_UP_TICKS, LINK_TEST_BYTES, PEER_QUEUE_BYTES};
 use crate::peer::frame::{Frame, Heartbeat, PeerMessage};

@@ -3,12 +3,12 @@
 use highwater_core::effect::{ListedPartition, Verify, WriteMarker};
 use highwater_core::producer::ProducerIdAndEpoch;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::ids::{DecisionNumber, Index, LeaderEpoch};
+use highwater_protocol::ids::{DecisionNumber, Index, LeaderEpoch, PartitionId};
 use highwater_protocol::records::marker::Marker;
 use prost::Message;
 use uuid::Uuid;
 
-use crate::base::ids::{PartitionId, ReplicaKey};
+use crate::base::ids::ReplicaKey;
 
 /// Asks a coordinator to verify that a partition belongs to a transaction.
 #[derive(Clone, PartialEq, Message)]

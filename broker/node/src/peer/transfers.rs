@@ -3,11 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use highwater_protocol::ids::Monotonic;
+use highwater_protocol::ids::{Monotonic, PartitionId};
 use highwater_storage::transfer::{IncomingTransfer, OutgoingTransfer};
 use parking_lot::Mutex;
 
-use crate::base::ids::PartitionId;
 use crate::limits::TRANSFER_CHECK_RATE;
 use crate::peer::messages::PeerResponse;
 

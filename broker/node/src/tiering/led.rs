@@ -6,7 +6,7 @@ use highwater_core::controller;
 use highwater_core::data::{self, DataMachine, TieringRequest};
 use highwater_core::manifest::Manifest;
 use highwater_core::view::View;
-use highwater_protocol::ids::{LeaderEpoch, Monotonic};
+use highwater_protocol::ids::{LeaderEpoch, Monotonic, PartitionId};
 
 use super::backup::Backups;
 use super::files::Folder;
@@ -15,7 +15,6 @@ use super::sweep::Sweeps;
 use super::tasks::{Need, RunningTasks};
 use super::verification::{Losses, Reading, Verification};
 use super::{restore, upload};
-use crate::base::ids::PartitionId;
 use crate::limits::{MANIFEST_PAUSE_MS, RESTORE_RETRY_MS};
 use crate::node::tiering_status::JobStatus;
 use crate::replica::Replica;

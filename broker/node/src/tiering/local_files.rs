@@ -8,14 +8,13 @@ use std::sync::Arc;
 use futures_util::future::try_join_all;
 use highwater_core::data::DataMachine;
 use highwater_core::manifest::Row;
-use highwater_protocol::ids::Monotonic;
+use highwater_protocol::ids::{Monotonic, PartitionId};
 
 use super::files::Folder;
 use super::job::{Job, JobError, back_off_ms};
 use super::object_check::{Depth, is_intact};
 use super::owner::confirm_owner;
 use super::upload::upload_again;
-use crate::base::ids::PartitionId;
 use crate::limits::{CHECKED_OBJECTS, FOLLOWER_UPLOAD_MS};
 use crate::node::local_copies::{Presence, Presences};
 use crate::replica::Replica;

@@ -35,7 +35,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
-use highwater_protocol::ids::Monotonic;
+use highwater_protocol::ids::{Monotonic, PartitionId};
 
 pub use self::contents::{Contents, Leftovers};
 use self::deleted_topics::TopicDeletions;
@@ -50,7 +50,6 @@ pub use self::owner::{OwnerFile, read_owner};
 pub use self::plan::RestorePlan;
 use crate::base::bucket::Bucket;
 use crate::base::clock::Clock;
-use crate::base::ids::PartitionId;
 use crate::base::outbox::Outbox;
 use crate::limits::{BUCKET_JOBS, BUCKET_SCAN_MS, CHECK_JOBS};
 use crate::node::Node;

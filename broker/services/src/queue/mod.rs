@@ -28,7 +28,7 @@ pub use self::sessions::ShareSession;
 pub(crate) use self::sessions::ShareSessions;
 pub use self::take::{Found, Taken};
 pub(crate) use self::watch::Watches;
-pub use self::watch::{News, PartitionId, Watch};
+pub use self::watch::{News, Watch};
 use crate::base::actions::Actions;
 use crate::base::clocks::Clocks;
 use crate::base::counters::Metrics;

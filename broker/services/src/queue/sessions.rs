@@ -6,11 +6,12 @@ use std::sync::Arc;
 
 use highwater_core::queue::{Holder, Origin};
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::PartitionId;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use super::limits::SESSION_UNKNOWN_PARTITIONS;
-use super::{PartitionId, Queue, Queues};
+use super::{Queue, Queues};
 
 /// All share sessions of a node, by group and member.
 #[derive(Default)]

@@ -11,16 +11,13 @@ use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use highwater_core::controller::image::ImagePosition;
 use highwater_core::queue::{Action, Origin};
+use highwater_protocol::ids::PartitionId;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, broadcast};
-use uuid::Uuid;
 
 use super::limits::{QUEUE_LOOKS, QUEUE_WATCH_TIME};
 use super::{Queue, Queues};
 use crate::base::sharing::Party;
-
-/// A topic id and a partition's number.
-pub type PartitionId = (Uuid, i32);
 
 /// The watches of a node, by group.
 #[derive(Default)]

@@ -51,7 +51,7 @@ fn send(accumulator: &mut Accumulator, partition: i32, now: Instant) -> Option<(
     Some((number, BatchHeader::decode(&bytes).expect("decodes")))
 }
 
-fn partition_zero() -> PartitionId {
+fn partition_zero() -> NamedPartition {
     ("t".to_owned(), 0)
 }
 

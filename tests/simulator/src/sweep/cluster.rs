@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use highwater_core::controller::Request;
+use highwater_protocol::ids::PartitionId;
 use highwater_protocol::message::CreateTopicsRequest;
 use highwater_protocol::message::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use uuid::Uuid;
 
 use super::Draw;
-use crate::ledger::{PartitionId, Violation};
+use crate::ledger::Violation;
 use crate::world::{DiskSpeed, SECOND, World};
 
 /// A new cluster or topic has this long to become healthy.

@@ -2,6 +2,7 @@
 
 use bytes::BytesMut;
 use highwater_core::data::{Acks, Reply, Request};
+use highwater_protocol::ids::PartitionId;
 use highwater_protocol::records::batch::validate;
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
@@ -9,7 +10,6 @@ use highwater_protocol::records::record::Record;
 
 use super::{Cluster, Draw, REQUEST_TIMEOUT_US};
 use crate::chance::Chance;
-use crate::ledger::PartitionId;
 use crate::pending_request::{Outcome, PendingRequest};
 use crate::world::World;
 

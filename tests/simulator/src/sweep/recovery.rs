@@ -2,10 +2,11 @@
 //! round trips. A flush counts as long as the longest one in that time.
 
 use highwater_core::data::{Acks, Reply};
+use highwater_protocol::ids::PartitionId;
 
 use super::load::produce;
 use super::{Cluster, Draw, Load, REQUEST_TIMEOUT_US, STEP_MS};
-use crate::ledger::{PartitionId, Violation};
+use crate::ledger::Violation;
 use crate::network::USUAL_ROUND_TRIP_US;
 use crate::pending_request::{Outcome, PendingRequest};
 use crate::world::{SECOND, World};

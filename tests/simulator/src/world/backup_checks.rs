@@ -4,11 +4,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_node::tiering::{Contents, SavedManifest, unseal};
-use highwater_protocol::ids::Offset;
+use highwater_protocol::ids::{Offset, PartitionId};
 
 use super::World;
 use super::tiering_checks::is_manifest;
-use crate::ledger::{PartitionId, Violation};
+use crate::ledger::Violation;
 
 /// The manifests that have reached the bucket and are not deleted, by key, each with the time of its arrival.
 pub(super) type Arrivals = BTreeMap<String, (u64, SavedManifest)>;

@@ -9,6 +9,7 @@ use highwater_core::controller::{Reply, Request};
 use highwater_core::group::partition_of;
 use highwater_core::internal_topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use highwater_node::{Clock, Node};
+use highwater_protocol::ids::PartitionId;
 use highwater_protocol::message::CreateTopicsRequest;
 use highwater_protocol::message::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 
@@ -17,7 +18,7 @@ use super::{Event, ProcessEvent, SECOND, World};
 use crate::client::{Producer, batches, values};
 use crate::committer::Committer;
 use crate::host::Effects;
-use crate::ledger::{PartitionId, Violation};
+use crate::ledger::Violation;
 use crate::lister::Lister;
 use crate::pending_request::{FutureReply, PendingRequest};
 

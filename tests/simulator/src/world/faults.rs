@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use highwater_core::data;
 use highwater_node::{LeaderTransfer, Node, NodeError};
-use highwater_protocol::ids::Offset;
+use highwater_protocol::ids::{Offset, PartitionId};
 use highwater_storage::disk::Disk;
 
 use super::{COPIES, Event, ProcessEvent, RETENTION_US, SECOND, TICK_US, UPKEEP_US, World};
 use crate::host::{DATA, Effects};
-use crate::ledger::{PartitionId, Violation};
+use crate::ledger::Violation;
 use crate::nemesis::{Fault, Nemesis};
 use crate::network::Weather;
 use crate::tiering_thread::TieringThread;

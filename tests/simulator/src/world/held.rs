@@ -3,13 +3,14 @@
 use highwater_core::queue::StoreOperation;
 use highwater_node::calls::{PeerRequest, PeerResponse, QueueMessage, RequestEnvelope, ResponseEnvelope};
 use highwater_node::peer_frame::PeerMessage;
+use highwater_protocol::ids::PartitionId;
 use prost::Message;
 
 use super::bucket::BucketRequest;
 use super::tiering_checks::{is_manifest, is_owner};
 use super::{Event, ProcessEvent, World};
 use crate::bucket::Operation;
-use crate::ledger::{PartitionId, Violation};
+use crate::ledger::Violation;
 
 /// Time in which a cluster without faults does all that follows from one request.
 pub const MOMENT_MS: u64 = 50;

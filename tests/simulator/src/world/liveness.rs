@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use highwater_core::controller::image::Partition;
 use highwater_node::RaftStatus;
-use highwater_protocol::ids::Index;
+use highwater_protocol::ids::{Index, PartitionId};
 
 use super::{SECOND, World};
-use crate::ledger::{PartitionId, Violation};
+use crate::ledger::Violation;
 
 /// A clock may run at half its speed, and a connection stays stuck for 5 s after its link has recovered.
 const COMMITS_WITHIN_US: u64 = 20 * SECOND;

@@ -41,7 +41,7 @@ use highwater_core::controller::image::Image;
 use highwater_core::controller::security::credentials::{Credential, ScramMechanism};
 use highwater_node::bucket::BucketError;
 use highwater_node::{Clock, FlushedReplicas, Lane, Node, Reply};
-use highwater_protocol::ids::Offset;
+use highwater_protocol::ids::{Offset, PartitionId};
 use uuid::Uuid;
 
 pub use self::hardware::DiskSpeed;
@@ -56,7 +56,7 @@ use crate::client::Producer;
 use crate::committer::Committer;
 use crate::history::{Counts, History};
 use crate::host::{Effects, Host};
-use crate::ledger::{Ledger, PartitionId, Violation};
+use crate::ledger::{Ledger, Violation};
 use crate::lister::Lister;
 use crate::nemesis::{Fault, Nemesis};
 use crate::network::Network;

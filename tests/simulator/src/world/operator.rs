@@ -5,13 +5,13 @@ use std::sync::Arc;
 use highwater_core::controller::Request;
 use highwater_core::controller::image::{Image, Partition};
 use highwater_node::Node;
+use highwater_protocol::ids::PartitionId;
 use highwater_protocol::message::AlterPartitionReassignmentsRequest;
 use highwater_protocol::message::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 
 use super::faults::stands_back;
 use super::{COPIES, Event, ProcessEvent, SECOND, World};
 use crate::host::Effects;
-use crate::ledger::PartitionId;
 
 /// Time between two looks at the cluster.
 const ROUND_US: u64 = 5 * SECOND;

@@ -5,11 +5,11 @@
 use std::collections::BTreeSet;
 
 use highwater_core::controller::image::{Partition, ReplicaId};
+use highwater_protocol::ids::PartitionId;
 use uuid::Uuid;
 
 use super::World;
 use crate::client::Producer;
-use crate::ledger::PartitionId;
 
 /// What power failures took from a partition.
 #[derive(Default)]

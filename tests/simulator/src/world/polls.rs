@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use highwater_core::view::View;
-use highwater_protocol::ids::Offset;
+use highwater_protocol::ids::{Offset, PartitionId};
 use highwater_protocol::records::marker::{Marker, TransactionMarker};
 use highwater_storage::index::aborted::AbortedTransaction;
 use highwater_storage::reader::Isolation::{ReadCommitted, ReadUncommitted};
@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use super::World;
 use super::reads::Fetched;
 use crate::client::{batches, values};
-use crate::ledger::{PartitionId, Violation};
+use crate::ledger::Violation;
 
 /// Bytes that a consumer takes at once.
 const READ_BYTES: usize = 10_000;

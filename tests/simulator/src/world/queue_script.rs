@@ -5,6 +5,7 @@ use std::sync::Arc;
 use futures_util::FutureExt;
 use highwater_core::data::{self, Acks};
 use highwater_core::queue::QueueId;
+use highwater_protocol::ids::PartitionId;
 use highwater_protocol::records::batch::validate;
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
@@ -12,7 +13,7 @@ use highwater_protocol::records::record::Record;
 
 use super::queues::{configure, place_of};
 use super::{MOMENT_MS, World};
-use crate::ledger::{PartitionId, Violation};
+use crate::ledger::Violation;
 use crate::pending_request::PendingRequest;
 use crate::queue_history::Job;
 

@@ -14,7 +14,7 @@ use highwater_core::queue::{
 };
 use highwater_core::{controller, data};
 use highwater_node::{Node, coordinator_partition};
-use highwater_protocol::ids::Offset;
+use highwater_protocol::ids::{Offset, PartitionId};
 use highwater_protocol::message::alter_share_group_offsets_request::{
     AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
 };
@@ -25,7 +25,7 @@ use highwater_protocol::records::record::{Record, records};
 
 use super::reads::Fetched;
 use super::{Meanwhile, SECOND, World};
-use crate::ledger::{PartitionId, Violation};
+use crate::ledger::Violation;
 use crate::pending_request::{Outcome, PendingRequest};
 use crate::queue_history::{Job, Moment};
 

@@ -7,7 +7,7 @@ use highwater_core::manifest::Row;
 use highwater_node::bucket::BucketError;
 use highwater_node::tiering::Folder;
 use highwater_node::{Found, Partition};
-use highwater_protocol::ids::{LeaderEpoch, Offset};
+use highwater_protocol::ids::{LeaderEpoch, Offset, PartitionId};
 use highwater_storage::error::StorageError;
 use highwater_storage::index::aborted::AbortedTransaction;
 use highwater_storage::object::{Block, BlockSlice, Trailer};
@@ -18,7 +18,7 @@ use super::polls::Values;
 use super::{Meanwhile, World};
 use crate::bucket::Objects;
 use crate::client::batches;
-use crate::ledger::{PartitionId, Violation};
+use crate::ledger::Violation;
 
 /// Bytes that a consumer of old records takes at once.
 const READ_BYTES: usize = 2000;

@@ -6,11 +6,12 @@ use std::sync::Arc;
 use highwater_core::controller::Request;
 use highwater_core::controller::image::{Image, Partition};
 use highwater_node::{Node, StoppedNode};
+use highwater_protocol::ids::PartitionId;
 use highwater_storage::disk::sim::SimDisk;
 
 use super::{Event, ProcessEvent, SECOND, World};
 use crate::host::{DATA, Effects};
-use crate::ledger::{PartitionId, Violation};
+use crate::ledger::Violation;
 
 /// Time for a partition to serve again after an operator recovered it.
 const RECOVERY_MS: u64 = 30_000;

@@ -3,11 +3,11 @@
 use std::path::Path;
 
 use highwater_core::controller::image::Image;
+use highwater_protocol::ids::PartitionId;
 use highwater_storage::disk::{Disk, OpenMode};
 
 use super::{Event, World};
 use crate::host::DATA;
-use crate::ledger::PartitionId;
 
 impl World {
     /// Cuts the power of a host and flips a bit of one of its logs. Returns false if no partition can do without its

@@ -7,10 +7,11 @@ use highwater_core::controller::features::Supported;
 use highwater_core::controller::{Reply, Request};
 use highwater_node::limits::HEARTBEAT_MS;
 use highwater_node::{Clock, Node};
+use highwater_protocol::ids::PartitionId;
 
 use super::{Event, MOMENT_MS, Meanwhile, World};
 use crate::host::{Effects, true_time};
-use crate::ledger::{PartitionId, Violation};
+use crate::ledger::Violation;
 use crate::pending_request::{FutureReply, Outcome, PendingRequest};
 use crate::session::{Answer, Call, Session};
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use highwater_core::controller::Request;
 use highwater_node::Node;
+use highwater_protocol::ids::PartitionId;
 use highwater_protocol::message::CreateTopicsRequest;
 use highwater_protocol::message::create_topics_request::CreatableTopic;
 use highwater_storage::error::StorageError;
@@ -11,7 +12,7 @@ use highwater_storage::error::StorageError;
 use super::tiering::alter_topic;
 use super::{COPIES, Event, ProcessEvent, SECOND, World};
 use crate::host::{Effects, Host};
-use crate::ledger::{PartitionId, Violation};
+use crate::ledger::Violation;
 use crate::network::Weather;
 
 /// Time for a cluster to form and create its topics.

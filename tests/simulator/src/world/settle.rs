@@ -8,7 +8,7 @@ use bytes::Bytes;
 use highwater_core::internal_topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use highwater_core::view::View;
 use highwater_node::Node;
-use highwater_protocol::ids::Offset;
+use highwater_protocol::ids::{Offset, PartitionId};
 use highwater_storage::reader::Isolation::ReadUncommitted;
 
 use super::faults::{is_of_the_disk, stands_back};
@@ -17,7 +17,7 @@ use super::transactions::TIMEOUT_US;
 use super::{Event, Meanwhile, SECOND, World};
 use crate::client::batches;
 use crate::host::Host;
-use crate::ledger::{PartitionId, Violation};
+use crate::ledger::Violation;
 
 /// Time for the cluster to recover once there are no more faults.
 const RECOVERY_US: u64 = 120 * SECOND;

@@ -7,13 +7,12 @@ use highwater_core::config::tiering::ENABLE;
 use highwater_core::controller::Request;
 use highwater_core::controller::image::{Image, ResourceType};
 use highwater_node::Node;
-use highwater_protocol::ids::Offset;
+use highwater_protocol::ids::{Offset, PartitionId};
 use highwater_protocol::message::IncrementalAlterConfigsRequest;
 use highwater_protocol::message::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 
 use super::{Event, ProcessEvent, SECOND, World};
 use crate::host::Effects;
-use crate::ledger::PartitionId;
 use crate::tiering_plan::TieringPlan;
 
 /// The operator changes something in one of this many rounds.

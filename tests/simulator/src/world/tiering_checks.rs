@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use highwater_core::manifest::{Manifest, Row};
 use highwater_node::tiering::{Ownership, SavedManifest};
-use highwater_protocol::ids::{Index, Offset};
+use highwater_protocol::ids::{Index, Offset, PartitionId};
 use uuid::Uuid;
 
 use super::backup_checks::Arrivals;
@@ -15,7 +15,7 @@ use super::reads::blocks;
 use super::{SECOND, World};
 use crate::bucket::Operation;
 use crate::client::values;
-use crate::ledger::{PartitionId, Violation};
+use crate::ledger::Violation;
 
 /// Time in which the bucket has to be in order. Retention may make new garbage for a while.
 const ORDER_US: u64 = 480 * SECOND;

@@ -8,14 +8,14 @@ use highwater_core::controller::Reply;
 use highwater_core::manifest::Manifest;
 use highwater_node::bucket::Bucket;
 use highwater_node::peer::backups::{TaskKind, TaskReport, TaskRequest};
-use highwater_protocol::ids::Offset;
+use highwater_protocol::ids::{Offset, PartitionId};
 use highwater_protocol::records::record::Record;
 
 use super::World;
 use super::bucket::Trouble;
 use super::tiering::alter_topic;
 use crate::bucket::{BucketClient, Objects};
-use crate::ledger::{PartitionId, Violation};
+use crate::ledger::Violation;
 use crate::nemesis::Fault;
 
 impl World {

@@ -6,11 +6,12 @@ use highwater_core::data::Acks;
 use highwater_core::internal_topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use highwater_core::txn::Connection;
 use highwater_node::coordinator_partition;
+use highwater_protocol::ids::PartitionId;
 use highwater_protocol::records::marker::Marker;
 
 use super::clients::Late;
 use super::{Event, ProcessEvent, SECOND, World};
-use crate::ledger::{PartitionId, Violation};
+use crate::ledger::Violation;
 use crate::pending_request::{Outcome, PendingRequest};
 use crate::session::{Answer, Call, Protocol, Session};
 use crate::transactor::{Step, TIMEOUT_MS, Transactor};

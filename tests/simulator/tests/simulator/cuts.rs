@@ -1,7 +1,8 @@
 //! Entries that are truncated because no majority had them must never have been visible.
 
 use highwater_node::planted::Bug;
-use highwater_simulator::ledger::{PartitionId, Violation};
+use highwater_protocol::ids::PartitionId;
+use highwater_simulator::ledger::Violation;
 use highwater_simulator::world::World;
 
 use crate::story::{again, check};

@@ -1,7 +1,8 @@
 //! Elections end at any speed of disks and links.
 
+use highwater_protocol::ids::PartitionId;
 use highwater_simulator::client::Producer;
-use highwater_simulator::ledger::{PartitionId, Violation};
+use highwater_simulator::ledger::Violation;
 use highwater_simulator::world::{DiskSpeed, Traffic, World};
 use test_size::scaled;
 

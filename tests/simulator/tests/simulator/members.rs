@@ -1,7 +1,8 @@
 //! During a membership change there is exactly one majority at any time.
 
 use highwater_node::planted::Bug;
-use highwater_simulator::ledger::{PartitionId, Violation};
+use highwater_protocol::ids::PartitionId;
+use highwater_simulator::ledger::Violation;
 use highwater_simulator::world::World;
 
 use crate::story::{again, check};

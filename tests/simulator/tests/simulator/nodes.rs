@@ -4,9 +4,10 @@ use highwater_core::controller::Request;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::operations::{MAX_VOTERS, Mode};
 use highwater_node::planted::Bug;
+use highwater_protocol::ids::PartitionId;
 use highwater_protocol::message::CreateTopicsRequest;
 use highwater_protocol::message::create_topics_request::CreatableTopic;
-use highwater_simulator::ledger::{PartitionId, Violation};
+use highwater_simulator::ledger::Violation;
 use highwater_simulator::world::World;
 use uuid::Uuid;
 

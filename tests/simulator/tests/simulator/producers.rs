@@ -4,10 +4,11 @@ use highwater_core::controller;
 use highwater_core::controller::features::Supported;
 use highwater_core::data::{Reply, Request};
 use highwater_core::planted::Bug;
+use highwater_protocol::ids::PartitionId;
 use highwater_protocol::message::UpdateFeaturesRequest;
 use highwater_protocol::message::update_features_request::FeatureUpdateKey;
 use highwater_simulator::client::Producer;
-use highwater_simulator::ledger::{PartitionId, Violation};
+use highwater_simulator::ledger::Violation;
 use highwater_simulator::pending_request::PendingRequest;
 use highwater_simulator::world::World;
 

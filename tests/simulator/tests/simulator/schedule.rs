@@ -1,6 +1,7 @@
 //! What the exact schedules of transactions and queues share.
 
-use highwater_simulator::ledger::{PartitionId, Violation};
+use highwater_protocol::ids::PartitionId;
+use highwater_simulator::ledger::Violation;
 use highwater_simulator::planted::{Bug, plant};
 use highwater_simulator::world::World;
 

@@ -3,12 +3,13 @@
 use highwater_core::data::{Acks, Reply, Request};
 use highwater_node::FetchWaiter;
 use highwater_node::planted::Bug;
+use highwater_protocol::ids::PartitionId;
 use highwater_protocol::node_fault::NodeFault;
 use highwater_protocol::records::batch::validate;
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
-use highwater_simulator::ledger::{PartitionId, Violation};
+use highwater_simulator::ledger::Violation;
 use highwater_simulator::link::LinkTrouble;
 use highwater_simulator::pending_request::PendingRequest;
 use highwater_simulator::world::{SECOND, World};

@@ -1,7 +1,8 @@
 //! Runs a story as it is, and once more with each mistake that it should notice. If a mistake goes unnoticed, the story
 //! proves nothing.
 
-use highwater_simulator::ledger::{PartitionId, Violation};
+use highwater_protocol::ids::PartitionId;
+use highwater_simulator::ledger::Violation;
 use highwater_simulator::planted::{Bug, plant};
 use highwater_simulator::world::World;
 use test_size::{Size, scaled, size};

@@ -11,8 +11,8 @@ mod voters;
 use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::PartitionId;
 use prost::{Message, Oneof};
-use uuid::Uuid;
 
 pub use self::moves::Move;
 pub use self::nodes::{Mode, NodeEntry, check_drain, peer_addresses};
@@ -22,9 +22,6 @@ pub use self::voters::MAX_VOTERS;
 use super::change::{Change, Kind};
 use super::image::Image;
 use crate::rejection::Rejection;
-
-/// A topic id and a partition number.
-pub type PartitionId = (Uuid, i32);
 
 /// The part of the image that operations keep.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

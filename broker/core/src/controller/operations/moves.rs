@@ -9,9 +9,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use highwater_protocol::ids::PartitionId;
 use prost::Message;
 
-use super::{Mode, PartitionId};
+use super::Mode;
 use crate::controller::change::{Change, Kind};
 use crate::controller::image::{Image, Partition, uuid_of};
 

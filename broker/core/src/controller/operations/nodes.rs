@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::PartitionId;
 use prost::{Enumeration, Message};
 use uuid::Uuid;
 
 use super::planner::{Usage, plan_evacuation};
-use super::{NodeAddress, Observation, PartitionId, invalid, moves, named};
+use super::{NodeAddress, Observation, invalid, moves, named};
 use crate::controller::change::{Change, Kind};
 use crate::controller::image::{Broker, Image};
 use crate::controller::registration::Registration;

@@ -14,7 +14,9 @@
 use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeMap;
 
-use super::{Mode, Move, PartitionId, invalid, named, nodes};
+use highwater_protocol::ids::PartitionId;
+
+use super::{Mode, Move, invalid, named, nodes};
 use crate::controller::image::{Broker, Image, Partition, Topic};
 use crate::rejection::Rejection;
 

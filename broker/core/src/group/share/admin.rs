@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use highwater_protocol::coordinator_record::ShareMemberValue;
 use highwater_protocol::coordinator_record::share_member_value::AssignedTopic;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::ids::Timestamp;
+use highwater_protocol::ids::{PartitionId, Timestamp};
 use highwater_protocol::message::alter_share_group_offsets_response::{
     AlterShareGroupOffsetsResponsePartition, AlterShareGroupOffsetsResponseTopic,
 };
@@ -19,7 +19,6 @@ use uuid::Uuid;
 
 use super::backup::first_unfinished;
 use super::queues::{GroupQueues, Queue, topic_record};
-use super::records::PartitionId;
 use super::{ShareGroup, check_id};
 use crate::controller::image::{Image, ResourceType, Topic};
 use crate::group::consumer::GroupError;

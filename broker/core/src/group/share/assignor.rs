@@ -12,9 +12,9 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use highwater_protocol::ids::PartitionId;
 use uuid::Uuid;
 
-use super::records::PartitionId;
 use crate::group::consumer::Partitions;
 
 /// A member, as the assignor sees it.

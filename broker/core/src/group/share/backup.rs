@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use highwater_protocol::coordinator_record::DelayedRecordValue;
+use highwater_protocol::ids::PartitionId;
 use prost::Message;
 
 use super::queues::{COPIED, GroupQueues, Queue, topic_record};
-use super::records::PartitionId;
 use super::{ShareGroup, check_id};
 use crate::controller::image::Image;
 use crate::group::{Decision, GroupMachine, Restored, SavedGroup, SavedOffset, SavedQueue};

@@ -7,10 +7,11 @@ use std::collections::BTreeMap;
 
 use highwater_protocol::coordinator_record::queue_value::UnfinishedRange;
 use highwater_protocol::coordinator_record::{DelayedRecordValue, QueueValue, ShareTopicValue};
+use highwater_protocol::ids::PartitionId;
 use uuid::Uuid;
 
 use super::ShareGroup;
-use super::records::{PartitionId, QueueRecord};
+use super::records::QueueRecord;
 use crate::controller::image::{Image, ImagePosition, Topic};
 use crate::queue::{Fence, Generation, StoredQueue, StoredRange};
 use crate::record::Change;

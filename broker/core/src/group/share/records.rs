@@ -4,9 +4,9 @@ use highwater_protocol::coordinator_record::{
     DelayedRecordKey, DelayedRecordValue, Key, QueueKey, QueueRangeKey, QueueRangeValue, QueueValue, ShareGroupKey,
     ShareGroupValue, ShareMemberKey, ShareMemberValue, ShareTopicKey, ShareTopicValue,
 };
+use highwater_protocol::ids::PartitionId;
 use uuid::Uuid;
 
-pub(super) use crate::controller::operations::PartitionId;
 use crate::queue::{Generation, StoredRange};
 use crate::record::Change;
 

@@ -6,11 +6,12 @@ use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use highwater_core::queue::{LockTime, Origin, QueueError, Settlement, Verdict};
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::PartitionId;
 use highwater_protocol::queue::AcknowledgeType;
 use highwater_services::queue::ShareSession;
 use tokio::time::Instant;
 
-use super::{PartitionId, check_group, invalid, open};
+use super::{check_group, invalid, open};
 use crate::api::leaders::changing::new_leader;
 use crate::api::request::RequestContext;
 use crate::api::request::rights::Rights;

@@ -12,7 +12,8 @@ use highwater_core::controller::topics::is_internal;
 use highwater_core::queue::{MAX_GROUP_ID_BYTES, Origin, QueueError};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_services::queue::{PartitionId, QUEUES_OFF, Queue};
+use highwater_protocol::ids::PartitionId;
+use highwater_services::queue::{QUEUES_OFF, Queue};
 use highwater_services::security::access::Resource;
 use uuid::Uuid;
 

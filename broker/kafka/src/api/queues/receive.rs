@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use highwater_core::internal_topics::OFFSETS_TOPIC;
 use highwater_core::queue::{Limits, LockTime, Mode, Origin, QueueError};
+use highwater_protocol::ids::PartitionId;
 use highwater_protocol::message::receive_records_response::{LockedRange, ReceivedPartition};
 use highwater_protocol::message::{ReceiveRecordsRequest, ReceiveRecordsResponse};
 use highwater_services::base::actions::Actions;
 use highwater_services::queue::Taken;
 
 use super::taking::Taking;
-use super::{PartitionId, check_group, error_fields, invalid, lock_ms};
+use super::{check_group, error_fields, invalid, lock_ms};
 use crate::api::groups::coordinator::create_topic;
 use crate::api::limits::{QUEUE_LOCK_MS, RECEIVE_WAIT_MS};
 use crate::api::request::{Answer, RequestContext};

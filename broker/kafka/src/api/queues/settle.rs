@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use futures_util::future::join_all;
 use highwater_core::queue::{Claim, LockId, LockTime, MAX_REASON_BYTES, Origin, QueueError, Verdict};
 use highwater_protocol::acl::Operation;
-use highwater_protocol::ids::{LeaderEpoch, Offset};
+use highwater_protocol::ids::{LeaderEpoch, Offset, PartitionId};
 use highwater_protocol::message::settle_records_request::RecordToSettle;
 use highwater_protocol::message::settle_records_response::SettleResult;
 use highwater_protocol::message::{SettleRecordsRequest, SettleRecordsResponse};
@@ -16,7 +16,7 @@ use highwater_services::security::EventKind;
 use highwater_services::security::access::Resource;
 
 use super::receive::lock_time;
-use super::{PartitionId, check_group, error_fields, invalid, open};
+use super::{check_group, error_fields, invalid, open};
 use crate::api::limits::{SETTLE_DELAY_MS, SETTLE_RECORDS};
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};

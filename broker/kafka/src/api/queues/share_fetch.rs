@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use highwater_core::queue::{Limits, LockTime, Mode, Origin, QueueError};
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::PartitionId;
 use highwater_protocol::message::share_fetch_response::{
     AcquiredRecords, LeaderIdAndEpoch, NodeEndpoint, PartitionData, ShareFetchableTopicResponse,
 };
@@ -20,7 +21,7 @@ use super::acknowledgements::{
     AcknowledgedRange, Acknowledgements, check_member, for_share_consumer, leader_for, session_error,
 };
 use super::taking::{Taking, Takings};
-use super::{PartitionId, error_fields, invalid, lock_ms};
+use super::{error_fields, invalid, lock_ms};
 use crate::api::leaders::changing::endpoints;
 use crate::api::limits::NEW_LEADER_WAIT;
 use crate::api::request::{Answer, RequestContext};

@@ -8,11 +8,12 @@ use highwater_core::controller::security::quotas::QuotaKey;
 use highwater_core::queue::{Holder, Limits, Origin, QueueError};
 use highwater_node::FetchWaiter;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::PartitionId;
 use highwater_services::queue::limits::QUEUE_LOOKS;
 use highwater_services::queue::{Found, News, Queue, ShareSession, Taken, Watch};
 use tokio::time::Instant;
 
-use super::{PartitionId, check_group, open, readable_topic};
+use super::{check_group, open, readable_topic};
 use crate::api::limits::{QUEUE_LOAD_WAIT, QUEUE_RESPONSE_BYTES};
 use crate::api::request::RequestContext;
 use crate::api::request::rights::Rights;

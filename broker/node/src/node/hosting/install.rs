@@ -6,12 +6,13 @@ use highwater_core::data::DataMachine;
 use highwater_core::group::GroupMachine;
 use highwater_core::internal_topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use highwater_core::txn::TxnMachine;
+use highwater_protocol::ids::PartitionId;
 use highwater_storage::journal::record::HardState;
 use highwater_storage::transfer::IncomingTransfer;
 
 use super::{HostedMachine, Hosting};
 use crate::base::clock::Clock;
-use crate::base::ids::{PartitionId, log_name};
+use crate::base::ids::log_name;
 use crate::base::outbox::Outbox;
 use crate::error::{NodeError, ReplicaError};
 use crate::node::Node;

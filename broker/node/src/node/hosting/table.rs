@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
+use highwater_protocol::ids::PartitionId;
 use uuid::Uuid;
-
-use crate::base::ids::PartitionId;
 
 /// Invariant: each row ends with a value.
 pub(super) struct PartitionTable<T>(BTreeMap<Uuid, Vec<Option<T>>>);

@@ -10,8 +10,9 @@ mod readers;
 
 use highwater_core::planted::Bug as Core;
 use highwater_node::planted::Bug as Node;
+use highwater_protocol::ids::PartitionId;
 use highwater_protocol::records::marker::Marker;
-use highwater_simulator::ledger::{PartitionId, Violation};
+use highwater_simulator::ledger::Violation;
 use highwater_simulator::planted::Bug;
 use highwater_simulator::session::Protocol::{self, Newer, Older};
 use highwater_simulator::session::{Answer, Call, Session};

@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use highwater_core::controller::image::{Image, Partition, ReplicaId, Topic};
-use highwater_core::controller::operations::{Mode, Move, PartitionId};
+use highwater_core::controller::operations::{Mode, Move};
 use highwater_node::{Node, NodeUsage};
 use highwater_protocol::acl::Operation::Describe;
+use highwater_protocol::ids::PartitionId;
 use highwater_protocol::message::describe_nodes_response::{DescribedMove, DescribedNode, DescribedReplica};
 use highwater_protocol::message::{DescribeNodesRequest, DescribeNodesResponse};
 use highwater_protocol::node_fault::NodeFault;
