@@ -17,9 +17,16 @@ use super::sharing::{Hold, Party, Permit, Pool};
 /// A request for this many topics, groups or resources is broad.
 pub const BROAD: usize = 200;
 
-/// What requests must have in common to share a response: the API version, the listener, two options, and the
-/// client if it may not see everything.
-pub type SharedRequest = (i16, usize, [bool; 2], Option<Viewer>);
+/// What requests must have in common to share a response.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct SharedRequest {
+    pub version: i16,
+    pub listener: usize,
+    pub includes_topic_operations: bool,
+    pub includes_cluster_operations: bool,
+    /// The client, if it may not see everything.
+    pub viewer: Option<Viewer>,
+}
 
 /// The queue of broad requests.
 pub struct BroadRequests {
@@ -80,7 +87,13 @@ mod tests {
 
     use super::*;
 
-    const QUESTION: SharedRequest = (0, 0, [false; 2], None);
+    const QUESTION: SharedRequest = SharedRequest {
+        version: 0,
+        listener: 0,
+        includes_topic_operations: false,
+        includes_cluster_operations: false,
+        viewer: None,
+    };
 
     /// When 500 clients reconnected after a restart, the metadata of 10,000 topics was computed 500 times.
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

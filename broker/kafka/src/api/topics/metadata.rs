@@ -20,7 +20,7 @@ use highwater_protocol::message::metadata_response::{
 };
 use highwater_protocol::message::{CreateTopicsRequest, CreateTopicsResponse, MetadataRequest, MetadataResponse};
 use highwater_services::base::actions::Actions;
-use highwater_services::base::broad_requests;
+use highwater_services::base::broad_requests::{self, SharedRequest};
 use highwater_services::security::access::Resource;
 use highwater_services::shell::Shell;
 use uuid::Uuid;
@@ -121,8 +121,13 @@ fn answer_now(context: &RequestContext, image: &Image, request: MetadataRequest)
     if requested_partitions(image, &request, context.version).nth(broad_requests::BROAD).is_none() {
         return context.respond(&answer(context, image, &request));
     }
-    let operations = [request.include_topic_authorized_operations, request.include_cluster_authorized_operations];
-    let question = (context.version, context.client.listener, operations, context.viewer());
+    let question = SharedRequest {
+        version: context.version,
+        listener: context.client.listener,
+        includes_topic_operations: request.include_topic_authorized_operations,
+        includes_cluster_operations: request.include_cluster_authorized_operations,
+        viewer: context.viewer(),
+    };
     let is_for_all = is_for_all(&request, context.version);
     let body = move |context: &RequestContext| answer(context, &context.shell.image(), &request);
     if is_for_all { context.respond_shared(question, body) } else { context.respond_broad(body) }
