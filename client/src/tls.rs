@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use highwater_keystore::{Flaw, KeyStore, Passwords, ServerVerifier, Trust, certified_key};
+use highwater_keystore::{Expected, Flaw, KeyStore, Passwords, ServerVerifier, Trust, certified_key};
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::sign::SingleCertAndKey;
@@ -180,7 +180,8 @@ impl Tls {
 
     fn config(&self) -> std::result::Result<ClientConfig, String> {
         let provider = Arc::new(crypto_provider());
-        let verifier = ServerVerifier { trust: self.trusted(&provider)?, checks_host: !self.accepts_any_host };
+        let expected = if self.accepts_any_host { Expected::AnyHost } else { Expected::NamedHost };
+        let verifier = ServerVerifier { trust: Arc::new(self.trusted(&provider)?), expected };
         let builder = ClientConfig::builder_with_provider(Arc::clone(&provider))
             .with_safe_default_protocol_versions()
             .map_err(|error| error.to_string())?;

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use highwater_keystore::{KeyStore, Passwords, ServerVerifier, Trust};
+use highwater_keystore::{Expected, KeyStore, Passwords, ServerVerifier, Trust};
 use rustls::ClientConfig;
 use rustls::pki_types::CertificateDer;
 use tokio_rustls::TlsConnector;
@@ -53,7 +53,8 @@ impl Authorities {
 
         let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
         let config = config.map_err(|error| error.to_string())?.dangerous();
-        let config = config.with_custom_certificate_verifier(Arc::new(ServerVerifier { trust, checks_host: true }));
+        let verifier = ServerVerifier { trust: Arc::new(trust), expected: Expected::NamedHost };
+        let config = config.with_custom_certificate_verifier(Arc::new(verifier));
         Ok(TlsConnector::from(Arc::new(config.with_no_client_auth())))
     }
 }

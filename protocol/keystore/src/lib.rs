@@ -25,7 +25,7 @@ pub use crate::certificate::{expiry, owner};
 use crate::encryption::decrypt_key;
 use crate::error::DecryptError;
 use crate::pkcs12::Pkcs12;
-pub use crate::server::ServerVerifier;
+pub use crate::server::{Expected, ServerVerifier};
 pub use crate::signing::certified_key;
 pub use crate::trust::{Flaw, Purpose, Trust};
 

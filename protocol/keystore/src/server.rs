@@ -1,4 +1,6 @@
-//! Checks the certificates of servers: of brokers for our client, and of identity providers for the broker.
+//! Checks the certificates of servers: of brokers for our client, and of other nodes and identity providers for the broker.
+
+use std::sync::Arc;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::verify_server_name;
@@ -14,9 +16,20 @@ use crate::version1::readable;
 #[derive(Debug)]
 pub struct ServerVerifier {
     /// Whose certificates are trusted.
-    pub trust: Trust,
-    /// Whether the certificate has to name the host: `ssl.endpoint.identification.algorithm` is not empty.
-    pub checks_host: bool,
+    pub trust: Arc<Trust>,
+    /// What else the certificate needs.
+    pub expected: Expected,
+}
+
+/// Whom a connection is meant to reach.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Expected {
+    /// A server whose certificate names the host.
+    NamedHost,
+    /// A server of any name: `ssl.endpoint.identification.algorithm` is empty.
+    AnyHost,
+    /// Another node, whose certificate may be one for clients. The caller checks which node it is, after the handshake.
+    Node,
 }
 
 impl ServerVerifier {
@@ -76,8 +89,12 @@ impl ServerCertVerifier for ServerVerifier {
         _: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        self.trust.verify(certificate, intermediates, now, Purpose::Server)?;
-        if self.checks_host {
+        let purpose = match self.expected {
+            Expected::NamedHost | Expected::AnyHost => Purpose::Server,
+            Expected::Node => Purpose::Any,
+        };
+        self.trust.verify(certificate, intermediates, now, purpose)?;
+        if self.expected == Expected::NamedHost {
             self.verify_host(certificate, intermediates, host)?;
         }
         Ok(ServerCertVerified::assertion())
@@ -114,7 +131,8 @@ mod tests {
     #[test]
     fn the_common_name_counts_only_where_nothing_else_names_a_host() {
         let accepts = |trust: Trust, name: &str, host: &str| {
-            let (verifier, chain) = (ServerVerifier { trust, checks_host: true }, foreign(name));
+            let verifier = ServerVerifier { trust: Arc::new(trust), expected: Expected::NamedHost };
+            let chain = foreign(name);
             let host = ServerName::try_from(host).expect("a host");
             verifier.verify_server_cert(&chain[0], &chain[1..], &host, &[], UnixTime::now()).is_ok()
         };

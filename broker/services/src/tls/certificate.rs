@@ -353,7 +353,7 @@ impl TlsCredentials {
             let config = ClientConfig::builder_with_details(provider, Arc::new(clocks.clone()))
                 .with_protocol_versions(&versions)
                 .map_err(unfit)?;
-            let config = config.dangerous().with_custom_certificate_verifier(Arc::clone(&verifier) as _);
+            let config = config.dangerous().with_custom_certificate_verifier(Arc::new(verifier.for_other_nodes()));
             client = Some(Arc::new(config.with_client_cert_resolver(Arc::clone(&resolver) as _)));
         }
         let mut server = server.with_client_cert_verifier(verifier).with_cert_resolver(resolver);

@@ -1,15 +1,17 @@
 //! Checks the certificates that clients and other nodes present.
 
-use highwater_keystore::{Flaw, Purpose, Trust};
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use std::sync::Arc;
+
+use highwater_keystore::{Expected, Flaw, Purpose, ServerVerifier, Trust};
+use rustls::client::danger::HandshakeSignatureValid;
+use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
 
 /// Accepts the certificates that this node trusts.
 #[derive(Debug)]
 pub struct CertificateVerifier {
-    trust: Trust,
+    trust: Arc<Trust>,
     subjects: Vec<DistinguishedName>,
     /// Whether clients without a certificate are rejected.
     is_required: bool,
@@ -17,7 +19,12 @@ pub struct CertificateVerifier {
 
 impl CertificateVerifier {
     pub fn new(trust: Trust, is_required: bool) -> Self {
-        Self { subjects: trust.issuers(), trust, is_required }
+        Self { subjects: trust.issuers(), trust: Arc::new(trust), is_required }
+    }
+
+    /// Returns the same checks for the connections that this node opens to others.
+    pub(super) fn for_other_nodes(&self) -> ServerVerifier {
+        ServerVerifier { trust: Arc::clone(&self.trust), expected: Expected::Node }
     }
 
     /// Checks everything but the name: that the certificate is trusted, and valid now.
@@ -69,42 +76,6 @@ impl ClientCertVerifier for CertificateVerifier {
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
         self.verify(certificate, intermediates, now).map(|()| ClientCertVerified::assertion())
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        self.trust.verify_tls12_signature(message, certificate, signature)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        self.trust.verify_tls13_signature(message, certificate, signature)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.trust.schemes()
-    }
-}
-
-/// For connections to other nodes. Which node a certificate belongs to is checked after the handshake.
-impl ServerCertVerifier for CertificateVerifier {
-    fn verify_server_cert(
-        &self,
-        certificate: &CertificateDer<'_>,
-        intermediates: &[CertificateDer<'_>],
-        _: &ServerName<'_>,
-        _: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, Error> {
-        self.verify(certificate, intermediates, now).map(|()| ServerCertVerified::assertion())
     }
 
     fn verify_tls12_signature(
