@@ -2,7 +2,7 @@
 
 use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
-use highwater_protocol::message::ApiVersionsRequest;
+use highwater_protocol::message::{AlterConfigsRequest, ApiVersionsRequest, IncrementalAlterConfigsRequest};
 use highwater_services::base::actions::Actions;
 
 use super::request::route::{ApiRoute, audited, plain, unread};
@@ -55,14 +55,14 @@ const ROUTES: &[ApiRoute] = routes! {
     CreateAcls => audited(access::acls::create) [Alter Cluster];
     DeleteAcls => audited(access::acls::delete) [Alter Cluster];
     DescribeConfigs => plain(configs::describe) [DescribeConfigs Topic, DescribeConfigs Group, DescribeConfigs Cluster];
-    AlterConfigs => audited(configs::alter::handle) [AlterConfigs Topic, AlterConfigs Group, AlterConfigs Cluster, Write Topic];
+    AlterConfigs => audited(configs::forwarding::handle::<AlterConfigsRequest>) [AlterConfigs Topic, AlterConfigs Group, AlterConfigs Cluster, Write Topic];
     AlterReplicaLogDirs => plain(cluster::log_dirs::alter) [Alter Cluster];
     DescribeLogDirs => plain(cluster::log_dirs::describe) [Describe Cluster];
     SaslAuthenticate => unread(access::sasl::authenticate) [];
     CreatePartitions => audited(topics::add_partitions::handle) [Alter Topic];
     DeleteGroups => audited(groups::admin::delete) [Delete Group];
     ElectLeaders => audited(cluster::elections::elect) [Alter Cluster];
-    IncrementalAlterConfigs => audited(configs::incremental::handle) [AlterConfigs Topic, AlterConfigs Group, AlterConfigs Cluster, Write Topic];
+    IncrementalAlterConfigs => audited(configs::forwarding::handle::<IncrementalAlterConfigsRequest>) [AlterConfigs Topic, AlterConfigs Group, AlterConfigs Cluster, Write Topic];
     AlterPartitionReassignments => audited(cluster::reassignments::alter) [Alter Cluster];
     ListPartitionReassignments => plain(cluster::reassignments::list) [Describe Cluster];
     OffsetDelete => audited(groups::offsets::delete_offsets) [Delete Group, Read Topic];

@@ -1,124 +1,86 @@
-//! AlterConfigs (key 33): replaces all settings of resources. The controller decides. `incremental.rs` takes the same
-//! steps with its own message types.
+//! AlterConfigs (key 33): replaces all settings of resources. The controller decides. `forwarding.rs` has the steps.
 
 use std::sync::Arc;
 
+use highwater_core::config::Settings;
 use highwater_core::controller::subscriptions::{LETTER_OWNER, LETTER_TOPIC};
 use highwater_core::controller::{Reply, Request};
 use highwater_core::rejection::Rejection;
-use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use highwater_protocol::message::alter_configs_response::AlterConfigsResourceResponse;
 use highwater_protocol::message::{AlterConfigsRequest, AlterConfigsResponse};
-use highwater_services::base::actions::Actions;
 
+use super::config_resource;
 use super::dead_letters::{self, OwnerChange};
-use super::forwarding::{all_failed, ask_and_apply};
-use super::{config_resource, denial};
-use crate::api::request::bucket::{BucketTest, NewSetting};
+use super::forwarding::{AlterRequest, Next, ResourceName, ResourceResult};
 use crate::api::request::changes::{Change, ChangeRequest, change, codes, settings};
 use crate::api::request::rights::Rights;
-use crate::api::request::{Answer, RequestContext};
 
-pub(crate) fn handle(context: &RequestContext, mut request: AlterConfigsRequest, actions: &mut Actions) -> Answer {
-    let shell = &context.shell;
-    let image = shell.image();
-    let rights = context.rights(&image);
+impl AlterRequest for AlterConfigsRequest {
+    type Resource = AlterConfigsResource;
+    type Response = AlterConfigsResponse;
 
-    let mut answered = Vec::new();
-    request.resources.retain_mut(|resource| {
-        let Err(rejection) = authorize(&rights, resource) else { return true };
-        answered.push(result(resource.resource_type, resource.resource_name.clone(), Err(rejection)));
-        false
-    });
+    fn resources(&mut self) -> &mut Vec<AlterConfigsResource> {
+        &mut self.resources
+    }
 
-    let mut test = BucketTest::default();
-    for (position, resource) in request.resources.iter().enumerate() {
+    fn validates_only(&self) -> bool {
+        self.validate_only
+    }
+
+    fn name(resource: &AlterConfigsResource) -> ResourceName {
+        ResourceName { kind: resource.resource_type, name: resource.resource_name.clone() }
+    }
+
+    fn new_values(resource: &AlterConfigsResource) -> Vec<(&str, Option<&str>)> {
+        let mut values = Vec::new();
+        // The request removes the bucket, unless it names one.
         if !resource.configs.iter().any(|config| config.name == "remote.bucket" && config.value.is_some()) {
-            test.add_unset(&shell.buckets, position, resource.resource_type, &resource.resource_name);
+            values.push(("remote.bucket", None));
         }
-        for config in &resource.configs {
-            if let Some(value) = &config.value {
-                let setting = NewSetting {
-                    resource_type: resource.resource_type,
-                    resource: &resource.resource_name,
-                    name: &config.name,
-                    value,
-                };
-                test.add(&shell.buckets, &image, position, &setting);
-            }
+        for config in resource.configs.iter().filter(|config| config.value.is_some()) {
+            values.push((config.name.as_str(), config.value.as_deref()));
         }
+        values
     }
 
-    test.before(context, actions, move |context, rejected, actions| {
-        for resource in rejected.take(&mut request.resources) {
-            let rejection = Rejection::new(ErrorCode::InvalidConfig, rejected.cause.clone());
-            answered.push(result(resource.resource_type, resource.resource_name, Err(rejection)));
+    /// Adds the owner of dead letters.
+    fn prepare(rights: &Rights<'_>, resource: &mut AlterConfigsResource, _: bool) -> Result<Next, Rejection> {
+        let named = resource.configs.iter().map(|config| (config.name.as_str(), config.value.as_deref()));
+        // The request removes the topic, unless it names one.
+        let settings = [(LETTER_TOPIC, None)].into_iter().chain(named);
+        let change = dead_letters::check(rights, resource.resource_type, &resource.resource_name, settings)?;
+        if let OwnerChange::Set(owner) = change {
+            resource.configs.push(AlterableConfig { name: LETTER_OWNER.to_owned(), value: Some(owner) });
         }
-        forward(context, request, answered, actions)
-    })
-}
-
-/// Checks the client's rights, and adds the owner of dead letters.
-fn authorize(rights: &Rights<'_>, resource: &mut AlterConfigsResource) -> Result<(), Rejection> {
-    if let Some(rejection) = denial(rights, resource.resource_type, &resource.resource_name) {
-        return Err(rejection);
+        Ok(Next::AskController)
     }
 
-    let named = resource.configs.iter().map(|config| (config.name.as_str(), config.value.as_deref()));
-    // The request removes the topic, unless it names one.
-    let settings = [(LETTER_TOPIC, None)].into_iter().chain(named);
-    if let OwnerChange::Set(owner) =
-        dead_letters::check(rights, resource.resource_type, &resource.resource_name, settings)?
-    {
-        resource.configs.push(AlterableConfig { name: LETTER_OWNER.to_owned(), value: Some(owner) });
-    }
-    Ok(())
-}
-
-/// Passes the request on to the controller. `answered` has the results for the resources that were removed from it.
-fn forward(
-    context: &RequestContext,
-    request: AlterConfigsRequest,
-    answered: Vec<AlterConfigsResourceResponse>,
-    actions: &mut Actions,
-) -> Answer {
-    if request.resources.is_empty() {
-        return context.respond(&AlterConfigsResponse { responses: answered, ..Default::default() });
+    fn for_controller(self, static_config: Arc<Settings>) -> Request {
+        Request::AlterConfigs(self, static_config)
     }
 
-    let mut forwarded = Vec::new();
-    for resource in &request.resources {
-        forwarded.push((resource.resource_type, resource.resource_name.clone()));
-    }
-
-    let shell = &context.shell;
-    let request = Request::AlterConfigs(request, Arc::clone(shell.node.static_config()));
-    let reply = ask_and_apply(shell, request, actions);
-    context.respond_later(async move {
-        let mut response = match reply.await {
-            Ok(Reply::AlterConfigs(response)) => response,
-            Ok(other) => unreachable!("the controller answered {other:?} to another question"),
-            Err(rejection) => {
-                let responses = all_failed(forwarded, &rejection, result);
-                AlterConfigsResponse { responses, ..Default::default() }
-            }
+    fn response(reply: Option<Reply>, results: Vec<ResourceResult>) -> AlterConfigsResponse {
+        let mut response = match reply {
+            None => AlterConfigsResponse::default(),
+            Some(Reply::AlterConfigs(response)) => response,
+            Some(other) => unreachable!("the controller answered {other:?} to another question"),
         };
-        response.responses.extend(answered);
+        for ResourceResult { resource, error_code, error_message } in results {
+            let ResourceName { kind: resource_type, name: resource_name } = resource;
+            response.responses.push(AlterConfigsResourceResponse {
+                error_code,
+                error_message,
+                resource_type,
+                resource_name,
+            });
+        }
         response
-    })
-}
-
-fn result(resource_type: i8, resource_name: String, outcome: Result<(), Rejection>) -> AlterConfigsResourceResponse {
-    let (error_code, error_message) = match outcome {
-        Ok(()) => (0, None),
-        Err(Rejection { code, message }) => (code.number(), Some(message)),
-    };
-    AlterConfigsResourceResponse { error_code, error_message, resource_type, resource_name }
+    }
 }
 
 impl ChangeRequest for AlterConfigsRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&AlterConfigsResponse>) -> Vec<Change> {
         if self.validate_only {
             return Vec::new();
         }

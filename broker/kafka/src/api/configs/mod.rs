@@ -1,9 +1,9 @@
 //! Settings: DescribeConfigs (key 32), AlterConfigs (33), IncrementalAlterConfigs (44), ListConfigResources (74).
 
-pub(super) mod alter;
+mod alter;
 mod dead_letters;
-mod forwarding;
-pub(super) mod incremental;
+pub(super) mod forwarding;
+mod incremental;
 mod loggers;
 
 use std::collections::BTreeSet;
