@@ -68,12 +68,13 @@ fn pass_reads_every_sealed_byte_once() {
     }
 }
 
+/// Flips a bit in each 97th byte of a segment, and in a long run in each byte.
 #[test]
-fn every_flipped_bit_is_found_and_affects_only_its_log() {
+fn a_flipped_bit_is_found_and_affects_only_its_log() {
     let mut flips = 0;
     let path = Path::new("/data/logs/two/00000000000000000000.log");
     let length = content(&three_logs().0, path).len();
-    for position in (0..length).step_by(97).chain([0, 8, 12, 13, 16, 17, 21]) {
+    for position in (0..length).step_by(test_size::scaled(97, 1)).chain([0, 8, 12, 13, 16, 17, 21]) {
         let (disk, store, logs) = three_logs();
         disk.flip_bit(path, position);
         let (bytes, bad) = pass(&store, 3_000);
