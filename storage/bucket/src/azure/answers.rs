@@ -84,7 +84,7 @@ fn meaning(server: &str, status: u16, code: &str, message: &str) -> (FailureKind
                 "{server} answered {said}; a SAS token needs the permissions racwdl, and an identity the role Storage Blob Data Contributor"
             ),
         ),
-        (_, 401 | 403) => (
+        (_, 401 | 403) | ("InvalidAuthenticationInfo", _) => (
             Denied,
             format!(
                 "{server} answered {said}; check the key or the expiry of the SAS token, the account's firewall, and this host's clock"
