@@ -42,7 +42,7 @@ impl Fallback {
     }
 
     fn if_needed(&self) -> Option<&Client> {
-        self.client.as_ref().filter(|_| self.is_needed.load(Ordering::Relaxed))
+        if self.is_needed.load(Ordering::Relaxed) { self.client.as_ref() } else { None }
     }
 
     async fn run<F>(&self, first: &Client, request: impl Fn(Client) -> F) -> Result<(), Failure>
@@ -87,8 +87,13 @@ impl Objects {
     async fn write(&self, key: &str, bytes: Bytes, mode: PutMode) -> Result<(), Failure> {
         let path = self.path_of(key)?;
         let put = |client: Client| {
-            let (path, payload, options) = (path.clone(), bytes.clone().into(), mode.clone().into());
-            async move { client.put_opts(&path, payload, options).await.map(drop).map_err(Failure::from) }
+            let path = path.clone();
+            let payload = bytes.clone().into();
+            let options = mode.clone().into();
+            async move {
+                client.put_opts(&path, payload, options).await?;
+                Ok(())
+            }
         };
         self.with_checksums.run(&self.client, put).await
     }

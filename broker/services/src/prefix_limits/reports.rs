@@ -25,7 +25,9 @@ impl Reports {
                 let logged = before.get(&key).copied().unwrap_or(Fullness::Low);
 
                 let fullness = Fullness::of(used, limit);
-                if let Some(warning) = warning(&limits.prefix, amount, used, limit).filter(|_| fullness > logged) {
+                if fullness > logged
+                    && let Some(warning) = warning(&limits.prefix, amount, used, limit)
+                {
                     tracing::warn!(prefix = limits.prefix, used, limit, "{warning}");
                 }
                 if used >= limit / 100 * REPORTED_ROOM_PERCENT {

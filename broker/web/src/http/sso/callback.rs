@@ -81,7 +81,7 @@ async fn log_in(
     let (login, token_lifetime) = console.login_of(shell, &tokens, Some(&attempt.secrets.nonce)).await?;
 
     let refresh_token = tokens.refresh_token.filter(|token| token.len() <= REFRESH_TOKEN_BYTES);
-    let renewal_time = client.renewal_time.filter(|_| shell.image().has_provider_tokens());
+    let renewal_time = if shell.image().has_provider_tokens() { client.renewal_time } else { None };
     let (Some(token), Some(renewal_time)) = (refresh_token, renewal_time) else {
         if renewal_time.is_some() {
             tracing::info!(
