@@ -41,7 +41,7 @@ if (process.argv.includes("--check")) {
   const found = readdirSync("dist");
   const isCurrent = ({ name, gzip }) => found.includes(name) && gzip.equals(readFileSync(`dist/${name}`));
   if (found.length !== files.length || !files.every(isCurrent)) {
-    fail("broker/web/console/dist differs from a fresh build: run `npm run build` in broker/web/console and commit the result");
+    fail("dist differs from a fresh build: run `npm run build` in broker/web/console and commit the result");
   }
 } else {
   rmSync("dist", { recursive: true, force: true });
