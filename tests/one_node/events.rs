@@ -30,7 +30,16 @@ fn succeed(address: &str, arguments: &[&str]) -> String {
 }
 
 fn events(address: &str, flags: &[&str]) -> Vec<Value> {
-    let text = succeed(address, &[&["cluster", "events", "--json"], flags].concat());
+    let arguments = [&["cluster", "events", "--json"], flags].concat();
+    // The command waits 3 s for a node. On a busy host, a debug build may need longer for a full file.
+    let output = wait::until_some("the nodes answer in time", WITHIN, || {
+        let output = run(address, &arguments);
+        let is_late = !output.status.success() && String::from_utf8_lossy(&output.stderr).contains("no answer within");
+        (!is_late).then_some(output)
+    });
+    assert!(output.status.success(), "{arguments:?}: {output:?}");
+
+    let text = String::from_utf8(output.stdout).expect("text");
     text.lines().map(|line| serde_json::from_str(line).expect("an object a line")).collect()
 }
 
