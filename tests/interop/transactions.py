@@ -233,7 +233,7 @@ def main() -> None:
     parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="choose faults and nodes by this seed")
     given = parser.parse_args()
     clients = {name: command for name, command in all_clients().items() if not given.only or name in given.only}
-    if "highwater" in clients and subprocess.call([HERE.parent / "built", *clients["highwater"]], stdout=subprocess.DEVNULL):
+    if "highwater" in clients and subprocess.call([HERE.parent / "scripts/shared-build", "build"]):
         sys.exit(1)
     for program in (given.binary, *(command[0] for command in clients.values())):
         if not shutil.which(program):
