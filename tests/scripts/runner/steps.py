@@ -13,7 +13,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
 # How the commands that count their tests end.
-COUNTS = re.compile(r"(\d+) passed, (\d+) failed")
+COUNTS = re.compile(r"(\d+) passed, (\d+) failed(?:, \d+ skipped)?")
 SHOWN_CHARACTERS = 130
 
 
