@@ -277,7 +277,8 @@ impl RebalanceListener for Diary {
 async fn what_need_not_move_stands_still() {
     let cooperative = |builder: ConsumerBuilder| builder.assignors([Assignor::CooperativeSticky]);
     for protocol in BOTH {
-        let (fixture, diary) = (TopicForGroups::new().await, Diary::default());
+        let fixture = TopicForGroups::new().await;
+        let diary = Diary::default();
         let one = Reader::start(cooperative(fixture.consumer(protocol)).listener(diary.clone())).await;
         shared(&[&one]).await;
         let two = Reader::start(cooperative(fixture.consumer(protocol))).await;
@@ -294,7 +295,8 @@ async fn what_need_not_move_stands_still() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_eager_group_gives_up_all_and_is_given_its_share() {
     for assignor in [Assignor::Range, Assignor::RoundRobin] {
-        let (fixture, diary) = (TopicForGroups::new().await, Diary::default());
+        let fixture = TopicForGroups::new().await;
+        let diary = Diary::default();
         let builder = || fixture.consumer(GroupProtocol::Classic).assignors([assignor]);
         let one = Reader::start(builder().listener(diary.clone())).await;
         shared(&[&one]).await;
@@ -310,7 +312,8 @@ async fn an_eager_group_gives_up_all_and_is_given_its_share() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_static_member_is_restarted_and_nobody_else_moves() {
     for protocol in BOTH {
-        let (fixture, diary) = (TopicForGroups::new().await, Diary::default());
+        let fixture = TopicForGroups::new().await;
+        let diary = Diary::default();
         let one = Reader::start(fixture.consumer(protocol).instance_id("one").listener(diary.clone())).await;
         let builder = || fixture.consumer(protocol).instance_id("two");
         let two = Reader::start(builder()).await;
@@ -534,7 +537,8 @@ async fn a_member_pauses_seeks_and_knows_its_lag() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_user_that_stays_away_is_told_and_comes_back() {
     for protocol in BOTH {
-        let (fixture, diary) = (TopicForGroups::new().await, Diary::default());
+        let fixture = TopicForGroups::new().await;
+        let diary = Diary::default();
         fixture.send(2).await;
         let builder = fixture.consumer(protocol).max_poll_interval(Duration::from_secs(1)).listener(diary.clone());
         let mut consumer = builder.build().await.expect("builds");

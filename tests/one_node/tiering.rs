@@ -217,7 +217,7 @@ fn a_slow_bucket_delays_only_its_own_readers() {
     let fetches = |fixture: &TieredTopic| fixture.metric("highwater_requests_total{api=\"Fetch\"").expect("is there");
     let (before, read) =
         (fetches(&fixture), fixture.node.caller().begin("GET", "/v1/topics/t/partitions/0/records/0/value"));
-    wait::until("it has fetched in vain", WITHIN, || fetches(&fixture) >= before + 2.0);
+    wait::until("two fetches have returned no records", WITHIN, || fetches(&fixture) >= before + 2.0);
 
     // The download has outlived all these fetches.
     fixture.s3.heal();

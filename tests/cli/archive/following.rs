@@ -54,7 +54,8 @@ fn a_signal_commits_what_was_read_also_while_the_cluster_is_down() {
 
 #[test]
 fn a_bucket_that_fails_is_waited_for_until_the_limit() {
-    let (fixture, s3) = (ArchivedTopic::new(), S3::start());
+    let fixture = ArchivedTopic::new();
+    let s3 = S3::start();
     let flags = format!("--to s3://logs/prod/t --s3-endpoint {} -e", s3.endpoint());
     fixture.ok("produce t", "a\nb\n");
     s3.set(|call| {

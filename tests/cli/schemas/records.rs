@@ -105,7 +105,8 @@ fn a_record_that_does_not_decode_is_shown_with_the_reason() {
 fn records_are_neither_committed_nor_accepted_without_the_registry() {
     let fixture = with_orders();
     fixture.feed(OK, "produce orders --schema orders-value", r#"{"id":7}"#);
-    let (down, proxy) = (FakeRegistry::start(|_| (503, "")), FakeRegistry::start(|_| (404, "<html>")));
+    let down = FakeRegistry::start(|_| (503, ""));
+    let proxy = FakeRegistry::start(|_| (404, "<html>"));
     for (reader, registry) in [("--group g --protocol consumer", &down), ("--share s", &proxy)] {
         let command = format!("consume orders {reader} -n 1 --decode --output raw");
         let failed = fixture.feed(ERROR, &format!("{command} --registry {}", registry.url), "");

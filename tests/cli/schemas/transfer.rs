@@ -33,7 +33,8 @@ fn filled() -> NodeWithFolder {
 
 #[test]
 fn a_registry_is_moved_with_all_that_it_has() {
-    let (source, target) = (filled(), NodeWithFolder::new());
+    let source = filled();
+    let target = NodeWithFolder::new();
     let exported = source.ok("schema export");
     let mut document: Value = serde_json::from_str(&exported).expect("JSON");
     assert_eq!(document["modes"], json!({ "orders": "READONLY" }));
@@ -88,7 +89,8 @@ fn a_registry_is_moved_with_all_that_it_has() {
 
 #[test]
 fn an_export_of_the_cluster_has_its_schemas() {
-    let (source, target) = (filled(), NodeWithFolder::new());
+    let source = filled();
+    let target = NodeWithFolder::new();
     let exported = source.ok("export");
     target.write("all.toml", &exported);
     target.ok("apply ~/all.toml -y");
@@ -132,7 +134,8 @@ fn the_file_in_the_manual_can_be_applied() {
 
 #[test]
 fn export_and_apply_work_without_a_registry() {
-    let (fixture, other) = (NodeWithFolder::new(), FakeRegistry::start(|_| (404, "")));
+    let fixture = NodeWithFolder::new();
+    let other = FakeRegistry::start(|_| (404, ""));
     fixture.write("client.properties", format!("schema.registry.url={}", other.url));
     fixture.says(OK, "export --config ~/client.properties", "[settings]\nschemas are left out: ");
     assert_eq!(fixture.feed(ERROR, &format!("export --registry {}", other.url), "").text(), "");
