@@ -69,12 +69,12 @@ const SHOP_DIFFERENCE: &str = r#"+ user Ann "A" Müller
 const PASSWORDS: [&str; 2] = ["b1lling-secret", "ann-secret"];
 
 /// A broker with ACLs, and a directory for files.
-struct Shop {
+struct ApplyNode {
     broker: TestNode,
     dir: TempDir,
 }
 
-impl Shop {
+impl ApplyNode {
     fn new() -> Self {
         let dir = tempfile::tempdir().expect("a directory");
         std::fs::write(dir.path().join("ann.txt"), format!("{}\r\n", PASSWORDS[1])).expect("writes");
@@ -112,7 +112,7 @@ fn a_dash_is_standard_input() {
 
 #[test]
 fn the_difference_is_shown_confirmed_and_made_once() {
-    let shop = Shop::new();
+    let shop = ApplyNode::new();
     let empty = shop.export();
     assert_eq!(shop.apply(SHOP, &["--dry-run"], OK).text(), SHOP_DIFFERENCE);
     assert!(shop.apply(SHOP, &[], USAGE).stderr.contains("add --yes to make 10 changes"));
@@ -129,7 +129,7 @@ fn the_difference_is_shown_confirmed_and_made_once() {
 
     let (exported, all) = (shop.export(), ["--prune", "topics,settings,users,acls,quotas"]);
     assert_eq!(shop.apply(&exported, &all, OK).text(), "", "{exported}");
-    let copy = Shop::new();
+    let copy = ApplyNode::new();
     let with_passwords = exported.replace("# To create this user,", "password_env = 'BILLING' #");
     copy.apply(with_passwords, &["--yes"], OK);
     assert_eq!(copy.export(), exported);
@@ -137,7 +137,7 @@ fn the_difference_is_shown_confirmed_and_made_once() {
 
 #[test]
 fn only_prune_deletes() {
-    let shop = Shop::new();
+    let shop = ApplyNode::new();
     shop.apply(SHOP, &["--yes"], OK);
     let less = "acls = []\n[settings]\n[topics.orders]\n[users.billing]\n[quotas.'user:billing']\nrequests = 12.5\n";
     assert_eq!(shop.apply(less, &[], OK).text(), "");
@@ -164,7 +164,7 @@ fn only_prune_deletes() {
 
 #[test]
 fn mistakes_have_a_line_and_change_nothing() {
-    let shop = Shop::new();
+    let shop = ApplyNode::new();
     shop.broker.ok(&["topic", "create", "old", "-p", "3"], "");
     let before = shop.export();
     for (code, text, why) in [
@@ -220,7 +220,7 @@ fn mistakes_have_a_line_and_change_nothing() {
 /// The list of users became the one user `ann,bob`.
 #[test]
 fn lists_of_users_and_hosts_mean_each_of_them() {
-    let shop = Shop::new();
+    let shop = ApplyNode::new();
     let file =
         "[[acls]]\nuser = ['ann', 'bob']\ndeny = 'consume'\non = 'topic:pay'\nhost = ['10.0.0.0/8', '0:0:0:0:0:0:0:1']";
     let expected = "+ acl ann may not read topic:pay from 10.0.0.0/8\n+ acl ann may not read topic:pay from ::1\n\
@@ -239,7 +239,7 @@ fn lists_of_users_and_hosts_mean_each_of_them() {
 /// Each change had a request of its own, and was checked as if it were the only one.
 #[test]
 fn many_changes_are_checked_and_made_together() {
-    let shop = Shop::new();
+    let shop = ApplyNode::new();
     let topics = |count, lines: &str| (0..count).map(|n| format!("[topics.t{n}]\n{lines}\n")).collect::<String>();
     let too_many = shop.apply(topics(6, "partitions = 9000"), &["--yes"], ERROR).stderr;
     assert!(too_many.contains("nothing was changed") && too_many.contains("54000 replicas"), "{too_many}");
@@ -258,7 +258,7 @@ fn many_changes_are_checked_and_made_together() {
 
 #[test]
 fn files_from_windows_mean_the_same() {
-    let (shop, windows) = (Shop::new(), format!("\u{feff}{}", SHOP.replace('\n', "\r\n")));
+    let (shop, windows) = (ApplyNode::new(), format!("\u{feff}{}", SHOP.replace('\n', "\r\n")));
     let utf16 = |text: &str, bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect::<Vec<u8>>();
     let capitals = SHOP.replace("[topics", "[Topics").replace("partitions", "Partitions").replace("log.ret", "Log.Ret");
     for file in [
@@ -312,7 +312,7 @@ fn replicas_are_added_and_removed() {
 /// that nobody knows.
 #[test]
 fn a_blank_secret_or_header_is_rejected() {
-    let shop = Shop::new();
+    let shop = ApplyNode::new();
     shop.broker.ok(&["topic", "create", "t"], "");
     std::fs::write(shop.dir.path().join("blank.txt"), " \r\n").expect("writes");
     for line in ["secret_file = 'blank.txt'", "headers.authorization = { value_file = 'blank.txt' }"] {

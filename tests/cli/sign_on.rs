@@ -14,13 +14,13 @@ use serde_json::json;
 use tempfile::TempDir;
 
 /// A node with ACLs, its provider, and the home of a person.
-struct Company {
+struct SignOnNode {
     provider: SignOnProvider,
     node: LoginNode,
     home: TempDir,
 }
 
-impl Company {
+impl SignOnNode {
     fn start(more: &[(&str, &str)]) -> Self {
         let provider = SignOnProvider::start();
         let mut settings = provider.settings();
@@ -75,7 +75,7 @@ fn browser_for(line: &str) -> Caller {
 /// The console logged people out with their first token, which lasts five minutes at Keycloak.
 #[test]
 fn a_session_outlives_its_tokens_and_ends_with_its_user() {
-    let company = Company::start(&[("sso.renewal.ms", "1000")]);
+    let company = SignOnNode::start(&[("sso.renewal.ms", "1000")]);
     let browser = company.console();
     company.provider.state().groups = vec!["audit"];
     // The provider would end the login if two of these requests renewed it.
@@ -99,7 +99,7 @@ fn a_session_outlives_its_tokens_and_ends_with_its_user() {
 /// A renewal without an ID token kept the old groups for 12 hours, and one failure of UserInfo took them all away.
 #[test]
 fn a_renewal_has_the_current_groups_or_fails() {
-    let company = Company::start(&[("sso.renewal.ms", "1000")]);
+    let company = SignOnNode::start(&[("sso.renewal.ms", "1000")]);
     let browser = company.console();
     company.provider.state().is_user_info_busy = true;
     wait::until("a renewal fails", DEADLINE, || {
@@ -118,7 +118,7 @@ fn a_renewal_has_the_current_groups_or_fails() {
 /// Okta's access rules reject the scope for refresh tokens in words of their own, and logins that had worked failed.
 #[test]
 fn a_login_begins_again_without_a_rejected_scope() {
-    let company = Company::start(&[("sso.prompt", "consent")]);
+    let company = SignOnNode::start(&[("sso.prompt", "consent")]);
     let mut login = company.spawn(&format!("login http://{} --callback-port 0", company.node.process.http()), &[]);
     let mut lines = BufReader::new(login.stderr.take().expect("a pipe")).lines().map(|line| line.expect("text"));
     let address = lines.next().expect("an address");
@@ -135,7 +135,7 @@ fn a_login_begins_again_without_a_rejected_scope() {
 
 #[test]
 fn an_administrator_ends_sessions_by_the_name_for_display() {
-    let company = Company::start(&[]);
+    let company = SignOnNode::start(&[]);
     let browsers = [company.console(), company.console()];
     assert_eq!(browsers[0].get("/v1/session").json(200)["name"], "annika");
     let token = company.provider.service_token();
@@ -149,7 +149,7 @@ fn an_administrator_ends_sessions_by_the_name_for_display() {
 /// Without a device flow there was no login. Groups at UserInfo gave no rights, and a renewal without scopes no ID token.
 #[test]
 fn a_command_logs_in_with_a_browser_and_has_its_groups_and_its_name() {
-    let company = Company::start(&[]);
+    let company = SignOnNode::start(&[]);
     assert!(company.run(ERROR, "topics", &[]).stderr.contains("run `highwater login`"));
     company.as_admin("user-group add sales Group:sso:shop");
     company.as_admin("acl allow Group:sales all topic:shop.*");
@@ -180,7 +180,7 @@ fn a_command_logs_in_with_a_browser_and_has_its_groups_and_its_name() {
 /// A DENY for a group of people stopped all services, without a word.
 #[test]
 fn a_deny_that_reaches_tokens_without_groups_warns() {
-    let company = Company::start(&[]);
+    let company = SignOnNode::start(&[]);
     let warns = |command| company.as_admin(command).stderr.contains("no claim of groups");
     assert!(warns("acl deny Group:sso:contractors all topic:pay.*"));
     assert!(!warns("acl deny Group:guests all topic:pay.*"));
@@ -204,7 +204,8 @@ fn the_provider_is_asked_through_the_proxy() {
             connection.send(&Response::new(403, ""))
         });
     let url = format!("http://ann:hush@{proxy}");
-    let company = Company::start(&[("sasl.oauthbearer.expected.issuer", "https://id.invalid"), ("https.proxy", &url)]);
+    let company =
+        SignOnNode::start(&[("sasl.oauthbearer.expected.issuer", "https://id.invalid"), ("https.proxy", &url)]);
 
     let of_node = Caller::new(company.node.process.http()).get("/console/sso/login");
     let status = of_node.status;

@@ -30,12 +30,12 @@ const ADMINISTRATOR: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 const LOGIN: [ApiKey; 2] = [ApiKey::SaslHandshake, ApiKey::SaslAuthenticate];
 
 /// A node with ACLs on. Only clients from 127.0.0.1 may do everything.
-struct Guarded {
+struct AclNode {
     node: TestNode,
     administrator: Wire,
 }
 
-impl Guarded {
+impl AclNode {
     fn start() -> Self {
         let settings = &[
             ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
@@ -117,7 +117,7 @@ fn is_denial(code: i16) -> bool {
 
 #[test]
 fn every_key_needs_its_rights_and_no_others() {
-    let mut guarded = Guarded::start();
+    let mut guarded = AclNode::start();
     let served = guarded.administrator.call(&ApiVersionsRequest::default(), 0).expect("answers").api_keys;
     let served: BTreeSet<i16> = served.iter().map(|key| key.api_key).collect();
     let is_served = |question: &Question<Client>| served.contains(&question.key.number());
@@ -176,7 +176,7 @@ fn every_key_needs_its_rights_and_no_others() {
 }
 
 /// An address whose client has these rights on resources whose names begin with the text.
-fn client_with(guarded: &mut Guarded, last: u8, rights: &[(Operation, ResourceType, &str)]) -> IpAddr {
+fn client_with(guarded: &mut AclNode, last: u8, rights: &[(Operation, ResourceType, &str)]) -> IpAddr {
     let host = IpAddr::V4(Ipv4Addr::new(127, 2, 0, last));
     let rules: Vec<Acl> = rights.iter().map(|(operation, kind, name)| allow(*operation, *kind, name, host)).collect();
     guarded.create(&rules);
@@ -186,7 +186,7 @@ fn client_with(guarded: &mut Guarded, last: u8, rights: &[(Operation, ResourceTy
 /// A name that does not exist gets the same answers as one that does, in every request that names topics.
 #[test]
 fn names_are_hidden_from_clients_that_may_not_see_them() {
-    let mut guarded = Guarded::start();
+    let mut guarded = AclNode::start();
     let (there, absent) = ("own-topic", "own-other");
     calls::create_topic(&mut guarded.administrator, there, 1, &[]).expect("answers").expect("creates");
     let id = calls::metadata(&mut guarded.administrator, Some(&[there])).expect("answers")[0].topic_id;
@@ -231,7 +231,7 @@ fn names_are_hidden_from_clients_that_may_not_see_them() {
 
 #[test]
 fn lists_and_operations_show_what_the_client_may_do() {
-    let mut guarded = Guarded::start();
+    let mut guarded = AclNode::start();
     for name in ["own-a", "own-b", "other"] {
         calls::create_topic(&mut guarded.administrator, name, 1, &[]).expect("answers").expect("creates");
     }
@@ -298,7 +298,7 @@ impl Member {
 
 #[test]
 fn a_regular_expression_matches_only_what_all_its_members_may_see() {
-    let mut guarded = Guarded::start();
+    let mut guarded = AclNode::start();
     for name in ["own-shared", "own-secret"] {
         calls::create_topic(&mut guarded.administrator, name, 2, &[]).expect("answers").expect("creates");
     }
@@ -326,7 +326,7 @@ fn a_regular_expression_matches_only_what_all_its_members_may_see() {
 
 #[test]
 fn clients_neither_act_as_brokers_nor_write_to_internal_topics() {
-    let mut guarded = Guarded::start();
+    let mut guarded = AclNode::start();
     let found = FindCoordinatorRequest { coordinator_keys: vec!["g".to_owned()], ..Default::default() };
     assert_eq!(guarded.administrator.call(&found, 4).expect("answers").coordinators[0].error_code, 0);
     calls::create_topic(&mut guarded.administrator, "own-topic", 1, &[]).expect("answers").expect("creates");
@@ -383,7 +383,7 @@ fn fetch_request(max_wait_ms: i32) -> FetchRequest {
 
 #[test]
 fn a_waiting_fetch_returns_nothing_that_was_forbidden_meanwhile() {
-    let mut guarded = Guarded::start();
+    let mut guarded = AclNode::start();
     calls::create_topic(&mut guarded.administrator, "own-topic", 1, &[]).expect("answers").expect("creates");
     let host = client_with(&mut guarded, 1, &[(Operation::Read, ResourceType::Topic, "own-")]);
     let mut wire = guarded.client(host);

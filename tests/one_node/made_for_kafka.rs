@@ -77,7 +77,7 @@ fn a_start_that_cannot_be_meant_is_refused_with_the_reason() {
 }
 
 /// Kafka's scripts as the image has them, beside a broker.
-struct Scripts {
+struct KafkaScripts {
     node: TestNode,
     /// Holds the links to the scripts, their input and the secrets.
     dir: TempDir,
@@ -86,7 +86,7 @@ struct Scripts {
     enter: Vec<String>,
 }
 
-impl Scripts {
+impl KafkaScripts {
     fn start() -> Self {
         let dir = tempfile::tempdir().expect("a directory");
         let node = TestNode::start(&[]);
@@ -120,7 +120,7 @@ impl Scripts {
 
 #[test]
 fn scripts_take_the_options_of_kafkas() {
-    let scripts = Scripts::start();
+    let scripts = KafkaScripts::start();
     let create = ["--create", "--topic", "orders", "--partitions", "2", "--replication-factor", "1"];
     scripts.ok("kafka-topics.sh", &create, "");
     let lists = "cleanup.policy=[compact,delete],retention.ms=1000000";
@@ -150,7 +150,7 @@ fn scripts_take_the_options_of_kafkas() {
 /// `--timeout-ms` was the time of the whole dump: what came later was missing, and the status was 0.
 #[test]
 fn a_console_consumer_ends_once_nothing_has_come_for_a_while() {
-    let scripts = Scripts::start();
+    let scripts = KafkaScripts::start();
     let keyed = ["--topic", "lines", "--property", "parse.key=true", "--property", "key.separator=:"];
     scripts.ok("kafka-console-producer", &keyed, "a:1\nb:2\n");
     let read = ["--topic", "lines", "--from-beginning", "--timeout-ms", "300", "--property", "print.key=true"];
@@ -197,7 +197,7 @@ fn items(compose: &str, key: &str) -> Vec<String> {
     items
 }
 
-impl Scripts {
+impl KafkaScripts {
     /// Starts a broker with the variables and volumes of a compose file, in a network of its own.
     fn start_composed(file: &str, network: &Network) -> Self {
         let dir = tempfile::tempdir().expect("a directory");
@@ -235,7 +235,7 @@ fn compose_files_with_tls_and_passwords_need_no_change() {
     for (file, user) in
         [("secure-apache.yaml", "orders"), ("secure-bitnami.yaml", "orders"), ("secure-confluent.yaml", "admin")]
     {
-        let scripts = Scripts::start_composed(file, &network);
+        let scripts = KafkaScripts::start_composed(file, &network);
         let login = scripts.login(user);
         scripts.ok("kafka-topics.sh", &["--command-config", &login, "--create", "--topic", "lines"], "");
         scripts.ok("kafka-console-producer", &["--producer.config", &login, "--topic", "lines"], "hello\n");

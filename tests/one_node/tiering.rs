@@ -215,8 +215,8 @@ fn a_slow_bucket_delays_only_its_own_readers() {
 
     // Over HTTP, a fetch without records does not mean that the record is missing.
     let fetches = |fixture: &TieredTopic| fixture.metric("highwater_requests_total{api=\"Fetch\"").expect("is there");
-    let (before, read) =
-        (fetches(&fixture), fixture.node.caller().begin("GET", "/v1/topics/t/partitions/0/records/0/value"));
+    let before = fetches(&fixture);
+    let read = fixture.node.caller().begin("GET", "/v1/topics/t/partitions/0/records/0/value");
     wait::until("two fetches have returned no records", WITHIN, || fetches(&fixture) >= before + 2.0);
 
     // The download has outlived all these fetches.
