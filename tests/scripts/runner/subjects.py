@@ -165,15 +165,8 @@ SUBJECTS = [
     # Each needs a build of its own.
     Subject("compose", [], ["nice tests/compose/run"]),
     Subject("posix", [], ["CARGO_TARGET_DIR=$PWD/target/posix tests/portable/posix"]),
-    # It measures rates and times, so it needs an optimized build, and the processors before other tests.
-    Subject(
-        "sweep",
-        [],
-        [
-            "nice cargo build --locked --quiet --profile quick --package highwater"
-            " && nice -n -10 benches/compare/sweep target/quick/highwater --seed $(date +%s) --draws 40"
-        ],
-    ),
+    # It measures rates and times, so it needs the processors before other tests.
+    Subject("sweep", [], [f"nice -n -10 benches/compare/sweep {BROKER} --seed $(date +%s) --draws 40"]),
     # A fuzzer counts its time and finds hangs by the clock, so it cannot have the lowest priority.
     Subject("fuzz", ["tests/scripts/binaries corpus"], [f"tests/fuzz/run {target} 180" for target in FUZZ_TARGETS]),
     Subject("models", ["tests/scripts/binaries simulator machines"], ["tests/scripts/binaries --optimized simulator machines"], computes=True),
