@@ -12,13 +12,15 @@ class Subject:
     long: list[str]
     # Whether it only computes. It then runs at the lowest priority, while the others wait for brokers and disks.
     computes: bool = False
+    # Whether its long form has a load at a fixed rate. tests/long runs it after all others, so that neither starves the other.
+    runs_alone: bool = False
     # Downloads what the short form needs, while the compiler works. The long form installs what else it needs by itself.
     install: str = ""
 
 
 def same(name: str, command: str, computes: bool = False, install: str = "") -> Subject:
     """Returns a subject whose command takes its size from TEST_SIZE, or has only one."""
-    return Subject(name, [command], [command], computes, install)
+    return Subject(name, [command], [command], computes=computes, install=install)
 
 
 BROKER = '"${BINARY:-target/debug/highwater}"'
@@ -48,8 +50,8 @@ SUBJECTS = [
     Subject(
         "everything",
         [f"tests/scripts/binaries {EVERYTHING}"],
-        # Its load has a fixed rate, and needs a whole core.
-        [f"nice -n -10 tests/scripts/binaries {EVERYTHING}"],
+        [f"tests/scripts/binaries {EVERYTHING}"],
+        runs_alone=True,
         install="tests/archive/install",
     ),
     # It waits for its clocks and for idle nodes, which takes too long for a short form.
@@ -165,8 +167,7 @@ SUBJECTS = [
     # Each needs a build of its own.
     Subject("compose", [], ["nice tests/compose/run"]),
     Subject("posix", [], ["CARGO_TARGET_DIR=$PWD/target/posix tests/portable/posix"]),
-    # It measures rates and times, so it needs the processors before other tests.
-    Subject("sweep", [], [f"nice -n -10 benches/compare/sweep {BROKER} --seed $(date +%s) --draws 40"]),
+    Subject("sweep", [], [f"benches/compare/sweep {BROKER} --seed $(date +%s) --draws 40"], runs_alone=True),
     # A fuzzer counts its time and finds hangs by the clock, so it cannot have the lowest priority.
     Subject("fuzz", ["tests/scripts/binaries corpus"], [f"tests/fuzz/run {target} 180" for target in FUZZ_TARGETS]),
     Subject("models", ["tests/scripts/binaries simulator machines"], ["tests/scripts/binaries --optimized simulator machines"], computes=True),
