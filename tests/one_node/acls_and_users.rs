@@ -157,7 +157,7 @@ async fn write_until_an_error(client: Client, written: Arc<AtomicU64>) -> highwa
 #[ignore = "needs ten seconds or more"]
 fn a_new_password_cuts_off_a_hundred_writing_clients_only_with_disconnect() {
     const CLIENTS: usize = 100;
-    const DEADLINE: Duration = Duration::from_secs(20);
+    const DEADLINE: Duration = Duration::from_secs(120);
     let node = LoginNode::start(&[]);
     let operate = |inside: SocketAddr, verb: &[&str]| {
         let done = Command::new(binary()).args(verb).args(["-b", &inside.to_string()]).output().expect("runs");

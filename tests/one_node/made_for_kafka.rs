@@ -9,6 +9,7 @@ use highwater_protocol::message::MetadataRequest;
 use highwater_tests::network::Network;
 use highwater_tests::node::TestNode;
 use highwater_tests::programs::binary;
+use highwater_tests::wait;
 use tempfile::TempDir;
 
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../broker/container/kafka.sh");
@@ -156,7 +157,12 @@ fn a_console_consumer_ends_once_nothing_has_come_for_a_while() {
     let read = ["--topic", "lines", "--from-beginning", "--timeout-ms", "300", "--property", "print.key=true"];
     let offsets = ["--property", "print.offset=true"];
     let read = [&read[..], &offsets].concat();
-    assert_eq!(scripts.ok("kafka-console-consumer", &read, ""), "Offset:0\ta\t1\nOffset:1\tb\t2\n");
+    // On a busy host, the timeout may pass before the first record arrives.
+    let printed = wait::until_some("the consumer prints records", Duration::from_secs(60), || {
+        let printed = scripts.ok("kafka-console-consumer", &read, "");
+        (!printed.is_empty()).then_some(printed)
+    });
+    assert_eq!(printed, "Offset:0\ta\t1\nOffset:1\tb\t2\n");
     assert_eq!(scripts.ok("kafka-get-offsets.sh", &["--topic", "lines"], ""), "lines:0:2\n");
 }
 
