@@ -123,6 +123,17 @@ fn a_cluster_of_release_0_3_0_is_upgraded() {
         cluster.operate(&["topic", "create", &format!("after-{node}"), "-p", "3", "--if-not-exists"]);
         commit_a_transaction(&cluster).expect("commits");
     }
+
+    // Until the upgrade is finished, all nodes can return to the old release.
+    for program in [previous, binary()] {
+        for node in 0..NODES {
+            cluster.set_program(node, &program);
+            cluster.restart(node);
+            cluster.wait_until_healthy(WITHIN);
+            workload.recorder().writes(LOAD, WITHIN);
+        }
+        commit_a_transaction(&cluster).expect("commits");
+    }
     finish_upgrade(&cluster);
     workload.recorder().writes(LOAD, WITHIN);
     check_clients(workload);
