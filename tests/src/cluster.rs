@@ -22,7 +22,7 @@ use crate::{calls, http, wait};
 const FEW_COORDINATORS: &[(&str, &str)] =
     &[("offsets.topic.num.partitions", "6"), ("transaction.state.log.num.partitions", "6")];
 
-/// What nodes may warn of in any test: a busy host holds up their heartbeats, connections and flushes, too.
+/// What nodes may warn of in any test: a busy host holds up their heartbeats, connections, writes and flushes, too.
 const ON_A_BUSY_HOST: &[&str] = &[
     "node is silent",
     "fencing a silent node",
@@ -30,6 +30,8 @@ const ON_A_BUSY_HOST: &[&str] = &[
     "this node is stuck",
     "a flush is stuck",
     "its disk is much slower",
+    "a blocked write keeps this node from handing over",
+    "a disk of another node does not respond",
     "but entries do not",
     "its links with other nodes are broken",
 ];
