@@ -258,7 +258,8 @@ fn many_changes_are_checked_and_made_together() {
 
 #[test]
 fn files_from_windows_mean_the_same() {
-    let (shop, windows) = (ApplyNode::new(), format!("\u{feff}{}", SHOP.replace('\n', "\r\n")));
+    let shop = ApplyNode::new();
+    let windows = format!("\u{feff}{}", SHOP.replace('\n', "\r\n"));
     let utf16 = |text: &str, bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect::<Vec<u8>>();
     let capitals = SHOP.replace("[topics", "[Topics").replace("partitions", "Partitions").replace("log.ret", "Log.Ret");
     for file in [
