@@ -86,10 +86,12 @@ impl AcceptedBatch {
 
 impl ProducerState {
     /// Whether all records of a batch were accepted before the window. Java clients before 2.5 reuse the sequence numbers
-    /// of a failed batch for new records. Those are newer than the window; records from before the window are older.
+    /// of a failed batch for new records. Those are at least as new as the whole window; records from before it are not.
     fn is_before_window(&self, header: &BatchHeader) -> bool {
         let Some(first) = self.batches.front() else { return false };
-        let is_older = header.max_timestamp < first.timestamp.0;
+        // A busy producer makes several batches in a millisecond, so the first one of the window may have the same time.
+        let has_newer_batch = self.batches.iter().any(|batch| header.max_timestamp < batch.timestamp.0);
+        let is_older = has_newer_batch && header.max_timestamp <= first.timestamp.0;
         let from_base = sequence_distance(header.base_sequence, first.base_sequence);
         let from_last = sequence_distance(header.last_sequence(), first.base_sequence);
         is_older && 0 < from_last && from_last <= from_base && from_base <= self.records_before_window
