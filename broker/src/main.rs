@@ -175,7 +175,7 @@ fn main() -> ExitCode {
         Verb::Inspect(arguments) => return inspect::run(&arguments),
         Verb::RecoverCluster(arguments) => recover_cluster::run(&arguments).map_err(CommandError::from),
         Verb::Certificates(arguments) => certificates::run(&arguments).map_err(CommandError::from),
-        Verb::Client(verb) => return verb.run(Arguments::command()),
+        Verb::Client(verb) => return verb.run(Arguments::command),
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,

@@ -169,10 +169,10 @@ pub enum Verb {
 }
 
 impl Verb {
-    /// Runs the command and returns its exit status. `command` describes the whole command line, for `completion`.
-    pub fn run(self, command: clap::Command) -> ExitCode {
+    /// Runs the command and returns its exit status. Only `completion` calls `command_line`, which takes milliseconds.
+    pub fn run(self, command_line: fn() -> clap::Command) -> ExitCode {
         let named = misspelling::Named::of(&self);
-        match self.execute(command) {
+        match self.execute(command_line) {
             Ok(()) => ExitCode::SUCCESS,
             Err(mut failed) => {
                 if let Some(named) = named {
@@ -186,7 +186,7 @@ impl Verb {
         }
     }
 
-    fn execute(self, command: clap::Command) -> Result<(), Failure> {
+    fn execute(self, command_line: fn() -> clap::Command) -> Result<(), Failure> {
         match self {
             Self::Topic(topic) => block_on(topic::run(topic)),
             Self::Topics(arguments) => block_on(topic::list(arguments)),
@@ -222,7 +222,7 @@ impl Verb {
             Self::Generate(generate) => generate::run(generate),
             Self::Kubernetes(step) => block_on(kubernetes::run(step)),
             Self::Bench(bench) => bench::run(&bench),
-            Self::Completion(arguments) => completion::run(arguments, command),
+            Self::Completion(arguments) => completion::run(arguments, command_line()),
             Self::Version(arguments) => version::run(arguments),
         }
     }
