@@ -4,7 +4,7 @@ import json
 import urllib.request
 
 from confluent_kafka import Consumer, Producer
-from nodes import BOOTSTRAP, DEADLINE_SECONDS, HTTP, Cluster, wait_until
+from nodes import DEADLINE_SECONDS, HTTP, Cluster, wait_until
 
 USER = "operator"
 PASSWORD = "a password for one test"
@@ -12,7 +12,10 @@ PARTITIONS = 6
 RECORDS = 60
 JOURNALLED_RECORDS = 1000
 JOURNALLED_RECORD_BYTES = 40_000
-CLIENT: dict[str, str | int] = {"bootstrap.servers": BOOTSTRAP, "log_level": 2}
+
+
+def settings(cluster: Cluster) -> dict[str, str | int]:
+    return {"bootstrap.servers": cluster.bootstrap, "log_level": 2}
 
 
 def prepare(cluster: Cluster) -> None:
@@ -20,12 +23,12 @@ def prepare(cluster: Cluster) -> None:
     cluster.run("topic", "create", "table", "-p", str(PARTITIONS), "-c", "cleanup.policy=compact")
     cluster.run("topic", "create", "round-0", "-p", str(PARTITIONS))
     cluster.run("user", "create", USER, "--new-password-file", "-", text=PASSWORD)
-    fill_journals()
+    fill_journals(cluster)
 
 
-def fill_journals() -> None:
+def fill_journals(cluster: Cluster) -> None:
     """A journal gets its third file after 17 MiB, at any age. These few clients would need months for that."""
-    producer = Producer({**CLIENT, "linger.ms": 0})
+    producer = Producer({**settings(cluster), "linger.ms": 0})
     for _ in range(JOURNALLED_RECORDS):
         producer.produce("round-0", bytes(JOURNALLED_RECORD_BYTES))
         assert producer.flush(DEADLINE_SECONDS) == 0
@@ -37,15 +40,15 @@ def run_round(cluster: Cluster, number: int) -> None:
     cluster.run("topic", "create", topic, "-p", str(PARTITIONS), "-c", "retention.ms=-1")
     cluster.run("topic", "delete", f"round-{number - 1}", "--yes")
 
-    write(Producer({**CLIENT, "enable.idempotence": True}), ["events", "table"])
-    transactional = Producer({**CLIENT, "transactional.id": f"writer-{number}"})
+    write(Producer({**settings(cluster), "enable.idempotence": True}), ["events", "table"])
+    transactional = Producer({**settings(cluster), "transactional.id": f"writer-{number}"})
     transactional.init_transactions(DEADLINE_SECONDS)
     transactional.begin_transaction()
     write(transactional, [topic])
     transactional.commit_transaction(DEADLINE_SECONDS)
 
     for protocol in ("classic", "consumer"):
-        read(topic, f"{protocol}-{number}", protocol)
+        read(cluster, topic, f"{protocol}-{number}", protocol)
     for node in cluster.nodes:
         log_in(node.host)
         node.get("/metrics")
@@ -60,9 +63,10 @@ def write(producer: Producer, topics: list[str]) -> None:
     assert producer.flush(DEADLINE_SECONDS) == 0 and not any(errors), errors
 
 
-def read(topic: str, group: str, protocol: str) -> None:
+def read(cluster: Cluster, topic: str, group: str, protocol: str) -> None:
     """Leaves a group behind, whose offsets in the table outlive the topic."""
-    consumer = Consumer({**CLIENT, "group.id": group, "group.protocol": protocol, "auto.offset.reset": "earliest", "fetch.wait.max.ms": 50})
+    member = {"group.id": group, "group.protocol": protocol}
+    consumer = Consumer({**settings(cluster), **member, "auto.offset.reset": "earliest", "fetch.wait.max.ms": 50})
     consumer.subscribe([topic, "table"])
     seen: set[object] = set()
 

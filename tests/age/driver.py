@@ -1,14 +1,13 @@
-"""Ages a cluster by a year. It fails if the nodes then cost over a fifth more than after their second month."""
+"""Ages a cluster by a year. It fails if the nodes then cost over a fifth more than those of a cluster of two months."""
 
 import argparse
 import signal
 import sys
-import tempfile
 import time
 from pathlib import Path
 
 import clients
-from nodes import Cluster, started, wait_until
+from nodes import IDS, Cluster, Node, started, wait_until
 
 # Nine weeks, and a whole number of weeks later, because segments roll weekly.
 YOUNG_DAY = 63
@@ -22,6 +21,8 @@ RESTARTS = 7
 RESTART_TIME = "restart, ms on the clock"
 LOGS_SIZE = "disk without the journal, KiB"
 
+Costs = dict[str, float]
+
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
@@ -31,26 +32,35 @@ def main() -> int:
     given = parser.parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)
 
-    costs = []
-    with tempfile.TemporaryDirectory() as folder, started(given.binary.resolve(), Path(folder)) as cluster:
-        clients.prepare(cluster)
-        for number, day in enumerate(range(given.days, OLD_DAY + 1, given.days), start=1):
-            cluster.set_day(day)
-            time.sleep(CLOCK_SECONDS)
-            clients.run_round(cluster, number)
-            if day in (YOUNG_DAY, OLD_DAY):
-                costs.append(idle_costs(cluster, given.idle) | restart_costs(cluster))
-    return 0 if compare(*costs) else 1
+    binary = given.binary.resolve()
+    with started("127.0.1", binary) as young, started("127.0.2", binary) as old:
+        age(young, YOUNG_DAY, given.days)
+        age(old, OLD_DAY, given.days)
+        idle = idle_costs([young, old], given.idle)
+        restarts = restart_costs([young, old])
+    return 0 if compare(idle[0] | restarts[0], idle[1] | restarts[1]) else 1
 
 
-def idle_costs(cluster: Cluster, seconds: int) -> dict[str, float]:
-    """Returns the sums of all nodes."""
+def age(cluster: Cluster, last_day: int, days_per_round: int) -> None:
+    clients.prepare(cluster)
+    for number, day in enumerate(range(days_per_round, last_day + 1, days_per_round), start=1):
+        cluster.set_day(day)
+        time.sleep(CLOCK_SECONDS)
+        clients.run_round(cluster, number)
     cluster.wait_until_healthy()
-    time.sleep(seconds)
-    before_ms = sum(node.processor_ms() for node in cluster.nodes)
-    time.sleep(seconds)
-    idle_ms = sum(node.processor_ms() for node in cluster.nodes) - before_ms
 
+
+def idle_costs(clusters: list[Cluster], seconds: int) -> list[Costs]:
+    """Measures all at once, because processor time varies with the other work on the host."""
+    time.sleep(seconds)
+    before_ms = [cluster.processor_ms() for cluster in clusters]
+    time.sleep(seconds)
+    used_ms = [cluster.processor_ms() - before for cluster, before in zip(clusters, before_ms, strict=True)]
+    return [sizes(cluster) | {"idle, processor ms a minute": used * 60 / seconds} for cluster, used in zip(clusters, used_ms, strict=True)]
+
+
+def sizes(cluster: Cluster) -> Costs:
+    """Returns the sums of all nodes."""
     files = [path for node in cluster.nodes for path in node.dir.rglob("*")]
     return {
         "memory, KiB": sum(node.memory_kib() for node in cluster.nodes),
@@ -58,26 +68,32 @@ def idle_costs(cluster: Cluster, seconds: int) -> dict[str, float]:
         "files": len(files),
         "disk, KiB": sum(path.stat().st_blocks for path in files) / 2,
         LOGS_SIZE: sum(path.stat().st_blocks for path in files if "journal" not in path.parts) / 2,
-        "idle, processor ms a minute": idle_ms * 60 / seconds,
     }
 
 
-def restart_costs(cluster: Cluster) -> dict[str, float]:
-    """Returns the least of several starts of each node. Other work on the host makes the same start take up to half as much more."""
-    elapsed_ms = []
-    processor_ms = []
-    for node in cluster.nodes * RESTARTS:
-        node.stop()
-        begun = time.monotonic()
-        node.start()
-        wait_until("a restart", node.is_ready)
-        elapsed_ms.append((time.monotonic() - begun) * 1000)
-        processor_ms.append(node.processor_ms())
-        cluster.wait_until_healthy()
-    return {"restart, processor ms": min(processor_ms), RESTART_TIME: min(elapsed_ms)}
+def restart_costs(clusters: list[Cluster]) -> list[Costs]:
+    """The clusters take turns, and the least of several starts counts. Other work on the host makes a start take up to half as much more."""
+    starts: dict[Cluster, list[Costs]] = {cluster: [] for cluster in clusters}
+    for index in list(range(len(IDS))) * RESTARTS:
+        for cluster in clusters:
+            starts[cluster].append(restart(cluster.nodes[index]))
+            cluster.wait_until_healthy()
+    return [least(starts[cluster]) for cluster in clusters]
 
 
-def compare(young: dict[str, float], old: dict[str, float]) -> bool:
+def restart(node: Node) -> Costs:
+    node.stop()
+    begun = time.monotonic()
+    node.start()
+    wait_until("a restart", node.is_ready)
+    return {"restart, processor ms": node.processor_ms(), RESTART_TIME: (time.monotonic() - begun) * 1000}
+
+
+def least(samples: list[Costs]) -> Costs:
+    return {name: min(sample[name] for sample in samples) for name in samples[0]}
+
+
+def compare(young: Costs, old: Costs) -> bool:
     """Prints both, and returns whether the growth is allowed."""
     is_allowed = True
     print(f"{'day':<32}{YOUNG_DAY:>10}{OLD_DAY:>10}")

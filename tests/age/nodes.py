@@ -4,13 +4,13 @@ import contextlib
 import ctypes
 import os
 import subprocess
+import tempfile
 import time
 import urllib.request
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
 IDS = (1, 2, 3)
-BOOTSTRAP = ",".join(f"127.0.0.{node_id}:9092" for node_id in IDS)
 MEMORY_BYTES = 256 << 20
 DEADLINE_SECONDS = 120
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -40,8 +40,8 @@ def wait_until(what: str, holds: Callable[[], bool]) -> None:
 
 
 class Node:
-    def __init__(self, node_id: int, binary: Path, folder: Path, group: Path) -> None:
-        self.host = f"127.0.0.{node_id}"
+    def __init__(self, node_id: int, network: str, binary: Path, folder: Path, group: Path) -> None:
+        self.host = f"{network}.{node_id}"
         self.dir = folder / f"node-{node_id}"
         self.log = folder / f"node-{node_id}.log"
 
@@ -49,7 +49,7 @@ class Node:
         self.command += [f"LD_PRELOAD={next(Path('/usr/lib').glob('*/faketime/libfaketimeMT.so.1'))}", "NO_FAKE_STAT=1"]
         self.command += [f"FAKETIME_TIMESTAMP_FILE={folder}/clock", "FAKETIME_CACHE_DURATION=1", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
         self.command += [str(binary), "serve", "--id", str(node_id), "--dir", str(self.dir), "--http", f"{self.host}:8080"]
-        self.command += ["--nodes", ",".join(f"{other}=127.0.0.{other}:9093" for other in IDS)]
+        self.command += ["--nodes", ",".join(f"{other}={network}.{other}:9093" for other in IDS)]
         for setting in [*SETTINGS, f"listeners=PLAINTEXT://{self.host}:9092,SASL_PLAINTEXT://{self.host}:9094"]:
             self.command += ["-D", setting]
         self.start()
@@ -93,7 +93,8 @@ class Node:
 
 
 class Cluster:
-    def __init__(self, binary: Path, folder: Path) -> None:
+    def __init__(self, network: str, binary: Path, folder: Path) -> None:
+        self.bootstrap = ",".join(f"{network}.{node_id}:9092" for node_id in IDS)
         self.binary = binary
         self.folder = folder
         self.nodes: list[Node] = []
@@ -104,8 +105,11 @@ class Cluster:
         new.replace(self.folder / "clock")
 
     def run(self, *arguments: str, text: str = "") -> None:
-        done = subprocess.run([self.binary, *arguments, "-b", BOOTSTRAP], input=text, capture_output=True, text=True)
+        done = subprocess.run([self.binary, *arguments, "-b", self.bootstrap], input=text, capture_output=True, text=True)
         assert done.returncode == 0, f"{arguments}: {done.stdout}{done.stderr}"
+
+    def processor_ms(self) -> float:
+        return sum(node.processor_ms() for node in self.nodes)
 
     def wait_until_healthy(self) -> None:
         wait_until("all nodes", lambda: all(node.is_ready() for node in self.nodes))
@@ -113,12 +117,15 @@ class Cluster:
 
 
 @contextlib.contextmanager
-def started(binary: Path, folder: Path) -> Iterator[Cluster]:
-    cluster = Cluster(binary, folder)
-    cluster.set_day(0)
+def started(network: str, binary: Path) -> Iterator[Cluster]:
+    """`network` has the first three numbers of the nodes' addresses."""
     with contextlib.ExitStack() as stack:
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        cluster = Cluster(network, binary, folder)
+        cluster.set_day(0)
         for node_id in IDS:
-            node = Node(node_id, binary, folder, stack.enter_context(cgroup(node_id)))
+            group = stack.enter_context(cgroup(f"highwater-age-{os.getpid()}-{network}.{node_id}"))
+            node = Node(node_id, network, binary, folder, group)
             stack.callback(node.kill)
             cluster.nodes.append(node)
         cluster.wait_until_healthy()
@@ -126,9 +133,8 @@ def started(binary: Path, folder: Path) -> Iterator[Cluster]:
 
 
 @contextlib.contextmanager
-def cgroup(node_id: int) -> Iterator[Path]:
+def cgroup(name: str) -> Iterator[Path]:
     """With version 1, it is below the cgroup of this process. Version 2 allows no limits there."""
-    name = f"highwater-age-{os.getpid()}-{node_id}"
     limit = Path("/sys/fs/cgroup", name, "memory.max")
     for line in Path("/proc/self/cgroup").read_text().splitlines():
         if ":memory:" in line:
