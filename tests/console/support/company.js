@@ -62,7 +62,10 @@ const person = (username) => ({
 });
 
 export async function startKeycloak(tls, consoleOrigin) {
-  const output = start(join(process.env.INSTALLED, "keycloak/bin/kc.sh"), ["start", "--optimized"], {
+  const script = join(process.env.INSTALLED, "keycloak/bin/kc.sh");
+  // Java would outlive the killed script, and its open pipes would keep the tests from ending.
+  const ownProcesses = ["--pid", "--kill-child", "--mount-proc"];
+  const output = start("unshare", [...ownProcesses, script, "start", "--optimized"], {
     JAVA_OPTS_APPEND: "-XX:TieredStopAtLevel=1",
     KC_BOOTSTRAP_ADMIN_USERNAME: "admin",
     KC_BOOTSTRAP_ADMIN_PASSWORD: SECRET,
