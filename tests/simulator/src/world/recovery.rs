@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use highwater_core::controller::Request;
-use highwater_core::controller::image::{Image, Partition};
+use highwater_core::controller::image::{Image, Partition, ReplicaId};
 use highwater_node::{Node, StoppedNode};
 use highwater_protocol::ids::PartitionId;
 use highwater_storage::disk::sim::SimDisk;
@@ -71,8 +71,11 @@ impl World {
         for (place, (damaged, _)) in self.rotten.clone() {
             let Some(partition) = image.partition(place.0, place.1) else { continue };
             let is_undamaged = |node_id| node_id != self.nodes[damaged];
+            // A replica that withdraws before the leader steps down is replaced, and then has no end to report.
+            let is_replaced = partition.lost.iter().any(|lost| is_undamaged(ReplicaId::from_raft_id(*lost).node_id));
+            let has_withdrawn = is_replaced || !partition.log_ends.is_empty();
             // If the controller knows that the majority is gone, it must choose a log without help.
-            let is_left_to_operator = !partition.log_ends.is_empty() && !partition.lacks_majority();
+            let is_left_to_operator = has_withdrawn && !partition.lacks_majority();
             if !is_left_to_operator || partition.has_majority(is_undamaged) || !self.reports_damage(damaged, place) {
                 continue;
             }
