@@ -24,7 +24,7 @@ fn a_manifest_that_is_gone_is_replaced() {
 /// While the bucket is down, a key is deleted and compaction removes its tombstone. The backup still has the key.
 #[test]
 fn a_backup_that_has_missed_a_tombstone_starts_again() {
-    check_run(&[(Node::MissedTombstoneIgnored.into(), "other records than the log")], || {
+    check_run(&[(Node::MissedTombstoneIgnored.into(), "has the deleted key")], || {
         let (mut world, _) = begin(backed_up(1))?;
         let place = world.last_place();
         world.configure_topic("topic1", &[("delete.retention.ms", "0"), ("segment.ms", "1000")])?;
@@ -42,6 +42,13 @@ fn a_backup_that_has_missed_a_tombstone_starts_again() {
             world.compact(0);
         }
         world.fail_bucket(false);
+
+        // The first new manifest counts, because a renewal would later repair a wrong one.
+        let is_new = |world: &World| world.saved_manifest(place).is_some_and(|(_, saved)| saved.next_offset == 7);
+        wait(&mut world, "a new backup", is_new)?;
+        let (_, saved) = world.saved_manifest(place).unwrap();
+        let values = world.values_of(place, saved.objects(), Offset(0))?;
+        ensure(values.values().all(|value| value != "deleted"), "the backup has the deleted key")?;
         ends_with(&mut world, place, &["a", "b", "c", "d", "e"])
     });
 }

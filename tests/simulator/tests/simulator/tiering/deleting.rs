@@ -52,7 +52,7 @@ fn only_the_folder_of_the_deleted_topic_goes() {
 /// `recover-cluster` chooses a node that has never heard of a topic. Its records can still be restored from the bucket.
 #[test]
 fn a_folder_stays_although_the_image_lacks_its_topic() {
-    check(3, &[(Node::UnknownFoldersEmptied.into(), "the folder is gone")], |world, _| {
+    check(3, &[(Node::UnknownFoldersEmptied.into(), "which had a row")], |world, _| {
         let controller = world.controller()?;
         let (chosen, other) = ((controller + 1) % 3, (controller + 2) % 3);
         world.hold(Traffic::Images(chosen));

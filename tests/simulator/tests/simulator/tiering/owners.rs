@@ -31,18 +31,18 @@ fn a_leader_that_a_recovery_has_replaced_deletes_nothing() {
 /// One node has a folder of its own under the same path. It could not read what it trims, and nobody what it uploads.
 #[test]
 fn a_node_whose_folder_is_not_shared_trims_and_uploads_nothing() {
-    check(3, &[(Node::OwnerIgnored.into(), "host 2 cannot be read")], |world, x| {
+    check(3, &[(Node::OwnerIgnored.into(), "which is missing")], |world, x| {
         world.live(3000)?;
         world.unshare_bucket(OTHER);
         world.live(DELAY_MS / 4)?;
         segment(world, x, "a")?;
         world.live(5000)?;
         world.ends_with(x, &["a"])?;
-        ensure(ownership(world, OTHER) == Ownership::Missing, "the node does not know why")?;
 
         world.lead(x, OTHER)?;
         segment(world, x, "b")?;
         has_rows(world, x, &[0])?;
+        ensure(ownership(world, OTHER) == Ownership::Missing, "the node does not know why")?;
         world.ends_with(x, &["a", "b"])
     });
 }
