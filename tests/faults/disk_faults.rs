@@ -230,14 +230,16 @@ fn a_full_disk_rejects_records_until_there_is_space() {
     );
 }
 
-/// Produces until a batch is rejected. Returns the number of acknowledged batches, and the message.
+/// Produces until the floor rejects a batch. Returns the number of acknowledged batches, and the message.
 fn fill_up(wire: &mut Wire) -> (usize, String) {
     let deadline = Instant::now() + DEADLINE;
     for taken in 0.. {
         assert!(Instant::now() < deadline, "the floor is reached within {DEADLINE:?}");
         let answer = produce(wire, "big", 1_000_000);
         if answer.error_code != 0 {
-            return (taken, refused(answer));
+            let reason = refused(answer);
+            assert!(reason.contains("below the floor"), "the floor comes before a full disk: {reason}");
+            return (taken, reason);
         }
     }
     unreachable!("a disk is full at some time")
@@ -247,9 +249,11 @@ fn fill_up(wire: &mut Wire) -> (usize, String) {
 #[test]
 #[ignore = "needs root and loop devices"]
 fn a_small_volume_holds_mostly_records_and_a_trim_frees_space() {
-    let disk = LoopDisk::new("small", 96 << 20);
+    // The node measures free space every 50 ms. Batches would pass a small floor in between, and fill the disk.
+    let disk = LoopDisk::new("small", FLOOR + (96 << 20));
     let dir = disk.path().join("data");
-    let start = Start { dir: &dir, settings: &[("log.free.space.floor.bytes", "1048576")], kafka: any_port() };
+    let floor = FLOOR.to_string();
+    let start = Start { dir: &dir, settings: &[("log.free.space.floor.bytes", floor.as_str())], kafka: any_port() };
     let mut process = Process::start_under(ENDS_WITH_THE_TEST, &start);
     let mut wire = Wire::connect(process.kafka()).expect("it serves");
     create(&mut wire, "big");
