@@ -23,13 +23,19 @@ pub(crate) const TEMPORARY: &str = ".tmp";
 
 /// Replaces `dir/name` by `content`. Durable on return.
 pub fn write(disk: &dyn Disk, dir: &Path, name: &str, content: &[u8]) -> Result<(), StorageError> {
+    write_parts(disk, dir, name, &[content])
+}
+
+/// The same for content in several parts, which it does not copy.
+pub(crate) fn write_parts(disk: &dyn Disk, dir: &Path, name: &str, parts: &[&[u8]]) -> Result<(), StorageError> {
     let temporary = dir.join(format!("{name}{TEMPORARY}"));
     match disk.remove_file(&temporary) {
         Ok(()) => {}
         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
         Err(error) => return Err(error).context("remove", &temporary),
     }
-    let file = create(disk, &temporary, content)?;
+    let file = disk.open(&temporary, OpenMode::CreateNew).context("create", &temporary)?;
+    write_content(file.as_ref(), &temporary, parts)?;
     sync_content(file.as_ref(), &temporary)?;
     let path = dir.join(name);
     disk.rename(&temporary, &path).context("rename", &temporary)?;
@@ -44,13 +50,19 @@ pub fn write(disk: &dyn Disk, dir: &Path, name: &str, content: &[u8]) -> Result<
 pub(crate) fn overwrite(disk: &dyn Disk, dir: &Path, name: &str, content: &[u8]) -> Result<(), StorageError> {
     let path = dir.join(name);
     let file = disk.open(&path, OpenMode::ReadWrite).context("open", &path)?;
-    write_content(file.as_ref(), &path, content)?;
+    write_content(file.as_ref(), &path, &[content])?;
     file.sync_data().context("sync", &path)
 }
 
-fn write_content(file: &dyn DiskFile, path: &Path, content: &[u8]) -> Result<(), StorageError> {
-    let crc = crc32fast::hash(content).to_be_bytes();
-    file.write_at(&[MAGIC, &[VERSION], &crc, content], 0).context("write", path)
+fn write_content(file: &dyn DiskFile, path: &Path, parts: &[&[u8]]) -> Result<(), StorageError> {
+    let mut hasher = crc32fast::Hasher::new();
+    for part in parts {
+        hasher.update(part);
+    }
+    let crc = hasher.finalize().to_be_bytes();
+
+    let header: [&[u8]; 3] = [MAGIC, &[VERSION], &crc];
+    file.write_at(&[&header, parts].concat(), 0).context("write", path)
 }
 
 /// Syncs a file before it is renamed. Otherwise a power loss could keep the new name without the content.
@@ -64,7 +76,7 @@ fn sync_content(file: &dyn DiskFile, path: &Path) -> Result<(), StorageError> {
 /// Creates such a file, which must not exist yet. Does not sync it.
 pub(crate) fn create(disk: &dyn Disk, path: &Path, content: &[u8]) -> Result<Arc<dyn DiskFile>, StorageError> {
     let file = disk.open(path, OpenMode::CreateNew).context("create", path)?;
-    write_content(file.as_ref(), path, content)?;
+    write_content(file.as_ref(), path, &[content])?;
     Ok(file)
 }
 

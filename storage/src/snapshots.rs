@@ -30,14 +30,20 @@ pub(crate) fn file_name(index: Index) -> String {
 impl Snapshot {
     /// Encodes the content of the snapshot file.
     pub fn encode(&self) -> Bytes {
+        let mut out = self.encode_head();
+        out.put_slice(&self.machine);
+        out.freeze()
+    }
+
+    /// Encodes all that comes before the machine's bytes.
+    fn encode_head(&self) -> BytesMut {
         let mut out = BytesMut::new();
         out.put_u64(self.id.index.0);
         out.put_i32(self.id.term.0);
         out.put_i64(self.next_offset.0);
         out.put_u32(u32::try_from(self.membership.len()).expect("a membership is small"));
         out.put_slice(&self.membership);
-        out.put_slice(&self.machine);
-        out.freeze()
+        out
     }
 
     /// Returns `None` if the bytes are too short.
@@ -58,7 +64,7 @@ impl Snapshot {
 /// Saves a snapshot durably. Deletes all but the newest `kept` ones, and those that a crash has left unfinished. Only one
 /// thread may save the snapshots of a directory.
 pub(crate) fn save(disk: &dyn Disk, dir: &Path, snapshot: &Snapshot, kept: usize) -> Result<(), StorageError> {
-    atomic_file::write(disk, dir, &file_name(snapshot.id.index), &snapshot.encode())?;
+    atomic_file::write_parts(disk, dir, &file_name(snapshot.id.index), &[&snapshot.encode_head(), &snapshot.machine])?;
     let entries = disk.list(dir).context("list", dir)?;
     let names = entries.iter().map(|entry| entry.name.as_str());
     let old = names.clone().rev().filter(|name| index_of(name).is_some()).skip(kept);

@@ -435,13 +435,21 @@ impl Machine for GroupMachine {
         write(Snapshot { transactions: self.transactions.save(), pending: self.pending.save(), ..Snapshot::default() });
     }
 
-    fn load(bytes: &[u8]) -> Result<Self, CorruptSnapshot> {
-        let snapshot =
-            Snapshot::decode(bytes).map_err(|error| CorruptSnapshot { machine: "group", reason: error.to_string() })?;
-        let mut machine = Self { next_offset: Offset(snapshot.next_offset), ..Self::default() };
-        for SavedRecord { key, value } in snapshot.records {
-            machine.fold_record(&Change { key: key.into(), value: Some(value.into()) });
+    fn load(mut bytes: &[u8]) -> Result<Self, CorruptSnapshot> {
+        let corrupt = |error: prost::DecodeError| CorruptSnapshot { machine: "group", reason: error.to_string() };
+        let mut machine = Self::default();
+        let mut snapshot = Snapshot::default();
+
+        // One field at a time, for the same reason as in `save`.
+        while !bytes.is_empty() {
+            let (tag, wire_type) = prost::encoding::decode_key(&mut bytes).map_err(corrupt)?;
+            snapshot.merge_field(tag, wire_type, &mut bytes, Default::default()).map_err(corrupt)?;
+            machine.next_offset = Offset(snapshot.next_offset);
+            for SavedRecord { key, value } in snapshot.records.drain(..) {
+                machine.fold_record(&Change { key: key.into(), value: Some(value.into()) });
+            }
         }
+
         machine.transactions = Transactions::load(snapshot.transactions);
         machine.pending = PendingOffsets::load(snapshot.pending);
         Ok(machine)

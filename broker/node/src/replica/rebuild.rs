@@ -53,7 +53,8 @@ pub(crate) fn rebuild<M: Machine>(log: &Log, committed: Index) -> Result<Rebuilt
 
 /// Returns the snapshot of a machine that has just folded a roll. The membership is added when the roll is applied.
 pub(super) fn roll_snapshot(machine: &impl Machine, id: EntryId, next_offset: Offset) -> Snapshot {
-    let mut saved = Vec::new();
+    // A vector that grows needs its old and its new memory for a moment. Pages that stay unused cost nothing.
+    let mut saved = Vec::with_capacity(machine.state_bytes());
     machine.save(&mut saved);
     Snapshot { id, next_offset, membership: Bytes::new(), machine: Bytes::from(saved) }
 }
