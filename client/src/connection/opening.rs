@@ -185,7 +185,9 @@ impl<'a> OpeningConnection<'a> {
         if !self.settings.tls.is_enabled() && tls::is_spoken(address).await {
             return SPEAKS_TLS.to_owned();
         }
-        "closed before the first response: is this the port for Kafka's clients, usually 9092?".to_owned()
+        "closed before the first response: is this the port for Kafka's clients, usually 9092? If it is, the broker has probably \
+         reached its limit of connections or memory: run `highwater cluster health` on its host"
+            .to_owned()
     }
 
     async fn call_at<R: Request + Sync>(&mut self, request: &R, version: i16) -> Result<R::Response> {
