@@ -1,5 +1,8 @@
 //! The `highwater` binary: `serve`, `dev`, and the commands of the command line.
 
+#[cfg(target_os = "linux")]
+mod allocator;
+
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::ffi::OsString;
 use std::io::IsTerminal;
@@ -25,10 +28,6 @@ use tokio::sync::watch;
 use tracing_subscriber::Layer;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
-
-#[cfg(target_os = "linux")]
-#[global_allocator]
-static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (commit ", env!("VERSION_COMMIT"), ")");
 /// Exit status for an unhealthy node.
@@ -229,6 +228,9 @@ fn serve(arguments: &ServeArguments, trial: Option<u16>) -> Result<(), CommandEr
 }
 
 fn run(arguments: &ServeArguments, trial: Option<u16>, is_json: &mut bool) -> Result<(), CommandError> {
+    #[cfg(target_os = "linux")]
+    highwater_services::base::memory::set_purge(allocator::purge);
+
     let count = trial.unwrap_or(1);
     let runtimes = (0..count).map(|_| NodeRuntime::new(count)).collect::<Result<Vec<_>, _>>()?;
     runtimes[0].block_on(async {

@@ -118,6 +118,10 @@ impl OpenFiles {
         self.files.cache.limit.store(limit, Ordering::Relaxed);
     }
 
+    pub(crate) fn file_count(&self) -> usize {
+        self.files.cache.queue.lock().len()
+    }
+
     /// Whether more than three quarters of the limit are open.
     pub(crate) fn is_crowded(&self) -> bool {
         self.files.cache.excess(3, 4) > 0

@@ -540,6 +540,11 @@ impl Store {
         if self.has_journal_apart { &self.journal_queue } else { self.disk_queue() }
     }
 
+    /// Returns about how many segment files are open.
+    pub fn open_file_count(&self) -> usize {
+        self.files.file_count()
+    }
+
     /// Sets how many segment files may stay open.
     pub fn limit_open_files(&self, limit: usize) {
         self.files.limit_files(limit);

@@ -1,4 +1,4 @@
-//! A node that finds a limit of 256 MiB, and clients that leave groups and producers behind.
+//! A node that finds a limit of 256 MiB. It rejects nobody while half of that is free, and never uses all of it.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -11,7 +11,8 @@ use highwater_protocol::message::fetch_request::{FetchPartition, FetchTopic};
 use highwater_protocol::message::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use highwater_protocol::message::produce_request::PartitionProduceData;
 use highwater_protocol::message::{
-    ApiVersionsRequest, ConsumerGroupHeartbeatRequest, FetchRequest, OffsetCommitRequest, ProduceRequest,
+    ApiVersionsRequest, ConsumerGroupHeartbeatRequest, DeleteGroupsRequest, FetchRequest, OffsetCommitRequest,
+    ProduceRequest,
 };
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
@@ -19,11 +20,13 @@ use highwater_protocol::records::record::Record;
 use highwater_tests::clock::now_ms;
 use highwater_tests::node::TestNode;
 use highwater_tests::process::raise_open_files;
+use highwater_tests::size::scaled;
 use highwater_tests::wire::Wire;
-use highwater_tests::{calls, http};
+use highwater_tests::{calls, http, wait};
 
 const LIMIT_BYTES: u64 = 256 << 20;
 const PARTITIONS: i32 = 100;
+const WITHIN: Duration = Duration::from_secs(60);
 
 /// Starts a node that sees the files of such a cgroup, in both versions. Nothing enforces the limit.
 fn start() -> TestNode {
@@ -32,9 +35,39 @@ fn start() -> TestNode {
          cp memory.max memory/memory.limit_in_bytes && exec \"$@\""
     );
     let wrapper = ["unshare", "--mount", "sh", "-c", &script, "sh"];
-    let node = TestNode::start_under(&wrapper, &[("offsets.topic.num.partitions", "1")]);
+    let node = TestNode::start_under(&wrapper, &[("offsets.topic.num.partitions", "4")]);
     node.create_topic("t", PARTITIONS, &[]);
     node
+}
+
+/// Sets `memory.high` of a running node, and waits until it has noticed that.
+fn set_limit(node: &TestNode, bytes: u64) {
+    let file = format!("/proc/{}/root/sys/fs/cgroup/memory.high", node.process.pid());
+    std::fs::write(file, bytes.to_string()).expect("writes");
+    let limit = || node.process.first_metric::<u64>("highwater_memory_limit_bytes ");
+    wait::until("the node has read its limit", WITHIN, || limit() == Some(bytes));
+}
+
+fn used_bytes(node: &TestNode) -> u64 {
+    node.process.first_metric("highwater_memory_used_bytes ").expect("a metric")
+}
+
+/// The kernel would evict the pages of the program, of which a debug build has many.
+#[track_caller]
+fn check_peak(node: &TestNode) {
+    let heap_bytes = node.process.peak() - node.process.resident_files();
+    println!("the heap had at most {} MiB", heap_bytes >> 20);
+    assert!(heap_bytes < LIMIT_BYTES / 16 * 15, "{heap_bytes} bytes");
+}
+
+fn health(node: &TestNode) -> String {
+    node.run(&["cluster", "health"], "").all_text()
+}
+
+/// Returns a connection if the node answers on it.
+fn served(node: &TestNode) -> Option<Wire> {
+    let mut wire = node.connect();
+    wire.call(&ApiVersionsRequest::default(), 0).is_ok().then_some(wire)
 }
 
 /// Commits an offset for each partition, and returns the error code.
@@ -75,12 +108,13 @@ fn produce(wire: &mut Wire, producer_id: i64) -> (i16, i64) {
     (first.error_code, first.base_offset)
 }
 
+/// Checks a node on which new clients wait.
 #[track_caller]
 fn check_warning(node: &TestNode, expected: &str) {
-    let health = node.run(&["cluster", "health"], "").all_text();
+    let health = health(node);
     assert!(health.contains(expected), "{health}");
-    assert!(node.process.wait_for_log("is nearly used up", Duration::from_secs(30)).is_some());
-    assert!(node.process.peak() < LIMIT_BYTES, "{} bytes", node.process.peak());
+    assert!(node.process.wait_for_log("is nearly used up", WITHIN).is_some());
+    check_peak(node);
 }
 
 /// With 12,000 abandoned groups, each scrape got the node killed.
@@ -90,7 +124,11 @@ fn abandoned_groups_fill_neither_the_memory_nor_the_page_of_metrics() {
     let node = start();
     node.ok(&["group", "reset", "g0", "-t", "t", "--to", "start", "--yes"], "");
     let mut wire = node.connect();
-    let groups = (0..1000).find(|group| commit(&mut wire, *group) != 0).expect("a group has to wait");
+    let groups = (0..2000).find(|group| commit(&mut wire, *group) != 0).expect("a group has to wait");
+    assert!(used_bytes(&node) > LIMIT_BYTES / 2, "{groups} groups wait early");
+
+    // The use wavers around the threshold, so the rest needs a lower limit.
+    set_limit(&node, LIMIT_BYTES / 8 * 7);
     assert_eq!(commit(&mut wire, groups), ErrorCode::CoordinatorLoadInProgress.number());
     assert_eq!(commit(&mut wire, 0), 0, "an old group still commits");
     let begun = Instant::now();
@@ -102,69 +140,202 @@ fn abandoned_groups_fill_neither_the_memory_nor_the_page_of_metrics() {
     assert!(has(0) && has(groups - 1) && !has(1), "those that were used last stay");
     let omitted = groups - page.matches("\nkafka_consumergroup_members{").count();
     assert!(page.contains(&format!("\nhighwater_metrics_omitted_groups {omitted}\n")));
-    assert!(page.len() < 7 << 20, "{} bytes", page.len());
-    check_warning(&node, "of its 64 MiB of memory for groups, so new ones wait");
+    check_warning(&node, "MiB of memory for groups, so new groups, members and offsets wait");
 
-    node.ok(&["group", "delete", "g1", "--yes"], "");
-    node.ok(&["group", "delete", "g2", "--yes"], "");
-    assert_eq!(commit(&mut wire, groups), 0);
+    let unused: Vec<String> = (1..groups / 2).map(|group| format!("g{group}")).collect();
+    wire.call(&DeleteGroupsRequest { groups_names: unused }, 0).expect("answers");
+    wait::until("a new group may commit", WITHIN, || commit(&mut wire, groups) == 0);
 }
 
-/// Each partition had a limit, but their sum had none.
+/// After a redeployment, new producers waited for six minutes on a node that used an eighth of its memory. Before that, each
+/// partition had a limit, but their sum had none.
 #[test]
 #[ignore = "needs root"]
-fn producers_of_all_partitions_share_a_limit() {
+fn producers_wait_only_when_memory_is_short() {
     let node = start();
     let mut wire = node.connect();
-    let producers = (0..1000).find(|id| produce(&mut wire, *id).0 != 0).expect("a producer has to wait");
-    assert!(producers > 900, "{producers}");
-    assert_eq!(produce(&mut wire, producers).0, ErrorCode::NotEnoughReplicas.number());
+    // An eighth of the memory was full with 932.
+    for id in 0..1100 {
+        assert_eq!(produce(&mut wire, id).0, 0);
+    }
+    assert_eq!(health(&node).trim(), "healthy");
+
+    set_limit(&node, used_bytes(&node) / 4 * 5);
+    assert_eq!(produce(&mut wire, 1100).0, ErrorCode::NotEnoughReplicas.number());
     assert_eq!(produce(&mut wire, 0), (0, 0), "a retry is recognized");
-    check_warning(&node, "of its 32 MiB of memory for producers, so new ones wait");
+    check_warning(&node, "MiB of memory for producers, so new ones wait");
+
+    set_limit(&node, LIMIT_BYTES);
+    assert_eq!(produce(&mut wire, 1100).0, 0);
 }
 
-/// 3,000 connections in the middle of a small request took all of the memory.
+/// A node rejected its 2,049th connection, however idle the others were. Before that, 3,000 connections in the middle of a small
+/// request took all of the memory.
 #[test]
 #[ignore = "needs root"]
-fn connections_follow_the_memory_unless_their_limit_is_set() {
-    raise_open_files(3000);
+fn connections_are_rejected_only_when_memory_is_short() {
+    raise_open_files(5000);
     let node = start();
-    let connect = || {
-        let mut wire = node.connect();
-        wire.call(&ApiVersionsRequest::default(), 0).is_ok().then_some(wire)
+    let mut open: Vec<Wire> = std::iter::from_fn(|| served(&node)).take(4500).collect();
+    assert_eq!(open.len(), 4500);
+
+    let request = produce_frame(63_000);
+    for wire in &mut open {
+        wire.stream().set_nonblocking(true).expect("sets");
+        // The node may have stopped reading.
+        drop(wire.stream().write(&request[..60_000]));
+    }
+    wait::until("new connections are rejected", WITHIN, || served(&node).is_none());
+    assert!(node.process.wait_for_log("MiB of memory; give it more", WITHIN).is_some());
+    assert!(health(&node).contains("of its 256 MiB of memory"));
+    check_peak(&node);
+
+    drop(open);
+    wait::until("the node has recovered", WITHIN, || served(&node).is_some() && health(&node).trim() == "healthy");
+}
+
+/// Applications on the same host had taken all connections, and no command could say so or raise the limit.
+#[test]
+fn the_command_line_and_the_console_work_at_the_limit_of_connections() {
+    let node = TestNode::start(&[("max.connections", "8")]);
+    let mut open: Vec<Wire> = std::iter::from_fn(|| served(&node)).take(6).collect();
+    assert!(health(&node).contains("connections, and rejects new ones at 8"));
+
+    wait::until("applications have all connections", WITHIN, || {
+        open.extend(served(&node));
+        open.len() == 8
+    });
+    let _silent: Vec<Wire> = (0..50).map(|_| node.connect()).collect();
+    assert!(served(&node).is_none());
+    node.caller().get("/v1/openapi.json").fails(429, "max.connections");
+
+    assert!(
+        health(&node).contains("has 8 connections, and rejects new ones at 8: close unused clients, or raise max.conn")
+    );
+    let (status, body) = http::get(node.process.http(), "/console/api/health").expect("answers");
+    assert!(status == 200 && body.contains("has 8 connections"), "{status} {body}");
+    node.ok(&["cluster", "config", "--set", "max.connections=100"], "");
+    wait::until("applications can connect", WITHIN, || served(&node).is_some());
+}
+
+#[test]
+#[ignore = "needs root"]
+fn limits_of_schemas_and_tails_do_not_depend_on_the_memory() {
+    let node = start();
+    assert_eq!(node.process.first_metric("highwater_registry_max_bytes "), Some(64_u64 << 20));
+
+    node.create_topic("one", 1, &[]);
+    let tails: Vec<_> = (0..200).map(|_| node.caller().get("/v1/tail?topic=one")).collect();
+    assert!(tails.iter().all(|tail| tail.status == 200));
+}
+
+/// A node of 256 MiB closed the connection of every request above 32 MiB.
+#[test]
+#[ignore = "needs root"]
+fn the_largest_requests_take_turns_and_one_that_cannot_fit_is_reported() {
+    let node = start();
+    let request = produce_frame(95 << 20);
+    let address = node.process.kafka();
+    let send = || {
+        let mut wire = Wire::connect(address)?;
+        wire.send_bytes(&request)?;
+        wire.receive::<ProduceRequest>(calls::PRODUCE)
     };
-    let mut open: Vec<Wire> = std::iter::from_fn(connect).take(3000).collect();
-    assert!((2000..=2048).contains(&open.len()), "{} connections", open.len());
-    assert!(node.process.wait_for_log("the limit for this node's memory", Duration::from_secs(30)).is_some());
+    std::thread::scope(|threads| {
+        for _ in 0..4 {
+            threads.spawn(|| send().expect("answers"));
+        }
+    });
+    check_peak(&node);
 
-    open.truncate(1900);
-    node.ok(&["cluster", "config", "--set", "max.connections=3000"], "");
-    open.extend(std::iter::from_fn(connect).take(300));
-    assert_eq!(open.len(), 2200);
+    set_limit(&node, 90 << 20);
+    assert!(send().is_err());
+    assert!(node.process.wait_for_log("the request does not fit: it needs 96 MiB", WITHIN).is_some());
+    assert!(health(&node).contains("turned down a request or batch that needs 96 MiB"));
 }
 
+/// Returns the bytes that wait in the kernel's buffers of a node's Kafka connections.
+fn queued_bytes(node: &TestNode) -> u64 {
+    let own_port = format!(":{:04X}", node.process.kafka().port());
+    let mut total = 0;
+    for line in std::fs::read_to_string("/proc/net/tcp").expect("reads").lines().skip(1) {
+        let fields: Vec<&str> = line.split_whitespace().collect();
+        if fields[1].ends_with(&own_port) {
+            total += fields[4].split(':').map(|bytes| u64::from_str_radix(bytes, 16).expect("a number")).sum::<u64>();
+        }
+    }
+    total
+}
+
+/// The kernel grew each receive buffer to megabytes, which throttled producers then filled. Under cgroup v2, that killed the node.
 #[test]
 #[ignore = "needs root"]
-fn limits_of_schemas_batches_requests_and_tails_follow_the_memory() {
+fn the_sockets_of_producers_that_wait_keep_to_their_budget() {
     let node = start();
-    let (_, page) = http::get(node.process.http(), "/metrics").expect("answers");
-    assert!(page.contains("\nhighwater_registry_max_bytes 8388608\n"), "{page}");
+    let request = produce_frame(900_000).repeat(8);
+    let mut wires: Vec<Wire> = (0..100).map(|_| node.connect()).collect();
+    for wire in &mut wires {
+        wire.send_bytes(&request).expect("sends");
+        for _ in 0..8 {
+            wire.receive::<ProduceRequest>(calls::PRODUCE).expect("answers");
+        }
+    }
 
-    node.create_topic("keyed", 1, &[("cleanup.policy", "compact")]);
-    let mut builder = BatchBuilder::new(Compression::Zstd);
-    builder.push(&Record::new(Some("key"), Some(&"v".repeat(33 << 20)), now_ms()));
-    let request = calls::produce_request("keyed", 0, 1, builder.build().expect("builds"));
-    let response = node.connect().call(&request, 9).expect("answers");
-    let message = response.responses[0].partition_responses[0].error_message.clone().unwrap_or_default();
-    assert!(message.contains("33554432"), "{message}");
+    node.process.pause();
+    for wire in &mut wires {
+        wire.stream().set_nonblocking(true).expect("sets");
+        while wire.stream().write(&request).is_ok() {}
+    }
+    let queued = queued_bytes(&node);
+    node.process.resume();
+    assert!((1 << 20..LIMIT_BYTES / 3).contains(&queued), "{queued} bytes");
+}
 
-    let mut wire = node.connect();
-    wire.send_bytes(&(33_i32 << 20).to_be_bytes()).expect("sends");
-    assert!(node.process.wait_for_log("34603008", Duration::from_secs(30)).is_some());
+fn fetch_of(topic: &str, partitions: i32, max_wait_ms: i32) -> FetchRequest {
+    let partition = |partition| FetchPartition { partition, partition_max_bytes: 50 << 20, ..Default::default() };
+    let partitions = (0..partitions).map(partition).collect();
+    let topics = vec![FetchTopic { topic: topic.to_owned(), partitions, ..Default::default() }];
+    FetchRequest { max_wait_ms, min_bytes: 1, max_bytes: 50 << 20, topics, ..Default::default() }
+}
 
-    let tail = || node.caller().get("/v1/tail?topic=keyed");
-    let _open: Vec<_> = (0..125).map(|_| tail()).collect();
-    tail().fails(429, "125 tails");
+/// The same happened to the send buffers of consumers that stopped reading.
+#[test]
+#[ignore = "needs root"]
+fn the_sockets_of_consumers_that_stop_reading_keep_to_their_budget() {
+    let node = start();
+    node.ok(&["produce", "t", "-p", "0", "--compression", "none"], &format!("{}\n", "v".repeat(500_000)).repeat(20));
+
+    let mut wires: Vec<Wire> = (0..200).map(|_| node.connect()).collect();
+    for wire in &mut wires {
+        wire.send(&fetch_of("t", 1, 0), 6).expect("sends");
+    }
+    for wire in &mut wires {
+        wire.stream().peek(&mut [0]).expect("the response has begun");
+    }
+    let queued = queued_bytes(&node);
+    assert!((1 << 20..LIMIT_BYTES / 3).contains(&queued), "{queued} bytes");
+    wires[199].receive::<FetchRequest>(6).expect("answers");
+}
+
+/// A hundred consumers of 10,000 partitions got the node killed, because only those that waited had a budget.
+#[test]
+#[ignore = "needs root"]
+fn wide_fetches_take_turns() {
+    let node = start();
+    let partitions = scaled(1500, 10_000);
+    node.create_topic("wide", partitions, &[]);
+    let request = fetch_of("wide", partitions, 500);
+
+    let mut wires: Vec<Wire> = (0..300).map(|_| node.connect()).collect();
+    std::thread::scope(|threads| {
+        for wire in &mut wires {
+            threads.spawn(|| {
+                let response = wire.call(&request, 6).expect("answers");
+                assert_eq!(response.responses[0].partitions.len(), partitions as usize);
+            });
+        }
+    });
+    check_peak(&node);
 }
 
 fn produce_frame(value_bytes: usize) -> Vec<u8> {
@@ -220,13 +391,7 @@ fn busy_connections_do_not_keep_the_buffers_of_their_largest_requests() {
 fn consumers_poll_if_there_is_no_memory_to_wait_for_their_partitions() {
     raise_open_files(3000);
     let node = start();
-    let partition = |partition| FetchPartition { partition, partition_max_bytes: 1000, ..Default::default() };
-    let topic = FetchTopic {
-        topic: "t".to_owned(),
-        partitions: (0..PARTITIONS).map(partition).collect(),
-        ..Default::default()
-    };
-    let request = FetchRequest { max_wait_ms: 600_000, min_bytes: 1, topics: vec![topic], ..Default::default() };
+    let request = fetch_of("t", PARTITIONS, 600_000);
     let send = || {
         let mut wire = node.connect();
         wire.send(&request, 6).expect("sends");
@@ -239,7 +404,12 @@ fn consumers_poll_if_there_is_no_memory_to_wait_for_their_partitions() {
     };
 
     let first = send();
-    let _others: Vec<Wire> = (0..900).map(|_| send()).collect();
+    let mut others: Vec<Wire> = (0..900).map(|_| send()).collect();
+    let waiting_bytes = || node.process.first_metric::<u64>("highwater_shared_used{resource=\"waiting_fetch_bytes\"} ");
+    wait::until("all consumers wait while memory is free", WITHIN, || waiting_bytes() > Some(900 * 40_000));
+
+    set_limit(&node, used_bytes(&node) / 2 * 3);
+    others.push(send());
     assert!(node.process.wait_for_log("too many consumers wait", Duration::from_secs(60)).is_some());
     let begun = Instant::now();
     assert!(!has_records(send()));
@@ -261,7 +431,6 @@ fn http_bodies_take_turns() {
     let request = format!("POST /v1/topics/t/records HTTP/1.1\r\n{headers}\r\n\r\n{body}");
     let (beginning, rest) = request.as_bytes().split_at(60_000);
 
-    let before = node.process.resident();
     let mut callers = Vec::new();
     for _ in 0..900 {
         let mut caller = TcpStream::connect(node.process.http()).expect("connects");
@@ -284,8 +453,7 @@ fn http_bodies_take_turns() {
         accepted += usize::from(status.ends_with(b"200"));
     }
     assert!(accepted > 0);
-    let grown = node.process.peak().saturating_sub(before);
-    assert!(grown < 128 << 20, "{grown} bytes");
+    check_peak(&node);
 }
 
 /// A group on 1,000 partitions took twenty times what it counted as.

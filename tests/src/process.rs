@@ -216,6 +216,11 @@ impl Process {
         self.memory("VmHWM:")
     }
 
+    /// The part of the resident memory that files back, in bytes.
+    pub fn resident_files(&self) -> u64 {
+        self.memory("RssFile:")
+    }
+
     /// Returns the sum of the metrics whose lines begin with a text.
     pub fn metric(&self, start: &str) -> f64 {
         let page = crate::http::get(self.http(), "/metrics").expect("answers").1;

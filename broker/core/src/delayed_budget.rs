@@ -1,42 +1,25 @@
-//! Limits the delayed records of all queues that a node leads.
+//! Stops the queues that a node leads from delaying more records while it has no memory for them.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 
-/// A node has room for one delayed record in so much memory. One takes about a sixteenth of that.
-const MEMORY_PER_RECORD: usize = 2048;
-/// Each queue may have so many, so that the others cannot stop it.
+/// Each queue may always have this many, so that the others cannot stop it.
 const LEAST_RECORDS: usize = 100;
 
-/// A node's room for delayed records. Clones share their count.
-#[derive(Clone)]
+/// A node's room for delayed records. Clones share it.
+#[derive(Clone, Default)]
 pub struct DelayedBudget {
-    used: Arc<AtomicUsize>,
-    limit: usize,
-}
-
-impl Default for DelayedBudget {
-    fn default() -> Self {
-        Self { used: Arc::default(), limit: usize::MAX }
-    }
+    is_used_up: Arc<AtomicBool>,
 }
 
 impl DelayedBudget {
-    /// Returns a budget with the same count, and the limit of a node with so much memory.
-    pub fn within_memory(&self, memory_bytes: usize) -> Self {
-        Self { used: Arc::clone(&self.used), limit: memory_bytes / MEMORY_PER_RECORD }
+    /// Sets whether the node is out of memory for state.
+    pub fn set_used_up(&self, is_used_up: bool) {
+        self.is_used_up.store(is_used_up, Ordering::Relaxed);
     }
 
-    /// Whether a queue with so many delayed records may get more.
+    /// Whether a queue with this many delayed records may get more.
     pub(crate) fn has_room(&self, of_queue: usize) -> bool {
-        of_queue < LEAST_RECORDS || self.used.load(Ordering::Relaxed) < self.limit
-    }
-
-    pub(crate) fn take(&self, records: usize) {
-        self.used.fetch_add(records, Ordering::Relaxed);
-    }
-
-    pub(crate) fn give_back(&self, records: usize) {
-        self.used.fetch_sub(records, Ordering::Relaxed);
+        of_queue < LEAST_RECORDS || !self.is_used_up.load(Ordering::Relaxed)
     }
 }

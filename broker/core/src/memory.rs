@@ -1,14 +1,98 @@
-//! The state that clients can pile up in machines. Each machine estimates its own, and the node says how much room is left.
+//! The memory of a node: what it uses, and what that leaves for state, caches and buffers. `docs/operate/memory.md` has the table.
+//!
+//! Invariant: while a node uses at most half of its limit, nothing here restricts a client.
 
-/// With so much memory or more, a node's budgets have their full size.
+/// With this much memory or more, a node's fixed buffers have their full size.
 const FULL_BYTES: u64 = 2 << 30;
 
-/// Returns the size of a budget on a node with so much memory.
+// The thresholds, in sixteenths of the limit. State stops first, because it stays, and clients still have to connect and read.
+/// The state budget. It applies only beyond [`STATE_BUDGET_APPLIES`].
+const STATE_BUDGET: usize = 6;
+const STATE_BUDGET_APPLIES: usize = 9;
+/// Caches and socket buffers shrink.
+const SHORT: usize = 10;
+/// Nothing that stays in memory is added.
+const STATE_STOPS: usize = 11;
+/// New connections are rejected.
+const FULL: usize = 12;
+/// Buffers end here. The rest is for the program's code, for the page cache, and for what grows between two measurements.
+const BUFFERS_STOP: usize = 14;
+
+/// Returns the size of a fixed buffer on a node with this much memory.
 pub fn scaled_to(memory_bytes: usize, full_size: usize) -> usize {
     (full_size as u64 * FULL_BYTES.min(memory_bytes as u64) / FULL_BYTES) as usize
 }
 
-/// A kind of state. Each has its own part of a node's memory.
+/// The limit of a node, and the part of it that the kernel cannot reclaim.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct MemoryUse {
+    /// What the node may use before it is killed or throttled.
+    pub limit_bytes: usize,
+    /// Its heap, its socket buffers and its kernel memory.
+    pub used_bytes: usize,
+}
+
+impl MemoryUse {
+    /// Whether more than half of the limit is in use.
+    pub fn is_above_half(self) -> bool {
+        self.used_bytes > self.limit_bytes / 2
+    }
+
+    /// Whether caches and buffers have to shrink.
+    pub fn is_short(self) -> bool {
+        self.used_bytes >= self.sixteenths(SHORT)
+    }
+
+    /// Whether new connections have to be rejected.
+    pub fn is_full(self) -> bool {
+        self.used_bytes >= self.sixteenths(FULL)
+    }
+
+    /// Returns how much further memory buffers may take.
+    pub fn free_for_buffers(self) -> usize {
+        self.sixteenths(BUFFERS_STOP).saturating_sub(self.used_bytes)
+    }
+
+    /// Returns how much further memory partitions, ACLs, schemas and the like may take.
+    pub fn free_for_state(self) -> usize {
+        self.sixteenths(STATE_STOPS).saturating_sub(self.used_bytes)
+    }
+
+    /// Returns the size that a cache may have, which is less than its present size if memory is short.
+    pub fn max_cache_bytes(self, held_bytes: usize) -> usize {
+        self.grown_to(SHORT, held_bytes)
+    }
+
+    /// Returns the size from which one kind of state has to stop growing. `all_bytes` is the state of all kinds.
+    pub fn max_state_bytes(self, kind_bytes: usize, all_bytes: usize) -> usize {
+        let rest_of_budget = (kind_bytes + self.sixteenths(STATE_BUDGET)).saturating_sub(all_bytes);
+        // The kind that fills the budget must not stop the others.
+        let within_budget = rest_of_budget.max(self.sixteenths(STATE_BUDGET) / StateKind::ALL.len());
+        let allowed = within_budget.max(self.grown_to(STATE_BUDGET_APPLIES, kind_bytes));
+        allowed.min(self.grown_to(STATE_STOPS, kind_bytes)).max(self.reserve_bytes())
+    }
+
+    /// Returns what each kind of state may have under any pressure. Existing clients may also exceed the budget by this much.
+    pub fn reserve_bytes(self) -> usize {
+        self.limit_bytes / 32
+    }
+
+    /// Whether a partition with this much state can still write its snapshot, which is a second copy of that state.
+    pub fn has_room_for_snapshot(self, state_bytes: usize) -> bool {
+        !self.is_above_half() || state_bytes < self.free_for_buffers()
+    }
+
+    /// Returns the size of something at which the node would reach a threshold.
+    fn grown_to(self, threshold: usize, held_bytes: usize) -> usize {
+        (held_bytes + self.sixteenths(threshold)).saturating_sub(self.used_bytes)
+    }
+
+    fn sixteenths(self, count: usize) -> usize {
+        self.limit_bytes / 16 * count
+    }
+}
+
+/// A kind of state that clients leave behind. All kinds share one budget.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum StateKind {
     /// The idempotent producers of all partitions.
@@ -19,7 +103,7 @@ pub enum StateKind {
     Transactions,
 }
 
-/// How full the part for a kind of state is. Heartbeats carry the numbers.
+/// How much room a kind of state has left. Heartbeats carry the numbers.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, prost::Enumeration)]
 #[repr(i32)]
 pub enum MemoryRoom {
@@ -43,13 +127,40 @@ impl StateKind {
             Self::Transactions => "transactions",
         }
     }
+}
 
-    /// Returns its part of the memory of a node.
-    pub fn part_of(self, memory_bytes: usize) -> usize {
-        match self {
-            Self::Producers => memory_bytes / 8,
-            Self::Groups => memory_bytes / 4,
-            Self::Transactions => memory_bytes / 16,
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn using(used_bytes: usize) -> MemoryUse {
+        MemoryUse { limit_bytes: 1600, used_bytes }
+    }
+
+    #[test]
+    fn below_half_of_the_limit_everything_may_grow() {
+        for used_bytes in (0..=800).step_by(50) {
+            let memory = using(used_bytes);
+            assert!(!memory.is_short() && memory.free_for_state() > 0);
+
+            // Estimates may be higher than what is really in use.
+            for kind_bytes in [0, 100, 700, 2000] {
+                assert!(memory.max_state_bytes(kind_bytes, kind_bytes + 900) > kind_bytes);
+                assert!(memory.max_cache_bytes(kind_bytes) > kind_bytes);
+                assert!(memory.has_room_for_snapshot(kind_bytes));
+            }
         }
+    }
+
+    #[test]
+    fn the_kind_that_fills_the_budget_stops_and_the_others_do_not() {
+        assert_eq!(using(900).max_state_bytes(700, 750), 700);
+        assert_eq!(using(900).max_state_bytes(50, 750), 200);
+    }
+
+    #[test]
+    fn little_state_grows_even_if_buffers_take_all_memory() {
+        assert_eq!(using(1500).max_state_bytes(10, 10), 50);
+        assert_eq!(using(1500).max_state_bytes(500, 500), 100);
     }
 }

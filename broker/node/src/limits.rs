@@ -263,8 +263,8 @@ pub const WRONG_CLOCK_CHECKS: u32 = 3;
 /// With a clock that is wrong by more, a node expects S3 to reject its signatures. AWS allows 15 minutes.
 pub const SIGNATURE_SKEW_MS: u64 = 300_000;
 
-/// The memory for a kind of state is short in its last eighth. Replicas with little state may add another eighth to a full part.
-pub const STATE_RESERVE_PART: usize = 8;
+/// The memory that a new replica is expected to take, in the process and in the kernel.
+pub const REPLICA_BYTES: usize = 12 << 10;
 /// The least time between two log lines about the memory for a kind of state.
 pub const STATE_MEMORY_LOG_MS: u64 = 600_000;
 

@@ -57,7 +57,7 @@ pub struct Shell {
     pub reads: Arc<Reads>,
     pub buckets: Arc<Buckets>,
     pub heavy: Arc<HeavyTasks>,
-    pub sessions: Sessions,
+    pub sessions: Arc<Sessions>,
     pub queues: Arc<Queues>,
     pub schemas: Schemas,
     pub broad_requests: BroadRequests,
@@ -157,9 +157,14 @@ impl Shell {
         let limit = |name| self.setting(name).trim().parse().unwrap_or(usize::MAX);
         let overridden = address_limits::limit_of(&self.setting(address_limits::ADDRESS_LIMITS), address);
         ConnectionLimits {
-            total: Some(limit("max.connections")).filter(|total| *total < i32::MAX as usize),
+            total: self.max_connections(),
             of_address: overridden.unwrap_or_else(|| limit("max.connections.per.ip")),
         }
+    }
+
+    /// Returns `max.connections`.
+    pub fn max_connections(&self) -> usize {
+        self.setting("max.connections").trim().parse().unwrap_or(usize::MAX)
     }
 }
 

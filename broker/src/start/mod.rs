@@ -149,7 +149,7 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
         load: Default::default(),
         http_port: http_address.port(),
         heavy,
-        sessions: Sessions::new(config.fetch_sessions, first_session),
+        sessions: Arc::new(Sessions::new(config.fetch_sessions, first_session)),
         queues: Arc::new(Queues::new(queue_services, &budget.pools)),
         schemas: Schemas::new(&budget),
         broad_requests: BroadRequests::new(&budget),

@@ -8,7 +8,7 @@ use highwater_core::controller::registration::Registration;
 use highwater_node::NodeOptions;
 use highwater_services::base::clocks::Clocks;
 use highwater_services::base::descriptors::Descriptors;
-use highwater_services::base::memory_limit::{available_bytes, scaled};
+use highwater_services::base::memory::{available_bytes, scaled};
 use highwater_services::base::platform;
 use highwater_services::base::workers::Workers;
 use highwater_services::config::Config;
@@ -19,9 +19,8 @@ use highwater_storage::store::Options;
 use super::limits::INDEX_BYTES;
 use super::ports::KafkaPorts;
 
-/// The settings whose defaults shrink with the memory of the process.
-const MEMORY_SETTINGS: [&str; 4] =
-    ["log.cleaner.dedupe.buffer.size", "max.decompressed.message.bytes", "registry.max.bytes", "remote.cache.bytes"];
+/// The buffers whose default sizes shrink with the memory of the process. No setting here may decide what is valid.
+const MEMORY_SETTINGS: [&str; 2] = ["log.cleaner.dedupe.buffer.size", "remote.cache.bytes"];
 
 pub(super) fn node_options(config: &Config, kafka: &KafkaPorts, workers: Arc<Workers>, clocks: &Clocks) -> NodeOptions {
     let alone = config.future_peer.as_ref().map(|(node, _)| node);
@@ -81,9 +80,8 @@ fn settings_in_use(config: &Config, KafkaPorts { sockets, advertised }: &KafkaPo
     let mut settings = config.kafka_settings.clone();
     settings.extend(own.map(|(name, value)| (name.to_owned(), value)));
 
-    let mut sizes = MEMORY_SETTINGS.map(|name| (name, scaled(default_bytes(name)))).to_vec();
-    sizes.push(("socket.request.max.bytes", config.max_request_bytes));
-    for (name, bytes) in sizes {
+    for name in MEMORY_SETTINGS {
+        let bytes = scaled(default_bytes(name));
         if bytes < default_bytes(name) {
             settings.entry(name.to_owned()).or_insert(bytes.to_string());
         }

@@ -12,17 +12,19 @@ use highwater_node::tiering::Tiering;
 use highwater_node::{Fatal, FlushReport, FlushTime, FlushedReplicas, Node, Urgency};
 use highwater_services::base::actions::Actions;
 use highwater_services::base::admission::Admission;
+use highwater_services::base::budget::Budget;
 use highwater_services::base::clocks::Clocks;
 use highwater_services::base::counters::Metrics;
 use highwater_services::base::flush_pacer::{FlushPacer, let_flush_grow};
 use highwater_services::base::gathering;
 use highwater_services::base::notifiers::Notifiers;
-use highwater_services::base::platform;
 use highwater_services::base::stopwatch::ProcessorStopwatch;
+use highwater_services::base::{memory, platform, sockets};
 use highwater_services::bucket::Buckets;
 use highwater_services::events;
 use highwater_services::events::output::STDERR;
 use highwater_services::read::remote::RemoteReads;
+use highwater_services::read::sessions::Sessions;
 use highwater_services::shell::Shell;
 use highwater_storage::disk_queue::DiskWork;
 use highwater_storage::error::StorageError;
@@ -78,6 +80,11 @@ const START_POINT_INTERVAL: Duration = Duration::from_millis(500);
 /// How often the journal overwrites its old entries, which may have been deleted from their logs.
 const JOURNAL_ERASURE: Duration = Duration::from_secs(600);
 
+/// The memory is measured again before clients at 32 Gbit/s could fill what is free, within these bounds.
+const FASTEST_BYTES_PER_MS: usize = 4_000_000;
+const SHORTEST_MEMORY_INTERVAL: Duration = Duration::from_millis(20);
+const LONGEST_MEMORY_INTERVAL: Duration = Duration::from_millis(500);
+
 /// State that the threads share.
 #[derive(Clone)]
 pub(crate) struct NodeThreads {
@@ -88,6 +95,8 @@ pub(crate) struct NodeThreads {
     admission: Arc<Admission>,
     buckets: Arc<Buckets>,
     remote_reads: Arc<RemoteReads>,
+    budget: Arc<Budget>,
+    fetch_sessions: Arc<Sessions>,
     stopping: Arc<AtomicBool>,
     /// Rounds of the heartbeat thread since every replica had its tick. Time would also pass while the whole process is paused.
     missed_ticks: Arc<AtomicU32>,
@@ -106,6 +115,8 @@ impl NodeThreads {
             admission: Arc::clone(&shell.admission),
             buckets: Arc::clone(&shell.buckets),
             remote_reads: Arc::clone(&shell.reads.remote),
+            budget: Arc::clone(&shell.budget),
+            fetch_sessions: Arc::clone(&shell.sessions),
             stopping: Arc::default(),
             missed_ticks: Arc::default(),
             retention_check: shell.config.retention_check,
@@ -123,6 +134,7 @@ impl NodeThreads {
             self.spawn("maintenance", Self::maintenance)?,
             self.spawn("write-back", Self::write_back)?,
             self.spawn("heartbeats", Self::heartbeats)?,
+            self.spawn("memory", Self::memory)?,
             self.spawn("retention", Self::retention)?,
             self.spawn("tiering", |threads| DiskWork::Upload.run(|| threads.tiering()))?,
             self.spawn("timestamps", Self::timestamps)?,
@@ -158,6 +170,7 @@ impl NodeThreads {
         self.notifiers.reader.notify();
         self.notifiers.cleaner.notify();
         self.notifiers.heartbeats.notify();
+        self.notifiers.memory.notify();
         self.notifiers.retention.notify();
         self.notifiers.tiering.notify();
         self.notifiers.timestamps.notify();
@@ -282,6 +295,24 @@ impl NodeThreads {
         }
         // The next of these threads has to stop, too.
         self.notifiers.reader.notify();
+    }
+
+    /// Measures the memory, and resizes all that follows it. This has a thread of its own, which never waits for a disk.
+    fn memory(&self) {
+        while !self.is_stopping() {
+            memory::measure(self.node.store().open_file_count());
+            let measured = memory::current();
+            self.node.set_measured_memory(measured);
+
+            if memory::planned().is_short() {
+                self.fetch_sessions.fit_to_memory();
+            }
+            sockets::fit_to_memory(measured, memory::available_bytes());
+            self.budget.pools.fit_to_memory();
+
+            let time_to_fill = Duration::from_millis((memory::free_for_buffers() / FASTEST_BYTES_PER_MS) as u64);
+            self.notifiers.memory.wait(time_to_fill.clamp(SHORTEST_MEMORY_INTERVAL, LONGEST_MEMORY_INTERVAL));
+        }
     }
 
     /// Deletes expired records. This has a thread of its own, because their age may have to be read from the disk.

@@ -104,7 +104,8 @@ impl Connect {
         self.check_flags()?;
         let of_file = from_file.iter().rfind(|(key, _)| key == BOOTSTRAP).map(|(_, value)| value.clone());
         let bootstrap = self.bootstrap.clone().or_else(|| variable("HIGHWATER_URL")).or(of_file);
-        let mut builder = Client::builder(bootstrap.as_deref().unwrap_or(DEFAULT_BOOTSTRAP)).client_id("highwater-cli");
+        let mut builder = Client::builder(bootstrap.as_deref().unwrap_or(DEFAULT_BOOTSTRAP))
+            .client_id(highwater_common::CLI_CLIENT_ID);
         for (key, value) in from_file.iter().filter(|(key, _)| key != BOOTSTRAP && is_in(Client::properties(), key)) {
             builder = builder.set(key, value).map_err(usage)?;
         }

@@ -30,3 +30,6 @@ pub mod transaction;
 pub mod units;
 pub mod user_name;
 pub mod wording;
+
+/// The client id of the command line. By it, a node that rejects new connections still lets its operator in.
+pub const CLI_CLIENT_ID: &str = "highwater-cli";

@@ -84,8 +84,8 @@ impl Rooms {
         }
     }
 
-    fn within_memory(self, memory_bytes: usize) -> Self {
-        Self { groups: self.groups.within_memory(memory_bytes), ..self }
+    fn within_memory(self, free_bytes: usize) -> Self {
+        Self { groups: self.groups.within_memory(free_bytes), ..self }
     }
 
     /// Checks the settings that a resource gets in addition to those that it has `now`.
@@ -121,13 +121,13 @@ pub(super) fn alter(
     image: &Image,
     request: &AlterConfigsRequest,
     fixed: &Settings,
-    memory_bytes: usize,
+    free_bytes: usize,
 ) -> (Vec<Change>, Reply) {
     let repeated =
         duplicates(request.resources.iter().map(|resource| (resource.resource_type, resource.resource_name.as_str())));
     let mut changes = Vec::new();
     let mut responses = Vec::new();
-    let mut rooms = Rooms::of(image).within_memory(memory_bytes);
+    let mut rooms = Rooms::of(image).within_memory(free_bytes);
     for resource in &request.resources {
         let mut operations = Vec::new();
         for config in &resource.configs {
@@ -154,13 +154,13 @@ pub(super) fn incremental_alter(
     image: &Image,
     request: &IncrementalAlterConfigsRequest,
     fixed: &Settings,
-    memory_bytes: usize,
+    free_bytes: usize,
 ) -> (Vec<Change>, Reply) {
     let repeated =
         duplicates(request.resources.iter().map(|resource| (resource.resource_type, resource.resource_name.as_str())));
     let mut changes = Vec::new();
     let mut responses = Vec::new();
-    let mut rooms = Rooms::of(image).within_memory(memory_bytes);
+    let mut rooms = Rooms::of(image).within_memory(free_bytes);
     for resource in &request.resources {
         let mut operations = Vec::new();
         for config in &resource.configs {

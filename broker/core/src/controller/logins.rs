@@ -9,7 +9,6 @@ use rpds::RedBlackTreeMapSync;
 use super::change::{Change, Kind};
 use super::image::Image;
 use super::{Reply, rejected};
-use crate::memory::scaled_to;
 use crate::rejection::Rejection;
 
 /// Most logins, and their bytes.
@@ -158,12 +157,7 @@ impl Logins {
     }
 
     /// Returns the ids of the logins that end when a new one starts: those that have expired, and the oldest of a user with too many.
-    pub fn displaced_by(
-        &self,
-        new: &StoredLogin,
-        now: Timestamp,
-        memory_bytes: usize,
-    ) -> Result<Vec<Vec<u8>>, Rejection> {
+    pub fn displaced_by(&self, new: &StoredLogin, now: Timestamp) -> Result<Vec<Vec<u8>>, Rejection> {
         let mut displaced = Vec::new();
         let mut of_user = Vec::new();
         let mut bytes_of_others = 0;
@@ -186,10 +180,10 @@ impl Logins {
             displaced.push(oldest.login.id.clone());
         }
 
-        let max_bytes = scaled_to(memory_bytes, LOGIN_BYTES);
-        if self.0.size() - displaced.len() >= LOGINS || bytes_of_others + bytes_of_user > max_bytes {
-            let message =
-                format!("the sessions have reached their limit of {LOGINS}, or of {max_bytes} bytes: try again later");
+        if self.0.size() - displaced.len() >= LOGINS || bytes_of_others + bytes_of_user > LOGIN_BYTES {
+            let message = format!(
+                "the sessions have reached their limit of {LOGINS}, or of {LOGIN_BYTES} bytes: try again later"
+            );
             return Err(Rejection::new(ErrorCode::ThrottlingQuotaExceeded, message));
         }
         Ok(displaced)
@@ -200,8 +194,8 @@ impl Logins {
     }
 }
 
-pub(super) fn start(image: &Image, login: StoredLogin, now: Timestamp, memory_bytes: usize) -> (Vec<Change>, Reply) {
-    let displaced = match image.check_teams().and_then(|()| image.logins.displaced_by(&login, now, memory_bytes)) {
+pub(super) fn start(image: &Image, login: StoredLogin, now: Timestamp) -> (Vec<Change>, Reply) {
+    let displaced = match image.check_teams().and_then(|()| image.logins.displaced_by(&login, now)) {
         Ok(displaced) => displaced,
         Err(rejection) => return (Vec::new(), rejected(rejection)),
     };
@@ -239,11 +233,11 @@ mod tests {
         let mut logins = Logins::default();
         logins.insert(login("bob", 0));
         (1..=100).for_each(|number| logins.insert(login("ann", number)));
-        assert_eq!(logins.displaced_by(&login("ann", 200), Timestamp(0), usize::MAX), Ok(vec![vec![1]]));
-        assert_eq!(logins.displaced_by(&login("bob", 200), Timestamp(0), usize::MAX), Ok(vec![]));
-        assert_eq!(logins.displaced_by(&login("cy", 200), Timestamp(1000), usize::MAX), Ok(vec![vec![0]]));
+        assert_eq!(logins.displaced_by(&login("ann", 200), Timestamp(0)), Ok(vec![vec![1]]));
+        assert_eq!(logins.displaced_by(&login("bob", 200), Timestamp(0)), Ok(vec![]));
+        assert_eq!(logins.displaced_by(&login("cy", 200), Timestamp(1000)), Ok(vec![vec![0]]));
         let large = StoredLogin { token_groups: vec!["g".repeat(USER_LOGIN_BYTES)], ..login("bob", 200) };
-        assert_eq!(logins.displaced_by(&large, Timestamp(0), usize::MAX), Ok(vec![vec![0]]));
+        assert_eq!(logins.displaced_by(&large, Timestamp(0)), Ok(vec![vec![0]]));
     }
 
     #[test]
@@ -251,7 +245,7 @@ mod tests {
         let renewal = Renewal { last_ms: 9000, ..Renewal::default() };
         let mut logins = Logins::default();
         logins.insert(StoredLogin { renewal: Some(renewal), ..login("ann", 1) });
-        assert_eq!(logins.displaced_by(&login("bob", 2), Timestamp(5000), usize::MAX), Ok(vec![]));
+        assert_eq!(logins.displaced_by(&login("bob", 2), Timestamp(5000)), Ok(vec![]));
 
         let claim = LoginUpdate { id: vec![1], claimed_until_ms: 6000, ..LoginUpdate::default() };
         assert!(logins.update(&claim) && !logins.update(&claim));
@@ -260,16 +254,6 @@ mod tests {
 
         logins.remove(&[1]);
         assert!(!logins.update(&LoginUpdate { version: 2, ..claim }));
-    }
-
-    #[test]
-    fn a_small_node_keeps_fewer_bytes_of_logins() {
-        let mut logins = Logins::default();
-        for number in 0..8 {
-            logins.insert(StoredLogin { token_groups: vec!["g".repeat(USER_LOGIN_BYTES)], ..login("ann", number) });
-        }
-        assert!(logins.displaced_by(&login("bob", 9), Timestamp(0), 256 << 20).is_err());
-        assert_eq!(logins.displaced_by(&login("bob", 9), Timestamp(0), 512 << 20), Ok(vec![]));
     }
 
     #[test]

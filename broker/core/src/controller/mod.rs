@@ -63,8 +63,8 @@ pub use self::change::has_secrets;
 use self::change::{Change, Command, Snapshot};
 use self::image::{Image, ImagePosition, LogEnd, Partition};
 use self::operations::Operation;
-pub use self::placement::AvoidedNodes;
 use self::placement::Placement;
+pub use self::placement::{AvoidedNodes, FreeMemory};
 use self::registration::Registration;
 use self::security::ClusterSecret;
 use self::security::credentials::CredentialEdit;
@@ -284,8 +284,8 @@ pub struct ControllerMachine {
     image: Arc<Image>,
     /// Only the leader uses this, and it is not saved.
     avoided: AvoidedNodes,
-    /// The memory of the smallest node. It is not saved either.
-    least_memory_bytes: Option<usize>,
+    /// This is not saved either.
+    free_memory: FreeMemory,
 }
 
 impl ControllerMachine {
@@ -294,16 +294,16 @@ impl ControllerMachine {
         self.avoided = nodes;
     }
 
-    /// Sets the memory of the smallest node, which limits what clients create. Restores and mirrors have to be complete.
-    pub fn set_least_memory(&mut self, bytes: usize) {
-        self.least_memory_bytes = Some(bytes);
+    /// Sets the free memory of the nodes, which limits what clients create. Restores and mirrors have to be complete.
+    pub fn set_free_memory(&mut self, free_memory: FreeMemory) {
+        self.free_memory = free_memory;
     }
 
     /// Decides a request. Returns the command with its changes, if it has any, and the reply.
     pub(crate) fn command_for(&self, request: Request, wall: Timestamp) -> (Option<Bytes>, Reply) {
         let image = &self.image;
         let placement = || Placement::of(image).avoiding(&self.avoided);
-        let memory_bytes = self.least_memory_bytes.unwrap_or(usize::MAX);
+        let free_bytes = self.free_memory.least_bytes.unwrap_or(usize::MAX);
         let (changes, reply) = match request {
             Request::RegisterBroker(registration) => registration::register(image, &registration, &self.avoided),
             Request::Fence { node_id, directory_id } => (fencing::changes(image, node_id, directory_id), Reply::Fenced),
@@ -323,7 +323,7 @@ impl ControllerMachine {
                 recovery::recover_empty(image, topic_id, partition, raft_id)
             }
             Request::CreateTopics { request, ids, fixed } => {
-                creation::create(image, &request, &ids, &fixed, placement().within_memory(memory_bytes))
+                creation::create(image, &request, &ids, &fixed, placement().within_memory(&self.free_memory))
             }
             Request::CreateOffsetsTopic { id, fixed } => {
                 creation::create_coordinator_topic(image, &creation::OFFSETS, id, &fixed, placement())
@@ -333,24 +333,24 @@ impl ControllerMachine {
             }
             Request::DeleteTopics(request) => deletion::delete(image, &request, wall),
             Request::CreatePartitions(request) => {
-                create_partitions::create(image, &request, placement().within_memory(memory_bytes))
+                create_partitions::create(image, &request, placement().within_memory(&self.free_memory))
             }
-            Request::AlterConfigs(request, fixed) => configs::alter(image, &request, &fixed, memory_bytes),
+            Request::AlterConfigs(request, fixed) => configs::alter(image, &request, &fixed, free_bytes),
             Request::IncrementalAlterConfigs(request, fixed) => {
-                configs::incremental_alter(image, &request, &fixed, memory_bytes)
+                configs::incremental_alter(image, &request, &fixed, free_bytes)
             }
             Request::AlterPartitionReassignments(request) => reassignment::alter(image, &request),
             Request::UnregisterBroker(request) => unregistration::unregister(image, &request),
             Request::UpdateFeatures(request) => features::update(image, &request),
-            Request::CreateAcls(request) => security::acls::create(image, &request, memory_bytes),
+            Request::CreateAcls(request) => security::acls::create(image, &request, free_bytes),
             Request::DeleteAcls(request) => security::acls::delete(image, &request),
-            Request::AlterCredentials(edits) => security::credentials::alter(image, &edits, memory_bytes),
-            Request::AlterUserGroups(request) => security::user_groups::alter(image, &request, memory_bytes),
-            Request::StartLogin(login) => logins::start(image, login, wall, memory_bytes),
+            Request::AlterCredentials(edits) => security::credentials::alter(image, &edits, free_bytes),
+            Request::AlterUserGroups(request) => security::user_groups::alter(image, &request, free_bytes),
+            Request::StartLogin(login) => logins::start(image, login, wall),
             Request::UpdateLogin(update) => logins::update(image, update),
             Request::EndLogin(id) => (logins::end(image, id), Reply::Accepted),
-            Request::ImportUsers(request) => security::import::import(image, &request, memory_bytes),
-            Request::AlterQuotas(request) => security::quotas::alter(image, &request, memory_bytes),
+            Request::ImportUsers(request) => security::import::import(image, &request, free_bytes),
+            Request::AlterQuotas(request) => security::quotas::alter(image, &request, free_bytes),
             Request::AlterLimits(request) => prefix_limits::alter(image, &request),
             Request::CreateSecret(secret) => security::create_secret(image, &secret),
             Request::Operate(operation) => match operation.changes(image) {

@@ -7,7 +7,7 @@
 //!
 //! The node id breaks the last tie, so the same image always gives the same placement.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_protocol::capacity::MAX_REPLICAS_PER_BROKER;
 use highwater_protocol::error_code::ErrorCode;
@@ -21,8 +21,6 @@ use crate::rejection::Rejection;
 
 /// Limit of new partitions per request.
 const MAX_PARTITIONS_PER_REQUEST: usize = 10_000;
-/// The memory that a node needs for each replica. An idle one takes a quarter of it.
-const MEMORY_PER_REPLICA: usize = 24 << 10;
 
 /// The nodes that get new replicas only if there are too few others. Heartbeats tell this, so the image does not have it.
 #[derive(Default)]
@@ -31,6 +29,15 @@ pub struct AvoidedNodes {
     pub absent: Vec<i32>,
     /// Their disks are full.
     pub full: Vec<i32>,
+}
+
+/// What the heartbeats of the nodes say about their memory. Nodes that have not reported any do not limit the cluster.
+#[derive(Default)]
+pub struct FreeMemory {
+    /// The free memory of the fullest node.
+    pub least_bytes: Option<usize>,
+    /// How many replicas fit into the memory of each node, including those that it has.
+    pub max_replicas: BTreeMap<i32, usize>,
 }
 
 /// Chooses brokers for one partition after another, and counts what they get.
@@ -62,7 +69,8 @@ struct BrokerLoad<'a> {
 struct Capacity {
     partitions: usize,
     replicas: usize,
-    replicas_per_broker: usize,
+    /// The node whose memory limits the replicas, if any does.
+    fullest_node: Option<i32>,
 }
 
 impl<'a> Placement<'a> {
@@ -84,7 +92,7 @@ impl<'a> Placement<'a> {
         let capacity = Capacity {
             partitions: MAX_PARTITIONS_PER_REQUEST,
             replicas: MAX_REPLICAS_PER_BROKER.saturating_mul(brokers.len()).saturating_sub(image.summary.replicas()),
-            replicas_per_broker: MAX_REPLICAS_PER_BROKER,
+            fullest_node: None,
         };
         Self { brokers, capacity, of_prefixes: PartitionCounts::default(), next_replica: image.next_replica }
     }
@@ -98,12 +106,16 @@ impl<'a> Placement<'a> {
         self
     }
 
-    /// Lowers the limit of replicas to what brokers with so much memory hold.
-    pub(super) fn within_memory(mut self, memory_bytes: usize) -> Self {
-        let per_broker = (memory_bytes / MEMORY_PER_REPLICA).min(MAX_REPLICAS_PER_BROKER);
-        let fewer = (MAX_REPLICAS_PER_BROKER - per_broker) * self.brokers.len();
-        self.capacity.replicas = self.capacity.replicas.saturating_sub(fewer);
-        self.capacity.replicas_per_broker = per_broker;
+    /// Lowers the limit of replicas to what fits into the fullest broker, if all brokers get the same number.
+    pub(super) fn within_memory(mut self, memory: &FreeMemory) -> Self {
+        for broker in &self.brokers {
+            let Some(max_replicas) = memory.max_replicas.get(&broker.node_id) else { continue };
+            let fitting = max_replicas.saturating_sub(broker.of_all.replicas).saturating_mul(self.brokers.len());
+            if fitting < self.capacity.replicas {
+                self.capacity.replicas = fitting;
+                self.capacity.fullest_node = Some(broker.node_id);
+            }
+        }
         self
     }
 
@@ -133,11 +145,14 @@ impl<'a> Placement<'a> {
 
         let left = self.capacity.replicas;
         let Some(replicas) = left.checked_sub(count.saturating_mul(replication_factor)) else {
-            let limit = self.capacity.replicas_per_broker;
-            let mut message = format!("the limit is {limit} replicas per broker, which leaves room for {left}");
-            if limit < MAX_REPLICAS_PER_BROKER {
-                message.push_str(": give the smallest node more memory, or delete topics");
-            }
+            let message = match self.capacity.fullest_node {
+                Some(node_id) => format!(
+                    "the memory of node {node_id} leaves room for {left} more replicas: give it more memory, or delete topics"
+                ),
+                None => {
+                    format!("the limit is {MAX_REPLICAS_PER_BROKER} replicas per broker, which leaves room for {left}")
+                }
+            };
             return Err(Rejection::new(ErrorCode::PolicyViolation, message));
         };
 

@@ -2,8 +2,12 @@
 
 use highwater_protocol::error_code::ErrorCode;
 
-use crate::memory::scaled_to;
 use crate::rejection::Rejection;
+
+/// The memory that an ACL takes on each node. Users, quotas and settings take less.
+const ITEM_BYTES: usize = 1280;
+/// This part of each limit needs no free memory. A quota or an ACL may be what ends the shortage.
+const ALWAYS_ALLOWED_PART: usize = 100;
 
 /// The room for one kind of thing. A cluster may have more than the limit, from a release that had none.
 pub(super) struct Room {
@@ -20,9 +24,10 @@ impl Room {
         Self { used, limit, full_limit: limit, what }
     }
 
-    /// Lowers the limit to what a node with so much memory holds.
-    pub(super) fn within_memory(self, memory_bytes: usize) -> Self {
-        Self { limit: scaled_to(memory_bytes, self.full_limit), ..self }
+    /// Lowers the limit to what fits into the free memory of the fullest node.
+    pub(super) fn within_memory(self, free_bytes: usize) -> Self {
+        let fitting = self.used.saturating_add(free_bytes / ITEM_BYTES);
+        Self { limit: fitting.clamp(self.full_limit / ALWAYS_ALLOWED_PART, self.full_limit), ..self }
     }
 
     /// Takes the room for one more, or returns why there is none.
@@ -32,7 +37,7 @@ impl Room {
             let mut message =
                 format!("the cluster has {used} {what}, and the limit is {limit}: delete unused ones first");
             if used < full_limit {
-                message.push_str(", or give the smallest node more memory");
+                message.push_str(", or give the nodes more memory");
             }
             return Err(Rejection::new(ErrorCode::PolicyViolation, message));
         }

@@ -13,7 +13,6 @@ use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
 use highwater_services::base::budget::Budget;
 use highwater_services::base::heavy_tasks::HeavyTasks;
-use highwater_services::base::memory_limit::scaled;
 use highwater_services::base::sharing::{Hold, Party, Pool};
 use highwater_services::feature_state::deliveries::TopicDelivery;
 use highwater_services::security::access::{Requester, Resource};
@@ -72,9 +71,9 @@ impl Resources {
         let pools = &budget.pools;
         Self {
             requests: pools.add("push_requests", budget.push_limit(), Hold::Long),
-            bytes: pools.add("push_request_bytes", scaled(PUSH_BYTES), Hold::Long),
+            bytes: pools.add_buffers("push_request_bytes", PUSH_BYTES, Hold::Long),
             reading: pools.add("push_read_bytes", PUSH_READING_BYTES, Hold::Long),
-            waiting_bytes: pools.add("push_waiting_bytes", scaled(PUSH_WAITING_BYTES), Hold::Long),
+            waiting_bytes: pools.add_buffers("push_waiting_bytes", PUSH_WAITING_BYTES, Hold::Long),
             decoding: HeavyTasks::new(budget, "push_threads"),
         }
     }

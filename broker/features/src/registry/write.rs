@@ -19,6 +19,9 @@ use tracing::Level;
 
 use super::{Reader, no_controller, parse_with};
 
+/// A smaller registry accepts schemas even while a node has no free memory.
+const ALWAYS_ALLOWED_BYTES: u64 = 4 << 20;
+
 /// A user who asks for a change.
 #[derive(Clone)]
 pub struct Writer {
@@ -107,6 +110,11 @@ impl Writer {
         }
         let Reader { shell, image, .. } = &self.reader;
         check_level(image)?;
+        let is_large = image.registry.bytes() >= ALWAYS_ALLOWED_BYTES;
+        if matches!(action, Action::Register(_)) && is_large && shell.node.least_free_bytes() == 0 {
+            let message = "a node has no memory for further schemas: try again, and see `highwater cluster health`";
+            return Err(RegistryError::new(Code::Failed, message));
+        }
         let edit = image.registry.edit(subject, action, max_bytes(shell))?;
         image.registry.check_limits(&edit, &image.limits)?;
         Ok(edit)

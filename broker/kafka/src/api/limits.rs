@@ -40,6 +40,10 @@ pub const SETTLE_RECORDS: usize = 10_000;
 pub(super) const BUCKET_TEST_WAIT: Duration = Duration::from_secs(8);
 /// A fetch that waits for the bucket pauses if one look at its partitions has taken longer than this.
 pub(super) const WIDE_FETCH_TIME: Duration = Duration::from_millis(1);
+/// A response that can be made smaller waits for this much memory, and takes more only if it is free.
+pub(super) const LEAST_RESPONSE_BYTES: usize = 1 << 20;
+/// The working memory of a fetch for each byte of its request. A partition has at least 16 bytes there, and needs about 500 here.
+pub(super) const FETCH_MEMORY_FACTOR: usize = 32;
 /// The longest time for which a fetch that has no memory to wait for records holds back its empty response.
 pub(super) const POLLING_PAUSE: Duration = Duration::from_millis(500);
 /// Most partitions of one ListOffsets that are searched by time at once.

@@ -5,7 +5,7 @@ use highwater_protocol::api::ApiKey;
 use highwater_protocol::message::{AlterConfigsRequest, ApiVersionsRequest, IncrementalAlterConfigsRequest};
 use highwater_services::base::actions::Actions;
 
-use super::request::route::{ApiRoute, audited, plain, unread};
+use super::request::route::{ApiRoute, audited, plain, undecoded, unread};
 use super::request::{Answer, RequestContext};
 use super::{
     access, api_versions, cluster, configs, groups, mirrors, queues, records, subscriptions, topics, transactions,
@@ -25,7 +25,7 @@ macro_rules! routes {
 /// In the order in which ApiVersions lists them. They are searched from the top.
 const ROUTES: &[ApiRoute] = routes! {
     Produce => plain(records::produce::handle) [Write Topic, Write TransactionalId];
-    Fetch => plain(records::fetch::handle) [Read Topic, ClusterAction Cluster];
+    Fetch => undecoded(records::fetch::handle) [Read Topic, ClusterAction Cluster];
     ListOffsets => plain(records::list_offsets::handle) [Describe Topic];
     Metadata => plain(topics::metadata::handle) [Describe Topic, Create Topic, Create Cluster];
     SaslHandshake => unread(access::sasl::handshake) [];

@@ -173,6 +173,7 @@ async fn receive_frames(
         return Box::pin(port.serve_tunnel(stream, request)).await;
     }
     if let Some(dialer) = port.peers.dialer(hello.node_id) {
+        port.budget.note_node_host(hello.node_id, source);
         dialer.note_source(source);
     }
 

@@ -92,7 +92,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_flood_displaces_its_own_connections_and_the_silent_ones_first() {
-        let budget = Budget::new(1 << 20, Duration::from_secs(1));
+        let budget = Budget::new(None, Duration::from_secs(1));
         let mut strangers = Strangers::default();
         let node = strangers.admit(&budget, [10, 0, 0, 1].into()).await;
         let mut flood = Vec::new();

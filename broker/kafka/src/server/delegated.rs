@@ -4,6 +4,7 @@
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
+use bytes::BytesMut;
 use highwater_client::embedded::Duplex;
 use highwater_core::controller::security::NODE_PRINCIPAL;
 use highwater_core::controller::subscriptions::Owner;
@@ -71,6 +72,7 @@ impl Delegate {
     pub(crate) async fn serve(self, stream: Box<dyn Duplex>, caller: Delegation) {
         let client = RemoteClient { is_delegated: true, ..new_client(&self.shell, caller.address, 0) };
         let session = Arc::new(caller.session());
-        connection::serve(Transport::delegated(stream), self.shell, client, session, self.stopping).await;
+        connection::serve(Transport::delegated(stream), BytesMut::new(), self.shell, client, session, self.stopping)
+            .await;
     }
 }

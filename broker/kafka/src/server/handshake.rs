@@ -13,6 +13,7 @@ use std::task::{Context, Poll};
 use highwater_keystore::Flaw;
 use highwater_protocol::error::DecodeError;
 use highwater_services::base::budget::counted_as;
+use highwater_services::base::sockets::ClientSocket;
 use highwater_services::config::LoginSettings;
 use highwater_services::security::Session;
 use highwater_services::shell::{RemoteClient, Shell};
@@ -102,7 +103,7 @@ impl Entrance {
 
 /// Makes a connection ready for requests, and finds out who the client is. Returns nothing if the connection ended before.
 pub(super) async fn prepare(
-    stream: TcpStream,
+    stream: ClientSocket,
     client: RemoteClient,
     entrance: &Entrance,
     shell: &Arc<Shell>,
@@ -158,13 +159,13 @@ pub async fn attempt_login<T, E>(
 }
 
 async fn enter(
-    stream: TcpStream,
+    stream: ClientSocket,
     client: RemoteClient,
     entrance: &Entrance,
     shell: &Arc<Shell>,
 ) -> Result<(Transport, Session), HandshakeError> {
     let mut first = [0; proxy::START_BYTES];
-    match timeout(FIRST_BYTE_TIME, stream.peek(&mut first)).await {
+    match timeout(FIRST_BYTE_TIME, stream.tcp().peek(&mut first)).await {
         Err(_) => return Err(HandshakeError::TooSlow),
         Ok(Err(_) | Ok(0)) => return Err(HandshakeError::ByClient),
         Ok(Ok(_)) if proxy::is_header(&first) => return Err(HandshakeError::Proxy(ProxyError::Unexpected)),
@@ -200,7 +201,7 @@ async fn enter(
 }
 
 /// Closing a socket with unread bytes resets it, and clients then leave out their hint that the port may lack TLS.
-async fn close_in_order(mut stream: TcpStream) -> io::Result<()> {
+async fn close_in_order(mut stream: ClientSocket) -> io::Result<()> {
     stream.shutdown().await?;
     tokio::io::copy(&mut stream.take(HANDSHAKE_BYTES as u64), &mut tokio::io::sink()).await.map(drop)
 }
@@ -212,7 +213,7 @@ fn reported(session: Session, shell: &Shell, client: RemoteClient) -> Session {
 
 /// Starts TLS. A client with a certificate is known afterwards.
 async fn start_tls(
-    stream: TcpStream,
+    stream: ClientSocket,
     client: RemoteClient,
     certificate: &Certificate,
 ) -> Result<(Transport, Option<Session>), HandshakeError> {
@@ -289,13 +290,13 @@ impl Drop for Unfinished<'_> {
 
 /// A socket that gives out only so many bytes until the handshake is finished: `rustls` limits each message, but not their number.
 pub(super) struct BoundedStream {
-    socket: TcpStream,
+    socket: ClientSocket,
     left: Option<usize>,
 }
 
 impl BoundedStream {
     pub(super) fn socket(&self) -> &TcpStream {
-        &self.socket
+        self.socket.tcp()
     }
 }
 

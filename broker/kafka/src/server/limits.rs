@@ -19,6 +19,12 @@ pub const READ_STALL: Duration = Duration::from_secs(15);
 pub const READ_STALL_BYTES: usize = 64 * 15;
 /// How long a request waits for memory. Bounded, because requests that hold memory may be waiting, too.
 pub const MEMORY_WAIT: Duration = Duration::from_secs(5);
+/// How long a request that is larger than its pool waits for the other such requests. Clients give up after this time.
+pub(super) const LARGE_REQUEST_WAIT: Duration = Duration::from_secs(30);
+/// How long a connection beyond the limits may take to show that it comes from the command line, and after which time a new
+/// connection may take its place.
+pub(super) const OPERATOR_WAIT: Duration = Duration::from_secs(1);
+pub(super) const OPERATOR_GRACE: Duration = Duration::from_millis(250);
 /// A connection's empty buffer is freed after this time.
 pub(super) const IDLE_BUFFER: Duration = Duration::from_secs(1);
 /// Time limits for the first byte, and for the whole TLS handshake and login of a client. Clients give up after 10 to 30 s.

@@ -5,19 +5,22 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use bytes::BytesMut;
 use highwater_core::controller::security::quotas::QuotaKey;
 use highwater_core::txn::Connection;
 use highwater_services::base::budget::{Claim, ConnectionLimit, PortKind, Socket, counted_as};
 use highwater_services::base::counters::Metrics;
 use highwater_services::base::meters::BURST;
 use highwater_services::base::platform;
+use highwater_services::base::sockets::ClientSocket;
 use highwater_services::shell::{RemoteClient, Shell};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::watch;
 
 use super::handshake::{self, Entrance};
-use super::limits::{LISTEN_BACKLOG, PROXY_GRACE};
-use super::{connection, neighbour, proxy};
+use super::limits::{LISTEN_BACKLOG, OPERATOR_GRACE, PROXY_GRACE};
+use super::transport::Transport;
+use super::{connection, neighbour, operator, proxy};
 
 /// Counts the connections of all listeners.
 static ACCEPTED: AtomicU64 = AtomicU64::new(0);
@@ -96,41 +99,75 @@ impl NewConnection {
     /// Serves it in a task of its own, if the limits allow that.
     async fn start(self) {
         let Self { stream, address, listener, entrance, shell, mut stopping } = self;
-        let (slot, wait) = match admit(&shell, address.ip()).await {
+        let (admission, wait) = match admit(&shell, &stream, address) {
             Ok(admitted) => admitted,
-            Err(reason) => {
-                tracing::warn!(client = %address, %reason, "too many connections; closed a new one");
-                return;
-            }
+            Err(reason) => return report_rejection(address, &reason),
         };
+        let socket = shell.budget.socket(PortKind::Kafka).await;
+        if admission.is_err() {
+            socket.yield_after(OPERATOR_GRACE);
+        }
 
         let follows = shell.config.listeners[listener].follows_client;
         let reached_at = if follows { neighbour::reached_address(&stream, address) } else { None };
         let client = RemoteClient { reached_at, ..new_client(&shell, address, listener) };
+        let slot = admission.map(|claim| ConnectionSlot::new(&shell, claim));
 
         tokio::spawn(async move {
             let entering = async {
                 if !wait.is_zero() {
                     tokio::time::sleep(wait).await;
                 }
-                handshake::prepare(stream, client, &entrance, &shell).await
+                let (mut stream, session) =
+                    handshake::prepare(ClientSocket::new(stream), client, &entrance, &shell).await?;
+                let (slot, first_bytes) = match slot {
+                    Ok(slot) => (slot, BytesMut::new()),
+                    Err(reason) => admit_operator(&shell, &mut stream).await.or_else(|| {
+                        report_rejection(address, &reason);
+                        None
+                    })?,
+                };
+                Some((stream, session, slot, first_bytes))
             };
             let entered = tokio::select! {
                 entered = entering => entered,
+                () = socket.displaced() => None,
                 _ = stopping.wait_for(|is_stopping| *is_stopping) => None,
             };
-            let Some((stream, session)) = entered else { return drop(slot) };
-            connection::serve(stream, shell, client, Arc::new(session), stopping).await;
+            let Some((stream, session, slot, first_bytes)) = entered else { return };
+
+            socket.keep();
+            connection::serve(stream, first_bytes, shell, client, Arc::new(session), stopping).await;
             drop(slot);
         });
     }
 }
 
-/// Counts a new connection against all limits. Returns its slot, and how long it has to wait.
-async fn admit(shell: &Shell, address: IpAddr) -> Result<(ConnectionSlot, Duration), ConnectionLimit> {
-    let slot = ConnectionSlot::take(shell, address).await?;
-    let wait = time_to_wait(shell, address)?;
-    Ok((slot, wait))
+/// Counts a new connection against all limits, and returns how long it has to wait. The inner error is for a connection beyond the
+/// limits that may still come from an operator.
+fn admit(
+    shell: &Shell,
+    stream: &TcpStream,
+    address: SocketAddr,
+) -> Result<(Result<Claim, ConnectionLimit>, Duration), ConnectionLimit> {
+    let limits = shell.connection_limits(address.ip());
+    let may_be_operator = || limits.allows_address() && operator::is_on_node_host(&shell.budget, stream, address);
+    let admission = match shell.budget.claim(PortKind::Kafka, address.ip(), limits) {
+        Err(reason) if !may_be_operator() => return Err(reason),
+        admission => admission,
+    };
+    Ok((admission, time_to_wait(shell, address.ip())?))
+}
+
+/// Returns a reserved slot and the start of the first request, if that request comes from the command line.
+async fn admit_operator(shell: &Shell, stream: &mut Transport) -> Option<(ConnectionSlot, BytesMut)> {
+    let first_bytes = operator::identify(stream).await?;
+    let claim = shell.budget.claim_for_operator()?;
+    Some((ConnectionSlot::new(shell, claim), first_bytes))
+}
+
+fn report_rejection(client: SocketAddr, reason: &ConnectionLimit) {
+    tracing::warn!(%client, %reason, "too many connections; closed a new one");
 }
 
 /// Returns the client of a connection that opens now.
@@ -160,15 +197,13 @@ fn time_to_wait(shell: &Shell, address: IpAddr) -> Result<Duration, ConnectionLi
 /// Counts one open connection, until it is dropped.
 struct ConnectionSlot {
     metrics: Arc<Metrics>,
-    _counted: (Claim, Socket),
+    _claim: Claim,
 }
 
 impl ConnectionSlot {
-    async fn take(shell: &Shell, address: IpAddr) -> Result<Self, ConnectionLimit> {
-        let claim = shell.budget.claim(PortKind::Kafka, address, shell.connection_limits(address))?;
-        let socket = shell.budget.socket(PortKind::Kafka).await;
+    fn new(shell: &Shell, claim: Claim) -> Self {
         shell.metrics.connections.fetch_add(1, Ordering::Relaxed);
-        Ok(Self { metrics: Arc::clone(&shell.metrics), _counted: (claim, socket) })
+        Self { metrics: Arc::clone(&shell.metrics), _claim: claim }
     }
 }
 

@@ -9,6 +9,7 @@ pub mod limits;
 pub mod listener;
 pub mod login;
 mod neighbour;
+pub mod operator;
 pub mod proxy;
 mod scram;
 mod transport;

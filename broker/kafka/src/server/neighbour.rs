@@ -1,6 +1,7 @@
 //! Recognizes clients on other hosts of a local network. They cannot reach a broker that is advertised as `localhost`.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::sync::LazyLock;
 
 use tokio::net::TcpStream;
 
@@ -17,6 +18,15 @@ pub(crate) fn reached_address(stream: &TcpStream, client: SocketAddr) -> Option<
     }
     let routes = std::fs::read_to_string(ROUTES).ok()?;
     is_neighbour(&routes, there).then(|| SocketAddr::new(here.into(), local.port()))
+}
+
+/// Returns whether an address was a gateway of this host when the first client connected.
+pub(super) fn is_gateway(address: IpAddr) -> bool {
+    static GATEWAYS: LazyLock<Vec<IpAddr>> = LazyLock::new(|| {
+        let routes = std::fs::read_to_string(ROUTES).unwrap_or_default();
+        routes.lines().skip(1).filter_map(KernelRoute::parse).map(|route| route.gateway.into()).collect()
+    });
+    GATEWAYS.contains(&address)
 }
 
 /// Returns whether an address is in a network of this host, but is not the gateway. Connections to a container's

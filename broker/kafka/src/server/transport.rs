@@ -8,9 +8,9 @@ use std::task::{Context, Poll};
 use highwater_client::embedded::Duplex;
 use highwater_protocol::wire::Chunk;
 use highwater_services::base::limits::{WRITE_STALL, WRITE_YIELD_BYTES};
+use highwater_services::base::sockets::ClientSocket;
 use highwater_storage::reader::Slice;
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncWrite, AsyncWriteExt, BufReader, ReadBuf};
-use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
 
 use super::handshake::BoundedStream;
@@ -19,7 +19,7 @@ use crate::api::request::response::{self, Response};
 
 /// The client's end of a connection.
 pub(crate) enum Transport {
-    Plain(TcpStream),
+    Plain(ClientSocket),
     Tls(Box<TlsTransport>),
     Delegated(Box<BufReader<Box<dyn Duplex>>>),
 }
@@ -47,7 +47,7 @@ impl Transport {
     /// Waits until a read may find something.
     pub(super) async fn readable(&mut self) -> io::Result<()> {
         match self {
-            Self::Plain(stream) => stream.readable().await,
+            Self::Plain(stream) => stream.tcp().readable().await,
             Self::Tls(tls) if tls.may_have_more => Ok(()),
             Self::Tls(tls) => tls.stream.get_ref().0.socket().readable().await,
             Self::Delegated(stream) => stream.fill_buf().await.map(drop).map_err(caller_left),

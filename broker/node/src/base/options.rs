@@ -32,7 +32,7 @@ pub struct NodeOptions {
     pub scrub_bytes_per_second: u64,
     /// The pause after each pass over them; usually [`SCRUB_PAUSE_MS`](crate::limits::SCRUB_PAUSE_MS).
     pub scrub_pause_ms: u64,
-    /// The memory that the process may use.
+    /// The memory that the process may use at its start.
     pub memory_bytes: usize,
     /// Where the node keeps the time on which most nodes agree.
     pub majority_time: Arc<MajorityTime>,

@@ -6,10 +6,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-use highwater_core::memory::{MemoryRoom, StateKind};
+use highwater_core::controller::FreeMemory;
+use highwater_core::delayed_budget::DelayedBudget;
+use highwater_core::memory::{MemoryRoom, MemoryUse, StateKind};
 use parking_lot::RwLock;
 
-use crate::limits::STATE_RESERVE_PART;
+use crate::limits::REPLICA_BYTES;
 use crate::peer::reports::MemoryReport;
 
 /// The memory that a kind of state takes on a node.
@@ -17,16 +19,28 @@ use crate::peer::reports::MemoryReport;
 pub struct StateUse {
     /// The estimate of all machines.
     pub bytes: usize,
-    /// Its part of the node's memory.
+    /// The size at which new clients have to wait, if nothing else changes.
     pub max_bytes: usize,
+    /// Who has to wait now.
+    pub room: MemoryRoom,
 }
 
 pub(crate) struct StateMemory {
-    node_bytes: usize,
+    measured: Measured,
     totals: [StateTotal; StateKind::ALL.len()],
+    pub(crate) delayed_budget: DelayedBudget,
     peers: RwLock<BTreeMap<i32, MemoryReport>>,
     /// Whether any peer lacks room, so that a request need not take the lock to find out.
     is_any_peer_short: AtomicBool,
+}
+
+/// The last measurement of the process, and what the node held at that time. The simulator measures nothing.
+#[derive(Default)]
+struct Measured {
+    limit_bytes: AtomicUsize,
+    used_bytes: AtomicUsize,
+    state_bytes: AtomicUsize,
+    replicas: AtomicUsize,
 }
 
 #[derive(Default)]
@@ -42,24 +56,12 @@ pub(crate) struct StateAccount {
     bytes: usize,
 }
 
-impl StateUse {
-    /// Returns how full the part is.
-    pub fn room(self) -> MemoryRoom {
-        if self.bytes >= self.max_bytes {
-            MemoryRoom::Full
-        } else if self.bytes >= self.max_bytes - self.max_bytes / STATE_RESERVE_PART {
-            MemoryRoom::Short
-        } else {
-            MemoryRoom::Enough
-        }
-    }
-}
-
 impl StateMemory {
-    pub(crate) fn new(node_bytes: usize) -> Arc<Self> {
+    pub(crate) fn new(limit_bytes: usize) -> Arc<Self> {
         Arc::new(Self {
-            node_bytes,
+            measured: Measured { limit_bytes: limit_bytes.into(), ..Measured::default() },
             totals: Default::default(),
+            delayed_budget: DelayedBudget::default(),
             peers: RwLock::default(),
             is_any_peer_short: AtomicBool::new(false),
         })
@@ -70,13 +72,42 @@ impl StateMemory {
         StateAccount { memory: Arc::clone(self), kind, bytes: 0 }
     }
 
+    pub(crate) fn set_measured(&self, memory: MemoryUse) {
+        self.measured.limit_bytes.store(memory.limit_bytes, Ordering::Relaxed);
+        self.measured.used_bytes.store(memory.used_bytes, Ordering::Relaxed);
+        self.measured.state_bytes.store(self.state_bytes(), Ordering::Relaxed);
+        self.measured.replicas.store(self.replicas(), Ordering::Relaxed);
+        self.delayed_budget.set_used_up(memory.free_for_state() == 0);
+    }
+
+    /// Returns the last measurement, corrected by the state that has come or gone since.
+    fn current(&self) -> MemoryUse {
+        let used_bytes = self.measured.used_bytes.load(Ordering::Relaxed) + self.state_bytes();
+        MemoryUse {
+            limit_bytes: self.measured.limit_bytes.load(Ordering::Relaxed),
+            used_bytes: used_bytes.saturating_sub(self.measured.state_bytes.load(Ordering::Relaxed)),
+        }
+    }
+
     pub(crate) fn use_of(&self, kind: StateKind) -> StateUse {
-        StateUse { bytes: self.total(kind).bytes.load(Ordering::Relaxed), max_bytes: kind.part_of(self.node_bytes) }
+        let memory = self.current();
+        let bytes = self.total(kind).bytes.load(Ordering::Relaxed);
+        let short_bytes = memory.max_state_bytes(bytes, self.state_bytes());
+        let max_bytes = short_bytes + memory.reserve_bytes();
+
+        let room = if bytes >= max_bytes {
+            MemoryRoom::Full
+        } else if bytes >= short_bytes {
+            MemoryRoom::Short
+        } else {
+            MemoryRoom::Enough
+        };
+        StateUse { bytes, max_bytes, room }
     }
 
     /// Returns the least room of this node and of some of its peers.
     pub(crate) fn least_room(&self, kind: StateKind, counts: impl Fn(i32) -> bool) -> MemoryRoom {
-        let mut room = self.use_of(kind).room();
+        let mut room = self.use_of(kind).room;
         if self.is_any_peer_short.load(Ordering::Relaxed) {
             for (_, report) in self.peers.read().iter().filter(|(node_id, _)| counts(**node_id)) {
                 room = room.max(report.rooms().nth(kind as usize).unwrap_or(MemoryRoom::Enough));
@@ -85,18 +116,44 @@ impl StateMemory {
         room
     }
 
-    /// Returns the memory of the smallest node that is alive.
-    pub(crate) fn least_node_bytes(&self) -> usize {
+    /// Returns the reserve of the smallest node that is alive.
+    fn least_reserve_bytes(&self) -> usize {
+        let own = self.current();
         let peers = self.peers.read();
-        peers.values().filter_map(|report| usize::try_from(report.bytes).ok()).fold(self.node_bytes, usize::min)
+        let limits = peers.values().filter_map(|report| usize::try_from(report.bytes).ok());
+        MemoryUse { limit_bytes: limits.fold(own.limit_bytes, usize::min), ..own }.reserve_bytes()
+    }
+
+    /// Returns the free memory of this node and of its live peers.
+    pub(crate) fn free_memory(&self, own_id: i32) -> FreeMemory {
+        let own = self.report();
+        let peers = self.peers.read();
+        let size = |number: u64| usize::try_from(number).unwrap_or(usize::MAX);
+
+        let mut free = FreeMemory::default();
+        for (node_id, report) in peers.iter().chain([(&own_id, &own)]) {
+            let (Some(bytes), Some(max_replicas)) = (report.free_bytes, report.max_replicas) else { continue };
+            free.least_bytes = Some(size(bytes).min(free.least_bytes.unwrap_or(usize::MAX)));
+            free.max_replicas.insert(*node_id, size(max_replicas));
+        }
+        free
     }
 
     /// Returns what the next heartbeat says.
     pub(crate) fn report(&self) -> MemoryReport {
-        let rooms = StateKind::ALL.map(|kind| self.use_of(kind).room());
+        let rooms = StateKind::ALL.map(|kind| self.use_of(kind).room);
         let is_short = rooms.iter().any(|room| *room != MemoryRoom::Enough);
         let rooms = if is_short { rooms.map(i32::from).to_vec() } else { Vec::new() };
-        MemoryReport { bytes: self.node_bytes as u64, rooms }
+
+        // A total, because a new topic takes its memory only some time after the controller has created it.
+        let memory = self.current();
+        let max_replicas = self.measured.replicas.load(Ordering::Relaxed) + memory.free_for_state() / REPLICA_BYTES;
+        MemoryReport {
+            bytes: memory.limit_bytes as u64,
+            rooms,
+            free_bytes: Some(memory.free_for_state() as u64),
+            max_replicas: Some(max_replicas.max(memory.reserve_bytes() / REPLICA_BYTES) as u64),
+        }
     }
 
     /// Sets the report of a peer. One that is lost, or runs an older release, has none.
@@ -120,6 +177,14 @@ impl StateMemory {
         self.is_any_peer_short.store(peers.values().any(|report| !report.rooms.is_empty()), Ordering::Relaxed);
     }
 
+    fn state_bytes(&self) -> usize {
+        self.totals.iter().map(|total| total.bytes.load(Ordering::Relaxed)).sum()
+    }
+
+    fn replicas(&self) -> usize {
+        self.totals.iter().map(|total| total.replicas.load(Ordering::Relaxed)).sum()
+    }
+
     fn total(&self, kind: StateKind) -> &StateTotal {
         &self.totals[kind as usize]
     }
@@ -138,15 +203,16 @@ impl StateAccount {
 
     /// Returns the room for this replica. It always has a small share, so that the clients of one topic cannot lock out all others.
     pub(crate) fn room(&self, has_replica: impl Fn(i32) -> bool) -> MemoryRoom {
+        let memory = self.memory.current();
+        if self.bytes > memory.reserve_bytes() && !memory.has_room_for_snapshot(self.bytes) {
+            return MemoryRoom::Full;
+        }
+
+        let replicas = self.memory.total(self.kind).replicas.load(Ordering::Relaxed);
         match self.memory.least_room(self.kind, has_replica) {
-            MemoryRoom::Full if self.bytes < self.share_bytes() => MemoryRoom::Short,
+            MemoryRoom::Full if self.bytes < self.memory.least_reserve_bytes() / replicas => MemoryRoom::Short,
             room => room,
         }
-    }
-
-    fn share_bytes(&self) -> usize {
-        let reserve_bytes = self.kind.part_of(self.memory.least_node_bytes()) / STATE_RESERVE_PART;
-        reserve_bytes / self.memory.total(self.kind).replicas.load(Ordering::Relaxed)
     }
 }
 

@@ -65,7 +65,7 @@ impl Node {
 
         self.controller().with_lock(|inner| {
             inner.machine.set_avoided_nodes(avoided);
-            inner.machine.set_least_memory(self.context.memory.least_node_bytes());
+            inner.machine.set_free_memory(self.context.memory.free_memory(self.identity.node_id));
         });
         self.controller().submit(request, clock, outbox)
     }

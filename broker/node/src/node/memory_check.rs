@@ -1,6 +1,6 @@
 //! Acts when the memory for the state of machines is short.
 
-use highwater_core::memory::{MemoryRoom, StateKind};
+use highwater_core::memory::{MemoryRoom, MemoryUse, StateKind};
 use highwater_protocol::ids::Monotonic;
 
 use crate::base::outbox::Outbox;
@@ -12,6 +12,16 @@ use crate::node::Node;
 pub(super) type NextMemoryWarnings = [Monotonic; StateKind::ALL.len()];
 
 impl Node {
+    /// Tells the node what its process uses. Without that, it counts only the state of its machines.
+    pub fn set_measured_memory(&self, memory: MemoryUse) {
+        self.context.memory.set_measured(memory);
+    }
+
+    /// Returns what the fullest node of the cluster has left for schemas and the like.
+    pub fn least_free_bytes(&self) -> usize {
+        self.context.memory.free_memory(self.identity.node_id).least_bytes.expect("this node has a report")
+    }
+
     /// Returns the memory that a kind of state takes on this node.
     pub fn state_use(&self, kind: StateKind) -> StateUse {
         self.context.memory.use_of(kind)
@@ -34,7 +44,7 @@ impl Node {
         let mut next_warnings = self.next_memory_warnings.lock();
         for (kind, next) in StateKind::ALL.into_iter().zip(next_warnings.iter_mut()) {
             let used = self.state_use(kind);
-            if used.room() == MemoryRoom::Enough || now < *next {
+            if used.room == MemoryRoom::Enough || now < *next {
                 continue;
             }
             *next = now.after_ms(STATE_MEMORY_LOG_MS);

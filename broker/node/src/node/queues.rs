@@ -55,7 +55,7 @@ impl Node {
         let image = self.image();
         if !Arc::ptr_eq(&cluster.image, &image) {
             let mut newer = Cluster::new(image, self.identity.node_id, &self.options.static_config);
-            newer.delayed_budget = cluster.delayed_budget.within_memory(self.options.memory_bytes);
+            newer.delayed_budget = self.context.memory.delayed_budget.clone();
             *cluster = Arc::new(newer);
         }
         Arc::clone(&cluster)

@@ -91,6 +91,12 @@ pub struct MemoryReport {
     /// The room for each kind of state, by its number. Empty if all have enough.
     #[prost(enumeration = "MemoryRoom", repeated, tag = "2")]
     pub(crate) rooms: Vec<i32>,
+    /// What is left for partitions, ACLs and the like. Release 0.4 sends neither this nor the next field.
+    #[prost(uint64, optional, tag = "3")]
+    pub(crate) free_bytes: Option<u64>,
+    /// How many replicas fit, including those that it has.
+    #[prost(uint64, optional, tag = "4")]
+    pub(crate) max_replicas: Option<u64>,
 }
 
 /// A frame whose arrival is reported at once.

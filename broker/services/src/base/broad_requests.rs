@@ -98,7 +98,7 @@ mod tests {
     /// When 500 clients reconnected after a restart, the metadata of 10,000 topics was computed 500 times.
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn equal_requests_share_a_response_that_is_never_older_than_they_are() {
-        let requests = Arc::new(BroadRequests::new(&Budget::new(0, std::time::Duration::ZERO)));
+        let requests = Arc::new(BroadRequests::new(&Budget::new(None, std::time::Duration::ZERO)));
         let made = Arc::new(AtomicUsize::new(0));
         let party = Party::new("ann", (), ());
         let ask = |made: Arc<AtomicUsize>| {

@@ -1,7 +1,7 @@
 //! What all listeners share: file descriptors, memory for requests, and the time that a connection may be idle.
 //!
 //! Each accepted connection has a [`Socket`]. One that works for a client also has a [`Claim`], and the others may be closed to make
-//! room. There are more sockets than claims, so a probe always finds one, and the port for peers has sockets of its own.
+//! room. There are more sockets than claims, so a probe and an operator always find one, and the port for peers has sockets of its own.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv6Addr};
@@ -16,11 +16,11 @@ use tokio::time::{Instant, timeout};
 
 use super::descriptors::Descriptors;
 use super::limits::{
-    HEAVY_BYTES, HTTP_REQUESTS, IDLE_HTTP_CONNECTIONS, MEMORY_PER_CONNECTION, MEMORY_PER_HTTP_BODY, PUSH_REQUESTS,
-    RESPONSE_BYTES, ROOM_CHECK, WIDE_READERS,
+    HEAVY_BYTES, HTTP_REQUESTS, IDLE_HTTP_CONNECTIONS, MEMORY_PER_CONNECTION, MEMORY_PER_HTTP_BODY,
+    OPERATOR_CONNECTIONS, PUSH_REQUESTS, REQUEST_BYTES, RESPONSE_BYTES, ROOM_CHECK, WIDE_READERS,
 };
-use super::memory_limit::{available_bytes, scaled};
-use super::sharing::{Hold, Pool, Pools};
+use super::memory::{self, available_bytes, scaled};
+use super::sharing::{Hold, Pool, Pools, Sizing};
 
 /// The budget of one node.
 pub struct Budget {
@@ -33,7 +33,7 @@ pub struct Budget {
     pub(super) heavy_memory: Arc<Pool>,
     /// The connections that may have a larger buffer.
     pub wide_reads: Arc<Pool>,
-    /// The HTTP requests that may read a body which is not small.
+    /// The HTTP requests that may read a body which is not small, while memory is short.
     pub http_bodies: Arc<Pool>,
     /// `connections.max.idle.ms`
     pub max_idle: Duration,
@@ -42,6 +42,8 @@ pub struct Budget {
     node: OnceLock<Weak<Node>>,
     usage: Mutex<SocketUsage>,
     socket_closed: Notify,
+    /// The addresses from which the other nodes have connected.
+    node_hosts: Mutex<BTreeMap<i32, IpAddr>>,
 }
 
 /// The kind of port that a connection belongs to.
@@ -56,10 +58,24 @@ pub enum PortKind {
 /// What the settings allow a new connection.
 #[derive(Clone, Copy)]
 pub struct ConnectionLimits {
-    /// `max.connections`. If it has its default, the node's memory decides.
-    pub(crate) total: Option<usize>,
+    /// `max.connections`
+    pub(crate) total: usize,
     /// `max.connections.per.ip`, or its override for the connection's address.
     pub(crate) of_address: usize,
+}
+
+impl ConnectionLimits {
+    /// Whether the settings admit an address at all. A limit of 0 with overrides is a list of allowed hosts.
+    pub fn allows_address(self) -> bool {
+        self.of_address > 0
+    }
+}
+
+/// The lowest of the limits that count connections.
+pub struct CountLimit {
+    pub count: usize,
+    /// What an operator can raise.
+    pub source: &'static str,
 }
 
 /// The limit that a new claim would exceed.
@@ -67,17 +83,15 @@ pub struct ConnectionLimits {
 pub enum ConnectionLimit {
     #[error("{0} are open, the limit set by max.connections")]
     Total(usize),
-    #[error("{0} are open, the limit for this node's memory; give it more, or set max.connections if most are idle")]
-    Memory(usize),
+    #[error("{open} are open, and the node uses {} of its {} MiB of memory; give it more", .used.used_bytes >> 20, .used.limit_bytes >> 20)]
+    Memory { open: usize, used: memory::MemoryUse },
     #[error("{0} are open from this address, the limit set by max.connections.per.ip")]
     PerAddress(usize),
     #[error(
         "{open} are open, and the rest of the {limit} open files (ulimit -n) is reserved for logs; raise that limit"
     )]
     OpenFiles { open: usize, limit: usize },
-    #[error(
-        "{open} work for HTTP callers, which is their limit on a node with this memory and {limit} open files (ulimit -n)"
-    )]
+    #[error("{open} work for HTTP callers, which is their limit on a node with {limit} open files (ulimit -n)")]
     Http { open: usize, limit: usize },
     #[error("the address opens more than the {0} a second of its quota, connection_creation_rate")]
     Rate(f64),
@@ -90,6 +104,8 @@ struct SocketUsage {
     last_socket: u64,
     claims: usize,
     http_claims: usize,
+    /// Those beyond the limits. No other number here includes them.
+    operator_claims: usize,
     /// The claims that count towards `max.connections`, in total and by address.
     connections: usize,
     per_address: BTreeMap<IpAddr, usize>,
@@ -111,12 +127,14 @@ impl SocketUsage {
 }
 
 impl Budget {
-    pub fn new(memory_bytes: usize, max_idle: Duration) -> Arc<Self> {
+    /// `request_bytes` is `queued.max.request.bytes`, if that is set.
+    pub fn new(request_bytes: Option<usize>, max_idle: Duration) -> Arc<Self> {
         let pools = Pools::default();
+        let requests = request_bytes.map_or(Sizing::Buffers { full_bytes: REQUEST_BYTES }, Sizing::Fixed);
         Arc::new(Self {
-            memory: pools.add("request_bytes", memory_bytes, Hold::Long),
-            responses: pools.add("response_bytes", scaled(RESPONSE_BYTES), Hold::Long),
-            heavy_memory: pools.add("batch_work_bytes", scaled(HEAVY_BYTES), Hold::Long),
+            memory: pools.add_sized("request_bytes", requests, Hold::Long),
+            responses: pools.add_buffers("response_bytes", RESPONSE_BYTES, Hold::Long),
+            heavy_memory: pools.add_buffers("batch_work_bytes", HEAVY_BYTES, Hold::Long),
             wide_reads: pools.add("wide_buffers", scaled(WIDE_READERS), Hold::Brief),
             http_bodies: pools.add("http_bodies", available_bytes() / MEMORY_PER_HTTP_BODY, Hold::Long),
             pools,
@@ -125,6 +143,7 @@ impl Budget {
             node: OnceLock::new(),
             usage: Mutex::default(),
             socket_closed: Notify::new(),
+            node_hosts: Mutex::default(),
         })
     }
 
@@ -155,10 +174,12 @@ impl Budget {
             (_, None) => connections / 4 + spare,
             (_, Some(_)) => connections + spare,
         };
+        let idle_capacity =
+            if memory::current().is_full() { scaled(IDLE_HTTP_CONNECTIONS) } else { IDLE_HTTP_CONNECTIONS };
+
         let mut usage = self.usage.lock();
         let sockets = usage.sockets(port);
-        if sockets.open >= capacity || port == PortKind::Http && sockets.closable.len() >= scaled(IDLE_HTTP_CONNECTIONS)
-        {
+        if sockets.open >= capacity || sockets.closable.len() >= idle_capacity {
             sockets.crowded = Some(Instant::now());
             if let Some(((from, _), wanted)) = sockets.closable.first_key_value()
                 && *from <= Instant::now()
@@ -193,12 +214,12 @@ impl Budget {
         let address = counted_as(address);
         let mut usage = self.usage.lock();
         let from_address = usage.per_address.get(&address).copied().unwrap_or(0);
-        match limits.total {
-            Some(total) if usage.connections >= total => return Err(ConnectionLimit::Total(usage.connections)),
-            None if usage.connections >= connections_in_memory() => {
-                return Err(ConnectionLimit::Memory(usage.connections));
-            }
-            _ => {}
+        if usage.connections >= limits.total {
+            return Err(ConnectionLimit::Total(usage.connections));
+        }
+        // A few connections are not the cause of a shortage.
+        if memory::current().is_full() && usage.connections >= available_bytes() / MEMORY_PER_CONNECTION {
+            return Err(no_memory(usage.connections));
         }
         if from_address >= limits.of_address {
             return Err(ConnectionLimit::PerAddress(from_address));
@@ -206,19 +227,52 @@ impl Budget {
         self.count_claim(&mut usage, port)?;
         usage.connections += 1;
         usage.per_address.insert(address, from_address + 1);
-        Ok(Claim { budget: Arc::clone(self), port, address: Some(address) })
+        Ok(Claim { budget: Arc::clone(self), holder: Holder::Client { port, address: Some(address) } })
+    }
+
+    /// Counts a connection of the command line, or a request of the console, that [`Self::claim`] has rejected.
+    pub fn claim_for_operator(self: &Arc<Self>) -> Option<Claim> {
+        let mut usage = self.usage.lock();
+        // The other half is for probes.
+        if usage.operator_claims >= OPERATOR_CONNECTIONS.min(self.descriptors.spare() / 2) {
+            return None;
+        }
+        usage.operator_claims += 1;
+        Some(Claim { budget: Arc::clone(self), holder: Holder::Operator })
+    }
+
+    /// Notes the address from which another node has connected.
+    pub fn note_node_host(&self, node_id: i32, address: IpAddr) {
+        self.node_hosts.lock().insert(node_id, address.to_canonical());
+    }
+
+    pub fn is_node_host(&self, address: IpAddr) -> bool {
+        self.node_hosts.lock().values().any(|host| *host == address)
+    }
+
+    /// Returns the number of connections and their limit, for the limit that is nearest.
+    pub fn connection_use(&self, max_connections: usize) -> (usize, CountLimit) {
+        const OPEN_FILES: &str = "the limit of open files (ulimit -n)";
+        let usage = self.usage.lock();
+        let limits = [
+            (usage.connections, CountLimit { count: max_connections, source: "max.connections" }),
+            (usage.claims, CountLimit { count: self.descriptors.connections(), source: OPEN_FILES }),
+            (usage.http_claims, CountLimit { count: self.http_limit(), source: OPEN_FILES }),
+        ];
+        let percent_used = |(open, limit): &(usize, CountLimit)| open * 100 / limit.count.max(1);
+        limits.into_iter().max_by_key(percent_used).expect("there are three")
     }
 
     /// Counts one end of a connection between two nodes that acts for an HTTP caller.
     pub async fn tunnel(self: &Arc<Self>) -> Result<(Claim, Socket), ConnectionLimit> {
         self.count_claim(&mut self.usage.lock(), PortKind::Http)?;
-        let claim = Claim { budget: Arc::clone(self), port: PortKind::Http, address: None };
+        let claim = Claim { budget: Arc::clone(self), holder: Holder::Client { port: PortKind::Http, address: None } };
         Ok((claim, self.socket(PortKind::Http).await))
     }
 
-    /// Whether HTTP callers use less than half of their claims.
+    /// Whether HTTP callers use less than half of their claims, and memory is free.
     pub fn has_plenty_for_http(&self) -> bool {
-        self.usage.lock().http_claims < self.http_limit() / 2
+        self.usage.lock().http_claims < self.http_limit() / 2 && !memory::current().is_short()
     }
 
     /// Returns how many requests subscriptions may have in flight. They count as HTTP requests, and get at most half of those.
@@ -228,13 +282,15 @@ impl Budget {
 
     /// HTTP callers get at most half of the claims, so that they cannot keep Kafka clients out.
     fn http_limit(&self) -> usize {
-        let connections = self.descriptors.connections().min(connections_in_memory());
-        (connections / 2).min(HTTP_REQUESTS)
+        (self.descriptors.connections() / 2).min(HTTP_REQUESTS)
     }
 
     fn count_claim(&self, usage: &mut SocketUsage, port: PortKind) -> Result<(), ConnectionLimit> {
         let connections = self.descriptors.connections();
         let limit = self.descriptors.limit();
+        if memory::current().free_for_buffers() == 0 {
+            return Err(no_memory(usage.claims));
+        }
         if usage.claims >= connections {
             return Err(ConnectionLimit::OpenFiles { open: usage.claims, limit });
         }
@@ -302,16 +358,29 @@ impl Drop for Socket {
 /// Counts a connection that works for a client, until it is dropped.
 pub struct Claim {
     budget: Arc<Budget>,
-    port: PortKind,
-    address: Option<IpAddr>,
+    holder: Holder,
+}
+
+enum Holder {
+    /// A connection between two nodes has no address.
+    Client {
+        port: PortKind,
+        address: Option<IpAddr>,
+    },
+    Operator,
 }
 
 impl Drop for Claim {
     fn drop(&mut self) {
         let mut usage = self.budget.usage.lock();
+        let Holder::Client { port, address } = self.holder else {
+            usage.operator_claims -= 1;
+            return;
+        };
+
         usage.claims -= 1;
-        usage.http_claims -= usize::from(self.port == PortKind::Http);
-        let Some(address) = self.address else { return };
+        usage.http_claims -= usize::from(port == PortKind::Http);
+        let Some(address) = address else { return };
         usage.connections -= 1;
         let count = usage.per_address.get_mut(&address).expect("the claim was counted");
         *count -= 1;
@@ -321,8 +390,8 @@ impl Drop for Claim {
     }
 }
 
-fn connections_in_memory() -> usize {
-    available_bytes() / MEMORY_PER_CONNECTION
+fn no_memory(open: usize) -> ConnectionLimit {
+    ConnectionLimit::Memory { open, used: memory::of_container() }
 }
 
 /// Returns the address that a connection is counted for. An IPv6 host can use any address of its /64 network, and an

@@ -1,5 +1,5 @@
 //! Fixed limits that `base` applies, or that many folders share. Each other folder has its own `limits.rs`. The large budgets of
-//! memory shrink with the limit of the cgroup: see `memory_limit.rs`.
+//! memory are upper limits: with little free memory, they are smaller.
 
 use std::time::Duration;
 
@@ -26,11 +26,34 @@ pub const WRITE_YIELD_BYTES: usize = 256 * 1024;
 pub const WRITE_STALL: Duration = Duration::from_secs(30);
 /// Ranges of files of at least this size are sent by sendfile. Below it, copying costs no more.
 pub const SENDFILE_BYTES: usize = 16 * 1024;
-/// A node takes one connection for so much memory. Each may fill half of it with a request, without asking the budget.
-pub(crate) const MEMORY_PER_CONNECTION: usize = 128 << 10;
-/// A node reads one body of an HTTP request for so much memory, besides those of up to [`SMALL_BYTES`]. Each fills buffers and
-/// makes copies that no budget counts.
+/// While its memory is full, a node still accepts one connection for this much of its limit.
+pub(crate) const MEMORY_PER_CONNECTION: usize = 1 << 20;
+/// While memory is short, a node reads one body of an HTTP request for this much of its limit, besides those of up to
+/// [`SMALL_BYTES`]. Each fills buffers and makes copies that no pool counts.
 pub(crate) const MEMORY_PER_HTTP_BODY: usize = 2 << 20;
+/// Memory for requests in progress, unless `queued.max.request.bytes` is set.
+pub(crate) const REQUEST_BYTES: usize = 256 << 20;
+/// While memory is short, each pool of buffers keeps this part of its fixed size, so that all work still advances.
+pub(crate) const LEAST_POOL_PART: usize = 8;
+/// How often the memory limit is read again.
+pub(crate) const LIMIT_CHECK: Duration = Duration::from_secs(1);
+/// The least time between two calls that make the allocator return its free pages.
+pub(crate) const PURGE_INTERVAL: Duration = Duration::from_millis(100);
+/// How often a large job checks whether its memory is free, and for how long health reports one that did not fit.
+pub(crate) const RESERVATION_CHECK: Duration = Duration::from_millis(50);
+pub(crate) const REFUSAL_WARNING: Duration = Duration::from_secs(300);
+/// The inode and the directory entry of an open file. The kernel lists them as reclaimable, but keeps them while it is open.
+pub(crate) const OPEN_FILE_BYTES: usize = 1280;
+/// The other kernel memory of a socket without its buffers, where no cgroup reports it.
+pub(crate) const SOCKET_BYTES: usize = 3072;
+/// The buffers of sockets may grow by this part of the memory.
+pub(crate) const SOCKET_BUDGET_PART: usize = 4;
+/// After this time with little traffic, such a buffer is idle.
+pub(crate) const IDLE_SOCKET_BUFFER: Duration = Duration::from_secs(2);
+/// The pause after a check of all sockets is this many times as long as the check.
+pub(crate) const SOCKET_SWEEP_PAUSE: u32 = 200;
+/// Connections beyond the limits for the command line and the console.
+pub(crate) const OPERATOR_CONNECTIONS: usize = 32;
 /// Memory for decompressing and compressing batches.
 pub(crate) const HEAVY_BYTES: usize = 256 << 20;
 /// Pause between attempts to reach a controller that has no leader.

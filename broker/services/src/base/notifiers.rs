@@ -22,6 +22,7 @@ pub struct Notifiers {
     pub write_back: Notifier,
     pub reader: Notifier,
     pub cleaner: Notifier,
+    pub memory: Notifier,
     pub retention: Notifier,
     pub tiering: Arc<Notifier>,
     pub timestamps: Notifier,

@@ -52,7 +52,6 @@ pub use self::error::ConfigError;
 pub use self::first_topics::FirstTopic;
 pub use self::http::{HttpOpen, HttpSettings};
 pub use self::kafka_only::KafkaOnlySettings;
-use self::limits::REQUEST_BYTES;
 pub use self::listeners::KafkaListener;
 use self::listeners::ThisHost;
 pub use self::nodes::PeerAddress;
@@ -69,7 +68,6 @@ pub(crate) use self::tls::{ClientAuth, PemSource};
 pub use self::tls::{StorePasswords, TlsSettings};
 pub(crate) use self::tokens::{KeySource, TokenSettings};
 pub use self::volumes::has_data;
-use crate::base::memory_limit::scaled;
 
 /// The checked configuration of a broker.
 #[derive(Clone, Debug)]
@@ -136,7 +134,7 @@ pub struct Config {
     /// `socket.request.max.bytes`
     pub max_request_bytes: usize,
     /// `queued.max.request.bytes`; up to 256 MiB if that is -1.
-    pub request_memory_bytes: usize,
+    pub request_memory_bytes: Option<usize>,
     /// `fetch.max.bytes`
     pub fetch_max_bytes: usize,
     /// `max.incremental.fetch.session.cache.slots`
@@ -185,15 +183,8 @@ impl Config {
         bucket::check(&given)?;
 
         let (dir, unused_volume) = data_dir(&given);
-        let request_memory_bytes = if given.setting_number("queued.max.request.bytes") < 0 {
-            scaled(REQUEST_BYTES)
-        } else {
-            given.limit_usize("queued.max.request.bytes")
-        };
-        let mut max_request_bytes = given.limit_usize("socket.request.max.bytes");
-        if given.setting("socket.request.max.bytes").is_none() {
-            max_request_bytes = max_request_bytes.min(scaled(REQUEST_BYTES));
-        }
+        let has_request_limit = given.setting_number("queued.max.request.bytes") >= 0;
+        let request_memory_bytes = has_request_limit.then(|| given.limit_usize("queued.max.request.bytes"));
         let linger_ms = given.setting_or_default("group.coordinator.append.linger.ms").parse().ok();
         let journal_dir = given.setting_or_default("log.journal.dir");
         let journal_dir = if journal_dir.is_empty() { None } else { Some(PathBuf::from(journal_dir)) };
@@ -227,7 +218,7 @@ impl Config {
             json_logs: logging::is_json(own("log.format").unwrap_or("text"))?,
             log_level: logging::checked_level(own("log.level").unwrap_or("info"))?,
             max_idle: Duration::from_millis(given.limit_u64("connections.max.idle.ms").min(u64::from(u32::MAX))),
-            max_request_bytes,
+            max_request_bytes: given.limit_usize("socket.request.max.bytes"),
             request_memory_bytes,
             fetch_max_bytes: given.limit_usize("fetch.max.bytes"),
             fetch_sessions: given.limit_usize("max.incremental.fetch.session.cache.slots"),

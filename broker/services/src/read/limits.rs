@@ -11,8 +11,8 @@ pub(super) const READ_AHEAD_FETCHES: usize = 16;
 pub(super) const READ_AHEAD_BYTES: usize = 16 << 20;
 /// Logs that are read ahead at the same time.
 pub(super) const READ_AHEADS: usize = 8;
-/// The partitions of fetches that wait may take this part of the node's memory.
-pub(super) const WAITING_FETCHES_PART: usize = 4;
+/// The partitions of fetches that wait may take this much even while memory is short.
+pub(super) const LEAST_WAITING_BYTES: usize = 16 << 20;
 /// Up to this size, they are within the memory of their connection.
 pub(super) const SMALL_FETCH_BYTES: usize = 16 << 10;
 /// The lack of that memory is logged at most this often.

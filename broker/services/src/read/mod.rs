@@ -37,7 +37,6 @@ use self::waiting::WaitingFetches;
 use crate::base::actions::Actions;
 use crate::base::counters::Metrics;
 use crate::base::limits::SENDFILE_BYTES;
-use crate::base::memory_limit::scaled;
 use crate::base::notifiers::Notifiers;
 use crate::base::sharing::{Hold, Party, Pool, Pools};
 
@@ -117,7 +116,7 @@ pub fn aborted_transactions(aborted: &[Aborted]) -> Vec<AbortedTransaction> {
 
 impl Reads {
     pub fn new(notifiers: Arc<Notifiers>, metrics: Arc<Metrics>, remote: Arc<RemoteReads>, pools: &Pools) -> Self {
-        let cold_memory = pools.add("disk_read_bytes", scaled(COLD_BYTES), Hold::Brief);
+        let cold_memory = pools.add_buffers("disk_read_bytes", COLD_BYTES, Hold::Brief);
         Self {
             notifiers,
             metrics,

@@ -13,7 +13,7 @@ use highwater_protocol::message::FetchRequest;
 use parking_lot::{Mutex, RwLock};
 
 use super::fetched::FetchedPartitions;
-use crate::base::memory_limit::scaled;
+use crate::base::memory::{expect, max_cache_bytes};
 use crate::security::Session;
 
 /// Epoch of a request without a session. It ends the session that it names.
@@ -21,7 +21,7 @@ const FINAL_EPOCH: i32 = -1;
 /// Epoch of a request that starts a session.
 const INITIAL_EPOCH: i32 = 0;
 
-/// Memory for the partitions of all sessions, enough for about 300,000. A request that needs more alone gets no
+/// Memory for the partitions of all sessions, enough for about 300,000, while memory is free. A request that needs more alone gets no
 /// session.
 const SESSION_BYTES: usize = 128 << 20;
 /// A session that was used more recently than this is never replaced. Otherwise, with too many consumers, they would
@@ -87,6 +87,11 @@ impl Sessions {
         self.0.read().sessions.len()
     }
 
+    /// Ends the sessions for which there is no memory any more.
+    pub fn fit_to_memory(&self) {
+        self.0.write().make_room(0, 0);
+    }
+
     pub fn begin(&self, request: &FetchRequest, owner: Owner, now: Instant) -> Result<SessionRequest, ErrorCode> {
         let named = self.0.read().sessions.get(&request.session_id).cloned();
         let own = named.filter(|session| identity(&session.lock().owner) == identity(&owner));
@@ -141,7 +146,8 @@ impl SessionTable {
         let bytes = request.partitions.bytes();
         let is_full = self.sessions.len() >= self.max_sessions
             && self.sessions.values().all(|session| now.duration_since(session.lock().used) < IN_USE);
-        if is_full || bytes > scaled(SESSION_BYTES) {
+        expect(bytes);
+        if is_full || bytes > max_cache_bytes(self.held_bytes(), SESSION_BYTES) {
             return;
         }
 
@@ -154,8 +160,9 @@ impl SessionTable {
 
     /// Ends the least recently used sessions, until `more` sessions of this cost fit.
     fn make_room(&mut self, more: usize, cost: usize) {
-        let mut held: usize = self.sessions.values().map(|session| session.lock().bytes).sum();
-        while self.sessions.len() + more > self.max_sessions || held + cost > scaled(SESSION_BYTES) {
+        let mut held = self.held_bytes();
+        let max_bytes = max_cache_bytes(held, SESSION_BYTES);
+        while self.sessions.len() + more > self.max_sessions || held + cost > max_bytes {
             let Some((&id, oldest)) = self.sessions.iter().min_by_key(|(_, session)| session.lock().used) else {
                 return;
             };
@@ -163,6 +170,10 @@ impl SessionTable {
             held = held.saturating_sub(oldest.lock().bytes);
             self.sessions.remove(&id);
         }
+    }
+
+    fn held_bytes(&self) -> usize {
+        self.sessions.values().map(|session| session.lock().bytes).sum()
     }
 
     fn draw_id(&mut self) -> i32 {

@@ -6,9 +6,8 @@ use std::time::Instant;
 use parking_lot::Mutex;
 
 use super::fetched::FetchedPartitions;
-use super::limits::{POLLING_LOG_INTERVAL, SMALL_FETCH_BYTES, WAITING_FETCHES_PART};
-use crate::base::memory_limit::available_bytes;
-use crate::base::sharing::{Hold, Party, Pool, Pools};
+use super::limits::{LEAST_WAITING_BYTES, POLLING_LOG_INTERVAL, SMALL_FETCH_BYTES};
+use crate::base::sharing::{Hold, Party, Pool, Pools, Sizing};
 
 /// The fetches of a node that wait.
 pub struct WaitingFetches {
@@ -19,7 +18,8 @@ pub struct WaitingFetches {
 
 impl WaitingFetches {
     pub(super) fn new(pools: &Pools) -> Self {
-        let memory = pools.add("waiting_fetch_bytes", available_bytes() / WAITING_FETCHES_PART, Hold::Long);
+        let memory =
+            pools.add_sized("waiting_fetch_bytes", Sizing::Cache { least_bytes: LEAST_WAITING_BYTES }, Hold::Brief);
         Self { memory, logged_at: Mutex::default() }
     }
 
@@ -31,7 +31,8 @@ impl WaitingFetches {
         }
 
         let memory = partitions.memory.get_or_insert_with(|| self.memory.empty(party));
-        let is_admitted = memory.amount() >= bytes || memory.try_resize(bytes);
+        // A single fetch may be larger than the whole pool.
+        let is_admitted = memory.amount() >= bytes || (bytes <= self.memory.capacity() && memory.try_resize(bytes));
         if !is_admitted {
             self.report();
         }

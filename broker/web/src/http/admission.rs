@@ -28,7 +28,7 @@ use super::{Port, body};
 pub(super) async fn admit_caller(
     State(port): State<Port>,
     Extension(exchange): Extension<Arc<HttpExchange>>,
-    Extension(Remote { address, .. }): Extension<Remote>,
+    Extension(Remote { address, is_on_node_host, .. }): Extension<Remote>,
     request: Request,
     next: Next,
 ) -> Response {
@@ -39,7 +39,12 @@ pub(super) async fn admit_caller(
         if sender.is_some_and(|cluster| *cluster == shell.image().cluster_id.to_string()) {
             return closing(HttpError::forbidden("a subscription may not call its own cluster").into_response());
         }
-        match port.budget.claim(PortKind::Http, address.ip(), shell.connection_limits(address.ip())) {
+        let limits = shell.connection_limits(address.ip());
+        let mut claimed = port.budget.claim(PortKind::Http, address.ip(), limits);
+        if is_on_node_host && limits.allows_address() && is_from_console(&request) {
+            claimed = claimed.or_else(|reason| port.budget.claim_for_operator().ok_or(reason));
+        }
+        match claimed {
             Ok(claim) => exchange.keep_open(claim),
             Err(reason) => return reject(&port, &reason),
         }
@@ -57,6 +62,15 @@ pub(super) async fn admit_caller(
 
     let response = count_answer(response, repeatable, next, &exchange, &memory).await;
     if is_complete { response } else { closing(response) }
+}
+
+/// Whether a request is for the console, or comes from one of its pages.
+fn is_from_console(request: &Request) -> bool {
+    let path = request.uri().path();
+    let is_from_own_page = request.headers().get("sec-fetch-site").is_some_and(|site| site == "same-origin");
+    is_from_own_page
+        || path == "/"
+        || ["/console", "/v1/session", "/v1/sso"].iter().any(|start| path.starts_with(start))
 }
 
 /// Runs a health check or a request for metrics. These need no claim and have memory of their own, so callers cannot keep them out.

@@ -14,6 +14,7 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::records::batch::RecordsError;
 use highwater_protocol::records::compression::{Compression, decompress};
 use highwater_services::base::limits::{READ_BYTES, SHORTAGE_CHECK, SHORTAGE_STALL, SMALL_BYTES};
+use highwater_services::base::memory;
 use highwater_services::base::sharing::Permit;
 use http_body_util::BodyExt;
 use tokio::sync::Mutex;
@@ -28,7 +29,7 @@ use super::memory::{MemoryShare, RequestMemory};
 pub(super) struct BodyIntake {
     /// Is set with the first bytes, when the user is known.
     memory: Mutex<Option<MemoryShare>>,
-    /// Its place among the bodies that the node reads at a time, unless it is small.
+    /// Its place among the bodies that the node reads at a time while memory is short, unless it is small.
     place: OnceLock<Permit>,
     is_complete: AtomicBool,
 }
@@ -215,7 +216,8 @@ impl Arrival {
     }
 
     async fn take_place(&mut self) -> Result<(), HttpError> {
-        if self.bytes + self.announced_rest() <= SMALL_BYTES || self.intake.place.get().is_some() {
+        let is_small = self.bytes + self.announced_rest() <= SMALL_BYTES;
+        if is_small || self.intake.place.get().is_some() || !memory::current().is_short() {
             return Ok(());
         }
         let taken = timeout(MEMORY_WAIT, self.port.budget.http_bodies.take(self.memory.party(), 1)).await;

@@ -17,7 +17,6 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::AlterUserGroupsRequest;
 use highwater_protocol::user_group::TokenGroups;
 use highwater_services::base::actions::Actions;
-use highwater_services::base::memory_limit::available_bytes;
 use highwater_services::shell::Shell;
 use subtle::ConstantTimeEq;
 use tokio::sync::{Notify, Semaphore};
@@ -247,7 +246,7 @@ fn login_of(stored: StoredLogin, stamp: Vec<u8>) -> HttpLogin {
 fn keep_here(shell: &Shell, login: StoredLogin) -> Result<(), HttpError> {
     let mut own = shell.own_logins.lock();
     for id in own
-        .displaced_by(&login, shell.clock().wall, available_bytes())
+        .displaced_by(&login, shell.clock().wall)
         .map_err(|Rejection { code, message: why }| HttpError::new(code, why))?
     {
         own.remove(&id);

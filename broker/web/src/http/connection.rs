@@ -12,9 +12,11 @@ use axum::body::{Body, HttpBody};
 use bytes::Bytes;
 use highwater_client::embedded::Duplex;
 use highwater_kafka::peer::limits::SILENCE_GRACE;
+use highwater_kafka::server::operator;
 use highwater_kafka::server::proxy::{self, ProxyError};
 use highwater_services::base::budget::Socket;
 use highwater_services::base::limits::READ_BYTES;
+use highwater_services::base::sockets::ClientSocket;
 use highwater_services::config::ProxySettings;
 use highwater_services::tls::TLS_HANDSHAKE;
 use highwater_services::tls::certificate::Certificate;
@@ -40,6 +42,8 @@ pub(super) struct Remote {
     pub(super) is_tls: bool,
     /// Whether a load balancer has sent a PROXY header.
     pub(super) has_proxy: bool,
+    /// Whether it runs on the host of a node.
+    pub(super) is_on_node_host: bool,
 }
 
 /// The holder of a node's certificate. Each request of such a connection has it as an extension.
@@ -68,8 +72,11 @@ pub(super) async fn serve(
     let activity = Activity::new(socket, port.budget.max_idle);
     let served = async {
         let behind_proxy = address_behind_proxy(&mut stream, address, &port).await?;
-        let Prepared { stream, is_tls, administrator } = prepare(stream, certificate, &activity.socket).await?;
-        let remote = Remote { address: behind_proxy.unwrap_or(address), is_tls, has_proxy: behind_proxy.is_some() };
+        let caller = behind_proxy.unwrap_or(address);
+        let is_on_node_host = operator::is_on_node_host(&port.budget, &stream, caller);
+        let Prepared { stream, is_tls, administrator } =
+            prepare(ClientSocket::new(stream), certificate, &activity.socket).await?;
+        let remote = Remote { address: caller, is_tls, has_proxy: behind_proxy.is_some(), is_on_node_host };
         let mut stream = WatchedStream::new(stream, Arc::clone(&activity));
         let answered = answer_requests(&mut stream, remote, administrator, &activity, router, &port).await;
         // The answer is sent, so it does not matter how this ends.
@@ -105,9 +112,9 @@ async fn address_behind_proxy(stream: &mut TcpStream, peer: SocketAddr, port: &P
 }
 
 /// Makes the TLS handshake if the caller starts one.
-async fn prepare(stream: TcpStream, certificate: Option<Arc<Certificate>>, socket: &Socket) -> io::Result<Prepared> {
+async fn prepare(stream: ClientSocket, certificate: Option<Arc<Certificate>>, socket: &Socket) -> io::Result<Prepared> {
     let mut first = [0];
-    stream.peek(&mut first).await?;
+    stream.tcp().peek(&mut first).await?;
     match certificate {
         Some(certificate) if first == [TLS_HANDSHAKE] => {
             socket.yield_after(HANDSHAKE_GRACE);

@@ -11,8 +11,7 @@ pub(super) const LINGER_PAUSE: Duration = Duration::from_secs(2);
 /// Memory for the answers of probes, and pages of metrics that are made at the same time.
 pub(super) const PROBE_BYTES: usize = 48 << 20;
 pub(super) const METRICS_PAGES: usize = 8;
-/// Both shrink with the memory of the process, down to this.
-pub(super) const LEAST_PROBE_BYTES: usize = 16 << 20;
+/// A small node makes fewer pages at a time, down to this.
 pub(super) const LEAST_METRICS_PAGES: usize = 2;
 /// Largest head of an HTTP request, and the most parameters in its URL.
 pub(super) const HTTP_HEAD_BYTES: usize = 128 * 1024;

@@ -8,13 +8,12 @@ use axum::http::Uri;
 use highwater_kafka::server::limits::MEMORY_WAIT;
 use highwater_services::base::budget::Budget;
 use highwater_services::base::limits::READ_BYTES;
-use highwater_services::base::memory_limit::scaled;
-use highwater_services::base::sharing::{Hold, Party, Permit, Pool};
+use highwater_services::base::sharing::{Hold, Party, Permit, Pool, Sizing};
 use parking_lot::Mutex;
 use tokio::time::timeout;
 
 use super::error::HttpError;
-use super::limits::{LEAST_PROBE_BYTES, PROBE_BYTES};
+use super::limits::PROBE_BYTES;
 
 /// A pool of its own, and any that it is a part of.
 pub(super) struct HttpMemory {
@@ -24,13 +23,12 @@ pub(super) struct HttpMemory {
 impl HttpMemory {
     /// Leaves a quarter of the memory for requests to those of Kafka's protocol, which the routes need, too.
     pub(super) fn for_callers(budget: &Budget) -> Arc<Self> {
-        let own = budget.pools.add("http_bytes", budget.memory.capacity() / 4 * 3, Hold::Long);
+        let own = budget.pools.add_sized("http_bytes", Sizing::ThreeQuartersOf(Arc::clone(&budget.memory)), Hold::Long);
         Arc::new(Self { pools: vec![own, Arc::clone(&budget.memory)] })
     }
 
     pub(super) fn for_probes(budget: &Budget) -> Arc<Self> {
-        let bytes = scaled(PROBE_BYTES).max(LEAST_PROBE_BYTES);
-        Arc::new(Self { pools: vec![budget.pools.add("probe_bytes", bytes, Hold::Brief)] })
+        Arc::new(Self { pools: vec![budget.pools.add_buffers("probe_bytes", PROBE_BYTES, Hold::Brief)] })
     }
 
     /// Whether a request waits for memory.
@@ -121,7 +119,9 @@ impl MemoryShare {
                 bytes = permit.amount();
             }
         };
-        timeout(MEMORY_WAIT, grown).await.map_err(|_| HttpError::busy("queued.max.request.bytes is used up: try again"))
+        timeout(MEMORY_WAIT, grown)
+            .await
+            .map_err(|_| HttpError::busy("queued.max.request.bytes or the node's free memory is used up: try again"))
     }
 
     /// Grows to this many bytes if they are free now. Returns whether the share has them.

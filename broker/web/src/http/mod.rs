@@ -48,7 +48,7 @@ use highwater_kafka::peer::PeerPort;
 use highwater_kafka::server::handshake::Entrance;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_services::base::budget::Budget;
-use highwater_services::base::memory_limit::scaled;
+use highwater_services::base::memory::scaled;
 use highwater_services::base::sharing::{Hold, Pool};
 use highwater_services::config::{Config, HttpSettings, ProxySettings};
 use highwater_services::shell::Shell;

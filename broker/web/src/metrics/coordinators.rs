@@ -11,7 +11,7 @@ use highwater_core::group::{GroupReport, GroupSummary, LastUse};
 use highwater_core::machine::Machine;
 use highwater_core::txn::{Description, TxnMachine};
 use highwater_node::Replica;
-use highwater_services::base::memory_limit::scaled;
+use highwater_services::base::memory::{free_for_buffers, scaled};
 use highwater_services::shell::Shell;
 use highwater_storage::journal::record::LogId;
 
@@ -21,6 +21,8 @@ use super::limits::{COORDINATOR_WAIT, GROUP_SERIES_BYTES};
 const LINE_BYTES: usize = 80;
 const PARTITION_LINES: usize = 3;
 const TOPIC_LINES: usize = 2;
+/// The free memory that one byte of the page needs, for its sources and for the pages of other scrapers.
+const PAGE_MEMORY_FACTOR: usize = 5;
 
 /// What the coordinators that lead on this node have.
 pub(super) struct Coordinated {
@@ -60,7 +62,8 @@ impl Coordinated {
                 ranked.extend(machine.summaries(&image).map(|summary| RankedGroup::of(&summary, position)));
             });
         }
-        let omitted_groups = keep_newest(&mut ranked, scaled(GROUP_SERIES_BYTES));
+        let max_bytes = (free_for_buffers() / PAGE_MEMORY_FACTOR).clamp(scaled(GROUP_SERIES_BYTES), GROUP_SERIES_BYTES);
+        let omitted_groups = keep_newest(&mut ranked, max_bytes);
 
         let mut groups = Vec::new();
         for group in ranked {

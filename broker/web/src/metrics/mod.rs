@@ -20,6 +20,7 @@ use highwater_features::registry::write::max_bytes;
 use highwater_kafka::api::groups::lag::Lags;
 use highwater_kafka::api::leaders::current::{PartitionLeader, ReplicaNodes};
 use highwater_node::Partition;
+use highwater_services::base::memory;
 use highwater_services::base::page::Page;
 use highwater_services::base::sharing::{Party, Pool};
 use highwater_services::events::output::STDERR;
@@ -114,8 +115,20 @@ fn write_memory(page: &mut Page, shell: &Shell) {
     let uses = StateKind::ALL.map(|kind| (format!("kind=\"{}\"", kind.name()), shell.node.state_use(kind)));
     let help = "Estimated memory of the producers, groups or transactional ids of all replicas here.";
     page.each("highwater_state_bytes", help, &uses, |used| i64::try_from(used.bytes).ok());
-    let help = "The part of this node's memory for that kind of state.";
+    let help = "The size of that kind of state at which new clients have to wait.";
     page.each("highwater_state_max_bytes", help, &uses, |used| i64::try_from(used.max_bytes).ok());
+
+    // Only Linux reports these.
+    let container = memory::of_container();
+    if container.limit_bytes != usize::MAX {
+        page.gauge(
+            "highwater_memory_limit_bytes",
+            "Memory limit of the container, or memory of the host.",
+            container.limit_bytes,
+        );
+        let help = "Memory that counts against the limit and that the kernel cannot reclaim, including socket buffers.";
+        page.gauge("highwater_memory_used_bytes", help, container.used_bytes);
+    }
 }
 
 /// Writes which nodes this one hears.

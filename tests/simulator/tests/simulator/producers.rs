@@ -56,7 +56,7 @@ fn new_producers_wait_for_the_memory_of_a_follower() {
         ensure(world.configure_topic("topic0", &[("retention.ms", "-1")])?, "the setting is rejected")?;
         let crowded = world.first_place();
         let other = world.last_place();
-        world.limit_memory(SMALL, 256 << 10);
+        world.limit_memory(SMALL, 56 << 10);
         restart(&mut world, &[SMALL])?;
         world.lead(crowded, 0)?;
 

@@ -407,15 +407,11 @@ fn set_member<T: Ord>(set: &mut RedBlackTreeSetSync<T>, element: T, is_member: b
 }
 
 /// CreateAcls. Each rule is checked on its own, and one that exists already is no error.
-pub(in super::super) fn create(
-    image: &Image,
-    request: &CreateAclsRequest,
-    memory_bytes: usize,
-) -> (Vec<Change>, Reply) {
+pub(in super::super) fn create(image: &Image, request: &CreateAclsRequest, free_bytes: usize) -> (Vec<Change>, Reply) {
     let mut changes = Vec::new();
     let mut results = Vec::new();
     let mut added = BTreeSet::new();
-    let mut room = Room::new(image.security.acls.count, MAX_ACLS, "ACLs").within_memory(memory_bytes);
+    let mut room = Room::new(image.security.acls.count, MAX_ACLS, "ACLs").within_memory(free_bytes);
     for creation in &request.creations {
         let (error_code, error_message) = match add_rule(image, creation, &mut added, &mut room) {
             Ok(of_rule) => {

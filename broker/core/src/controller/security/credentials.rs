@@ -174,7 +174,7 @@ impl Credentials {
 
 /// Changes credentials. As in Kafka there is one result for each user, and a user who is named twice gets an error. But a removal may
 /// be followed by a new credential for the same mechanism: live connections end, and the user exists all the time.
-pub(in super::super) fn alter(image: &Image, edits: &[CredentialEdit], memory_bytes: usize) -> (Vec<Change>, Reply) {
+pub(in super::super) fn alter(image: &Image, edits: &[CredentialEdit], free_bytes: usize) -> (Vec<Change>, Reply) {
     let mut outcomes: BTreeMap<&str, UserOutcome<'_>> = BTreeMap::new();
     for edit in edits {
         let earlier = outcomes.remove(edit.user.as_str());
@@ -184,7 +184,7 @@ pub(in super::super) fn alter(image: &Image, edits: &[CredentialEdit], memory_by
 
     let mut changes = Vec::new();
     let mut results = Vec::new();
-    let mut room = Room::new(image.security.credentials.count(), MAX_USERS, "users").within_memory(memory_bytes);
+    let mut room = Room::new(image.security.credentials.count(), MAX_USERS, "users").within_memory(free_bytes);
     for (user, mut outcome) in outcomes {
         // A user from a node's configuration is the way back into a cluster that nobody can administer.
         let needs_room = image.security.credentials.of_user(user).is_none() && !outcome.last_edit.only_if_new;

@@ -18,11 +18,7 @@ use super::credentials::{Credential, CredentialEdit, ITERATIONS, ScramMechanism,
 use crate::rejection::Rejection;
 
 /// Imports each user as a whole, or not at all.
-pub(in super::super) fn import(
-    image: &Image,
-    request: &ImportUsersRequest,
-    memory_bytes: usize,
-) -> (Vec<Change>, Reply) {
+pub(in super::super) fn import(image: &Image, request: &ImportUsersRequest, free_bytes: usize) -> (Vec<Change>, Reply) {
     let mut response = ImportUsersResponse::default();
     if let Err(rejection) = check_level(image).and_then(|()| check_names(&request.users)) {
         (response.error_code, response.error_message) = error_fields(rejection);
@@ -30,7 +26,7 @@ pub(in super::super) fn import(
     }
 
     let mut changes = Vec::new();
-    let mut room = Room::new(image.security.credentials.count(), MAX_USERS, "users").within_memory(memory_bytes);
+    let mut room = Room::new(image.security.credentials.count(), MAX_USERS, "users").within_memory(free_bytes);
     for user in &request.users {
         let mut result = ImportUsersResult { name: user.name.clone(), ..ImportUsersResult::default() };
         match import_user(image, user, request.replace, &mut room) {

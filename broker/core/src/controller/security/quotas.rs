@@ -251,10 +251,10 @@ pub(in super::super) fn read(change: QuotaChange) -> Option<(Entity, QuotaKey, O
 pub(in super::super) fn alter(
     image: &Image,
     request: &AlterClientQuotasRequest,
-    memory_bytes: usize,
+    free_bytes: usize,
 ) -> (Vec<Change>, Reply) {
     let mut changes = Vec::new();
-    let mut room = room(image).within_memory(memory_bytes);
+    let mut room = room(image).within_memory(free_bytes);
     let mut entries = Vec::new();
     for entry in &request.entries {
         let (error_code, error_message) = match check_level(image).and_then(|()| checked(image, entry, &mut room)) {

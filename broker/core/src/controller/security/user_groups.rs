@@ -130,9 +130,9 @@ impl UserGroups {
 pub(in crate::controller) fn alter(
     image: &Image,
     request: &AlterUserGroupsRequest,
-    memory_bytes: usize,
+    free_bytes: usize,
 ) -> (Vec<Change>, Reply) {
-    match requested(request).and_then(|members| changes(image, members, memory_bytes)) {
+    match requested(request).and_then(|members| changes(image, members, free_bytes)) {
         Ok(_) if request.validate_only => (Vec::new(), Reply::Accepted),
         Ok(changes) => (changes, Reply::Accepted),
         Err(rejection) => (Vec::new(), rejected(rejection)),
@@ -143,7 +143,7 @@ pub(in crate::controller) fn alter(
 pub(in crate::controller) fn changes(
     image: &Image,
     members: Vec<MemberChange>,
-    memory_bytes: usize,
+    free_bytes: usize,
 ) -> Result<Vec<Change>, Rejection> {
     image.check_teams()?;
     let mut groups = image.security.user_groups.clone();
@@ -154,7 +154,7 @@ pub(in crate::controller) fn changes(
         match (groups.contains(&member.group, &member.principal), member.is_removed) {
             (true, false) | (false, true) => continue,
             (false, false) => Room::new(groups.member_count, MAX_GROUP_MEMBERS, "members of groups")
-                .within_memory(memory_bytes)
+                .within_memory(free_bytes)
                 .take()?,
             (true, true) => {}
         }

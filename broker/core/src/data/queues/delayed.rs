@@ -18,7 +18,6 @@ pub(super) struct Delayed {
 
 impl Delayed {
     pub(super) fn load(records: Vec<DelayedRecord>, budget: DelayedBudget) -> Self {
-        budget.take(records.len());
         Self {
             by_time: records.iter().map(|record| (record.not_before, record.offset)).collect(),
             by_offset: records.into_iter().map(|record| (record.offset, record)).collect(),
@@ -65,7 +64,6 @@ impl Delayed {
 
     pub(super) fn insert(&mut self, record: DelayedRecord, change: u64) {
         self.remove(record.offset, change);
-        self.budget.take(1);
         self.by_offset.insert(record.offset, record);
         self.by_time.insert((record.not_before, record.offset));
         self.unsaved.insert(record.offset, change);
@@ -82,16 +80,9 @@ impl Delayed {
 
     pub(super) fn remove(&mut self, offset: i64, change: u64) -> Option<DelayedRecord> {
         let record = self.by_offset.remove(&offset)?;
-        self.budget.give_back(1);
         self.by_time.remove(&(record.not_before, offset));
         self.unsaved.insert(offset, change);
         Some(record)
-    }
-}
-
-impl Drop for Delayed {
-    fn drop(&mut self) {
-        self.budget.give_back(self.by_offset.len());
     }
 }
 
@@ -100,20 +91,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn queues_share_the_memory_of_their_node_and_each_keeps_a_little() {
-        let budget = DelayedBudget::default().within_memory(1 << 20);
+    fn without_memory_only_small_queues_delay_more_records() {
+        let budget = DelayedBudget::default();
         let record = |offset| DelayedRecord { offset, ..DelayedRecord::default() };
-        let queue_with = |count| Delayed::load((0..count).map(record).collect(), budget.clone());
-        let [large, mut middle, small] = [300, 200, 11].map(queue_with);
-        assert!(!large.is_full());
+        let queues = [300, 11].map(|count| Delayed::load((0..count).map(record).collect(), budget.clone()));
+        assert_eq!(queues.each_ref().map(Delayed::is_full), [false, false]);
 
-        middle.insert(record(200), 1);
-        assert_eq!([&large, &middle, &small].map(Delayed::is_full), [true, true, false]);
-        middle.remove(0, 2);
-        assert!(!large.is_full());
-
-        middle.insert(record(201), 3);
-        drop(small);
-        assert!(!large.is_full());
+        budget.set_used_up(true);
+        assert_eq!(queues.each_ref().map(Delayed::is_full), [true, false]);
+        budget.set_used_up(false);
+        assert_eq!(queues.each_ref().map(Delayed::is_full), [false, false]);
     }
 }

@@ -1,5 +1,6 @@
 //! Limits of what clients can pile up in the controller. There were none.
 
+use highwater_core::controller::FreeMemory;
 use highwater_protocol::capacity::{MAX_ACLS, MAX_IMPORTED_USERS, MAX_QUOTAS, MAX_USERS, NAME_BYTES};
 
 use super::TestController;
@@ -66,25 +67,32 @@ fn an_import_has_a_limit() {
 fn the_limit_of_replicas_follows_the_memory() {
     let mut bench = TestController::new();
     bench.run(&Command::parse("register 1"));
-    bench.machine.set_least_memory(240 << 10);
+    bench.machine.set_free_memory(FreeMemory { max_replicas: [(1, 10)].into(), ..FreeMemory::default() });
     let answer = bench.run(&Command::parse("create a partitions=8 + b partitions=3"));
-    assert!(answer.contains("10 replicas per broker, which leaves room for 2: give the smallest node"), "{answer}");
+    assert!(answer.contains("the memory of node 1 leaves room for 2 more replicas"), "{answer}");
 }
 
 /// The most ACLs of a cluster took all the memory of a node with 256 MiB.
 #[test]
 fn the_limits_of_rules_and_users_follow_the_memory() {
     for (limit, create, new) in [
-        (24, "acl", "allow User:a read topic:t#"),
-        (12, "credential", "u# 256"),
-        (12, "import", "u# 256"),
-        (12, "quota", "user=u# producer_byte_rate=1"),
-        (12, "incremental-alter", "group:g# set:consumer.session.timeout.ms=50000"),
+        (2000, "acl", "allow User:a read topic:t#"),
+        (1000, "credential", "u# 256"),
+        (1000, "import", "u# 256"),
+        (1000, "quota", "user=u# producer_byte_rate=1"),
+        (1000, "incremental-alter", "group:g# set:consumer.session.timeout.ms=50000"),
     ] {
         let mut bench = TestController::large();
-        bench.machine.set_least_memory(256 << 10);
-        let answer = bench.run_for_each(create, new, 0..limit + 2);
-        let advice = format!("the limit is {limit}: delete unused ones first, or give the smallest node more memory");
+        bench.machine.set_free_memory(FreeMemory { least_bytes: Some(0), ..FreeMemory::default() });
+        let few = bench.run_for_each(create, new, 0..limit);
+        assert!(!few.contains("the limit is"), "a few need no free memory");
+
+        let answer = bench.run_for_each(create, new, limit..limit + 2);
+        let advice = format!("the limit is {limit}: delete unused ones first, or give the nodes more memory");
         assert_eq!(answer.matches(&advice).count(), 2, "{answer}");
+
+        bench.machine.set_free_memory(FreeMemory { least_bytes: Some(4000), ..FreeMemory::default() });
+        let answer = bench.run_for_each(create, new, limit..limit + 5);
+        assert_eq!(answer.matches("the limit is").count(), 2, "{answer}");
     }
 }

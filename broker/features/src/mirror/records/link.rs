@@ -8,7 +8,7 @@ use highwater_client::embedded::BrokerConnection;
 use highwater_core::data::mirror::Fetched;
 use highwater_protocol::ids::Timestamp;
 use highwater_protocol::mirror::CopyState;
-use highwater_services::base::memory_limit::scaled;
+use highwater_services::base::memory::scaled;
 use highwater_services::shell::Shell;
 use parking_lot::Mutex;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};

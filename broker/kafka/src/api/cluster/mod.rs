@@ -1,5 +1,6 @@
 //! Requests about the cluster and its nodes, and about where partitions are.
 
+mod capacity_warnings;
 pub(crate) mod describe;
 pub(crate) mod elections;
 pub(crate) mod events;

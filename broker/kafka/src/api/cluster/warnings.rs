@@ -4,14 +4,12 @@
 
 use std::collections::BTreeMap;
 
-use highwater_core::memory::{MemoryRoom, StateKind};
 use highwater_protocol::user_group::TOKEN_GROUP;
 use highwater_services::base::inodes::Inodes;
-use highwater_services::base::memory_limit;
 use highwater_services::shell::Shell;
 use highwater_text::terminal::escaped;
 
-use super::owner_warnings;
+use super::{capacity_warnings, owner_warnings};
 
 /// Most groups that the warnings of one kind name.
 const WARNED_GROUPS: usize = 20;
@@ -66,8 +64,7 @@ pub(crate) fn current(shell: &Shell) -> Vec<String> {
     warnings.extend(config.journal_dir.as_deref().and_then(Inodes::warning));
     warnings.extend(unwritten_dead_letters(shell));
     warnings.extend(waiting_producers(shell));
-    warnings.extend(StateKind::ALL.into_iter().filter_map(|kind| short_memory(shell, kind)));
-    warnings.extend(memory_limit::warning());
+    warnings.extend(capacity_warnings::current(shell));
 
     let own = warnings.iter().map(|warning| format!("node {} {warning}", config.node_id));
     own.chain(owner_warnings::current(shell)).chain(findings(shell)).collect()
@@ -137,29 +134,6 @@ fn waiting_producers(shell: &Shell) -> Vec<String> {
         )
     };
     shell.node.partitions_at_producer_limit().into_iter().take(WARNED_PARTITIONS).map(warning).collect()
-}
-
-fn short_memory(shell: &Shell, kind: StateKind) -> Option<String> {
-    let used = shell.node.state_use(kind);
-    let consequence = match (kind, used.room()) {
-        (_, MemoryRoom::Enough) => return None,
-        (StateKind::Producers, MemoryRoom::Short) => "idle ones are forgotten early",
-        (StateKind::Transactions, MemoryRoom::Short) => "new ids will soon wait",
-        (StateKind::Transactions, MemoryRoom::Full) => "new ids wait",
-        (StateKind::Producers, MemoryRoom::Full) | (StateKind::Groups, MemoryRoom::Short) => "new ones wait",
-        (StateKind::Groups, MemoryRoom::Full) => "new groups, members and offsets wait",
-    };
-    let advice = match kind {
-        StateKind::Producers => "reuse producers",
-        StateKind::Groups => "delete unused groups with `highwater group delete`",
-        StateKind::Transactions => "reuse transactional ids, lower transactional.id.expiration.ms",
-    };
-    Some(format!(
-        "uses {} MiB of its {} MiB of memory for {}, so {consequence}: {advice}, or give the node more memory",
-        used.bytes >> 20,
-        used.max_bytes >> 20,
-        kind.name()
-    ))
 }
 
 /// Logs, once at the start, what the cluster has and this node does not enforce.

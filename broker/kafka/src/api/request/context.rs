@@ -30,6 +30,7 @@ use super::mute::Mute;
 use super::response::Response;
 use super::rights::RightsChecked;
 use super::route::{ApiRoute, Needs};
+use crate::api::limits::LEAST_RESPONSE_BYTES;
 
 /// Outcome of handling a request.
 pub(crate) enum Answer {
@@ -147,6 +148,18 @@ impl RequestContext {
         }
     }
 
+    /// Like [`Self::reserve_response`] for a response that can be made smaller. It waits only for a part of the memory, and returns how
+    /// many bytes it may have.
+    pub(crate) async fn reserve_response_up_to(&self, bytes: usize) -> usize {
+        self.reserve_response(bytes.min(LEAST_RESPONSE_BYTES)).await;
+        let mut memory = self.response_memory.lock();
+        let Some(permit) = memory.as_mut() else { return bytes };
+        if permit.amount() < bytes {
+            permit.try_resize(bytes);
+        }
+        permit.amount().max(READ_BYTES)
+    }
+
     /// Corrects that reservation once the size is known.
     pub(crate) fn count_response(&self, bytes: usize) {
         let mut memory = self.response_memory.lock();
@@ -155,6 +168,13 @@ impl RequestContext {
         } else {
             memory.get_or_insert_with(|| self.shell.budget.responses.empty(self.response_party())).resize(bytes);
         }
+    }
+
+    /// The same for an encoded response, some of whose bytes stay in files or in the cache of the bucket.
+    pub(crate) fn recount_response(&self, response: &mut Response, uncopied_bytes: usize) {
+        *self.response_memory.lock() = response.memory.take().map(|permit| *permit);
+        self.count_response(response.len().saturating_sub(uncopied_bytes));
+        response.memory = self.response_memory.lock().take().map(Box::new);
     }
 
     /// Returns the client's address, formatted as in Kafka.

@@ -9,9 +9,8 @@ use highwater_protocol::wire::Chunk;
 use highwater_services::base::limits::{SENDFILE_BYTES, WRITE_STALL, WRITE_YIELD_BYTES};
 use highwater_services::base::platform;
 use highwater_services::base::sharing::Permit;
+use highwater_services::base::sockets::ClientSocket;
 use highwater_storage::reader::Slice;
-use tokio::io::Interest;
-use tokio::net::TcpStream;
 
 use crate::api::limits::COPY_BYTES;
 
@@ -35,11 +34,11 @@ impl Response {
 }
 
 /// Writes responses with as few system calls as possible. Fails if the client reads nothing for too long.
-pub(crate) async fn write_all(stream: &TcpStream, responses: Vec<Response>) -> io::Result<usize> {
+pub(crate) async fn write_all(stream: &mut ClientSocket, responses: Vec<Response>) -> io::Result<usize> {
     // Otherwise the few bytes before and after each range would be packets of their own, and wake the client.
     let has_ranges = responses.iter().any(|response| !response.slices.is_empty());
     if has_ranges {
-        platform::set_cork(stream, true)?;
+        platform::set_cork(stream.tcp(), true)?;
     }
     let mut written = 0;
     let mut run: Vec<Bytes> = Vec::new();
@@ -60,22 +59,18 @@ pub(crate) async fn write_all(stream: &TcpStream, responses: Vec<Response>) -> i
     }
     write_bytes(stream, run).await?;
     if has_ranges {
-        platform::set_cork(stream, false)?;
+        platform::set_cork(stream.tcp(), false)?;
     }
     Ok(written)
 }
 
-async fn write_bytes(stream: &TcpStream, run: Vec<Bytes>) -> io::Result<()> {
+async fn write_bytes(stream: &mut ClientSocket, run: Vec<Bytes>) -> io::Result<()> {
     let mut slices: Vec<io::IoSlice<'_>> = run.iter().map(|bytes| io::IoSlice::new(bytes)).collect();
     let mut left = &mut slices[..];
     io::IoSlice::advance_slices(&mut left, 0);
     let mut since_yield = 0;
     while !left.is_empty() {
-        let written = match &*left {
-            [buffer] => stream.try_write(buffer),
-            buffers => stream.try_write_vectored(buffers.get(..buffers.len().min(SLICES)).unwrap_or_default()),
-        };
-        match written {
+        match stream.try_write(&left[..left.len().min(SLICES)]) {
             Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
             Ok(count) => {
                 io::IoSlice::advance_slices(&mut left, count);
@@ -92,7 +87,7 @@ async fn write_bytes(stream: &TcpStream, run: Vec<Bytes>) -> io::Result<()> {
     Ok(())
 }
 
-async fn send_slice(stream: &TcpStream, slice: &Slice) -> io::Result<()> {
+async fn send_slice(stream: &mut ClientSocket, slice: &Slice) -> io::Result<()> {
     // Compaction may have left a gap after every small batch. A system call for each would cost more than a copy.
     if slice.ranges().count() > slice.length / SENDFILE_BYTES {
         return copy_slice(stream, slice).await;
@@ -105,7 +100,7 @@ async fn send_slice(stream: &TcpStream, slice: &Slice) -> io::Result<()> {
 }
 
 /// Only slices in the page cache come here, so reading them does not wait for the disk.
-async fn copy_slice(stream: &TcpStream, slice: &Slice) -> io::Result<()> {
+async fn copy_slice(stream: &mut ClientSocket, slice: &Slice) -> io::Result<()> {
     let mut at = slice.position;
     while at < slice.end {
         let mut piece = Vec::new();
@@ -116,12 +111,11 @@ async fn copy_slice(stream: &TcpStream, slice: &Slice) -> io::Result<()> {
     Ok(())
 }
 
-async fn send_range(stream: &TcpStream, file: BorrowedFd<'_>, range: Range<u64>) -> io::Result<()> {
+async fn send_range(stream: &mut ClientSocket, file: BorrowedFd<'_>, range: Range<u64>) -> io::Result<()> {
     let Range { start: mut at, end } = range;
     while at < end {
         let left = usize::try_from(end - at).unwrap_or(usize::MAX);
-        let sent = stream.try_io(Interest::WRITABLE, || platform::send_file(stream, file, &mut at, left));
-        match sent {
+        match stream.try_send_file(file, &mut at, left) {
             Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
             Ok(_) => {}
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => writable(stream).await?,
@@ -131,8 +125,8 @@ async fn send_range(stream: &TcpStream, file: BorrowedFd<'_>, range: Range<u64>)
     Ok(())
 }
 
-async fn writable(stream: &TcpStream) -> io::Result<()> {
-    match tokio::time::timeout(WRITE_STALL, stream.writable()).await {
+async fn writable(stream: &mut ClientSocket) -> io::Result<()> {
+    match tokio::time::timeout(WRITE_STALL, stream.tcp().writable()).await {
         Ok(ready) => ready,
         Err(_) => Err(write_stall()),
     }

@@ -45,6 +45,16 @@ pub(crate) fn audited<R: ChangeRequest + Send + 'static>(
     Ok(changes::report(context, R::decode(&mut reader, context.version)?, actions, handler))
 }
 
+/// Passes the body to a handler that decodes it when it has the memory for that.
+pub(crate) fn undecoded(
+    context: &RequestContext,
+    reader: Reader,
+    _: &mut Actions,
+    handler: fn(&RequestContext, Reader) -> Result<Answer, DecodeError>,
+) -> Result<Answer, DecodeError> {
+    handler(context, reader)
+}
+
 /// Handles a request without decoding its body, which may hold a password.
 pub(crate) fn unread(
     context: &RequestContext,

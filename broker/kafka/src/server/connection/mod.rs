@@ -22,6 +22,8 @@ use highwater_protocol::frame::LENGTH_BYTES;
 use highwater_services::base::actions::Actions;
 use highwater_services::base::admission::Share;
 use highwater_services::base::counters::CountedClient;
+use highwater_services::base::limits::READ_BYTES;
+use highwater_services::base::memory::{NoMemory, Reservation};
 use highwater_services::base::sharing::{Party, Permit};
 use highwater_services::security::{Session, SessionEnd};
 use highwater_services::shell::{RemoteClient, Shell};
@@ -60,8 +62,10 @@ enum CloseReason {
     Idle(u64),
     #[error("request arrived slower than {} bytes per second for {} s", READ_STALL_BYTES as u64 / READ_STALL.as_secs(), READ_STALL.as_secs())]
     Slow,
-    #[error("no memory for the request within {} s; queued.max.request.bytes is used up", MEMORY_WAIT.as_secs())]
+    #[error("no memory for the request within {} s; other requests use up queued.max.request.bytes or the node's free memory", MEMORY_WAIT.as_secs())]
     NoMemory,
+    #[error("the request does not fit: {0}")]
+    TooLargeForNow(NoMemory),
     #[error("the client sends or reads slowly, and others wait for the memory that it holds")]
     HoldsMemory,
     #[error("{0}")]
@@ -107,6 +111,8 @@ struct Connection {
     read: BytesMut,
     /// Request memory that the read buffer uses, once it is large.
     buffer_memory: Option<Permit>,
+    /// Memory for the bytes that have yet to arrive of a request that is larger than a permit can be, and its length.
+    reservation: Option<(Reservation, usize)>,
     /// Since when the buffer has been large.
     large_since: Instant,
     /// As whom it takes memory for requests.
@@ -131,9 +137,10 @@ struct Connection {
     login_due: Option<Instant>,
 }
 
-/// Serves a connection until it is closed.
+/// Serves a connection until it is closed. `first_bytes` were read from it already.
 pub(crate) async fn serve(
     stream: Transport,
+    first_bytes: BytesMut,
     shell: Arc<Shell>,
     client: RemoteClient,
     session: Arc<Session>,
@@ -157,8 +164,9 @@ pub(crate) async fn serve(
         has_asked: false,
         has_produced: false,
         shell,
-        read: BytesMut::new(),
+        read: first_bytes,
         buffer_memory: None,
+        reservation: None,
         wide_reads: None,
         pending: VecDeque::new(),
         lacks_memory: false,
@@ -271,7 +279,7 @@ impl Connection {
                 break;
             }
 
-            self.reserve(length).await?;
+            self.reserve(length, READ_BYTES).await?;
             if self.lacks_memory {
                 break;
             }

@@ -7,11 +7,12 @@ use bytes::{Buf, BytesMut};
 use futures_util::FutureExt;
 use highwater_protocol::frame::{LENGTH_BYTES, checked_length};
 use highwater_services::base::limits::{READ_BYTES, SMALL_BYTES};
+use highwater_services::base::memory;
 use tokio::io::AsyncReadExt;
 use tokio::time::Instant;
 
 use super::{CloseReason, Connection};
-use crate::server::limits::{MEMORY_WAIT, READ_STALL_BYTES, REUSED_BUFFER_BYTES, WIDE_READ_BYTES};
+use crate::server::limits::{LARGE_REQUEST_WAIT, MEMORY_WAIT, READ_STALL_BYTES, REUSED_BUFFER_BYTES, WIDE_READ_BYTES};
 use crate::server::proxy;
 
 thread_local! {
@@ -27,15 +28,20 @@ pub(super) struct RequestProgress {
     bytes: usize,
 }
 
+/// Returns how much a connection may buffer without a permit. Thousands of connections that do so can fill a small node.
+fn unreserved_bytes() -> usize {
+    if memory::current().is_full() { SMALL_BYTES } else { READ_BYTES }
+}
+
 impl Connection {
     pub(super) fn fill(&mut self) -> Result<(), CloseReason> {
         // Unlike `try_read`, `read` knows that the socket is empty if the buffer is not filled, which saves a system
         // call.
         let taken = if self.read.capacity() == 0 {
             SCRATCH.with_borrow_mut(|scratch| {
-                let taken = self.stream.read(scratch).now_or_never();
+                let taken = self.stream.read(&mut scratch[..unreserved_bytes()]).now_or_never();
                 if let Some(Ok(bytes)) = taken {
-                    self.read.reserve(if bytes < SMALL_BYTES { bytes } else { READ_BYTES });
+                    self.read.reserve(if bytes <= SMALL_BYTES { bytes } else { READ_BYTES });
                     self.read.extend_from_slice(&scratch[..bytes]);
                 }
                 taken
@@ -55,6 +61,10 @@ impl Connection {
                 if bytes >= READ_BYTES {
                     self.try_widen();
                 }
+                if let Some((reservation, request_bytes)) = &mut self.reservation {
+                    reservation.shrink_to(request_bytes.saturating_sub(self.read.len()));
+                }
+
                 self.last_input = Instant::now();
                 if self.progress.is_none_or(|progress| self.read.len() >= progress.bytes + READ_STALL_BYTES) {
                     self.progress = Some(RequestProgress { since: self.last_input, bytes: self.read.len() });
@@ -67,12 +77,13 @@ impl Connection {
 
     /// Returns the space for the next read. An announced length counts only once the request has its memory.
     fn next_read_bytes(&self) -> Result<usize, CloseReason> {
-        let has_memory = self.buffer_memory.is_some() && self.read.len() >= READ_BYTES;
+        let unreserved = unreserved_bytes();
+        let has_memory = self.buffer_memory.is_some() && self.read.len() >= unreserved;
         if !has_memory {
-            return Ok(READ_BYTES.max(self.read.len()));
+            return Ok(unreserved.max(self.read.len()));
         }
         let missing = self.first_request_bytes()?.saturating_sub(self.read.len());
-        Ok(missing + READ_BYTES)
+        Ok(missing + unreserved)
     }
 
     fn first_request_bytes(&self) -> Result<usize, CloseReason> {
@@ -89,7 +100,8 @@ impl Connection {
 
     /// Takes memory for the request that is arriving, if the buffer is large already.
     pub(super) async fn make_room(&mut self) -> Result<(), CloseReason> {
-        if self.read.len() < READ_BYTES {
+        let unreserved = unreserved_bytes();
+        if self.read.len() < unreserved {
             self.buffer_memory = None;
             return Ok(());
         }
@@ -99,26 +111,50 @@ impl Connection {
             self.large_since = begun;
         }
         // All of it at once: requests that each held a part would wait for each other.
-        let request_bytes = self.first_request_bytes()?;
-        self.reserve(request_bytes.max(self.read.len()).saturating_mul(2)).await?;
+        let request_bytes = self.first_request_bytes()?.max(self.read.len());
+        self.reserve_large(request_bytes).await?;
+        if !self.lacks_memory {
+            self.reserve(request_bytes, unreserved).await?;
+        }
         // The client cannot send while the node waits for memory.
         self.large_since += begun.elapsed();
         Ok(())
     }
 
+    /// Reserves free memory for a request that the pool cannot count in full. On a small node, such requests take turns.
+    async fn reserve_large(&mut self, bytes: usize) -> Result<(), CloseReason> {
+        let is_counted = self.buffer_memory.as_ref().is_some_and(|permit| permit.amount() >= bytes);
+        if is_counted || self.reservation.is_some() || bytes <= self.shell.budget.memory.largest_permit() {
+            return Ok(());
+        }
+        // Their responses would wait, too. They may be what holds the memory.
+        self.lacks_memory = !self.pending.is_empty() && memory::current().free_for_buffers() < 2 * bytes;
+        if self.lacks_memory {
+            return Ok(());
+        }
+
+        self.actions.run(&self.shell.notifiers);
+        let reserved = memory::reserve_within(bytes, LARGE_REQUEST_WAIT).await;
+        self.reservation = Some((reserved.map_err(CloseReason::TooLargeForNow)?, bytes));
+        self.progress = Some(RequestProgress { since: Instant::now(), bytes: self.read.len() });
+        Ok(())
+    }
+
     /// Takes memory for a request. A connection with pending requests does not wait for memory here, because their
     /// responses would wait, too, and keep their own memory. A small request that is a connection's only one is in its
-    /// buffer already, and needs no memory: so clients that fill the memory with large requests block nobody else.
-    pub(super) async fn reserve(&mut self, bytes: usize) -> Result<(), CloseReason> {
+    /// buffer already, and needs no memory: so clients that fill the memory with large requests block nobody else. Nor does one
+    /// of up to `unreserved` bytes wait.
+    pub(super) async fn reserve(&mut self, bytes: usize, unreserved: usize) -> Result<(), CloseReason> {
         if bytes <= SMALL_BYTES && self.pending.is_empty() {
             return Ok(());
         }
         let memory = self.buffer_memory.get_or_insert_with(|| self.shell.budget.memory.empty(self.party));
-        if memory.amount() >= bytes || memory.try_resize(bytes) {
+        let is_reserved = self.reservation.is_some() && memory.amount() > 0;
+        if is_reserved || memory.amount() >= bytes || memory.try_resize(bytes) {
             return Ok(());
         }
         self.lacks_memory = !self.pending.is_empty();
-        if self.lacks_memory || bytes <= READ_BYTES {
+        if self.lacks_memory || bytes <= unreserved {
             return Ok(());
         }
         self.actions.run(&self.shell.notifiers);
@@ -145,6 +181,7 @@ impl Connection {
 
     /// Takes the first request out of the buffer, without its length.
     pub(super) fn split_frame(&mut self, length: usize) -> BytesMut {
+        self.reservation = None;
         self.read.advance(LENGTH_BYTES);
         // A small last request takes the whole buffer, which frees it.
         let is_last = self.read.len() == length && length < SMALL_BYTES;

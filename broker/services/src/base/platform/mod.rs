@@ -6,5 +6,23 @@ mod calls;
 #[cfg(any(not(target_os = "linux"), feature = "posix"))]
 #[path = "posix.rs"]
 mod calls;
+#[cfg(all(target_os = "linux", not(feature = "posix")))]
+mod linux_buffers;
 
 pub use calls::*;
+#[cfg(all(target_os = "linux", not(feature = "posix")))]
+pub(crate) use linux_buffers::*;
+
+/// One of the two buffers of a socket.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Direction {
+    Receive,
+    Send,
+}
+
+/// What such a buffer may hold, and what it holds.
+#[derive(Clone, Copy)]
+pub(crate) struct BufferUse {
+    pub(crate) size_bytes: usize,
+    pub(crate) queued_bytes: usize,
+}

@@ -2,13 +2,15 @@
 
 use std::fs::DirEntry;
 use std::io;
-use std::os::fd::{AsFd, BorrowedFd};
+use std::os::fd::{AsFd, BorrowedFd, RawFd};
 use std::os::unix::fs::FileTypeExt;
 use std::process::Command;
 use std::sync::OnceLock;
 use std::time::Duration;
 
 use rustix::process::Rlimit;
+
+use super::{BufferUse, Direction};
 
 pub const DESCRIPTORS: &str = "/dev/fd";
 
@@ -35,6 +37,17 @@ pub fn avoid_pacing(_: impl AsFd) -> io::Result<()> {
 
 /// The system's own limit stays.
 pub fn limit_retransmission(_: impl AsFd, _: Duration) -> io::Result<()> {
+    Ok(())
+}
+
+/// No memory limit counts the buffers of sockets here, so they keep the sizes that the system gives them.
+pub(crate) fn socket_buffers(_: RawFd) -> Option<[BufferUse; 2]> {
+    None
+}
+
+pub(crate) fn cap_socket_buffer(_: RawFd, _: Direction, _bytes: usize) {}
+
+pub(crate) fn set_capped_buffers(_: RawFd, _: [bool; 2]) -> io::Result<()> {
     Ok(())
 }
 

@@ -15,23 +15,93 @@ use parking_lot::Mutex;
 pub use self::ledger::Hold;
 pub use self::party::Party;
 pub use self::pool::{Permit, Pool};
+use super::limits::LEAST_POOL_PART;
+use super::memory;
 use super::page::Page;
 
 /// All pools of a node.
 #[derive(Default)]
-pub struct Pools(Mutex<Vec<(&'static str, Arc<Pool>)>>);
+pub struct Pools(Mutex<Vec<NamedPool>>);
+
+struct NamedPool {
+    /// Its name in the metrics.
+    name: &'static str,
+    pool: Arc<Pool>,
+    sizing: Sizing,
+}
+
+/// How the capacity of a pool follows the node's memory.
+pub enum Sizing {
+    /// It does not.
+    Fixed(usize),
+    /// Memory that its holders are about to fill. All such pools share the free memory, each up to this size.
+    Buffers { full_bytes: usize },
+    /// Memory that its holders can do without. It grows until memory is short, and keeps this size in any case.
+    Cache { least_bytes: usize },
+    /// The part of another pool that some of its callers may have. They take from both.
+    ThreeQuartersOf(Arc<Pool>),
+}
+
+impl Sizing {
+    /// `free_bytes` is the memory that no pool has promised yet.
+    fn capacity(&self, used_bytes: usize, free_bytes: usize) -> usize {
+        match self {
+            Self::Fixed(capacity) => *capacity,
+            Self::Buffers { full_bytes } => {
+                let fixed_bytes = memory::scaled(*full_bytes);
+                let least_bytes =
+                    if memory::current().is_short() { fixed_bytes / LEAST_POOL_PART } else { fixed_bytes };
+                // Other pools may fill before the next measurement, too.
+                let grown_bytes = if free_bytes > 0 { used_bytes + free_bytes / 2 } else { 0 };
+                grown_bytes.clamp(least_bytes, *full_bytes)
+            }
+            Self::Cache { least_bytes } => memory::planned().max_cache_bytes(used_bytes).max(*least_bytes),
+            Self::ThreeQuartersOf(whole) => whole.capacity() / 4 * 3,
+        }
+    }
+}
 
 impl Pools {
-    /// Creates a pool that has this name in the metrics.
+    /// Creates a pool of a fixed size that has this name in the metrics.
     pub fn add(&self, name: &'static str, capacity: usize, hold: Hold) -> Arc<Pool> {
-        let pool = Pool::new(capacity, hold);
-        self.0.lock().push((name, Arc::clone(&pool)));
+        self.add_sized(name, Sizing::Fixed(capacity), hold)
+    }
+
+    /// Creates a pool of buffers, which has its full size while that much memory is free.
+    pub fn add_buffers(&self, name: &'static str, full_bytes: usize, hold: Hold) -> Arc<Pool> {
+        self.add_sized(name, Sizing::Buffers { full_bytes }, hold)
+    }
+
+    pub fn add_sized(&self, name: &'static str, sizing: Sizing, hold: Hold) -> Arc<Pool> {
+        let pool = Pool::new(sizing.capacity(0, memory::free_for_buffers()), hold);
+        self.0.lock().push(NamedPool { name, pool: Arc::clone(&pool), sizing });
         pool
+    }
+
+    /// Resizes the pools after a measurement of the memory.
+    pub fn fit_to_memory(&self) {
+        let pools = self.0.lock();
+        // What holders have filled by now counts twice. Nobody knows how much that is.
+        let buffers = pools.iter().filter(|named| matches!(named.sizing, Sizing::Buffers { .. }));
+        let promised_bytes: usize = buffers.map(|named| named.pool.used()).sum();
+        let free_bytes = memory::free_for_buffers().saturating_sub(promised_bytes);
+
+        // A setting may have changed a fixed size since.
+        for named in pools.iter().filter(|named| !matches!(named.sizing, Sizing::Fixed(_))) {
+            named.pool.set_capacity(named.sizing.capacity(named.pool.used(), free_bytes));
+        }
+    }
+
+    /// Returns what callers hold of a pool, and its capacity.
+    pub fn use_of(&self, name: &str) -> Option<(usize, usize)> {
+        let pools = self.0.lock();
+        let named = pools.iter().find(|named| named.name == name)?;
+        Some((named.pool.used(), named.pool.capacity()))
     }
 
     pub fn write_metrics(&self, page: &mut Page) {
         let mut rows = Vec::new();
-        for (name, pool) in self.0.lock().iter() {
+        for NamedPool { name, pool, .. } in self.0.lock().iter() {
             rows.push((format!("resource=\"{name}\""), pool.figures()));
         }
 

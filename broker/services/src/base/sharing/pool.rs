@@ -77,6 +77,11 @@ impl Pool {
         self.ledger.lock().capacity
     }
 
+    /// Returns the most that one permit waits for. A larger job gets only this much.
+    pub fn largest_permit(&self) -> usize {
+        self.ledger.lock().largest()
+    }
+
     pub(crate) fn set_capacity(&self, capacity: usize) {
         let mut ledger = self.ledger.lock();
         ledger.capacity = capacity;

@@ -8,7 +8,7 @@ use highwater_schema::{Checks, Format, Schema};
 use parking_lot::Mutex;
 
 use super::sources;
-use crate::base::memory_limit::scaled;
+use crate::base::memory::max_cache_bytes;
 use crate::base::page::Page;
 use crate::feature_state::limits::SCHEMA_CACHE_BYTES;
 
@@ -68,7 +68,7 @@ impl SchemaCache {
 impl Generations {
     fn insert(&mut self, definition: &Arc<Definition>, schema: &Arc<Schema>) {
         let bytes = schema.memory_bytes() + size_of::<Entry>();
-        if self.recent_bytes + bytes > scaled(SCHEMA_CACHE_BYTES) / 2 {
+        if self.recent_bytes + bytes > max_cache_bytes(2 * self.recent_bytes, SCHEMA_CACHE_BYTES) / 2 {
             self.earlier = std::mem::take(&mut self.recent);
             self.recent_bytes = 0;
         }

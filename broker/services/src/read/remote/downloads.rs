@@ -17,7 +17,6 @@ use tokio::sync::watch;
 
 use super::RemoteReads;
 use super::cache::{BlockKey, Content, Presence};
-use crate::base::memory_limit::scaled;
 use crate::base::sharing::{Hold, Party, Permit, Pool, Pools};
 use crate::read::limits::{REMOTE_COPIED_BYTES, REMOTE_FAILURE_TIME, REMOTE_SMALLEST_BLOCK};
 
@@ -85,7 +84,7 @@ impl DownloadUsage {
         Arc::new(Self {
             bytes: pools.add("bucket_cache_bytes", config.cache_bytes, Hold::Brief),
             downloads: pools.add("bucket_downloads", config.downloads, Hold::Brief),
-            copies: pools.add("bucket_copy_bytes", scaled(REMOTE_COPIED_BYTES), Hold::Long),
+            copies: pools.add_buffers("bucket_copy_bytes", REMOTE_COPIED_BYTES, Hold::Long),
             changed: watch::Sender::new(()),
         })
     }

@@ -31,7 +31,6 @@ use highwater_protocol::records::record::Record;
 use highwater_services::base::budget::Budget;
 use highwater_services::base::heavy_tasks::HeavyTasks;
 use highwater_services::base::limits::SMALL_BYTES;
-use highwater_services::base::memory_limit::scaled;
 use highwater_services::base::sharing::{Hold, Party, Pool};
 use highwater_services::security::access::Resource;
 
@@ -57,7 +56,7 @@ impl RecordRoutes {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         Self {
             producers: Producers::new(),
-            tails: budget.pools.add("tails", scaled(TAILS), Hold::Brief),
+            tails: budget.pools.add("tails", TAILS, Hold::Brief),
             searches: budget.pools.add("searches", SEARCHES, Hold::Brief),
             search_cores: budget.pools.add("search_threads", cores / 2, Hold::Brief),
             decoding: HeavyTasks::new(budget, "http_decoding_threads"),

@@ -17,13 +17,14 @@ use highwater_core::controller::security::quotas::QuotaKey;
 use highwater_core::view::View;
 use highwater_node::{Leader, Partition};
 use highwater_protocol::acl::Operation;
+use highwater_protocol::error::DecodeError;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{LeaderEpoch, Offset};
 use highwater_protocol::message::fetch_response::{EpochEndOffset, LeaderIdAndEpoch, NodeEndpoint, PartitionData};
-use highwater_protocol::message::{FetchRequest, FetchResponse};
+use highwater_protocol::message::{FetchRequest, FetchResponse, Message};
 use highwater_protocol::records::batch::HEADER_BYTES;
-use highwater_protocol::wire::Payload;
-use highwater_services::base::actions::Actions;
+use highwater_protocol::wire::{Payload, Reader};
+use highwater_services::base::limits::SMALL_BYTES;
 use highwater_services::base::traffic::{Direction, Volume};
 use highwater_services::read::fetched::{Basis, FetchedPartitions, PartitionRequest, empty_data, is_urgent};
 use highwater_services::read::remote::{DownloadSignal, Unread};
@@ -37,7 +38,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use self::compacted_end::Gap;
 use self::follower::{ReadableView, preferred_replica, readable_view};
 use crate::api::leaders::changing::{endpoints, new_leader};
-use crate::api::limits::{NEW_LEADER_WAIT, POLLING_PAUSE, WIDE_FETCH_TIME};
+use crate::api::limits::{FETCH_MEMORY_FACTOR, NEW_LEADER_WAIT, POLLING_PAUSE, WIDE_FETCH_TIME};
 use crate::api::request::response::Response;
 use crate::api::request::rights::{AllowedTopic, Rights};
 use crate::api::request::{Answer, RequestContext};
@@ -54,14 +55,37 @@ const KNOWS_RACKS: i16 = 11;
 /// version 4.
 const ACCEPTS_EMPTY_BATCH: i16 = 11;
 
-pub(crate) fn handle(context: &RequestContext, request: FetchRequest, _: &mut Actions) -> Answer {
+pub(crate) fn handle(context: &RequestContext, mut reader: Reader) -> Result<Answer, DecodeError> {
     let context = context.clone();
-    Answer::Pending(Box::pin(async move {
-        let started = std::time::Instant::now();
-        let response = run(&context, request).await;
-        context.shell.metrics.record_response(highwater_protocol::api::ApiKey::Fetch, started.elapsed());
-        response
-    }))
+    if reader.remaining() > SMALL_BYTES {
+        return Ok(Answer::Pending(Box::pin(run_wide(context, reader))));
+    }
+    let request = FetchRequest::decode(&mut reader, context.version)?;
+    Ok(Answer::Pending(Box::pin(run_timed(context, request))))
+}
+
+/// Decodes a fetch of many partitions only once it has its working memory. Until then it holds no more than its bytes.
+async fn run_wide(context: RequestContext, mut reader: Reader) -> Response {
+    context.reserve_response(reader.remaining().saturating_mul(FETCH_MEMORY_FACTOR)).await;
+    let decoded = FetchRequest::decode(&mut reader, context.version);
+    drop(reader);
+
+    match decoded {
+        Ok(request) => run_timed(context, request).await,
+        Err(error) => {
+            tracing::warn!(client = %context.client.address, %error, "rejected a malformed fetch");
+            context.rights(&context.shell.image());
+            let body = FetchResponse { error_code: ErrorCode::InvalidRequest.number(), ..FetchResponse::default() };
+            context.encode(&body, Vec::new())
+        }
+    }
+}
+
+async fn run_timed(context: RequestContext, request: FetchRequest) -> Response {
+    let started = std::time::Instant::now();
+    let response = run(&context, request).await;
+    context.shell.metrics.record_response(highwater_protocol::api::ApiKey::Fetch, started.elapsed());
+    response
 }
 
 async fn run(context: &RequestContext, request: FetchRequest) -> Response {
@@ -116,6 +140,8 @@ async fn run(context: &RequestContext, request: FetchRequest) -> Response {
         Vec::new()
     };
 
+    let copied_bytes = result.fit_to_memory(context).await;
+    let uncopied_bytes = result.bytes - copied_bytes;
     let throttle_time_ms = context.charge(QuotaKey::ConsumerByteRate, result.bytes as f64);
     result.count_traffic(shell);
 
@@ -124,10 +150,11 @@ async fn run(context: &RequestContext, request: FetchRequest) -> Response {
     let responses = partitions.respond(results, options.isolation);
     session_request.finish();
     let body = FetchResponse { throttle_time_ms, session_id, responses, node_endpoints, ..FetchResponse::default() };
-    let response = context.encode(&body, slices);
+    let mut response = context.encode(&body, slices);
+    drop(body);
+    context.recount_response(&mut response, uncopied_bytes);
 
     if let Some(answer_at) = answer_at {
-        drop(body);
         sleep_until(answer_at).await;
     }
     response
@@ -159,6 +186,8 @@ async fn read_and_wait(
             return result;
         }
 
+        // The memory for waiting fetches counts it from now on.
+        context.count_response(0);
         partitions.waiter.count_found(result.bytes);
         let arrived = partitions.waiter.arrived();
         match result.download {
@@ -383,10 +412,26 @@ impl FetchResult {
         names_any
     }
 
-    async fn into_payloads(self, context: &RequestContext) -> (Vec<(usize, PartitionData)>, Vec<Slice>) {
-        let copied_bytes = self.slices().map(PartitionSlice::copied_bytes).sum();
-        context.reserve_response(copied_bytes).await;
+    /// Takes memory for the records that the response copies, and leaves those to the next fetch for which there is none. Returns the
+    /// bytes that it copies.
+    async fn fit_to_memory(&mut self, context: &RequestContext) -> usize {
+        let wanted_bytes = self.slices().map(PartitionSlice::copied_bytes).sum();
+        let max_bytes = context.reserve_response_up_to(wanted_bytes).await;
 
+        let mut copied_bytes = 0;
+        for partition in &mut self.partitions {
+            let bytes = partition.slice.as_ref().map_or(0, PartitionSlice::copied_bytes);
+            if copied_bytes == 0 || copied_bytes + bytes <= max_bytes || bytes == 0 {
+                copied_bytes += bytes;
+            } else {
+                partition.slice = None;
+                self.bytes -= bytes;
+            }
+        }
+        copied_bytes
+    }
+
+    async fn into_payloads(self, context: &RequestContext) -> (Vec<(usize, PartitionData)>, Vec<Slice>) {
         let reads = &context.shell.reads;
         let mut partitions = Vec::with_capacity(self.partitions.len());
         let mut slices = Vec::new();

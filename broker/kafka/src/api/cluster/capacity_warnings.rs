@@ -1,0 +1,106 @@
+//! The warnings about what all clients of a node share. Each begins before anybody is rejected.
+
+use highwater_core::memory::{MemoryRoom, StateKind};
+use highwater_protocol::capacity::MAX_REPLICAS_PER_BROKER;
+use highwater_services::base::{memory, sockets};
+use highwater_services::shell::Shell;
+
+/// Returns them without the name of the node.
+pub(super) fn current(shell: &Shell) -> Vec<String> {
+    let mut warnings = Vec::new();
+    warnings.extend(short_memory().or_else(exceeded_request));
+    warnings.extend(refused_job());
+    warnings.extend(StateKind::ALL.into_iter().filter_map(|kind| large_state(shell, kind)));
+
+    let (connections, limit) = shell.budget.connection_use(shell.max_connections());
+    if is_near(connections, limit.count) {
+        let advice = format!("close unused clients, or raise {}", limit.source);
+        warnings.push(format!("has {connections} connections, and rejects new ones at {}: {advice}", limit.count));
+    }
+    if let Some((tails, limit)) = shell.budget.pools.use_of("tails")
+        && is_near(tails, limit)
+    {
+        warnings.push(format!("has {tails} tails over HTTP, and rejects new ones at {limit}: use other nodes, too"));
+    }
+    let replicas = shell.node.partitions().len();
+    if is_near(replicas, MAX_REPLICAS_PER_BROKER) {
+        warnings.push(format!(
+            "has {replicas} replicas, and the limit is {MAX_REPLICAS_PER_BROKER}: add a node, or delete unused topics"
+        ));
+    }
+    warnings
+}
+
+fn is_near(used: usize, limit: usize) -> bool {
+    used > 0 && used >= limit - limit / 4
+}
+
+fn short_memory() -> Option<String> {
+    let own = memory::current();
+    let consequence = if own.is_full() {
+        "it rejects new connections and partitions"
+    } else if own.free_for_state() == 0 {
+        "it rejects new partitions, and will soon reject new connections"
+    } else if own.is_short() {
+        "it shrinks its caches and buffers, and will soon reject new partitions and connections"
+    } else {
+        return None;
+    };
+
+    let container = memory::of_container();
+    let sockets = sockets::totals();
+    Some(format!(
+        "uses {} MiB of its {} MiB of memory, with {} MiB in the buffers of {} connections, so {consequence}: give it more \
+         memory, or reduce its clients or partitions",
+        container.used_bytes >> 20,
+        container.limit_bytes >> 20,
+        sockets.queued_bytes >> 20,
+        sockets.count,
+    ))
+}
+
+fn exceeded_request() -> Option<String> {
+    let requested_bytes = memory::requested_bytes()?;
+    let used_bytes = memory::current().used_bytes;
+    is_near(used_bytes, requested_bytes).then(|| {
+        format!(
+            "uses {} MiB of memory, and Kubernetes may evict it above the {} MiB that its pod requests: raise \
+             resources.requests.memory",
+            used_bytes >> 20,
+            requested_bytes >> 20
+        )
+    })
+}
+
+fn refused_job() -> Option<String> {
+    let refusal = memory::last_refusal()?;
+    Some(format!(
+        "has recently turned down a request or batch that needs {} MiB of memory while it could spare {} MiB: give it more memory, \
+         or let clients send smaller ones",
+        refusal.needed_bytes.div_ceil(1 << 20),
+        refusal.free_bytes >> 20
+    ))
+}
+
+fn large_state(shell: &Shell, kind: StateKind) -> Option<String> {
+    let used = shell.node.state_use(kind);
+    let consequence = match (kind, used.room) {
+        (_, MemoryRoom::Enough) if !is_near(used.bytes, used.max_bytes) => return None,
+        (_, MemoryRoom::Enough) | (StateKind::Transactions, MemoryRoom::Short) => "new ones may have to wait",
+        (StateKind::Producers, MemoryRoom::Short) => "idle ones are forgotten early",
+        (StateKind::Transactions, MemoryRoom::Full) => "new ids wait",
+        (StateKind::Producers, MemoryRoom::Full) | (StateKind::Groups, MemoryRoom::Short) => "new ones wait",
+        (StateKind::Groups, MemoryRoom::Full) => "new groups, members and offsets wait",
+    };
+    let advice = match kind {
+        StateKind::Producers => "reuse producers",
+        StateKind::Groups => "delete unused groups with `highwater group delete`",
+        StateKind::Transactions => "reuse transactional ids, lower transactional.id.expiration.ms",
+    };
+    Some(format!(
+        "uses {} MiB of its {} MiB of memory for {}, so {consequence}: {advice}, or give the node more memory",
+        used.bytes >> 20,
+        used.max_bytes >> 20,
+        kind.name()
+    ))
+}

@@ -1,0 +1,176 @@
+//! The memory of this process: its limit, and what the kernel counts against that limit. All nodes of a process share it.
+//!
+//! Each node calls [`measure`] several times a second. [`MemoryUse`] has the thresholds, and the callers act on them.
+
+mod kernel;
+mod reservation;
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{LazyLock, OnceLock};
+use std::time::Instant;
+
+pub use highwater_core::memory::MemoryUse;
+use highwater_core::memory::scaled_to;
+use parking_lot::Mutex;
+
+use self::kernel::Limit;
+pub use self::reservation::{NoMemory, Reservation, last_refusal, reserve, reserve_within};
+use super::limits::{LIMIT_CHECK, OPEN_FILE_BYTES, PURGE_INTERVAL, SOCKET_BYTES};
+use super::sockets;
+
+/// Below this limit, fixed buffers shrink no further.
+const LEAST_BYTES: usize = 256 << 20;
+/// Has the memory request of a pod that has no limit. Older releases would reject a name that begins with `HIGHWATER_`.
+const REQUEST_VARIABLE: &str = "POD_MEMORY_REQUEST";
+
+static PROCESS: LazyLock<ProcessMemory> = LazyLock::new(ProcessMemory::new);
+static PURGE: OnceLock<fn()> = OnceLock::new();
+
+/// The last measurement.
+struct ProcessMemory {
+    limit_bytes: AtomicUsize,
+    /// What other processes and files in memory take of the same limit.
+    foreign_bytes: AtomicUsize,
+    heap_bytes: AtomicUsize,
+    kernel_bytes: AtomicUsize,
+    /// What may have been allocated since.
+    expected_bytes: AtomicUsize,
+    requested_bytes: Option<usize>,
+    /// With the time at which it was read.
+    limit: Mutex<(Limit, Instant)>,
+    purged_at: Mutex<Instant>,
+}
+
+impl ProcessMemory {
+    fn new() -> Self {
+        let limit = Limit::read();
+        let requested = std::env::var(REQUEST_VARIABLE).ok().and_then(|bytes| bytes.trim().parse().ok());
+        Self {
+            limit_bytes: limit.bytes.into(),
+            foreign_bytes: 0.into(),
+            heap_bytes: kernel::heap_bytes().into(),
+            kernel_bytes: 0.into(),
+            expected_bytes: 0.into(),
+            requested_bytes: requested.filter(|bytes| *bytes > 0),
+            limit: Mutex::new((limit, Instant::now())),
+            purged_at: Mutex::new(Instant::now()),
+        }
+    }
+
+    /// Returns the limit, which Kubernetes and `docker update` may change at any time.
+    fn limit(&self) -> Limit {
+        let (limit, read_at) = &mut *self.limit.lock();
+        if read_at.elapsed() >= LIMIT_CHECK {
+            *read_at = Instant::now();
+            // Without a free descriptor no file can be read, which must not lift the limit.
+            let Some(new) = Some(Limit::read()).filter(|new| new.bytes != usize::MAX) else { return limit.clone() };
+            if new.bytes != limit.bytes {
+                tracing::info!(bytes = new.bytes, "the memory limit has changed");
+            }
+            *limit = new;
+        }
+        limit.clone()
+    }
+
+    fn measure_heap(&self) -> usize {
+        self.expected_bytes.store(0, Ordering::Relaxed);
+        let bytes = kernel::heap_bytes();
+        self.heap_bytes.store(bytes, Ordering::Relaxed);
+        bytes
+    }
+
+    /// Has the allocator return its free pages. It would keep them for ten seconds, or for as long as the node is idle.
+    fn purge(&self) {
+        let Some(mut purged_at) = self.purged_at.try_lock() else { return };
+        if let Some(purge) = PURGE.get()
+            && purged_at.elapsed() >= PURGE_INTERVAL
+        {
+            purge();
+            *purged_at = Instant::now();
+        }
+    }
+}
+
+/// Sets the function that makes the program's allocator return its free pages to the kernel.
+pub fn set_purge(purge: fn()) {
+    PURGE.get_or_init(|| purge);
+}
+
+/// Measures the process, whose logs have this many open files.
+pub fn measure(open_files: usize) {
+    if current().is_above_half() {
+        PROCESS.purge();
+    }
+
+    let limit = PROCESS.limit();
+    let charged = limit.charged();
+    let heap_bytes = PROCESS.measure_heap();
+    let foreign_bytes = charged.map_or(0, |charged| charged.process_bytes.saturating_sub(heap_bytes));
+
+    let sockets = sockets::totals();
+    let estimate = sockets.queued_bytes + sockets.count * SOCKET_BYTES;
+    let kernel_bytes = charged.and_then(|charged| charged.kernel_bytes).unwrap_or(estimate);
+    let inode_bytes = (open_files + sockets.count) * OPEN_FILE_BYTES;
+
+    PROCESS.limit_bytes.store(limit.bytes, Ordering::Relaxed);
+    PROCESS.foreign_bytes.store(foreign_bytes, Ordering::Relaxed);
+    PROCESS.kernel_bytes.store(kernel_bytes + inode_bytes, Ordering::Relaxed);
+}
+
+/// Notes that the caller is about to use more memory. A burst of such calls measures the heap before [`measure`] would.
+pub fn expect(bytes: usize) {
+    let expected = PROCESS.expected_bytes.fetch_add(bytes, Ordering::Relaxed) + bytes;
+    if expected >= current().reserve_bytes() {
+        PROCESS.measure_heap();
+    }
+}
+
+/// Returns what this process uses, and what the other processes of its cgroup leave of the limit.
+pub fn current() -> MemoryUse {
+    MemoryUse {
+        limit_bytes: PROCESS.limit_bytes.load(Ordering::Relaxed).saturating_sub(foreign_bytes()),
+        used_bytes: PROCESS.heap_bytes.load(Ordering::Relaxed) + PROCESS.kernel_bytes.load(Ordering::Relaxed),
+    }
+}
+
+/// Returns the limit itself, and all that counts against it, as an operator sees them.
+pub fn of_container() -> MemoryUse {
+    let limit_bytes = PROCESS.limit_bytes.load(Ordering::Relaxed);
+    MemoryUse { limit_bytes, used_bytes: current().used_bytes + foreign_bytes() }
+}
+
+/// Like [`current`], but within the memory request of the pod. It sizes caches and buffers, and rejects nobody.
+pub fn planned() -> MemoryUse {
+    let memory = current();
+    MemoryUse { limit_bytes: memory.limit_bytes.min(available_bytes()), ..memory }
+}
+
+/// Returns the memory request of the pod, if the node was told one.
+pub fn requested_bytes() -> Option<usize> {
+    PROCESS.requested_bytes
+}
+
+/// Returns the memory by which fixed buffers are sized.
+pub fn available_bytes() -> usize {
+    let limit_bytes = PROCESS.limit_bytes.load(Ordering::Relaxed);
+    limit_bytes.min(PROCESS.requested_bytes.unwrap_or(usize::MAX)).max(LEAST_BYTES)
+}
+
+/// Returns the size of a fixed buffer in this process.
+pub fn scaled(full_bytes: usize) -> usize {
+    scaled_to(available_bytes(), full_bytes)
+}
+
+/// Returns the size that a cache may have now. It has its full size while memory is free.
+pub fn max_cache_bytes(held_bytes: usize, full_bytes: usize) -> usize {
+    planned().max_cache_bytes(held_bytes).clamp(scaled(full_bytes), full_bytes)
+}
+
+/// Returns how much further memory buffers may take, beside the reservations.
+pub fn free_for_buffers() -> usize {
+    planned().free_for_buffers().saturating_sub(reservation::total_bytes())
+}
+
+fn foreign_bytes() -> usize {
+    PROCESS.foreign_bytes.load(Ordering::Relaxed)
+}

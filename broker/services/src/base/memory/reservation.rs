@@ -1,0 +1,95 @@
+//! Memory for single jobs that are larger than their pool. On a small node, only one such job fits at a time.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
+
+use super::{PROCESS, current, of_container};
+use crate::base::limits::{REFUSAL_WARNING, RESERVATION_CHECK};
+
+static RESERVED_BYTES: AtomicUsize = AtomicUsize::new(0);
+static LAST_REFUSAL: Mutex<Option<(NoMemory, Instant)>> = Mutex::new(None);
+
+/// Memory that was free, and that a job is about to use. Dropping it ends the reservation.
+#[derive(Debug)]
+pub struct Reservation {
+    bytes: usize,
+}
+
+/// A job does not fit into the free memory. It may fit later.
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+#[error(
+    "it needs {} MiB of memory, and the node can spare {} of its {} MiB: try again, or give the node more memory",
+    .needed_bytes.div_ceil(1 << 20), .free_bytes >> 20, .limit_bytes >> 20
+)]
+pub struct NoMemory {
+    pub needed_bytes: usize,
+    pub free_bytes: usize,
+    limit_bytes: usize,
+}
+
+impl Reservation {
+    /// Returns the part that is in use by now, which the measurement counts instead.
+    pub fn shrink_to(&mut self, bytes: usize) {
+        let returned = self.bytes.saturating_sub(bytes);
+        self.bytes -= returned;
+        RESERVED_BYTES.fetch_sub(returned, Ordering::Relaxed);
+    }
+}
+
+impl Drop for Reservation {
+    fn drop(&mut self) {
+        self.shrink_to(0);
+    }
+}
+
+/// Reserves memory if it is free now. Health reports a failure.
+pub fn reserve(bytes: usize) -> Result<Reservation, NoMemory> {
+    try_reserve(bytes).inspect_err(note_refusal)
+}
+
+/// The same, but it waits some time for other jobs to end.
+pub async fn reserve_within(bytes: usize, wait: Duration) -> Result<Reservation, NoMemory> {
+    let deadline = Instant::now() + wait;
+    while Instant::now() < deadline && bytes < current().limit_bytes {
+        if let Ok(reservation) = try_reserve(bytes) {
+            return Ok(reservation);
+        }
+        tokio::time::sleep(RESERVATION_CHECK).await;
+    }
+    reserve(bytes)
+}
+
+/// Returns the last job that did not fit, if that was recent.
+pub fn last_refusal() -> Option<NoMemory> {
+    let (refusal, at) = (*LAST_REFUSAL.lock())?;
+    (at.elapsed() < REFUSAL_WARNING).then_some(refusal)
+}
+
+pub(super) fn total_bytes() -> usize {
+    RESERVED_BYTES.load(Ordering::Relaxed)
+}
+
+fn try_reserve(bytes: usize) -> Result<Reservation, NoMemory> {
+    if bytes > current().free_for_buffers().saturating_sub(total_bytes()) {
+        PROCESS.purge();
+    }
+    // The last job may just have filled or freed its memory.
+    PROCESS.measure_heap();
+
+    let free_bytes = current().free_for_buffers();
+    let add = |reserved: usize| reserved.checked_add(bytes).filter(|total| *total <= free_bytes);
+    match RESERVED_BYTES.fetch_update(Ordering::Relaxed, Ordering::Relaxed, add) {
+        Ok(_) => Ok(Reservation { bytes }),
+        Err(reserved) => Err(NoMemory {
+            needed_bytes: bytes,
+            free_bytes: free_bytes.saturating_sub(reserved),
+            limit_bytes: of_container().limit_bytes,
+        }),
+    }
+}
+
+fn note_refusal(refusal: &NoMemory) {
+    *LAST_REFUSAL.lock() = Some((*refusal, Instant::now()));
+}

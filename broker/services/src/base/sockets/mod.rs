@@ -1,0 +1,161 @@
+//! The kernel's buffers of client connections. Under cgroup v2 they count against the memory limit, and cannot be reclaimed.
+//!
+//! Invariant: the budget counts what a buffer *may* hold, because a client can fill it at any time. A buffer only grows while bytes
+//! pass through it, so its connection checks it then. [`fit_to_memory`] looks after the idle ones.
+
+mod shares;
+mod stream;
+
+use std::collections::BTreeMap;
+use std::os::fd::RawFd;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Instant;
+
+use highwater_core::memory::MemoryUse;
+use parking_lot::Mutex;
+
+use self::shares::{BASE_BYTES, Buffer, LEAST_BYTES, Resize, Shares};
+pub use self::stream::ClientSocket;
+use super::limits::{IDLE_SOCKET_BUFFER, SOCKET_BUDGET_PART, SOCKET_SWEEP_PAUSE};
+use super::platform::{self, BufferUse, Direction};
+
+static SOCKETS: Mutex<BTreeMap<RawFd, Arc<Mutex<SocketBuffers>>>> = Mutex::new(BTreeMap::new());
+static SHARES: Mutex<Shares> =
+    Mutex::new(Shares { budget_bytes: usize::MAX / 2, base_bytes: BASE_BYTES, grown_bytes: 0, sharers: 0 });
+static QUEUED_BYTES: AtomicUsize = AtomicUsize::new(0);
+static NEXT_SWEEP: Mutex<Option<Instant>> = Mutex::new(None);
+
+/// The client connections of this process.
+#[derive(Clone, Copy)]
+pub struct SocketTotals {
+    pub count: usize,
+    /// What their buffers held at the last sweep.
+    pub queued_bytes: usize,
+}
+
+/// The two buffers of a socket. Its lock is taken before that of [`SHARES`].
+struct SocketBuffers {
+    /// `None` once the socket closes, and its number may go to another one.
+    descriptor: Option<RawFd>,
+    /// These two are indexed by [`Direction`].
+    buffers: [Buffer; 2],
+    busy_at: [Option<Instant>; 2],
+}
+
+pub fn totals() -> SocketTotals {
+    SocketTotals { count: SOCKETS.lock().len(), queued_bytes: QUEUED_BYTES.load(Ordering::Relaxed) }
+}
+
+/// Sets the budget from the free memory, and checks all buffers if that is due.
+pub fn fit_to_memory(memory: MemoryUse, planned_bytes: usize) {
+    let SocketTotals { count, queued_bytes } = totals();
+    let budget_bytes = (planned_bytes / SOCKET_BUDGET_PART).min((memory.free_for_buffers() + queued_bytes) / 2);
+    let equal_bytes = if memory.is_short() { budget_bytes / count.max(1) } else { BASE_BYTES };
+    let base_bytes = equal_bytes.clamp(LEAST_BYTES, BASE_BYTES);
+
+    let mut shares = SHARES.lock();
+    let has_shrunk = base_bytes <= shares.base_bytes / 2;
+    shares.budget_bytes = budget_bytes;
+    shares.base_bytes = base_bytes;
+    drop(shares);
+
+    let Some(mut next_sweep) = NEXT_SWEEP.try_lock() else { return };
+    let started = Instant::now();
+    if has_shrunk || next_sweep.is_none_or(|next| started >= next) {
+        sweep();
+        // Thousands of connections take milliseconds.
+        let pause = if memory.is_short() { SOCKET_SWEEP_PAUSE / 10 } else { SOCKET_SWEEP_PAUSE };
+        *next_sweep = Some(started + started.elapsed() * pause);
+    }
+}
+
+fn sweep() {
+    let sockets: Vec<_> = SOCKETS.lock().values().cloned().collect();
+    let mut queued_bytes = 0;
+    for socket in sockets {
+        queued_bytes += socket.lock().check();
+    }
+    QUEUED_BYTES.store(queued_bytes, Ordering::Relaxed);
+}
+
+impl SocketBuffers {
+    fn open(descriptor: RawFd) -> Arc<Mutex<Self>> {
+        let mut buffers = Self { descriptor: Some(descriptor), buffers: Default::default(), busy_at: [None; 2] };
+        if SHARES.lock().base_bytes < BASE_BYTES {
+            buffers.check();
+        }
+
+        let shared = Arc::new(Mutex::new(buffers));
+        SOCKETS.lock().insert(descriptor, Arc::clone(&shared));
+        shared
+    }
+
+    /// Call this before the socket is closed.
+    fn close(&mut self) {
+        let Some(descriptor) = self.descriptor.take() else { return };
+        SOCKETS.lock().remove(&descriptor);
+        let mut shares = SHARES.lock();
+        for buffer in &mut self.buffers {
+            count(&mut shares, buffer, 0, false);
+        }
+    }
+
+    fn check_busy(&mut self, direction: Direction) {
+        self.busy_at[direction as usize] = Some(Instant::now());
+        self.check();
+    }
+
+    /// Counts and resizes both buffers. Returns the bytes in them.
+    fn check(&mut self) -> usize {
+        let Some(descriptor) = self.descriptor else { return 0 };
+        let Some([receive, send]) = platform::socket_buffers(descriptor) else { return 0 };
+        self.check_buffer(descriptor, Direction::Receive, receive);
+        self.check_buffer(descriptor, Direction::Send, send);
+        receive.queued_bytes + send.queued_bytes
+    }
+
+    fn check_buffer(&mut self, descriptor: RawFd, direction: Direction, used: BufferUse) {
+        let is_busy = self.busy_at[direction as usize].is_some_and(|at| at.elapsed() < IDLE_SOCKET_BUFFER);
+        let buffer = &mut self.buffers[direction as usize];
+        // Only the node fills a send buffer, and it checks the buffer first.
+        let size_bytes = if direction == Direction::Send && !is_busy { 0 } else { used.size_bytes };
+        let grown_bytes = |size_bytes: usize| size_bytes.max(used.queued_bytes).saturating_sub(BASE_BYTES);
+
+        let mut shares = SHARES.lock();
+        let is_sharer = grown_bytes(size_bytes) > 0 || (is_busy && buffer.cap_bytes.is_some());
+        count(&mut shares, buffer, grown_bytes(size_bytes), is_sharer);
+        let resize = shares.decide(*buffer, size_bytes, is_busy);
+        if let Some(Resize::Cap(cap_bytes)) = resize {
+            count(&mut shares, buffer, grown_bytes(cap_bytes), is_sharer);
+        }
+        drop(shares);
+
+        match resize {
+            None => {}
+            Some(Resize::Cap(bytes)) => self.cap(descriptor, direction, bytes),
+            Some(Resize::Uncap(bytes)) => {
+                // The kernel would not go back to its usual size for a connection with little traffic.
+                self.cap(descriptor, direction, bytes.min(BASE_BYTES).max(used.size_bytes));
+                self.buffers[direction as usize].cap_bytes = None;
+                let capped = self.buffers.map(|buffer| buffer.cap_bytes.is_some());
+                if platform::set_capped_buffers(descriptor, capped).is_err() {
+                    self.cap(descriptor, direction, bytes);
+                }
+            }
+        }
+    }
+
+    fn cap(&mut self, descriptor: RawFd, direction: Direction, bytes: usize) {
+        platform::cap_socket_buffer(descriptor, direction, bytes);
+        self.buffers[direction as usize].cap_bytes = Some(bytes);
+    }
+}
+
+/// Replaces what a buffer counts against the budget.
+fn count(shares: &mut Shares, buffer: &mut Buffer, grown_bytes: usize, is_sharer: bool) {
+    shares.grown_bytes = shares.grown_bytes - buffer.grown_bytes + grown_bytes;
+    shares.sharers = shares.sharers - usize::from(buffer.is_sharer) + usize::from(is_sharer);
+    buffer.grown_bytes = grown_bytes;
+    buffer.is_sharer = is_sharer;
+}
