@@ -58,7 +58,7 @@ persistence:
   # Empty for the default class, and "-" for volumes without a class.
   storageClass: ""
 
-# A node sizes its buffers by its memory limit. The rest is page cache, from which consumers read.
+# A node sizes its caches and buffers by its memory limit, or else by its request. The rest is page cache, from which consumers read.
 resources:
   requests:
     cpu: 500m

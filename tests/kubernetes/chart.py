@@ -101,6 +101,11 @@ class Chart(unittest.TestCase):
             annotations = found[f"Service/{pod}-external"]["metadata"]["annotations"]
             self.assertEqual(annotations, {f"external-dns{form}.kubernetes.io/hostname": f"{pod}.example" for form in ("", ".alpha")})
 
+    def test_a_node_without_a_limit_is_told_its_request(self) -> None:
+        for resources, is_told in [({}, True), ({"limits": {"memory": "2Gi"}}, False)]:
+            (node,) = rendered({"resources": resources})["StatefulSet/highwater"]["spec"]["template"]["spec"]["containers"]
+            self.assertEqual("POD_MEMORY_REQUEST" in [variable["name"] for variable in node["env"]], is_told)
+
     def test_a_renewal_raises_no_alert(self) -> None:
         found = rendered(EVERYTHING)
         rules = [rule for group in found["PrometheusRule/highwater"]["spec"]["groups"] for rule in group["rules"]]

@@ -117,6 +117,9 @@ spec:
             # A node finds itself in this list by its host name. Its id is its position.
             - name: HIGHWATER_NODES
               value: "$(NODE_LIST)"
+            # Without a limit, a node would plan with the memory of the host.
+            - name: POD_MEMORY_REQUEST
+              valueFrom: { resourceFieldRef: { resource: requests.memory, divisor: "1" } }
             - name: HIGHWATER_NODE__ADVERTISE
               value: "$(POD_NAME).<name>-nodes.<namespace>.svc:9092"<bucket>
             - name: HIGHWATER_TLS #if tls
