@@ -13,7 +13,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 import clients
-from clients import HOST, MODEST_HOST, Http, Kafka, array, batch, sized, text
+from clients import HOST, MODEST_HOST, Http, Kafka
+from kafka_encoding import array, batch, sized, text
 from node import Node
 
 SMALL = batch([b"job"])

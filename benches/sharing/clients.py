@@ -1,13 +1,13 @@
 """Small clients for Kafka's protocol and for HTTP, which can also misbehave."""
 
-import gzip
 import http.client
 import json
 import socket
 import struct
-import time
 from collections.abc import Iterable
 from typing import Any
+
+from kafka_encoding import array, sized, text
 
 HOST = "127.0.0.1"
 # The modest caller comes from another address, as it would from another host.
@@ -17,47 +17,6 @@ PRODUCE, LIST_OFFSETS, METADATA, SASL_HANDSHAKE, CREATE_TOPICS, DESCRIBE_CONFIGS
 
 class Refused(Exception):
     """The node has answered with an error."""
-
-
-def text(value: str) -> bytes:
-    return struct.pack(">h", len(value)) + value.encode()
-
-
-def sized(value: bytes) -> bytes:
-    return struct.pack(">i", len(value)) + value
-
-
-def array(items: Iterable[bytes]) -> bytes:
-    listed = list(items)
-    return struct.pack(">i", len(listed)) + b"".join(listed)
-
-
-def varint(number: int) -> bytes:
-    rest = number << 1
-    encoded = bytearray()
-    while rest > 127:
-        encoded.append(rest & 127 | 128)
-        rest >>= 7
-    return bytes([*encoded, rest])
-
-
-def crc32c(data: bytes) -> int:
-    table = list(range(256))
-    for _ in range(8):
-        table = [entry >> 1 ^ (entry & 1) * 0x82F63B78 for entry in table]
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc = table[(crc ^ byte) & 255] ^ crc >> 8
-    return crc ^ 0xFFFFFFFF
-
-
-def batch(values: list[bytes], is_compressed: bool = False) -> bytes:
-    records = [b"\0\0" + varint(offset) + b"\1" + varint(len(value)) + value + b"\0" for offset, value in enumerate(values)]
-    body = b"".join(varint(len(record)) + record for record in records)
-    now = int(time.time() * 1000)
-    checked = struct.pack(">hiqqqhii", is_compressed, len(records) - 1, now, now, -1, -1, -1, len(records))
-    checked += gzip.compress(body) if is_compressed else body
-    return struct.pack(">qiibI", 0, len(checked) + 9, -1, 2, crc32c(checked)) + checked
 
 
 class Kafka:

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import node_process
 from clients import HOST, Http
+from memory_cgroup import cgroup, inside
 
 MEMORY_BYTES = 1 << 30
 
@@ -41,34 +42,15 @@ def free_port() -> int:
 
 
 @contextlib.contextmanager
-def cgroup() -> Iterator[Path]:
-    """With version 1, it is below the cgroup of this process. Version 2 allows no limits there."""
-    parent, limit = Path("/sys/fs/cgroup"), "memory.max"
-    for line in Path("/proc/self/cgroup").read_text().splitlines():
-        _, controllers, path = line.split(":", 2)
-        if controllers == "memory":
-            parent, limit = Path(f"/sys/fs/cgroup/memory{path}"), "memory.limit_in_bytes"
-
-    folder = parent / f"highwater-sharing-{os.getpid()}"
-    folder.mkdir()
-    try:
-        (folder / limit).write_text(str(MEMORY_BYTES))
-        yield folder
-    finally:
-        folder.rmdir()
-
-
-@contextlib.contextmanager
 def started(binary: Path, has_logins: bool) -> Iterator[Node]:
-    with tempfile.TemporaryDirectory() as folder, cgroup() as group:
+    with tempfile.TemporaryDirectory() as folder, cgroup(f"highwater-sharing-{os.getpid()}", MEMORY_BYTES) as group:
         kafka, http, login = free_port(), free_port(), free_port()
         Path(folder, "bucket").mkdir()
         listeners = f"PLAINTEXT://{HOST}:{kafka}" + (f",SASL_PLAINTEXT://{HOST}:{login}" if has_logins else "")
         addresses = ["--http", f"{HOST}:{http}", "-D", f"listeners={listeners}"]
         flags = ["--bucket", f"file://{folder}/bucket", "--push-allow", f"{HOST}:*", "-D", "log.retention.check.interval.ms=1000"]
         flags += ["-D", "sasl.enabled.mechanisms=PLAIN"] if has_logins else []
-        in_cgroup = ["sh", "-c", 'echo $$ > "$0/cgroup.procs" && exec "$@"', str(group)]
 
         data, log = Path(folder, "data"), Path(folder, "log")
-        with node_process.serve(str(binary), data, *flags, addresses=addresses, wrapper=in_cgroup, log=log) as ready:
+        with node_process.serve(str(binary), data, *flags, addresses=addresses, wrapper=inside(group), log=log) as ready:
             yield Node(binary, ready.pid, kafka, http, login)

@@ -10,6 +10,8 @@ import urllib.request
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
+from memory_cgroup import cgroup, inside
+
 IDS = (1, 2, 3)
 MEMORY_BYTES = 256 << 20
 DEADLINE_SECONDS = 120
@@ -45,7 +47,7 @@ class Node:
         self.dir = folder / f"node-{node_id}"
         self.log = folder / f"node-{node_id}.log"
 
-        self.command = ["sh", "-c", 'echo $$ > "$0/cgroup.procs" && exec env "$@"', str(group)]
+        self.command = [*inside(group), "env"]
         self.command += [f"LD_PRELOAD={next(Path('/usr/lib').glob('*/faketime/libfaketimeMT.so.1'))}", "NO_FAKE_STAT=1"]
         self.command += [f"FAKETIME_TIMESTAMP_FILE={folder}/clock", "FAKETIME_CACHE_DURATION=1", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
         self.command += [str(binary), "serve", "--id", str(node_id), "--dir", str(self.dir), "--http", f"{self.host}:8080"]
@@ -124,25 +126,9 @@ def started(network: str, binary: Path) -> Iterator[Cluster]:
         cluster = Cluster(network, binary, folder)
         cluster.set_day(0)
         for node_id in IDS:
-            group = stack.enter_context(cgroup(f"highwater-age-{os.getpid()}-{network}.{node_id}"))
+            group = stack.enter_context(cgroup(f"highwater-age-{os.getpid()}-{network}.{node_id}", MEMORY_BYTES))
             node = Node(node_id, network, binary, folder, group)
             stack.callback(node.kill)
             cluster.nodes.append(node)
         cluster.wait_until_healthy()
         yield cluster
-
-
-@contextlib.contextmanager
-def cgroup(name: str) -> Iterator[Path]:
-    """With version 1, it is below the cgroup of this process. Version 2 allows no limits there."""
-    limit = Path("/sys/fs/cgroup", name, "memory.max")
-    for line in Path("/proc/self/cgroup").read_text().splitlines():
-        if ":memory:" in line:
-            limit = Path("/sys/fs/cgroup/memory" + line.split(":", 2)[2], name, "memory.limit_in_bytes")
-
-    limit.parent.mkdir()
-    try:
-        limit.write_text(str(MEMORY_BYTES))
-        yield limit.parent
-    finally:
-        limit.parent.rmdir()

@@ -1,0 +1,1 @@
+../memory_cgroup.py
