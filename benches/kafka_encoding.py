@@ -38,10 +38,12 @@ def crc32c(data: bytes) -> int:
     return crc ^ 0xFFFFFFFF
 
 
-def batch(values: list[bytes], is_compressed: bool = False) -> bytes:
+def batch(values: list[bytes], is_compressed: bool = False, producer_id: int = -1) -> bytes:
+    """With a producer id, it is the first batch of that producer."""
+    epoch = sequence = -1 if producer_id < 0 else 0
     records = [b"\0\0" + varint(offset) + b"\1" + varint(len(value)) + value + b"\0" for offset, value in enumerate(values)]
     body = b"".join(varint(len(record)) + record for record in records)
     now = int(time.time() * 1000)
-    checked = struct.pack(">hiqqqhii", is_compressed, len(records) - 1, now, now, -1, -1, -1, len(records))
+    checked = struct.pack(">hiqqqhii", is_compressed, len(records) - 1, now, now, producer_id, epoch, sequence, len(records))
     checked += gzip.compress(body) if is_compressed else body
     return struct.pack(">qiibI", 0, len(checked) + 9, -1, 2, crc32c(checked)) + checked

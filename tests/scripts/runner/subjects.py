@@ -88,6 +88,12 @@ SUBJECTS = [
     ),
     same("commands", "tests/scripts/binaries cli broker order_service"),
     same("limits", "tests/scripts/binaries limits"),
+    Subject(
+        "memory",
+        [f"tests/memory/mixes {BROKER} --seeds 19"],
+        [f"tests/memory/cgroup-v2 {BROKER}", f"tests/memory/mixes {BROKER}"],
+        runs_alone=True,
+    ),
     same("agreement", "tests/scripts/binaries agreement"),
     same("disks", "tests/scripts/binaries faults --skip no_acknowledged_record_is_lost"),
     Subject("kills", [f"tests/scripts/binaries {KILLS}"], [f"tests/scripts/binaries --threads 1 {KILLS}"]),

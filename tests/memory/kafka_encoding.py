@@ -1,0 +1,1 @@
+../../benches/kafka_encoding.py

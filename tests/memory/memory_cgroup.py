@@ -1,0 +1,1 @@
+../../benches/memory_cgroup.py

@@ -1,0 +1,1 @@
+../../benches/node_process.py
