@@ -126,6 +126,17 @@ impl Reader {
         Self { left: bytes, budget: usize::MAX, limit: usize::MAX }
     }
 
+    /// Returns the most that decoding may allocate.
+    pub fn allocation_limit(&self) -> usize {
+        self.limit
+    }
+
+    /// Lowers that limit. Call it before decoding.
+    pub fn limit_allocations(&mut self, max_bytes: usize) {
+        self.limit = self.limit.min(max_bytes);
+        self.budget = self.limit;
+    }
+
     /// Returns the number of bytes left.
     pub fn remaining(&self) -> usize {
         self.left.len()

@@ -254,6 +254,18 @@ fn the_largest_requests_take_turns_and_one_that_cannot_fit_is_reported() {
     assert!(health(&node).contains("turned down a request or batch that needs 96 MiB"));
 }
 
+/// Short names take many times the size of their request once they are decoded and answered.
+#[test]
+#[ignore = "needs root"]
+fn a_request_that_would_not_fit_once_it_is_decoded_is_reported() {
+    let node = start();
+    let groups = vec!["g".to_owned(); 2_000_000];
+    let request = DeleteGroupsRequest { groups_names: groups };
+    assert!(node.connect().call(&request, 0).is_err());
+    assert!(health(&node).contains("turned down a request or batch"));
+    check_peak(&node);
+}
+
 /// Returns the bytes that wait in the kernel's buffers of a node's Kafka connections.
 fn queued_bytes(node: &TestNode) -> u64 {
     let own_port = format!(":{:04X}", node.process.kafka().port());

@@ -40,6 +40,10 @@ pub const SETTLE_RECORDS: usize = 10_000;
 pub(super) const BUCKET_TEST_WAIT: Duration = Duration::from_secs(8);
 /// A fetch that waits for the bucket pauses if one look at its partitions has taken longer than this.
 pub(super) const WIDE_FETCH_TIME: Duration = Duration::from_millis(1);
+/// The names and lists of a request may always take this much once they are decoded. Beyond it, each of their bytes needs this
+/// many bytes of free memory, for the handler's copies and its response.
+pub(super) const LEAST_DECODED_BYTES: usize = 4 << 20;
+pub(super) const DECODED_MEMORY_FACTOR: usize = 6;
 /// A response that can be made smaller waits for this much memory, and takes more only if it is free.
 pub(super) const LEAST_RESPONSE_BYTES: usize = 1 << 20;
 /// The working memory of a fetch for each byte of its request. A partition has at least 16 bytes there, and needs about 500 here.

@@ -29,15 +29,26 @@ use highwater_protocol::frame::RequestHeader;
 use highwater_protocol::message::{ApiVersionsRequest, Message};
 use highwater_protocol::wire::Reader;
 use highwater_services::base::actions::Actions;
+use highwater_services::base::memory::{self, NoMemory};
 use highwater_services::security::Session;
 use highwater_services::shell::{RemoteClient, Shell};
 
+use self::limits::{DECODED_MEMORY_FACTOR, LEAST_DECODED_BYTES};
 use self::request::mute::Mute;
 use self::request::response::Response;
 use self::request::{Answer, RequestContext};
 pub use self::routes::served_keys;
 
-/// Decodes and handles one request.
+/// Why a request gets no answer.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum RequestError {
+    #[error("{0}")]
+    Malformed(#[from] DecodeError),
+    #[error("the request does not fit: {0}")]
+    NoMemory(#[from] NoMemory),
+}
+
+/// Decodes and handles one request, within the free memory.
 pub(crate) fn handle(
     shell: &Arc<Shell>,
     client: RemoteClient,
@@ -45,8 +56,28 @@ pub(crate) fn handle(
     mute: &Arc<Mute>,
     frame: BytesMut,
     actions: &mut Actions,
-) -> Result<Answer, DecodeError> {
+) -> Result<Answer, RequestError> {
     let mut reader = Reader::new(frame);
+    let wanted_bytes = reader.allocation_limit();
+    if wanted_bytes > LEAST_DECODED_BYTES {
+        let affordable_bytes = memory::current().free_for_buffers() / DECODED_MEMORY_FACTOR;
+        reader.limit_allocations(affordable_bytes.max(LEAST_DECODED_BYTES));
+    }
+
+    route(shell, client, session, mute, reader, actions).map_err(|error| match error {
+        DecodeError::OverBudget(limit) if limit < wanted_bytes => memory::refuse(wanted_bytes).into(),
+        error => error.into(),
+    })
+}
+
+fn route(
+    shell: &Arc<Shell>,
+    client: RemoteClient,
+    session: &Arc<Session>,
+    mute: &Arc<Mute>,
+    mut reader: Reader,
+    actions: &mut Actions,
+) -> Result<Answer, DecodeError> {
     let header = RequestHeader::decode(&mut reader)?;
     let Some(route) = ApiKey::from_number(header.key).and_then(routes::find) else {
         return Err(DecodeError::UnknownKey(header.key));

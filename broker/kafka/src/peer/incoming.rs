@@ -9,6 +9,7 @@ use std::time::Duration;
 use bytes::{Buf, BytesMut};
 use highwater_node::peer_frame::{LENGTH_BYTES, PeerFrameError, frame_length};
 use highwater_services::base::actions::Actions;
+use highwater_services::base::memory::{Reservation, reserve_within};
 use highwater_services::tls::TLS_HANDSHAKE;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -26,6 +27,9 @@ use super::{PeerPort, ServingNode, rpc};
 const READ_BYTES: usize = 256 * 1024;
 /// A buffer serves further reads while it has this much room.
 const LEAST_READ_BYTES: usize = 64 * 1024;
+/// A larger frame waits for free memory, for this long. Raft sends it again if the connection ends.
+const LARGE_FRAME_BYTES: usize = 8 << 20;
+const LARGE_FRAME_WAIT: Duration = Duration::from_secs(5);
 /// Backlog of connections for the gRPC server.
 const RPC_BACKLOG: usize = 16;
 /// How HTTP/2 begins.
@@ -178,6 +182,7 @@ async fn receive_frames(
     }
 
     let mut buffer = BytesMut::new();
+    let mut large_frame: Option<Reservation> = None;
     let mut actions = Actions::default();
     loop {
         let count = stream.read_buf(&mut buffer).await?;
@@ -193,7 +198,20 @@ async fn receive_frames(
         };
         actions.run_gathered(&served.notifiers);
 
-        let missing = wanted?.saturating_sub(buffer.len());
+        let frame_bytes = wanted?;
+        let missing = frame_bytes.saturating_sub(buffer.len());
+        // Otherwise it has only begun with this read, perhaps behind another large frame.
+        let is_continued = buffer.len() > count;
+        if frame_bytes > LARGE_FRAME_BYTES && is_continued {
+            let reservation = match large_frame.as_mut() {
+                Some(reservation) => reservation,
+                None => large_frame.insert(reserve_within(missing, LARGE_FRAME_WAIT).await.map_err(io::Error::other)?),
+            };
+            reservation.shrink_to(missing);
+        } else if large_frame.take().is_some() {
+            // The rest of the buffer would keep all of that frame's memory.
+            buffer = BytesMut::from(&buffer[..]);
+        }
         if buffer.capacity() - buffer.len() < missing.max(LEAST_READ_BYTES) {
             buffer.reserve(missing.max(READ_BYTES));
         }

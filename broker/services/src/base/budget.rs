@@ -130,10 +130,10 @@ impl Budget {
     /// `request_bytes` is `queued.max.request.bytes`, if that is set.
     pub fn new(request_bytes: Option<usize>, max_idle: Duration) -> Arc<Self> {
         let pools = Pools::default();
-        let requests = request_bytes.map_or(Sizing::Buffers { full_bytes: REQUEST_BYTES }, Sizing::Fixed);
+        let requests = request_bytes.map_or(Sizing::Clients { full_bytes: REQUEST_BYTES }, Sizing::Fixed);
         Arc::new(Self {
             memory: pools.add_sized("request_bytes", requests, Hold::Long),
-            responses: pools.add_buffers("response_bytes", RESPONSE_BYTES, Hold::Long),
+            responses: pools.add_sized("response_bytes", Sizing::Clients { full_bytes: RESPONSE_BYTES }, Hold::Long),
             heavy_memory: pools.add_buffers("batch_work_bytes", HEAVY_BYTES, Hold::Long),
             wide_reads: pools.add("wide_buffers", scaled(WIDE_READERS), Hold::Brief),
             http_bodies: pools.add("http_bodies", available_bytes() / MEMORY_PER_HTTP_BODY, Hold::Long),

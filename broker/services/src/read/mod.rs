@@ -36,7 +36,8 @@ use self::remote::{RemoteReads, RemoteSlice, Unread};
 use self::waiting::WaitingFetches;
 use crate::base::actions::Actions;
 use crate::base::counters::Metrics;
-use crate::base::limits::SENDFILE_BYTES;
+use crate::base::limits::{READ_BYTES, SENDFILE_BYTES};
+use crate::base::memory;
 use crate::base::notifiers::Notifiers;
 use crate::base::sharing::{Hold, Party, Pool, Pools};
 
@@ -245,6 +246,11 @@ impl Reads {
             read.map_err(failed)?
         };
         if let Some(bytes) = bytes {
+            // Slow consumers would keep them. Without records, the consumer asks for them again.
+            memory::expect(bytes.len());
+            if bytes.len() > READ_BYTES && memory::current().is_full() {
+                return Ok(Payload::default());
+            }
             return Ok(Payload::Bytes(bytes));
         }
 

@@ -232,7 +232,10 @@ impl Arrival {
 
     async fn reserve(&mut self, bytes: usize) -> Result<(), HttpError> {
         let mut share = self.intake.memory.lock().await;
-        share.get_or_insert_with(|| self.memory.share()).grow_to(bytes).await
+        let share = share.get_or_insert_with(|| self.memory.share());
+        share.grow_to(bytes).await?;
+        share.set_filled(self.bytes);
+        Ok(())
     }
 
     fn check_size(&self, more: usize) -> Result<(), HttpError> {

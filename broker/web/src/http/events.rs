@@ -132,6 +132,7 @@ impl EventStream {
         memory.grow_to(events.len()).await?;
         // A few events may have got no memory. Nothing else waits in the queue with them.
         let needed = if memory.try_grow_to(events.len()) { events.len() } else { EVENT_BYTES };
+        memory.set_filled(events.len());
 
         let started = Instant::now();
         let room = Arc::clone(&self.room).acquire_many_owned(needed.clamp(1024, EVENT_BYTES) as u32).await.ok();

@@ -119,9 +119,16 @@ impl MemoryShare {
                 bytes = permit.amount();
             }
         };
-        timeout(MEMORY_WAIT, grown)
-            .await
-            .map_err(|_| HttpError::busy("queued.max.request.bytes or the node's free memory is used up: try again"))
+        // There may be plenty again afterwards, of which no waiter is told.
+        if timeout(MEMORY_WAIT, grown).await.is_ok() || self.try_grow_to(bytes) {
+            return Ok(());
+        }
+        Err(HttpError::busy("queued.max.request.bytes or the node's free memory is used up: try again"))
+    }
+
+    /// Notes how many of its bytes are in use.
+    pub(super) fn set_filled(&mut self, bytes: usize) {
+        self.permits.iter_mut().for_each(|permit| permit.set_filled(bytes));
     }
 
     /// Grows to this many bytes if they are free now. Returns whether the share has them.

@@ -43,6 +43,8 @@ fn short_memory() -> Option<String> {
         "it rejects new partitions, and will soon reject new connections"
     } else if own.is_short() {
         "it shrinks its caches and buffers, and will soon reject new partitions and connections"
+    } else if memory::with_reservations().is_short() {
+        "large requests will soon wait for those that are still arriving"
     } else {
         return None;
     };

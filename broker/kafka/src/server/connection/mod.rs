@@ -23,7 +23,7 @@ use highwater_services::base::actions::Actions;
 use highwater_services::base::admission::Share;
 use highwater_services::base::counters::CountedClient;
 use highwater_services::base::limits::READ_BYTES;
-use highwater_services::base::memory::{NoMemory, Reservation};
+use highwater_services::base::memory::Reservation;
 use highwater_services::base::sharing::{Party, Permit};
 use highwater_services::security::{Session, SessionEnd};
 use highwater_services::shell::{RemoteClient, Shell};
@@ -38,11 +38,11 @@ use super::limits::{
 use super::login::{Reply, StartedLogin, report_success};
 use super::proxy::ProxyError;
 use super::transport::Transport;
-use crate::api;
 use crate::api::request::Answer;
 use crate::api::request::mute::Mute;
 use crate::api::request::response::Response;
 use crate::api::request::throttling::longest_mute;
+use crate::api::{self, RequestError};
 
 /// The requests that return records.
 const FETCHES: [ApiKey; 3] = [ApiKey::Fetch, ApiKey::ShareFetch, ApiKey::ReceiveRecords];
@@ -64,8 +64,8 @@ enum CloseReason {
     Slow,
     #[error("no memory for the request within {} s; other requests use up queued.max.request.bytes or the node's free memory", MEMORY_WAIT.as_secs())]
     NoMemory,
-    #[error("the request does not fit: {0}")]
-    TooLargeForNow(NoMemory),
+    #[error("{0}")]
+    Request(#[from] RequestError),
     #[error("the client sends or reads slowly, and others wait for the memory that it holds")]
     HoldsMemory,
     #[error("{0}")]
@@ -285,7 +285,10 @@ impl Connection {
             }
 
             // The request takes the buffer's memory with it. `is_login` looks at the frame while it is still in the buffer.
-            let memory = self.buffer_memory.take();
+            let mut memory = self.buffer_memory.take();
+            if let Some(permit) = &mut memory {
+                permit.set_filled(permit.amount());
+            }
             let is_login = self.is_login();
             let frame = self.split_frame(length);
 
@@ -335,7 +338,7 @@ impl Connection {
     }
 
     /// Passes a request to its handler, and queues the answer.
-    fn start_request(&mut self, frame: BytesMut, memory: Option<Permit>) -> Result<(), DecodeError> {
+    fn start_request(&mut self, frame: BytesMut, memory: Option<Permit>) -> Result<(), RequestError> {
         let is_fetch = FETCHES.iter().any(|key| has_key(&frame, *key));
         let is_produce = has_key(&frame, ApiKey::Produce);
         if is_produce {

@@ -12,6 +12,7 @@ use tokio::io::AsyncReadExt;
 use tokio::time::Instant;
 
 use super::{CloseReason, Connection};
+use crate::api::RequestError;
 use crate::server::limits::{LARGE_REQUEST_WAIT, MEMORY_WAIT, READ_STALL_BYTES, REUSED_BUFFER_BYTES, WIDE_READ_BYTES};
 use crate::server::proxy;
 
@@ -60,6 +61,9 @@ impl Connection {
             Some(Ok(bytes)) => {
                 if bytes >= READ_BYTES {
                     self.try_widen();
+                }
+                if let Some(permit) = &mut self.buffer_memory {
+                    permit.set_filled(self.read.len());
                 }
                 if let Some((reservation, request_bytes)) = &mut self.reservation {
                     reservation.shrink_to(request_bytes.saturating_sub(self.read.len()));
@@ -135,7 +139,7 @@ impl Connection {
 
         self.actions.run(&self.shell.notifiers);
         let reserved = memory::reserve_within(bytes, LARGE_REQUEST_WAIT).await;
-        self.reservation = Some((reserved.map_err(CloseReason::TooLargeForNow)?, bytes));
+        self.reservation = Some((reserved.map_err(RequestError::NoMemory)?, bytes));
         self.progress = Some(RequestProgress { since: Instant::now(), bytes: self.read.len() });
         Ok(())
     }
@@ -158,7 +162,9 @@ impl Connection {
             return Ok(());
         }
         self.actions.run(&self.shell.notifiers);
-        tokio::time::timeout(MEMORY_WAIT, memory.grow_to(bytes)).await.map_err(|_| CloseReason::NoMemory)
+        let has_grown = tokio::time::timeout(MEMORY_WAIT, memory.grow_to(bytes)).await.is_ok();
+        // There may be plenty again, of which no waiter is told.
+        if has_grown || memory.try_resize(bytes) { Ok(()) } else { Err(CloseReason::NoMemory) }
     }
 
     /// Returns the length of the first request in the buffer, if it is complete.

@@ -27,6 +27,11 @@ impl Limit {
         lowest_limit(Path::new("/sys/fs/cgroup"), &memberships).filter(|limit| limit.bytes < host.bytes).unwrap_or(host)
     }
 
+    /// Whether it is that of a cgroup. The memory of a host is also for other programs.
+    pub(super) fn is_of_cgroup(&self) -> bool {
+        self.cgroup.is_some()
+    }
+
     /// Returns what counts against this limit, if that is known.
     pub(super) fn charged(&self) -> Option<Charged> {
         parse_stat(&read(self.cgroup.as_ref()?.join("memory.stat")))

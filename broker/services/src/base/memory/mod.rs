@@ -5,7 +5,7 @@
 mod kernel;
 mod reservation;
 
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{LazyLock, OnceLock};
 use std::time::Instant;
 
@@ -14,7 +14,7 @@ use highwater_core::memory::scaled_to;
 use parking_lot::Mutex;
 
 use self::kernel::Limit;
-pub use self::reservation::{NoMemory, Reservation, last_refusal, reserve, reserve_within};
+pub use self::reservation::{NoMemory, Reservation, last_refusal, refuse, reserve, reserve_within};
 use super::limits::{LIMIT_CHECK, OPEN_FILE_BYTES, PURGE_INTERVAL, SOCKET_BYTES};
 use super::sockets;
 
@@ -29,6 +29,7 @@ static PURGE: OnceLock<fn()> = OnceLock::new();
 /// The last measurement.
 struct ProcessMemory {
     limit_bytes: AtomicUsize,
+    is_in_container: AtomicBool,
     /// What other processes and files in memory take of the same limit.
     foreign_bytes: AtomicUsize,
     heap_bytes: AtomicUsize,
@@ -47,6 +48,7 @@ impl ProcessMemory {
         let requested = std::env::var(REQUEST_VARIABLE).ok().and_then(|bytes| bytes.trim().parse().ok());
         Self {
             limit_bytes: limit.bytes.into(),
+            is_in_container: limit.is_of_cgroup().into(),
             foreign_bytes: 0.into(),
             heap_bytes: kernel::heap_bytes().into(),
             kernel_bytes: 0.into(),
@@ -113,6 +115,7 @@ pub fn measure(open_files: usize) {
     let inode_bytes = (open_files + sockets.count) * OPEN_FILE_BYTES;
 
     PROCESS.limit_bytes.store(limit.bytes, Ordering::Relaxed);
+    PROCESS.is_in_container.store(limit.is_of_cgroup(), Ordering::Relaxed);
     PROCESS.foreign_bytes.store(foreign_bytes, Ordering::Relaxed);
     PROCESS.kernel_bytes.store(kernel_bytes + inode_bytes, Ordering::Relaxed);
 }
@@ -137,6 +140,12 @@ pub fn current() -> MemoryUse {
 pub fn of_container() -> MemoryUse {
     let limit_bytes = PROCESS.limit_bytes.load(Ordering::Relaxed);
     MemoryUse { limit_bytes, used_bytes: current().used_bytes + foreign_bytes() }
+}
+
+/// Like [`current`], once all that is promised has been filled.
+pub fn with_reservations() -> MemoryUse {
+    let memory = current();
+    MemoryUse { used_bytes: memory.used_bytes + reservation::total_bytes(), ..memory }
 }
 
 /// Like [`current`], but within the memory request of the pod. It sizes caches and buffers, and rejects nobody.
@@ -169,6 +178,18 @@ pub fn max_cache_bytes(held_bytes: usize, full_bytes: usize) -> usize {
 /// Returns how much further memory buffers may take, beside the reservations.
 pub fn free_for_buffers() -> usize {
     planned().free_for_buffers().saturating_sub(reservation::total_bytes())
+}
+
+/// Whether a cgroup sets the limit. All memory below it is then meant for this process.
+pub(crate) fn is_in_container() -> bool {
+    PROCESS.is_in_container.load(Ordering::Relaxed)
+}
+
+/// Whether a client may have this much more whatever it has already, because that makes memory short for nobody.
+pub(crate) fn has_plenty_for(bytes: usize) -> bool {
+    let mut promised = with_reservations();
+    promised.used_bytes = promised.used_bytes.saturating_add(bytes);
+    is_in_container() && !planned().is_short() && !promised.is_full()
 }
 
 fn foreign_bytes() -> usize {

@@ -1,4 +1,5 @@
-//! Memory for single jobs that are larger than their pool. On a small node, only one such job fits at a time.
+//! Memory that is promised and not filled yet, so that no measurement shows it: for requests that are still arriving, and for single
+//! jobs that are larger than their pool. On a small node, only one such job fits at a time.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
@@ -12,7 +13,7 @@ static RESERVED_BYTES: AtomicUsize = AtomicUsize::new(0);
 static LAST_REFUSAL: Mutex<Option<(NoMemory, Instant)>> = Mutex::new(None);
 
 /// Memory that was free, and that a job is about to use. Dropping it ends the reservation.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Reservation {
     bytes: usize,
 }
@@ -30,11 +31,18 @@ pub struct NoMemory {
 }
 
 impl Reservation {
+    /// Adds memory that a pool has granted.
+    pub(crate) fn add(&mut self, bytes: usize) {
+        self.bytes += bytes;
+        RESERVED_BYTES.fetch_add(bytes, Ordering::Relaxed);
+    }
+
     /// Returns the part that is in use by now, which the measurement counts instead.
     pub fn shrink_to(&mut self, bytes: usize) {
-        let returned = self.bytes.saturating_sub(bytes);
-        self.bytes -= returned;
-        RESERVED_BYTES.fetch_sub(returned, Ordering::Relaxed);
+        if bytes < self.bytes {
+            RESERVED_BYTES.fetch_sub(self.bytes - bytes, Ordering::Relaxed);
+            self.bytes = bytes;
+        }
     }
 }
 
@@ -46,19 +54,27 @@ impl Drop for Reservation {
 
 /// Reserves memory if it is free now. Health reports a failure.
 pub fn reserve(bytes: usize) -> Result<Reservation, NoMemory> {
-    try_reserve(bytes).inspect_err(note_refusal)
+    try_reserve(bytes).ok_or_else(|| refuse(bytes))
 }
 
 /// The same, but it waits some time for other jobs to end.
 pub async fn reserve_within(bytes: usize, wait: Duration) -> Result<Reservation, NoMemory> {
     let deadline = Instant::now() + wait;
     while Instant::now() < deadline && bytes < current().limit_bytes {
-        if let Ok(reservation) = try_reserve(bytes) {
+        if let Some(reservation) = try_reserve(bytes) {
             return Ok(reservation);
         }
         tokio::time::sleep(RESERVATION_CHECK).await;
     }
     reserve(bytes)
+}
+
+/// Returns the error for a job that does not fit, and has health report it.
+pub fn refuse(needed_bytes: usize) -> NoMemory {
+    let free_bytes = current().free_for_buffers().saturating_sub(total_bytes());
+    let refusal = NoMemory { needed_bytes, free_bytes, limit_bytes: of_container().limit_bytes };
+    *LAST_REFUSAL.lock() = Some((refusal, Instant::now()));
+    refusal
 }
 
 /// Returns the last job that did not fit, if that was recent.
@@ -71,7 +87,7 @@ pub(super) fn total_bytes() -> usize {
     RESERVED_BYTES.load(Ordering::Relaxed)
 }
 
-fn try_reserve(bytes: usize) -> Result<Reservation, NoMemory> {
+fn try_reserve(bytes: usize) -> Option<Reservation> {
     if bytes > current().free_for_buffers().saturating_sub(total_bytes()) {
         PROCESS.purge();
     }
@@ -80,16 +96,6 @@ fn try_reserve(bytes: usize) -> Result<Reservation, NoMemory> {
 
     let free_bytes = current().free_for_buffers();
     let add = |reserved: usize| reserved.checked_add(bytes).filter(|total| *total <= free_bytes);
-    match RESERVED_BYTES.fetch_update(Ordering::Relaxed, Ordering::Relaxed, add) {
-        Ok(_) => Ok(Reservation { bytes }),
-        Err(reserved) => Err(NoMemory {
-            needed_bytes: bytes,
-            free_bytes: free_bytes.saturating_sub(reserved),
-            limit_bytes: of_container().limit_bytes,
-        }),
-    }
-}
-
-fn note_refusal(refusal: &NoMemory) {
-    *LAST_REFUSAL.lock() = Some((*refusal, Instant::now()));
+    RESERVED_BYTES.fetch_update(Ordering::Relaxed, Ordering::Relaxed, add).ok()?;
+    Some(Reservation { bytes })
 }

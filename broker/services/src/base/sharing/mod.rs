@@ -14,6 +14,7 @@ use parking_lot::Mutex;
 
 pub use self::ledger::Hold;
 pub use self::party::Party;
+use self::pool::Grants;
 pub use self::pool::{Permit, Pool};
 use super::limits::LEAST_POOL_PART;
 use super::memory;
@@ -36,6 +37,9 @@ pub enum Sizing {
     Fixed(usize),
     /// Memory that its holders are about to fill. All such pools share the free memory, each up to this size.
     Buffers { full_bytes: usize },
+    /// The same for requests and responses, whose clients are rejected if it runs out. In a container, it is limited only by the
+    /// free memory, and its callers take turns only while that is short.
+    Clients { full_bytes: usize },
     /// Memory that its holders can do without. It grows until memory is short, and keeps this size in any case.
     Cache { least_bytes: usize },
     /// The part of another pool that some of its callers may have. They take from both.
@@ -43,21 +47,37 @@ pub enum Sizing {
 }
 
 impl Sizing {
-    /// `free_bytes` is the memory that no pool has promised yet.
-    fn capacity(&self, used_bytes: usize, free_bytes: usize) -> usize {
+    fn grants(&self) -> Grants {
+        match self {
+            Self::Fixed(_) | Self::Cache { .. } => Grants::default(),
+            Self::Buffers { .. } => Grants { reserve_memory: true, exceed_capacity: false },
+            Self::Clients { .. } => Grants { reserve_memory: true, exceed_capacity: true },
+            Self::ThreeQuartersOf(whole) => Grants { reserve_memory: false, ..whole.grants },
+        }
+    }
+
+    fn capacity(&self, used_bytes: usize) -> usize {
         match self {
             Self::Fixed(capacity) => *capacity,
-            Self::Buffers { full_bytes } => {
-                let fixed_bytes = memory::scaled(*full_bytes);
-                let least_bytes =
-                    if memory::current().is_short() { fixed_bytes / LEAST_POOL_PART } else { fixed_bytes };
-                // Other pools may fill before the next measurement, too.
-                let grown_bytes = if free_bytes > 0 { used_bytes + free_bytes / 2 } else { 0 };
-                grown_bytes.clamp(least_bytes, *full_bytes)
+            Self::Clients { full_bytes } if memory::is_in_container() => shared_bytes(*full_bytes, used_bytes),
+            Self::Buffers { full_bytes } | Self::Clients { full_bytes } => {
+                shared_bytes(*full_bytes, used_bytes).min(*full_bytes)
             }
             Self::Cache { least_bytes } => memory::planned().max_cache_bytes(used_bytes).max(*least_bytes),
             Self::ThreeQuartersOf(whole) => whole.capacity() / 4 * 3,
         }
+    }
+}
+
+/// Returns the capacity of a pool of buffers, by the memory that is free now.
+fn shared_bytes(full_bytes: usize, used_bytes: usize) -> usize {
+    let fixed_bytes = memory::scaled(full_bytes);
+    let least_bytes = if memory::current().is_short() { fixed_bytes / LEAST_POOL_PART } else { fixed_bytes };
+
+    // Other pools may fill before the next measurement, too.
+    match memory::free_for_buffers() / 2 {
+        0 => least_bytes,
+        more_bytes => least_bytes.max(used_bytes + more_bytes),
     }
 }
 
@@ -73,7 +93,7 @@ impl Pools {
     }
 
     pub fn add_sized(&self, name: &'static str, sizing: Sizing, hold: Hold) -> Arc<Pool> {
-        let pool = Pool::new(sizing.capacity(0, memory::free_for_buffers()), hold);
+        let pool = Pool::with_grants(sizing.capacity(0), hold, sizing.grants());
         self.0.lock().push(NamedPool { name, pool: Arc::clone(&pool), sizing });
         pool
     }
@@ -81,14 +101,9 @@ impl Pools {
     /// Resizes the pools after a measurement of the memory.
     pub fn fit_to_memory(&self) {
         let pools = self.0.lock();
-        // What holders have filled by now counts twice. Nobody knows how much that is.
-        let buffers = pools.iter().filter(|named| matches!(named.sizing, Sizing::Buffers { .. }));
-        let promised_bytes: usize = buffers.map(|named| named.pool.used()).sum();
-        let free_bytes = memory::free_for_buffers().saturating_sub(promised_bytes);
-
         // A setting may have changed a fixed size since.
         for named in pools.iter().filter(|named| !matches!(named.sizing, Sizing::Fixed(_))) {
-            named.pool.set_capacity(named.sizing.capacity(named.pool.used(), free_bytes));
+            named.pool.set_capacity(named.sizing.capacity(named.pool.used()));
         }
     }
 

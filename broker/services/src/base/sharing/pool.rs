@@ -9,12 +9,23 @@ use tokio::sync::{Notify, oneshot};
 use super::ledger::{Demand, Hold, Ledger};
 use super::party::Party;
 use crate::base::limits::{RECLAIM_WAIT, SHORTAGE_CHECK, SHORTAGE_STALL};
+use crate::base::memory::{self, Reservation};
 
 /// Bytes, threads or places that callers share.
 pub struct Pool {
     ledger: Mutex<Ledger>,
     has_new_waiter: Notify,
     waited: Mutex<Duration>,
+    pub(super) grants: Grants,
+}
+
+/// What the grants of a pool have to do with the node's memory.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Grants {
+    /// They count as used until their holders have filled them.
+    pub(super) reserve_memory: bool,
+    /// They ignore the capacity and the turns while there is plenty of memory.
+    pub(super) exceed_capacity: bool,
 }
 
 /// A part of a pool. Dropping it returns that part, also when its future is cancelled.
@@ -22,6 +33,7 @@ pub struct Permit {
     pool: Arc<Pool>,
     party: Party,
     amount: usize,
+    unfilled: Reservation,
 }
 
 /// What the metrics show of a pool.
@@ -41,14 +53,19 @@ struct Wait<'a> {
 }
 
 impl Pool {
+    #[cfg(test)]
     pub(super) fn new(capacity: usize, hold: Hold) -> Arc<Self> {
+        Self::with_grants(capacity, hold, Grants::default())
+    }
+
+    pub(super) fn with_grants(capacity: usize, hold: Hold, grants: Grants) -> Arc<Self> {
         let ledger = Mutex::new(Ledger::new(capacity.max(1), hold));
-        Arc::new(Self { ledger, has_new_waiter: Notify::new(), waited: Mutex::default() })
+        Arc::new(Self { ledger, has_new_waiter: Notify::new(), waited: Mutex::default(), grants })
     }
 
     /// Returns a permit for nothing, which may grow.
     pub fn empty(self: &Arc<Self>, party: Party) -> Permit {
-        Permit { pool: Arc::clone(self), party, amount: 0 }
+        Permit { pool: Arc::clone(self), party, amount: 0, unfilled: Reservation::default() }
     }
 
     /// Waits for the party's turn, and takes an amount.
@@ -126,41 +143,73 @@ impl Permit {
 
     /// Waits until it has an amount, or the most that one permit has to wait for.
     pub async fn grow_to(&mut self, amount: usize) {
+        if amount <= self.amount || self.try_resize(amount) {
+            return;
+        }
+
+        let pool = Arc::clone(&self.pool);
         let (mut wait, granted) = {
-            let mut ledger = self.pool.ledger.lock();
+            let mut ledger = pool.ledger.lock();
             let demand = self.demand(&ledger, amount);
+            // A holder may have left since.
             if demand.more == 0 || ledger.try_grant(demand) {
-                self.amount += demand.more;
-                return;
+                return self.add(demand.more);
             }
             let (sender, granted) = oneshot::channel();
             let ticket = Some(ledger.enqueue(demand, sender));
-            (Wait { pool: &self.pool, demand, ticket, since: Instant::now() }, granted)
+            (Wait { pool: &pool, demand, ticket, since: Instant::now() }, granted)
         };
-        self.pool.has_new_waiter.notify_waiters();
+        pool.has_new_waiter.notify_waiters();
 
         granted.await.expect("a demand waits until it is granted or withdrawn");
         wait.ticket = None;
-        self.amount += wait.demand.more;
+        self.add(wait.demand.more);
     }
 
     /// Changes the amount, unless that is more than the party may have now.
     pub fn try_resize(&mut self, amount: usize) -> bool {
         if amount <= self.amount {
-            self.resize(amount);
+            self.unfilled.shrink_to(amount);
+            self.set_amount(amount);
             return true;
         }
+
         let mut ledger = self.pool.ledger.lock();
-        let demand = self.demand(&ledger, amount);
-        let is_granted = demand.more == 0 || ledger.try_grant(demand);
-        if is_granted {
-            self.amount += demand.more;
+        let mut more = amount - self.amount;
+        if self.pool.grants.exceed_capacity && memory::has_plenty_for(more) {
+            ledger.add(self.party, more);
+        } else {
+            let demand = self.demand(&ledger, amount);
+            if demand.more > 0 && !ledger.try_grant(demand) {
+                return false;
+            }
+            more = demand.more;
         }
-        is_granted
+        drop(ledger);
+        self.add(more);
+        true
     }
 
     /// Counts what is in use already, even beyond the capacity. Later callers then wait longer.
     pub fn resize(&mut self, amount: usize) {
+        self.set_amount(amount);
+        self.set_filled(amount);
+    }
+
+    /// Notes how much of its memory the holder has filled. The measurement of the process counts that part.
+    pub fn set_filled(&mut self, bytes: usize) {
+        self.unfilled.shrink_to(self.amount.saturating_sub(bytes));
+    }
+
+    /// Takes what the ledger has granted.
+    fn add(&mut self, more: usize) {
+        self.amount += more;
+        if self.pool.grants.reserve_memory {
+            self.unfilled.add(more);
+        }
+    }
+
+    fn set_amount(&mut self, amount: usize) {
         let before = std::mem::replace(&mut self.amount, amount);
         if amount > before {
             self.pool.ledger.lock().add(self.party, amount - before);
