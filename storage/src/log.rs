@@ -272,6 +272,7 @@ impl Log {
         let newest = cheap_max_timestamp(frame, entry.frame.len());
         // Add first: a sync that sees the new bytes subtracts them.
         self.shared.count_unsynced(length);
+        self.shared.files.queue.count_added(length);
         let (next_offset, truncations) = {
             let mut state = self.shared.state.write();
             let mut content = segment.content.write();

@@ -117,6 +117,8 @@ pub struct SpaceReport {
     pub free: u64,
     /// Free bytes that the journal needs for its next file.
     pub reserved: u64,
+    /// Free bytes that a further journal file may take at any time, as long as it fits above the floor.
+    pub journal_file: u64,
     /// Total bytes.
     pub total: u64,
     /// Bytes that must stay free.
@@ -151,6 +153,8 @@ pub struct Store {
     /// Copies of what `place` says, because that is locked while it is written.
     journal_dir: PathBuf,
     has_journal_apart: bool,
+    /// A copy, because the journal is locked while it is written.
+    journal_file_bytes: u64,
     /// Held while a journal record is written and synced: one at a time.
     flushing: Mutex<()>,
     /// Checkpoints of the last flush, for the next record.
@@ -168,7 +172,8 @@ pub struct Store {
     logs: RwLock<BTreeMap<LogId, LogHandle>>,
     next_log: AtomicU64,
     unsynced: Arc<AtomicU64>,
-    free: AtomicU64,
+    /// The count of added bytes at which the disk is full, by the last measurement.
+    full_at: AtomicU64,
     total: AtomicU64,
     journal_free: AtomicU64,
     /// Bytes that the journal needs for its next file and that are not free.
@@ -227,6 +232,7 @@ impl Store {
             journal_queue: options.new_disk_queue(),
             options,
             durable_sequence: AtomicU64::new(journal.durable()),
+            journal_file_bytes: journal.file_bytes(),
             journal: Mutex::new(journal),
             journal_dir: place.dir(),
             has_journal_apart: place.other_dir().is_some(),
@@ -239,7 +245,7 @@ impl Store {
             logs: RwLock::new(handles),
             next_log: AtomicU64::new(replay.highest_log + 1),
             unsynced,
-            free: AtomicU64::new(u64::MAX),
+            full_at: AtomicU64::new(u64::MAX),
             total: AtomicU64::new(u64::MAX),
             journal_free: AtomicU64::new(u64::MAX),
             missing_journal_bytes: AtomicU64::new(0),
@@ -550,11 +556,12 @@ impl Store {
         self.files.limit_files(limit);
     }
 
-    /// Free space as of the last maintenance.
+    /// Free space as of the last maintenance, less the bytes that were written since.
     pub fn check_space(&self) -> SpaceReport {
         SpaceReport {
-            free: self.free.load(Ordering::Relaxed),
+            free: self.full_at.load(Ordering::Relaxed).saturating_sub(self.disk_queue().added_bytes()),
             reserved: self.missing_journal_bytes.load(Ordering::Relaxed),
+            journal_file: if self.has_journal_apart { 0 } else { self.journal_file_bytes },
             total: self.total.load(Ordering::Relaxed),
             floor: self.options.free_space_floor_bytes,
         }

@@ -9,11 +9,14 @@ use std::time::{Duration, Instant};
 
 use bytes::{Bytes, BytesMut};
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::ProduceRequest;
+use highwater_protocol::message::produce_request::PartitionProduceData;
 use highwater_protocol::message::produce_response::PartitionProduceResponse;
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::calls;
+use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::http::get;
 use highwater_tests::loop_disk::{ENDS_WITH_THE_TEST, LoopDisk};
 use highwater_tests::process::{Process, Start, any_port, segment_of};
@@ -33,6 +36,8 @@ const BIG_BATCH: usize = 400 << 10;
 /// So many of them make the background sync the segment several times, if no flush does.
 const BIG_BATCHES: usize = 1000;
 const FLOOR: u64 = 64 << 20;
+/// Producers write several times as much between two measurements of the free space.
+const SMALL_FLOOR: &[(&str, &str)] = &[("log.free.space.floor.bytes", "4194304")];
 
 /// Starts a broker in which the `nth` sync of these files fails in each thread. strace logs all syncs.
 fn start_failing(start: &Start<'_>, log: &Path, files: &[PathBuf], nth: u32) -> Process {
@@ -249,11 +254,9 @@ fn fill_up(wire: &mut Wire) -> (usize, String) {
 #[test]
 #[ignore = "needs root and loop devices"]
 fn a_small_volume_holds_mostly_records_and_a_trim_frees_space() {
-    // The node measures free space every 50 ms. Batches would pass a small floor in between, and fill the disk.
-    let disk = LoopDisk::new("small", FLOOR + (96 << 20));
+    let disk = LoopDisk::new("small", 96 << 20);
     let dir = disk.path().join("data");
-    let floor = FLOOR.to_string();
-    let start = Start { dir: &dir, settings: &[("log.free.space.floor.bytes", floor.as_str())], kafka: any_port() };
+    let start = Start { dir: &dir, settings: SMALL_FLOOR, kafka: any_port() };
     let mut process = Process::start_under(ENDS_WITH_THE_TEST, &start);
     let mut wire = Wire::connect(process.kafka()).expect("it serves");
     create(&mut wire, "big");
@@ -273,6 +276,49 @@ fn a_small_volume_holds_mostly_records_and_a_trim_frees_space() {
     }
     let (taken, reason) = fill_up(&mut wire);
     assert!(taken > 40, "{taken} MB came back: {reason}");
+}
+
+/// Free space was checked for all batches of a request before the first one was written, and followers wrote whatever the leaders of
+/// other nodes had admitted. So a small floor was passed, and partitions went offline until a restart.
+#[test]
+#[ignore = "needs root and loop devices"]
+fn wide_requests_stop_at_a_small_floor() {
+    const PARTITIONS: i32 = 24;
+    for nodes in [1, 3] {
+        let cluster =
+            Cluster::start(Setup { nodes, has_network: false, disk_bytes: Some(96 << 20), settings: SMALL_FLOOR });
+        cluster.operate(&["topic", "create", "wide", "-p", &PARTITIONS.to_string(), "-c", "retention.ms=-1"]);
+        cluster.wait_until_healthy(DEADLINE);
+
+        std::thread::scope(|scope| {
+            for node in (0..nodes).chain(0..nodes) {
+                let address = cluster.kafka(node);
+                let http = cluster.http(node);
+                scope.spawn(move || {
+                    let mut wire = Wire::connect(address).expect("connects");
+                    let request = wide_request(PARTITIONS);
+                    wait::until("the disk reaches its floor", 3 * DEADLINE, || {
+                        wire.call(&request, 9).expect("answers");
+                        get(http, "/readyz").expect("answers").1.contains("below the floor")
+                    });
+                });
+            }
+        });
+
+        cluster.operate(&["topic", "trim", "wide", "--offset", "end", "--yes"]);
+        cluster.wait_until_healthy(DEADLINE);
+        cluster.finish(&["the disk is nearly full"]);
+    }
+}
+
+/// Returns a request with a large batch for each partition of the topic `wide`.
+fn wide_request(partitions: i32) -> ProduceRequest {
+    let mut request = calls::produce_request("wide", 0, 1, batch(900_000));
+    let batches = &mut request.topic_data[0].partition_data;
+    for index in 1..partitions {
+        batches.push(PartitionProduceData { index, ..batches[0].clone() });
+    }
+    request
 }
 
 /// Without a limit for free space the write itself fails: this takes the partition offline until a restart with free space.

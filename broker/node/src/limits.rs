@@ -236,6 +236,10 @@ pub const TRANSFER_CHECK_RATE: u64 = 50_000;
 /// Followers take no records with less free space than this, or than a quarter of the floor below which leaders take none.
 pub const FOLLOWER_RESERVE_BYTES: u64 = 64 << 20;
 
+/// The free space of a disk is divided among at most this many leaders. Each counts all its records against every share, although in
+/// a larger cluster most of them go to other disks.
+pub const DISK_SHARES: u64 = 5;
+
 /// Free bytes that the disk needs before a segment is rolled because of its age, since the next segment needs room.
 pub const ROLL_FREE_BYTES: u64 = 256 << 10;
 

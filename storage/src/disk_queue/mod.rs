@@ -12,6 +12,7 @@ use std::collections::VecDeque;
 use std::io;
 use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
@@ -32,6 +33,8 @@ const PIECES: u64 = 2;
 pub struct DiskQueue {
     pub(crate) scheduler: Arc<dyn Scheduler>,
     state: Mutex<State>,
+    /// The bytes by which files have grown, so that free space is known between two measurements.
+    added_bytes: AtomicU64,
 }
 
 /// How a kind of work has used the disk so far.
@@ -97,7 +100,17 @@ impl DiskQueue {
             last_kind: 0,
             uses: Default::default(),
         };
-        Self { scheduler, state: Mutex::new(state) }
+        Self { scheduler, state: Mutex::new(state), added_bytes: AtomicU64::new(0) }
+    }
+
+    /// Counts bytes by which a file on this disk has grown.
+    pub(crate) fn count_added(&self, bytes: u64) {
+        self.added_bytes.fetch_add(bytes, Ordering::AcqRel);
+    }
+
+    /// All bytes that were counted so far.
+    pub(crate) fn added_bytes(&self) -> u64 {
+        self.added_bytes.load(Ordering::Acquire)
     }
 
     /// How many bytes may be at the device at a time.
@@ -270,6 +283,10 @@ impl DiskQueue {
         for chunk in bytes.chunks(page_bytes as usize) {
             file.write_at(&[chunk], range.end)?;
             range.end += chunk.len() as u64;
+        }
+        // A journal file is counted as a whole, before its first write.
+        if work != DiskWork::JournalFile {
+            self.count_added(bytes.len() as u64);
         }
 
         while !range.is_empty() {

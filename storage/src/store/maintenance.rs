@@ -244,6 +244,8 @@ impl Store {
         self.missing_journal_bytes.store(0, Ordering::Relaxed);
 
         let (number, length) = self.journal.lock().reserve_spare();
+        // Records must not take the room of the file while it is being written.
+        self.journal_queue().count_added(length);
         let is_wanted = || !self.is_shutting_down.load(Ordering::Acquire);
         match journal::create_zeroed(self.disk.as_ref(), self.journal_queue(), dir, number, length, is_wanted)? {
             Some(file) => self.journal.lock().add_spare(number, file, length),
@@ -260,8 +262,10 @@ impl Store {
 
     pub(super) fn measure_space(&self) -> Result<(), StorageError> {
         let space_of = |dir: &Path| self.disk.space(dir).context("get the free space of", dir);
+        // The count comes first, so that a concurrent write may be subtracted twice, but is never missed.
+        let added_bytes = self.disk_queue().added_bytes();
         let space = space_of(&self.root)?;
-        self.free.store(space.free, Ordering::Relaxed);
+        self.full_at.store(added_bytes.saturating_add(space.free), Ordering::Relaxed);
         self.total.store(space.total, Ordering::Relaxed);
         let of_journal = if self.has_journal_apart { space_of(&self.journal_dir)? } else { space };
         self.journal_free.store(of_journal.free, Ordering::Relaxed);

@@ -69,6 +69,7 @@ fn too_little_free_space_is_reported() {
     while disk.space(Path::new("/")).unwrap().free > 100_000 {
         append_batch(&mut log, 1, 1, 5_000, 0);
     }
+    assert!(!store.check_space().is_enough(), "appended bytes count before the next measurement");
     store.maintain().unwrap();
     let report = store.check_space();
     assert!(!report.is_enough() && report.free < 100_000 && report.floor == 100_000, "{report:?}");

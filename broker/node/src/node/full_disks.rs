@@ -16,6 +16,15 @@ pub(crate) fn follower_reserve(space: &SpaceReport) -> u64 {
     (space.floor / 4).min(FOLLOWER_RESERVE_BYTES)
 }
 
+/// Returns the free bytes that count for followers. Under a small floor, the journal's need for its next file would otherwise take
+/// them offline at once, with entries that their leaders have already admitted.
+pub(crate) fn room_for_followers(space: &SpaceReport) -> u64 {
+    if space.is_journal_full() {
+        return 0;
+    }
+    space.free.saturating_sub(space.reserved.min(space.floor / 4))
+}
+
 impl Node {
     /// How much room the disk of this node has.
     pub(crate) fn disk_room(&self) -> DiskRoom {
@@ -27,6 +36,12 @@ impl Node {
         } else {
             DiskRoom::Exhausted
         }
+    }
+
+    /// Whether a segment transfer may write so many bytes. It stops before it takes the room of the followers that are in sync.
+    pub(super) fn has_room_for_copy(&self, bytes: u64) -> bool {
+        let space = self.store.check_space();
+        space.usable().saturating_sub(bytes) >= 2 * follower_reserve(&space)
     }
 
     /// Whether a node is below its floor of free space, as far as this one knows.
@@ -53,15 +68,21 @@ impl Node {
         if let Err(rejection) = self.check_space() {
             return Some(rejection.to_string());
         }
-        let mut exhausted = self.context.heartbeats.exhausted_nodes()?;
-        let image = self.image();
-        let partition = image.partition(key.topic_id, key.partition)?;
-        exhausted.retain(|node_id| partition.has_replica_on(*node_id));
-        if exhausted.len() * 2 < partition.replicas.len() {
+        self.why_no_majority(key, self.context.heartbeats.exhausted_nodes()?)
+    }
+
+    /// Returns why a partition has no majority without these nodes, whose disks are full, if it has none.
+    pub(super) fn why_no_majority(&self, key: &ReplicaKey, mut full: Vec<i32>) -> Option<String> {
+        if full.is_empty() {
             return None;
         }
-        Some(format!(
-            "the disks of nodes {exhausted:?} are full, and {key} has no majority without them: free space there"
-        ))
+        let image = self.image();
+        let partition = image.partition(key.topic_id, key.partition)?;
+        full.retain(|node_id| partition.has_replica_on(*node_id) && self.is_alive(*node_id));
+        let down = partition.nodes().filter(|node_id| !self.is_alive(*node_id)).count();
+        if full.is_empty() || (full.len() + down) * 2 < partition.replicas.len() {
+            return None;
+        }
+        Some(format!("the disks of nodes {full:?} are full, and {key} has no majority without them: free space there"))
     }
 }

@@ -12,6 +12,7 @@ pub(crate) mod deleted_topics;
 pub(crate) mod directory_check;
 pub(crate) mod disk_account;
 pub(crate) mod disk_limits;
+mod disk_shares;
 pub(crate) mod effects;
 mod faults;
 pub(crate) mod full_disks;
@@ -85,6 +86,7 @@ use crate::node::deaf_nodes::DeafNodes;
 use crate::node::deleted_topics::DeletedTopics;
 use crate::node::directory_check::ProgressSaves;
 use crate::node::disk_limits::DiskAccounts;
+use crate::node::disk_shares::DiskShares;
 use crate::node::hanging::HangingCheck;
 use crate::node::hosting::{Hosting, RecoveredLogs};
 use crate::node::journal_place::check_journal_place;
@@ -139,6 +141,7 @@ pub struct Node {
     stuck_disks: StuckDisks,
     deaf_nodes: DeafNodes,
     disk_accounts: DiskAccounts,
+    disk_shares: DiskShares,
     /// See [`Node::has_handed_over`].
     has_handed_over: AtomicBool,
     self_check: Mutex<SelfCheck>,
@@ -222,6 +225,7 @@ impl Node {
             stuck_disks: StuckDisks::default(),
             deaf_nodes: DeafNodes::default(),
             disk_accounts: DiskAccounts::default(),
+            disk_shares: DiskShares::default(),
             has_handed_over: AtomicBool::new(false),
             self_check: Mutex::default(),
             clock_check: Mutex::new(ClockCheck::new(clock)),
@@ -230,6 +234,7 @@ impl Node {
 
         node.start_controller(clock, outbox)?;
         node.update_peers(clock.now, outbox);
+        node.renew_own_share();
         if node.identity.founders.len() > 1 && node.peers_count() == 0 && node.image().brokers.len() != 1 {
             let founders: Vec<i32> = node.identity.founders.iter().map(|founder| founder.node_id).collect();
             tracing::warn!(
@@ -482,6 +487,7 @@ impl Node {
 
     /// Runs everything that is due by now.
     pub fn tick(&self, clock: Clock, outbox: &mut dyn Outbox) {
+        self.renew_own_share();
         self.context.deadlines.expire(clock, outbox);
         // A replica that is blocked in a write cannot report its wait.
         self.context.delays.note_flush_wait(u64::from(self.missed_ticks()) * RAFT_TICK_MS, clock.now);

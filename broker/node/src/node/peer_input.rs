@@ -13,7 +13,7 @@ use crate::cluster::heartbeats::SilentNode;
 use crate::error::ReplicaError;
 use crate::limits::URGENT_FLUSH_WAIT_MS;
 use crate::node::Node;
-use crate::node::full_disks::follower_reserve;
+use crate::node::full_disks::{follower_reserve, room_for_followers};
 use crate::peer::frame::{Heartbeat, PeerFrameError, PeerMessage};
 
 impl Node {
@@ -78,7 +78,8 @@ impl Node {
     /// the node could neither start, nor learn that topics were deleted or moved to make room.
     fn keep_room(&self, (topic_id, partition): PartitionId, message: &Message, outbox: &mut dyn Outbox) {
         let space = self.store.check_space();
-        if space.usable() < follower_reserve(&space)
+        let bytes: u64 = message.get_entries().iter().map(|entry| entry.data.len() as u64).sum();
+        if room_for_followers(&space).saturating_sub(bytes) < follower_reserve(&space)
             && message.get_entries().iter().any(holds_records)
             && let Some(replica) = self.data(topic_id, partition)
             && replica.raft_id() == message.to
@@ -129,6 +130,7 @@ impl Node {
         heartbeat.directories = Some(self.context.progress.report(to, self.store.durable_sequence()));
         if let Some(queue) = self.peer_queue(to) {
             queue.report_arrivals(&mut heartbeat);
+            heartbeat.pending_bytes = queue.window.pending_bytes();
         }
         self.context.peers.send(to, &PeerMessage::Heartbeat(Box::new(heartbeat)), outbox);
     }
@@ -157,6 +159,7 @@ impl Node {
     pub(crate) fn heartbeat(&self) -> Heartbeat {
         Heartbeat {
             room: self.disk_room().into(),
+            disk_share: self.disk_share(),
             follower_rate: self.fixed_follower_rate(),
             incarnation: self.context.heartbeats.incarnation,
             announcements: self.context.leaders.announcements(),
@@ -195,6 +198,7 @@ impl Node {
         let leaders = &self.context.leaders;
         let Some(news) = self.context.heartbeats.receive(from, heartbeat, clock.now) else { return };
         self.context.delays.receive(from, heartbeat.delays, clock.now);
+        self.renew_peer_share(from, heartbeat);
         self.compare_directories(from, heartbeat.directories.unwrap_or_default(), clock, outbox);
         self.receive_reports(from, heartbeat, news.is_back || news.has_restarted);
         if news.is_back {
@@ -244,6 +248,7 @@ impl Node {
     /// still have a majority.
     pub(super) fn node_lost(&self, node_id: i32, clock: Clock, outbox: &mut dyn Outbox) {
         self.context.memory.set_peer(node_id, None);
+        self.disk_shares.set_peer(node_id, None);
         for replica in self.hosting.raft_replicas() {
             replica.node_lost(node_id, clock, outbox);
         }

@@ -95,6 +95,7 @@ impl Node {
             );
             self.context.heartbeats.set_peers(own, &others, now);
             self.context.clocks.set_peers(&others);
+            self.disk_shares.retain_peers(&others);
             self.context.memory.retain_peers(&others);
             list.addresses = Arc::new(addresses);
             outbox.notify_requests();

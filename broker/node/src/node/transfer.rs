@@ -145,6 +145,10 @@ impl Node {
                 receiving.shipment = offer.shipment;
                 self.store.start_receiving(&name, offer.into_manifest())?
             }
+            (Some(_), Some(PeerResponse::Piece(piece))) if !self.has_room_for_copy(piece.bytes.len() as u64) => {
+                log_interruption(partition_id, "the disk is full");
+                return Ok(TransferProgress::Ended);
+            }
             (Some(mut delivery), Some(PeerResponse::Piece(piece))) => {
                 delivery.receive(&piece.bytes)?;
                 receiving.received_bytes += piece.bytes.len() as u64;

@@ -217,6 +217,12 @@ pub struct Heartbeat {
     /// How much memory the sender has left for the state of its replicas.
     #[prost(message, optional, boxed, tag = "17")]
     pub memory: Option<Box<MemoryReport>>,
+    /// The bytes of records that the receiver may add to the sender's disk. Release 0.4 neither sends nor reads this and the next field.
+    #[prost(uint64, optional, tag = "40")]
+    pub disk_share: Option<u64>,
+    /// The bytes of entries that the sender has for the receiver, and that the receiver has not confirmed.
+    #[prost(uint64, tag = "41")]
+    pub pending_bytes: u64,
 }
 
 /// What a heartbeat says about the time that responses take.

@@ -62,6 +62,12 @@ pub(crate) struct Credit {
     is_confirmed: bool,
 }
 
+/// Bytes of entries that a leader has appended, and not yet sent to a follower. Dropping it ends their count.
+pub(crate) struct UnsentBytes {
+    window: Arc<Window>,
+    bytes: u64,
+}
+
 /// The window to one node.
 pub(crate) struct Window {
     least_bytes: u64,
@@ -71,6 +77,7 @@ pub(crate) struct Window {
 
 struct WindowState {
     in_flight: [u64; PRIORITIES],
+    unsent_bytes: u64,
     lines: [VecDeque<Weak<Place>>; PRIORITIES],
     /// Later priorities get no room.
     last_admitted: Priority,
@@ -85,6 +92,7 @@ impl Window {
     pub(crate) fn new(least_bytes: u64, memory_bytes: usize) -> Self {
         let state = WindowState {
             in_flight: [0; PRIORITIES],
+            unsent_bytes: 0,
             lines: Default::default(),
             last_admitted: Priority::Move,
             confirmed: VecDeque::from([0]),
@@ -157,6 +165,12 @@ impl Window {
 
     pub(crate) fn bytes_in_flight(&self) -> u64 {
         self.state.lock().in_flight.iter().sum()
+    }
+
+    /// The bytes that the disk of the node may still have to take: those in flight, and those that wait for room.
+    pub(crate) fn pending_bytes(&self) -> u64 {
+        let state = self.state.lock();
+        state.in_flight.iter().sum::<u64>() + state.unsent_bytes
     }
 
     fn next_turn(self: &Arc<Self>) -> Option<(Arc<Place>, Credit)> {
@@ -241,6 +255,30 @@ impl Credit {
     /// Gives the bytes back, and lets the window grow by them.
     pub(crate) fn confirm(mut self) {
         self.is_confirmed = true;
+    }
+}
+
+impl UnsentBytes {
+    pub(crate) fn new(window: &Arc<Window>) -> Self {
+        Self { window: Arc::clone(window), bytes: 0 }
+    }
+
+    pub(crate) fn add(&mut self, bytes: u64) {
+        self.window.state.lock().unsent_bytes += bytes;
+        self.bytes += bytes;
+    }
+
+    /// Subtracts entries that were sent. They may be older than this count.
+    pub(crate) fn subtract(&mut self, bytes: u64) {
+        let bytes = bytes.min(self.bytes);
+        self.window.state.lock().unsent_bytes -= bytes;
+        self.bytes -= bytes;
+    }
+}
+
+impl Drop for UnsentBytes {
+    fn drop(&mut self) {
+        self.subtract(self.bytes);
     }
 }
 

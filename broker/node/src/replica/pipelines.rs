@@ -12,7 +12,7 @@ use raft::{ProgressState, StateRole};
 
 use crate::base::ids::node_of;
 use crate::limits::{SILENT_FOLLOWER_TICKS, UNCONFIRMED_TICKS};
-use crate::peer::window::{Credit, Place};
+use crate::peer::window::{Credit, Place, UnsentBytes};
 use crate::replica::commit_notices::reports_consumers;
 use crate::replica::{Inner, Replica};
 
@@ -32,6 +32,8 @@ pub(crate) struct Pipelines {
 pub(super) struct Pipeline {
     /// The unconfirmed messages, each with the index of its last entry.
     pub(super) in_flight: VecDeque<(u64, Credit)>,
+    /// The new entries that did not fit into the window, while the follower is in sync.
+    pub(super) unsent: Option<UnsentBytes>,
     pub(super) place: Option<Arc<Place>>,
     /// Its next entries are being read from the disk.
     pub(super) is_reading: bool,

@@ -14,7 +14,7 @@ use crate::base::ids::node_of;
 use crate::base::outbox::Outbox;
 use crate::limits::{READS_PER_STEP, UNCONFIRMED_TICKS};
 use crate::peer::frame::{PeerMessage, TransferNeeded};
-use crate::peer::window::{Credit, Place, Priority, WindowUser};
+use crate::peer::window::{Credit, Place, Priority, UnsentBytes, WindowUser};
 use crate::replica::pipelines::Pipeline;
 use crate::replica::{Inner, Replica};
 
@@ -28,6 +28,10 @@ impl<M: Machine> Replica<M> {
         let mut last_follower = 0;
         while let Some(follower) = inner.follower_after(last_follower) {
             self.replicate_to(inner, follower, appended, outbox);
+            // A follower that has fallen behind may never get its entries, because retention deletes them.
+            if inner.pipeline(follower).unsent.is_some() && !inner.expects_entries(follower) {
+                inner.pipeline(follower).unsent = None;
+            }
             last_follower = follower;
         }
         self.update_backlog(inner, outbox);
@@ -56,6 +60,11 @@ impl<M: Machine> Replica<M> {
 
         if are_next && let Some(credit) = self.credit_for_appended(inner, follower, entry_bytes(appended)) {
             self.send_entries(inner, follower, appended.to_vec(), credit, outbox);
+        } else if !appended.is_empty()
+            && let Some(queue) = self.context().peers.queue_to(node_of(follower))
+        {
+            let unsent = inner.pipeline(follower).unsent.get_or_insert_with(|| UnsentBytes::new(&queue.window));
+            unsent.add(entry_bytes(appended));
         }
         for _ in 0..READS_PER_STEP {
             let Some(credit) = self.credit_for_read(inner, follower) else { break };
@@ -162,7 +171,11 @@ impl<M: Machine> Replica<M> {
         self.charge_throttle(inner, follower, bytes);
         self.send_append(inner, follower, entries, outbox);
 
-        inner.pipeline(follower).in_flight.push_back((last, credit));
+        let pipeline = inner.pipeline(follower);
+        pipeline.in_flight.push_back((last, credit));
+        if let Some(unsent) = &mut pipeline.unsent {
+            unsent.subtract(bytes);
+        }
         if let Some(progress) = inner.raw.raft.mut_prs().get_mut(follower) {
             progress.optimistic_update(last);
         }
@@ -251,6 +264,13 @@ impl<M: Machine> Inner<M> {
     pub(super) fn is_streaming(&self, follower: u64) -> bool {
         self.pipelines.by_follower.get(&follower).is_some_and(|pipeline| !pipeline.is_paused)
             && self.raw.raft.prs().get(follower).is_some_and(|progress| progress.state == ProgressState::Replicate)
+    }
+
+    /// Whether a follower is in sync, and is about to get further entries.
+    fn expects_entries(&self, follower: u64) -> bool {
+        self.is_streaming(follower)
+            && self.next_index(follower) <= self.folded.index.0
+            && self.followers.is_in_sync(node_of(follower))
     }
 
     fn follower_after(&self, raft_id: u64) -> Option<u64> {

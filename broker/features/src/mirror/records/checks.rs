@@ -48,7 +48,7 @@ pub(super) async fn check(
 }
 
 async fn position(shell: &Shell, partition: &LedPartition) -> Result<Position, CopyFailure> {
-    partition.check_room(shell)?;
+    partition.check_room(shell, 0)?;
     let position = partition.position(shell).await?;
     if position.has_ended {
         return Err(CopyFailure::Retry("the topic is being promoted".to_owned()));

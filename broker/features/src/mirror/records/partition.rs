@@ -100,9 +100,9 @@ impl LedPartition {
         Ok(*position)
     }
 
-    /// Checks that this node and the others have room for records.
-    pub(super) fn check_room(&self, shell: &Shell) -> Result<(), CopyFailure> {
-        let Some(why) = shell.node.why_no_room(self.progress.replica.key()) else { return Ok(()) };
+    /// Checks that this node and the others have room for so many bytes of records, and counts them.
+    pub(super) fn check_room(&self, shell: &Shell, bytes: usize) -> Result<(), CopyFailure> {
+        let Err(why) = shell.node.admit_records(self.progress.replica.key(), bytes as u64) else { return Ok(()) };
         let advice = "A mirrored topic follows the retention of its source: use `mirror alter --tier`, or leave it out with --topics and delete it";
         Err(CopyFailure::Retry(format!("{}. {advice}", why.trim_end_matches('.'))))
     }

@@ -220,7 +220,15 @@ fn submit(
     actions: &mut Actions,
 ) -> Answer {
     let topics = map_partitions(parts, |_, _, _, part| {
-        let PartitionAppend { replica, records, transaction, objection, reservations, .. } = part?;
+        let PartitionAppend { replica, mut records, transaction, objection, reservations, .. } = part?;
+        // Other batches may have taken the room since this one was prepared.
+        if let AppendRecords::Batch(PreparedBatch::Ready { batch, .. }) = &records
+            && replica.serving().is_some()
+            && let Err(reason) = context.shell.node.admit_records(replica.key(), batch.len() as u64)
+        {
+            records = AppendRecords::DiskFull(reason);
+        }
+
         let request = match records {
             AppendRecords::DiskFull(message) => Request::ProduceOnFullDisk(message),
             AppendRecords::Batch(PreparedBatch::Ready { batch, header, bad_times }) => Request::Produce {
