@@ -636,6 +636,17 @@ impl Client {
         }
     }
 
+    /// Returns the id of the cluster that answers at an address, which may be another one than this client's.
+    pub async fn cluster_id_at(&self, address: &str) -> Result<Option<String>> {
+        // A connector reaches only the nodes of its own cluster.
+        if self.shared.connector.is_some() {
+            return Ok(None);
+        }
+        let connection = Connection::connect(address, &self.shared.settings).await?;
+        let request = MetadataRequest { topics: Some(Vec::new()), ..MetadataRequest::default() };
+        Ok(connection.call(&request).await?.cluster_id)
+    }
+
     /// Opens a new connection to an address. Logs when a broker is lost, and when it is back.
     pub(crate) async fn open_connection_to(&self, address: &str) -> Result<Connection> {
         let connected = Connection::connect(address, &self.shared.settings).await;

@@ -1,6 +1,9 @@
-//! The slow disks and broken links that DescribeNodes reports, with their names on the wire.
+//! The slow disks, broken links and second clusters that DescribeNodes reports, with their names on the wire.
 
 use crate::message::describe_nodes_response::DescribedFault;
+
+/// The client id of `highwater cluster health`. A node that is a second cluster answers no other client.
+pub const HEALTH_CLIENT_ID: &str = "highwater-health";
 
 /// Why a node that runs makes too little progress. The numbers are ids of nodes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -28,6 +31,8 @@ pub enum NodeFault {
     SlowDisk(i32),
     /// Its entries arrive much more slowly than those of most nodes.
     SlowLinks(i32),
+    /// It has formed a cluster of its own beside that of its peers, and serves no clients.
+    SecondCluster(i32),
 }
 
 impl NodeFault {
@@ -40,6 +45,7 @@ impl NodeFault {
             Self::LostHeartbeats { from, to } => ("lost-heartbeats", from, to),
             Self::SlowDisk(node_id) => ("slow-disk", node_id, -1),
             Self::SlowLinks(node_id) => ("slow-links", node_id, -1),
+            Self::SecondCluster(node_id) => ("second-cluster", node_id, -1),
         };
         DescribedFault { kind: kind.to_owned(), node_id, receiver_id }
     }
@@ -54,6 +60,7 @@ impl NodeFault {
             "lost-heartbeats" => Some(Self::LostHeartbeats { from: node_id, to: receiver_id }),
             "slow-disk" => Some(Self::SlowDisk(node_id)),
             "slow-links" => Some(Self::SlowLinks(node_id)),
+            "second-cluster" => Some(Self::SecondCluster(node_id)),
             _ => None,
         }
     }

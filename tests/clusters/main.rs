@@ -24,6 +24,7 @@ mod resizing;
 mod restore;
 mod rolling_restart;
 mod rollout;
+mod second_cluster;
 mod share_consumer;
 mod stuck_disk;
 mod tiering;

@@ -167,7 +167,7 @@ impl Cluster {
         format!("{}={}", node + 1, self.peer(node))
     }
 
-    /// Sets the nodes that `--nodes` of a node names, from its next start on.
+    /// Sets the nodes that `--nodes` of a node names, from its next start on. With an empty list, it has no `--nodes`.
     pub fn set_list(&mut self, node: usize, nodes: &[usize]) {
         self.lists.insert(node, nodes.to_vec());
     }
@@ -202,7 +202,7 @@ impl Cluster {
         let mut arguments =
             process::arguments(&self.directory(node), self.kafka(node), SocketAddr::new(address, HTTP_PORT));
         arguments.extend(["--id".to_owned(), (node + 1).to_string()]);
-        if self.setup.nodes > 1 || self.lists.contains_key(&node) {
+        if self.lists.get(&node).map_or(self.setup.nodes > 1, |listed| !listed.is_empty()) {
             let listed = self.lists.get(&node).cloned().unwrap_or_else(|| (0..self.setup.nodes).collect());
             let peers = listed.into_iter().map(|other| self.entry(other));
             arguments.extend(["--nodes".to_owned(), peers.collect::<Vec<_>>().join(",")]);
@@ -327,6 +327,14 @@ impl Cluster {
                 )
             });
         }
+    }
+
+    /// Starts only these nodes, and waits until they are ready.
+    pub fn start_only(&mut self, nodes: &[usize]) {
+        let others = (0..self.setup.nodes).filter(|node| !nodes.contains(node)).collect();
+        let left_out = std::mem::replace(&mut self.left_out, others);
+        self.start_missing();
+        self.left_out = left_out;
     }
 
     /// Starts a node that was left out.

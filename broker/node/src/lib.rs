@@ -39,6 +39,7 @@ pub use base::flush_rule::FlushTime;
 pub use base::ids::{CONTROLLER, ReplicaKey, is_log_name};
 pub use base::options::NodeOptions;
 pub use base::outbox::{DeferredAction, Outbox, Urgency};
+pub use cluster::caller::Caller;
 pub use cluster::formation::Formation;
 pub use cluster::identity::{IDENTITY_FILE, Identity};
 pub use cluster::leaders::Leader;

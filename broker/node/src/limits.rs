@@ -190,6 +190,18 @@ pub const FENCE_MS: u64 = 9000;
 /// and not this node's previous process.
 pub const DUPLICATE_ID_MS: u64 = 3 * FENCE_MS;
 
+/// How long an empty node with a short list waits for a cluster to connect before it forms one. Nodes retry at least once a second.
+pub const CALLER_WAIT_MS: u64 = 1500;
+
+/// A list with fewer nodes is short: all its nodes can lose their disks while a third node still has the cluster.
+pub const SAFE_LIST_NODES: usize = 3;
+
+/// How long a node remembers that it was in contact with a node of another cluster.
+pub const FOREIGN_NODE_MS: u64 = 5000;
+
+/// Most such nodes that it remembers, and most callers that an empty node asks.
+pub const CALLERS_KEPT: usize = 16;
+
 /// Largest number of partitions for which early Raft messages are kept, until the image names the partition.
 pub const EARLY_PARTITIONS: usize = 10_000;
 

@@ -66,7 +66,7 @@ use tokio::sync::watch;
 use self::banner::Banner;
 pub use self::error::StartError;
 use self::limits::{ENFORCEMENT_WARNING, READY_CHECK, REFUSAL_NOTICE};
-use self::ports::ClientPorts;
+use self::ports::{ClientPorts, KafkaPorts};
 pub use self::running::Running;
 use self::threads::NodeThreads;
 
@@ -99,7 +99,7 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
     // Peers and probes get answers while the node waits for its cluster, and while it recovers.
     let mut tasks = Tasks::new();
     let budget = Budget::new(config.request_memory_bytes, config.max_idle);
-    let peers = open_peer_port(&config, peer_tls, &budget, &mut tasks).await?;
+    let (peers, unbound) = open_peer_port(&config, &kafka, peer_tls, &budget, &mut tasks).await?;
     let (stopping, stopped) = watch::channel(false);
     let started = http::StartedShell::default();
     let http_port = http::Port::new(&config, Arc::clone(&budget), Arc::clone(&started), peers.clone(), stopped.clone());
@@ -112,7 +112,7 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
     let workers = Arc::new(Workers::current());
     let options = options::node_options(&config, &kafka, Arc::clone(&workers), &clocks);
     let ServingNode { node, notifiers, clocks } =
-        open_node(&config, options, clocks, peers.as_ref(), &budget, &mut tasks).await?;
+        open_node(options, clocks, peers.as_ref(), unbound, &budget, &mut tasks).await?;
 
     let metrics = Arc::new(Metrics::new(served_keys()));
     let first_session = i32::try_from(random() & 0x3fff_ffff).expect("30 bits fit");
@@ -225,29 +225,33 @@ fn peer_tls(config: &Config, certificates: &Certificates) -> Option<PeerTls> {
     certificate.map(|certificate| PeerTls { certificate, is_required: !config.security.reports_only })
 }
 
-/// Returns the port for other nodes, unless this one can never have any. A single node listens only once one is added.
+/// Returns the port for other nodes, unless this one can never have any, and the address of a single node that cannot listen there yet.
 async fn open_peer_port(
     config: &Config,
+    kafka: &KafkaPorts,
     tls: Option<PeerTls>,
     budget: &Arc<Budget>,
     tasks: &mut Tasks,
-) -> Result<Option<PeerPort>, StartError> {
-    if config.peer.is_none() && config.future_peer.is_none() {
-        return Ok(None);
-    }
-    let port = PeerPort::new(config.node_id, tls, Arc::clone(budget));
-    if let Some(address) = &config.peer {
-        tasks.push(port.listen(ports::listen_for_peers(config, address).await?));
-    }
-    Ok(Some(port))
+) -> Result<(Option<PeerPort>, Option<String>), StartError> {
+    let port = PeerPort::new(config.node_id, config.peer.is_some(), tls, Arc::clone(budget));
+    let socket = match (&config.peer, &config.future_peer) {
+        (Some(address), _) => ports::listen_for_peers(config, address).await?,
+        (None, Some((_, address))) => match ports::listen_as_single_node(kafka, address).await {
+            Some(socket) => socket,
+            None => return Ok((Some(port), Some(address.clone()))),
+        },
+        (None, None) => return Ok((None, None)),
+    };
+    tasks.push(port.listen(socket));
+    Ok((Some(port), None))
 }
 
 /// Forms or joins the cluster if the directory is new, recovers the logs, and connects the node to its peers.
 async fn open_node(
-    config: &Config,
     mut options: NodeOptions,
     clocks: Clocks,
     peers: Option<&PeerPort>,
+    unbound: Option<String>,
     budget: &Budget,
     tasks: &mut Tasks,
 ) -> Result<ServingNode, StartError> {
@@ -255,6 +259,7 @@ async fn open_node(
     let forming = Formation::open(Arc::new(OsDisk), &options, &mut random)?;
     if let Some(port) = peers
         && let Some(forming) = forming
+        && unbound.is_none()
     {
         options.nodes = port.form(forming, &clocks).await?;
     }
@@ -265,10 +270,7 @@ async fn open_node(
 
     let serving = ServingNode { node, notifiers: Arc::new(Notifiers::default()), clocks };
     match peers {
-        Some(port) => {
-            let future_bind = config.future_peer.as_ref().map(|(_, bind)| bind.clone());
-            tasks.extend(port.connect(serving.clone(), future_bind));
-        }
+        Some(port) => tasks.extend(port.connect(serving.clone(), unbound)),
         None => tasks.push(connect_alone(serving.clone())),
     }
     actions.run(&serving.notifiers);

@@ -50,6 +50,21 @@ pub(super) async fn listen_for_peers(config: &Config, address: &str) -> Result<T
     listen(address, peer_setting(config, address)).await
 }
 
+/// Listens on the address of a single node, so that a cluster which has lost this node can tell it. The node also works without that.
+pub(super) async fn listen_as_single_node(kafka: &KafkaPorts, address: &str) -> Option<TcpListener> {
+    let socket = match TcpListener::bind(address).await {
+        Ok(socket) => socket,
+        Err(error) => {
+            tracing::info!(address, %error, "cannot listen for other nodes; retrying once a node is added");
+            return None;
+        }
+    };
+    // The sockets for clients do not listen yet, so the operating system has not reported a conflict with them.
+    let mut for_clients = kafka.sockets.iter().filter_map(|socket| socket.local_addr().ok());
+    let is_taken = for_clients.any(|other| overlap(local_address(&socket), other));
+    (!is_taken).then_some(socket)
+}
+
 /// Checks that no two listeners share a port. The operating system reports that only once both of them listen.
 fn check_ports(config: &Config, kafka: &[TcpSocket], http: SocketAddr) -> Result<(), StartError> {
     let mut taken = vec![(format!("http://{http}"), http)];

@@ -69,6 +69,11 @@ impl Connect {
         self.builder()?.connect().await.map_err(|error| self.explain(error))
     }
 
+    /// Connects with a client id that the flags do not change.
+    pub(crate) async fn client_with_id(&self, client_id: &str) -> Result<Client, Failure> {
+        self.builder()?.client_id(client_id).connect().await.map_err(|error| self.explain(error))
+    }
+
     /// Suggests `highwater login` if the cluster takes tokens and this command has no login, or has only a saved one.
     fn explain(&self, error: highwater_client::Error) -> Failure {
         let text = error.to_string();

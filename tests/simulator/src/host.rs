@@ -270,7 +270,9 @@ impl Host {
         drop(highwater_storage::disk::Disk::create_dir(&self.disk, Path::new(DATA)));
         let disk = Arc::new(self.disk.clone());
         let mut source = chance.fork();
-        let forming = Formation::open(disk, &self.options(nodes), &mut || source.draw())?;
+        let options = self.options(nodes);
+        let has_peers = options.nodes.keys().any(|node_id| *node_id != self.node_id);
+        let forming = if has_peers { Formation::open(disk, &options, &mut || source.draw())? } else { None };
         match forming {
             Some(forming) => self.life = Life::Forming(Box::new(forming)),
             None => self.open(nodes, now_us, chance)?,

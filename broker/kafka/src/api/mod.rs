@@ -27,6 +27,7 @@ use highwater_protocol::api::ApiKey;
 use highwater_protocol::error::DecodeError;
 use highwater_protocol::frame::RequestHeader;
 use highwater_protocol::message::{ApiVersionsRequest, Message};
+use highwater_protocol::node_fault::HEALTH_CLIENT_ID;
 use highwater_protocol::wire::Reader;
 use highwater_services::base::actions::Actions;
 use highwater_services::base::memory::{self, NoMemory};
@@ -86,6 +87,10 @@ fn route(
     shell.metrics.count_request(key);
 
     let context = RequestContext::new(shell, client, session, mute, route, header);
+    if shell.node.is_second_cluster() && context.client_id.as_deref() != Some(HEALTH_CLIENT_ID) {
+        // The client tries its other bootstrap addresses.
+        return Ok(Answer::Reconnect);
+    }
     let (low, high) = key.versions();
     if !(low..=high).contains(&context.version) {
         return reject_version(&context, key, context.version);

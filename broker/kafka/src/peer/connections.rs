@@ -9,7 +9,6 @@ use highwater_services::config::PeerAddress;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
-use super::hello::Hello;
 use super::{PeerPort, ServingNode, incoming, outgoing};
 
 /// Pause between attempts to open the port for other nodes.
@@ -21,7 +20,7 @@ pub(super) struct Connections {
     /// The list that they follow.
     listed: NodeAddresses,
     tasks: BTreeMap<i32, (PeerAddress, JoinSet<()>)>,
-    /// Where a single node listens once it has a peer.
+    /// Where a single node listens once it has a peer, if it could not at its start.
     unbound: Option<String>,
     listening: JoinSet<()>,
 }
@@ -34,7 +33,7 @@ impl Connections {
     /// Connects to new nodes, and disconnects from those that are gone or have another address.
     pub(super) fn update(&mut self, served: &ServingNode) {
         let listed = served.node.node_addresses();
-        if NodeAddresses::ptr_eq(&listed, &self.listed) || listed.len() < 2 && self.unbound.is_some() {
+        if NodeAddresses::ptr_eq(&listed, &self.listed) || listed.len() < 2 && !self.port.has_had_peers() {
             return;
         }
         self.listed = listed;
@@ -52,8 +51,7 @@ impl Connections {
             let mut tasks = JoinSet::new();
             for lane in queue.lanes() {
                 let link = served.notifiers.links.open(to.node_id, lane, queue.clone());
-                let hello = Hello::of(served.node.identity(), to.node_id, lane);
-                tasks.spawn(outgoing::maintain_connection(link, Arc::clone(&dialer), hello, served.clone()));
+                tasks.spawn(outgoing::maintain_connection(link, Arc::clone(&dialer), served.clone()));
             }
             self.tasks.insert(to.node_id, (to.clone(), tasks));
         }

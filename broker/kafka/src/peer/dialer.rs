@@ -121,11 +121,7 @@ async fn greet(stream: &mut PeerStream, hello: &Hello) -> io::Result<Option<i32>
     stream.write_all(MAGIC).await?;
     write_message(stream, hello).await?;
     let welcome: Welcome = read_message(stream).await?;
-    if welcome.rejection.is_empty() {
-        Ok(welcome.node_id)
-    } else {
-        Err(io::Error::new(ErrorKind::PermissionDenied, welcome.rejection))
-    }
+    welcome.accepted(hello)
 }
 
 #[cfg(test)]
@@ -140,7 +136,7 @@ mod tests {
             let mut stream = PeerStream::plain(listener.accept().await?.0);
             stream.read_exact(&mut [0; MAGIC.len()]).await?;
             read_message::<Hello>(&mut stream).await?;
-            write_message(&mut stream, &Welcome { rejection: String::new(), node_id: Some(2) }).await?;
+            write_message(&mut stream, &Welcome { node_id: Some(2), ..Welcome::default() }).await?;
         }
     }
 

@@ -5,7 +5,8 @@ use std::io;
 
 use bytes::{BufMut, BytesMut};
 use highwater_core::controller::operations::Mode;
-use highwater_node::{Identity, Lane};
+use highwater_node::{Caller, Lane, Node};
+use highwater_services::config::PeerAddress;
 use prost::Message;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use uuid::Uuid;
@@ -38,6 +39,12 @@ pub(super) struct Hello {
     is_first_lane: bool,
     #[prost(uint32, optional, tag = "7")]
     lane_number: Option<u32>,
+    /// Its own HOST:PORT. Release 0.4 sends neither this nor the next field.
+    #[prost(string, tag = "8")]
+    address: String,
+    /// The address that its cluster has for the node that it wants; empty if only its configuration names that node.
+    #[prost(string, optional, tag = "9")]
+    claimed_address: Option<String>,
     #[prost(message, optional, tag = "15")]
     pub(super) tunnel: Option<TunnelRequest>,
 }
@@ -51,10 +58,40 @@ pub(super) struct Welcome {
     /// The node that answers. Older releases do not say.
     #[prost(int32, optional, tag = "2")]
     pub(super) node_id: Option<i32>,
+    /// Its cluster. Release 0.4 does not say.
+    #[prost(bytes = "vec", tag = "3")]
+    pub(super) cluster_id: Vec<u8>,
+}
+
+/// The error inside that of a connection which a node of another cluster has rejected.
+#[derive(Debug, thiserror::Error)]
+#[error("{rejection}")]
+pub(super) struct OtherCluster {
+    pub(super) cluster_id: Uuid,
+    rejection: String,
+}
+
+impl Welcome {
+    /// Returns the id of the node that has accepted a handshake, if that node names it.
+    pub(super) fn accepted(self, hello: &Hello) -> io::Result<Option<i32>> {
+        let Self { rejection, node_id, cluster_id } = self;
+        if rejection.is_empty() {
+            return Ok(node_id);
+        }
+
+        let kind = io::ErrorKind::PermissionDenied;
+        match Uuid::from_slice(&cluster_id) {
+            Ok(cluster_id) if cluster_id != uuid(&hello.cluster_id) && node_id == hello.to => {
+                Err(io::Error::new(kind, OtherCluster { cluster_id, rejection }))
+            }
+            _ => Err(io::Error::new(kind, rejection)),
+        }
+    }
 }
 
 impl Hello {
-    pub(super) fn of(identity: &Identity, to: i32, lane: Lane) -> Self {
+    pub(super) fn of(node: &Node, to: i32, lane: Lane) -> Self {
+        let identity = node.identity();
         Self {
             node_id: identity.node_id,
             directory_id: identity.directory_id.as_bytes().to_vec(),
@@ -63,8 +100,28 @@ impl Hello {
             is_first_lane: lane.number() == Some(0),
             lane_number: lane.number(),
             to: Some(to),
+            address: node.own_address().unwrap_or_default().to_owned(),
+            claimed_address: Some(node.claimed_address(to)),
             tunnel: None,
         }
+    }
+
+    /// Returns the other node, if it wants this one. Its certificate, if it has one, must name its host.
+    pub(super) fn caller(&self, own: i32, stream: &PeerStream) -> Option<Caller> {
+        let address = PeerAddress::parse(self.node_id, &self.address).ok();
+        let is_trusted = stream.sender.contain(self.node_id);
+        let is_node = is_trusted || address.as_ref().is_some_and(|address| stream.has_certificate_of(address));
+        if !is_node || self.to != Some(own) || self.node_id == own {
+            return None;
+        }
+
+        Some(Caller {
+            node_id: self.node_id,
+            cluster_id: Uuid::from_slice(&self.cluster_id).ok()?,
+            // The CA may also sign for hosts that are no nodes. Only the list says which of them this node may join.
+            address: address.filter(|_| is_trusted).map(|address| address.address()),
+            claimed_address: self.claimed_address.clone(),
+        })
     }
 
     /// The number under which its bytes are reported back, so that the connecting node notices a stalled connection.

@@ -20,7 +20,7 @@ use tonic::transport::server::Connected;
 use super::hello::{Hello, MAGIC, Welcome, read_message, write_message, wrong_node};
 use super::limits::SILENCE_GRACE;
 use super::strangers::{Stranger, Strangers};
-use super::tls::{PeerStream, Protocol};
+use super::tls::{NOT_LISTED, PeerStream, Protocol};
 use super::{PeerPort, ServingNode, rpc};
 
 /// The least size of a new buffer.
@@ -79,14 +79,14 @@ async fn serve_connection(
     let ended = match handshake_step(&stranger, accept(stream, &stranger, &port)).await {
         Ok((stream, Protocol::Frames)) => receive_frames(stream, source.ip(), stranger, &port).await,
         Ok((stream, Protocol::Grpc)) => pass_to_grpc(stream, stranger, &requests).await,
-        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
-            tracing::warn!(from, reason = %error, "rejected a connection on the port for other nodes");
-            return;
-        }
         Err(error) => Err(error),
     };
-    if let Err(error) = ended {
-        tracing::debug!(from, %error, "connection of another node ended");
+    match ended {
+        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
+            tracing::warn!(from, reason = %error, "rejected a connection on the port for other nodes");
+        }
+        Err(error) => tracing::debug!(from, %error, "connection of another node ended"),
+        Ok(()) => {}
     }
 }
 
@@ -165,10 +165,18 @@ async fn receive_frames(
     handshake_step(&stranger, stream.read_exact(&mut [0; MAGIC.len()])).await?;
     let hello: Hello = handshake_step(&stranger, read_message(&mut stream)).await?;
     drop(stranger);
+    if let Some(caller) = hello.caller(port.own, &stream) {
+        port.receive_caller(caller);
+    }
+    if stream.sender.known().is_some_and(<[i32]>::is_empty) {
+        return Err(io::Error::new(io::ErrorKind::PermissionDenied, NOT_LISTED));
+    }
+
     // Until this node has started, the connection just ends, and the other node retries.
     let Some(served) = port.serving_node() else { return Ok(()) };
     let refusal = hello.rejection(port, &served, &stream.sender).unwrap_or_default();
-    write_message(&mut stream, &Welcome { rejection: refusal.clone(), node_id: Some(port.own) }).await?;
+    let cluster_id = served.node.identity().cluster_id.as_bytes().to_vec();
+    write_message(&mut stream, &Welcome { rejection: refusal.clone(), node_id: Some(port.own), cluster_id }).await?;
     if !refusal.is_empty() {
         tracing::warn!(node_id = hello.node_id, reason = refusal, "rejected a connection of another node");
         return stream.shutdown().await;

@@ -18,15 +18,16 @@ mod tunnel;
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use highwater_node::{Formation, Node, NodeError};
+use highwater_node::{Caller, Formation, Node, NodeError};
 use highwater_services::base::budget::Budget;
 use highwater_services::base::clocks::Clocks;
 use highwater_services::base::notifiers::Notifiers;
 use highwater_services::base::platform;
 use highwater_services::config::PeerAddress;
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use rustix::net::sockopt;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
@@ -76,6 +77,10 @@ pub struct PeerPort {
     state: Arc<RwLock<Option<PortState>>>,
     own: i32,
     peers: Arc<PeerClients>,
+    /// Whether this process has known another node.
+    has_had_peers: Arc<AtomicBool>,
+    /// When the log last named a caller that an empty node cannot join.
+    caller_logged_at: Arc<Mutex<Option<Instant>>>,
     tls: Option<PeerTls>,
     budget: Arc<Budget>,
     /// Serves tunnels, once the node is ready.
@@ -88,11 +93,13 @@ pub fn connect_alone(served: ServingNode) -> JoinHandle<()> {
 }
 
 impl PeerPort {
-    pub fn new(own: i32, tls: Option<PeerTls>, budget: Arc<Budget>) -> Self {
+    pub fn new(own: i32, has_peers: bool, tls: Option<PeerTls>, budget: Arc<Budget>) -> Self {
         Self {
             state: Arc::default(),
             own,
             peers: Arc::new(PeerClients::new(tls.clone())),
+            has_had_peers: Arc::new(AtomicBool::new(has_peers)),
+            caller_logged_at: Arc::default(),
             tls,
             budget,
             delegate: Arc::default(),
@@ -113,6 +120,7 @@ impl PeerPort {
             }
         }
 
+        self.has_had_peers.store(true, Ordering::Release);
         self.peers.set_nodes(&nodes);
         if let Some(tls) = &self.tls {
             tls.certificate.set_nodes(&nodes);
@@ -120,16 +128,65 @@ impl PeerPort {
         nodes
     }
 
-    /// Waits until the nodes have formed a cluster, or this one has joined theirs. Returns the nodes that it knows then.
-    pub async fn form(&self, formation: Formation, clocks: &Clocks) -> Result<BTreeMap<i32, String>, NodeError> {
+    fn has_had_peers(&self) -> bool {
+        self.has_had_peers.load(Ordering::Acquire)
+    }
+
+    /// Handles a node that has connected, unless it belongs to this node's cluster.
+    fn receive_caller(&self, caller: Caller) {
+        if let Some(served) = self.serving_node() {
+            if caller.cluster_id != served.node.identity().cluster_id {
+                served.node.receive_caller(&caller, served.clocks.read().now);
+            }
+            return;
+        }
+
+        let mut state = self.state.write();
+        let Some(PortState::Forming(formation)) = state.as_mut() else { return };
+        let Caller { node_id, cluster_id, .. } = caller;
+        formation.receive_caller(caller);
+        if !formation.is_held_up_by(node_id) {
+            return;
+        }
+
+        let mut logged_at = self.caller_logged_at.lock();
+        if logged_at.is_none_or(|at| at.elapsed() >= FORMATION_LOG_INTERVAL) {
+            *logged_at = Some(Instant::now());
+            tracing::warn!(
+                node_id,
+                %cluster_id,
+                "this node forms no cluster, because a node of an existing one connects to it. To join that cluster, add that node to --nodes; otherwise stop that node, and restart this one"
+            );
+        }
+    }
+
+    /// Waits until the nodes have formed a cluster, this one has joined theirs, or it is to form one alone. Returns the nodes that it
+    /// knows then.
+    pub async fn form(&self, mut formation: Formation, clocks: &Clocks) -> Result<BTreeMap<i32, String>, NodeError> {
         let others: Vec<i32> = formation.others().collect();
         let mut nodes = formation.node_addresses().clone();
+        formation.wait_for_callers();
         *self.state.write() = Some(PortState::Forming(Box::new(formation)));
-        tracing::info!(?others, "waiting for the other nodes to form a cluster");
+        if others.is_empty() {
+            tracing::info!("waiting a moment for nodes of an existing cluster to connect");
+        } else {
+            tracing::info!(?others, "waiting for the other nodes to form a cluster");
+        }
+
         let mut last_logged = Instant::now();
         loop {
+            if let Some(PortState::Forming(formation)) = self.state.write().as_mut() {
+                formation.tick(clocks.read().now);
+                nodes.clone_from(formation.node_addresses());
+                if formation.is_alone() {
+                    return Ok(nodes);
+                }
+            }
+            if nodes.len() > 1 {
+                self.set_nodes(&nodes);
+            }
+
             let mut silent = Vec::new();
-            self.set_nodes(&nodes);
             for other in nodes.clone().keys().filter(|other| **other != self.own) {
                 let question = match self.state.read().as_ref() {
                     Some(PortState::Forming(formation)) => formation.request(),
@@ -147,6 +204,10 @@ impl PeerPort {
                 let has_joined =
                     formation.receive_response(answer, clocks.read().now, &mut highwater_services::base::random)?;
                 nodes.clone_from(formation.node_addresses());
+                if let Some(cluster_id) = formation.joining_cluster_id() {
+                    // Another listed node may belong to another cluster, which must not admit this one.
+                    self.peers.set_cluster(cluster_id);
+                }
                 if has_joined {
                     return Ok(nodes);
                 }
@@ -165,7 +226,7 @@ impl PeerPort {
         }
     }
 
-    /// Connects a running node with its peers. A single node listens at `unbound` once it has one.
+    /// Connects a running node with its peers. A single node that does not listen yet does so at `unbound` once it has one.
     pub fn connect(&self, served: ServingNode, unbound: Option<String>) -> [JoinHandle<()>; 2] {
         self.peers.set_cluster(served.node.identity().cluster_id);
         let mut connections = Connections::new(self.clone(), unbound);

@@ -12,7 +12,7 @@ use tokio::sync::watch;
 
 use super::ServingNode;
 use super::dialer::Dialer;
-use super::hello::Hello;
+use super::hello::{Hello, OtherCluster};
 use super::tls::PeerStream;
 
 /// Pause before reconnecting.
@@ -26,7 +26,7 @@ const ARRIVAL_CHECK: Duration = Duration::from_millis(1500);
 /// How often to check whether DNS has the new address of a node.
 const DNS_CHECK: Duration = Duration::from_millis(500);
 
-pub(super) async fn maintain_connection(link: Arc<PeerLink>, dialer: Arc<Dialer>, hello: Hello, served: ServingNode) {
+pub(super) async fn maintain_connection(link: Arc<PeerLink>, dialer: Arc<Dialer>, served: ServingNode) {
     let to = &dialer.to;
     let mut last_reason = String::new();
     let mut emptied = Instant::now();
@@ -38,6 +38,7 @@ pub(super) async fn maintain_connection(link: Arc<PeerLink>, dialer: Arc<Dialer>
         }
         let renewals = dialer.tls.as_ref().map(|tls| tls.certificate.renewals());
         let started = Instant::now();
+        let hello = Hello::of(&served.node, to.node_id, link.lane());
         match dialer.connect(Some(&hello)).await {
             Ok(stream) => {
                 if started.elapsed() > MAX_FRAME_AGE {
@@ -73,6 +74,9 @@ pub(super) async fn maintain_connection(link: Arc<PeerLink>, dialer: Arc<Dialer>
                 }
                 if error.kind() == ErrorKind::PermissionDenied {
                     pause = REJECTED_RETRY_INTERVAL;
+                }
+                if let Some(other) = error.get_ref().and_then(|cause| cause.downcast_ref::<OtherCluster>()) {
+                    served.node.note_foreign_peer(to.node_id, other.cluster_id, served.clocks.read().now);
                 }
                 let reason = error.to_string();
                 // These errors are normal while the other node starts or stops.

@@ -47,7 +47,7 @@ type BoxedFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 #[derive(Default)]
 pub(super) struct PeerClients {
     tls: Option<PeerTls>,
-    /// This node's cluster, once it runs.
+    /// This node's cluster, once it runs or has found one to join.
     cluster_id: OnceLock<Uuid>,
     channels: RwLock<BTreeMap<i32, (Arc<Dialer>, Channel)>>,
 }
@@ -214,6 +214,16 @@ pub(super) async fn serve(mut accepted: mpsc::Receiver<io::Result<PeerStream>>, 
 struct PeerService(PeerPort);
 
 impl PeerService {
+    /// Returns why this node answers no requests, if it does not.
+    fn why_closed(&self) -> Option<String> {
+        let own = self.0.own;
+        if self.0.serving_node()?.node.is_second_cluster() {
+            return Some(format!("node {own} is a second cluster: see its /readyz"));
+        }
+        // A single node listens only to learn whether another cluster claims it.
+        (!self.0.has_had_peers()).then(|| format!("node {own} is a cluster of one node, and has added no other"))
+    }
+
     /// Returns why a request is not meant for this node, if it is not.
     fn misdirection<B>(&self, request: &http::Request<B>) -> Option<String> {
         let header = |name| request.headers().get(name)?.to_str().ok();
@@ -258,7 +268,7 @@ where
 
     fn call(&mut self, request: http::Request<B>) -> Self::Future {
         request.extensions().get::<ConnectionHandle>().into_iter().for_each(ConnectionHandle::note_request);
-        if let Some(reason) = self.misdirection(&request) {
+        if let Some(reason) = self.misdirection(&request).or_else(|| self.why_closed()) {
             tracing::debug!(reason, "rejected a request of another node");
             // The other node resolves the name again when it reconnects.
             request.extensions().get::<ConnectionHandle>().into_iter().for_each(ConnectionHandle::end);

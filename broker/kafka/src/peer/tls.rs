@@ -10,6 +10,7 @@ use std::task::{Context, Poll};
 use futures_util::task::AtomicWaker;
 use highwater_services::config::PeerAddress;
 use highwater_services::tls::certificate::Certificate;
+use highwater_services::tls::identity::nodes_named_by;
 use highwater_services::tls::verifier::explain;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConnection, ServerConfig};
@@ -18,6 +19,9 @@ use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::Notify;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 use tonic::transport::server::Connected;
+
+/// Why a connection is rejected whose certificate is valid.
+pub(super) const NOT_LISTED: &str = "its certificate names no host in cluster.nodes";
 
 /// The protocol in a TLS connection, as its handshake names it.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -117,6 +121,13 @@ impl PeerStream {
         Self::new(PeerTransport::Plain(stream), SenderIds::default())
     }
 
+    /// Whether the other end has presented a certificate that names the host of this node.
+    pub(super) fn has_certificate_of(&self, node: &PeerAddress) -> bool {
+        let PeerTransport::Tls(stream) = &self.transport else { return false };
+        let presented = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
+        presented.is_some_and(|presented| !nodes_named_by(presented, std::slice::from_ref(node)).is_empty())
+    }
+
     /// Returns the socket, and what encrypts for it, if anything does.
     pub(super) fn into_parts(self) -> (TcpStream, Option<Box<ClientConnection>>) {
         match self.transport {
@@ -140,11 +151,11 @@ impl PeerTls {
         let stream = TlsAcceptor::from(Arc::new(config)).accept(socket).await.map_err(in_plain_words)?;
         let session = stream.get_ref().1;
         let ids = self.nodes_at_other_end(session.peer_certificates());
-        if ids.is_empty() {
-            let reason = "its certificate names no host in cluster.nodes";
-            return Err(io::Error::new(ErrorKind::PermissionDenied, reason));
-        }
         let is_frames = session.alpn_protocol() == Some(&Protocol::Frames.name());
+        // A connection for frames is rejected after its handshake, which may show that this node belongs to another cluster.
+        if ids.is_empty() && !is_frames {
+            return Err(io::Error::new(ErrorKind::PermissionDenied, NOT_LISTED));
+        }
         let transport = PeerTransport::Tls(Box::new(TlsStream::Server(stream)));
         let protocol = if is_frames { Protocol::Frames } else { Protocol::Grpc };
         Ok((PeerStream::new(transport, SenderIds(Some(ids.into()))), protocol))

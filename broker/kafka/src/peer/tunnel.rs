@@ -60,7 +60,7 @@ impl PeerPort {
     async fn open_tunnel(&self, node_id: i32, caller: &Delegation) -> io::Result<Box<dyn Duplex>> {
         let served = self.serving_node().ok_or_else(|| io::Error::other("this node is starting"))?;
         let dialer = self.peers.dialer(node_id).ok_or_else(|| io::Error::other("it is not in this cluster"))?;
-        let mut hello = Hello::of(served.node.identity(), node_id, Lane::Control);
+        let mut hello = Hello::of(&served.node, node_id, Lane::Control);
         let TokenGroups { names, is_incomplete } = &caller.token_groups;
         // An older release would take the groups for a request.
         let has_groups = !names.is_empty() && served.node.image().has_teams();

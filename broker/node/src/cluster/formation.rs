@@ -3,6 +3,9 @@
 //! The node with the lowest id forms the cluster, once all configured nodes have answered that they are empty. If a
 //! cluster exists, an empty node joins it: as a new node, or as one that lost its disk. It needs to know only one of its nodes.
 //!
+//! A cluster that has grown may have nodes that a short list lacks. They keep connecting to a node that has lost its disk, so a node
+//! with a short list waits for such callers before it forms a cluster.
+//!
 //! Every node asks all others repeatedly and adopts what they answer, so lost messages and crashes do no harm.
 
 use std::collections::BTreeMap;
@@ -20,9 +23,10 @@ use prost::Message;
 use uuid::Uuid;
 
 use crate::base::options::NodeOptions;
+use crate::cluster::caller::Caller;
 use crate::cluster::identity::{Identity, random_uuid};
 use crate::error::NodeError;
-use crate::limits::DUPLICATE_ID_MS;
+use crate::limits::{CALLER_WAIT_MS, CALLERS_KEPT, DUPLICATE_ID_MS, SAFE_LIST_NODES};
 use crate::peer::messages::{Founder, Introduction, PeerRequest, PeerResponse, RequestEnvelope, ResponseEnvelope};
 
 /// After this many answers of nodes that do not lead the controller, a node asks again which nodes there are.
@@ -42,12 +46,27 @@ pub struct Formation {
     introductions: BTreeMap<i32, Introduction>,
     /// The founders of an existing cluster that this node is joining.
     joining: Option<Vec<Founder>>,
+    /// The id of that cluster.
+    joining_cluster_id: Option<Uuid>,
+    has_short_list: bool,
+    wait: CallerWait,
     /// Since when the cluster has rejected this node because another node has the same id.
     rejected_since: Option<Monotonic>,
 }
 
+/// Whether callers keep a node from forming a cluster.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum CallerWait {
+    Over,
+    /// The wait begins at the next tick.
+    Due,
+    Until(Monotonic),
+    /// A cluster has this node's id and address.
+    Forever,
+}
+
 impl Formation {
-    /// Returns `None` if the directory already belongs to a cluster, or if this node forms one alone.
+    /// Returns `None` if the directory already belongs to a cluster, or if this node has no address for other nodes.
     pub fn open(
         disk: Arc<dyn Disk>,
         options: &NodeOptions,
@@ -55,7 +74,7 @@ impl Formation {
     ) -> Result<Option<Self>, NodeError> {
         let root = options.data_dir.clone();
         let nodes = options.nodes.clone();
-        if nodes.keys().all(|other| *other == options.node_id) {
+        if nodes.is_empty() {
             return Ok(None);
         }
 
@@ -70,12 +89,66 @@ impl Formation {
             root,
             identity,
             registration,
+            has_short_list: nodes.len() < SAFE_LIST_NODES,
+            wait: CallerWait::Over,
             nodes,
             unanswered: 0,
             introductions: BTreeMap::new(),
             joining: None,
+            joining_cluster_id: None,
             rejected_since: None,
         }))
+    }
+
+    /// Begins the wait for callers, if the list is short. Call it if other nodes can connect, and then call [`Self::tick`].
+    pub fn wait_for_callers(&mut self) {
+        if self.has_short_list && self.wait != CallerWait::Forever {
+            self.wait = CallerWait::Due;
+        }
+    }
+
+    /// Ends that wait when it is due.
+    pub fn tick(&mut self, now: Monotonic) {
+        match self.wait {
+            CallerWait::Due => self.wait = CallerWait::Until(now.after_ms(CALLER_WAIT_MS)),
+            CallerWait::Until(end) if end <= now => self.wait = CallerWait::Over,
+            _ => {}
+        }
+    }
+
+    /// Handles a node of a cluster that has connected. If that cluster has this node, the node asks to join it.
+    pub fn receive_caller(&mut self, caller: Caller) {
+        if !self.has_short_list {
+            return;
+        }
+        self.wait_for_callers();
+
+        let is_claimed = caller.claims(&self.registration.peer_address);
+        if is_claimed || caller.claimed_address.is_none() {
+            self.wait = CallerWait::Forever;
+        }
+        if is_claimed
+            && self.nodes.len() < CALLERS_KEPT
+            && let Some(address) = caller.address
+        {
+            self.nodes.entry(caller.node_id).or_insert(address);
+        }
+    }
+
+    /// Whether a caller keeps this node from forming a cluster, although this node cannot ask it to join.
+    pub fn is_held_up_by(&self, node_id: i32) -> bool {
+        let is_lowest = self.nodes.keys().min() == Some(&self.identity.node_id);
+        self.has_short_list && is_lowest && self.joining.is_none() && !self.nodes.contains_key(&node_id)
+    }
+
+    /// Whether this node is to form a cluster of its own, which [`Node::open`](crate::Node::open) does.
+    pub fn is_alone(&self) -> bool {
+        self.wait == CallerWait::Over && self.others().next().is_none()
+    }
+
+    /// The cluster that this node asks to join, once it has found one.
+    pub fn joining_cluster_id(&self) -> Option<Uuid> {
+        self.joining_cluster_id
     }
 
     /// Returns the response to another node's request, whatever it asks.
@@ -166,6 +239,7 @@ impl Formation {
             tracing::info!(%cluster_id, "joining the existing cluster");
             self.learn_nodes(&introduction);
             self.joining = Some(introduction.founders);
+            self.joining_cluster_id = Some(cluster_id);
             return Ok(false);
         }
         if rejoins || !introduction.founders.is_empty() {
@@ -179,7 +253,7 @@ impl Formation {
         if planted!(FormedTooEarly) {
             has_heard_all = true;
         }
-        if !is_lowest || !has_heard_all {
+        if !is_lowest || !has_heard_all || self.wait != CallerWait::Over {
             return Ok(false);
         }
 

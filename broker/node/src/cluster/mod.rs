@@ -1,5 +1,6 @@
 //! What this node knows about the other nodes.
 
+pub(crate) mod caller;
 pub(crate) mod delays;
 pub(crate) mod events;
 pub(crate) mod formation;

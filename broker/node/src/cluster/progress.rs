@@ -11,7 +11,7 @@ use highwater_protocol::ids::Monotonic;
 use parking_lot::Mutex;
 use uuid::Uuid;
 
-use crate::cluster::progress_file::ProgressFile;
+use crate::cluster::progress_file::{Claim, ProgressFile};
 use crate::limits::{COMPARE_DOWN_MS, COMPARE_WAIT_MS};
 use crate::peer::directories::{DirectoryReport, Mark, Refusal};
 
@@ -246,6 +246,21 @@ impl Progress {
             state.file.conflicts.retain(|other| *other != raft_id);
         }
         state.is_changed = true;
+    }
+
+    /// The other cluster that has this node's id and address, if this process or an earlier one has heard of it.
+    pub(crate) fn claim(&self) -> Option<Claim> {
+        self.state.lock().file.claim.clone()
+    }
+
+    /// Remembers such a cluster, or forgets it.
+    pub(crate) fn set_claim(&self, claim: Option<Claim>) {
+        let mut state = self.state.lock();
+        if state.file.claim != claim {
+            state.file.claim = claim;
+            state.is_changed = true;
+            state.is_urgent = true;
+        }
     }
 
     /// Returns the file if it should be saved now. `is_due` says that it is time for what is not urgent, and `has_marks` that the

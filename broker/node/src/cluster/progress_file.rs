@@ -36,6 +36,18 @@ pub struct ProgressFile {
     /// While the directory rejoins: the Raft id to which its copy of the controller's log belongs.
     #[prost(uint64, optional, tag = "6")]
     pub(crate) rejoins_from: Option<u64>,
+    /// Set if this directory is a cluster of one node, and another cluster has a node with the same id and address.
+    #[prost(message, optional, tag = "7")]
+    pub(crate) claim: Option<Claim>,
+}
+
+/// Another cluster that has this node's id and address.
+#[derive(Clone, PartialEq, Message)]
+pub(crate) struct Claim {
+    #[prost(string, tag = "1")]
+    pub(crate) cluster_id: String,
+    #[prost(string, tag = "2")]
+    pub(crate) address: String,
 }
 
 /// A process that used the directory. It wrote the journal's records from `first_sequence` up to those of the next run.

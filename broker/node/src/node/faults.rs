@@ -14,6 +14,9 @@ impl Node {
         if self.is_isolated() {
             faults.insert(NodeFault::Isolated(self.identity.node_id));
         }
+        if self.is_second_cluster() {
+            faults.insert(NodeFault::SecondCluster(self.identity.node_id));
+        }
 
         let table = self.context.reports.table();
         for (&node_id, report) in &table.0 {

@@ -28,6 +28,7 @@ pub(crate) mod local_copies;
 pub(crate) mod local_retention;
 pub(crate) mod maintenance;
 mod memory_check;
+mod other_clusters;
 pub(crate) mod peer_input;
 pub(crate) mod peer_list;
 pub(crate) mod periodic;
@@ -91,6 +92,7 @@ use crate::node::hanging::HangingCheck;
 use crate::node::hosting::{Hosting, RecoveredLogs};
 use crate::node::journal_place::check_journal_place;
 use crate::node::memory_check::NextMemoryWarnings;
+use crate::node::other_clusters::OtherClusters;
 use crate::node::peer_list::PeerList;
 use crate::node::periodic::PendingWork;
 use crate::node::producer_ids::ProducerIds;
@@ -140,6 +142,7 @@ pub struct Node {
     pub(crate) remote: RemoteStatuses,
     stuck_disks: StuckDisks,
     deaf_nodes: DeafNodes,
+    other_clusters: OtherClusters,
     disk_accounts: DiskAccounts,
     disk_shares: DiskShares,
     /// See [`Node::has_handed_over`].
@@ -224,6 +227,7 @@ impl Node {
             remote: RemoteStatuses::default(),
             stuck_disks: StuckDisks::default(),
             deaf_nodes: DeafNodes::default(),
+            other_clusters: OtherClusters::default(),
             disk_accounts: DiskAccounts::default(),
             disk_shares: DiskShares::default(),
             has_handed_over: AtomicBool::new(false),
@@ -235,7 +239,10 @@ impl Node {
         node.start_controller(clock, outbox)?;
         node.update_peers(clock.now, outbox);
         node.renew_own_share();
-        if node.identity.founders.len() > 1 && node.peers_count() == 0 && node.image().brokers.len() != 1 {
+        node.check_other_clusters(clock.now);
+        let brokers = node.image().brokers.len();
+        let has_others = brokers > 1 || (brokers == 0 && node.identity.founders.len() > 1);
+        if has_others && node.peers_count() == 0 {
             let founders: Vec<i32> = node.identity.founders.iter().map(|founder| founder.node_id).collect();
             tracing::warn!(
                 ?founders,

@@ -67,6 +67,7 @@ impl Node {
         }
 
         self.update_peers(clock.now, outbox);
+        self.check_other_clusters(clock.now);
         self.schedule_progress_save(clock.now, outbox);
         self.ask_for_nodes(clock, outbox);
         self.register(clock, outbox);

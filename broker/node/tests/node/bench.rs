@@ -152,6 +152,35 @@ impl Sent {
 /// Bytes of sealed segments to verify per second.
 const SCRUBBED: u64 = 1 << 20;
 
+/// Returns the options of a single node.
+pub(crate) fn options(disk: &SimDisk, floor_bytes: u64) -> NodeOptions {
+    NodeOptions {
+        node_id: 1,
+        nodes: Default::default(),
+        data_dir: "/data".into(),
+        storage: Options {
+            journal_file_bytes: 1 << 20,
+            free_space_floor_bytes: floor_bytes,
+            open_files: 64,
+            index_bytes: 64 << 10,
+            parallelism: 2,
+            ..Options::default()
+        },
+        boot: Some(Boot { id: disk.boot_count().to_be_bytes(), device: 1 }),
+        least_segment_sync_bytes: highwater_node::limits::LEAST_SEGMENT_SYNC_BYTES,
+        least_peer_window_bytes: highwater_node::limits::LEAST_PEER_WINDOW_BYTES,
+        scrub_bytes_per_second: SCRUBBED,
+        scrub_pause_ms: highwater_node::limits::SCRUB_PAUSE_MS,
+        memory_bytes: usize::MAX,
+        majority_time: Arc::default(),
+        static_config: Arc::default(),
+        registration: Registration {
+            listeners: vec![Listener { name: "PLAIN".to_owned(), host: "here".to_owned(), port: 9092 }],
+            ..Registration::default()
+        },
+    }
+}
+
 impl Bench {
     /// Creates a node on an empty disk.
     pub(crate) fn new(seed: u64) -> Self {
@@ -160,31 +189,7 @@ impl Bench {
 
     pub(crate) fn open(disk: SimDisk, seed: u64, clock: Clock, floor_bytes: u64) -> Result<Self, NodeError> {
         let mut outbox = Recorder::default();
-        let options = NodeOptions {
-            node_id: 1,
-            nodes: Default::default(),
-            data_dir: "/data".into(),
-            storage: Options {
-                journal_file_bytes: 1 << 20,
-                free_space_floor_bytes: floor_bytes,
-                open_files: 64,
-                index_bytes: 64 << 10,
-                parallelism: 2,
-                ..Options::default()
-            },
-            boot: Some(Boot { id: disk.boot_count().to_be_bytes(), device: 1 }),
-            least_segment_sync_bytes: highwater_node::limits::LEAST_SEGMENT_SYNC_BYTES,
-            least_peer_window_bytes: highwater_node::limits::LEAST_PEER_WINDOW_BYTES,
-            scrub_bytes_per_second: SCRUBBED,
-            scrub_pause_ms: highwater_node::limits::SCRUB_PAUSE_MS,
-            memory_bytes: usize::MAX,
-            majority_time: Arc::default(),
-            static_config: Arc::default(),
-            registration: Registration {
-                listeners: vec![Listener { name: "PLAIN".to_owned(), host: "here".to_owned(), port: 9092 }],
-                ..Registration::default()
-            },
-        };
+        let options = options(&disk, floor_bytes);
         let mut state = seed;
         let random = Box::new(move || {
             state = state.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(0x1405_7b7e_f767_814f);

@@ -2,6 +2,7 @@
 //! where a test is about them.
 
 mod bench;
+mod callers;
 mod cleaning;
 mod crash;
 mod faults;

@@ -80,7 +80,7 @@ pub struct Config {
     pub has_list: bool,
     /// HOST:PORT to listen on for peers. `None` without peers.
     pub peer: Option<String>,
-    /// For a single node that `cluster.nodes` names: its address for peers, and where it listens once a node is added.
+    /// For a single node that `cluster.nodes` names: its address for peers, and where it listens for them.
     pub future_peer: Option<(PeerAddress, String)>,
     /// The certificates in `tls.dir`, if it is set.
     pub tls: Option<TlsSettings>,

@@ -8,7 +8,7 @@ use crate::config::PeerAddress;
 
 /// Returns the ids of the nodes whose host a certificate names. A wildcard names none, or every web server of the domain would be a
 /// node.
-pub(crate) fn nodes_named_by(certificate: &CertificateDer<'_>, nodes: &[PeerAddress]) -> Vec<i32> {
+pub fn nodes_named_by(certificate: &CertificateDer<'_>, nodes: &[PeerAddress]) -> Vec<i32> {
     let Ok(certificate) = EndEntityCert::try_from(certificate) else { return Vec::new() };
     nodes.iter().filter(|node| names_literally(&certificate, &node.host)).map(|node| node.node_id).collect()
 }

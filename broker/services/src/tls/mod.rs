@@ -2,7 +2,7 @@
 
 pub mod certificate;
 pub(crate) mod certificate_name;
-pub(crate) mod identity;
+pub mod identity;
 mod limits;
 pub(crate) mod pem;
 pub mod verifier;

@@ -12,6 +12,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use highwater_features::push::CLUSTER_HEADER;
 use highwater_kafka::server::limits::REJECTION_INTERVAL;
+use highwater_protocol::error_code::ErrorCode;
 use highwater_services::base::budget::{ConnectionLimit, PortKind};
 use highwater_services::base::limits::READ_BYTES;
 use highwater_services::base::sharing::Party;
@@ -34,6 +35,10 @@ pub(super) async fn admit_caller(
 ) -> Response {
     // A node that is starting answers at once.
     if let Ok(shell) = port.shell() {
+        if shell.node.is_second_cluster() {
+            let message = "this node is a second cluster, and serves no clients: see /readyz";
+            return closing(HttpError::new(ErrorCode::BrokerNotAvailable, message).into_response());
+        }
         // A subscription must not gain what the port allows the hosts of its cluster.
         let sender = request.headers().get(CLUSTER_HEADER);
         if sender.is_some_and(|cluster| *cluster == shell.image().cluster_id.to_string()) {

@@ -233,6 +233,9 @@ fn offline_partitions(shell: &Shell) -> Vec<String> {
 /// do not make a node unready. With `?exclude=disk`, neither does a full disk: clients need the node to make room.
 async fn ready(State(started): State<StartedShell>, uri: axum::http::Uri) -> (StatusCode, String) {
     let Some(shell) = started.get() else { return (StatusCode::SERVICE_UNAVAILABLE, STARTING.to_owned()) };
+    if let Some(reason) = shell.node.why_second_cluster() {
+        return (StatusCode::SERVICE_UNAVAILABLE, format!("this node serves no clients, {reason}\n"));
+    }
     if !shell.node.is_ready() {
         return (StatusCode::SERVICE_UNAVAILABLE, "not registered with the controller yet\n".to_owned());
     }

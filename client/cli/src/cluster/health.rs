@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use highwater_common::health::{self, Health};
 use highwater_common::{units, wording};
+use highwater_protocol::node_fault::HEALTH_CLIENT_ID;
 use serde_json::json;
 
 use crate::connect::Connect;
@@ -49,7 +50,7 @@ pub(super) async fn run(arguments: HealthArguments) -> Result<(), Failure> {
 
 /// Looks for problems. An unreachable cluster is one; wrong arguments are an error.
 async fn check(connect: &Connect) -> Result<Health, Failure> {
-    match connect.client().await {
+    match connect.client_with_id(HEALTH_CLIENT_ID).await {
         Ok(client) => Ok(health::check(&client).await),
         Err(Failure::Error(reason) | Failure::TimedOut(reason)) => Ok(Health::unreachable(reason)),
         Err(failure) => Err(failure),

@@ -18,7 +18,7 @@ pub(super) struct Faults {
     pub(super) unregistered: Vec<i32>,
     /// The brokers with a disk that does not respond.
     pub(super) stuck: BTreeSet<i32>,
-    /// Slow disks and broken links.
+    /// Slow disks, broken links and second clusters.
     pub(super) of_progress: Vec<Problem>,
     /// The brokers with unusable replicas, by topic and partition.
     pub(super) replicas: BTreeMap<String, BTreeMap<i32, Vec<(i32, ReplicaFault)>>>,

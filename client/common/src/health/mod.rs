@@ -9,6 +9,7 @@ mod faults;
 mod limits;
 mod mirrors;
 mod progress;
+mod second_cluster;
 mod subscriptions;
 mod two_replicas;
 
@@ -95,6 +96,8 @@ pub enum Cause {
     DiskSlow,
     /// Brokers that run do not reach each other, or only with small packets.
     Network,
+    /// Nodes that should be one cluster belong to different ones.
+    SecondCluster,
 }
 
 impl Problem {
@@ -139,6 +142,7 @@ async fn examine(client: &Client) -> Result<Health, String> {
     let (
         nodes,
         node_faults,
+        second_clusters,
         silent,
         quorum,
         details,
@@ -149,6 +153,7 @@ async fn examine(client: &Client) -> Result<Health, String> {
     ) = tokio::join!(
         timeout(ANSWER_TIMEOUT, admin.describe_nodes()),
         progress::ask(&admin, &cluster),
+        second_cluster::problems(client, &cluster),
         silent_brokers(client, &cluster),
         first_answer(ANSWER_TIMEOUT, || async { Ok(admin.describe_quorum().await) }),
         join_all(unfenced.clone().into_iter().map(|id| timeout(ANSWER_TIMEOUT, details(client, id)))),
@@ -172,6 +177,7 @@ async fn examine(client: &Client) -> Result<Health, String> {
     }
 
     faults.of_progress = progress::problems(&node_faults);
+    faults.of_progress.extend(second_clusters);
 
     let mut disks = Vec::new();
     for broker in details.into_iter().flatten() {

@@ -8,11 +8,11 @@ use highwater_client::admin::{Admin, ClusterDescription, NodeFault};
 use tokio::time::timeout;
 
 use super::causes::examples;
-use super::{Cause, Problem};
+use super::{Cause, Problem, second_cluster};
 use crate::silence::ANSWER_TIMEOUT;
 
 /// A fenced node is most likely down. But if it is only cut off, no other node can say so.
-const FENCED_WITHIN: Duration = Duration::from_millis(300);
+pub(super) const FENCED_WITHIN: Duration = Duration::from_millis(300);
 
 /// Returns what the nodes know together.
 pub(super) async fn ask(admin: &Admin, cluster: &ClusterDescription) -> BTreeSet<NodeFault> {
@@ -38,6 +38,7 @@ pub(super) fn problems(faults: &BTreeSet<NodeFault>) -> Vec<Problem> {
             NodeFault::Isolated(node) if !faults.contains(&NodeFault::Deaf(node)) => problems.push(isolated(node)),
             NodeFault::SlowDisk(node) => problems.push(slow_disk(node)),
             NodeFault::SlowLinks(node) => problems.push(slow_links(node)),
+            NodeFault::SecondCluster(node) => problems.push(second_cluster::stopped(node)),
             NodeFault::LostEntries { from, to } => without_entries.push((from, to)),
             NodeFault::LostHeartbeats { from, to } => without_heartbeats.push((from, to)),
             _ => {}

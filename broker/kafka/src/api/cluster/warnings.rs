@@ -57,6 +57,8 @@ pub(crate) fn current(shell: &Shell) -> Vec<String> {
                 .to_owned(),
         );
     }
+    warnings.extend(other_cluster(shell));
+    warnings.extend(lonely_list(shell));
     warnings.extend(wrong_clock(shell));
     warnings.extend(overridden_bucket(shell));
     warnings.extend(shell.metrics.disk_load.warning());
@@ -87,6 +89,35 @@ fn wrong_clock(shell: &Shell) -> Option<String> {
     let direction = if skew_ms > 0 { "ahead of" } else { "behind" };
     Some(format!(
         "has a clock that is {seconds} s {direction} those of most nodes, and uses their time: check the time service of its host"
+    ))
+}
+
+fn other_cluster(shell: &Shell) -> Option<String> {
+    if let Some(reason) = shell.node.why_second_cluster() {
+        return Some(format!("serves no clients, {reason}"));
+    }
+    let (node_id, cluster_id) = shell.node.foreign_nodes().pop_first()?;
+    Some(format!(
+        "is in contact with node {node_id} of another cluster, {cluster_id}: stop the nodes of the cluster that you do not need. To let \
+         one join, move the files in its data directory aside, and start it with a node of the other cluster in --nodes"
+    ))
+}
+
+/// Warns of a list that would not lead the node back to its cluster.
+fn lonely_list(shell: &Shell) -> Option<String> {
+    let image = shell.image();
+    let is_other_member = |node_id: i32| node_id != shell.config.node_id && image.brokers.contains_key(&node_id);
+    if image.brokers.len() < 2 || shell.config.nodes.iter().any(|node| is_other_member(node.node_id)) {
+        return None;
+    }
+
+    let addresses = shell.node.node_addresses();
+    let members = addresses.iter().filter(|(node_id, _)| image.brokers.contains_key(node_id));
+    let list: Vec<String> = members.map(|(node_id, address)| format!("{node_id}={address}")).collect();
+    Some(format!(
+        "lists no other node of its cluster, so with a new disk it may form a second cluster or not find this one: restart it with \
+         `--nodes {}`",
+        list.join(",")
     ))
 }
 
