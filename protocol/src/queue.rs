@@ -1,5 +1,6 @@
 //! The numbers and names that nodes and clients share about queues: outcomes, and the headers of records.
 
+pub use crate::records::record::DELIVER_AT;
 use crate::records::record::Header;
 
 /// What a worker says about a record. The numbers up to [`Self::Renew`] are Kafka's acknowledgement types.
@@ -32,9 +33,6 @@ impl AcknowledgeType {
         all.into_iter().find(|kind| kind.number() == number)
     }
 }
-
-/// The header that delays a record, on a topic with `delivery.delay.enable`. Its value is a time in ms since 1970, as text.
-pub const DELIVER_AT: &str = "x-deliver-at";
 
 /// The headers of a dead letter (KIP-1191). All values are text.
 pub mod letter {

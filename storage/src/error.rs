@@ -3,6 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use highwater_protocol::records::batch::RecordsError;
 use rustix::io::Errno;
 
 use crate::entry::FrameError;
@@ -55,6 +56,9 @@ pub enum StorageError {
         /// What is wrong, and what to do.
         reason: String,
     },
+    /// The process lacks the memory to decompress a batch now.
+    #[error("cannot read a batch: {0}")]
+    NoMemory(String),
     /// The caller stopped the operation.
     #[error("interrupted")]
     Interrupted,
@@ -83,7 +87,7 @@ pub enum StorageError {
 impl StorageError {
     /// Whether the process only lacks file descriptors or memory. The log itself may be intact.
     pub fn is_lack_of_resources(&self) -> bool {
-        let Self::Io { source, .. } = self else { return false };
+        let Self::Io { source, .. } = self else { return matches!(self, Self::NoMemory(_)) };
         lacks_descriptors(source) || source.raw_os_error() == Some(Errno::NOMEM.raw_os_error())
     }
 
@@ -99,6 +103,15 @@ impl StorageError {
             }
             _ => Self::corrupt(path, position, error.to_string()),
         }
+    }
+}
+
+/// Returns `None` for records that nobody can read, which are their producer's affair. A lack of memory says nothing about
+/// them, and is an error.
+pub(crate) fn if_readable<T>(read: Result<T, RecordsError>) -> Result<Option<T>, StorageError> {
+    match read {
+        Err(RecordsError::NoMemory(message)) => Err(StorageError::NoMemory(message)),
+        read => Ok(read.ok()),
     }
 }
 

@@ -291,7 +291,7 @@ pub fn segment(
     let mut own_frames = 0;
     let mut index = IndexCheck::new(disk.as_ref(), &index_path(path));
     let walked = segment.walk(Cursor { term, ..segment.start() }, length, 0, &mut |found, bytes| {
-        let newest = max_timestamp_of(&found.frame, found.total);
+        let newest = max_timestamp_of(&found.frame, found.total)?;
         segment.content.write().add_frame_with_timestamp(found.position, found.total, found.id, &found.frame, newest);
         index.reached(&segment);
         match found.frame {

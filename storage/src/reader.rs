@@ -16,7 +16,7 @@ pub use self::slice::Slice;
 use crate::cursor::Cursor;
 use crate::disk::DiskFile;
 use crate::entry::Frame;
-use crate::error::StorageError;
+use crate::error::{StorageError, if_readable};
 use crate::index::aborted::AbortedTransaction;
 use crate::index::row::{InternalFrame, Row};
 use crate::limits::INFLATED_BYTES;
@@ -446,11 +446,11 @@ fn max_timestamp_in_batch(
     if batch.is_log_append_time() {
         return Ok(Some(batch.max_timestamp));
     }
-    Ok(max_timestamp_among(&whole_batch(segment, position, batch)?, from, below))
+    max_timestamp_among(&whole_batch(segment, position, batch)?, from, below)
 }
 
 /// Same, for a batch in memory.
-pub(crate) fn max_timestamp_among(batch: &Batch, from: Offset, below: Offset) -> Option<i64> {
+pub(crate) fn max_timestamp_among(batch: &Batch, from: Offset, below: Offset) -> Result<Option<i64>, StorageError> {
     let mut newest = None;
     let read = outlines(batch, INFLATED_BYTES, |record| {
         if (from.0..below.0).contains(&record.offset) {
@@ -459,11 +459,11 @@ pub(crate) fn max_timestamp_among(batch: &Batch, from: Offset, below: Offset) ->
         true
     });
     // Unreadable records are the producer's affair: use the header's timestamp.
-    if read.is_ok() { newest } else { Some(batch.header.claimed_timestamp()) }
+    Ok(if if_readable(read)?.is_some() { newest } else { Some(batch.header.claimed_timestamp()) })
 }
 
 /// Reads a batch and checks it.
-fn whole_batch(segment: &Segment, position: u64, batch: &BatchHeader) -> Result<Batch, StorageError> {
+pub(crate) fn whole_batch(segment: &Segment, position: u64, batch: &BatchHeader) -> Result<Batch, StorageError> {
     let corrupt = |error: RecordsError| StorageError::corrupt(&segment.path, position, error.to_string());
     let mut bytes = segment.read(position, batch.total_bytes())?;
     let whole = Batch::split_off(&mut bytes).map_err(corrupt)?;
@@ -531,11 +531,15 @@ fn first_record(
     if batch.is_log_append_time() {
         return Ok(claimed_record(batch, at_or_after, from));
     }
-    Ok(first_record_in(&whole_batch(segment, position, batch)?, at_or_after, from))
+    first_record_in(&whole_batch(segment, position, batch)?, at_or_after, from)
 }
 
 /// Same, for a batch in memory.
-pub(crate) fn first_record_in(batch: &Batch, at_or_after: Timestamp, from: Offset) -> Option<TimedRecord> {
+pub(crate) fn first_record_in(
+    batch: &Batch,
+    at_or_after: Timestamp,
+    from: Offset,
+) -> Result<Option<TimedRecord>, StorageError> {
     let epoch = LeaderEpoch(batch.header.leader_epoch);
     let mut found = None;
     let read = outlines(batch, INFLATED_BYTES, |record| {
@@ -544,11 +548,11 @@ pub(crate) fn first_record_in(batch: &Batch, at_or_after: Timestamp, from: Offse
         }
         found.is_none()
     });
-    if found.is_none() && read.is_err() {
+    if found.is_none() && if_readable(read)?.is_none() {
         // Unreadable records are the producer's affair: treat the batch as one record.
-        return claimed_record(&batch.header, at_or_after, from);
+        return Ok(claimed_record(&batch.header, at_or_after, from));
     }
-    found
+    Ok(found)
 }
 
 /// Same, by the header alone.

@@ -109,7 +109,7 @@ fn verify(segment: &Arc<Segment>, from: Cursor, budget: u64) -> Result<Option<Cu
         segment.check_index()?;
     }
     // An older version may have left only the timestamps that batch headers claim.
-    segment.compute_timestamps(i64::MAX, &mut (reached.position - from.position))?;
+    segment.try_to_compute_timestamps(i64::MAX, &mut (reached.position - from.position))?;
     if was_resident {
         segment.trust(from.position, reached.position);
     } else {

@@ -443,7 +443,7 @@ impl Segment {
         self.trust.lock().remove(position, u64::MAX);
         self.slot.mark_synced();
         // Reads what follows the last row: a single batch, or a few small ones.
-        self.compute_timestamps(i64::MAX, &mut { ROW_EVERY })
+        self.try_to_compute_timestamps(i64::MAX, &mut { ROW_EVERY })
     }
 
     /// Deletes the segment's files.

@@ -84,6 +84,7 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
     let version = env!("CARGO_PKG_VERSION");
     tracing::info!(version, node_id = config.node_id, dir = %config.dir.display(), "node is starting");
     highwater_services::base::descriptors::raise_open_file_limit();
+    highwater_services::base::heavy_tasks::limit_decompression();
 
     // Mistakes in the configuration show before the logs are touched.
     let lock = lock_directories(&config.dir, config.journal_dir.as_deref()).map_err(StartError::Directory)?;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::receive_records_response::{LockedRange, ReceivedPartition};
 use highwater_protocol::records::batch::{Batch, RecordsError, verify_crc};
 use highwater_protocol::records::record::records;
@@ -144,6 +145,10 @@ impl Batches {
         let why = match self.open.as_mut().map(|open| open.remove(&offset)) {
             Ok(Some(record)) => return Ok(record),
             Ok(None) => "its batch has no record with this offset".to_owned(),
+            // Only a node limits its memory.
+            Err(RecordsError::NoMemory(message)) => {
+                return Err(Error::new(Kind::Broker(ErrorCode::ThrottlingQuotaExceeded), message.clone()));
+            }
             Err(error) => error.to_string(),
         };
         Err(Error::new(Kind::Corrupt, format!("{}-{}: cannot read offset {offset}: {why}", self.topic, self.partition)))

@@ -4,7 +4,9 @@ use std::io::{Read, Write};
 
 use bytes::Bytes;
 
-use super::batch::RecordsError;
+use super::batch::{BatchHeader, HEADER_BYTES, RecordsError};
+use super::memory::{self, ReservedMemory, UNRESERVED_BYTES, reserve};
+use super::snappy::LongBlock;
 
 /// The magic bytes of xerial's snappy format, which Java and other clients write around the blocks.
 const XERIAL: [u8; 8] = [0x82, b'S', b'N', b'A', b'P', b'P', b'Y', 0];
@@ -14,6 +16,8 @@ const XERIAL_HEADER: usize = 16;
 const SNAPPY_RATIO: usize = 22;
 /// Size of a decompressed snappy block.
 const SNAPPY_BLOCK: usize = 32 * 1024;
+/// A snappy block with more decompressed bytes is read piece by piece, which is slower.
+const LONG_SNAPPY_BLOCK: usize = 1 << 20;
 /// The magic bytes of an LZ4 frame, and the flag after them for independent blocks.
 const LZ4_MAGIC: [u8; 4] = [0x04, 0x22, 0x4d, 0x18];
 const LZ4_INDEPENDENT: u8 = 0x20;
@@ -23,6 +27,9 @@ const ZSTD_LARGE_WINDOW_LEVEL: i32 = 20;
 const ZSTD_WRITE_WINDOW_LOG: u32 = 23;
 /// Largest window that a zstd frame may use when it is read, as a power of two.
 const ZSTD_READ_WINDOW_LOG: u32 = 27;
+/// The magic bytes of a zstd frame, and the flag after them for a window that is as large as the content.
+const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
+const ZSTD_SINGLE_SEGMENT: u8 = 0x20;
 const INFLATE_STEP: usize = 16 * 1024;
 
 /// The compression codec of a batch.
@@ -83,18 +90,40 @@ impl Compression {
 
 /// Compresses bytes. `level` applies to gzip and zstd; -1 and `None` select the default.
 pub fn compress(codec: Compression, level: Option<i32>, bytes: &[u8]) -> Result<Bytes, RecordsError> {
-    compress_from(codec, level, bytes, bytes.len(), usize::MAX)
+    compress_into(LimitedBuffer::new(usize::MAX, usize::MAX), codec, level, bytes, bytes.len()).map(Bytes::from)
 }
 
-/// Compresses `length` bytes from a source, to at most `limit` bytes. Only the result is completely in memory.
+/// Compresses `length` bytes from a source, to at most `limit` bytes. Only the result is completely in memory. There is
+/// room for one copy of it.
 pub(super) fn compress_from(
+    codec: Compression,
+    level: Option<i32>,
+    source: impl Read,
+    length: usize,
+    limit: usize,
+) -> Result<Bytes, RecordsError> {
+    let _tables = reserve(encoder_bytes(codec, level, length))?;
+    compress_into(LimitedBuffer::new(limit, UNRESERVED_BYTES), codec, level, source, length).map(Bytes::from)
+}
+
+/// Returns about how much memory an encoder needs, if that is much. The size of zstd's tables depends on the level.
+fn encoder_bytes(codec: Compression, level: Option<i32>, length: usize) -> usize {
+    let most_bytes = match (codec, level) {
+        (Compression::Zstd, Some(ZSTD_LARGE_WINDOW_LEVEL..)) => 144 << 20,
+        (Compression::Zstd, Some(13..)) => 96 << 20,
+        (Compression::Zstd, Some(7..)) => 48 << 20,
+        _ => 0,
+    };
+    length.saturating_mul(32).min(most_bytes)
+}
+
+fn compress_into(
+    packed: LimitedBuffer,
     codec: Compression,
     level: Option<i32>,
     mut source: impl Read,
     length: usize,
-    limit: usize,
-) -> Result<Bytes, RecordsError> {
-    let packed = LimitedBuffer { bytes: Vec::new(), limit };
+) -> Result<Vec<u8>, RecordsError> {
     let packed = match codec {
         Compression::None => copy_into(&mut source, packed),
         Compression::Gzip => {
@@ -117,7 +146,7 @@ pub(super) fn compress_from(
                 .and_then(|encoder| encoder.finish())
         }
     };
-    packed.map(|packed| Bytes::from(packed.bytes)).map_err(records_error)
+    packed.map(|packed| packed.bytes).map_err(records_error)
 }
 
 /// Creates a zstd encoder that knows the length of its input, so that it allocates no more than that needs.
@@ -138,12 +167,33 @@ fn zstd_encoder(
 struct LimitedBuffer {
     bytes: Vec<u8>,
     limit: usize,
+    /// Beyond this length, the buffer needs a new reservation.
+    room: usize,
+    memory: ReservedMemory,
+}
+
+impl LimitedBuffer {
+    fn new(limit: usize, room: usize) -> Self {
+        Self { bytes: Vec::new(), limit, room, memory: ReservedMemory::default() }
+    }
+
+    /// Reserves memory for half as much again, and for a copy of the whole.
+    fn make_room(&mut self, length: usize) -> Result<(), RecordsError> {
+        self.room = length.saturating_add(length / 2);
+        self.memory = ReservedMemory::default();
+        self.memory = reserve(self.room.saturating_add(length / 2))?;
+        Ok(())
+    }
 }
 
 impl Write for LimitedBuffer {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
-        if self.bytes.len().saturating_add(bytes.len()) > self.limit {
+        let length = self.bytes.len().saturating_add(bytes.len());
+        if length > self.limit {
             return Err(std::io::Error::other(RecordsError::TooLong(self.limit)));
+        }
+        if length > self.room {
+            self.make_room(length).map_err(std::io::Error::other)?;
         }
         self.bytes.extend_from_slice(bytes);
         Ok(bytes.len())
@@ -172,16 +222,60 @@ pub fn decompress(codec: Compression, bytes: &Bytes, limit: usize) -> Result<Byt
         Compression::None => Ok(bytes.clone()),
         codec => {
             let mut inflated = Vec::new();
-            let mut source = Decompressor::new(codec, bytes, limit)?;
-            let mut step = vec![0; INFLATE_STEP];
-            loop {
-                match source.read(&mut step).map_err(records_error)? {
-                    0 => return Ok(Bytes::from(inflated)),
-                    count => inflated.extend_from_slice(step.get(..count).unwrap_or_default()),
-                }
+            let most_bytes = if memory::is_limited() { UNRESERVED_BYTES } else { usize::MAX };
+            if read_into(&mut inflated, Decompressor::new(codec, bytes, limit)?, most_bytes)? {
+                return Ok(Bytes::from(inflated));
             }
+
+            // Only decompression tells how much to reserve.
+            let length = decompressed_length(codec, bytes, limit)?;
+            let memory = reserve(length)?;
+            inflated = Vec::with_capacity(length);
+            read_into(&mut inflated, Decompressor::new(codec, bytes, limit)?, length)?;
+            Ok(memory.attach_to(inflated))
         }
     }
+}
+
+/// Reads until the buffer has more than `most_bytes`. Returns whether the source has ended before.
+fn read_into(buffer: &mut Vec<u8>, mut source: Decompressor<'_>, most_bytes: usize) -> Result<bool, RecordsError> {
+    let mut step = vec![0; INFLATE_STEP];
+    while buffer.len() <= most_bytes {
+        match source.read(&mut step).map_err(records_error)? {
+            0 => return Ok(true),
+            count => buffer.extend_from_slice(step.get(..count).unwrap_or_default()),
+        }
+    }
+    Ok(false)
+}
+
+/// Returns the size of a whole batch's zstd window, or 0 for other codecs. A decoder keeps so much of its output in memory.
+pub fn window_bytes(batch: &[u8]) -> usize {
+    match BatchHeader::decode(batch).and_then(|header| header.compression()) {
+        Ok(Compression::Zstd) => zstd_window_bytes(batch.get(HEADER_BYTES..).unwrap_or_default()),
+        _ => 0,
+    }
+}
+
+fn zstd_window_bytes(mut frames: &[u8]) -> usize {
+    let mut largest = 0;
+    while let Ok(length @ 1..) = zstd::zstd_safe::find_frame_compressed_size(frames) {
+        largest = largest.max(zstd_frame_window(frames));
+        frames = frames.get(length..).unwrap_or_default();
+    }
+    // A decoder also reads the beginning of a damaged frame.
+    largest.max(zstd_frame_window(frames))
+}
+
+fn zstd_frame_window(frame: &[u8]) -> usize {
+    let Some([flags, window, ..]) = frame.strip_prefix(&ZSTD_MAGIC) else { return 0 };
+    let mut bytes = zstd::zstd_safe::get_frame_content_size(frame).ok().flatten().unwrap_or(u64::MAX);
+    if flags & ZSTD_SINGLE_SEGMENT == 0 {
+        // Five bits give a power of two from 1 KiB on, and three bits add eighths of it.
+        let base = 1024u64 << (window >> 3);
+        bytes = bytes.min(base + base / 8 * u64::from(window & 7));
+    }
+    usize::try_from(bytes.min(1 << ZSTD_READ_WINDOW_LOG)).unwrap_or(usize::MAX)
 }
 
 /// Returns the decompressed size. Fails if it exceeds `limit`.
@@ -196,6 +290,9 @@ pub(super) struct Decompressor<'a> {
     source: Box<dyn Read + 'a>,
     left: usize,
     limit: usize,
+    /// The input of zstd, until its window is reserved. A window takes memory only as it fills, and few batches fill one.
+    unreserved_frames: Option<&'a [u8]>,
+    window: ReservedMemory,
 }
 
 impl<'a> Decompressor<'a> {
@@ -214,15 +311,27 @@ impl<'a> Decompressor<'a> {
                 Box::new(decoder)
             }
         };
-        Ok(Self { source, left: limit, limit })
+        let unreserved_frames = (codec == Compression::Zstd).then_some(bytes);
+        Ok(Self { source, left: limit, limit, unreserved_frames, window: ReservedMemory::default() })
+    }
+
+    /// Fails if so many more bytes would exceed the limit.
+    pub(super) fn check_room_for(&self, bytes: usize) -> Result<(), RecordsError> {
+        if bytes > self.left { Err(RecordsError::TooLarge(self.limit)) } else { Ok(()) }
     }
 }
 
 impl Read for Decompressor<'_> {
     fn read(&mut self, to: &mut [u8]) -> std::io::Result<usize> {
         let count = self.source.read(to)?;
-        self.left =
-            self.left.checked_sub(count).ok_or_else(|| std::io::Error::other(RecordsError::TooLarge(self.limit)))?;
+        self.check_room_for(count).map_err(std::io::Error::other)?;
+        self.left -= count;
+
+        if self.limit - self.left > UNRESERVED_BYTES
+            && let Some(frames) = self.unreserved_frames.take()
+        {
+            self.window = reserve(zstd_window_bytes(frames).min(self.limit)).map_err(std::io::Error::other)?;
+        }
         Ok(count)
     }
 }
@@ -256,9 +365,10 @@ fn compress_snappy(mut source: impl Read, mut packed: LimitedBuffer) -> std::io:
 /// Decompresses snappy block by block: the blocks of xerial's format, or a single raw one.
 struct SnappyReader<'a> {
     left: &'a [u8],
-    is_framed: bool,
     block: Vec<u8>,
     given: usize,
+    /// Takes the place of `block`.
+    long_block: Option<LongBlock<'a>>,
     limit: usize,
 }
 
@@ -266,7 +376,7 @@ impl<'a> SnappyReader<'a> {
     fn new(bytes: &'a [u8], limit: usize) -> Result<Self, RecordsError> {
         let is_framed = bytes.starts_with(&XERIAL);
         let left = if is_framed { bytes.get(XERIAL_HEADER..).ok_or_else(truncated_frame)? } else { bytes };
-        let mut source = Self { left, is_framed, block: Vec::new(), given: 0, limit };
+        let mut source = Self { left, block: Vec::new(), given: 0, long_block: None, limit };
         if !is_framed {
             // Even an empty block has a length, so no bytes at all are an error.
             source.inflate(bytes)?;
@@ -277,7 +387,7 @@ impl<'a> SnappyReader<'a> {
 
     /// Decompresses a block. Before allocating memory, checks the announced length against what the block's bytes can
     /// hold.
-    fn inflate(&mut self, block: &[u8]) -> Result<(), RecordsError> {
+    fn inflate(&mut self, block: &'a [u8]) -> Result<(), RecordsError> {
         let failed = |error: snap::Error| RecordsError::Decompression(error.to_string());
         let length = snap::raw::decompress_len(block).map_err(failed)?;
         if length > self.limit {
@@ -288,9 +398,15 @@ impl<'a> SnappyReader<'a> {
                 "a snappy block announces more bytes than it can contain".to_owned(),
             ));
         }
+
         self.block.clear();
-        self.block.resize(length, 0);
         self.given = 0;
+        self.long_block = None;
+        if length > LONG_SNAPPY_BLOCK {
+            self.long_block = Some(LongBlock::new(block, length)?);
+            return Ok(());
+        }
+        self.block.resize(length, 0);
         snap::raw::Decoder::new().decompress(block, &mut self.block).map_err(failed)?;
         Ok(())
     }
@@ -306,12 +422,20 @@ impl<'a> SnappyReader<'a> {
 
 impl Read for SnappyReader<'_> {
     fn read(&mut self, to: &mut [u8]) -> std::io::Result<usize> {
-        while self.given == self.block.len() && self.is_framed && !self.left.is_empty() {
+        loop {
+            let count = match &mut self.long_block {
+                Some(long_block) => long_block.read(to)?,
+                None => {
+                    let count = self.block.get(self.given..).unwrap_or_default().read(to)?;
+                    self.given = self.given.saturating_add(count);
+                    count
+                }
+            };
+            if count > 0 || to.is_empty() || self.left.is_empty() {
+                return Ok(count);
+            }
             self.next_block().map_err(std::io::Error::other)?;
         }
-        let count = self.block.get(self.given..).unwrap_or_default().read(to)?;
-        self.given = self.given.saturating_add(count);
-        Ok(count)
     }
 }
 

@@ -1,11 +1,17 @@
 //! Removes records from a batch, for compaction and trims.
+//!
+//! The batch is decompressed twice, to choose records and to copy them. So only the compressed result is in memory.
 
-use bytes::BytesMut;
+use std::io::Read;
+
+use bytes::{Buf, BufMut, BytesMut};
 
 use super::batch::{Batch, BatchHeader, RecordsError};
 use super::builder::assemble;
-use super::compression::{Compression, compress};
-use super::record::{Record, records};
+use super::compression::compress_from;
+use super::outline::Outline;
+use super::record::{length, put_varint, varint_bytes};
+use super::stream::RecordStream;
 use crate::ids::Offset;
 
 /// Attribute of a batch whose base timestamp is the time from which its tombstones may be deleted.
@@ -27,38 +33,78 @@ pub fn delete_horizon(batch: &Batch) -> Option<i64> {
     (batch.header.attributes & DELETE_HORIZON != 0).then_some(batch.header.base_timestamp)
 }
 
+/// A record as compaction sees it.
+#[derive(Debug)]
+pub struct KeyedRecord<K> {
+    /// The offset.
+    pub offset: i64,
+    /// What has received the key, unless that is null.
+    pub key: Option<K>,
+    /// Whether the value is null.
+    pub is_tombstone: bool,
+}
+
+/// Receives a key in pieces, because it may be as long as its batch.
+pub trait KeySink: Default {
+    /// Adds the next piece.
+    fn add(&mut self, piece: &[u8]);
+}
+
+impl KeySink for Vec<u8> {
+    fn add(&mut self, piece: &[u8]) {
+        self.extend_from_slice(piece);
+    }
+}
+
+/// Calls `visit` for each record until it returns `false`. Fails at a record that [`filtered`] cannot read.
+pub fn visit_keys<K: KeySink>(
+    header: &BatchHeader,
+    payload: &[u8],
+    inflated: usize,
+    mut visit: impl FnMut(KeyedRecord<K>) -> bool,
+) -> Result<(), RecordsError> {
+    let mut stream = RecordStream::new(header, payload, inflated)?;
+    while let Some(outline) = stream.advance()? {
+        if !visit(read_keyed(&mut stream, header, outline)?) {
+            break;
+        }
+    }
+    Ok(())
+}
+
 /// Removes the records for which `kept` returns false.
 ///
 /// The others keep offset, timestamp, producer fields and codec, and the batch still covers its whole offset range. If
 /// a tombstone remains and the batch has no delete horizon, it gets `horizon`. Fails if the records exceed `inflated`
 /// bytes when decompressed.
-pub fn filtered(
+pub fn filtered<K: KeySink>(
     batch: &Batch,
     inflated: usize,
     horizon: i64,
-    kept: &mut dyn FnMut(&Record) -> bool,
+    kept: &mut dyn FnMut(&KeyedRecord<K>) -> bool,
 ) -> Result<Filtered, RecordsError> {
-    let mut left = Vec::new();
-    for record in records(batch, inflated)? {
-        let record = record?;
-        if kept(&record) {
-            left.push(record);
-        }
+    let attributes = batch.header.attributes | DELETE_HORIZON;
+    let mut plain = Selection::new(batch.header);
+    let mut with_horizon = Selection::new(BatchHeader { attributes, base_timestamp: horizon, ..batch.header });
+    let mut keeps_tombstone = false;
+
+    let payload = batch.payload();
+    let mut stream = RecordStream::new(&batch.header, &payload, inflated)?;
+    while let Some(outline) = stream.advance()? {
+        let start = RecordStart::of(&stream, outline);
+        let record = read_keyed(&mut stream, &batch.header, outline)?;
+        let stays = kept(&record);
+        keeps_tombstone |= stays && record.is_tombstone;
+        plain.add(start, stays);
+        with_horizon.add(start, stays);
     }
-    let mut header = batch.header;
-    let all = usize::try_from(header.count).unwrap_or(0);
-    let gets_horizon = delete_horizon(batch).is_none() && left.iter().any(|record| record.value.is_none());
-    if left.is_empty() {
-        return Ok(Filtered::Nothing);
+    drop(stream);
+
+    if keeps_tombstone && delete_horizon(batch).is_none() {
+        with_horizon.apply(batch, inflated)
+    } else {
+        plain.apply(batch, inflated)
     }
-    if left.len() == all && !gets_horizon {
-        return Ok(Filtered::Unchanged);
-    }
-    if gets_horizon {
-        header.attributes |= DELETE_HORIZON;
-        header.base_timestamp = horizon;
-    }
-    with_records(header, &left)
 }
 
 /// Removes the records below a log start. Tombstones get no delete horizon, so the result depends on nothing else.
@@ -70,33 +116,163 @@ pub fn trimmed(batch: &Batch, inflated: usize, log_start: Offset) -> Result<Filt
         return Ok(Filtered::Nothing);
     }
 
-    let mut left = records(batch, inflated)?.collect::<Result<Vec<_>, _>>()?;
-    let all = left.len();
-    left.retain(|record| record.offset >= log_start.0);
-    if left.len() == all {
-        return Ok(Filtered::Unchanged);
+    let mut selection = Selection::new(batch.header);
+    let payload = batch.payload();
+    let mut stream = RecordStream::new(&batch.header, &payload, inflated)?;
+    while let Some(outline) = stream.advance()? {
+        selection.add(RecordStart::of(&stream, outline), outline.offset >= log_start.0);
+        stream.summary(|_| ())?;
     }
-    if left.is_empty() {
-        return Ok(Filtered::Nothing);
-    }
-    with_records(batch.header, &left)
+    drop(stream);
+    selection.apply(batch, inflated)
 }
 
-fn with_records(mut header: BatchHeader, left: &[Record]) -> Result<Filtered, RecordsError> {
-    if !header.is_log_append_time() {
-        header.max_timestamp = left.iter().map(|record| record.timestamp).max().unwrap_or(-1);
+fn read_keyed<K: KeySink>(
+    stream: &mut RecordStream<'_>,
+    header: &BatchHeader,
+    outline: Outline,
+) -> Result<KeyedRecord<K>, RecordsError> {
+    // Such a record would seem newer or older than those of other batches.
+    if !(header.base_offset..header.next_offset().0).contains(&outline.offset) {
+        return Err(stream.bad("an offset outside its batch"));
     }
-    header.count = i32::try_from(left.len()).unwrap_or(i32::MAX);
-    let mut body = BytesMut::new();
-    for record in left {
-        let delta = record.timestamp.wrapping_sub(header.base_timestamp);
-        record.encode(record.offset.saturating_sub(header.base_offset), delta, &mut body);
+    let mut key = K::default();
+    let summary = stream.summary(|piece| key.add(piece))?;
+    Ok(KeyedRecord { offset: outline.offset, key: outline.has_key.then_some(key), is_tombstone: !summary.has_value })
+}
+
+/// The fields of a record before its key. They are written anew, and the rest is copied.
+#[derive(Clone, Copy)]
+struct RecordStart {
+    outline: Outline,
+    key_length: i64,
+    rest_bytes: usize,
+}
+
+impl RecordStart {
+    fn of(stream: &RecordStream<'_>, outline: Outline) -> Self {
+        Self { outline, key_length: stream.key_length(), rest_bytes: stream.record_bytes() }
     }
-    let body = match header.compression()? {
-        Compression::None => body.freeze(),
-        codec => compress(codec, None, &body)?,
-    };
-    Ok(Filtered::Batch(assemble(header, &body)))
+
+    /// Returns the numbers after the record's attributes, in a batch with this header.
+    fn numbers(self, header: &BatchHeader) -> [i64; 3] {
+        let timestamp_delta = self.outline.timestamp.wrapping_sub(header.base_timestamp);
+        let offset_delta = self.outline.offset.saturating_sub(header.base_offset);
+        [timestamp_delta, offset_delta, self.key_length]
+    }
+
+    /// Returns the bytes of the record after its length.
+    fn body_bytes(self, header: &BatchHeader) -> usize {
+        let [first, second, third] = self.numbers(header);
+        self.rest_bytes.saturating_add(1 + varint_bytes(first) + varint_bytes(second) + varint_bytes(third))
+    }
+
+    fn encode(self, header: &BatchHeader, out: &mut BytesMut) {
+        put_varint(out, length(self.body_bytes(header)));
+        out.put_u8(0);
+        for number in self.numbers(header) {
+            put_varint(out, number);
+        }
+    }
+}
+
+/// The records that stay, and the header of a batch with only them.
+struct Selection {
+    header: BatchHeader,
+    /// One bit for each record of the old batch.
+    bits: Vec<u64>,
+    old_count: usize,
+    /// The size of the records that stay, before compression.
+    bytes: usize,
+}
+
+impl Selection {
+    fn new(header: BatchHeader) -> Self {
+        Self { header: BatchHeader { count: 0, ..header }, bits: Vec::new(), old_count: 0, bytes: 0 }
+    }
+
+    fn add(&mut self, start: RecordStart, stays: bool) {
+        let position = self.old_count;
+        self.old_count += 1;
+        if !stays {
+            return;
+        }
+        self.bits.resize(position / 64 + 1, 0);
+        self.bits[position / 64] |= 1 << (position % 64);
+
+        let body_bytes = start.body_bytes(&self.header);
+        self.bytes = self.bytes.saturating_add(body_bytes).saturating_add(varint_bytes(length(body_bytes)));
+        if self.header.count == 0 || start.outline.timestamp > self.header.max_timestamp {
+            self.header.max_timestamp = start.outline.timestamp;
+        }
+        self.header.count += 1;
+    }
+
+    fn contains(&self, position: usize) -> bool {
+        self.bits.get(position / 64).is_some_and(|bits| bits & (1 << (position % 64)) != 0)
+    }
+
+    fn apply(&self, batch: &Batch, inflated: usize) -> Result<Filtered, RecordsError> {
+        if self.header.count == 0 {
+            return Ok(Filtered::Nothing);
+        }
+        if self.header.count == batch.header.count && self.header.attributes == batch.header.attributes {
+            return Ok(Filtered::Unchanged);
+        }
+
+        let payload = batch.payload();
+        let stream = RecordStream::new(&batch.header, &payload, inflated)?;
+        let records = SelectedRecords { stream, selection: self, position: 0, start: BytesMut::new() };
+        let body = compress_from(self.header.compression()?, None, records, self.bytes, usize::MAX)?;
+        Ok(Filtered::Batch(assemble(self.header, &body)))
+    }
+}
+
+/// Yields the encoded records of a selection.
+struct SelectedRecords<'a> {
+    stream: RecordStream<'a>,
+    selection: &'a Selection,
+    /// The position of the next record in the old batch.
+    position: usize,
+    /// What is unread of the current record's start.
+    start: BytesMut,
+}
+
+impl SelectedRecords<'_> {
+    fn fill(&mut self, mut to: &mut [u8]) -> Result<usize, RecordsError> {
+        let room = to.len();
+        while !to.is_empty() {
+            if !self.start.is_empty() {
+                let count = self.start.len().min(to.len());
+                to.put_slice(&self.start[..count]);
+                self.start.advance(count);
+            } else if self.stream.record_bytes() > 0 {
+                self.stream.visit(self.stream.record_bytes().min(to.len()), |piece| to.put_slice(piece))?;
+            } else if !self.advance()? {
+                break;
+            }
+        }
+        Ok(room - to.len())
+    }
+
+    /// Moves to the next record that stays. Returns whether there is one.
+    fn advance(&mut self) -> Result<bool, RecordsError> {
+        while let Some(outline) = self.stream.advance()? {
+            let stays = self.selection.contains(self.position);
+            self.position += 1;
+            if stays {
+                RecordStart::of(&self.stream, outline).encode(&self.selection.header, &mut self.start);
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
+impl Read for SelectedRecords<'_> {
+    fn read(&mut self, to: &mut [u8]) -> std::io::Result<usize> {
+        self.fill(to).map_err(std::io::Error::other)
+    }
 }
 
 #[cfg(test)]
@@ -107,6 +283,8 @@ mod tests {
     use crate::ids::LeaderEpoch;
     use crate::records::batch::{stamp, verify_crc};
     use crate::records::builder::BatchBuilder;
+    use crate::records::compression::Compression;
+    use crate::records::record::{Record, records};
 
     fn batch(codec: Compression, values: &[Option<&str>]) -> Batch {
         let mut builder = BatchBuilder::new(codec).producer(9, 2, 40);
@@ -131,7 +309,9 @@ mod tests {
     fn remaining_records_do_not_change() {
         for codec in [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd] {
             let whole = batch(codec, &[Some("a"), Some("b"), Some("c"), Some("d")]);
-            let Ok(Filtered::Batch(left)) = filtered(&whole, 1 << 20, 7, &mut |record| record.offset % 2 == 1) else {
+            let Ok(Filtered::Batch(left)) =
+                filtered::<Vec<u8>>(&whole, 1 << 20, 7, &mut |record| record.offset % 2 == 1)
+            else {
                 panic!("two of four stay");
             };
             let (left, read) = again(left);
@@ -149,20 +329,20 @@ mod tests {
     #[test]
     fn a_batch_may_remain_whole_or_disappear() {
         let whole = batch(Compression::None, &[Some("a"), Some("b")]);
-        assert_eq!(filtered(&whole, 1 << 20, 7, &mut |_| true), Ok(Filtered::Unchanged));
-        assert_eq!(filtered(&whole, 1 << 20, 7, &mut |_| false), Ok(Filtered::Nothing));
+        assert_eq!(filtered::<Vec<u8>>(&whole, 1 << 20, 7, &mut |_| true), Ok(Filtered::Unchanged));
+        assert_eq!(filtered::<Vec<u8>>(&whole, 1 << 20, 7, &mut |_| false), Ok(Filtered::Nothing));
     }
 
     #[test]
     fn a_tombstone_gets_its_delete_horizon_once() {
         let whole = batch(Compression::None, &[Some("a"), None]);
-        let Ok(Filtered::Batch(left)) = filtered(&whole, 1 << 20, 50_000, &mut |_| true) else {
+        let Ok(Filtered::Batch(left)) = filtered::<Vec<u8>>(&whole, 1 << 20, 50_000, &mut |_| true) else {
             panic!("a tombstone changes its batch");
         };
         let (left, read) = again(left);
         assert_eq!(delete_horizon(&left), Some(50_000));
         let shown: Vec<_> = read.iter().map(|record| (record.offset, record.timestamp)).collect();
         assert_eq!(shown, [(100, 1_000), (101, 1_001)], "the records' own times stay");
-        assert_eq!(filtered(&left, 1 << 20, 60_000, &mut |_| true), Ok(Filtered::Unchanged));
+        assert_eq!(filtered::<Vec<u8>>(&left, 1 << 20, 60_000, &mut |_| true), Ok(Filtered::Unchanged));
     }
 }

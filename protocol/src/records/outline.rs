@@ -1,14 +1,8 @@
 //! Reads offset, timestamp and key presence of records while their batch is decompressed, so that only one block is in
 //! memory at a time.
 
-use std::io::Read;
-
 use super::batch::{Batch, BatchHeader, RecordsError};
-use super::compression::{Decompressor, records_error};
-use super::record::unzigzag;
-
-/// Number of bytes to decompress at a time.
-const READ_BYTES: usize = 16 * 1024;
+use super::stream::RecordStream;
 
 /// A record without key, value and headers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -33,105 +27,14 @@ pub fn outlines_of(
     limit: usize,
     mut visit: impl FnMut(Outline) -> bool,
 ) -> Result<(), RecordsError> {
-    let mut source = ByteReader {
-        inflating: Decompressor::new(header.compression()?, payload, limit)?,
-        step: vec![0; READ_BYTES],
-        at: 0,
-        end: 0,
-        taken: 0,
-    };
-    for index in 0..header.count {
-        let bad = |reason| RecordsError::BadRecord { index, reason };
-        if !visit(read_outline(&mut source, header, bad)?) {
-            return Ok(());
+    let mut stream = RecordStream::new(header, payload, limit)?;
+    while let Some(outline) = stream.advance()? {
+        stream.skip_record()?;
+        if !visit(outline) {
+            break;
         }
     }
-    match source.byte()? {
-        None => Ok(()),
-        Some(_) => Err(RecordsError::BadRecord { index: header.count, reason: "bytes behind the last record" }),
-    }
-}
-
-fn read_outline(
-    source: &mut ByteReader<'_>,
-    batch: &BatchHeader,
-    bad: impl Fn(&'static str) -> RecordsError,
-) -> Result<Outline, RecordsError> {
-    let length = source.varint()?.ok_or_else(|| bad("a record without a length"))?;
-    let length = u64::try_from(length).map_err(|_| bad("a negative length"))?;
-    source.taken = 0;
-    let _attributes = source.byte()?.ok_or_else(|| bad("an empty record"))?;
-    let mut number = || source.varint()?.ok_or_else(|| bad("a number beyond the end"));
-    let timestamp_delta = number()?;
-    let offset_delta = number()?;
-    let key = number()?;
-    let left = length.checked_sub(source.taken).ok_or_else(|| bad("a length beyond the end"))?;
-    if !source.skip(left)? {
-        return Err(bad("a length beyond the end"));
-    }
-    let timestamp = if batch.is_log_append_time() {
-        batch.max_timestamp
-    } else {
-        batch.base_timestamp.saturating_add(timestamp_delta)
-    };
-    Ok(Outline { offset: batch.base_offset.saturating_add(offset_delta), timestamp, has_key: key >= 0 })
-}
-
-/// Reads decompressed bytes one by one.
-struct ByteReader<'a> {
-    inflating: Decompressor<'a>,
-    step: Vec<u8>,
-    at: usize,
-    end: usize,
-    /// The bytes of the current record that were read.
-    taken: u64,
-}
-
-impl ByteReader<'_> {
-    fn byte(&mut self) -> Result<Option<u8>, RecordsError> {
-        if !self.fill()? {
-            return Ok(None);
-        }
-        let byte = self.step.get(self.at).copied();
-        self.at = self.at.saturating_add(1);
-        self.taken = self.taken.saturating_add(1);
-        Ok(byte)
-    }
-
-    /// Decompresses more bytes if necessary. Returns whether there are any.
-    fn fill(&mut self) -> Result<bool, RecordsError> {
-        if self.at == self.end {
-            self.end = self.inflating.read(&mut self.step).map_err(records_error)?;
-            self.at = 0;
-        }
-        Ok(self.at < self.end)
-    }
-
-    /// Skips bytes. Returns whether there were that many.
-    fn skip(&mut self, mut bytes: u64) -> Result<bool, RecordsError> {
-        while bytes > 0 {
-            if !self.fill()? {
-                return Ok(false);
-            }
-            let here = self.end.saturating_sub(self.at).min(usize::try_from(bytes).unwrap_or(usize::MAX));
-            self.at = self.at.saturating_add(here);
-            bytes = bytes.saturating_sub(here as u64);
-        }
-        Ok(true)
-    }
-
-    /// Reads a variable-length integer. Returns `None` if it is incomplete.
-    fn varint(&mut self) -> Result<Option<i64>, RecordsError> {
-        let mut value: u64 = 0;
-        for place in 0..10u32 {
-            let Some(byte) = self.byte()? else { return Ok(None) };
-            value |= (u64::from(byte) & 0x7f).wrapping_shl(place.wrapping_mul(7));
-            if byte & 0x80 == 0 {
-                return Ok(Some(unzigzag(value)));
-            }
-        }
-        Ok(None)
-    }
+    Ok(())
 }
 
 #[cfg(test)]

@@ -5,6 +5,9 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use super::batch::{Batch, RecordsError};
 use super::compression::decompress;
 
+/// The header that delays a record, on a topic with `delivery.delay.enable`. Its value is a time in ms since 1970, as text.
+pub const DELIVER_AT: &str = "x-deliver-at";
+
 /// A header of a record. Keys may repeat.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Header {
@@ -118,19 +121,9 @@ impl Records {
         let offset_delta = get_varint(&mut body)?;
         let key = get_bytes(&mut body)?;
         let value = get_bytes(&mut body)?;
-        let count = get_length(&mut body)?.ok_or("a header count below zero")?;
-        if count > body.len() {
-            return Err("more headers than bytes");
-        }
+        let count = get_header_count(&mut body)?;
         self.headers_left = self.headers_left.checked_sub(count).ok_or("the batch has too many headers")?;
-        let mut headers = Vec::new();
-        for _ in 0..count {
-            let key = get_bytes(&mut body)?.ok_or("a header without a key")?;
-            headers.push(Header { key, value: get_bytes(&mut body)? });
-        }
-        if body.has_remaining() {
-            return Err("bytes after the record");
-        }
+        let headers = get_headers(body, count)?;
         let timestamp = if self.batch.is_log_append_time() {
             self.batch.max_timestamp
         } else {
@@ -140,11 +133,26 @@ impl Records {
     }
 }
 
+pub(super) fn get_header_count(body: &mut Bytes) -> Result<usize, &'static str> {
+    let count = get_length(body)?.ok_or("a header count below zero")?;
+    if count > body.len() { Err("more headers than bytes") } else { Ok(count) }
+}
+
+/// Reads the headers, with which a record ends.
+pub(super) fn get_headers(mut body: Bytes, count: usize) -> Result<Vec<Header>, &'static str> {
+    let mut headers = Vec::new();
+    for _ in 0..count {
+        let key = get_bytes(&mut body)?.ok_or("a header without a key")?;
+        headers.push(Header { key, value: get_bytes(&mut body)? });
+    }
+    if body.has_remaining() { Err("bytes after the record") } else { Ok(headers) }
+}
+
 fn take(bytes: &mut Bytes, length: usize) -> Result<Bytes, &'static str> {
     if bytes.len() < length { Err("a length beyond the end") } else { Ok(bytes.split_to(length)) }
 }
 
-fn get_bytes(bytes: &mut Bytes) -> Result<Option<Bytes>, &'static str> {
+pub(super) fn get_bytes(bytes: &mut Bytes) -> Result<Option<Bytes>, &'static str> {
     match get_length(bytes)? {
         None => Ok(None),
         Some(length) => take(bytes, length).map(Some),
@@ -173,7 +181,12 @@ fn get_varint(bytes: &mut Bytes) -> Result<i64, &'static str> {
     Err("a number without an end")
 }
 
-fn put_varint(out: &mut BytesMut, value: i64) {
+/// Returns how many bytes [`put_varint`] writes.
+pub(super) fn varint_bytes(value: i64) -> usize {
+    (zigzag(value) | 1).ilog2() as usize / 7 + 1
+}
+
+pub(super) fn put_varint(out: &mut BytesMut, value: i64) {
     let mut value = zigzag(value);
     while value >= 0x80 {
         out.put_u8(value.to_le_bytes()[0] | 0x80);
@@ -192,7 +205,7 @@ fn put_bytes(out: &mut BytesMut, bytes: Option<&Bytes>) {
     }
 }
 
-fn length(length: usize) -> i64 {
+pub(super) fn length(length: usize) -> i64 {
     i64::try_from(length).unwrap_or(i64::MAX)
 }
 

@@ -8,6 +8,7 @@ mod agreement;
 mod coordinator_records;
 mod coverage;
 mod hostile;
+mod large_batches;
 mod messages;
 mod records;
 mod roundtrip;

@@ -24,7 +24,7 @@ impl LogHandle {
         for segment in &segments {
             if !has_reached_until {
                 let mut unlimited_bytes = u64::MAX;
-                segment.compute_timestamps(until.0, &mut unlimited_bytes)?;
+                segment.try_to_compute_timestamps(until.0, &mut unlimited_bytes)?;
             }
 
             let mut info = info(segment);

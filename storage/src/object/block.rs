@@ -7,6 +7,7 @@ use highwater_protocol::ids::{Offset, Timestamp};
 use highwater_protocol::records::batch::{Batch, BatchHeader};
 
 use super::{BlockInfo, ObjectError};
+use crate::error::StorageError;
 use crate::index::aborted::{ABORTED_BYTES, AbortedTransaction};
 use crate::reader::{Isolation, TimedRecord, first_record_in, max_timestamp_among};
 
@@ -83,15 +84,17 @@ impl Block {
     }
 
     /// Returns the first record from an offset on with this timestamp or a later one. May decompress all batches.
-    pub fn find_timestamp(&self, at_or_after: Timestamp, from: Offset) -> Option<TimedRecord> {
-        self.batches_from(from).find_map(|batch| first_record_in(&batch, at_or_after, from))
+    pub fn find_timestamp(&self, at_or_after: Timestamp, from: Offset) -> Result<Option<TimedRecord>, StorageError> {
+        self.batches_from(from).find_map(|batch| first_record_in(&batch, at_or_after, from).transpose()).transpose()
     }
 
     /// Returns the highest timestamp from an offset on. Decompresses the batches.
-    pub fn max_timestamp(&self, from: Offset) -> Option<Timestamp> {
-        let of_batches =
-            self.batches_from(from).filter_map(|batch| max_timestamp_among(&batch, from, Offset(i64::MAX)));
-        of_batches.max().map(Timestamp)
+    pub fn max_timestamp(&self, from: Offset) -> Result<Option<Timestamp>, StorageError> {
+        let mut newest = None;
+        for batch in self.batches_from(from) {
+            newest = newest.max(max_timestamp_among(&batch, from, Offset(i64::MAX))?);
+        }
+        Ok(newest.map(Timestamp))
     }
 
     /// Returns the batches from an offset on that consumers of committed records get: no markers, and no aborted ones.

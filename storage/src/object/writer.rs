@@ -10,7 +10,7 @@ use highwater_protocol::records::filter::{Filtered, trimmed};
 
 use super::{BlockInfo, Trailer};
 use crate::entry::Frame;
-use crate::error::StorageError;
+use crate::error::{StorageError, if_readable};
 use crate::limits::{BLOCK_BYTES, INFLATED_BYTES};
 use crate::reader::{Isolation, LogReader, Slice};
 use crate::segment::max_timestamp_of;
@@ -65,14 +65,14 @@ impl ObjectWriter {
         if planted!(OnlyOwnMarkersListed) {
             slice.aborted.retain(|aborted| aborted.marker < end);
         }
-        let batches = trim_first(read_past_cache(&slice)?, self.log_start);
+        let batches = trim_first(read_past_cache(&slice)?, self.log_start)?;
         let aborted: Bytes = slice.aborted.iter().flat_map(|aborted| aborted.encode()).collect();
 
         let mut rest = batches.clone();
         let mut next_offset = slice.first;
         let mut newest = Timestamp(-1);
         while let Ok(Batch { header, bytes }) = Batch::split_off(&mut rest) {
-            let of_batch = Timestamp(max_timestamp_of(&Frame::Batch(header, &bytes), bytes.len()).unwrap_or(-1));
+            let of_batch = Timestamp(max_timestamp_of(&Frame::Batch(header, &bytes), bytes.len())?.unwrap_or(-1));
             self.first.get_or_insert((slice.first, of_batch));
             next_offset = header.next_offset();
             newest = newest.max(of_batch);
@@ -110,19 +110,19 @@ impl ObjectWriter {
 }
 
 /// The first batch keeps its offsets. If it is unreadable, it stays as the producer sent it.
-fn trim_first(batches: Bytes, log_start: Offset) -> Bytes {
+fn trim_first(batches: Bytes, log_start: Offset) -> Result<Bytes, StorageError> {
     let mut rest = batches.clone();
-    let Ok(first) = Batch::split_off(&mut rest) else { return batches };
-    let left = match trimmed(&first, INFLATED_BYTES, log_start) {
-        Ok(Filtered::Unchanged) | Err(_) => return batches,
-        Ok(Filtered::Batch(left)) => left,
-        Ok(Filtered::Nothing) => {
+    let Ok(first) = Batch::split_off(&mut rest) else { return Ok(batches) };
+    let left = match if_readable(trimmed(&first, INFLATED_BYTES, log_start))? {
+        Some(Filtered::Unchanged) | None => return Ok(batches),
+        Some(Filtered::Batch(left)) => left,
+        Some(Filtered::Nothing) => {
             let mut empty = BatchBuilder::empty(first.header.last_offset_delta.saturating_add(1));
             stamp(&mut empty, Offset(first.header.base_offset), LeaderEpoch(first.header.leader_epoch));
             empty
         }
     };
-    [&left[..], &rest[..]].concat().into()
+    Ok([&left[..], &rest[..]].concat().into())
 }
 
 /// Reads a slice, and leaves the page cache to the records that were in it.

@@ -28,7 +28,7 @@ use highwater_protocol::records::timestamps::timestamp_range;
 use super::{Segment, SegmentContent};
 use crate::cursor::Cursor;
 use crate::entry::Frame;
-use crate::error::StorageError;
+use crate::error::{StorageError, if_readable};
 use crate::index::file::{IndexFile, IndexTimestamps};
 use crate::limits::INFLATED_BYTES;
 
@@ -53,26 +53,23 @@ pub(crate) struct SegmentTimestamps {
 }
 
 /// The highest timestamp of a batch's records, if all of its bytes are given.
-pub(crate) fn max_timestamp_of(frame: &Frame<'_>, total: usize) -> Option<i64> {
-    let Frame::Batch(header, bytes) = frame else { return None };
+pub(crate) fn max_timestamp_of(frame: &Frame<'_>, total: usize) -> Result<Option<i64>, StorageError> {
+    let Frame::Batch(header, bytes) = frame else { return Ok(None) };
     if header.is_log_append_time() {
-        return Some(header.max_timestamp);
+        return Ok(Some(header.max_timestamp));
     }
     if bytes.len() != total {
-        return None;
+        return Ok(None);
     }
-    match timestamp_range(bytes, INFLATED_BYTES) {
-        Ok(times) => Some(times.newest),
-        // Unreadable records are the producer's affair: use the header's timestamp.
-        Err(_) => Some(header.claimed_timestamp()),
-    }
+    let times = if_readable(timestamp_range(bytes, INFLATED_BYTES))?;
+    Ok(Some(times.map_or(header.claimed_timestamp(), |times| times.newest)))
 }
 
 /// Same as [`max_timestamp_of`], but `None` if that would need decompression.
 pub(crate) fn cheap_max_timestamp(frame: &Frame<'_>, total: usize) -> Option<i64> {
     let Frame::Batch(header, _) = frame else { return None };
     let is_plain = header.is_log_append_time() || header.compression() == Ok(Compression::None);
-    if is_plain { max_timestamp_of(frame, total) } else { None }
+    if is_plain { max_timestamp_of(frame, total).ok()? } else { None }
 }
 
 /// Decodes a timestamp of an index file, in which `i64::MIN` stands for none.
@@ -237,7 +234,7 @@ impl Segment {
                     let needs_more = !header.is_log_append_time() && shown.len() < found.total;
                     let whole = if needs_more { Some(self.read(found.position, found.total)?) } else { None };
                     let frame = Frame::Batch(header, whole.as_deref().unwrap_or(shown));
-                    newest = newest.max(max_timestamp_of(&frame, found.total));
+                    newest = newest.max(max_timestamp_of(&frame, found.total)?);
                 }
                 reached = found.next;
                 let is_done = reached.position - from.position >= most || newest.is_some_and(|newest| newest >= until);
@@ -272,6 +269,14 @@ impl Segment {
             }
         }
         Ok(())
+    }
+
+    /// Like [`Self::compute_timestamps`], for a caller that can do with timestamps that are still unread.
+    pub(crate) fn try_to_compute_timestamps(&self, until: i64, left: &mut u64) -> Result<(), StorageError> {
+        match self.compute_timestamps(until, left) {
+            Err(StorageError::NoMemory(_)) => Ok(()),
+            computed => computed,
+        }
     }
 
     /// Writes the index again now that more timestamps are known, if the segment is sealed or has many rows in memory.

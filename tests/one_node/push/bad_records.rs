@@ -162,3 +162,17 @@ fn a_dead_letter_has_a_record_that_fitted_only_compressed() {
     fixture.produce_to("t", Compression::Zstd, &[Record::new(None, Some(&"x".repeat(9 << 20)), now_ms())]);
     assert_eq!(fixture.wait_for_dead_letters(1)[0].value.as_ref().map(|value| value.len()), Some(9 << 20));
 }
+
+/// Such a batch is read once more with the memory of the topic's limit, and its letters take several writes.
+#[test]
+fn each_record_of_a_large_batch_gets_its_own_dead_letter() {
+    let mut fixture = PushedTopic::start(|_| Reply::Status(400));
+    fixture.create("dead_letter=failed retry.max=0");
+    let values = ["a", "b", "c", "d"].map(|letter| letter.repeat(4_300_000));
+    let records = values.each_ref().map(|value| Record::new(None, Some(value), now_ms()));
+    fixture.produce_to("t", Compression::Zstd, &records);
+    for copy in fixture.wait_for_dead_letters(records.len()) {
+        let offset: usize = header_of(&copy, letter::OFFSET).parse().expect("a number");
+        assert!(copy.value == records[offset].value, "offset {offset}");
+    }
+}

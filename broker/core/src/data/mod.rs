@@ -115,7 +115,7 @@ pub enum Request {
     WriteMarker(WriteMarker),
     /// Abort a transaction that no coordinator knows. The reply is [`Reply::Noted`] if it has changed or ended since.
     AbortHanging(OpenTransaction),
-    /// Reject a batch, because the disk is full. The text says so.
+    /// Reject a batch, because the disk or the memory is full. The text says so.
     ProduceOnFullDisk(String),
     /// Delete all records below an offset (DeleteRecords).
     DeleteRecords {

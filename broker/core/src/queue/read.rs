@@ -7,8 +7,7 @@ use highwater_protocol::ids::{LeaderEpoch, Offset};
 use highwater_protocol::queue::deliver_at;
 use highwater_protocol::records::batch::{Batch, BatchHeader, RecordsError};
 use highwater_protocol::records::compression::Compression;
-use highwater_protocol::records::outline::outlines;
-use highwater_protocol::records::record::records;
+use highwater_protocol::records::stream::RecordStream;
 
 use super::request::{LockedRange, Wanted};
 use crate::config::topic::TopicConfig;
@@ -96,8 +95,14 @@ impl Batches {
 }
 
 impl Read {
-    /// Finds the records in the batches that were read for `wanted`.
-    pub fn of(batches: &Batches, wanted: &Wanted, config: &TopicConfig, term: LeaderEpoch, log_start: Offset) -> Self {
+    /// Finds the records in the batches that were read for `wanted`. Fails only for lack of memory.
+    pub fn of(
+        batches: &Batches,
+        wanted: &Wanted,
+        config: &TopicConfig,
+        term: LeaderEpoch,
+        log_start: Offset,
+    ) -> Result<Self, RecordsError> {
         let mut read = Self { offsets: wanted.offsets.start.0..batches.next.0, term, log_start, runs: Vec::new() };
         for batch in batches.all() {
             let header = &batch.header;
@@ -114,10 +119,15 @@ impl Read {
                 deliver_at: 0,
             };
             let before = read.runs.len();
-            if !needs_records(header, wanted, config) || read.add_records(&batch, whole, config).is_err() {
+            let added = needs_records(header, wanted, config).then(|| read.add_records(&batch, whole, config));
+            match added {
+                Some(Ok(())) => {}
+                Some(Err(error @ RecordsError::NoMemory(_))) => return Err(error),
                 // A batch that does not decode is handed out as it is, and fails where everybody can see it.
-                read.runs.truncate(before);
-                read.runs.push(whole);
+                Some(Err(_)) | None => {
+                    read.runs.truncate(before);
+                    read.runs.push(whole);
+                }
             }
 
             if let Some(last) = read.runs.get(MAX_RUNS - 1) {
@@ -126,29 +136,19 @@ impl Read {
                 break;
             }
         }
-        read
+        Ok(read)
     }
 
     /// Adds a run for each record of a batch.
     fn add_records(&mut self, batch: &Batch, whole: Run, config: &TopicConfig) -> Result<(), RecordsError> {
         let mut next = whole.first;
-        if !config.delays_delivery {
-            return outlines(batch, config.max_decompressed_bytes, |record| {
-                let run = Run {
-                    first: record.offset,
-                    last: record.offset,
-                    timestamp: record.timestamp,
-                    deliver_at: 0,
-                    ..whole
-                };
-                self.add_record(run, &mut next, whole.last)
-            });
-        }
-
-        for record in records(batch, config.max_decompressed_bytes)?.with_header_limit(MAX_HEADERS) {
-            let record = record?;
+        let payload = batch.payload();
+        let stream = RecordStream::new(&batch.header, &payload, config.max_decompressed_bytes)?;
+        let mut stream = stream.with_header_limit(MAX_HEADERS);
+        while let Some(record) = stream.advance()? {
+            let header = if config.delays_delivery { stream.summary(|_| ())?.deliver_at } else { None };
             // Produce has checked the header, unless the record is older than the setting.
-            let due = deliver_at(&record.headers).ok().flatten().unwrap_or(0);
+            let due = deliver_at(header.as_slice()).ok().flatten().unwrap_or(0);
             let run = Run {
                 first: record.offset,
                 last: record.offset,

@@ -11,16 +11,17 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::queue::deliver_at;
 use highwater_protocol::records::batch::{Batch, RecordsError};
 use highwater_protocol::records::compression::Compression;
-use highwater_protocol::records::record::{Record, Records, records};
+use highwater_protocol::records::record::Record;
+use highwater_protocol::records::stream::RecordStream;
 use highwater_services::base::limits::READ_BYTES;
 use highwater_services::queue::{self, Queue};
 use highwater_services::shell::Shell;
 
-use super::limits::{PUSH_KEPT_BYTES, PUSH_QUOTA_CHECK, PUSH_READ_BYTES};
+use super::limits::{PUSH_KEPT_BYTES, PUSH_QUOTA_CHECK, PUSH_READ_BYTES, PUSH_SHARED_BATCH_BYTES};
 use super::payload::Payload;
 use super::plan::{CLIENT_ID, Plan};
 use crate::record_schemas::limits::DECODING_BYTES;
-use crate::record_schemas::{Decoder, SchemaIds};
+use crate::record_schemas::{Decoder, SchemaIds, reserve_for_json};
 
 /// The queue of one partition, as one holder uses it.
 #[derive(Clone, Copy)]
@@ -129,10 +130,12 @@ impl HeldQueue<'_> {
         let is_light =
             is_small && batches.iter().all(|batch| matches!(batch.header.compression(), Ok(Compression::None)));
 
+        let config = self.queue.config();
         let mut search = RecordSearch {
             plan: Arc::clone(self.plan),
             partition: self.partition,
-            config: self.queue.config(),
+            limit: config.max_decompressed_bytes.min(PUSH_SHARED_BATCH_BYTES),
+            config,
             batches,
             offsets,
             keep_bytes,
@@ -142,27 +145,43 @@ impl HeldQueue<'_> {
         };
         if self.plan.settings.decodes {
             let ids;
-            (ids, search) = self.run(is_light, move || (search.schema_ids(), search)).await?;
+            (ids, search) = self.run(is_light, search, |search| search.schema_ids()).await?;
             search.decoder = Some(self.find_schemas(ids).await?);
         }
         loop {
             let is_done;
-            (is_done, search) = self.run(is_light && search.decoder.is_none(), move || (search.run(), search)).await?;
+            (is_done, search) = self.run(is_light && search.decoder.is_none(), search, RecordSearch::run).await?;
             if is_done {
                 return Ok(search.results);
             }
         }
     }
 
+    /// Takes a step of the search. Large batches wait for their memory, so that they are read one at a time.
     async fn run<T: Send + 'static>(
         self,
         is_light: bool,
-        work: impl FnOnce() -> T + Send + 'static,
-    ) -> Result<T, QueueError> {
-        if is_light {
-            return Ok(work());
+        mut search: RecordSearch,
+        step: fn(&mut RecordSearch) -> Result<T, RecordsError>,
+    ) -> Result<(T, RecordSearch), QueueError> {
+        loop {
+            let memory = if search.limit > PUSH_SHARED_BATCH_BYTES { search.limit } else { 0 };
+            let work = move || (step(&mut search), search);
+            let result;
+            (result, search) = if is_light {
+                work()
+            } else {
+                let done = self.plan.resources.decoding.run(self.plan.party, memory, work).await;
+                done.ok_or_else(|| failed("see the node's log"))?
+            };
+
+            match result {
+                Ok(value) => return Ok((value, search)),
+                Err(RecordsError::TooLarge(_)) => search.limit = search.config.max_decompressed_bytes,
+                // The task tries again, and no attempt is counted.
+                Err(error) => return Err(QueueError::new(ErrorCode::KafkaStorageError, error.to_string())),
+            }
         }
-        self.plan.resources.decoding.run(self.plan.party, 0, work).await.ok_or_else(|| failed("see the node's log"))
     }
 
     /// Fails without a controller, or if the owner may not read a schema. The task then tries again, and no attempt is counted.
@@ -188,6 +207,8 @@ struct RecordSearch {
     plan: Arc<Plan>,
     partition: i32,
     config: Arc<TopicConfig>,
+    /// The limit for a decompressed batch. It rises to that of the topic if a batch needs more.
+    limit: usize,
     batches: Vec<Batch>,
     offsets: Vec<i64>,
     /// Further records keep only their size.
@@ -201,28 +222,45 @@ struct RecordSearch {
 
 impl RecordSearch {
     /// Returns the schemas of the records that [`Self::run`] will find, which also reports what cannot be read.
-    fn schema_ids(&self) -> SchemaIds {
+    fn schema_ids(&self) -> Result<SchemaIds, RecordsError> {
         let mut ids = SchemaIds::default();
-        let mut offsets = self.offsets.iter().peekable();
         for batch in &self.batches {
-            let first = batch.header.base_offset;
-            let end = batch.header.next_offset().0;
-            while offsets.next_if(|offset| **offset < first).is_some() {}
-            if offsets.peek().is_none_or(|offset| **offset >= end) {
-                continue;
-            }
-            for record in self.records(batch).into_iter().flatten().flatten().filter(|record| record.offset < end) {
-                while offsets.next_if(|offset| **offset < record.offset).is_some() {}
-                if offsets.next_if_eq(&&record.offset).is_some() {
-                    ids.add(&self.plan.topic, &record);
-                }
+            let first = self.offsets.partition_point(|offset| *offset < batch.header.base_offset);
+            let end = self.offsets.partition_point(|offset| *offset < batch.header.next_offset().0);
+            if first < end
+                && let Err(error) = self.add_schema_ids(batch, &self.offsets[first..end], &mut ids)
+                && self.may_pass(&error)
+            {
+                return Err(error);
             }
         }
-        ids
+        Ok(ids)
+    }
+
+    fn add_schema_ids(&self, batch: &Batch, mut offsets: &[i64], ids: &mut SchemaIds) -> Result<(), RecordsError> {
+        let payload = batch.payload();
+        let mut stream = self.stream(batch, &payload)?;
+        while !offsets.is_empty()
+            && let Some(outline) = stream.advance()?
+        {
+            if let Ok(position) = offsets.binary_search(&outline.offset) {
+                ids.add(&self.plan.topic, &stream.record(outline)?);
+                offsets = &offsets[position + 1..];
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether an error says nothing about the records.
+    fn may_pass(&self, error: &RecordsError) -> bool {
+        match error {
+            RecordsError::TooLarge(_) => self.limit < self.config.max_decompressed_bytes,
+            error => matches!(error, RecordsError::NoMemory(_)),
+        }
     }
 
     /// Works for one turn. Returns whether there are results for all offsets up to the end of the batches.
-    fn run(&mut self) -> bool {
+    fn run(&mut self) -> Result<bool, RecordsError> {
         self.turn_end = self.json_bytes() + DECODING_BYTES;
         for batch in self.batches.clone() {
             let first = batch.header.base_offset;
@@ -236,27 +274,31 @@ impl RecordSearch {
             let missing =
                 || if is_full { ReadRecord::Unreadable("its offset is wrong".to_owned()) } else { ReadRecord::Gone };
             match self.add_batch(&batch, missing) {
-                Ok(()) if self.json_bytes() >= self.turn_end => return false,
+                Ok(()) if self.json_bytes() >= self.turn_end => return Ok(false),
                 Ok(()) => self.fill_below(end, missing),
+                Err(error) if self.may_pass(&error) => return Err(error),
                 Err(error) => self.fill_below(end, || ReadRecord::Unreadable(error.to_string())),
             }
         }
-        true
+        Ok(true)
     }
 
     fn add_batch(&mut self, batch: &Batch, missing: impl Fn() -> ReadRecord) -> Result<(), RecordsError> {
         let end = batch.header.next_offset().0;
-        for record in self.records(batch)? {
-            let record = record?;
-            if record.offset < end {
-                self.fill_below(record.offset, &missing);
+        let payload = batch.payload();
+        let mut stream = self.stream(batch, &payload)?;
+        while let Some(outline) = stream.advance()? {
+            if outline.offset < end {
+                self.fill_below(outline.offset, &missing);
             }
 
             let Some(offset) = self.next_offset() else { break };
             if offset >= end || self.json_bytes() >= self.turn_end {
                 break;
             }
-            if offset == record.offset {
+            if offset == outline.offset {
+                let record = stream.record(outline)?;
+                let _memory = reserve_for_json(&record, usize::MAX)?;
                 self.add(record);
             }
         }
@@ -287,8 +329,8 @@ impl RecordSearch {
         self.results.push(ReadRecord::Record { lane, key, timestamp, bytes, payload: is_kept.then_some(payload) });
     }
 
-    fn records(&self, batch: &Batch) -> Result<Records, RecordsError> {
-        Ok(records(batch, self.config.max_decompressed_bytes)?.with_header_limit(MAX_HEADERS))
+    fn stream<'a>(&self, batch: &Batch, payload: &'a [u8]) -> Result<RecordStream<'a>, RecordsError> {
+        Ok(RecordStream::new(&batch.header, payload, self.limit)?.with_header_limit(MAX_HEADERS))
     }
 
     fn json_bytes(&self) -> usize {

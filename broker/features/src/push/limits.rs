@@ -12,6 +12,8 @@ pub(super) const PUSH_WAITING_BYTES: usize = 32 << 20;
 /// Bytes of a log that a subscription reads at a time, and what it keeps of their records for later requests.
 pub(super) const PUSH_READ_BYTES: usize = 1 << 20;
 pub(super) const PUSH_KEPT_BYTES: usize = 2 << 20;
+/// A batch with more decompressed bytes is read only once the memory of the topic's limit is its own.
+pub(super) const PUSH_SHARED_BATCH_BYTES: usize = 16 << 20;
 /// The body of an endpoint's answer, and the longest key or type of a record that goes into a header.
 pub(super) const PUSH_ANSWER_BYTES: usize = 64 * 1024;
 pub(super) const PUSH_ATTRIBUTE_BYTES: usize = 1024;

@@ -4,7 +4,9 @@
 
 mod decoder;
 mod finder;
+mod json_memory;
 pub mod limits;
 
 pub use self::decoder::{Decoder, SchemaIds};
 pub use self::finder::Finder;
+pub use self::json_memory::reserve_for_json;

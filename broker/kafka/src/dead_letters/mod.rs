@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use highwater_client::ErrorCode;
-use highwater_core::queue::{DeadLetterSettings, DeadLetters, DeadRecord, Origin, QueueId};
+use highwater_core::queue::{DeadLetterSettings, DeadLetters, Origin, QueueId};
 use highwater_services::base::meters::Meters;
 use highwater_services::base::sharing::{Hold, Pool};
 use highwater_services::queue::Queue;
@@ -26,6 +26,7 @@ use self::limits::{
     LETTER_WRITES,
 };
 use self::pacing::LetterPacing;
+use self::record::RecordCopy;
 use crate::peer::PeerPort;
 use crate::server::delegated::Delegate;
 
@@ -145,10 +146,10 @@ impl DeadLetterWriter {
 
         let mut deliveries = Vec::new();
         for (dead, copy) in letters.records.iter().zip(copies) {
-            if !pacing.admit(LETTER_HEADER_BYTES + copy.as_ref().map_or(0, record::size)) {
+            if !pacing.admit(LETTER_HEADER_BYTES + copy.bytes()) {
                 break;
             }
-            let has_copy = copy.is_some();
+            let has_copy = matches!(copy, RecordCopy::Whole(_));
             let record = record::build(queue, &destination, letters.term, dead, copy, self.shell.clock().wall);
             let delivery = destination.producer.enqueue(record).await;
             deliveries.push((dead, has_copy, delivery));
@@ -162,8 +163,14 @@ impl DeadLetterWriter {
                 Err(error) => Err(error),
             };
             if has_copy && result.as_ref().is_err_and(is_too_large) {
-                let dead = DeadRecord { reason: format!("{} (too large to copy)", dead.reason).into(), ..dead.clone() };
-                let record = record::build(queue, &destination, letters.term, &dead, None, self.shell.clock().wall);
+                let record = record::build(
+                    queue,
+                    &destination,
+                    letters.term,
+                    dead,
+                    RecordCopy::TooLarge,
+                    self.shell.clock().wall,
+                );
                 result = destination.producer.send(record).await;
             }
             match result {

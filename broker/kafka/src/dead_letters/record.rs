@@ -4,25 +4,40 @@ use highwater_client::Record;
 use highwater_core::queue::{DeadRecord, MAX_HEADERS};
 use highwater_protocol::ids::{LeaderEpoch, Timestamp};
 use highwater_protocol::queue::letter;
-use highwater_protocol::records::batch::Batch;
-use highwater_protocol::records::record::{Record as Original, records};
+use highwater_protocol::records::batch::{Batch, RecordsError};
+use highwater_protocol::records::compression::window_bytes;
+use highwater_protocol::records::memory::reserve;
+use highwater_protocol::records::record::Record as Original;
+use highwater_protocol::records::stream::RecordStream;
 use highwater_services::queue::Queue;
-use highwater_services::queue::limits::QUEUE_DECODE_BYTES;
+use highwater_services::queue::limits::{LARGEST_LETTER_BYTES, QUEUE_DECODE_BYTES};
 use highwater_services::shell::Shell;
 
 use super::destination::DeadLetterTopic;
 use super::limits::{LETTER_BYTES, LETTERS_AT_ONCE};
 
-/// Returns the copy for each of the first records, as many as one write takes. A record that is gone has none.
+/// How often a record is in memory on its way into the topic of dead letters: in a batch, a request, and the node's buffer.
+const COPIES_OF_LETTER: usize = 3;
+
+/// What a letter can have of its record.
+#[derive(Clone)]
+pub(super) enum RecordCopy {
+    Whole(Original),
+    TooLarge,
+    /// No copy is wanted, or the record is gone or does not decode.
+    Missing,
+}
+
+/// Returns the copy for each of the first records, as many as one write takes.
 pub(super) async fn read_copies(
     shell: &Shell,
     queue: &Queue,
     dead: &[DeadRecord],
     wants_copies: bool,
-) -> Result<Vec<Option<Original>>, String> {
+) -> Result<Vec<RecordCopy>, String> {
     let mut offsets: Vec<i64> = dead.iter().take(LETTERS_AT_ONCE).map(|record| record.offset).collect();
     if !wants_copies {
-        return Ok(vec![None; offsets.len()]);
+        return Ok(vec![RecordCopy::Missing; offsets.len()]);
     }
 
     let mut copies = Vec::new();
@@ -34,16 +49,18 @@ pub(super) async fn read_copies(
         let batch = Batch::split_off(&mut read).ok();
         let below = batch.as_ref().map_or(first, |batch| batch.header.next_offset().0).max(first + 1);
         let count = offsets.partition_point(|offset| *offset < below);
-        let in_batch: Vec<i64> = offsets.drain(..count).collect();
+        let in_batch = offsets[..count].to_vec();
 
         let limit = queue.config().max_decompressed_bytes;
-        let decoded = shell.heavy.run(queue.party, QUEUE_DECODE_BYTES, move || find(batch, &in_batch, limit)).await;
-        let originals = decoded.ok_or("the node failed to decode a batch: see its log")?;
-        // The caller pairs copies with records by their order.
-        debug_assert_eq!(originals.len(), count);
+        let memory = QUEUE_DECODE_BYTES + batch.as_ref().map_or(0, |batch| window_bytes(&batch.bytes));
+        let decoded = shell.heavy.run(queue.party, memory, move || find(batch, &in_batch, limit)).await;
+        let found = decoded.ok_or("the node failed to decode a batch: see its log")?;
+        let found = found.map_err(|error| error.to_string())?;
 
-        bytes += originals.iter().flatten().map(size).sum::<usize>();
-        copies.extend(originals);
+        // The caller pairs copies with records by their order.
+        offsets.drain(..found.len());
+        bytes += found.iter().map(RecordCopy::bytes).sum::<usize>();
+        copies.extend(found);
     }
     Ok(copies)
 }
@@ -54,13 +71,14 @@ pub(super) fn build(
     destination: &DeadLetterTopic,
     term: LeaderEpoch,
     dead: &DeadRecord,
-    copy: Option<Original>,
+    copy: RecordCopy,
     now: Timestamp,
 ) -> Record {
     let mut record =
         Record::new(&destination.topic).partition(queue.id.partition % destination.partitions).timestamp(now.0);
-    let has_copy = copy.is_some();
-    if let Some(Original { key, value, headers, .. }) = copy {
+    let has_copy = matches!(copy, RecordCopy::Whole(_));
+    let remark = if matches!(copy, RecordCopy::TooLarge) { " (too large to copy)" } else { "" };
+    if let RecordCopy::Whole(Original { key, value, headers, .. }) = copy {
         if let Some(key) = key {
             record = record.key(key);
         }
@@ -82,36 +100,53 @@ pub(super) fn build(
         .header(letter::OFFSET, dead.offset.to_string())
         .header(letter::GROUP, queue.id.group.clone())
         .header(letter::DELIVERY_COUNT, dead.attempts.to_string())
-        .header(letter::MESSAGE, dead.reason.to_string())
+        .header(letter::MESSAGE, format!("{}{remark}", dead.reason))
         .header(letter::TOPIC_ID, queue.id.topic_id.to_string())
         .header(letter::LEADER_EPOCH, term.0.to_string())
         .header(letter::IS_COPY, has_copy.to_string())
 }
 
-/// Returns the record at each of these ascending offsets, if the batch has it and decodes as far.
-fn find(batch: Option<Batch>, offsets: &[i64], limit: usize) -> Vec<Option<Original>> {
-    let mut originals = vec![None; offsets.len()];
-    let Some(batch) = batch else { return originals };
-    let Ok(decoded) = records(&batch, limit) else { return originals };
+/// Returns a copy for each of the first of these ascending offsets: at least one, and as many as one write takes. Fails only
+/// for lack of memory.
+fn find(batch: Option<Batch>, offsets: &[i64], limit: usize) -> Result<Vec<RecordCopy>, RecordsError> {
+    let mut copies = Vec::new();
+    match batch.map(|batch| copy_records(&batch, offsets, limit, &mut copies)) {
+        Some(Err(error @ RecordsError::NoMemory(_))) => return Err(error),
+        _ if copies.iter().map(RecordCopy::bytes).sum::<usize>() >= LETTER_BYTES => {}
+        _ => copies.resize(offsets.len(), RecordCopy::Missing),
+    }
+    Ok(copies)
+}
 
-    for record in decoded.with_header_limit(MAX_HEADERS).map_while(Result::ok) {
-        if let Ok(position) = offsets.binary_search(&record.offset) {
-            originals[position] = Some(detached(record));
+fn copy_records(
+    batch: &Batch,
+    offsets: &[i64],
+    limit: usize,
+    copies: &mut Vec<RecordCopy>,
+) -> Result<(), RecordsError> {
+    let payload = batch.payload();
+    let mut stream = RecordStream::new(&batch.header, &payload, limit)?.with_header_limit(MAX_HEADERS);
+    let mut bytes = 0;
+    while bytes < LETTER_BYTES
+        && let Some(outline) = stream.advance()?
+    {
+        let Ok(position) = offsets.binary_search(&outline.offset) else { continue };
+        let mut copy = RecordCopy::TooLarge;
+        if stream.record_bytes() <= LARGEST_LETTER_BYTES {
+            let _memory = reserve(COPIES_OF_LETTER * stream.record_bytes())?;
+            copy = RecordCopy::Whole(stream.record(outline)?);
         }
+        bytes += copy.bytes();
+        copies.resize(copies.len().max(position + 1), RecordCopy::Missing);
+        copies[position] = copy;
     }
-    originals
+    Ok(())
 }
 
-/// Copies the parts of a record, each of which would keep the whole decompressed batch in memory.
-fn detached(mut record: Original) -> Original {
-    let headers = record.headers.iter_mut().flat_map(|header| [Some(&mut header.key), header.value.as_mut()]);
-    for part in headers.chain([record.key.as_mut(), record.value.as_mut()]).flatten() {
-        *part = part.to_vec().into();
+impl RecordCopy {
+    pub(super) fn bytes(&self) -> usize {
+        let Self::Whole(record) = self else { return 0 };
+        let headers = record.headers.iter().flat_map(|header| [Some(&header.key), header.value.as_ref()]);
+        headers.chain([record.key.as_ref(), record.value.as_ref()]).flatten().map(|part| part.len()).sum()
     }
-    record
-}
-
-pub(super) fn size(record: &Original) -> usize {
-    let headers = record.headers.iter().flat_map(|header| [Some(&header.key), header.value.as_ref()]);
-    headers.chain([record.key.as_ref(), record.value.as_ref()]).flatten().map(|part| part.len()).sum()
 }

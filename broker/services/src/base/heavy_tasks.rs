@@ -2,7 +2,10 @@
 
 use std::sync::Arc;
 
+use highwater_protocol::records::memory;
+
 use super::budget::Budget;
+use super::memory::reserve;
 use super::sharing::{Hold, Party, Pool};
 
 /// Limits how many tasks run at a time, and how much memory they use.
@@ -36,4 +39,12 @@ impl HeavyTasks {
         });
         task.await.ok()
     }
+}
+
+/// Lets every thread of the process reserve the memory that a large batch takes when it is decompressed.
+pub fn limit_decompression() {
+    memory::set_source(|bytes| match reserve(bytes) {
+        Ok(reservation) => Ok(Box::new(reservation)),
+        Err(error) => Err(error.to_string()),
+    });
 }

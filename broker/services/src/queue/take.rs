@@ -9,6 +9,7 @@ use highwater_core::queue::{
 use highwater_node::Serving;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{LeaderEpoch, Offset};
+use highwater_protocol::records::compression::window_bytes;
 use highwater_storage::reader::Isolation;
 
 use super::Queue;
@@ -203,15 +204,17 @@ impl Queue {
         let log_start = self.serving()?.view.log_start;
         let config = self.config();
         let is_costly = batches.are_costly(&wanted, &config);
-        let find = move || {
-            let read = Read::of(&batches, &wanted, &config, term, log_start);
-            (batches, read)
+        let windows = batches.all().map(|batch| window_bytes(&batch.bytes));
+        let window = if is_costly { windows.max().unwrap_or(0) } else { 0 };
+        let find = move || match Read::of(&batches, &wanted, &config, term, log_start) {
+            Ok(read) => Ok((batches, read)),
+            Err(error) => Err(QueueError::new(ErrorCode::KafkaStorageError, error.to_string())),
         };
         if !is_costly {
-            return Ok(find());
+            return find();
         }
-        let decoded = self.queues.services.heavy.run(self.party, QUEUE_DECODE_BYTES, find).await;
-        decoded.ok_or_else(|| unreadable(ErrorCode::UnknownServerError))
+        let decoded = self.queues.services.heavy.run(self.party, QUEUE_DECODE_BYTES + window, find).await;
+        decoded.ok_or_else(|| unreadable(ErrorCode::UnknownServerError))?
     }
 }
 

@@ -114,6 +114,7 @@ pub(super) fn inflate(codec: Compression, packed: &Bytes, limit: usize) -> Resul
             let error = too_large(limit);
             HttpError { message: format!("{} after decompression", error.message), ..error }
         }
+        RecordsError::NoMemory(message) => HttpError::busy(message),
         error => HttpError::invalid(format!("the body is not {}, as Content-Encoding says: {error}", codec.name())),
     })
 }

@@ -158,7 +158,7 @@ impl World {
             Fetched::Unavailable => return Ok(Peeked::Unavailable),
         };
         let config = node.image().topic_config(&partition.key().topic, self.nodes[host], node.static_config());
-        let read = Read::of(&batches, &wanted, &config, serving.epoch, serving.view.log_start);
+        let read = Read::of(&batches, &wanted, &config, serving.epoch, serving.view.log_start).expect("has memory");
         let all = batches.all().filter(|batch| !batch.header.is_control());
         let all = all.flat_map(|batch| records(&batch, usize::MAX).into_iter().flatten().flatten());
         let records = all.map(|record| (record.offset, record)).collect();

@@ -4,6 +4,7 @@
 use bytes::{Bytes, BytesMut};
 use highwater_core::config::topic::TopicConfig;
 use highwater_core::queue::MAX_HEADERS;
+use highwater_node::Clock;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Timestamp;
 use highwater_protocol::queue::{DELIVER_AT, deliver_at};
@@ -11,9 +12,9 @@ use highwater_protocol::records::batch::{
     Batch, BatchHeader, HEADER_BYTES, RecordsError, stamp_create_time, stamp_max_timestamp, validate,
 };
 use highwater_protocol::records::builder::recompress;
-use highwater_protocol::records::compression::Compression;
+use highwater_protocol::records::compression::{Compression, window_bytes};
 use highwater_protocol::records::outline::outlines_of;
-use highwater_protocol::records::record::records;
+use highwater_protocol::records::stream::RecordStream;
 use highwater_protocol::records::timestamps::timestamp_range;
 
 use super::produce::ProduceError;
@@ -53,7 +54,7 @@ pub(super) fn prepare(
     mut batch: BytesMut,
     mut header: BatchHeader,
     config: &TopicConfig,
-    wall: Timestamp,
+    clock: Clock,
     work_limit: WorkLimit,
 ) -> Result<PreparedBatch, BatchError> {
     let producer_codec = header.compression()?;
@@ -79,8 +80,8 @@ pub(super) fn prepare(
         WorkLimit::Small => config.max_decompressed_bytes.min(INFLATED_HERE),
         WorkLimit::Unlimited => config.max_decompressed_bytes,
     };
-    let checked = check_delays(&batch, &header, config, wall, limit)
-        .and_then(|()| check_records(&batch, &header, config, wall, limit));
+    let checked = check_delays(&batch, &header, config, clock, limit)
+        .and_then(|()| check_records(&batch, &header, config, clock, limit));
     let RecordCheck { newest, bad_times } = match checked {
         Ok(check) => check,
         Err(BatchError::Records(RecordsError::TooLarge(_))) if limit < config.max_decompressed_bytes => {
@@ -99,12 +100,13 @@ pub(super) fn prepare(
 }
 
 /// Returns how much memory [`prepare`] may need. The size of zstd's tables depends on the level.
-pub(super) fn memory_needed(config: &TopicConfig) -> usize {
-    match config.compression {
+pub(super) fn memory_needed(config: &TopicConfig, batch: &[u8]) -> usize {
+    let work_bytes = match config.compression {
         Some(Compression::Zstd) if config.zstd_level > 12 => 160 << 20,
         Some(_) => 48 << 20,
         None => 16 << 20,
-    }
+    };
+    work_bytes + window_bytes(batch)
 }
 
 /// Why a batch is rejected.
@@ -145,21 +147,23 @@ fn check_delays(
     batch: &[u8],
     header: &BatchHeader,
     config: &TopicConfig,
-    wall: Timestamp,
+    clock: Clock,
     limit: usize,
 ) -> Result<(), BatchError> {
     if !config.delays_delivery {
         return Ok(());
     }
-    let batch = Batch { header: *header, bytes: Bytes::copy_from_slice(batch) };
-    for (position, record) in (0..).zip(records(&batch, limit)?.with_header_limit(MAX_HEADERS)) {
-        let record = record?;
-        let reason = match deliver_at(&record.headers) {
+    let wall = clock.wall;
+    let payload = batch.get(HEADER_BYTES..).unwrap_or_default();
+    let mut stream = RecordStream::new(header, payload, limit)?.with_header_limit(MAX_HEADERS);
+    for position in 0.. {
+        let Some(record) = stream.advance()? else { break };
+        let reason = match deliver_at(stream.summary(|_| ())?.deliver_at.as_slice()) {
             Err(text) => format!("is {text:?}, not a time in ms since 1970 such as {}", wall.0),
             Ok(Some(due)) if due > 0 && due < SECONDS_NOT_MS => {
                 format!("is {due}, which is not in ms since 1970: now is {}", wall.0)
             }
-            Ok(Some(due)) if is_due_too_late(config, wall, record.timestamp, due) => {
+            Ok(Some(due)) if is_due_too_late(config, clock, record.timestamp, due) => {
                 format!(
                     "is {due}, which is beyond nine tenths of retention.ms={}: choose an earlier time, or raise that",
                     config.retention_ms
@@ -173,13 +177,13 @@ fn check_delays(
 }
 
 /// Whether a record with this timestamp would be due too close to the end of its retention, or after it.
-fn is_due_too_late(config: &TopicConfig, wall: Timestamp, timestamp: i64, due: i64) -> bool {
-    if config.retention_ms < 0 || due <= wall.0 {
+fn is_due_too_late(config: &TopicConfig, clock: Clock, timestamp: i64, due: i64) -> bool {
+    if config.retention_ms < 0 || due <= clock.earliest().0 {
         return false;
     }
 
     // Retention counts from the record's timestamp. Its last tenth is left for the work and its retries.
-    let written = if config.log_append_time || timestamp < 0 { wall.0 } else { timestamp };
+    let written = if config.log_append_time || timestamp < 0 { clock.wall.0 } else { timestamp };
     due.saturating_sub(written) > config.retention_ms / 10 * 9
 }
 
@@ -197,11 +201,12 @@ fn check_records(
     batch: &[u8],
     header: &BatchHeader,
     config: &TopicConfig,
-    wall: Timestamp,
+    clock: Clock,
     limit: usize,
 ) -> Result<RecordCheck, BatchError> {
-    let is_early = |timestamp: i64| wall.0.saturating_sub(timestamp) > config.timestamp_before_max_ms;
-    let is_late = |timestamp: i64| timestamp.saturating_sub(wall.0) > config.timestamp_after_max_ms;
+    // While clocks disagree, a timestamp has to be wrong by all of them.
+    let is_early = |timestamp: i64| clock.earliest().0.saturating_sub(timestamp) > config.timestamp_before_max_ms;
+    let is_late = |timestamp: i64| timestamp.saturating_sub(clock.wall.0) > config.timestamp_after_max_ms;
 
     let mut newest = None;
     let may_have_bad_times = if config.log_append_time {
@@ -274,7 +279,8 @@ mod tests {
         work_limit: WorkLimit,
     ) -> Option<(BytesMut, BatchHeader, Vec<i32>)> {
         let header = validate(&batch).expect("valid");
-        match prepare(batch, header, &config(settings), Timestamp(WALL), work_limit) {
+        match prepare(batch, header, &config(settings), Clock { wall: Timestamp(WALL), ..Clock::default() }, work_limit)
+        {
             Ok(PreparedBatch::Ready { batch, header, bad_times }) => Some((batch, header, bad_times)),
             Ok(PreparedBatch::Heavy(..)) => None,
             Err(_) => panic!("the batch is good"),

@@ -15,7 +15,6 @@ use highwater_core::rejection::Rejection;
 use highwater_node::{Clock, DiskReservation, Leader, Replica, ReplicaError, Reply as Pending};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::ids::Timestamp;
 use highwater_protocol::message::produce_response::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, TopicProduceResponse,
 };
@@ -33,7 +32,7 @@ use highwater_services::shell::Shell;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::batch::{PreparedBatch, WorkLimit, memory_needed, prepare};
+use super::batch::{BatchError, PreparedBatch, WorkLimit, memory_needed, prepare};
 use super::commit_deadline::CommitDeadline;
 use super::disk_limit;
 use super::schemas::{Validator, passes_at_once};
@@ -81,6 +80,8 @@ struct PartitionAppend {
 enum AppendRecords {
     /// The disk is full. Contains the error message.
     DiskFull(String),
+    /// The node lacks the memory to check the batch now. Contains the error message.
+    NoMemory(String),
     Batch(PreparedBatch),
 }
 
@@ -146,9 +147,9 @@ async fn submit_heavy(
                 && let Some(bytes) = append.heavy_memory()
             {
                 let party = context.party(&append.replica.key().topic);
-                let wall = context.shell.clock().wall;
+                let clock = context.shell.clock();
                 let config = submission.options.config(&append.replica);
-                let finished = context.shell.heavy.run(party, bytes, move || part?.finish_heavy(&config, wall)).await;
+                let finished = context.shell.heavy.run(party, bytes, move || part?.finish_heavy(&config, clock)).await;
                 // A panic there closes the connection, as it does on this thread.
                 part = finished.expect("preparing the records must not panic");
             }
@@ -230,7 +231,8 @@ fn submit(
         }
 
         let request = match records {
-            AppendRecords::DiskFull(message) => Request::ProduceOnFullDisk(message),
+            // The machine has to know, or it would take the producer's next batch for a gap.
+            AppendRecords::DiskFull(message) | AppendRecords::NoMemory(message) => Request::ProduceOnFullDisk(message),
             AppendRecords::Batch(PreparedBatch::Ready { batch, header, bad_times }) => Request::Produce {
                 batch,
                 header,
@@ -491,7 +493,7 @@ fn prepare_partition(
     if let Some(message) = config.too_large(header.total_bytes()) {
         return Err(ProduceError::plain(ErrorCode::MessageTooLarge, message));
     }
-    let prepared = prepare(batch, header, &config, options.clock.wall, WorkLimit::Small);
+    let prepared = prepare(batch, header, &config, options.clock, WorkLimit::Small);
     let batch = prepared.map_err(|error| error.into_produce_error(log_start))?;
 
     let mut unvalidated = None;
@@ -529,18 +531,19 @@ fn prepare_partition(
 impl PartitionAppend {
     /// Returns how much memory is needed to finish a slow preparation, if there is one.
     fn heavy_memory(&self) -> Option<usize> {
-        match self.records {
-            AppendRecords::Batch(PreparedBatch::Heavy(..)) => Some(memory_needed(&self.replica.config())),
-            AppendRecords::Batch(PreparedBatch::Ready { .. }) | AppendRecords::DiskFull(_) => None,
-        }
+        let AppendRecords::Batch(PreparedBatch::Heavy(batch, _)) = &self.records else { return None };
+        Some(memory_needed(&self.replica.config(), batch))
     }
 
     /// Finishes a slow preparation. May take seconds.
-    fn finish_heavy(self, config: &TopicConfig, wall: Timestamp) -> Result<Self, ProduceError> {
+    fn finish_heavy(self, config: &TopicConfig, clock: Clock) -> Result<Self, ProduceError> {
         let records = match self.records {
             AppendRecords::Batch(PreparedBatch::Heavy(batch, header)) => {
-                let prepared = prepare(batch, header, config, wall, WorkLimit::Unlimited);
-                AppendRecords::Batch(prepared.map_err(|error| error.into_produce_error(self.log_start))?)
+                match prepare(batch, header, config, clock, WorkLimit::Unlimited) {
+                    Ok(prepared) => AppendRecords::Batch(prepared),
+                    Err(BatchError::Records(RecordsError::NoMemory(message))) => AppendRecords::NoMemory(message),
+                    Err(error) => return Err(error.into_produce_error(self.log_start)),
+                }
             }
             done => done,
         };
@@ -565,9 +568,11 @@ impl PartitionAppend {
         if let Some(topic) = &self.unvalidated
             && let AppendRecords::Batch(PreparedBatch::Ready { batch, header, .. }) = &mut self.records
         {
-            let checked = validator.check(topic, &self.replica.config(), *header, batch).await;
-            let bad_record = checked.map_err(|error| ProduceError::from_records_error(&error, self.log_start))?;
-            self.objection = bad_record.map(Box::new);
+            match validator.check(topic, &self.replica.config(), *header, batch).await {
+                Ok(bad_record) => self.objection = bad_record.map(Box::new),
+                Err(RecordsError::NoMemory(message)) => self.records = AppendRecords::NoMemory(message),
+                Err(error) => return Err(ProduceError::from_records_error(&error, self.log_start)),
+            }
         }
         Ok(())
     }
@@ -645,6 +650,7 @@ impl ProduceError {
                 (ErrorCode::InvalidRecord, false)
             }
             RecordsError::TooLarge(_) | RecordsError::TooLong(_) => (ErrorCode::MessageTooLarge, false),
+            RecordsError::NoMemory(_) => (ErrorCode::KafkaStorageError, false),
             RecordsError::UnknownCodec(_) => (ErrorCode::UnsupportedCompressionType, true),
             RecordsError::BadProducer { base_sequence: 0.., .. } => (ErrorCode::InvalidProducerEpoch, true),
             RecordsError::BadCount { .. } | RecordsError::BadProducer { .. } => (ErrorCode::InvalidRecord, true),

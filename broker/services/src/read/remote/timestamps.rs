@@ -8,6 +8,7 @@ use highwater_node::ReplicaKey;
 use highwater_node::tiering::Folder;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{Offset, Timestamp};
+use highwater_storage::error::StorageError;
 use highwater_storage::object::{Block, BlockInfo};
 use highwater_storage::reader::TimedRecord;
 
@@ -70,13 +71,13 @@ impl RemoteReads {
         folder: Folder,
         row: &Row,
         info: &BlockInfo,
-        look: impl FnOnce(&Block) -> T + Send + 'static,
+        look: impl FnOnce(&Block) -> Result<T, StorageError> + Send + 'static,
     ) -> Result<T, ErrorCode> {
         let block = retry_until_read(|| self.block(party, folder, row, info)).await?;
         let found = tokio::task::spawn_blocking(move || look(&block)).await;
         // A search of many partitions must not hold the cache for a consumer that may never come.
         self.cache.lock().finish(&ObjectPart { party, folder, row, block: Some(info) }.key());
-        found.map_err(|_| ErrorCode::KafkaStorageError)
+        found.ok().and_then(Result::ok).ok_or(ErrorCode::KafkaStorageError)
     }
 }
 

@@ -8,7 +8,7 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use highwater_client::queue::{Queue, Receive, Received, ReceivedRecord, Settlement};
 use highwater_common::json::http::Format;
-use highwater_features::record_schemas::{Decoder, SchemaIds};
+use highwater_features::record_schemas::{Decoder, SchemaIds, reserve_for_json};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
@@ -102,7 +102,11 @@ pub(in crate::http) async fn receive(
     if format.decodes() && !received.is_empty() {
         let copy = received.clone();
         let ids = port.records.run_decoding(caller.memory.party(), is_light, move || schema_ids(copy)).await?;
-        match caller.decoder(ids).await {
+        let found = match ids {
+            Ok(ids) => caller.decoder(ids).await,
+            Err(error) => Err(error),
+        };
+        match found {
             Ok(with_schemas) => decoder = Some(with_schemas),
             Err(error) => {
                 release(&queue, &received, DECODING_RETRY, &error.message).await;
@@ -113,12 +117,16 @@ pub(in crate::http) async fn receive(
 
     let memory = Arc::clone(&port.memory);
     let is_light = is_light && decoder.is_none();
+    let copy = received.clone();
     let build = move || {
         let room = if memory.is_plentiful() { HTTP_INFLATED_BYTES } else { HTTP_BODY_BYTES };
-        answer(received, format, decoder, room)
+        answer(copy, format, decoder, room)
     };
     let body = port.records.run_decoding(caller.memory.party(), is_light, build).await?;
-    Ok(([(CONTENT_TYPE, "application/json")], body).into_response())
+    if let Err(error) = &body {
+        release(&queue, &received, DECODING_RETRY, &error.message).await;
+    }
+    Ok(([(CONTENT_TYPE, "application/json")], body?).into_response())
 }
 
 /// Receives in a task of its own, so that a caller that hangs up cancels the wait, but no request that locks.
@@ -155,19 +163,26 @@ async fn release(queue: &Queue, unsent: &Received, delay: Duration, reason: &str
     queue.settle(&settlements).await;
 }
 
-fn schema_ids(received: Received) -> SchemaIds {
+fn schema_ids(received: Received) -> Result<SchemaIds, HttpError> {
     let mut ids = SchemaIds::default();
     for ReceivedRecord { topic, record, .. } in received.into_records() {
-        if let Ok(record) = record {
-            ids.add(&topic, &stored(record));
+        match record {
+            Ok(record) => ids.add(&topic, &stored(record)),
+            Err(error) if lacks_memory(&error) => return Err(error.into()),
+            Err(_) => {}
         }
     }
-    ids
+    Ok(ids)
+}
+
+/// Such an error says nothing about the record.
+fn lacks_memory(error: &highwater_client::Error) -> bool {
+    error.code() == Some(ErrorCode::ThrottlingQuotaExceeded)
 }
 
 /// Returns the body of the answer. Records that cannot be shown are in a list of their own, so that no worker takes one for a
 /// tombstone and finishes it.
-fn answer(received: Received, format: Format, mut decoder: Option<Decoder>, room: usize) -> Vec<u8> {
+fn answer(received: Received, format: Format, mut decoder: Option<Decoder>, room: usize) -> Result<Vec<u8>, HttpError> {
     let lock_ms = (!received.is_empty()).then(|| received.lock().as_millis());
     let mut answer = RecordsAnswer::new();
     let mut unreadable = Vec::new();
@@ -178,13 +193,16 @@ fn answer(received: Received, format: Format, mut decoder: Option<Decoder>, room
             Ok(_) if is_full => {
                 Err(HttpError::new(ErrorCode::MessageTooLarge, format!("the answer has {room} bytes: lower max")))
             }
+            Err(error) if lacks_memory(&error) => return Err(error.into()),
             record => record.map_err(HttpError::from),
         };
         match record {
             Ok(record) => {
+                let record = stored(record);
+                let _memory = reserve_for_json(&record, usize::MAX).map_err(|error| HttpError::busy(error.to_string()))?;
                 let record = match &mut decoder {
-                    Some(decoder) => decoder.decode(&topic, stored(record)),
-                    None => stored(record).into(),
+                    Some(decoder) => decoder.decode(&topic, record),
+                    None => record.into(),
                 };
                 let record = format.object(&topic, receipt.partition(), &record);
                 answer.push(&RecordWithReceipt { record, attempt, receipt: receipt.to_string() });
@@ -195,5 +213,5 @@ fn answer(received: Received, format: Format, mut decoder: Option<Decoder>, room
             })),
         }
     }
-    answer.finish(&[("unreadable", Value::Array(unreadable)), ("lock_ms", json!(lock_ms))])
+    Ok(answer.finish(&[("unreadable", Value::Array(unreadable)), ("lock_ms", json!(lock_ms))]))
 }

@@ -45,9 +45,10 @@ impl Scan<'_> {
                 bytes += record.key.iter().chain(&record.value).map(|part| part.len()).sum::<usize>();
                 ids.count() < DECODING_SCHEMAS && bytes < DECODING_BYTES
             });
-            (ids, scanned.position)
+            scanned.map(|scanned| (ids, scanned.position))
         };
-        let (ids, position) = caller.port.records.decode(caller.memory.party(), chunk.clone(), false, collect).await?;
+        let (ids, position) =
+            caller.port.records.decode(caller.memory.party(), chunk.clone(), false, collect).await??;
 
         let range =
             if direction == ScanDirection::Forward { self.range.start..position } else { position..self.range.end };
@@ -57,18 +58,19 @@ impl Scan<'_> {
     /// Like [`Self::run`]. With schemas, it decodes each record first, and may stop before the end of the chunk.
     pub(super) fn run_with(
         &self,
+        format: Format,
         schemas: Option<ScanSchemas>,
         chunk: Chunk,
         mut take: impl FnMut(DecodedRecord) -> bool,
-    ) -> Scanned {
+    ) -> Result<Scanned, HttpError> {
         let Some(ScanSchemas { mut decoder, range }) = schemas else {
-            return self.run(chunk, |record| take(record.into()));
+            return self.run_for_json(chunk, format.preview, |record| take(record.into()));
         };
 
         let mut left = self.max;
         let mut undecoded = 0;
         let unfiltered = Scan { range, filter: &Filter::default(), max: self.most_decoded(), ..*self };
-        let scanned = unfiltered.run(chunk, |record| {
+        let scanned = unfiltered.run_for_json(chunk, format.preview, |record| {
             let decoded = decoder.decode(&self.partition.topic.name, record);
             if decoded.failure().is_some() {
                 undecoded += 1;
@@ -80,8 +82,8 @@ impl Scan<'_> {
                 }
             }
             left > 0 && decoder.json_bytes() < DECODING_BYTES
-        });
-        Scanned { bytes: scanned.bytes.max(decoder.json_bytes()), undecoded, ..scanned }
+        })?;
+        Ok(Scanned { bytes: scanned.bytes.max(decoder.json_bytes()), undecoded, ..scanned })
     }
 
     fn most_decoded(&self) -> usize {

@@ -97,7 +97,7 @@ pub(in crate::http) async fn records(
         let room = if port.memory.is_plentiful() { HTTP_BODY_BYTES } else { needed.min(HTTP_BODY_BYTES) };
         let decode = move |chunk| {
             let scan = Scan::forward(&partition, next, &filter, left);
-            let scanned = scan.run_with(schemas, chunk, |record| {
+            let scanned = scan.run_with(format, schemas, chunk, |record| {
                 answer.push(&format.object(&partition.topic.name, partition.index, &record));
                 answer.bytes() < room
             });
@@ -107,6 +107,10 @@ pub(in crate::http) async fn records(
         (answer, scanned) = port.records.decode(reader.caller.memory.party(), chunk, has_schemas, decode).await?;
 
         let count = answer.count();
+        let scanned = match scanned {
+            Err(_) if count > 0 => break,
+            scanned => scanned?,
+        };
         match scanned.failure {
             Some(failure) if count == 0 => return Err(failure),
             Some(_) => break,
@@ -165,7 +169,7 @@ pub(in crate::http) async fn value(
         let filter = &Filter::default();
         let scan = Scan { partition: &partition, range, direction: ScanDirection::Forward, filter, max: 1 };
         let mut first = None;
-        let scanned = scan.run(chunk, |record| first.replace(record).is_none());
+        let scanned = scan.run(chunk, |record| first.replace(record).is_none())?;
         first.ok_or(scanned.failure.unwrap_or(missing))
     };
     let record = port.records.decode(reader.caller.memory.party(), chunk, false, decode).await??;

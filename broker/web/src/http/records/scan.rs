@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::ops::Range;
 
 use highwater_core::filter::Filter;
+use highwater_features::record_schemas::reserve_for_json;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::records::batch::{Batch, RecordsError};
 use highwater_protocol::records::compression::decompress;
@@ -50,8 +51,18 @@ impl<'a> Scan<'a> {
         Self { partition, range: from..i64::MAX, direction: ScanDirection::Forward, filter, max }
     }
 
-    /// Passes each match to `take`, until that returns `false`.
-    pub(super) fn run(&self, mut chunk: Chunk, mut take: impl FnMut(Record) -> bool) -> Scanned {
+    /// Passes each match to `take`, until that returns `false`. Fails if the node lacks the memory for the first batch.
+    pub(super) fn run(&self, chunk: Chunk, take: impl FnMut(Record) -> bool) -> Result<Scanned, HttpError> {
+        self.run_for_json(chunk, 0, take)
+    }
+
+    /// Like [`Self::run`], with memory for the JSON of the first `preview` bytes of each key, value and header.
+    pub(super) fn run_for_json(
+        &self,
+        mut chunk: Chunk,
+        preview: usize,
+        mut take: impl FnMut(Record) -> bool,
+    ) -> Result<Scanned, HttpError> {
         let is_forward = self.direction == ScanDirection::Forward;
         let Range { start, end } = self.range;
         chunk.batches.retain(|batch| batch.header.base_offset < end && batch.header.next_offset().0 > start);
@@ -72,24 +83,31 @@ impl<'a> Scan<'a> {
             let matches = match self.matches(batch, left, &mut scanned.bytes) {
                 Ok(matches) => matches,
                 // The next scan begins with this batch.
-                Err(_) if number > 0 => return Scanned { position: self.position_before(offsets), ..scanned },
+                Err(_) if number > 0 => return Ok(Scanned { position: self.position_before(offsets), ..scanned }),
+                Err(RecordsError::NoMemory(message)) => return Err(HttpError::busy(message)),
                 Err(error) => {
                     let failure = Some(self.unreadable(&offsets, &error));
-                    return Scanned { position: self.position_after(offsets), failure, ..scanned };
+                    return Ok(Scanned { position: self.position_after(offsets), failure, ..scanned });
                 }
             };
 
             let newest = batch.header.claimed_timestamp();
             scanned.timestamp = Some(if is_forward { newest.min(batch.header.base_timestamp) } else { newest });
             for record in matches {
-                let position = self.position_after(record.offset..record.offset + 1);
+                let offsets = record.offset..record.offset + 1;
+                let _memory = match reserve_for_json(&record, preview) {
+                    Ok(memory) => memory,
+                    Err(error) if left == self.max => return Err(HttpError::busy(error.to_string())),
+                    Err(_) => return Ok(Scanned { position: self.position_before(offsets), ..scanned }),
+                };
+                let position = self.position_after(offsets);
                 left -= 1;
                 if !take(record) || left == 0 {
-                    return Scanned { position, ..scanned };
+                    return Ok(Scanned { position, ..scanned });
                 }
             }
         }
-        scanned
+        Ok(scanned)
     }
 
     /// Returns where a scan continues that has passed these offsets.

@@ -228,7 +228,7 @@ impl Search {
         let scan = Scan { partition, range, direction: self.direction, filter: &self.filter, max };
         let schemas = scan.find_schemas(&self.reader.caller, self.format, &chunk).await?;
         let _core = self.records.search_cores.take(self.reader.caller.memory.party(), 1).await;
-        let scanned = scan.run_with(schemas, chunk, |decoded| {
+        let scanned = scan.run_with(self.format, schemas, chunk, |decoded| {
             let json = self.format.json(&partition.topic.name, partition.index, &decoded);
             room = room.saturating_sub(json.len());
             search.matches.push_back(Match {
@@ -237,7 +237,7 @@ impl Search {
                 json,
             });
             room > 0
-        });
+        })?;
 
         if let Some(error) = scanned.failure {
             self.events.named("failure", &partition.failure(&error));

@@ -459,10 +459,14 @@ impl Tail {
             let decode = move |chunk| {
                 let TopicPartition { topic, index } = &partition;
                 let scan = Scan::forward(&partition, from, &filter, HTTP_RECORDS);
-                let scanned = scan.run_with(schemas, chunk, |record| {
+                let scanned = scan.run_with(format, schemas, chunk, |record| {
                     events.data(&format.json(&topic.name, *index, &record));
                     events.len() < EVENT_BYTES
                 });
+                let scanned = match scanned {
+                    Ok(scanned) => scanned,
+                    Err(error) => return (events, Err(error)),
+                };
                 // Without a filter, the records themselves say so.
                 if scanned.undecoded > 0 && !filter.is_empty() {
                     let count = json!({ "topic": topic.name, "partition": index, "records": scanned.undecoded });
@@ -471,10 +475,12 @@ impl Tail {
                 if let Some(error) = &scanned.failure {
                     events.named("failure", &partition.failure(error));
                 }
-                (events, scanned.position)
+                (events, Ok(scanned.position))
             };
-            (self.events, next) =
+            let position;
+            (self.events, position) =
                 self.records.decode(self.reader.caller.memory.party(), chunk, has_schemas, decode).await?;
+            next = position?;
         }
 
         tail.next = Some(next);

@@ -1,0 +1,61 @@
+//! Asks the process for memory before a batch takes much of it. A few kilobytes can decompress to hundreds of megabytes.
+//!
+//! Like the allocator, the source of memory belongs to the process. Without one, every reservation succeeds.
+
+use std::sync::OnceLock;
+
+use bytes::Bytes;
+
+use super::batch::RecordsError;
+
+/// A buffer of up to this size needs no reservation.
+pub const UNRESERVED_BYTES: usize = 4 << 20;
+
+static SOURCE: OnceLock<MemorySource> = OnceLock::new();
+
+/// Reserves so many bytes until its result is dropped, or returns a message for users. It must not wait.
+pub type MemorySource = fn(usize) -> Result<Box<dyn Send + Sync>, String>;
+
+/// Memory that is reserved until this is dropped.
+#[derive(Default)]
+pub struct ReservedMemory {
+    _held: Option<Box<dyn Send + Sync>>,
+}
+
+/// Sets the source of memory for the whole process. Only the first call counts.
+pub fn set_source(source: MemorySource) {
+    SOURCE.get_or_init(|| source);
+}
+
+/// Reserves memory, or fails with [`RecordsError::NoMemory`].
+pub fn reserve(bytes: usize) -> Result<ReservedMemory, RecordsError> {
+    match SOURCE.get() {
+        Some(source) if bytes > UNRESERVED_BYTES => {
+            Ok(ReservedMemory { _held: Some(source(bytes).map_err(RecordsError::NoMemory)?) })
+        }
+        _ => Ok(ReservedMemory::default()),
+    }
+}
+
+/// Whether a reservation can fail in this process.
+pub(super) fn is_limited() -> bool {
+    SOURCE.get().is_some()
+}
+
+impl ReservedMemory {
+    /// Keeps the reservation for as long as any part of the buffer is in use.
+    pub(super) fn attach_to(self, buffer: Vec<u8>) -> Bytes {
+        Bytes::from_owner(ReservedBuffer { buffer, _memory: self })
+    }
+}
+
+struct ReservedBuffer {
+    buffer: Vec<u8>,
+    _memory: ReservedMemory,
+}
+
+impl AsRef<[u8]> for ReservedBuffer {
+    fn as_ref(&self) -> &[u8] {
+        &self.buffer
+    }
+}
