@@ -9,6 +9,7 @@ use std::sync::{Arc, OnceLock};
 use highwater_protocol::ids::{EntryId, Index, Offset, Timestamp};
 use parking_lot::{Mutex, RwLock};
 
+pub use self::compaction_progress::UnreadBatch;
 pub(crate) use self::compaction_progress::{LastPass, Progress};
 use crate::error::{Context, StorageError};
 use crate::journal::record::{Checkpoint, LogId};
@@ -64,6 +65,7 @@ pub(crate) struct SharedLog {
     /// Whether the last compaction failed or made no progress.
     pub(crate) compaction_failed: AtomicBool,
     pub(crate) last_pass: Mutex<Option<LastPass>>,
+    pub(crate) unread_batch: Mutex<Option<UnreadBatch>>,
     /// How often this process has rewritten a segment.
     pub(crate) rewrites: AtomicU64,
 }
@@ -105,6 +107,7 @@ impl SharedLog {
             compaction_progress: Mutex::new(None),
             compaction_failed: AtomicBool::new(false),
             last_pass: Mutex::new(None),
+            unread_batch: Mutex::new(None),
             rewrites: AtomicU64::new(0),
         }
     }

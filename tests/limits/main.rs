@@ -3,6 +3,7 @@
 mod greedy;
 mod hostile;
 mod http_limits;
+mod large_batches;
 mod open_files;
 mod quotas;
 mod small_memory;

@@ -5,6 +5,8 @@
 use std::collections::HashMap;
 use std::hash::{BuildHasherDefault, DefaultHasher, Hasher};
 
+use highwater_protocol::records::filter::KeySink;
+
 /// Memory for one key: its hash, its offset, and its share of the table.
 const BYTES_PER_KEY: usize = 48;
 
@@ -12,6 +14,9 @@ pub(super) struct KeyMap {
     newest: HashMap<u128, i64, BuildHasherDefault<PrecomputedHash>>,
     max_keys: usize,
 }
+
+/// Hashes a key, with the same result in every run, however the key is cut into pieces.
+pub(super) struct KeyHash([DefaultHasher; 2]);
 
 /// Uses the key's hash as it is, because hashing it again gains nothing.
 #[derive(Default)]
@@ -40,8 +45,8 @@ impl KeyMap {
     }
 
     /// Adds a key with its offset. Returns `false` if the key is new and there is no room.
-    pub(super) fn put(&mut self, key: &[u8], offset: i64) -> bool {
-        let hash = hash(key);
+    pub(super) fn put(&mut self, key: &KeyHash, offset: i64) -> bool {
+        let hash = key.finish();
         if let Some(content) = self.newest.get_mut(&hash) {
             *content = offset.max(*content);
             return true;
@@ -53,34 +58,63 @@ impl KeyMap {
         true
     }
 
-    /// Whether there is a newer record with this key.
-    pub(super) fn supersedes(&self, key: &[u8], offset: i64) -> bool {
-        self.newest.get(&hash(key)).is_some_and(|newest| *newest > offset)
+    /// Returns the newest offset of a key.
+    pub(super) fn get(&self, key: &KeyHash) -> Option<i64> {
+        self.newest.get(&key.finish()).copied()
+    }
+
+    pub(super) fn is_half_full(&self) -> bool {
+        self.newest.len() * 2 >= self.max_keys
     }
 }
 
-/// Hashes a key, with the same result in every run.
-fn hash(key: &[u8]) -> u128 {
-    let half = |salt: u8| {
-        let mut hasher = DefaultHasher::new();
-        hasher.write_u8(salt);
-        hasher.write(key);
-        u128::from(hasher.finish())
-    };
-    half(0) << 64 | half(1)
+impl KeyHash {
+    fn finish(&self) -> u128 {
+        let [high, low] = &self.0;
+        u128::from(high.finish()) << 64 | u128::from(low.finish())
+    }
+}
+
+impl Default for KeyHash {
+    fn default() -> Self {
+        Self([0, 1].map(|salt| {
+            let mut hasher = DefaultHasher::new();
+            hasher.write_u8(salt);
+            hasher
+        }))
+    }
+}
+
+impl KeySink for KeyHash {
+    fn add(&mut self, piece: &[u8]) {
+        for hasher in &mut self.0 {
+            hasher.write(piece);
+        }
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn key(pieces: &[&str]) -> KeyHash {
+        let mut hash = KeyHash::default();
+        pieces.iter().for_each(|piece| hash.add(piece.as_bytes()));
+        hash
+    }
+
     #[test]
     fn newest_offset_counts_and_memory_is_limited() {
+        let [a, b, c] = ["a", "b", "c"].map(|name| key(&[name]));
         let mut map = KeyMap::new(2 * BYTES_PER_KEY);
-        assert!(map.put(b"a", 1) && map.put(b"b", 2) && map.put(b"a", 3));
-        assert!(!map.put(b"c", 4), "only two keys fit");
-        assert!(map.put(b"b", 5), "a known key always fits");
-        assert!(map.supersedes(b"a", 1) && map.supersedes(b"b", 2));
-        assert!(!map.supersedes(b"a", 3) && !map.supersedes(b"c", 0));
+        assert!(map.put(&a, 1) && map.put(&b, 2) && map.put(&a, 3));
+        assert!(!map.put(&c, 4), "only two keys fit");
+        assert!(map.put(&b, 5), "a known key always fits");
+        assert_eq!([a, b, c].map(|key| map.get(&key)), [Some(3), Some(5), None]);
+    }
+
+    #[test]
+    fn the_pieces_of_a_key_do_not_matter() {
+        assert_eq!(key(&["a key of some length"]).finish(), key(&["a k", "", "ey of some le", "ngth"]).finish());
     }
 }

@@ -10,6 +10,9 @@
 //! order, and a marker comes after its records. So these are gone from the disk before their marker is.
 //! After a segment that is skipped for lack of room, markers and tombstones stay: that segment may have what they delete.
 //!
+//! A tombstone leaves only in a pass that has its key in the map, and has read every batch before it. So its key's older
+//! values leave first, whatever earlier passes could or could not read.
+//!
 //! A file beside the segments holds the progress and says which segments may have been rewritten. If it is lost, the
 //! next pass only reads more than it has to.
 
@@ -17,18 +20,18 @@ mod key_map;
 mod lag;
 mod rewrite;
 mod trimmed;
+mod unread;
 
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use bytes::Bytes;
 use highwater_protocol::ids::{Index, Offset, Timestamp};
-use highwater_protocol::records::batch::{Batch, BatchHeader};
-use highwater_protocol::records::record::records;
+use highwater_protocol::records::batch::{BatchHeader, HEADER_BYTES};
+use highwater_protocol::records::filter::{KeyedRecord, visit_keys};
 
-use self::key_map::KeyMap;
+use self::key_map::{KeyHash, KeyMap};
 pub use self::lag::Overdue;
 use self::rewrite::{Rules, SegmentRewrite, rewritten_bytes};
 use crate::disk::remove_if_there;
@@ -36,8 +39,9 @@ use crate::entry::Frame;
 use crate::error::StorageError;
 use crate::index::aborted::AbortedTransaction;
 use crate::log::LogHandle;
-use crate::reader::visit_aborted;
+use crate::reader::{visit_aborted, whole_batch};
 use crate::segment::Segment;
+pub use crate::shared_log::UnreadBatch;
 use crate::shared_log::{LastPass, Progress, SharedLog};
 
 /// The file that a pass writes before renaming it to a segment.
@@ -51,6 +55,8 @@ pub type Throttle<'a> = &'a mut dyn FnMut(u64) -> Result<(), StorageError>;
 pub struct CompactionOptions {
     /// Raft's first index: entries below it are never requested.
     pub raft_first_index: Index,
+    /// The committed log start.
+    pub log_start: Offset,
     /// The last stable offset. Later records are left alone.
     pub last_stable_offset: Offset,
     /// The current time.
@@ -80,6 +86,8 @@ pub struct Dirtiness {
     pub dirty_bytes: u64,
     /// Whether a tombstone may have had its time. After a start, that is unknown until the first pass.
     pub may_drop_tombstones: bool,
+    /// Whether a pass has come further than the log is clean, as before a restart, or past a batch that it could not read.
+    pub is_unfinished: bool,
     /// Whether the last pass failed or made no progress.
     pub has_failed: bool,
 }
@@ -93,7 +101,7 @@ pub struct CompactionResult {
     pub bytes_before: u64,
     /// Their size after.
     pub bytes_after: u64,
-    /// Whether no progress is possible, because one batch has more keys than fit into the map.
+    /// Whether no progress is possible, because more keys than fit into the map claim the same offset.
     pub is_stuck: bool,
     /// The least room that one of the skipped segments needs.
     pub needed_bytes: Option<u64>,
@@ -110,9 +118,14 @@ impl Dirtiness {
 impl LogHandle {
     /// Measures how much a pass would have to do.
     pub fn dirtiness(&self, options: &CompactionOptions) -> Dirtiness {
-        let compacted_up_to = self.0.compaction_progress().clean;
-        let has_failed = self.0.compaction_failed.load(Ordering::Relaxed);
-        let mut dirtiness = Dirtiness { clean_bytes: 0, dirty_bytes: 0, may_drop_tombstones: false, has_failed };
+        let Progress { clean: compacted_up_to, rewritten } = self.0.compaction_progress();
+        let mut dirtiness = Dirtiness {
+            clean_bytes: 0,
+            dirty_bytes: 0,
+            may_drop_tombstones: false,
+            is_unfinished: compacted_up_to < rewritten,
+            has_failed: self.0.compaction_failed.load(Ordering::Relaxed),
+        };
         let segments = eligible(&self.0, compacted_up_to, options);
         let end = end_of(&segments);
         let last_pass = *self.0.last_pass.lock();
@@ -158,21 +171,32 @@ impl LogHandle {
 
         let end = end_of(&segments);
         let mut newest = KeyMap::new(options.map_bytes);
+        if shared.last_pass.lock().is_none_or(|last| last.next_horizon <= options.now.0) {
+            read_expired_tombstones(shared, &segments, compacted_up_to, &mut newest, options, throttle)?;
+        }
         let until = read_keys(shared, &segments, compacted_up_to, &mut newest, options, throttle)?;
 
         let temporary = shared.dir.join(TEMPORARY_SEGMENT);
-        let mut rules = Rules::new(&newest, until, options);
+        let mut rules = Rules::new(shared, &newest, until, options);
         let rewritten = rewrite(shared, segments, &mut rules, &temporary, throttle);
         remove_if_there(shared.files.disk().as_ref(), &temporary)?;
         let done = rewritten?;
 
-        let clean = rules.first_skipped.unwrap_or(until);
-        if clean > compacted_up_to {
-            shared.save_compaction_progress(Progress { clean, ..shared.compaction_progress() })?;
+        let mut progress = shared.compaction_progress();
+        progress.clean = compacted_up_to.max(rules.first_skipped.unwrap_or(until));
+        let has_unread_batch = shared.unread_batch.lock().is_some();
+        if has_unread_batch {
+            // After a start, this makes a pass due.
+            progress.rewritten = progress.rewritten.max(progress.clean);
         }
+        if progress.clean > compacted_up_to || has_unread_batch {
+            shared.save_compaction_progress(progress)?;
+        }
+
         let next_horizon = rules.next_horizon.get();
         *shared.last_pass.lock() = Some(LastPass { end, needed_bytes: done.needed_bytes, next_horizon });
-        Ok(CompactionResult { is_stuck: until <= compacted_up_to && end > compacted_up_to, ..done })
+        let is_stuck = until <= compacted_up_to && end > compacted_up_to && done.segments == 0;
+        Ok(CompactionResult { is_stuck, ..done })
     }
 }
 
@@ -267,7 +291,43 @@ fn eligible(shared: &SharedLog, compacted_up_to: Offset, options: &CompactionOpt
     segments
 }
 
-/// Reads the keys of new records as far as the map has room. Returns the offset up to which all keys are in the map.
+/// Reads the keys of the tombstones that earlier passes have kept, and that may leave now. They get half of the map.
+fn read_expired_tombstones(
+    shared: &SharedLog,
+    segments: &[Arc<Segment>],
+    compacted_up_to: Offset,
+    newest: &mut KeyMap,
+    options: &CompactionOptions,
+    throttle: Throttle<'_>,
+) -> Result<(), StorageError> {
+    for segment in segments.iter().take_while(|segment| segment.base_offset < compacted_up_to) {
+        let end = segment.content.read().end;
+        segment.walk(segment.start(), end, u64::MAX, &mut |found, _| {
+            let Frame::Batch(header, _) = found.frame else { return Ok(true) };
+            if newest.is_half_full() || unread::is_behind_unread(shared, &header) {
+                return Ok(false);
+            }
+            if !header.has_delete_horizon() || header.base_timestamp > options.now.0 {
+                throttle(HEADER_BYTES as u64)?;
+                return Ok(true);
+            }
+
+            throttle(found.total as u64)?;
+            let batch = whole_batch(segment, found.position, &header)?;
+            read_batch(shared, &header, &batch.bytes, options, |record| {
+                if let Some(key) = record.key.filter(|_| record.is_tombstone && record.offset < compacted_up_to.0) {
+                    newest.put(&key, record.offset);
+                }
+                !newest.is_half_full()
+            });
+            Ok(true)
+        })?;
+    }
+    Ok(())
+}
+
+/// Reads the keys of new records as far as the map has room. Returns the offset up to which all keys are in the map, which
+/// may be inside a batch.
 fn read_keys(
     shared: &SharedLog,
     segments: &[Arc<Segment>],
@@ -280,7 +340,7 @@ fn read_keys(
     for segment in segments.iter().filter(|segment| segment.content.read().next_offset > compacted_up_to) {
         let aborted = AbortedRecords::of(shared, segment)?;
         let end = segment.content.read().end;
-        let mut has_room = true;
+        let mut full_at = None;
         segment.walk(segment.start(), end, 0, &mut |found, shown| {
             throttle(found.total as u64)?;
             if let Frame::Batch(header, _) = found.frame
@@ -292,29 +352,38 @@ fn read_keys(
                     is_aborted = false;
                 }
                 if !is_aborted {
-                    let batch = Batch { header, bytes: Bytes::copy_from_slice(shown) };
-                    has_room = note_keys(&batch, newest, options);
+                    read_batch(shared, &header, shown, options, |record| {
+                        if let Some(key) = record.key.filter(|_| record.offset >= compacted_up_to.0)
+                            && !newest.put(&key, record.offset)
+                        {
+                            full_at = Some(Offset(record.offset));
+                        }
+                        full_at.is_none()
+                    });
                 }
             }
-            if has_room {
-                until = until.max(found.next.offset);
-            }
-            Ok(has_room)
+            until = until.max(full_at.unwrap_or(found.next.offset));
+            Ok(full_at.is_none())
         })?;
-        if !has_room {
+        if full_at.is_some() {
             break;
         }
     }
     Ok(until)
 }
 
-/// Adds the keys of a batch. Returns `false` if the map is full. Unreadable records have no keys.
-fn note_keys(batch: &Batch, newest: &mut KeyMap, options: &CompactionOptions) -> bool {
-    let Ok(read) = records(batch, options.inflated_bytes) else { return true };
-    read.map_while(Result::ok).all(|record| match &record.key {
-        Some(key) => newest.put(key, record.offset),
-        None => true,
-    })
+/// Visits the records of a whole batch, as far as they can be read.
+fn read_batch(
+    shared: &SharedLog,
+    header: &BatchHeader,
+    batch: &[u8],
+    options: &CompactionOptions,
+    visit: impl FnMut(KeyedRecord<KeyHash>) -> bool,
+) {
+    let payload = batch.get(HEADER_BYTES..).unwrap_or_default();
+    if let Err(error) = visit_keys(header, payload, options.inflated_bytes, visit) {
+        unread::note(shared, header, error, options);
+    }
 }
 
 /// The aborted transactions with records in one segment.

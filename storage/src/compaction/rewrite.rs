@@ -14,11 +14,10 @@ use std::sync::atomic::Ordering;
 use bytes::Bytes;
 use highwater_protocol::ids::{EntryId, Offset};
 use highwater_protocol::records::batch::Batch;
-use highwater_protocol::records::filter::{Filtered, delete_horizon, filtered, trimmed};
-use highwater_protocol::records::record::Record;
+use highwater_protocol::records::filter::{Filtered, KeyedRecord, delete_horizon, filtered, trimmed};
 
-use super::key_map::KeyMap;
-use super::{AbortedRecords, CompactionOptions, Throttle};
+use super::key_map::{KeyHash, KeyMap};
+use super::{AbortedRecords, CompactionOptions, Throttle, unread};
 use crate::disk::{DiskFile, OpenMode, remove_if_there};
 use crate::disk_queue::DiskWork;
 use crate::entry::{Frame, FrameKind, INTERNAL_HEADER, internal_frame, parse_trusted};
@@ -35,6 +34,7 @@ const MAX_MERGED: usize = 64;
 
 /// Decides which records stay.
 pub(super) struct Rules<'a> {
+    pub(super) shared: &'a SharedLog,
     /// The newest offset of each key…
     pub(super) newest: &'a KeyMap,
     /// …below this offset. All later records stay.
@@ -64,8 +64,13 @@ pub(super) struct SegmentRewrite {
 }
 
 impl<'a> Rules<'a> {
-    pub(super) fn new(newest: &'a KeyMap, until: Offset, options: &'a CompactionOptions) -> Self {
-        Self { newest, until, options, first_skipped: None, next_horizon: Cell::new(i64::MAX), is_trim: false }
+    pub(super) fn new(
+        shared: &'a SharedLog,
+        newest: &'a KeyMap,
+        until: Offset,
+        options: &'a CompactionOptions,
+    ) -> Self {
+        Self { shared, newest, until, options, first_skipped: None, next_horizon: Cell::new(i64::MAX), is_trim: false }
     }
 
     /// Removes internal frames, markers, aborted records and obsolete records.
@@ -93,29 +98,39 @@ impl<'a> Rules<'a> {
         if planted!(TombstoneGoesAtOnce) {
             is_over = true;
         }
+        let is_behind_unread = unread::is_behind_unread(self.shared, &batch.header);
+        let drops_tombstones = is_over && !is_behind_unread && self.first_skipped.is_none();
+
         let horizon = options.now.0.saturating_add(options.delete_retention_ms);
         let mut keeps_tombstone = false;
-        let left = filtered(batch, options.inflated_bytes, horizon, &mut |record: &Record| {
-            let stays = self.keeps(record, is_over);
-            keeps_tombstone |= stays && record.value.is_none();
+        let left = filtered(batch, options.inflated_bytes, horizon, &mut |record| {
+            let stays = self.keeps(record, drops_tombstones);
+            keeps_tombstone |= stays && record.is_tombstone;
             stays
         });
 
-        if keeps_tombstone && left.is_ok() {
+        if keeps_tombstone && left.is_ok() && !is_behind_unread {
             let horizon = delete_horizon(batch).unwrap_or(horizon);
             self.next_horizon.set(self.next_horizon.get().min(horizon));
         }
-        left.unwrap_or(Filtered::Unchanged)
+        left.unwrap_or_else(|error| {
+            unread::note(self.shared, &batch.header, error, options);
+            Filtered::Unchanged
+        })
     }
 
-    /// Whether a record stays. `drops_tombstones` says that the tombstones of its batch have had their time.
-    fn keeps(&self, record: &Record, drops_tombstones: bool) -> bool {
+    /// Whether a record stays. `drops_tombstones` says that the tombstones of its batch may leave.
+    fn keeps(&self, record: &KeyedRecord<KeyHash>, drops_tombstones: bool) -> bool {
         if record.offset >= self.until.0 {
             return true;
         }
         let Some(key) = &record.key else { return false };
-        let is_gone = record.value.is_none() && drops_tombstones && self.first_skipped.is_none();
-        !self.newest.supersedes(key, record.offset) && !is_gone
+        match self.newest.get(key) {
+            Some(newest) if newest > record.offset => false,
+            // This pass has removed the older records of the key.
+            Some(newest) if newest == record.offset => !(record.is_tombstone && drops_tombstones),
+            _ => true,
+        }
     }
 }
 

@@ -47,7 +47,7 @@ impl LogHandle {
         };
 
         let no_keys = KeyMap::new(0);
-        let mut rules = Rules { is_trim: true, ..Rules::new(&no_keys, log_start, options) };
+        let mut rules = Rules { is_trim: true, ..Rules::new(shared, &no_keys, log_start, options) };
         let temporary = shared.dir.join(TEMPORARY_SEGMENT);
         let rewritten = rewrite(shared, vec![segment], &mut rules, &temporary, throttle);
         remove_if_there(shared.files.disk().as_ref(), &temporary)?;

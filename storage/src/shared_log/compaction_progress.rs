@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use highwater_protocol::ids::Offset;
+use highwater_protocol::records::batch::RecordsError;
 
 use super::SharedLog;
 use crate::atomic_file;
@@ -30,6 +31,19 @@ pub(crate) struct LastPass {
     pub(crate) needed_bytes: Option<u64>,
     /// When the first of the tombstones that it kept may be removed; `i64::MAX` without any.
     pub(crate) next_horizon: i64,
+}
+
+/// The first batch whose records compaction could not read.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct UnreadBatch {
+    /// Its first offset.
+    pub base_offset: Offset,
+    /// The offset after it.
+    pub next_offset: Offset,
+    /// The reason.
+    pub error: RecordsError,
+    /// The limit for its decompressed records at that time.
+    pub(crate) inflated_bytes: usize,
 }
 
 impl Progress {
@@ -74,7 +88,10 @@ impl SharedLog {
         if self.state.read().segments.is_empty() {
             return Ok(());
         }
-        progress.write(self.files.disk().as_ref(), &self.dir)?;
+        // A start forgets the unread batch, and has to find it again.
+        let unread = self.unread_batch.lock().as_ref().map(|unread| unread.base_offset);
+        let clean = unread.map_or(progress.clean, |unread| unread.min(progress.clean));
+        Progress { clean, ..progress }.write(self.files.disk().as_ref(), &self.dir)?;
         *self.compaction_progress.lock() = Some(progress);
         Ok(())
     }

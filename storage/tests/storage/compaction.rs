@@ -37,6 +37,7 @@ fn options(log: &Log, wall: i64) -> CompactionOptions {
         min_lag_ms: 0,
         delete_retention_ms: RETENTION_MS,
         map_bytes: 1 << 20,
+        log_start: Offset(0),
         inflated_bytes: 1 << 20,
         segment_bytes: 4_000,
         free_bytes: u64::MAX,

@@ -15,5 +15,6 @@ mod tail;
 mod times;
 mod transactions;
 mod transfer;
+mod unread_batches;
 mod unused_journal;
 mod write_back;

@@ -103,6 +103,7 @@ fn compact(log: &Log, last_stable_offset: Offset) -> usize {
         min_lag_ms: 0,
         delete_retention_ms: 1_000,
         map_bytes: 1 << 20,
+        log_start: Offset(0),
         inflated_bytes: 1 << 20,
         segment_bytes: 4_000,
         free_bytes: u64::MAX,

@@ -222,6 +222,7 @@ fn received_log_knows_what_was_compacted() {
         min_lag_ms: 0,
         delete_retention_ms: 0,
         map_bytes: 1 << 16,
+        log_start: Offset(0),
         inflated_bytes: 1 << 20,
         segment_bytes: 0,
         free_bytes: u64::MAX,

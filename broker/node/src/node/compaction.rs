@@ -5,11 +5,12 @@ use std::sync::Arc;
 
 use highwater_core::config::cleaner::CleanerConfig;
 use highwater_core::config::topic::TopicConfig;
-use highwater_protocol::ids::Timestamp;
-use highwater_storage::compaction::{CompactionOptions, CompactionResult, Dirtiness, Throttle};
+use highwater_protocol::ids::{Offset, Timestamp};
+use highwater_storage::compaction::{CompactionOptions, CompactionResult, Dirtiness, Throttle, UnreadBatch};
 use highwater_storage::error::StorageError;
 use highwater_storage::store::SpaceReport;
 
+use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
 use crate::limits::LEAST_KEY_MAP_BYTES;
 use crate::node::Node;
@@ -55,14 +56,16 @@ impl Node {
     }
 
     /// Compacts the log with the highest priority. Returns `None` if no log is due. Several threads may call it.
-    pub fn compact(&self, wall: Timestamp, throttle: Throttle<'_>, outbox: &mut dyn Outbox) -> Option<CompactionPass> {
-        // It might remove tombstones and young records early.
-        if self.disputed_lead_ms().is_some() {
+    pub fn compact(&self, clock: Clock, throttle: Throttle<'_>, outbox: &mut dyn Outbox) -> Option<CompactionPass> {
+        // Compaction needs no leader, so a node that starts alone with a wrong clock would remove tombstones early.
+        if !self.context.clocks.has_heard_majority() {
             return None;
         }
+        self.retry_unread_batches(outbox);
+
         let cleaner = self.cleaner_config();
         let mut due: Vec<DirtyLog> =
-            self.partitions().into_iter().filter_map(|partition| self.candidate(partition, &cleaner, wall)).collect();
+            self.partitions().into_iter().filter_map(|partition| self.candidate(partition, &cleaner, clock)).collect();
         due.sort_by(|left, right| right.priority().partial_cmp(&left.priority()).unwrap_or(Ordering::Equal));
 
         let throttle: Throttle<'_> = &mut self.watching_space(throttle);
@@ -72,8 +75,14 @@ impl Node {
             if !self.claim(&next.partition, &next.bounds, &cleaner) {
                 continue;
             }
+            let was_all_read = handle.unread_batch().is_none();
             let compacted = handle.compact(&next.bounds, throttle);
             self.compacting.lock().remove(&handle.id());
+
+            let new_unread = handle.unread_batch().filter(|_| was_all_read);
+            if let Some(UnreadBatch { base_offset, error, .. }) = &new_unread {
+                tracing::warn!(replica = %key, offset = base_offset.0, %error, "compaction cannot read a batch, and keeps all later tombstones; see `highwater cluster health`");
+            }
 
             match compacted {
                 Ok(done) if done.is_stuck => {
@@ -83,6 +92,8 @@ impl Node {
                     let room_bytes = next.bounds.free_bytes;
                     tracing::warn!(replica = %key, needed_bytes, room_bytes, "cannot compact: the new segment does not fit on the disk; free space");
                 }
+                // Memory may be enough for a retry and not for a pass. That must not keep the cleaner busy.
+                Ok(CompactionResult { segments: 0, .. }) if new_unread.is_some() => {}
                 Ok(done) => {
                     tracing::debug!(replica = %key, ?done, "compacted");
                     return Some(CompactionPass { done, ratio: next.dirtiness.ratio() });
@@ -93,6 +104,40 @@ impl Node {
             }
         }
         None
+    }
+
+    /// Returns the compacted partitions that keep their tombstones, each with the batch that is the reason.
+    pub fn unread_batches(&self) -> Vec<(Arc<dyn Partition>, UnreadBatch)> {
+        let mut batches = Vec::new();
+        for partition in self.partitions() {
+            if let Some(unread) = self.store.handle(partition.log_id()).and_then(|log| log.unread_batch())
+                && Arc::clone(&partition).topic_config().compacts()
+            {
+                batches.push((partition, unread));
+            }
+        }
+        batches
+    }
+
+    fn retry_unread_batches(&self, outbox: &mut dyn Outbox) {
+        for (partition, _) in self.unread_batches() {
+            let Some(log) = self.store.handle(partition.log_id()) else { continue };
+            let Some(view) = partition.committed() else { continue };
+            let limit = Arc::clone(&partition).topic_config().max_decompressed_bytes;
+            if !self.compacting.lock().insert(log.id()) {
+                continue;
+            }
+            let retried = log.retry_unread_batch(limit, view.log_start);
+            self.compacting.lock().remove(&log.id());
+
+            match retried {
+                Ok(()) => {}
+                Err(error @ StorageError::Corrupt { .. }) => partition.read_failed(error, outbox),
+                Err(error) => {
+                    tracing::warn!(replica = %partition.key(), %error, "compaction failed; the log is unchanged")
+                }
+            }
+        }
     }
 
     /// The number of logs that are being compacted.
@@ -133,14 +178,15 @@ impl Node {
         may_begin && running.insert(partition.log_id())
     }
 
-    fn candidate(&self, partition: Arc<dyn Partition>, cleaner: &CleanerConfig, wall: Timestamp) -> Option<DirtyLog> {
+    fn candidate(&self, partition: Arc<dyn Partition>, cleaner: &CleanerConfig, clock: Clock) -> Option<DirtyLog> {
         let config = Arc::clone(&partition).topic_config();
         if !config.compacts() {
             return None;
         }
         let log = self.store.handle(partition.log_id())?;
         // If a segment cannot be read, the pass reports that.
-        let is_overdue = log.overdue(wall, config.max_compaction_lag_ms).map_or(true, |found| found.is_sealed_overdue);
+        let overdue = log.overdue(clock.wall, config.max_compaction_lag_ms);
+        let is_overdue = overdue.map_or(true, |found| found.is_sealed_overdue);
 
         let is_full = !self.store.check_space().is_enough();
         let is_at_limit = self.is_at_disk_limit(&config);
@@ -151,14 +197,18 @@ impl Node {
         } else {
             KeptFor::All
         };
-        let bounds = self.compaction_options(&partition, &config, kept_for, cleaner, wall)?;
+        let bounds = self.compaction_options(&partition, &config, kept_for, cleaner, clock)?;
 
         if config.min_compaction_lag_ms > 0 {
             // This limit goes by the timestamps of the records, not by what their headers claim.
             log.ages(Timestamp(i64::MAX)).ok()?;
         }
         let dirtiness = log.dirtiness(&bounds);
-        let is_worth_a_pass = is_full || is_at_limit || is_overdue || dirtiness.ratio() >= config.min_dirty_ratio;
+        let is_worth_a_pass = is_full
+            || is_at_limit
+            || is_overdue
+            || dirtiness.is_unfinished
+            || dirtiness.ratio() >= config.min_dirty_ratio;
         let drops_promptly = is_at_limit || config.max_compaction_lag_ms < i64::MAX;
         let is_due =
             (dirtiness.dirty_bytes > 0 && is_worth_a_pass) || (drops_promptly && dirtiness.may_drop_tombstones);
@@ -172,16 +222,18 @@ impl Node {
         config: &TopicConfig,
         kept_for: KeptFor,
         cleaner: &CleanerConfig,
-        wall: Timestamp,
+        clock: Clock,
     ) -> Option<CompactionOptions> {
         let (raft_first_index, last_stable_offset) = Arc::clone(partition).compaction_input(kept_for)?;
         let space = self.store.check_space();
         Some(CompactionOptions {
             raft_first_index,
             last_stable_offset,
-            now: wall,
+            log_start: partition.committed().map_or(Offset(0), |view| view.log_start),
+            now: clock.earliest(),
             min_lag_ms: config.min_compaction_lag_ms,
-            delete_retention_ms: config.delete_retention_ms,
+            // A tombstone stays for this long by the latest clock.
+            delete_retention_ms: config.delete_retention_ms.saturating_add(clock.dispute_ms),
             map_bytes: cleaner.map_bytes / self.most_compactions(cleaner),
             inflated_bytes: config.max_decompressed_bytes,
             // Retention deletes whole segments, which are as old as their newest record. So where it applies, segments

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use highwater_protocol::ids::{Monotonic, Offset, Timestamp};
+use highwater_protocol::ids::{Monotonic, Offset};
 use highwater_storage::compaction::Throttle;
 use highwater_storage::error::StorageError;
 use highwater_storage::reader::LogReader;
@@ -42,7 +42,7 @@ impl Node {
         for segment in self.due_cut_segments(clock.now) {
             let partition = Arc::clone(&segment.partition);
             let key = (partition.log_id(), segment.base_offset);
-            match self.erase_in(&segment, clock.wall, throttle, outbox) {
+            match self.erase_in(&segment, clock, throttle, outbox) {
                 Ok(true) => {}
                 Ok(false) | Err(StorageError::Interrupted) => continue,
                 Err(error @ StorageError::Corrupt { .. }) => partition.read_failed(error, outbox),
@@ -92,7 +92,7 @@ impl Node {
     fn erase_in(
         &self,
         segment: &CutSegment,
-        wall: Timestamp,
+        clock: Clock,
         throttle: Throttle<'_>,
         outbox: &mut dyn Outbox,
     ) -> Result<bool, StorageError> {
@@ -112,7 +112,7 @@ impl Node {
         let cleaner = self.cleaner_config();
         let config = Arc::clone(partition).topic_config();
         let kept_for = if segment.is_urgent { KeptFor::Alive } else { KeptFor::All };
-        let Some(options) = self.compaction_options(partition, &config, kept_for, &cleaner, wall) else {
+        let Some(options) = self.compaction_options(partition, &config, kept_for, &cleaner, clock) else {
             return Ok(false);
         };
         if !self.claim(partition, &options, &cleaner) {

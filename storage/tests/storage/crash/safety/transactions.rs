@@ -74,6 +74,7 @@ fn compaction(log: &Log) -> Interlude {
         min_lag_ms: 0,
         delete_retention_ms: 1_000,
         map_bytes: 1 << 16,
+        log_start: Offset(0),
         inflated_bytes: 1 << 16,
         segment_bytes: 1 << 16,
         free_bytes: u64::MAX,

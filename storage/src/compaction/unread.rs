@@ -1,0 +1,81 @@
+//! A batch whose records compaction cannot read. It may have a value of any key, so all later tombstones stay.
+//!
+//! Passes go on behind it. But the progress on the disk stops at it, so the first pass after a start finds it again.
+
+use highwater_protocol::ids::Offset;
+use highwater_protocol::records::batch::{BatchHeader, RecordsError};
+use highwater_protocol::records::filter::visit_keys;
+
+use super::CompactionOptions;
+use super::key_map::KeyHash;
+use crate::entry::Frame;
+use crate::error::StorageError;
+use crate::log::LogHandle;
+use crate::reader::whole_batch;
+use crate::shared_log::{Progress, SharedLog, UnreadBatch};
+
+impl LogHandle {
+    /// Returns the first batch that compaction could not read.
+    pub fn unread_batch(&self) -> Option<UnreadBatch> {
+        self.0.unread_batch.lock().clone()
+    }
+
+    /// Checks whether that batch is readable now, or gone. Then the next pass begins at it. No compaction of this log may
+    /// run meanwhile.
+    pub fn retry_unread_batch(&self, inflated_bytes: usize, log_start: Offset) -> Result<(), StorageError> {
+        let Some(unread) = self.unread_batch() else { return Ok(()) };
+        let shared = &self.0;
+
+        if unread.next_offset > log_start {
+            let may_pass = matches!(unread.error, RecordsError::NoMemory(_)) || unread.inflated_bytes != inflated_bytes;
+            if !may_pass {
+                return Ok(());
+            }
+            if let Some(error) = read_again(shared, unread.base_offset, inflated_bytes)? {
+                *shared.unread_batch.lock() = Some(UnreadBatch { error, inflated_bytes, ..unread });
+                return Ok(());
+            }
+        }
+
+        // Its keys have not removed older records, nor have later keys removed its records.
+        let progress = shared.compaction_progress();
+        shared.save_compaction_progress(Progress { clean: progress.clean.min(unread.base_offset), ..progress })?;
+        *shared.unread_batch.lock() = None;
+        *shared.last_pass.lock() = None;
+        Ok(())
+    }
+}
+
+/// Notes that a batch could not be read, unless an earlier one is known. Below the log start, no reader gets its values.
+pub(super) fn note(shared: &SharedLog, header: &BatchHeader, error: RecordsError, options: &CompactionOptions) {
+    let base_offset = Offset(header.base_offset);
+    let next_offset = header.next_offset();
+    if next_offset > options.log_start && !is_behind_unread(shared, header) {
+        let inflated_bytes = options.inflated_bytes;
+        *shared.unread_batch.lock() = Some(UnreadBatch { base_offset, next_offset, error, inflated_bytes });
+    }
+}
+
+/// Whether this batch or an earlier one could not be read.
+pub(super) fn is_behind_unread(shared: &SharedLog, header: &BatchHeader) -> bool {
+    shared.unread_batch.lock().as_ref().is_some_and(|unread| unread.base_offset.0 <= header.base_offset)
+}
+
+/// Returns why the batch at an offset cannot be read, if it still exists.
+fn read_again(shared: &SharedLog, offset: Offset, inflated_bytes: usize) -> Result<Option<RecordsError>, StorageError> {
+    let segments = shared.state.read().segments.clone();
+    let Some(segment) = segments.iter().rfind(|segment| segment.base_offset <= offset) else { return Ok(None) };
+
+    let mut error = None;
+    let end = segment.content.read().end;
+    segment.walk(segment.start(), end, u64::MAX, &mut |found, _| {
+        if let Frame::Batch(header, _) = found.frame
+            && header.base_offset == offset.0
+        {
+            let batch = whole_batch(segment, found.position, &header)?;
+            error = visit_keys::<KeyHash>(&header, &batch.payload(), inflated_bytes, |_| true).err();
+        }
+        Ok(found.next.offset <= offset)
+    })?;
+    Ok(error)
+}

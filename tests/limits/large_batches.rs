@@ -1,0 +1,94 @@
+//! A node that finds a limit of 256 MiB, and batches that are nearly as large when decompressed.
+
+use std::time::Duration;
+
+use bytes::{Bytes, BytesMut};
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::records::builder::BatchBuilder;
+use highwater_protocol::records::compression::Compression;
+use highwater_protocol::records::record::Record;
+use highwater_tests::clock::now_ms;
+use highwater_tests::node::TestNode;
+use highwater_tests::{calls, wait};
+
+const MIB: usize = 1 << 20;
+const DEADLINE: Duration = Duration::from_secs(120);
+const SETTINGS: &[(&str, &str)] = &[("log.cleaner.backoff.ms", "50")];
+const COMPACTED: &[(&str, &str)] =
+    &[("cleanup.policy", "compact"), ("max.compaction.lag.ms", "100"), ("delete.retention.ms", "100")];
+
+/// Starts a node that sees the files of a cgroup of 256 MiB, in both versions. Nothing enforces the limit.
+fn start_small() -> TestNode {
+    let script = "mount -t tmpfs none /sys/fs/cgroup && cd /sys/fs/cgroup && mkdir memory && echo 268435456 > memory.max && \
+                  cp memory.max memory/memory.limit_in_bytes && exec \"$@\"";
+    TestNode::start_under(&["unshare", "--mount", "sh", "-c", script, "sh"], SETTINGS)
+}
+
+/// Builds a batch with a value of the key `ann`, and with so many documents of this size.
+fn documents(count: usize, bytes: usize) -> BytesMut {
+    let mut builder = BatchBuilder::new(Compression::Zstd);
+    builder.push(&Record::new(Some("ann"), Some("her address"), now_ms()));
+    let value = Some(Bytes::from(vec![b'a'; bytes]));
+    for number in 0..count {
+        builder.push(&Record { value: value.clone(), ..Record::new(Some(&number.to_string()), None, now_ms()) });
+    }
+    builder.build().expect("builds")
+}
+
+fn produce(node: &TestNode, topic: &str, batch: BytesMut) -> ErrorCode {
+    ErrorCode::from_number(calls::produce(&mut node.connect(), topic, 0, -1, batch).expect("answers").error_code)
+}
+
+fn delete_ann(node: &TestNode, topic: &str) {
+    let mut builder = BatchBuilder::new(Compression::None);
+    builder.push(&Record::new(Some("ann"), None, now_ms()));
+    assert_eq!(produce(node, topic, builder.build().expect("builds")), ErrorCode::None);
+}
+
+fn wait_for_records(node: &TestNode, topic: &str, expected: usize) {
+    wait::until(&format!("{topic} has {expected} records"), DEADLINE, || {
+        let batches = calls::batches(&mut node.connect(), topic, 0, 0).expect("answers");
+        batches.iter().map(|batch| batch.header.count as usize).sum::<usize>() == expected
+    });
+}
+
+/// Such a node rejected batches above 32 MiB, and did not compact those that it had.
+#[test]
+#[ignore = "needs root"]
+fn a_small_node_accepts_and_compacts_250_mib_in_one_batch() {
+    let node = start_small();
+    for (topic, count, bytes) in [("many", 250, MIB), ("one", 1, 250 * MIB)] {
+        node.create_topic(topic, 1, COMPACTED);
+        assert_eq!(produce(&node, topic, documents(count, bytes)), ErrorCode::None);
+        delete_ann(&node, topic);
+        wait_for_records(&node, topic, count);
+    }
+
+    // The validation of schemas needs the whole batch.
+    node.create_topic("validated", 1, &[("value.schema.validation", "id")]);
+    assert_eq!(produce(&node, "validated", documents(250, MIB)), ErrorCode::KafkaStorageError);
+    assert!(node.process.peak() < 160 * MIB as u64, "{} bytes", node.process.peak());
+}
+
+/// After the limit had shrunk, a deleted key got its old value back, and health said `healthy`.
+#[test]
+fn health_names_the_batch_that_keeps_tombstones_until_it_is_readable() {
+    let mut node = TestNode::start(SETTINGS);
+    node.create_topic("t", 1, COMPACTED);
+    assert_eq!(produce(&node, "t", documents(2, MIB)), ErrorCode::None);
+    node.ok(&["topic", "alter", "t", "--set", "max.decompressed.message.bytes=100000"], "");
+    delete_ann(&node, "t");
+
+    let is_reported = |node: &TestNode| {
+        let health = node.run(&["cluster", "health"], "").all_text();
+        health.contains("keeps the tombstones of t-0") && health.contains("max.decompressed.message.bytes")
+    };
+    wait::until("health warns", DEADLINE, || is_reported(&node));
+    node.restart();
+    wait::until("health warns after a restart", DEADLINE, || is_reported(&node));
+    wait_for_records(&node, "t", 4);
+
+    node.ok(&["topic", "alter", "t", "--set", "max.decompressed.message.bytes=10000000"], "");
+    wait_for_records(&node, "t", 2);
+    assert!(!is_reported(&node));
+}
