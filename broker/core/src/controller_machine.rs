@@ -16,7 +16,7 @@ impl Machine for ControllerMachine {
     type View = Arc<Image>;
 
     fn decide(&mut self, at: &LeaderContext<'_>, request: Request, token: Token, out: &mut Outcome<Reply>) {
-        let (command, reply) = self.command_for(request, at.wall);
+        let (command, reply) = self.command_for(request, at.wall, at.earliest());
         match command {
             Some(command) => {
                 out.append = Some(Append::Command(command));

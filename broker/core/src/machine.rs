@@ -29,8 +29,10 @@ pub struct Token(pub u64);
 pub struct LeaderContext<'a> {
     /// Monotonic clock.
     pub now: Monotonic,
-    /// Wall clock: the host's, unless that is far from those of most nodes.
+    /// Wall clock: the host's, unless that is far from those of most nodes. Without a majority, the latest of those that disagree.
     pub wall: Timestamp,
+    /// How far the earliest clock is behind `wall`, while clocks disagree and there is no majority. Otherwise 0.
+    pub dispute_ms: i64,
     /// Term in which this replica leads.
     pub epoch: LeaderEpoch,
     /// Last folded entry.
@@ -45,6 +47,13 @@ pub struct LeaderContext<'a> {
     pub config: &'a TopicConfig,
     /// Topics and settings of the cluster, for the group machine.
     pub cluster: &'a Cluster,
+}
+
+impl LeaderContext<'_> {
+    /// Returns the time by which state expires. What is stamped with `wall` then never expires early, whichever clock is right.
+    pub fn earliest(&self) -> Timestamp {
+        Timestamp(self.wall.0.saturating_sub(self.dispute_ms))
+    }
 }
 
 /// The content of a new entry.

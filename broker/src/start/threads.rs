@@ -484,7 +484,7 @@ impl NodeThreads {
             while config.is_enabled && !self.is_stopping() {
                 self.node.erase_trimmed(self.clocks.read(), &mut throttle, &mut actions);
                 actions.run(&self.notifiers);
-                let cleaned = self.node.compact(self.clocks.read().wall, &mut throttle, &mut actions);
+                let cleaned = self.node.compact(self.clocks.read(), &mut throttle, &mut actions);
                 actions.run(&self.notifiers);
                 let Some(cleaned) = cleaned else { break };
                 self.metrics.record_compaction(&cleaned);

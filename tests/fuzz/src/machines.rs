@@ -95,6 +95,7 @@ impl<M: Machine> Leader<M> {
         let at = LeaderContext {
             now: Monotonic(self.now),
             wall: Timestamp(1_700_000_000_000),
+            dispute_ms: 0,
             epoch: LeaderEpoch(1),
             folded: id(self.log.len()),
             in_sync: 1,

@@ -231,7 +231,7 @@ impl Host {
         let wall = Timestamp(true_time(now_us) + self.skew_ms);
         match self.node() {
             Some(node) => node.majority_time().correct(now, wall),
-            None => Clock { now, wall, skew_ms: 0 },
+            None => Clock { now, wall, skew_ms: 0, dispute_ms: 0 },
         }
     }
 

@@ -299,8 +299,8 @@ impl ControllerMachine {
         self.free_memory = free_memory;
     }
 
-    /// Decides a request. Returns the command with its changes, if it has any, and the reply.
-    pub(crate) fn command_for(&self, request: Request, wall: Timestamp) -> (Option<Bytes>, Reply) {
+    /// Decides a request. Returns the command with its changes, if it has any, and the reply. Logins expire by `earliest`.
+    pub(crate) fn command_for(&self, request: Request, wall: Timestamp, earliest: Timestamp) -> (Option<Bytes>, Reply) {
         let image = &self.image;
         let placement = || Placement::of(image).avoiding(&self.avoided);
         let free_bytes = self.free_memory.least_bytes.unwrap_or(usize::MAX);
@@ -346,7 +346,7 @@ impl ControllerMachine {
             Request::DeleteAcls(request) => security::acls::delete(image, &request),
             Request::AlterCredentials(edits) => security::credentials::alter(image, &edits, free_bytes),
             Request::AlterUserGroups(request) => security::user_groups::alter(image, &request, free_bytes),
-            Request::StartLogin(login) => logins::start(image, login, wall),
+            Request::StartLogin(login) => logins::start(image, login, earliest),
             Request::UpdateLogin(update) => logins::update(image, update),
             Request::EndLogin(id) => (logins::end(image, id), Reply::Accepted),
             Request::ImportUsers(request) => security::import::import(image, &request, free_bytes),

@@ -256,7 +256,7 @@ fn exceeded_limit(at: &LeaderContext<'_>, header: &BatchHeader) -> Option<Reject
     let ahead = newest.saturating_sub(at.wall.0);
     // A first record without a timestamp (-1) says nothing about the age of the batch.
     let oldest = if header.base_timestamp < 0 { newest } else { header.base_timestamp.min(newest) };
-    let behind = at.wall.0.saturating_sub(oldest);
+    let behind = at.earliest().0.saturating_sub(oldest);
     let has_time = newest >= 0;
     if has_time && ahead > config.timestamp_after_max_ms {
         let message = format!(

@@ -25,7 +25,7 @@ impl DataMachine {
             expiration_ms: at.config.producer_expiration_ms,
             old_below: Index(0),
             term: at.epoch,
-            expired_before: Timestamp(at.wall.0.saturating_sub_unsigned(at.config.producer_expiration_ms)),
+            expired_before: Timestamp(at.earliest().0.saturating_sub_unsigned(at.config.producer_expiration_ms)),
         };
         let mut check_ms = EXPIRY_CHECK_MS;
         if self.producers.is_crowded() || at.memory >= MemoryRoom::Short {

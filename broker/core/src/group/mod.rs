@@ -211,7 +211,8 @@ impl Machine for GroupMachine {
                 decision.reply(token, Reply::QueuesStored(answers));
             }
             Request::DescribeQueues(group) => {
-                decision.reply(token, Reply::DescribeQueues(self.report_queues(&group, &at.cluster.image, at.wall)));
+                decision
+                    .reply(token, Reply::DescribeQueues(self.report_queues(&group, &at.cluster.image, at.earliest())));
             }
             Request::ResetQueues(request, epochs) => {
                 let response = self.reset_queues(&request, &epochs, at, &mut decision);

@@ -215,7 +215,6 @@ impl Offsets {
         at: &LeaderContext<'_>,
         limit: usize,
     ) -> (Vec<Change>, bool) {
-        let wall = at.wall;
         let image = &at.cluster.image;
         let kept_ms = at.cluster.group_config.offsets_retention_ms;
 
@@ -225,7 +224,7 @@ impl Offsets {
             if value.commit_timestamp == COPIED {
                 let is_left = image.topic_by_id(value.topic_id).is_some() && image.mirrors.topic(&key.topic).is_none();
                 if is_left && expired.len() < limit {
-                    let committed = OffsetCommitValue { commit_timestamp: wall.0, ..value.clone() };
+                    let committed = OffsetCommitValue { commit_timestamp: at.wall.0, ..value.clone() };
                     expired.push(Change::offset(&key, Some(&committed)));
                 }
                 remaining += 1;
@@ -239,8 +238,8 @@ impl Offsets {
                 }
             };
             let is_over = base.is_some_and(|base| match value.expire_timestamp {
-                -1 => wall.0.saturating_sub(base) >= kept_ms,
-                until => wall.0 >= until,
+                -1 => at.earliest().0.saturating_sub(base) >= kept_ms,
+                until => at.earliest().0 >= until,
             });
             if is_over && expired.len() < limit {
                 expired.push(Change::offset(&key, None));

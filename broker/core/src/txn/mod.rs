@@ -405,7 +405,7 @@ impl TxnMachine {
         for (id, known) in &self.transactions {
             // An id with an unfinished transaction stays, or its partitions would never get their markers.
             let is_finished = matches!(known.phase, TxnPhase::Empty | TxnPhase::Complete(_));
-            if is_finished && at.wall.0.saturating_sub(known.changed.0) >= expiration_ms {
+            if is_finished && at.earliest().0.saturating_sub(known.changed.0) >= expiration_ms {
                 let key = TransactionLogKey { transactional_id: id.clone() };
                 tombstones.push(Change::new::<_, TransactionLogValue>(&key, None));
             }
@@ -427,9 +427,9 @@ fn inherited_timeout(transaction: &Transaction, at: &LeaderContext<'_>) -> Monot
     // The clock of the last coordinator may be hours ahead of this one, and must not extend the timeout
     // (transaction rule 1).
     let started = transaction.started.unwrap_or(at.wall);
-    let mut elapsed_ms = at.wall.0.saturating_sub(started.0).max(0);
+    let mut elapsed_ms = at.earliest().0.saturating_sub(started.0).max(0);
     if planted!(TimeoutFollowsClock) {
-        elapsed_ms = at.wall.0.saturating_sub(started.0);
+        elapsed_ms = at.earliest().0.saturating_sub(started.0);
     }
 
     let left_ms = i64::from(transaction.timeout_ms).saturating_sub(elapsed_ms);

@@ -100,6 +100,7 @@ impl TestPartition {
         let at = LeaderContext {
             now: Monotonic(self.now),
             wall: Timestamp(self.wall),
+            dispute_ms: 0,
             epoch: LeaderEpoch(self.term),
             folded: self.last(),
             in_sync: self.caught_up,

@@ -253,6 +253,7 @@ fn leading<'a>(
     LeaderContext {
         now: Monotonic(now),
         wall: Timestamp(WALL + i64::try_from(now).expect("soon")),
+        dispute_ms: 0,
         epoch: LeaderEpoch(term),
         folded,
         in_sync: 1,

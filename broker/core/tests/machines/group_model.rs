@@ -554,6 +554,7 @@ fn leading<'a>(
     LeaderContext {
         now: Monotonic(now),
         wall: Timestamp(1_000_000 + i64::try_from(now).expect("soon")),
+        dispute_ms: 0,
         epoch: LeaderEpoch(term),
         folded,
         in_sync: 1,

@@ -24,6 +24,7 @@ fn decide(machine: &mut DataMachine, request: MirrorRequest) -> Reply {
     let at = LeaderContext {
         now: Monotonic(0),
         wall: Timestamp(0),
+        dispute_ms: 0,
         epoch,
         folded,
         in_sync: 1,

@@ -72,6 +72,7 @@ impl TestQueue {
         let at = LeaderContext {
             now: Monotonic(self.now),
             wall: Timestamp(WALL + self.now.cast_signed()),
+            dispute_ms: 0,
             epoch: LeaderEpoch(self.term),
             folded: EntryId::default(),
             in_sync: 1,
@@ -192,7 +193,8 @@ impl TestQueue {
             let next = found.last().map_or(self.view().high_watermark, |batch| batch.header.next_offset());
             let bytes: Bytes = found.iter().flat_map(|batch| batch.bytes.to_vec()).collect();
             let batches = Batches { bytes, next, aborted: Vec::new() };
-            let mut read = Read::of(&batches, &wanted, &Self::config(), LeaderEpoch(self.term), Offset(self.log_start));
+            let mut read = Read::of(&batches, &wanted, &Self::config(), LeaderEpoch(self.term), Offset(self.log_start))
+                .expect("has memory");
             read.runs.retain(|run| !self.aborted.contains(&run.batch));
 
             let Some(QueueReply::Locked(locked)) = self.ask(None, Action::Lock(holder(who), limits, read)) else {

@@ -28,6 +28,8 @@ struct Coordinator {
     last: EntryId,
     term: i32,
     now: u64,
+    /// How far another node's clock is ahead, without a majority.
+    dispute_ms: i64,
     next_producer_id: i64,
     next_token: u64,
     memory: MemoryRoom,
@@ -43,6 +45,7 @@ impl Coordinator {
             last: EntryId::default(),
             term: 0,
             now: 0,
+            dispute_ms: 0,
             next_producer_id: 7,
             next_token: 0,
             memory: MemoryRoom::Enough,
@@ -69,7 +72,8 @@ impl Coordinator {
     fn with(&mut self, act: impl FnOnce(&mut TxnMachine, &LeaderContext<'_>, &mut Outcome<Reply>)) -> bool {
         let at = LeaderContext {
             now: Monotonic(self.now),
-            wall: Timestamp(1_000_000 + i64::try_from(self.now).expect("small")),
+            wall: Timestamp(1_000_000 + i64::try_from(self.now).expect("small") + self.dispute_ms),
+            dispute_ms: self.dispute_ms,
             epoch: LeaderEpoch(self.term),
             folded: self.last,
             in_sync: 3,
@@ -571,6 +575,18 @@ fn a_transaction_that_has_ended_with_a_new_epoch_can_be_ended_again_by_an_old_cl
         let (mut coordinator, _, last) = in_state(state, true);
         assert_eq!(coordinator.ask(&end(last, Marker::Commit, false)), Some(Reply::Ended(last)), "{state}");
         assert_eq!(coordinator.ask(&end(last, Marker::Abort, false)), rejected(ErrorCode::ProducerFenced), "{state}");
+    }
+}
+
+#[test]
+fn a_disputed_clock_neither_forgets_an_id_nor_ends_a_transaction() {
+    for state in ["CompleteCommit", "Ongoing"] {
+        let (mut coordinator, ..) = in_state(state, true);
+        coordinator.dispute_ms = 30 * 86_400_000;
+        coordinator.change_leader();
+        coordinator.now += if state == "Ongoing" { 50_000 } else { 7_200_000 };
+        coordinator.settle();
+        assert_eq!(coordinator.state(), state);
     }
 }
 

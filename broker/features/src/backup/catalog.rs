@@ -135,7 +135,7 @@ impl Restore {
             _ if cluster_id == self.shell.image().cluster_id => ClusterState::Own,
             None => ClusterState::NoBackup,
             Some(backup) if backup.state.is_restoring => ClusterState::HalfRestored,
-            Some(backup) if backup.is_recent(self.shell.clock().wall.0) => ClusterState::Recent,
+            Some(backup) if backup.is_recent(self.shell.clock().earliest().0) => ClusterState::Recent,
             Some(_) => ClusterState::Stopped,
         };
         let topics = backup.as_ref().map_or(0, |backup| backup.state.topics.len());

@@ -223,7 +223,7 @@ impl Restore {
         report: &mut Report,
     ) -> Result<Option<Uuid>, Rejection> {
         let Some(newer) = self.successor(source).await.map_err(bucket_failed)? else {
-            if newest.is_recent(self.shell.clock().wall.0) {
+            if newest.is_recent(self.shell.clock().earliest().0) {
                 let message =
                     "The backup is recent, so its cluster may still be running. The restore does not disturb it";
                 report.warn("running", message);

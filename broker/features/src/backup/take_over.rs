@@ -94,7 +94,7 @@ impl Restore {
     async fn check_successor_has_stopped(&self, own_id: Uuid) -> Result<(), Rejection> {
         let Some(successor) = self.successor(own_id).await.map_err(bucket_failed)? else { return Ok(()) };
         match newest_state(&*self.bucket, successor).await.map_err(bucket_failed)? {
-            Some(backup) if backup.is_recent(self.shell.clock().wall.0) => Err(invalid(format!(
+            Some(backup) if backup.is_recent(self.shell.clock().earliest().0) => Err(invalid(format!(
                 "cluster {successor} has taken over from this one, and may be running: it has written a backup at {}. If the \
                  clients use it, stop this cluster. Otherwise stop that one, and run this again once `highwater backup list` shows \
                  it as stopped",
@@ -149,7 +149,7 @@ impl Restore {
 
             let owner = successor.unwrap_or(origin);
             let Some(backup) = newest_state(&*self.bucket, owner).await.map_err(bucket_failed)? else { continue };
-            if !backup.is_recent(self.shell.clock().wall.0) {
+            if !backup.is_recent(self.shell.clock().earliest().0) {
                 continue;
             }
 

@@ -509,5 +509,5 @@ impl<'a> Driver<'a> {
 
 fn time(source: HeldQueue<'_>) -> Time {
     let clock = source.shell.clock();
-    Time { now: clock.now.0.cast_signed(), wall: clock.wall.0 }
+    Time { now: clock.now.0.cast_signed(), wall: clock.earliest().0 }
 }

@@ -68,13 +68,13 @@ impl PushAttempt<'_> {
         let payloads = records.iter_mut().map(|record| record.payload.take().expect("all were read")).collect();
         let attempt = records[0].attempts.saturating_add(1);
         let message = Message { partition, generation: self.generation, offsets: &offsets, payloads, attempt };
-        let request = message.into_request(plan, shell.clock().wall.0);
+        let request = message.into_request(plan, shell.clock().best_guess().0);
 
         let started = Instant::now();
         let within = Duration::from_millis(plan.settings.timeout_ms.unsigned_abs());
         let response = shell.endpoints.send(request, within, PUSH_ANSWER_BYTES).await;
         let sent = SentRecords { is_partial: plan.settings.is_partial, partition, offsets: &offsets };
-        let answer = Answer::of(response, &sent, shell.clock().wall.0);
+        let answer = Answer::of(response, &sent, shell.clock().best_guess().0);
         let outcome = match answer {
             Answer::Done => RequestOutcome::Done,
             Answer::Partial { .. } => RequestOutcome::Partial,

@@ -3,14 +3,14 @@
 //! The last reading of a silent node keeps counting, so a wrong clock stays outvoted while another node restarts. A node that has
 //! too few readings of its own takes the result of a peer. Such a result is never passed on.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use highwater_protocol::ids::{Monotonic, Timestamp};
 use parking_lot::Mutex;
 
 use crate::base::clock::{Clock, ClockBase, MajorityTime};
-use crate::limits::{CLOCK_STEP_MS, CLOCK_TOLERANCE_MS};
+use crate::limits::CLOCK_TOLERANCE_MS;
 use crate::peer::frame::Heartbeat;
 use crate::peer::reports::ClockReport;
 
@@ -28,7 +28,8 @@ struct ClockReadings {
     peers: BTreeMap<i32, Option<ClockReading>>,
     /// The majority among these and this node's own clock.
     majority: Option<ClockBase>,
-    disputed_lead_ms: Option<i64>,
+    /// The peers that have sent a heartbeat since the start, with or without a clock.
+    heard: BTreeSet<i32>,
 }
 
 #[derive(Clone, Copy)]
@@ -67,6 +68,7 @@ impl PeerClocks {
             if let Some(reading) = reading {
                 reading.cannot_sign = false;
             }
+            state.heard.insert(from);
             return;
         };
         if reading.is_some() && !is_fresh(heartbeat, clock.now) {
@@ -81,12 +83,16 @@ impl PeerClocks {
         });
         drop(state);
         self.compare(clock);
+        self.state.lock().heard.insert(from);
     }
 
     /// Sets the majority's time from the readings.
     pub(crate) fn compare(&self, clock: Clock) {
         let mut state = self.state.lock();
         let mut clocks: Vec<ClockBase> = state.peers.values().flatten().map(|reading| reading.host).collect();
+        self.majority_time.earliest_peer.adjust(clocks.iter().min().copied());
+        self.majority_time.latest_peer.adjust(clocks.iter().max().copied());
+
         clocks.push(clock.of_host());
         // A node that is added, and has not started yet, must not end a majority.
         let earlier = state.majority;
@@ -96,19 +102,14 @@ impl PeerClocks {
 
         let mut recent = state.peers.values().flatten().filter(|reading| reading.is_recent(clock.now));
         let majority = state.majority.or_else(|| recent.find_map(|reading| reading.majority));
-        let step_ms = majority.zip(self.majority_time.get()).map(|(new, old)| new.distance_ms(old));
-        if step_ms.is_none_or(|step_ms| step_ms >= CLOCK_STEP_MS) {
-            self.majority_time.set(majority);
-        }
-
-        let own = clock.of_host();
-        let earliest = state.peers.values().flatten().map(|reading| reading.host).fold(own, ClockBase::min);
-        let awaits_majority = majority.is_none() && state.peers.len() + 1 >= LEAST_NODES;
-        state.disputed_lead_ms = (awaits_majority && own.is_far_from(earliest)).then(|| own.ms_ahead_of(earliest));
+        self.majority_time.majority.adjust(majority);
     }
 
-    pub(crate) fn disputed_lead_ms(&self) -> Option<i64> {
-        self.state.lock().disputed_lead_ms
+    /// Whether this node and those that it has heard since its start are a majority. Until then, a wrong clock goes unnoticed.
+    pub(crate) fn has_heard_majority(&self) -> bool {
+        let state = self.state.lock();
+        let heard = state.peers.keys().filter(|node_id| state.heard.contains(node_id)).count();
+        2 * (heard + 1) > state.peers.len() + 1
     }
 
     /// Whether a peer says that its clock is too wrong for the bucket.
@@ -171,9 +172,10 @@ mod tests {
         let heartbeat = Heartbeat { clock: Some(report.into()), ..Heartbeat::default() };
         clocks.set_peers(&[2, 3]);
         clocks.receive(2, &heartbeat, wrong);
-        assert_eq!(clocks.disputed_lead_ms(), Some(8_999_000));
+        let dispute_ms = || clocks.majority_time.correct(wrong.now, wrong.wall).dispute_ms;
+        assert_eq!(dispute_ms(), 8_999_000);
         clocks.receive(3, &heartbeat, wrong);
-        assert_eq!(clocks.disputed_lead_ms(), None);
+        assert_eq!(dispute_ms(), 0);
 
         clocks.set_peers(&[2, 3, 4]);
         clocks.compare(wrong);

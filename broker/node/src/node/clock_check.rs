@@ -28,11 +28,6 @@ impl Node {
         &self.options.majority_time
     }
 
-    /// Returns how far this clock is ahead of another node's, while the nodes that could decide between them are missing.
-    pub fn disputed_lead_ms(&self) -> Option<i64> {
-        self.context.clocks.disputed_lead_ms()
-    }
-
     pub(super) fn check_clock(&self, clock: Clock) {
         self.distrust_file_times_if_behind(clock);
         let mut check = self.clock_check.lock();
@@ -50,7 +45,7 @@ impl Node {
         }
 
         let was_wrong = check.wrong_checks >= WRONG_CLOCK_CHECKS;
-        check.wrong_checks = if clock.skew_ms == 0 { 0 } else { check.wrong_checks.saturating_add(1) };
+        check.wrong_checks = if clock.outvoted_by_ms() == 0 { 0 } else { check.wrong_checks.saturating_add(1) };
         let is_wrong = check.wrong_checks >= WRONG_CLOCK_CHECKS;
         if is_wrong && !was_wrong {
             let ahead_seconds = clock.skew_ms / 1000;

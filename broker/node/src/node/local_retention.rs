@@ -53,7 +53,7 @@ impl Node {
         let is_short = missing > 0;
         let mut files = Vec::new();
         for (number, replica) in replicas.iter().enumerate() {
-            let mut segments = tiered_segments(replica, clock.wall);
+            let mut segments = tiered_segments(replica, clock.earliest());
             let Some(last) = segments.last() else { continue };
             // Files that have to stay make no room.
             let seen_to =

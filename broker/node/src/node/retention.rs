@@ -59,14 +59,11 @@ impl Node {
         let Some(log) = self.store.handle(replica.log_id()) else { return Ok(()) };
         let config = replica.config();
         self.distrust_file_times_if_behind(clock);
-        // While nobody knows which clock is right, records have to be old by all of them.
-        let earliest = Timestamp(clock.wall.0.saturating_sub(self.disputed_lead_ms().unwrap_or(0)));
-        let clock = Clock { wall: earliest, ..clock };
+        let now = clock.earliest();
 
         let is_for_bucket =
-            config.tiering.uploads() && has_active_expired(&log, config.tiering.local_retention_ms, clock.wall)?;
-        let is_expired =
-            is_for_bucket || (config.deletes() && has_active_expired(&log, config.retention_ms, clock.wall)?);
+            config.tiering.uploads() && has_active_expired(&log, config.tiering.local_retention_ms, now)?;
+        let is_expired = is_for_bucket || (config.deletes() && has_active_expired(&log, config.retention_ms, now)?);
         // On a full disk, failing to create the next segment would take the partition offline.
         if *free >= ROLL_FREE_BYTES && replica.roll_expired(log_start, is_expired, outbox) {
             *free -= NEW_SEGMENT_BYTES;
@@ -83,13 +80,13 @@ impl Node {
         }
         if deletes {
             // The segment that was just sealed may have received more records meanwhile.
-            let local = log.ages(oldest_kept(config.retention_ms, clock.wall))?;
+            let local = log.ages(oldest_kept(config.retention_ms, now))?;
             let segments = with_rows(&manifest, local);
-            start = start.max(retained_from(&segments, config.retention_ms, config.retention_bytes, clock.wall));
+            start = start.max(retained_from(&segments, config.retention_ms, config.retention_bytes, now));
         }
         // With many topics, a prefix can be full before any of its segments is.
         if deletes && !config.tiering.is_enabled && self.is_near_disk_limit(&config) {
-            start = start.max(retained_within_segment(replica, clock.wall)?);
+            start = start.max(retained_within_segment(replica, now)?);
         }
 
         if let Some(start) = start

@@ -379,6 +379,7 @@ impl<M: Machine> Inner<M> {
         LeaderContext {
             now: clock.now,
             wall: clock.wall,
+            dispute_ms: clock.dispute_ms,
             epoch: self.epoch(),
             folded: self.folded,
             in_sync: self.in_sync_voters(),

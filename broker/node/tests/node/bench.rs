@@ -437,7 +437,7 @@ impl Bench {
 }
 
 pub(crate) fn start_clock() -> Clock {
-    Clock { now: Monotonic(0), wall: Timestamp(WALL), skew_ms: 0 }
+    Clock { now: Monotonic(0), wall: Timestamp(WALL), skew_ms: 0, dispute_ms: 0 }
 }
 
 /// Returns the reply if there is one.

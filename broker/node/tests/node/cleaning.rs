@@ -29,7 +29,7 @@ fn clean_while(bench: &mut Bench, happens: &dyn Fn()) -> bool {
         happens();
         Ok(())
     };
-    let cleaned = node.compact(bench.clock.wall, &mut throttle, &mut bench.outbox);
+    let cleaned = node.compact(bench.clock, &mut throttle, &mut bench.outbox);
     bench.settle();
     cleaned.is_some()
 }
@@ -169,16 +169,28 @@ fn two_threads_compact_different_logs_and_a_third_none() {
     let mut bench = Bench::new(1);
     let topics = ["first", "second", "third"].map(|name| dirty(&mut bench, name, &[]));
     let node = Arc::clone(&bench.node);
-    let wall = bench.clock.wall;
+    let clock = bench.clock;
 
     let second_pass = std::sync::Once::new();
     let try_a_third = |_| {
-        assert!(node.compact(wall, &mut |_| Ok(()), &mut Recorder::default()).is_none());
+        assert!(node.compact(clock, &mut |_| Ok(()), &mut Recorder::default()).is_none());
         Ok(())
     };
     assert!(clean_while(&mut bench, &|| {
-        second_pass.call_once(|| assert!(node.compact(wall, &mut { try_a_third }, &mut Recorder::default()).is_some()));
+        second_pass
+            .call_once(|| assert!(node.compact(clock, &mut { try_a_third }, &mut Recorder::default()).is_some()));
     }));
     assert_eq!(topics.iter().filter(|topic| is_clean(&bench, **topic)).count(), 2);
     assert_eq!(node.running_compactions(), 0);
+}
+
+#[test]
+fn while_clocks_disagree_the_shortest_lag_counts_by_the_earliest() {
+    const DISPUTE_MS: i64 = 86_400_000;
+    let mut bench = Bench::new(1);
+    dirty(&mut bench, "t", &[("min.compaction.lag.ms", "3000")]);
+    bench.clock.wall.0 += DISPUTE_MS;
+    bench.clock.dispute_ms = DISPUTE_MS;
+    assert!(!is_compacted_after(&mut bench, 1000));
+    assert!(is_compacted_after(&mut bench, 3000));
 }

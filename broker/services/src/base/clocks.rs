@@ -1,23 +1,30 @@
 //! The system's clocks, in the form that a node takes them. All decisions by the time of day read it here.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use highwater_node::{Clock, MajorityTime};
 use highwater_protocol::ids::{Monotonic, Timestamp};
+use parking_lot::Mutex;
 use rustls::pki_types::UnixTime;
 use rustls::time_provider::TimeProvider;
+
+/// How many ends of credentials a node remembers while clocks disagree. Beyond that, the earliest ones expire.
+const DISPUTED_ENDS: usize = 10_000;
 
 /// Reads the clocks.
 #[derive(Clone, Debug)]
 pub struct Clocks {
     started: Instant,
     majority_time: Arc<MajorityTime>,
+    /// The ends of the credentials that this node has issued while clocks disagreed, each also by the monotonic clock.
+    disputed_ends: Arc<Mutex<BTreeMap<i64, Monotonic>>>,
 }
 
 impl Default for Clocks {
     fn default() -> Self {
-        Self { started: Instant::now(), majority_time: Arc::default() }
+        Self { started: Instant::now(), majority_time: Arc::default(), disputed_ends: Arc::default() }
     }
 }
 
@@ -38,9 +45,38 @@ impl Clocks {
         self.majority_time.correct(now, Timestamp(i64::try_from(wall.as_millis()).unwrap_or(i64::MAX)))
     }
 
-    /// Returns the wall-clock time as tokens and certificates count it.
+    /// Returns the end of a new credential, in ms since 1970. While clocks disagree, it counts from the earliest one, so that the
+    /// credential does not last too long whichever is right.
+    pub fn end_after(&self, lifetime: Duration) -> i64 {
+        let clock = self.read();
+        let lifetime_ms = u64::try_from(lifetime.as_millis()).unwrap_or(u64::MAX);
+        let ends_ms = clock.earliest().0.saturating_add_unsigned(lifetime_ms);
+        if clock.dispute_ms > 0 {
+            let mut ends = self.disputed_ends.lock();
+            ends.insert(ends_ms, clock.now.after_ms(lifetime_ms));
+            if ends.len() > DISPUTED_ENDS {
+                ends.pop_first();
+            }
+        }
+        ends_ms
+    }
+
+    /// Returns how long a credential is still valid. While clocks disagree, that goes by the latest one. But then nobody
+    /// could log in, so a credential that this node has issued meanwhile goes by the monotonic clock.
+    pub fn time_until(&self, ends_ms: i64) -> Duration {
+        let clock = self.read();
+        let mut left_ms = u64::try_from(ends_ms.saturating_sub(clock.wall.0)).unwrap_or(0);
+        if clock.dispute_ms > 0
+            && let Some(end) = self.disputed_ends.lock().get(&ends_ms)
+        {
+            left_ms = end.0.saturating_sub(clock.now.0);
+        }
+        Duration::from_millis(left_ms)
+    }
+
+    /// Returns the time as certificates count it. A disputed clock must not lock out the nodes that could outvote it.
     pub(crate) fn since_1970(&self) -> Duration {
-        Duration::from_millis(self.read().wall.0.max(0).unsigned_abs())
+        Duration::from_millis(self.read().best_guess().0.max(0).unsigned_abs())
     }
 }
 

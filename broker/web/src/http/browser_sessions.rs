@@ -112,7 +112,7 @@ impl BrowserSessions {
         let lifetime = refresh.as_ref().map_or(login.time_left(shell), |refresh| refresh.lifetime);
         let renewal = refresh.map(|refresh| Renewal {
             sealed_token: secret.seal(&refresh.token),
-            last_ms: shell.clock().wall.0 + lifetime.as_millis() as i64,
+            last_ms: shell.clocks.end_after(lifetime),
             ..Renewal::default()
         });
         let stored = StoredLogin {
@@ -183,18 +183,18 @@ impl BrowserSessions {
         loop {
             let stored = find(shell, &secret.id()).ok_or_else(ended)?;
             let stamp = password_stamp(shell, &stored.user);
-            let now_ms = shell.clock().wall.0;
-            if secret.derive(&stamp) != stored.password_check || now_ms >= stored.last_ms() {
+            let has_passed = |time_ms| shell.clocks.time_until(time_ms).is_zero();
+            if secret.derive(&stamp) != stored.password_check || has_passed(stored.last_ms()) {
                 return Err(ended());
             }
-            if now_ms < stored.ends_ms {
+            if !has_passed(stored.ends_ms) {
                 return Ok(BrowserSession { secret, login: login_of(stored, stamp) });
             }
 
             if Instant::now() >= deadline {
                 return Err(HttpError::busy("the identity provider is slow to renew the session: try again"));
             }
-            if stored.renewal.as_ref().is_some_and(|renewal| renewal.claimed_until_ms <= now_ms) {
+            if stored.renewal.as_ref().is_some_and(|renewal| renewal.claimed_until_ms <= shell.clock().earliest().0) {
                 // A task of its own: a browser that gives up must not lose the new refresh token.
                 let renewal = tokio::spawn(renew(Arc::clone(self), Arc::clone(shell), secret.clone(), stored));
                 renewal.await.map_err(|_| ended())??;
@@ -246,7 +246,7 @@ fn login_of(stored: StoredLogin, stamp: Vec<u8>) -> HttpLogin {
 fn keep_here(shell: &Shell, login: StoredLogin) -> Result<(), HttpError> {
     let mut own = shell.own_logins.lock();
     for id in own
-        .displaced_by(&login, shell.clock().wall)
+        .displaced_by(&login, shell.clock().earliest())
         .map_err(|Rejection { code, message: why }| HttpError::new(code, why))?
     {
         own.remove(&id);

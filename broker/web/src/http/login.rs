@@ -127,7 +127,7 @@ impl HttpLogin {
 
     /// Returns this login, ending after some time at the latest.
     pub(super) fn for_at_most(self, shell: &Shell, time: Duration) -> Self {
-        let end = shell.clock().wall.0.saturating_add(i64::try_from(time.as_millis()).unwrap_or(i64::MAX));
+        let end = shell.clocks.end_after(time.min(self.time_left(shell)));
         Self { ends_ms: Some(self.ends_ms.map_or(end, |known| known.min(end))), ..self }
     }
 
@@ -136,9 +136,7 @@ impl HttpLogin {
     }
 
     pub(super) fn time_left(&self, shell: &Shell) -> Duration {
-        let Some(ends_ms) = self.ends_ms else { return Duration::MAX };
-        let left_ms = ends_ms.saturating_sub(shell.clock().wall.0);
-        Duration::from_millis(u64::try_from(left_ms).unwrap_or(0))
+        self.ends_ms.map_or(Duration::MAX, |ends_ms| shell.clocks.time_until(ends_ms))
     }
 }
 

@@ -52,7 +52,7 @@ struct MachineReader {
 impl Coordinated {
     pub(super) fn read(shell: &Shell) -> Self {
         let image = shell.image();
-        let wall = shell.clock().wall;
+        let wall = shell.clock().earliest();
         let mut reader = MachineReader { wait_left: COORDINATOR_WAIT, blocked: BTreeSet::new() };
 
         let coordinators = shell.node.groups();

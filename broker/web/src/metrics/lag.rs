@@ -64,7 +64,7 @@ impl PartitionLag {
 
 pub(super) fn write(page: &mut Page, shell: &Shell, coordinated: &Coordinated, lags: &Lags) {
     let image = shell.image();
-    let now = shell.clock().wall.0;
+    let now = shell.clock().best_guess().0;
     let started = Instant::now();
     let mut omitted_groups = coordinated.omitted_groups;
     // Many groups are at the same offset, and each measurement may read from the disk.

@@ -144,7 +144,7 @@ fn write_nodes(page: &mut Page, shell: &Shell) {
     let help = "1 if this node leaves its leaderships to others because of a slow disk or a broken link.";
     page.gauge("highwater_node_set_aside", help, u8::from(node.is_set_aside(node.identity().node_id)));
     let help = "How far this host's clock is ahead of those of most nodes, if the node uses their time; otherwise 0.";
-    page.gauge("highwater_clock_skew_seconds", help, shell.clock().skew_ms / 1000);
+    page.gauge("highwater_clock_skew_seconds", help, shell.clock().outvoted_by_ms() / 1000);
 
     let queues = image.brokers.keys().filter_map(|peer| Some((format!("peer=\"{peer}\""), node.peer_queue(*peer)?)));
     page.family("highwater_peer_window_bytes", "gauge", "Bytes of entries that may be on their way to another node.");

@@ -5,7 +5,7 @@ use highwater_services::base::page::Page;
 use highwater_services::shell::Shell;
 
 pub(super) fn write(page: &mut Page, shell: &Shell, unfinished: &[Description]) {
-    let now = shell.clock().wall.0;
+    let now = shell.clock().best_guess().0;
     let oldest = unfinished.iter().filter_map(|transaction| Some(transaction.started?.0)).fold(now, i64::min);
     let (open, decided): (Vec<_>, Vec<_>) = unfinished.iter().partition(|transaction| transaction.is_ongoing());
     page.gauge("highwater_transactions_open", "Transactions that are neither committed nor aborted yet.", open.len());

@@ -119,11 +119,11 @@ impl World {
     /// Lets a host compact while `read` waits for the disk.
     fn compacting<T>(&mut self, host: usize, read: impl FnOnce() -> T) -> T {
         let Some(node) = self.hosts[host].node().cloned() else { return read() };
-        let wall = self.hosts[host].clock(self.now_us).wall;
+        let clock = self.hosts[host].clock(self.now_us);
         let effects = Arc::new(Mutex::new(std::mem::take(&mut self.hosts[host].effects)));
         let outbox = Arc::clone(&effects);
         self.hosts[host].disk.before_segment_read(Some(Box::new(move || {
-            node.compact(wall, &mut |_| Ok(()), &mut *outbox.lock());
+            node.compact(clock, &mut |_| Ok(()), &mut *outbox.lock());
         })));
         let done = read();
         self.hosts[host].disk.before_segment_read(None);

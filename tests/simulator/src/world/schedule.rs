@@ -189,7 +189,7 @@ impl World {
 
     /// Runs a pass of compaction on a host. Returns whether a log was due.
     pub fn compact(&mut self, host: usize) -> bool {
-        self.with(host, |node, clock, effects| node.compact(clock.wall, &mut |_| Ok(()), effects)).flatten().is_some()
+        self.with(host, |node, clock, effects| node.compact(clock, &mut |_| Ok(()), effects)).flatten().is_some()
     }
 
     /// Checks what a consumer of committed records gets from a host now.

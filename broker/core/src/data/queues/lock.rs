@@ -105,10 +105,10 @@ impl QueueState {
 
     /// Locks, delays or gives up the available records of a run. Returns whether the take may go on.
     fn lock_run(&mut self, run: &Run, taking: &mut Taking, at: &LeaderContext<'_>) -> bool {
-        let age_ms = at.wall.0.saturating_sub(run.timestamp.max(run.deliver_at));
+        let age_ms = at.earliest().0.saturating_sub(run.timestamp.max(run.deliver_at));
         let is_old =
             run.timestamp > 0 && self.settings.max_age_ms.is_some_and(|max| age_ms > 0 && age_ms.unsigned_abs() > max);
-        let mut is_early = run.deliver_at > at.wall.0;
+        let mut is_early = run.deliver_at > at.earliest().0;
         if planted!(QueueDeliversEarly) {
             is_early = false;
         }

@@ -186,7 +186,7 @@ impl RunningQueue {
             }
             Action::Peek(..) if state.end.is_none() => {
                 let age_ms = if let Start::Age(age_ms) = state.settings.start { age_ms } else { u64::MAX };
-                QueueReply::FindStart(Timestamp(at.wall.0.saturating_sub_unsigned(age_ms).max(0)))
+                QueueReply::FindStart(Timestamp(at.earliest().0.saturating_sub_unsigned(age_ms).max(0)))
             }
             Action::Lock(holder, limits, read) if is_ready && read.term == at.epoch => {
                 debug_assert!(self.messages.is_fresh(at.now), "the generation may be an old one (queue rule 6)");

@@ -67,7 +67,7 @@ impl QueueState {
             if span.state == SpanState::Locked(holder, None) {
                 self.window.insert(Span { state: SpanState::Available, ..span });
             } else {
-                self.fail(span, None, "the consumer closed or lost its connection", at.wall);
+                self.fail(span, None, "the consumer closed or lost its connection", at.earliest());
             }
         }
     }
@@ -101,7 +101,7 @@ impl QueueState {
                     self.change();
                     self.count_dropped(DropReason::Gap, span.records() as u64);
                 }
-                Verdict::Release { delay_ms, reason } => self.fail(span, *delay_ms, reason, at.wall),
+                Verdict::Release { delay_ms, reason } => self.fail(span, *delay_ms, reason, at.earliest()),
                 Verdict::Failed { not_before } => {
                     self.change();
                     self.window.insert(Span { not_before: (*not_before).max(0), ..attempted });

@@ -161,13 +161,13 @@ impl QueueState {
         if self.next_timeout.is_some_and(|timeout| timeout <= at.now) {
             let timed_out = self.window.remove_all(|span| span.lock_timeout().is_some_and(|until| until <= at.now));
             for span in timed_out {
-                self.fail(span, None, "the lock timed out", at.wall);
+                self.fail(span, None, "the lock timed out", at.earliest());
             }
             self.next_timeout = self.window.all().filter_map(Span::lock_timeout).min();
         }
 
         while let Some((not_before, offset)) = self.delayed.next()
-            && not_before <= at.wall.0
+            && not_before <= at.earliest().0
             && self.room() > 0
         {
             let change = self.change();
@@ -190,7 +190,7 @@ impl QueueState {
             && self.room() > 0
         {
             // The wall clock may be set meanwhile.
-            let wait_ms = not_before.saturating_sub(at.wall.0).clamp(1, 60_000).unsigned_abs();
+            let wait_ms = not_before.saturating_sub(at.earliest().0).clamp(1, 60_000).unsigned_abs();
             due = Some(at.now.after_ms(wait_ms));
         }
         due.into_iter().chain(self.next_timeout).min()

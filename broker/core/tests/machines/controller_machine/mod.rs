@@ -89,6 +89,7 @@ impl TestController {
         let at = LeaderContext {
             now: Monotonic(0),
             wall: Timestamp(0),
+            dispute_ms: 0,
             epoch: LeaderEpoch(1),
             folded: self.last(),
             in_sync: 1,

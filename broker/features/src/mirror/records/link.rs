@@ -164,7 +164,7 @@ impl<'a> SourceLink<'a> {
         self.appends.settle((memory / 2).saturating_sub(2 * max_bytes)).await;
 
         let started = Instant::now();
-        let asked_at = self.shared.shell.clock().wall;
+        let asked_at = self.shared.shell.clock().best_guess();
         let answers = self.session.fetch(&self.connection, &mut self.partitions, max_bytes).await?;
         self.busy = answers.has_records.then(|| Arc::clone(&self.shared.shell.mirrors.links));
         if answers.has_records {

@@ -96,7 +96,7 @@ impl LedPartition {
             unreachable!("the machine answers with its position");
         };
         self.progress.set_missed_offsets(position.missed_offsets);
-        self.progress.begin_with_lag(position.last_complete().map_or(0, |at| shell.clock().wall.0 - at.0));
+        self.progress.begin_with_lag(position.last_complete().map_or(0, |at| shell.clock().best_guess().0 - at.0));
         Ok(*position)
     }
 

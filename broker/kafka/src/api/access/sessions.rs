@@ -24,7 +24,8 @@ pub(crate) fn end(context: &RequestContext, request: EndSessionsRequest, actions
     }
 
     let shell = &context.shell;
-    let now = shell.clock().wall;
+    // A session that has expired only by a disputed clock may be valid again later.
+    let now = shell.clock().earliest();
     let mut users = Vec::new();
     let mut own_logins = shell.own_logins.lock();
     for login in logins_of(&own_logins, &request.user, now) {

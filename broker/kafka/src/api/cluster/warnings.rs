@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use highwater_protocol::records::batch::RecordsError;
 use highwater_protocol::user_group::TOKEN_GROUP;
 use highwater_services::base::inodes::Inodes;
 use highwater_services::shell::Shell;
@@ -65,6 +66,7 @@ pub(crate) fn current(shell: &Shell) -> Vec<String> {
     warnings.extend(Inodes::warning(&config.dir));
     warnings.extend(config.journal_dir.as_deref().and_then(Inodes::warning));
     warnings.extend(unwritten_dead_letters(shell));
+    warnings.extend(kept_tombstones(shell));
     warnings.extend(waiting_producers(shell));
     warnings.extend(capacity_warnings::current(shell));
 
@@ -73,15 +75,19 @@ pub(crate) fn current(shell: &Shell) -> Vec<String> {
 }
 
 fn wrong_clock(shell: &Shell) -> Option<String> {
-    if let Some(lead_ms) = shell.node.disputed_lead_ms() {
+    let clock = shell.clock();
+    if clock.dispute_ms > 0 {
+        let lead_ms = clock.dispute_ms + clock.skew_ms;
+        let lag_ms = -clock.skew_ms;
+        let relation = if lead_ms > lag_ms { "ahead of" } else { "behind" };
         return Some(format!(
-            "has a clock that is {} s ahead of another node's, and no majority says which is right, so it keeps records longer: check the \
-             time service of all hosts",
-            lead_ms / 1000
+            "has a clock that is {} s {relation} another node's, and no majority says which is right, so it keeps records longer, and \
+             logins may end early: check the time service of all hosts",
+            lead_ms.max(lag_ms) / 1000
         ));
     }
 
-    let skew_ms = shell.clock().skew_ms;
+    let skew_ms = clock.skew_ms;
     if skew_ms == 0 {
         return None;
     }
@@ -154,6 +160,29 @@ fn unwritten_dead_letters(shell: &Shell) -> Vec<String> {
     let warning =
         |(group, reason)| format!("cannot write the dead letters of group {group}, and keeps their records: {reason}");
     by_group.into_iter().take(WARNED_GROUPS).map(warning).collect()
+}
+
+/// Returns a warning for each of the first partitions with a batch that compaction cannot read.
+fn kept_tombstones(shell: &Shell) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for (partition, unread) in shell.node.unread_batches().into_iter().take(WARNED_PARTITIONS) {
+        let key = partition.key();
+        let advice = match unread.error {
+            RecordsError::TooLarge(_) => format!(
+                "raise the limit with `highwater topic alter {} --set max.decompressed.message.bytes=BYTES`",
+                key.topic
+            ),
+            RecordsError::NoMemory(_) => "the node tries again by itself, and may need more memory".to_owned(),
+            _ => "its producer has encoded it wrongly, so copy the records that you need to a new topic, or leave it as it is"
+                .to_owned(),
+        };
+        warnings.push(format!(
+            "keeps the tombstones of {key} from offset {} on, so that no deleted value returns, because compaction cannot read \
+             the batch there ({}): {advice}",
+            unread.base_offset.0, unread.error
+        ));
+    }
+    warnings
 }
 
 /// Returns a warning for each of the first partitions in which new producers wait.

@@ -102,7 +102,7 @@ async fn edit(
     let mut key = [0; SECRET_BYTES];
     getrandom::fill(&mut key).expect("the operating system gives random numbers");
     let owner = context.as_owner();
-    let edit = Edit { settings: &request.settings, owner, key, now_ms: shell.clock().wall.0 };
+    let edit = Edit { settings: &request.settings, owner, key, now_ms: shell.clock().best_guess().0 };
     let old = image.subscription(name);
     let mut edited = match old {
         _ if creates => edit.create(&image, name, shell.node.random_id())?,

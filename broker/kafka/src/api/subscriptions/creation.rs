@@ -56,7 +56,7 @@ pub(super) async fn prepare(
         return Ok(());
     }
 
-    let start = parse_start(new.setting(START).expect("it has a default"), shell.clock().wall.0)?;
+    let start = parse_start(new.setting(START).expect("it has a default"), shell.clock().best_guess().0)?;
     let client = shell.own_client().await.map_err(unavailable)?;
     let mut mirrored = HashMap::new();
     if old.is_none() && new.setting(START) == Some(MIRRORED) {

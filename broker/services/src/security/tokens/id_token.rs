@@ -28,8 +28,7 @@ impl TokenChecker {
         }
         settings.check_email(&claims)?;
 
-        let now = clocks.since_1970();
-        Ok((settings.check(&claims, now.as_secs_f64())?, claims))
+        Ok((settings.check_now(&claims, clocks)?, claims))
     }
 }
 

@@ -61,12 +61,20 @@ impl TokenChecker {
     pub async fn check(&self, token: &str, clocks: &Clocks) -> Result<(Token, Claims), String> {
         let token = SignedToken::parse(token)?;
         let claims = self.0.verify(&token).await?;
-        let now = clocks.since_1970();
-        Ok((self.0.settings.check(&claims, now.as_secs_f64())?, claims))
+        Ok((self.0.settings.check_now(&claims, clocks)?, claims))
     }
 }
 
 impl TokenSettings {
+    /// While clocks disagree, a token expires by the latest one, but does not begin earlier because of it.
+    fn check_now(&self, claims: &Claims, clocks: &Clocks) -> Result<Token, String> {
+        let clock = clocks.read();
+        if clock.dispute_ms > 0 {
+            self.check_times(claims, clock.best_guess().0 as f64 / 1000.0)?;
+        }
+        self.check(claims, clock.wall.0 as f64 / 1000.0)
+    }
+
     /// Checks the claims of a signed token. `now` counts seconds since 1970, as claims do.
     fn check(&self, claims: &Claims, now: f64) -> Result<Token, String> {
         let lifetime = self.check_times(claims, now)?;

@@ -158,7 +158,7 @@ pub(super) async fn preview_reset(caller: Caller, query: Query) -> Answer {
         Some(topic) => BTreeSet::from([topic]),
         None => old.iter().map(|offset| offset.topic.as_str()).collect(),
     };
-    let now_ms = caller.shell.clock().wall.0;
+    let now_ms = caller.shell.clock().best_guess().0;
     let mut new = Vec::new();
     for topic in topics {
         let offsets = new_offsets(&admin, topic, query.get("partitions"), required(&query, "to")?, now_ms);

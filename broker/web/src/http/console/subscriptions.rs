@@ -211,7 +211,7 @@ pub(super) async fn resume(caller: Caller, Json(Name { name }): Json<Name>) -> C
 pub(super) async fn preview_replay(caller: Caller, query: Query) -> Answer {
     let admin = caller.client().await?.admin();
     let name = required(&query, "group")?;
-    let from = subscription::replay_position(required(&query, "to")?, caller.shell.clock().wall.0);
+    let from = subscription::replay_position(required(&query, "to")?, caller.shell.clock().best_guess().0);
     let from = from.map_err(HttpError::invalid)?;
     let new = subscription::replay_offsets(&admin, &admin.describe_subscription(name).await?, from).await?;
     subscription::check_replay(from, &new).map_err(HttpError::invalid)?;

@@ -34,7 +34,7 @@ impl SignOnAttempt {
             Some(page) if page.len() <= SIGN_ON_PAGE_BYTES => page,
             _ => "/",
         };
-        let ends_ms = shell.clock().wall.0 + SIGN_ON_TIME.as_millis() as i64;
+        let ends_ms = shell.clocks.end_after(SIGN_ON_TIME);
         Ok(Self { secrets: CodeSecrets::random(), page: page.to_owned(), is_renewable, ends_ms })
     }
 
@@ -54,7 +54,7 @@ impl SignOnAttempt {
             return None;
         }
         let attempt: Self = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(text).ok()?).ok()?;
-        (shell.clock().wall.0 < attempt.ends_ms).then_some(attempt)
+        (!shell.clocks.time_until(attempt.ends_ms).is_zero()).then_some(attempt)
     }
 }
 

@@ -27,7 +27,7 @@ pub(in crate::http) async fn renew(
     let claim = LoginUpdate {
         id: stored.id.clone(),
         version: renewal.version,
-        claimed_until_ms: after(&shell, RENEWAL_CLAIM),
+        claimed_until_ms: shell.clocks.end_after(RENEWAL_CLAIM),
         ..LoginUpdate::default()
     };
     match sessions.update(&shell, claim.clone()).await {
@@ -51,14 +51,14 @@ pub(in crate::http) async fn renew(
 
     // A failed renewal is stored too, because it may have used up the old refresh token.
     if failure.is_some() {
-        update.claimed_until_ms = after(&shell, RENEWAL_PAUSE);
+        update.claimed_until_ms = shell.clocks.end_after(RENEWAL_PAUSE);
     }
     if let Err(NotUpdated::NoController) = sessions.update(&shell, update).await {
         return Err(without_controller());
     }
     let Some(reason) = failure else { return Ok(()) };
     // Some providers answer for a removed user as if they were down, so the console has to offer a login in the end.
-    if shell.clock().wall.0 - stored.ends_ms > RENEWAL_PATIENCE.as_millis() as i64 {
+    if shell.clock().earliest().0 - stored.ends_ms > RENEWAL_PATIENCE.as_millis() as i64 {
         return Err(HttpError::needs_login(format!("cannot renew the session: {reason}; log in again")));
     }
     Err(HttpError::new(ErrorCode::NetworkException, format!("cannot renew the session: {reason}")))
@@ -88,7 +88,7 @@ async fn ask_provider(
     }
 
     let lifetime = check_user(shell, console, stored, &tokens, update).await?;
-    update.ends_ms = Some(after(shell, lifetime.min(renewal_time).max(RENEWAL_PAUSE)));
+    update.ends_ms = Some(shell.clocks.end_after(lifetime.min(renewal_time).max(RENEWAL_PAUSE)));
     Ok(())
 }
 
@@ -126,11 +126,6 @@ async fn check_user(
         update.has_all_groups = Some(!groups.is_incomplete);
     }
     Ok(lifetime)
-}
-
-/// Returns a time from now, in ms since 1970.
-fn after(shell: &Shell, time: Duration) -> i64 {
-    shell.clock().wall.0 + time.as_millis() as i64
 }
 
 /// This node keeps a new login alone.

@@ -89,3 +89,31 @@ fn a_node_that_cannot_sign_for_the_bucket_leads_again_once_its_clock_is_right() 
         wait(world, "the preferred leader", |world| world.serves(LEADER, x))
     });
 }
+
+/// After a power cut, two of three nodes were back and disagreed. Each used its own clock.
+#[test]
+fn without_a_majority_nodes_stamp_with_the_later_time_and_delete_by_the_earlier() {
+    check(3, &[], |world, x| check_dispute(world, x, 30 * DAY_MS));
+    check(3, &[], |world, x| check_dispute(world, x, -30 * DAY_MS));
+}
+
+fn check_dispute(world: &mut World, place: PartitionId, skew_ms: i64) -> Verdict {
+    configure(world, &[("retention.ms", &DAY_MS.to_string()), ("message.timestamp.type", "LogAppendTime")])?;
+    world.append(place, "before")?;
+    world.switch_off(OTHER);
+    world.skew(LEADER, skew_ms);
+    let others: Vec<usize> = (0..3).filter(|host| *host != OTHER).collect();
+    restart(world, &others)?;
+    world.live(30_000)?;
+    for host in others {
+        let latest = world.true_time() + skew_ms.max(0);
+        ensure(world.wall(host).abs_diff(latest) < 1000, "a node does not stamp with the later time")?;
+    }
+
+    world.append(place, "during")?;
+    world.live(60_000)?;
+    world.skew(LEADER, -skew_ms);
+    world.live(60_000)?;
+    let leader = world.led(place)?;
+    ensure(world.manifest(leader, place).log_start.0 == 0, "a record is deleted early")
+}
