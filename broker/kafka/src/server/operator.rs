@@ -6,6 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use bytes::BytesMut;
 use highwater_common::CLI_CLIENT_ID;
+use highwater_protocol::node_fault::HEALTH_CLIENT_ID;
 use highwater_services::base::budget::Budget;
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
@@ -27,21 +28,27 @@ pub fn is_on_node_host(budget: &Budget, stream: &TcpStream, client: SocketAddr) 
 
 /// Reads the start of the first request. Returns it if the request comes from the command line.
 pub(super) async fn identify(stream: &mut Transport) -> Option<BytesMut> {
-    let id_length = i16::try_from(CLI_CLIENT_ID.len()).expect("the id is short").to_be_bytes();
-    let expected = [&id_length, CLI_CLIENT_ID.as_bytes()].concat();
+    let expected = [CLI_CLIENT_ID, HEALTH_CLIENT_ID].map(encoded);
 
     let mut start = BytesMut::new();
     let read = async {
         loop {
             let client_id = start.get(BYTES_BEFORE_CLIENT_ID..).unwrap_or_default();
-            if client_id.starts_with(&expected) {
+            if expected.iter().any(|id| client_id.starts_with(id)) {
                 return true;
             }
-            if !expected.starts_with(client_id) || !matches!(stream.read_buf(&mut start).await, Ok(1..)) {
+            let may_match = expected.iter().any(|id| id.starts_with(client_id));
+            if !may_match || !matches!(stream.read_buf(&mut start).await, Ok(1..)) {
                 return false;
             }
         }
     };
     let is_command_line = timeout(OPERATOR_WAIT, read).await.unwrap_or(false);
     is_command_line.then_some(start)
+}
+
+/// Returns a client id as the header of a request has it.
+fn encoded(client_id: &str) -> Vec<u8> {
+    let length = i16::try_from(client_id.len()).expect("the id is short");
+    [&length.to_be_bytes(), client_id.as_bytes()].concat()
 }
