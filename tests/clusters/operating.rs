@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use highwater_client::admin::{Admin, CommittedOffset, ConfigChange, ConfigResource, NewTopic};
 use highwater_client::{Client, Compression, ErrorCode, Kind, Record, TopicPartition};
+use highwater_protocol::message::DescribeTopicPartitionsRequest;
 use highwater_protocol::message::elect_leaders_request::{ElectLeadersRequest, TopicPartitions};
 use highwater_protocol::message::fetch_request::{FetchPartition, FetchRequest, FetchTopic};
 use highwater_protocol::message::fetch_response::PartitionData;
@@ -498,6 +499,41 @@ fn consumers_read_from_the_replica_in_their_rack() {
     assert_eq!(code(&fetched(&cluster, follower, &rack, 0, 0)), ErrorCode::FencedLeaderEpoch);
     assert_eq!(code(&fetched(&cluster, follower, &rack, 0, 1000)), ErrorCode::UnknownLeaderEpoch);
     cluster.finish(EXPECTED);
+}
+
+/// Other nodes listed new partitions before they knew their leaders. rskafka kept that answer, and waited for ever.
+#[test]
+fn new_partitions_are_listed_with_their_leaders_or_not_yet() {
+    let cluster = start(3, &[]);
+    cluster.wait_until_healthy(NOTICED_WITHIN);
+    let mut wires = [0, 1, 2].map(|node| Wire::connect(cluster.kafka(node)).expect("connects"));
+    let bootstrap = cluster.bootstrap();
+    for round in 0..5 {
+        let name = format!("t{round}");
+        std::thread::scope(|scope| {
+            scope.spawn(|| {
+                said(&bootstrap, OK, &["topic", "create", &name, "-p", "3"]);
+                said(&bootstrap, OK, &["topic", "add-partitions", &name, "--to", "6"]);
+            });
+
+            // Without a pause, so that some requests fall into the first elections.
+            let deadline = Instant::now() + NOTICED_WITHIN;
+            while wires.each_mut().map(|wire| listed_partitions(wire, &name)) != [6; 3] {
+                assert!(Instant::now() < deadline, "not all nodes list the partitions of {name}");
+            }
+        });
+    }
+}
+
+/// Returns how many partitions of a topic a node lists, and checks that each has a leader.
+fn listed_partitions(wire: &mut Wire, name: &str) -> usize {
+    let partitions = calls::metadata(wire, Some(&[name])).expect("answers").remove(0).partitions;
+    assert!(partitions.iter().all(|partition| partition.leader_id >= 0), "{partitions:?}");
+
+    let described = wire.call(&DescribeTopicPartitionsRequest::default(), 0).expect("answers");
+    let mut all = described.topics.iter().flat_map(|topic| &topic.partitions);
+    assert!(all.all(|partition| partition.leader_id >= 0), "{described:?}");
+    partitions.len()
 }
 
 #[test]

@@ -214,6 +214,9 @@ pub const REPLICA_RETRY_MS: u64 = 2000;
 /// Largest number of deleted topic names that a node remembers.
 pub const DELETED_NAMES: usize = 10_000;
 
+/// After this long, a new partition is listed even without a leader, so that operators see the fault.
+pub const FIRST_ELECTION_MS: u64 = 30_000;
+
 /// Time between two runs of the periodic tasks.
 pub const PERIODIC_TASKS_MS: u64 = 100;
 

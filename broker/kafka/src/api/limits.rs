@@ -11,6 +11,8 @@ pub(super) const LAG_WAIT: Duration = Duration::from_secs(3);
 pub(super) const LAG_OFFSETS: usize = 1000;
 /// How long an error response waits for the new leader that it should name. A planned transfer takes milliseconds.
 pub(super) const NEW_LEADER_WAIT: Duration = Duration::from_millis(200);
+/// How long a request for metadata waits for the first leaders of new partitions, before it leaves them out.
+pub(super) const FIRST_LEADER_WAIT: Duration = Duration::from_millis(500);
 /// The least time for what Kafka does not count against a request's timeout: the flush of a partition's only replica, and the
 /// check of a transaction in a request without any time.
 pub(super) const OWN_WORK_MS: u64 = 5000;

@@ -28,6 +28,7 @@ pub(crate) mod local_copies;
 pub(crate) mod local_retention;
 pub(crate) mod maintenance;
 mod memory_check;
+mod new_partitions;
 mod other_clusters;
 pub(crate) mod peer_input;
 pub(crate) mod peer_list;
@@ -92,6 +93,7 @@ use crate::node::hanging::HangingCheck;
 use crate::node::hosting::{Hosting, RecoveredLogs};
 use crate::node::journal_place::check_journal_place;
 use crate::node::memory_check::NextMemoryWarnings;
+use crate::node::new_partitions::NewPartitions;
 use crate::node::other_clusters::OtherClusters;
 use crate::node::peer_list::PeerList;
 use crate::node::periodic::PendingWork;
@@ -137,6 +139,7 @@ pub struct Node {
     pub(crate) hanging: Mutex<HangingCheck>,
     promotions: Mutex<Promotions>,
     pub(crate) deleted_topics: DeletedTopics,
+    new_partitions: NewPartitions,
     pub(crate) progress_saves: ProgressSaves,
     pub(crate) queues: NodeQueues,
     pub(crate) remote: RemoteStatuses,
@@ -222,6 +225,7 @@ impl Node {
             hanging: Mutex::default(),
             promotions: Mutex::default(),
             deleted_topics: DeletedTopics::default(),
+            new_partitions: NewPartitions::default(),
             progress_saves: ProgressSaves::default(),
             queues: NodeQueues::default(),
             remote: RemoteStatuses::default(),

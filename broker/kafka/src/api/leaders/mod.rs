@@ -3,3 +3,4 @@
 pub(crate) mod changing;
 pub mod current;
 pub mod leaderless;
+pub(crate) mod listing;

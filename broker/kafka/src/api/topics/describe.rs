@@ -1,4 +1,4 @@
-//! DescribeTopicPartitions (key 75): the partitions of topics, a page at a time.
+//! DescribeTopicPartitions (key 75): the partitions of topics, a page at a time. New ones are left out until their leaders are known.
 
 use std::collections::BTreeSet;
 
@@ -16,6 +16,7 @@ use highwater_services::security::access::Resource;
 use highwater_services::shell::Shell;
 
 use crate::api::leaders::current::{PartitionLeader, ReplicaNodes};
+use crate::api::leaders::listing::{Listing, first_leaders};
 use crate::api::request::{Answer, RequestContext};
 
 /// Maximum number of partitions in one response of DescribeTopicPartitions, as in Kafka.
@@ -23,14 +24,29 @@ const PARTITIONS: usize = 2000;
 
 pub(crate) fn handle(context: &RequestContext, request: DescribeTopicPartitionsRequest, _: &mut Actions) -> Answer {
     let image = context.shell.image();
+    let all = request.topics.is_empty().then(|| image.topics()).into_iter().flatten();
+    let named = request.topics.iter().filter_map(|topic| image.topic(&topic.name));
+    let Some(elected) = first_leaders(&context.shell, all.chain(named).map(|topic| topic.id)) else {
+        return answer(context, &request);
+    };
+    let owned_context = context.clone();
+    Answer::Preparing(Box::pin(async move {
+        elected.await;
+        answer(&owned_context, &request)
+    }))
+}
+
+fn answer(context: &RequestContext, request: &DescribeTopicPartitionsRequest) -> Answer {
+    let image = context.shell.image();
     let rights = context.rights(&image);
+    let listing = Listing::now(&context.shell);
 
     let is_named = !request.topics.is_empty();
     let names: BTreeSet<String> = if is_named {
         request.topics.iter().map(|topic| topic.name.clone()).collect()
     } else {
         let visible = image.topics().filter(|topic| rights.may(Operation::Describe, Resource::Topic(&topic.name)));
-        visible.map(|topic| topic.name.clone()).collect()
+        visible.filter(|topic| listing.partitions(topic).is_some()).map(|topic| topic.name.clone()).collect()
     };
 
     let mut body = DescribeTopicPartitionsResponse::default();
@@ -61,7 +77,8 @@ pub(crate) fn handle(context: &RequestContext, request: DescribeTopicPartitionsR
         }
 
         let topic_authorized_operations = rights.operations(Resource::Topic(&name));
-        let Some(topic) = image.topic(&name) else {
+        let Some((topic, listed)) = image.topic(&name).and_then(|topic| Some((topic, listing.partitions(topic)?)))
+        else {
             let code = match check_topic_name(&name) {
                 Ok(()) => ErrorCode::UnknownTopicOrPartition,
                 Err(Rejection { code, .. }) => code,
@@ -71,7 +88,7 @@ pub(crate) fn handle(context: &RequestContext, request: DescribeTopicPartitionsR
             continue;
         };
 
-        let page = topic.partitions.iter().skip(first).take(room);
+        let page = listed.iter().skip(first).take(room);
         let partitions: Vec<_> = page.map(|partition| described(&context.shell, topic, partition)).collect();
         let next = first + partitions.len();
         room -= partitions.len();
@@ -83,7 +100,7 @@ pub(crate) fn handle(context: &RequestContext, request: DescribeTopicPartitionsR
             partitions,
             topic_authorized_operations,
         });
-        if next < topic.partitions.len() {
+        if next < listed.len() {
             body.next_cursor = Some(cursor_at(name, next));
             break;
         }

@@ -3,6 +3,8 @@
 //!
 //! Missing topics are created if `auto.create.topics.enable` and the request allow it. The exception is a deleted topic
 //! to which a consumer is still subscribed.
+//!
+//! New topics and partitions are left out until their leaders are known.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -27,6 +29,7 @@ use uuid::Uuid;
 
 use crate::api::leaders::changing::leadership_transfers;
 use crate::api::leaders::current::{PartitionLeader, ReplicaNodes, controller};
+use crate::api::leaders::listing::{Listing, first_leaders};
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext, changes};
 
@@ -52,8 +55,21 @@ pub(crate) fn handle(context: &RequestContext, request: MetadataRequest, actions
         return create_and_answer(context, request, missing, actions);
     }
 
+    let topics = requested_topics(&image, &request, context.version).map(|topic| topic.id);
+    let Some(elected) = first_leaders(shell, topics) else {
+        return answer_after_transfers(context, request);
+    };
+    let owned_context = context.clone();
+    Answer::Preparing(Box::pin(async move {
+        elected.await;
+        answer_after_transfers(&owned_context, request)
+    }))
+}
+
+fn answer_after_transfers(context: &RequestContext, request: MetadataRequest) -> Answer {
+    let image = context.shell.image();
     let partitions = requested_partitions(&image, &request, context.version);
-    let Some(transferred) = leadership_transfers(shell, partitions) else {
+    let Some(transferred) = leadership_transfers(&context.shell, partitions) else {
         return answer_now(context, &image, request);
     };
     let owned_context = context.clone();
@@ -93,9 +109,17 @@ fn create_and_answer(
             for topic in created.topics.iter().filter(|topic| topic.error_code == 0) {
                 changes::report_created(&owned_context, topic);
                 let serving = shell.node.when_serving(topic.topic_id, topic.num_partitions);
-                // Partitions without a leader by then get an error in the response.
+                // A topic that lacks a leader by then is unknown in the response, and the client asks again.
                 drop(tokio::time::timeout(CREATE_WAIT, serving).await);
             }
+        }
+
+        // Another client may have created a topic first.
+        let image = shell.image();
+        let topics = requested_topics(&image, &request, owned_context.version).map(|topic| topic.id);
+        let elected = first_leaders(shell, topics);
+        if let Some(elected) = elected {
+            elected.await;
         }
 
         let mut response = answer(&owned_context, &shell.image(), &request);
@@ -170,29 +194,40 @@ fn is_for_all(request: &MetadataRequest, version: i16) -> bool {
     request.topics.as_ref().is_none_or(|topics| topics.is_empty() && version == 0)
 }
 
+/// Returns the requested topics that exist.
+fn requested_topics<'a>(
+    image: &'a Image,
+    request: &'a MetadataRequest,
+    version: i16,
+) -> impl Iterator<Item = &'a Arc<Topic>> + 'a {
+    let all = is_for_all(request, version).then(|| image.topics()).into_iter().flatten();
+    let named = request.topics.iter().flatten().filter_map(|topic| match &topic.name {
+        Some(name) if topic.topic_id.is_nil() => image.topic(name),
+        _ => image.topic_by_id(topic.topic_id),
+    });
+    all.chain(named)
+}
+
 /// Returns the partitions of the requested topics.
 fn requested_partitions<'a>(
     image: &'a Image,
     request: &'a MetadataRequest,
     version: i16,
 ) -> impl Iterator<Item = (Uuid, i32)> + 'a {
-    let all = is_for_all(request, version).then(|| image.topics()).into_iter().flatten();
-    let named = request.topics.iter().flatten().filter_map(|topic| match &topic.name {
-        Some(name) if topic.topic_id.is_nil() => image.topic(name),
-        _ => image.topic_by_id(topic.topic_id),
-    });
-    all.chain(named).flat_map(|topic| topic.partitions.iter().map(|partition| (topic.id, partition.index)))
+    let topics = requested_topics(image, request, version);
+    topics.flat_map(|topic| topic.partitions.iter().map(|partition| (topic.id, partition.index)))
 }
 
 fn answer(context: &RequestContext, image: &Image, request: &MetadataRequest) -> MetadataResponse {
     let shell = &context.shell;
     let rights = context.rights(image);
+    let listing = Listing::now(shell);
     let mut topics: Vec<MetadataResponseTopic> = if is_for_all(request, context.version) {
         let visible = image.topics().filter(|topic| rights.may(Operation::Describe, Resource::Topic(&topic.name)));
-        visible.map(|topic| describe_topic(shell, topic)).collect()
+        visible.filter_map(|topic| describe_topic(shell, &listing, topic)).collect()
     } else {
         let mut seen = BTreeSet::new();
-        let wanted = request.topics.iter().flatten().map(|wanted| look_up_topic(&rights, request, wanted));
+        let wanted = request.topics.iter().flatten().map(|wanted| look_up_topic(&rights, &listing, request, wanted));
         // List each topic once, even if it is requested by name and by id.
         wanted.filter(|topic| seen.insert((topic.name.clone(), topic.topic_id))).collect()
     };
@@ -238,6 +273,7 @@ fn brokers(context: &RequestContext, image: &Image) -> Vec<MetadataResponseBroke
 /// has.
 fn look_up_topic(
     rights: &Rights<'_>,
+    listing: &Listing,
     request: &MetadataRequest,
     wanted: &MetadataRequestTopic,
 ) -> MetadataResponseTopic {
@@ -252,8 +288,9 @@ fn look_up_topic(
             (None, seen)
         }
     };
-    match found {
-        Ok(topic) => describe_topic(&rights.context.shell, topic),
+    let unknown = if name.is_some() { ErrorCode::UnknownTopicOrPartition } else { ErrorCode::UnknownTopicId };
+    match found.and_then(|topic| describe_topic(&rights.context.shell, listing, topic).ok_or(unknown)) {
+        Ok(described) => described,
         Err(code) => MetadataResponseTopic {
             error_code: code.number(),
             topic_id: wanted.topic_id,
@@ -273,15 +310,17 @@ fn find_topic<'a>(rights: &Rights<'a>, request: &MetadataRequest, name: &str) ->
     })
 }
 
-fn describe_topic(shell: &Shell, topic: &Topic) -> MetadataResponseTopic {
-    MetadataResponseTopic {
+/// Returns `None` if the topic is not listed yet.
+fn describe_topic(shell: &Shell, listing: &Listing, topic: &Topic) -> Option<MetadataResponseTopic> {
+    let partitions = listing.partitions(topic)?;
+    Some(MetadataResponseTopic {
         error_code: 0,
         name: Some(topic.name.clone()),
         topic_id: topic.id,
         is_internal: is_internal(&topic.name),
-        partitions: topic.partitions.iter().map(|partition| describe_partition(shell, topic, partition)).collect(),
+        partitions: partitions.iter().map(|partition| describe_partition(shell, topic, partition)).collect(),
         ..MetadataResponseTopic::default()
-    }
+    })
 }
 
 fn describe_partition(shell: &Shell, topic: &Topic, partition: &Partition) -> MetadataResponsePartition {

@@ -110,6 +110,8 @@ impl Hosting {
 
         node.update_peers(clock.now, outbox);
         node.deleted_topics.update(&image);
+        // This notes when partitions were created, even if no client asks.
+        node.unlisted_partitions(clock.now);
         let Reconciliation { image: before, found, missing } = &mut *reconciled;
         // Missing replicas belong to topics that may not have changed.
         let known = if missing.count == 0 { before.as_deref() } else { None };

@@ -1,0 +1,47 @@
+//! Which partitions a response lists: new ones only once their leaders are known.
+
+use std::collections::BTreeMap;
+
+use futures_util::future::BoxFuture;
+use highwater_core::controller::image::{Partition, Topic};
+use highwater_services::shell::Shell;
+use uuid::Uuid;
+
+use crate::api::limits::FIRST_LEADER_WAIT;
+
+/// The first partition that is left out, for each topic that has one.
+pub(crate) struct Listing(BTreeMap<Uuid, i32>);
+
+impl Listing {
+    /// Call it after taking the image that the response describes.
+    pub(crate) fn now(shell: &Shell) -> Self {
+        Self(shell.node.unlisted_partitions(shell.clock().now))
+    }
+
+    /// Returns the partitions to list. `None` if the whole topic is left out.
+    pub(crate) fn partitions<'a>(&self, topic: &'a Topic) -> Option<&'a [Partition]> {
+        let Some(first_unlisted) = self.0.get(&topic.id) else { return Some(&topic.partitions) };
+        let count = topic.partitions.partition_point(|partition| partition.index < *first_unlisted);
+        (count > 0).then(|| &topic.partitions[..count])
+    }
+}
+
+/// Waits a moment for the new partitions of the requested topics. Returns `None` if they have none.
+pub(crate) fn first_leaders(shell: &Shell, requested: impl Iterator<Item = Uuid>) -> Option<BoxFuture<'static, ()>> {
+    let now = shell.clock().now;
+    let unlisted = shell.node.unlisted_partitions(now);
+    if unlisted.is_empty() {
+        return None;
+    }
+    let awaited: Vec<Uuid> = requested.filter(|topic| unlisted.contains_key(topic)).collect();
+    if awaited.is_empty() {
+        return None;
+    }
+
+    let listed = shell.node.when(move |node| {
+        let unlisted = node.unlisted_partitions(now);
+        !awaited.iter().any(|topic| unlisted.contains_key(topic))
+    });
+    let done = tokio::time::timeout(FIRST_LEADER_WAIT, listed);
+    Some(Box::pin(async { drop(done.await) }))
+}

@@ -1,0 +1,80 @@
+//! New partitions whose first leaders this node has yet to hear of. Clients are not told of them until then, because some keep
+//! the first metadata that they get, and would wait for a leader for ever.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+
+use highwater_core::controller::image::{Image, Topic};
+use highwater_protocol::ids::Monotonic;
+use parking_lot::Mutex;
+use uuid::Uuid;
+
+use crate::limits::FIRST_ELECTION_MS;
+use crate::node::Node;
+
+#[derive(Default)]
+pub(crate) struct NewPartitions(Mutex<Additions>);
+
+#[derive(Default)]
+struct Additions {
+    image: Arc<Image>,
+    /// The oldest come first.
+    waiting: Vec<Addition>,
+}
+
+/// Partitions that were created together, and are listed together.
+struct Addition {
+    topic: Uuid,
+    first_partition: i32,
+    /// It begins with the first partition that has had no leader.
+    unchecked: Range<i32>,
+    deadline: Monotonic,
+}
+
+impl Addition {
+    /// Returns `None` unless the topic has more partitions than in the earlier image.
+    fn of(topic: &Topic, before: &Image, now: Monotonic) -> Option<Self> {
+        let known = before.topic_by_id(topic.id).map_or(0, |known| known.partitions.len());
+        let first_partition = topic.partitions.get(known)?.index;
+        let last_partition = topic.partitions.last()?.index;
+        Some(Self {
+            topic: topic.id,
+            first_partition,
+            unchecked: first_partition..last_partition + 1,
+            deadline: now.after_ms(FIRST_ELECTION_MS),
+        })
+    }
+
+    fn lacks_leader(&mut self, node: &Node) -> bool {
+        let has_had_none = |partition: &i32| {
+            node.leader(self.topic, *partition).is_none() && node.former_leader_epoch(self.topic, *partition).is_none()
+        };
+        let Some(partition) = self.unchecked.clone().find(has_had_none) else { return false };
+        self.unchecked.start = partition;
+        true
+    }
+}
+
+impl Node {
+    /// Returns the first partition that clients are not told of yet, for each topic that has one. It covers all images that were
+    /// taken before the call. A partition that has been listed stays so.
+    pub fn unlisted_partitions(&self, now: Monotonic) -> BTreeMap<Uuid, i32> {
+        let mut additions = self.new_partitions.0.lock();
+        let image = self.image();
+        let before = std::mem::replace(&mut additions.image, Arc::clone(&image));
+
+        // The topics that a node finds when it starts or joins are not new.
+        if !Arc::ptr_eq(&before, &image) && before.brokers.contains_key(&self.identity.node_id) {
+            let changed = image.topics_changed_since(&before).into_iter().filter_map(|(_, topic)| topic);
+            additions.waiting.extend(changed.filter_map(|topic| Addition::of(topic, &before, now)));
+        }
+        additions.waiting.retain_mut(|addition| now < addition.deadline && addition.lacks_leader(self));
+
+        let mut unlisted = BTreeMap::new();
+        for addition in &additions.waiting {
+            unlisted.entry(addition.topic).or_insert(addition.first_partition);
+        }
+        unlisted
+    }
+}
