@@ -8,7 +8,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use highwater_protocol::ids::{LeaderEpoch, Offset, Timestamp};
+use highwater_protocol::ids::{Index, LeaderEpoch, Offset, Timestamp};
 use highwater_protocol::records::batch::{Batch, BatchHeader, RecordsError, verify_crc};
 use highwater_protocol::records::outline::outlines;
 
@@ -114,6 +114,12 @@ impl LogReader {
     pub fn position_of(&self, offset: Offset) -> Result<Option<(u64, u64)>, StorageError> {
         let batch = batch_at(&|offset| self.segment_of(offset), offset, Offset(i64::MAX))?;
         Ok(batch.map(|batch| (batch.start.position, batch.segment.content.read().end)))
+    }
+
+    /// Returns the Raft index of the batch that contains this offset, or else of the next batch.
+    pub fn index_of(&self, offset: Offset) -> Result<Option<Index>, StorageError> {
+        let batch = batch_at(&|offset| self.segment_of(offset), offset, Offset(i64::MAX))?;
+        Ok(batch.map(|batch| batch.start.index))
     }
 
     /// Returns the start of a batch from which on the log has at least so many bytes, as late as the index allows.

@@ -501,6 +501,30 @@ fn consumers_read_from_the_replica_in_their_rack() {
     cluster.finish(EXPECTED);
 }
 
+/// The leader sent a consumer to a follower that lacked its offset. That answered OFFSET_OUT_OF_RANGE, and sarama closed the partition.
+#[test]
+fn a_consumer_stays_at_the_leader_until_the_follower_has_its_offset() {
+    let cluster = start(3, BY_RACK);
+    cluster.operate(&["topic", "create", "t", "-r", "3"]);
+    let runtime = Runtime::new().expect("a runtime");
+    let client = client(&cluster, &runtime);
+    let producer = runtime.block_on(async { client.producer().build() });
+    let write = || runtime.block_on(producer.send(Record::new("t").value("v"))).expect("acknowledged");
+    let leader = cluster.leaders("t")[0];
+    let follower = (leader + 1) % 3;
+    let rack = format!("rack-{}", follower + 1);
+    let is_redirected = |offset| fetched(&cluster, leader, &rack, offset, -1).preferred_read_replica >= 0;
+    write();
+    wait::until("the follower has the first record", NOTICED_WITHIN, || is_redirected(1));
+
+    cluster.process(follower).pause();
+    write();
+    let was_redirected = is_redirected(2);
+    cluster.process(follower).resume();
+    assert!(!was_redirected);
+    wait::until("the follower has the second record", NOTICED_WITHIN, || is_redirected(2));
+}
+
 /// Other nodes listed new partitions before they knew their leaders. rskafka kept that answer, and waited for ever.
 #[test]
 fn new_partitions_are_listed_with_their_leaders_or_not_yet() {

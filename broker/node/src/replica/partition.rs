@@ -36,8 +36,8 @@ pub trait Partition: Send + Sync {
     fn committed(&self) -> Option<View>;
     /// See [`Replica::acknowledged_end`].
     fn acknowledged_end(&self) -> Offset;
-    /// The nodes whose replicas have nearly all committed records, if this replica leads.
-    fn nearly_caught_up_nodes(self: Arc<Self>) -> Vec<i32>;
+    /// Whether this replica leads, and may send a consumer at this offset to the replica on a node.
+    fn can_follower_serve(self: Arc<Self>, node_id: i32, offset: Offset) -> bool;
     /// The transactions that are open in this partition.
     fn open_transactions(self: Arc<Self>) -> Vec<OpenTransaction>;
     /// Reads the files on the disk without the replica's lock. `find` reads wherever the records are.
@@ -101,8 +101,8 @@ impl<M: Machine<View = View>> Partition for Replica<M> {
         self.acknowledged_end()
     }
 
-    fn nearly_caught_up_nodes(self: Arc<Self>) -> Vec<i32> {
-        Replica::nearly_caught_up_nodes(&self)
+    fn can_follower_serve(self: Arc<Self>, node_id: i32, offset: Offset) -> bool {
+        Replica::can_follower_serve(&self, node_id, offset)
     }
 
     fn open_transactions(self: Arc<Self>) -> Vec<OpenTransaction> {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use highwater_core::machine::Machine;
-use highwater_protocol::ids::{EntryId, Index};
+use highwater_protocol::ids::{EntryId, Index, Offset};
 use uuid::Uuid;
 
 use crate::base::ids::node_of;
@@ -39,19 +39,25 @@ impl<M: Machine> Replica<M> {
         })
     }
 
-    /// The nodes with voters that lack only the newest entries, if this replica leads.
-    pub(crate) fn nearly_caught_up_nodes(self: &Arc<Self>) -> Vec<i32> {
+    /// Whether a node's replica votes, has all records below an offset, and lacks only the newest entries. Only a leader knows it.
+    pub(crate) fn can_follower_serve(self: &Arc<Self>, node_id: i32, offset: Offset) -> bool {
         if self.serving().is_none() {
-            return Vec::new();
+            return false;
         }
         let committed = self.committed_index();
-        let mut nodes = Vec::new();
-        for replica in self.replica_progress() {
-            if replica.votes && replica.last.0.saturating_add(NEARLY_CAUGHT_UP_ENTRIES) >= committed.0 {
-                nodes.push(replica.node_id);
-            }
+        // While a replica is replaced, its node has two ids, and the newer one serves.
+        let progress = self.replica_progress().into_iter().filter(|replica| replica.node_id == node_id);
+        let Some(follower) = progress.min_by_key(|replica| (replica.votes, replica.last)) else { return false };
+        if !follower.votes || follower.last.0.saturating_add(NEARLY_CAUGHT_UP_ENTRIES) < committed.0 {
+            return false;
         }
-        nodes
+        if follower.last >= committed || offset.0 == 0 {
+            return true;
+        }
+
+        // After a read error the consumer stays here, and its own read reports the error.
+        let needed = self.reader().index_of(Offset(offset.0 - 1));
+        needed.is_ok_and(|index| index.is_some_and(|index| follower.last >= index))
     }
 }
 

@@ -9,7 +9,7 @@ use highwater_core::controller::image::Image;
 use highwater_core::view::View;
 use highwater_node::{Partition, ReplicaKey};
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::ids::LeaderEpoch;
+use highwater_protocol::ids::{LeaderEpoch, Offset};
 use highwater_services::shell::Shell;
 
 use super::FetchOptions;
@@ -47,11 +47,13 @@ pub(super) fn readable_view(
 }
 
 /// Returns the broker from which a consumer should read a partition that is led here: a live one in its rack that has
-/// nearly caught up. `None` if this broker is in that rack.
+/// nearly caught up, and whose log reaches the offset. Any other would answer OFFSET_OUT_OF_RANGE, at which some clients give
+/// up. `None` if this broker is in that rack.
 pub(super) fn preferred_replica(
     shell: &Shell,
     image: &Image,
     partition: &Arc<dyn Partition>,
+    offset: Offset,
     options: &FetchOptions,
 ) -> Option<i32> {
     let rack = options.rack.as_deref().filter(|rack| !rack.is_empty())?;
@@ -61,14 +63,9 @@ pub(super) fn preferred_replica(
 
     let key = partition.key();
     let assignment = image.partition(key.topic_id, key.partition)?;
-    let nodes_in_rack: Vec<i32> =
-        assignment.nodes().filter(|node_id| is_alive_in_rack(shell, image, rack, *node_id)).collect();
-    if nodes_in_rack.is_empty() {
-        return None;
-    }
-
-    let caught_up = Arc::clone(partition).nearly_caught_up_nodes();
-    nodes_in_rack.into_iter().find(|node_id| caught_up.contains(node_id) && keeps_up(shell, key, *node_id))
+    let mut nodes_in_rack = assignment.nodes().filter(|node_id| is_alive_in_rack(shell, image, rack, *node_id));
+    nodes_in_rack
+        .find(|node_id| keeps_up(shell, key, *node_id) && Arc::clone(partition).can_follower_serve(*node_id, offset))
 }
 
 /// Whether a follower may serve consumers. They return to the leader from one that lags, or is about to.
