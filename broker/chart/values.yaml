@@ -161,6 +161,8 @@ allowUnsafeRestart: false
 rack:
   enabled: false
   label: topology.kubernetes.io/zone
+  # Lets consumers that set client.rack read from a replica in their own zone. It implies `enabled`.
+  readFromFollowers: false
 
 # hard puts each pod on another host. soft lets them share hosts if there are too few.
 podAntiAffinityPreset: hard

@@ -17,7 +17,7 @@ EVERYTHING: dict[str, Any] = {
     "tls": {"enabled": True, "issuerRef": {"name": "ca"}},
     "external": {"enabled": True, "type": "NodePort", "domain": "example"},
     "metrics": {"serviceMonitor": {"enabled": True}, "prometheusRule": {"enabled": True}},
-    "rack": {"enabled": True},
+    "rack": {"enabled": True, "readFromFollowers": True},
     "ingress": {"enabled": True, "host": "kafka.example"},
     "declared": {"topics": {"orders": {}}},
     "archivers": {"orders": {"to": "s3://lake/orders", "user": "archiver", "passwordSecret": "passwords/archiver"}},
@@ -151,6 +151,14 @@ class Chart(unittest.TestCase):
         self.assertLessEqual(expected, set(node["args"]))
         self.assertIn("/run/sso", [mount["mountPath"] for mount in node["volumeMounts"]])
         self.assertIn("tls.enabled=true", helm({"sso": sso}).stderr)
+
+    def test_one_value_lets_consumers_read_in_their_zone(self) -> None:
+        selector = {"replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector"}
+        by_hand = rendered({"rack": {"enabled": True}, "settings": selector})
+        by_value = rendered({"rack": {"readFromFollowers": True}})
+        self.assertEqual(by_value["StatefulSet/highwater"], by_hand["StatefulSet/highwater"])
+        self.assertTrue(any(name.startswith("ClusterRole/") for name in by_value))
+        self.assertNotIn("replica.selector.class", helm({"rack": {"enabled": True}}).stdout)
 
     def test_only_extra_objects_in_text_are_templates(self) -> None:
         extra = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "{{ .Release.Name }}"}}

@@ -47,7 +47,7 @@ def first_values() -> dict[str, Any]:
     archiver = {"to": "/lake", "existingClaim": "lake", "args": ["--every", "2s"], "user": "archiver", "passwordSecret": "passwords/archiver"}
     return {
         "tls": {"enabled": True},
-        "rack": {"enabled": True},
+        "rack": {"enabled": True, "readFromFollowers": True},
         "ingress": {"enabled": True, "host": "kafka.example"},
         "sso": {"enabled": True, "issuer": PROVIDER, "jwksUrl": f"{PROVIDER}/keys", "clientId": "highwater"},
         "settings": {"push.allow": "127.0.0.1:9999"},

@@ -56,7 +56,7 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 
 {{/* Racks need a right, which the namespace's default account must not get. */}}
 {{- define "highwater.createsServiceAccount" -}}
-{{ if or .Values.serviceAccount.create (and (.Values.rack).enabled (not .Values.serviceAccount.name)) }}true{{ end }}
+{{ if or .Values.serviceAccount.create (and (include "highwater.hasRacks" .) (not .Values.serviceAccount.name)) }}true{{ end }}
 {{- end }}
 
 {{- define "highwater.serviceAccount" -}}
@@ -65,6 +65,10 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- else if include "highwater.createsServiceAccount" . }}
 {{- include "highwater.fullname" . }}
 {{- end }}
+{{- end }}
+
+{{- define "highwater.hasRacks" -}}
+{{ if or (.Values.rack).enabled (.Values.rack).readFromFollowers }}true{{ end }}
 {{- end }}
 
 {{- define "highwater.zoneLabel" -}}

@@ -3,12 +3,15 @@
 {{- $name := include "highwater.fullname" . }}
 {{- $external := .Values.external }}
 {{- $bucket := .Values.bucket }}
-{{- $hasRacks := (.Values.rack).enabled }}
+{{- $hasRacks := include "highwater.hasRacks" . }}
 {{- $httpHosts := include "highwater.serviceNames" . }}
 {{- if and (.Values.ingress).enabled (not .Values.tls.enabled) }}
 {{- $httpHosts = printf "%s,%s" $httpHosts .Values.ingress.host }}
 {{- end }}
 {{- $settings := dict "cluster.balance" "auto" "http.hosts" $httpHosts }}
+{{- if (.Values.rack).readFromFollowers }}
+{{- $_ := set $settings "replica.selector.class" "org.apache.kafka.common.replica.RackAwareReplicaSelector" }}
+{{- end }}
 {{- $ssoSecret := "" }}
 {{- if (.Values.sso).enabled }}
 {{- $settings = merge $settings (include "highwater.ssoSettings" . | fromYaml) }}

@@ -53,7 +53,7 @@
 {{- fail "serviceAccount.annotations have no effect without serviceAccount.create=true: set it, or remove them" }}
 {{- end }}
 
-{{- if (.Values.rack).enabled }}
+{{- if include "highwater.hasRacks" . }}
 {{- range $key, $_ := .Values.settings }}
 {{- if regexMatch "^(node|broker).rack$" (trim (lower $key)) }}
 {{- fail (printf "settings has %s, which would give all nodes one rack in spite of rack.enabled: remove it" $key) }}

@@ -1,4 +1,4 @@
-{{- if (.Values.rack).enabled }}
+{{- if include "highwater.hasRacks" . }}
 {{- /* These objects have no namespace, so their name has it. */}}
 {{- $role := printf "%s:%s:rack" .Release.Namespace (include "highwater.fullname" .) }}
 apiVersion: rbac.authorization.k8s.io/v1
