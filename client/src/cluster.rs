@@ -369,6 +369,16 @@ impl Client {
         (found.leader >= 0).then_some((found.leader, found.leader_epoch))
     }
 
+    /// Returns the partitions of a topic whose known leader is in a rack, in ascending order.
+    pub(crate) fn partitions_led_in(&self, topic: &str, rack: &str) -> Vec<i32> {
+        let metadata = self.shared.metadata.lock();
+        let Some(topic) = metadata.topics.get(topic) else { return Vec::new() };
+        let in_rack = metadata.brokers.iter().filter(|broker| broker.rack.as_deref() == Some(rack));
+        let brokers: Vec<i32> = in_rack.map(|broker| broker.id).collect();
+        let led = topic.partitions.iter().filter(|partition| brokers.contains(&partition.leader));
+        led.map(|partition| partition.index).collect()
+    }
+
     /// Updates a partition's leader with the one that a broker named in an error response (KIP-951). `reported` has the
     /// addresses of brokers.
     ///

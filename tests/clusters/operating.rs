@@ -1,5 +1,6 @@
 //! What operators do with a cluster: move partitions, change leaders, stop nodes, and look at the result.
 
+use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
@@ -523,6 +524,34 @@ fn a_consumer_stays_at_the_leader_until_the_follower_has_its_offset() {
     cluster.process(follower).resume();
     assert!(!was_redirected);
     wait::until("the follower has the second record", NOTICED_WITHIN, || is_redirected(2));
+}
+
+#[test]
+fn records_without_a_key_go_to_leaders_in_the_rack_of_their_producer() {
+    let cluster = start(3, &[]);
+    cluster.operate(&["topic", "create", "t", "-p", "6", "-r", "1"]);
+    let leaders = cluster.leaders("t");
+    let runtime = Runtime::new().expect("a runtime");
+    let client = client(&cluster, &runtime);
+    let partitions_of = |rack: &str, is_rack_aware: &str| {
+        // Each record fills a batch.
+        let builder = client.producer().batch_bytes(1).set("client.rack", rack).expect("is known");
+        let builder = builder.set("partitioner.rack.aware", is_rack_aware).expect("is known");
+        runtime.block_on(async {
+            let producer = builder.build();
+            let mut partitions = BTreeSet::new();
+            for _ in 0..6 {
+                partitions.insert(producer.send(Record::new("t").value("v")).await.expect("acknowledged").partition);
+            }
+            partitions
+        })
+    };
+
+    let led_in_rack: BTreeSet<i32> =
+        (0..).zip(leaders).filter(|(_, node)| *node == 1).map(|(partition, _)| partition).collect();
+    assert_eq!(partitions_of("rack-2", "true"), led_in_rack);
+    assert_eq!(partitions_of("rack-2", "false").len(), 6);
+    assert_eq!(partitions_of("rack-9", "true").len(), 6, "no leader is there");
 }
 
 /// Other nodes listed new partitions before they knew their leaders. rskafka kept that answer, and waited for ever.

@@ -190,13 +190,14 @@ impl Accumulator {
     /// Adds a record to the last batch of its partition. Returns the delivery, and whether the sender must check for
     /// ready batches. Unless this fails, the batch takes over the record's size from the buffer's room.
     ///
+    /// A record without a key goes to a partition that `is_suitable`, if there is one.
     /// `now` is only called for a new batch. `now_ms` is the timestamp of a record without one.
     #[inline]
     pub(crate) fn push(
         &mut self,
         record: &RecordRef<'_>,
         partitions: i32,
-        has_leader: impl Fn(i32) -> bool,
+        is_suitable: impl Fn(i32) -> bool,
         (now, now_ms): (impl FnOnce() -> Instant, i64),
     ) -> Result<(Delivery, bool)> {
         if self.has_ended {
@@ -210,7 +211,7 @@ impl Accumulator {
             None => self.queues.0.entry(record.topic.to_owned()).or_insert_with(TopicQueues::new),
         };
         let fixed = fixed_partition(record, partitions, self.settings.partitioner)?;
-        let partition = fixed.unwrap_or_else(|| topic.sticky_partition(partitions, has_leader));
+        let partition = fixed.unwrap_or_else(|| topic.sticky_partition(partitions, is_suitable));
         let queue = topic.queue(record.topic, partition);
         let size = record.size();
         let batch_bytes = self.settings.batch_bytes;
@@ -655,8 +656,8 @@ impl TopicQueues {
         Self { partitions: None, sticky: Sticky::random(), queues: Vec::new() }
     }
 
-    fn sticky_partition(&mut self, partitions: i32, has_leader: impl Fn(i32) -> bool) -> i32 {
-        self.sticky.skip_leaderless(partitions, has_leader);
+    fn sticky_partition(&mut self, partitions: i32, is_suitable: impl Fn(i32) -> bool) -> i32 {
+        self.sticky.skip_unsuitable(partitions, is_suitable);
         self.sticky.partition(partitions)
     }
 

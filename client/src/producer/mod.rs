@@ -16,6 +16,7 @@ mod session;
 mod tests;
 mod transaction;
 
+use std::cell::LazyCell;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -92,6 +93,8 @@ pub struct ProducerBuilder {
     max_buffered_bytes: usize,
     max_block: Duration,
     metadata_max_age: Duration,
+    rack: Option<String>,
+    is_rack_aware: bool,
     default_topic: Option<String>,
     creates_topics: bool,
 }
@@ -115,6 +118,8 @@ impl ProducerBuilder {
             max_buffered_bytes: 64 << 20,
             max_block: Duration::from_secs(60),
             metadata_max_age: Duration::from_secs(300),
+            rack: None,
+            is_rack_aware: false,
             default_topic: None,
         }
     }
@@ -146,6 +151,19 @@ impl ProducerBuilder {
     /// librdkafka and have its default, use [`Partitioner::ConsistentRandom`].
     pub fn partitioner(mut self, partitioner: Partitioner) -> Self {
         self.batch_settings.partitioner = partitioner;
+        self
+    }
+
+    /// Sets the rack that the producer runs in. It matters only with [`Self::rack_aware`].
+    pub fn rack(mut self, rack: impl Into<String>) -> Self {
+        self.rack = Some(rack.into()).filter(|rack| !rack.is_empty());
+        self
+    }
+
+    /// Sets whether records without a key go only to partitions whose leader is in the producer's [rack](Self::rack), as long as
+    /// there are any (KIP-1123). The default is `false`. Unless all racks produce alike, the partitions then grow unevenly.
+    pub fn rack_aware(mut self, is_rack_aware: bool) -> Self {
+        self.is_rack_aware = is_rack_aware;
         self
     }
 
@@ -250,6 +268,7 @@ impl ProducerBuilder {
             "allow.auto.create.topics" => self.create_topics(property::boolean(key, value)?),
             "batch.size" => self.batch_bytes(property::number(key, value)?),
             "buffer.memory" => self.max_buffered_bytes(property::number(key, value)?),
+            "client.rack" => self.rack(value),
             "compression.type" => {
                 let Some(codec) = Compression::from_name(&value.to_ascii_lowercase()) else {
                     return Err(property::invalid_value(key, value, "none, gzip, snappy, lz4 or zstd"));
@@ -268,6 +287,7 @@ impl ProducerBuilder {
             "max.request.size" | "message.max.bytes" => self.max_request_bytes(property::number(key, value)?),
             "metadata.max.age.ms" => self.metadata_max_age(property::milliseconds(key, value)?),
             "partitioner" => self.partitioner(value.parse()?),
+            "partitioner.rack.aware" => self.rack_aware(property::boolean(key, value)?),
             "queue.buffering.max.kbytes" => self.max_buffered_bytes(property::kibibytes(key, value)?),
             "topic.metadata.refresh.interval.ms" => self.metadata_max_age(property::refresh_interval(key, value)?),
             "retry.backoff.ms" => {
@@ -315,6 +335,9 @@ impl ProducerBuilder {
                 "records can expire unsent; set linger.ms below delivery.timeout.ms"
             );
         }
+        if self.is_rack_aware && self.rack.is_none() {
+            tracing::warn!("partitioner.rack.aware has no effect; set client.rack");
+        }
         self.max_buffered_bytes = self.max_buffered_bytes.min(Semaphore::MAX_PERMITS);
         let room = Arc::new(Semaphore::new(self.max_buffered_bytes));
         let has_hooks = !self.client.hooks().is_empty();
@@ -347,6 +370,7 @@ impl ProducerBuilder {
                 room_bytes: self.max_buffered_bytes,
                 max_record_bytes: self.max_request_bytes,
                 max_block: self.max_block,
+                preferred_rack: self.rack.filter(|_| self.is_rack_aware),
                 default_topic: self.default_topic,
                 creates_topics: self.creates_topics,
             }),
@@ -379,6 +403,8 @@ struct Handle {
     room_bytes: usize,
     max_record_bytes: usize,
     max_block: Duration,
+    /// The rack whose leaders get the records without a key.
+    preferred_rack: Option<String>,
     default_topic: Option<String>,
     creates_topics: bool,
 }
@@ -572,12 +598,20 @@ impl Producer {
         now_ms: i64,
         room: SemaphorePermit<'_>,
     ) -> Result<Delivery> {
-        let (delivery, must_wake) = accumulator.push(
-            record,
-            partitions,
-            |partition| self.handle.client.leader(record.topic, partition).is_some(),
-            (Instant::now, now_ms),
-        )?;
+        let Handle { client, preferred_rack, .. } = &*self.handle;
+        // Few records need this: those that move on to the next partition.
+        let led_in_rack = LazyCell::new(|| match preferred_rack {
+            Some(rack) => client.partitions_led_in(record.topic, rack),
+            None => Vec::new(),
+        });
+        let is_suitable = |partition: i32| {
+            if led_in_rack.is_empty() {
+                client.leader(record.topic, partition).is_some()
+            } else {
+                led_in_rack.binary_search(&partition).is_ok()
+            }
+        };
+        let (delivery, must_wake) = accumulator.push(record, partitions, is_suitable, (Instant::now, now_ms))?;
         drop(accumulator);
         room.forget();
         if must_wake {

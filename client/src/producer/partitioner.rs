@@ -138,13 +138,13 @@ impl Sticky {
         self.current.checked_rem(partitions).unwrap_or(0)
     }
 
-    /// Moves on to the next partition that has a leader, if the current one has none.
-    pub(crate) fn skip_leaderless(&mut self, partitions: i32, has_leader: impl Fn(i32) -> bool) {
+    /// Moves on to the next partition with a suitable leader, if the current one has none.
+    pub(crate) fn skip_unsuitable(&mut self, partitions: i32, is_suitable: impl Fn(i32) -> bool) {
         if self.is_checked {
             return;
         }
         let start = self.partition(partitions);
-        let next = (start..partitions).chain(0..start).find(|partition| has_leader(*partition));
+        let next = (start..partitions).chain(0..start).find(|partition| is_suitable(*partition));
         if let Some(next) = next.filter(|next| *next != start) {
             *self = Self::starting_at(next);
         }
@@ -220,7 +220,7 @@ mod tests {
     fn partitions_without_a_leader_are_skipped() {
         let next = |start, leaders: &[bool; 3]| {
             let mut sticky = Sticky::starting_at(start);
-            sticky.skip_leaderless(3, |partition| leaders[usize::try_from(partition).expect("small")]);
+            sticky.skip_unsuitable(3, |partition| leaders[usize::try_from(partition).expect("small")]);
             sticky.partition(3)
         };
         assert_eq!(next(1, &[true, true, true]), 1);

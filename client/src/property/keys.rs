@@ -36,6 +36,7 @@ pub(crate) const PRODUCER: &[&str] = &[
     "allow.auto.create.topics",
     "batch.size",
     "buffer.memory",
+    "client.rack",
     "compression.type",
     "delivery.timeout.ms",
     "enable.idempotence",
@@ -45,6 +46,7 @@ pub(crate) const PRODUCER: &[&str] = &[
     "max.request.size",
     "metadata.max.age.ms",
     "partitioner",
+    "partitioner.rack.aware",
     "retry.backoff.ms",
 ];
 
@@ -84,7 +86,7 @@ pub(super) fn builder_of(key: &str) -> Option<&'static str> {
     match key {
         "compression.level" | "message.max.bytes" | "queue.buffering.max.kbytes" => Some("`client.producer()`"),
         "queued.max.messages.kbytes" => Some("`client.consumer()`"),
-        "metadata.max.age.ms" | "topic.metadata.refresh.interval.ms" => {
+        "client.rack" | "metadata.max.age.ms" | "topic.metadata.refresh.interval.ms" => {
             Some("`client.producer()` or `client.consumer()`")
         }
         _ if CLIENT.contains(&key) => Some("`Client::builder`"),
