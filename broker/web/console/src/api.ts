@@ -119,7 +119,7 @@ export type Group = {
   is_share: boolean;
   is_subscription: boolean;
   members: number | null;
-  topics: (Lag & { topic: string })[];
+  topics: (Lag & { topic: string; unknown_partitions?: number })[];
 };
 export type Member = {
   id: string;

@@ -139,6 +139,14 @@ fn offsets(
         distance = distance.saturating_add(log.end.saturating_sub(commit.offset).max(0));
     }
 
+    let mut uncommitted = Vec::new();
+    for (partition, log) in logs {
+        let has_offset = committed.iter().any(|commit| commit.topic == topic && commit.partition == *partition);
+        if !has_offset && log.start < log.end {
+            uncommitted.push(*partition);
+        }
+    }
+
     let lag = measured.unwrap_or(distance);
     let reset = format!("`highwater group reset {} --topic {} --to start`", acl::quoted(group), acl::quoted(topic));
     let warning = |text: String| Finding::warning(Check::Offsets, text);
@@ -153,6 +161,12 @@ fn offsets(
     } else if !beyond.is_empty() {
         warning(format!("the offsets of {group} are beyond the end of partitions {}", wording::ranges(&beyond)))
             .advice(format!("Consumers jump to where auto.offset.reset says, or fail. To read what is there: {reset}"))
+    } else if !uncommitted.is_empty() {
+        let behind = wording::count(lag, "offset");
+        let partitions = wording::ranges(&uncommitted);
+        let text =
+            format!("{group} is at least {behind} behind in {topic}: it has no offset in partitions {partitions}");
+        Finding::ok(Check::Offsets, text)
     } else if lag == 0 {
         Finding::ok(Check::Offsets, format!("{group} has read all of {topic}; to read it again, run {reset}"))
     } else {

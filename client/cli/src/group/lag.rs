@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
-use highwater_client::admin::{Admin, CommittedOffset, ShareGroupOffset};
-use highwater_client::{Client, Error, StartFrom};
+use highwater_client::admin::{Admin, CommittedOffset, GroupDescription, GroupListing, GroupState, ShareGroupOffset};
+use highwater_client::{Client, Error, ErrorCode, StartFrom};
 use highwater_common::{subscription, units, wording};
 use serde_json::json;
 
@@ -61,10 +61,9 @@ async fn show(client: &Client, group: &str, is_json: bool) -> Result<(), Failure
     // Fails if the group does not exist. Its offsets alone would look like a group without lag.
     let described = admin.describe_group(group).await?;
     let offsets = Offsets::of(&admin, group, described.is_share_group()).await?;
-    let mut partitions: BTreeMap<(String, i32), Option<i64>> = BTreeMap::new();
-    for (topic, numbers) in described.members.iter().flat_map(|member| member.partitions.clone()) {
-        partitions.extend(numbers.into_iter().map(|number| ((topic.clone(), number), None)));
-    }
+    let uncommitted = offsets.uncommitted(&described);
+    let mut partitions: BTreeMap<(String, i32), Option<i64>> =
+        uncommitted.iter().map(|partition| (partition.clone(), None)).collect();
     partitions.extend(offsets.committed.iter().map(|commit| (partition_of(commit), Some(commit.offset))));
     partitions.extend(offsets.shared.iter().map(|(partition, offset)| (partition.clone(), offset.start)));
     let logs = LogOffsets::of(client, partitions.keys(), offsets.committed.iter()).await?;
@@ -107,9 +106,11 @@ async fn show(client: &Client, group: &str, is_json: bool) -> Result<(), Failure
     columns.extend((!delayed.is_empty()).then_some("DELAYED"));
     output::table(&columns, &rows)?;
 
-    let uncommitted = partitions.len().saturating_sub(offsets.len());
-    let details =
-        [(beyond_end, "beyond the end"), (unknown, "with unknown lag"), (uncommitted, "without a committed offset")];
+    let details = [
+        (beyond_end, "beyond the end"),
+        (unknown, "with unknown lag"),
+        (uncommitted.len(), "without a committed offset"),
+    ];
     let details = details
         .iter()
         .filter(|(count, _)| *count > 0)
@@ -128,19 +129,24 @@ async fn delayed_records(admin: &Admin, group: &str) -> Result<BTreeMap<(String,
 async fn show_all(client: &Client, is_json: bool) -> Result<(), Failure> {
     let admin = client.admin();
     let groups = super::list_live(&admin).await?;
-    let requests = stream::iter(&groups).map(|group| Offsets::of(&admin, &group.group, group.is_share_group()));
-    let offsets: Vec<Result<Offsets, Error>> = requests.buffered(CONCURRENT_REQUESTS).collect().await;
-    let committed: Vec<&CommittedOffset> = offsets.iter().flatten().flat_map(|offsets| &offsets.committed).collect();
-    let partitions: BTreeSet<_> = committed.iter().copied().map(partition_of).collect();
+    let requests = stream::iter(&groups).map(|group| Progress::of(&admin, group));
+    let answers: Vec<Result<Progress, Error>> = requests.buffered(CONCURRENT_REQUESTS).collect().await;
+    let committed: Vec<&CommittedOffset> =
+        answers.iter().flatten().flat_map(|progress| &progress.offsets.committed).collect();
+    let mut partitions: BTreeSet<_> = committed.iter().copied().map(partition_of).collect();
+    partitions.extend(answers.iter().flatten().flat_map(|progress| progress.uncommitted.iter().cloned()));
     let logs = LogOffsets::of(client, partitions.iter(), committed.into_iter()).await?;
-    let mut found = Vec::new();
-    for (group, offsets) in groups.iter().zip(&offsets) {
-        match offsets {
-            Ok(offsets) => found.push((group, offsets.len(), offsets.total(&logs))),
+
+    let mut loaded = Vec::new();
+    for (group, answer) in groups.iter().zip(&answers) {
+        match answer {
+            Ok(progress) => loaded.push((group, progress)),
             Err(error) => eprintln!("highwater: {error}"),
         }
     }
-    found.sort_by_key(|(_, _, sum)| Reverse(sum.records));
+    loaded.sort_by_cached_key(|(_, progress)| Reverse(progress.largest_possible_lag(&logs)));
+    let found: Vec<_> =
+        loaded.into_iter().map(|(group, progress)| (group, progress.partitions(), progress.total(&logs))).collect();
     for (group, _, sum) in &found {
         warn_of_skipping(&group.group, sum.beyond_end);
     }
@@ -178,6 +184,44 @@ fn warn_of_skipping(group: &str, beyond_end: usize) {
     }
 }
 
+/// What the list of all groups needs to know of one.
+struct Progress {
+    offsets: Offsets,
+    /// The partitions that members have, and in which the group has no offset.
+    uncommitted: BTreeSet<(String, i32)>,
+}
+
+impl Progress {
+    async fn of(admin: &Admin, group: &GroupListing) -> Result<Self, Error> {
+        let offsets = Offsets::of(admin, &group.group, group.is_share_group()).await?;
+        if group.state() == GroupState::Empty {
+            return Ok(Self { offsets, uncommitted: BTreeSet::new() });
+        }
+        let uncommitted = match admin.describe_group(&group.group).await {
+            // It was just deleted, or is of a type that only Apache Kafka has.
+            Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => BTreeSet::new(),
+            described => offsets.uncommitted(&described?),
+        };
+        Ok(Self { offsets, uncommitted })
+    }
+
+    fn partitions(&self) -> usize {
+        self.offsets.len() + self.uncommitted.len()
+    }
+
+    fn total(&self, logs: &LogOffsets) -> TotalLag {
+        let mut total = self.offsets.total(logs);
+        total.unknown += self.uncommitted.len();
+        total
+    }
+
+    /// Counts all records of the partitions without an offset as unread.
+    fn largest_possible_lag(&self, logs: &LogOffsets) -> i64 {
+        let unread: i64 = self.uncommitted.iter().filter_map(|partition| logs.lag(partition, 0)).sum();
+        self.offsets.total(logs).records + unread
+    }
+}
+
 /// The offsets of a group. It has only one of the two kinds.
 #[derive(Default)]
 struct Offsets {
@@ -200,6 +244,19 @@ impl Offsets {
 
     fn len(&self) -> usize {
         self.committed.len() + self.shared.len()
+    }
+
+    /// Returns the partitions that members have, and that have no offset here.
+    fn uncommitted(&self, group: &GroupDescription) -> BTreeSet<(String, i32)> {
+        let mut partitions = BTreeSet::new();
+        for (topic, numbers) in group.members.iter().flat_map(|member| &member.partitions) {
+            partitions.extend(numbers.iter().map(|number| (topic.clone(), *number)));
+        }
+        for commit in &self.committed {
+            partitions.remove(&partition_of(commit));
+        }
+        partitions.retain(|partition| !self.shared.contains_key(partition));
+        partitions
     }
 
     fn total(&self, logs: &LogOffsets) -> TotalLag {

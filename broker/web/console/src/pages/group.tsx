@@ -101,6 +101,7 @@ function Details({ name, group }: { name: string; group: GroupDetails }) {
   const isShare = group.kind === "share";
   const lag = lagOf(group.partitions);
   const uncommitted = group.partitions.filter(({ offset }) => offset === null).length;
+  const unmeasured = group.partitions.filter(({ offset, records }) => offset !== null && records === null).length;
   return (
     <>
       {!isShare && isArchive(name) && (
@@ -113,6 +114,11 @@ function Details({ name, group }: { name: string; group: GroupDetails }) {
         <Notice tone="plain">
           The lag leaves out {count(uncommitted, "partition")} in which the group has not{" "}
           {isShare ? "begun" : "committed"}, so more records may be unread.
+        </Notice>
+      )}
+      {unmeasured > 0 && (
+        <Notice tone="plain">
+          The lag of {count(unmeasured, "partition")} cannot be measured now, so more records may be unread.
         </Notice>
       )}
       {group.members.length === 0 &&

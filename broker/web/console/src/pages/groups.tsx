@@ -1,7 +1,7 @@
 // The list of consumer groups and share groups.
 
 import type { Group, Lag } from "../api";
-import { duration, matches, sum, words } from "../format";
+import { count, duration, matches, number, sum, words } from "../format";
 import { useLoad } from "../load";
 import { useParameter } from "../router";
 import { Answer, Badge, Card, Filter, Heading, Name, Toggle } from "../ui/parts";
@@ -34,6 +34,16 @@ function State({ name, state, is_share, is_subscription }: Group) {
   return isArchive(name) ? <Badge tone="warning">no archiver</Badge> : <GroupState state={state} />;
 }
 
+function Records({ topics }: Group) {
+  const unknown = sum(topics, ({ unknown_partitions }) => unknown_partitions);
+  return (
+    <>
+      {number(lagOf(topics).records)}
+      {unknown > 0 && <small>unknown in {count(unknown, "partition")}</small>}
+    </>
+  );
+}
+
 const COLUMNS: Column<Group>[] = [
   {
     title: "Group",
@@ -52,7 +62,10 @@ const COLUMNS: Column<Group>[] = [
       </>
     ),
   },
-  numbers("Lag in records", ({ topics }) => lagOf(topics).records),
+  {
+    ...numbers<Group>("Lag in records", ({ topics }) => lagOf(topics).records),
+    cell: (group) => <Records {...group} />,
+  },
   numbers("Lag in time", ({ topics }) => lagOf(topics).ms, duration),
   numbers("Members", ({ members }) => members),
   { title: "State", sort: ({ state }) => state, cell: (group) => <State {...group} /> },
@@ -78,7 +91,7 @@ export function GroupsPage() {
     <>
       <Heading
         title="Groups"
-        about="Lag in time is the age of the oldest record that a group has not committed. Partitions without a commit do not count."
+        about="Lag in time is the age of the oldest record that a group has not committed. The lag of a partition without a commit is unknown."
       />
       <div class="toolbar">
         <Filter label="Filter by group or topic" value={filter} onInput={setFilter} />

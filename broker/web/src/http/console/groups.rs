@@ -24,6 +24,20 @@ struct LoadedGroup {
     offsets: Vec<GroupOffset>,
 }
 
+impl LoadedGroup {
+    /// Returns the partitions that members have, and in which the group has no offset.
+    fn uncommitted(&self) -> BTreeSet<(&str, i32)> {
+        let mut partitions = BTreeSet::new();
+        for (topic, numbers) in self.description.members.iter().flat_map(|member| &member.partitions) {
+            partitions.extend(numbers.iter().map(|number| (topic.as_str(), *number)));
+        }
+        for offset in &self.offsets {
+            partitions.remove(&(offset.topic.as_str(), offset.partition));
+        }
+        partitions
+    }
+}
+
 async fn load(admin: &Admin, listing: &GroupListing) -> highwater_client::Result<LoadedGroup> {
     let group = &listing.group;
     let is_share = listing.is_share_group();
@@ -81,7 +95,12 @@ pub(super) async fn list(caller: Caller) -> Answer {
         for offset in loaded.iter().flat_map(|group| &group.offsets) {
             topics.entry(&offset.topic).or_default().add(lags.next().flatten(), now);
         }
-        let topics = topics.iter().map(|(topic, lag)| json!({ "topic": topic, "records": lag.records, "ms": lag.ms }));
+        for (topic, _) in loaded.iter().flat_map(LoadedGroup::uncommitted) {
+            topics.entry(topic).or_default().add(None, now);
+        }
+        let topics = topics.iter().map(|(topic, lag)| {
+            json!({ "topic": topic, "records": lag.records, "ms": lag.ms, "unknown_partitions": lag.unknown_partitions })
+        });
         groups.push(json!({
             "name": listing.group,
             "may_describe": may_describe(&listing.group),

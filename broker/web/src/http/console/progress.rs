@@ -29,11 +29,15 @@ pub(super) struct Behind {
     pub(super) records: Option<i64>,
     /// The age of the oldest of these records.
     pub(super) ms: Option<i64>,
+    pub(super) unknown_partitions: usize,
 }
 
 impl Behind {
     pub(super) fn add(&mut self, lag: Option<Lag>, now: i64) {
-        let Some(Lag { records, since }) = lag else { return };
+        let Some(Lag { records, since }) = lag else {
+            self.unknown_partitions += 1;
+            return;
+        };
         self.records = Some(self.records.unwrap_or(0).saturating_add(records));
         let age = if records == 0 { Some(0) } else { since.map(|since| now.saturating_sub(since).max(0)) };
         self.ms = self.ms.max(age);
