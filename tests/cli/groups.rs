@@ -4,6 +4,7 @@ use std::io::{BufRead, BufReader};
 
 use highwater_tests::command::{DEADLINE, ERROR, KillOnDrop, NOT_FOUND, OK, USAGE, exit_code};
 use highwater_tests::node::TestNode;
+use highwater_tests::wait;
 use serde_json::{Value, json};
 
 /// Offsets can be set before a group has had any member. While it has one, reset and deletion are rejected.
@@ -161,6 +162,52 @@ fn partitions_without_a_committed_offset_are_shown() {
     assert_eq!(broker.ok(&["group", "lag", "g", "--json"], "").objects(), [expected]);
     let text = broker.ok(&["group", "lag", "g"], "").text().to_owned();
     assert!(text.ends_with("0 records behind, 1 partition without a committed offset\n"), "{text}");
+}
+
+/// A group that hung before its first commit was listed last, with 0 partitions and a lag of 0, and no metric showed it.
+#[test]
+fn a_group_without_commits_has_an_unknown_lag_and_a_metric() {
+    let broker = TestNode::start(&[("group.initial.rebalance.delay.ms", "0")]);
+    broker.ok(&["topic", "create", "t", "-p", "2"], "");
+    broker.ok(&["produce", "t", "-p", "0"], "a\nb\nc\n");
+    broker.ok(&["produce", "t", "-p", "1"], "d\n");
+    broker.ok(&["group", "reset", "done", "-t", "t", "--to", "end", "--yes"], "");
+    broker.ok(&["group", "reset", "partial", "-t", "t", "-p", "0", "--to", "+2", "--yes"], "");
+
+    // Each with its protocol, its start, and the records that it holds without a commit.
+    let groups = [
+        ("stuck", "classic", "earliest", 4),
+        ("stuck-new", "consumer", "earliest", 4),
+        ("partial", "classic", "earliest", 1),
+        ("idle", "classic", "latest", 0),
+    ];
+    let _members = groups.map(|(group, protocol, start, _)| {
+        let properties = format!("-X client.id={group} -X group.protocol={protocol} -X auto.offset.reset={start}");
+        let command = format!("consume t --group {group} -X enable.auto.commit=false {properties}");
+        KillOnDrop(broker.spawn(&command.split(' ').collect::<Vec<_>>()))
+    });
+    for (group, _, _, records) in groups {
+        let series = format!("highwater_consumergroup_lag_without_commit{{consumergroup=\"{group}\",topic=\"t\"}} ");
+        wait::until(&format!("{series}is {records}"), DEADLINE, || {
+            broker.process.first_metric(&series) == Some(records)
+        });
+    }
+
+    let listed = broker.ok(&["group", "lag", "--json"], "").objects();
+    let numbers = |group: &str| {
+        let row = listed.iter().find(|row| row["group"] == group).expect("is listed");
+        ["partitions", "lag", "unknown_partitions"].map(|field| row[field].as_i64().expect("a number"))
+    };
+    assert_eq!(["stuck", "stuck-new", "partial", "done"].map(numbers), [[2, 0, 2], [2, 0, 2], [2, 1, 1], [2, 0, 0]]);
+    assert_eq!(listed[4]["group"], "done");
+    assert!(broker.ok(&["group", "lag"], "").text().contains("1 (unknown in 1 partition)"));
+    let doctor = broker.run(&["doctor", "--topic", "t", "--group", "partial"], "").all_text();
+    assert!(doctor.contains("at least 1 offset behind"), "{doctor}");
+
+    let console = broker.caller().get("/console/api/groups").json(200);
+    let stuck = console["groups"].as_array().expect("groups").iter().find(|group| group["name"] == "stuck");
+    let expected = json!([{ "topic": "t", "records": null, "ms": null, "unknown_partitions": 2 }]);
+    assert_eq!(stuck.expect("is listed")["topics"], expected);
 }
 
 /// A closed terminal ended a member before it had committed, and its group waited for the session timeout.

@@ -15,6 +15,7 @@ use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::record;
 use highwater_tests::calls::{self, FETCH};
 use highwater_tests::cluster::{Cluster, Setup};
+use highwater_tests::command::{KillOnDrop, spawn};
 use highwater_tests::http::get;
 use highwater_tests::programs::binary;
 use highwater_tests::recorder::Recorder;
@@ -587,6 +588,34 @@ fn listed_partitions(wire: &mut Wire, name: &str) -> usize {
     let mut all = described.topics.iter().flat_map(|topic| &topic.partitions);
     assert!(all.all(|partition| partition.leader_id >= 0), "{described:?}");
     partitions.len()
+}
+
+/// The coordinator knows the members, and only the leaders know where those began to read.
+#[test]
+fn the_lag_without_a_commit_covers_leaders_on_other_nodes() {
+    let cluster = start(3, &[("group.initial.rebalance.delay.ms", "0")]);
+    cluster.operate(&["topic", "create", "t", "-p", "3", "-r", "3"]);
+    let runtime = Runtime::new().expect("a runtime");
+    let client = client(&cluster, &runtime);
+    let write_to_each = || {
+        runtime.block_on(async {
+            let producer = client.producer().build();
+            for partition in 0..3 {
+                producer.send(Record::new("t").partition(partition).value("v")).await.expect("acknowledged");
+            }
+        });
+    };
+    let lag = || -> Option<i64> {
+        let name = "highwater_consumergroup_lag_without_commit{";
+        (0..3).find_map(|node| cluster.process(node).first_metric(name))
+    };
+    write_to_each();
+
+    let consume = ["consume", "t", "--group", "g", "-X", "enable.auto.commit=false", "-X", "auto.offset.reset=latest"];
+    let _member = KillOnDrop(spawn(&consume, &cluster.bootstrap()));
+    wait::until("the member waits at the end", NOTICED_WITHIN, || lag() == Some(0));
+    write_to_each();
+    wait::until("the new records count", NOTICED_WITHIN, || lag() == Some(3));
 }
 
 #[test]

@@ -109,6 +109,17 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 21m
         exp_samples: [{ labels: '{alertname="HighwaterBucketNotOwned"}', value: 1 }]
+  # A consumer that hangs before its first commit is an alert. One that is idle, or commits soon, is none.
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="highwater",instance="a"}', values: 1x10 }
+      - { series: 'highwater_consumergroup_lag_without_commit{job="highwater",consumergroup="stuck",topic="t"}', values: 6000x10 }
+      - { series: 'highwater_consumergroup_lag_without_commit{job="highwater",consumergroup="idle",topic="t"}', values: 0x10 }
+      - { series: 'highwater_consumergroup_lag_without_commit{job="highwater",consumergroup="new",topic="t"}', values: 6000 stale }
+    promql_expr_test:
+      - expr: count by (alertname, consumergroup) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: [{ labels: '{alertname="HighwaterGroupNeverCommitted",consumergroup="stuck"}', value: 1 }]
   # An archive that commits every 15 minutes is no alert. One that has stopped is, and only once.
   - interval: 1m
     input_series:

@@ -178,6 +178,16 @@ groups:
         annotations:
           summary: "Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
           description: "Run `highwater group lag`, and `highwater doctor` with --topic and --group."
+      # By default, a consumer that hangs leaves its group after five minutes, and the metric ends with it.
+      - alert: HighwaterGroupNeverCommitted
+        expr: >-
+          max by (job, consumergroup, topic)
+          (highwater_consumergroup_lag_without_commit{job="<job>",consumergroup!~".+[.]resent-letters|highwater-archive[.].+"}) > 0
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: "Group {{ $labels.consumergroup }} has {{ $value }} records in partitions of {{ $labels.topic }} without a commit"
+          description: "A consumer may hang. Run `highwater group lag` and `highwater group describe` with the group."
       # An archive is behind by up to its interval between commits.
       - alert: HighwaterArchiveBehind
         expr: >-

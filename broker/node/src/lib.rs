@@ -31,6 +31,7 @@ pub mod tiering;
 
 pub use crate::base::cold_reads::ColdEntries;
 pub use crate::base::fetch_waiters::{FetchWaiter, FetchWaiters, Watch};
+pub use crate::base::first_fetches::FirstFetches;
 pub use crate::replica::release::KeptFor;
 pub use base::bucket;
 pub use base::clock::{Clock, MajorityTime};

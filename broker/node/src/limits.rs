@@ -226,6 +226,9 @@ pub const LEADER_BALANCE_MS: u64 = 5000;
 /// Largest number of leaderships moved back at once.
 pub const LEADERS_MOVED_AT_A_TIME: usize = 100;
 
+/// Largest number of connections whose first fetch a replica remembers.
+pub const FIRST_FETCHES: usize = 64;
+
 /// A replica that lacks at most this many entries counts as nearly caught up, and may become a voter or the leader.
 pub const NEARLY_CAUGHT_UP_ENTRIES: u64 = 100;
 

@@ -31,6 +31,7 @@ mod report;
 mod request;
 mod share;
 mod transactional;
+mod uncommitted;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -57,6 +58,7 @@ pub use self::share::ShareHeartbeat;
 use self::share::{ShareGroup, ShareSoftState, StoredQueues, Sweeps};
 pub use self::transactional::OffsetsTransaction;
 use self::transactional::TransactionalCommit;
+pub use self::uncommitted::{ClientDigest, UncommittedPartition};
 use crate::config::group::{ConsumerSettings, GroupConfig};
 use crate::config::share::ShareSettings;
 use crate::controller::image::{Image, ResourceType, Topic};

@@ -38,10 +38,11 @@ impl GroupMachine {
 
     /// Returns the members and positions of a group, if it exists.
     pub fn report(&self, id: &str, image: &Image, wall: Timestamp) -> Option<GroupReport> {
-        let members = self.groups.get(id)?.member_count();
+        let group = self.groups.get(id)?;
+        let uncommitted = self.uncommitted_partitions(id, group, image);
         let offsets = self.offsets.report(id, image);
         let queues = self.report_queues(id, image, wall);
-        Some(GroupReport { id: id.to_owned(), members, offsets, queues })
+        Some(GroupReport { id: id.to_owned(), members: group.member_count(), offsets, uncommitted, queues })
     }
 
     fn last_use(&self, id: &str, group: &Group) -> LastUse {

@@ -166,6 +166,8 @@ pub struct GroupReport {
     pub members: usize,
     /// Committed offsets.
     pub offsets: Vec<ReportedOffset>,
+    /// Assigned partitions without a committed offset.
+    pub uncommitted: Vec<super::UncommittedPartition>,
     /// The queues of a share group.
     pub queues: Vec<ReportedQueue>,
 }

@@ -5,6 +5,7 @@ pub(crate) mod clock;
 pub(crate) mod cold_reads;
 pub(crate) mod deadlines;
 pub(crate) mod fetch_waiters;
+pub(crate) mod first_fetches;
 pub(crate) mod flush;
 pub(crate) mod flush_rule;
 pub(crate) mod ids;

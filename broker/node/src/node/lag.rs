@@ -10,6 +10,7 @@
 
 use std::collections::BTreeMap;
 
+use highwater_core::group::ClientDigest;
 use highwater_core::internal_topics::TRANSACTIONS_TOPIC;
 use highwater_protocol::ids::{LeaderEpoch, Offset};
 use uuid::Uuid;
@@ -67,6 +68,11 @@ impl Node {
     pub fn lag_at(&self, position: &PartitionOffset) -> Option<Lag> {
         let topic = Uuid::from_slice(&position.topic_id).ok()?;
         let mut offset = position.offset;
+        if let Some(client) = position.client {
+            let partition = self.partition(topic, position.partition)?;
+            partition.serving()?;
+            offset = partition.first_fetches().start_of(ClientDigest(client))?.0;
+        }
         if let Some(term) = position.term {
             let partition = self.partition(topic, position.partition)?;
             let view = partition.committed()?;

@@ -303,6 +303,9 @@ pub struct PartitionOffset {
     /// Term of the leader whose log the offset belongs to, if that is known.
     #[prost(int32, optional, tag = "4")]
     pub term: Option<i32>,
+    /// The digest of a client. The offset at which it began to read then replaces `offset`. Only the leader knows that.
+    #[prost(uint32, optional, tag = "60")]
+    pub client: Option<u32>,
 }
 
 /// Several offsets.

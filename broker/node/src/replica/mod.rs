@@ -67,6 +67,7 @@ use raft::{RawNode, StateRole};
 use crate::base::clock::Clock;
 use crate::base::deadlines::DeadlineTarget;
 use crate::base::fetch_waiters::FetchWaiters;
+use crate::base::first_fetches::FirstFetches;
 use crate::base::flush::FlushTarget;
 use crate::base::ids::ReplicaKey;
 use crate::base::outbox::Outbox;
@@ -149,6 +150,7 @@ pub struct Replica<M: Machine> {
     /// See [`Self::acknowledged_end`].
     acknowledged_end: AtomicI64,
     waiters: FetchWaiters,
+    first_fetches: FirstFetches,
     context: Arc<NodeContext>,
 }
 
@@ -311,6 +313,7 @@ impl<M: Machine> Replica<M> {
             manifest,
             acknowledged_end: AtomicI64::new(0),
             waiters: FetchWaiters::default(),
+            first_fetches: FirstFetches::default(),
             context: Arc::clone(context),
         })
     }

@@ -14,6 +14,7 @@ use highwater_storage::reader::LogReader;
 
 use crate::base::clock::Clock;
 use crate::base::fetch_waiters::FetchWaiters;
+use crate::base::first_fetches::FirstFetches;
 use crate::base::ids::ReplicaKey;
 use crate::base::outbox::Outbox;
 use crate::error::ReplicaError;
@@ -46,6 +47,8 @@ pub trait Partition: Send + Sync {
     fn manifest(&self) -> Option<Arc<Manifest>>;
     /// The fetches that wait at this replica.
     fn waiters(&self) -> &FetchWaiters;
+    /// Where consumers began to read this replica.
+    fn first_fetches(&self) -> &FirstFetches;
     /// See [`Replica::is_offline`].
     fn is_offline(&self) -> bool;
     /// See [`ReplicaState::has_lost_records`]. This takes no lock.
@@ -119,6 +122,10 @@ impl<M: Machine<View = View>> Partition for Replica<M> {
 
     fn waiters(&self) -> &FetchWaiters {
         self.waiters()
+    }
+
+    fn first_fetches(&self) -> &FirstFetches {
+        &self.first_fetches
     }
 
     fn is_offline(&self) -> bool {

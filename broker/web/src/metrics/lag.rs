@@ -19,7 +19,8 @@ pub(super) async fn fetch(shell: &Shell, reports: &[GroupReport]) -> Lags {
     let offsets = reports.iter().flat_map(|group| &group.offsets).map(offset_position);
     let queues = reports.iter().flat_map(|group| &group.queues).flat_map(queue_positions);
     let positions = offsets.chain(queues).collect();
-    Lags::fetch_within(shell, positions, PEER_LAG_WAIT).await
+    let uncommitted = reports.iter().flat_map(|group| &group.uncommitted).collect();
+    Lags::fetch_within(shell, positions, uncommitted, PEER_LAG_WAIT).await
 }
 
 /// Returns the lag of each offset, whichever node coordinates its group.
@@ -71,6 +72,7 @@ pub(super) fn write(page: &mut Page, shell: &Shell, coordinated: &Coordinated, l
     let mut measured = BTreeMap::new();
     let mut partitions = Vec::new();
     let mut topics = BTreeMap::new();
+    let mut without_commit: BTreeMap<String, i64> = BTreeMap::new();
 
     page.family("kafka_consumergroup_members", "gauge", "Members of a consumer group.");
     for group in &coordinated.groups {
@@ -94,10 +96,18 @@ pub(super) fn write(page: &mut Page, shell: &Shell, coordinated: &Coordinated, l
             sum.records = sum.records.zip(lag).map(|(sum, lag)| sum + lag.records);
             partitions.push(PartitionLag { labels: format!("{labels},partition=\"{partition}\""), committed, lag });
         }
+
+        for partition in &group.uncommitted {
+            let Some(lag) = lags.of_uncommitted(shell, &image, partition) else { continue };
+            let labels = format!("{group_label},topic=\"{}\"", escape_label(&partition.topic));
+            let sum = without_commit.entry(labels).or_default();
+            *sum = sum.saturating_add(lag.records);
+        }
     }
 
     write_partitions(page, &partitions, now);
     write_topics(page, &topics);
+    write_without_commit(page, &without_commit);
     let help = "Groups that this page leaves out because of its limits: those that have been empty longest.";
     page.gauge("highwater_metrics_omitted_groups", help, omitted_groups);
 }
@@ -144,6 +154,19 @@ fn write_topics(page: &mut Page, topics: &BTreeMap<String, TopicLag>) {
         if let Some(records) = topic.records {
             page.sample(name, labels, records);
         }
+    }
+}
+
+/// Takes the records by their labels.
+fn write_without_commit(page: &mut Page, topics: &BTreeMap<String, i64>) {
+    let name = "highwater_consumergroup_lag_without_commit";
+    page.family(
+        name,
+        "gauge",
+        "Records in assigned partitions without a committed offset, from where their consumers began to read.",
+    );
+    for (labels, records) in topics {
+        page.sample(name, labels, *records);
     }
 }
 

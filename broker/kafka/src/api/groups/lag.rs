@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use highwater_core::controller::image::Image;
-use highwater_core::group::{ReportedOffset, ReportedQueue};
+use highwater_core::group::{ReportedOffset, ReportedQueue, UncommittedPartition};
 use highwater_node::{Lag, PartitionOffset};
 use highwater_services::base::actions::Actions;
 use highwater_services::shell::Shell;
@@ -21,13 +21,19 @@ pub struct Lags(BTreeMap<PartitionOffset, Lag>);
 impl Lags {
     /// Asks other nodes about the positions that this one cannot measure. Ignores nodes that do not answer in time.
     pub async fn fetch(shell: &Shell, positions: Vec<Position<'_>>) -> Self {
-        Self::fetch_within(shell, positions, LAG_WAIT).await
+        Self::fetch_within(shell, positions, Vec::new(), LAG_WAIT).await
     }
 
-    /// The same with another time for the answers.
-    pub async fn fetch_within(shell: &Shell, positions: Vec<Position<'_>>, wait: Duration) -> Self {
+    /// The same with another time for the answers. It also asks the leaders of partitions that have no commit.
+    pub async fn fetch_within(
+        shell: &Shell,
+        positions: Vec<Position<'_>>,
+        uncommitted: Vec<&UncommittedPartition>,
+        wait: Duration,
+    ) -> Self {
         let image = shell.image();
-        let mut elsewhere = Vec::new();
+        let mut elsewhere: Vec<_> =
+            uncommitted.into_iter().filter_map(|partition| start_of_member(&image, partition)).collect();
         for position in positions {
             if !can_measure(shell, &image, position) {
                 elsewhere.extend(by_id(&image, position));
@@ -55,8 +61,16 @@ impl Lags {
 
     /// Returns the lag of a position that was given to [`Self::fetch`]. It may read from the disk.
     pub fn of(&self, shell: &Shell, image: &Image, position: Position<'_>) -> Option<Lag> {
-        let position = by_id(image, position)?;
-        shell.node.lag_at(&position).or_else(|| self.0.get(&position).copied())
+        self.at(shell, &by_id(image, position)?)
+    }
+
+    /// Returns the lag from where the member began to read.
+    pub fn of_uncommitted(&self, shell: &Shell, image: &Image, partition: &UncommittedPartition) -> Option<Lag> {
+        self.at(shell, &start_of_member(image, partition)?)
+    }
+
+    fn at(&self, shell: &Shell, position: &PartitionOffset) -> Option<Lag> {
+        shell.node.lag_at(position).or_else(|| self.0.get(position).copied())
     }
 
     /// Returns the records that a queue has yet to finish, without those that are not due, and the age of its start.
@@ -91,5 +105,16 @@ fn can_measure(shell: &Shell, image: &Image, (topic, partition, ..): Position<'_
 }
 
 fn by_id(image: &Image, (topic, partition, offset, term): Position<'_>) -> Option<PartitionOffset> {
-    Some(PartitionOffset { topic_id: image.topic(topic)?.id.as_bytes().to_vec(), partition, offset, term })
+    Some(PartitionOffset {
+        topic_id: image.topic(topic)?.id.as_bytes().to_vec(),
+        partition,
+        offset,
+        term,
+        client: None,
+    })
+}
+
+fn start_of_member(image: &Image, uncommitted: &UncommittedPartition) -> Option<PartitionOffset> {
+    let position = by_id(image, (&uncommitted.topic, uncommitted.partition, 0, None))?;
+    Some(PartitionOffset { client: Some(uncommitted.client.0), ..position })
 }

@@ -11,9 +11,12 @@ use bytes::{Buf, BufMut, BytesMut};
 use futures_util::FutureExt as _;
 use highwater_core::controller::image::{Broker, Listener};
 use highwater_core::controller::security::acls::Viewer;
+use highwater_core::group::ClientDigest;
+use highwater_node::FirstFetches;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::frame::{LENGTH_BYTES, RequestHeader, concatenated, response};
+use highwater_protocol::ids::Offset;
 use highwater_protocol::message::Message;
 use highwater_protocol::wire::Chunk;
 use highwater_services::base::broad_requests::SharedRequest;
@@ -127,6 +130,14 @@ impl RequestContext {
 
     pub(crate) fn requester(&self) -> Requester<'_> {
         Requester { session: &self.session, client_id: self.client_id.as_deref().unwrap_or_default(), key: self.key }
+    }
+
+    /// Lets a replica remember where this connection began to read.
+    pub(crate) fn note_fetch(&self, first_fetches: &FirstFetches, offset: Offset) {
+        // Each connection has its own, and drops it at its end.
+        let connection = Arc::downgrade(&self.mute);
+        let client = || ClientDigest::of(self.client_id.as_deref().unwrap_or_default(), &self.client_host());
+        first_fetches.note(connection, offset, client);
     }
 
     /// Returns as whom the client takes turns for work on a topic.

@@ -569,7 +569,8 @@ fn find_records(
         return Err(ErrorCode::OffsetOutOfRange.into());
     }
 
-    if is_led && let Some(node_id) = preferred_replica(shell, rights.image, partition, options) {
+    rights.context.note_fetch(partition.first_fetches(), from);
+    if is_led && let Some(node_id) = preferred_replica(shell, rights.image, partition, from, options) {
         data.preferred_read_replica = node_id;
         return Ok(None);
     }
