@@ -115,6 +115,18 @@ fn a_renewal_has_the_current_groups_or_fails() {
     assert_eq!(browser.get("/v1/session").json(200)["token_groups"], json!(["audit"]));
 }
 
+/// Entra ID rejects a renewal without scopes if one of them names an API, and every session ended at its first renewal.
+#[test]
+fn a_renewal_names_its_scopes_if_the_provider_needs_them() {
+    let company = SignOnNode::start(&[("sso.renewal.ms", "1000"), ("sso.scopes", "api://highwater/kafka")]);
+    company.provider.state().needs_scopes = true;
+    let browser = company.console();
+    company.provider.state().groups = vec!["audit"];
+    wait::until("the session is renewed", DEADLINE, || {
+        browser.get("/v1/session").json(200)["token_groups"] == json!(["audit"])
+    });
+}
+
 /// Okta's access rules reject the scope for refresh tokens in words of their own, and logins that had worked failed.
 #[test]
 fn a_login_begins_again_without_a_rejected_scope() {

@@ -43,6 +43,12 @@ pub struct ProviderState {
     pub is_user_info_busy: bool,
     /// Whether a renewal can bring an ID token.
     pub renews_id_tokens: bool,
+    /// Whether a renewal has to name its scopes, as at Entra ID.
+    pub needs_scopes: bool,
+    /// Whether a login replaces the refresh token of the one before, and the rejection has the words of Dex.
+    pub is_dex: bool,
+    /// Whether it lists the endpoints of Dex.
+    pub has_dex_endpoints: bool,
     /// How often it has issued tokens.
     pub issued: u32,
     issuer: String,
@@ -66,6 +72,9 @@ impl SignOnProvider {
             is_down: false,
             is_user_info_busy: false,
             renews_id_tokens: true,
+            needs_scopes: false,
+            is_dex: false,
+            has_dex_endpoints: false,
             issued: 0,
             issuer: issuer.clone(),
             key,
@@ -116,11 +125,15 @@ impl ProviderState {
             "/token" if self.is_down => (503, Value::Null),
             "/token" => self.tokens(&parameters(&String::from_utf8_lossy(&request.body))),
             _ => {
-                let metadata = json!({
+                let mut metadata = json!({
                     "issuer": issuer, "authorization_endpoint": format!("{issuer}/authorize"),
                     "token_endpoint": format!("{issuer}/token"), "userinfo_endpoint": format!("{issuer}/userinfo"),
                     "scopes_supported": ["openid", "offline_access"],
                 });
+                if self.has_dex_endpoints {
+                    metadata["authorization_endpoint"] = json!(format!("{issuer}/auth"));
+                    metadata["jwks_uri"] = json!(format!("{issuer}/keys"));
+                }
                 (200, metadata)
             }
         }
@@ -137,8 +150,16 @@ impl ProviderState {
                 return (200, tokens);
             }
             "client_credentials" => return (401, json!({ "error": "invalid_client" })),
+            "refresh_token" if self.needs_scopes && !form.contains_key("scope") => {
+                return (400, json!({ "error": "invalid_request", "error_description": "AADSTS90009" }));
+            }
             "refresh_token" => {
-                self.has_ended |= form["refresh_token"] != format!("{REFRESH_TOKEN}-{}", self.issued);
+                let is_replaced = form["refresh_token"] != format!("{REFRESH_TOKEN}-{}", self.issued);
+                if self.is_dex && (is_replaced || self.has_ended) {
+                    let why = "Refresh token is invalid or has already been claimed by another client.";
+                    return (400, json!({ "error": "invalid_request", "error_description": why }));
+                }
+                self.has_ended |= is_replaced;
                 has_id_token = self.renews_id_tokens && form.get("scope").is_some_and(|scope| scope.contains("openid"));
             }
             _ => self.has_ended = false,

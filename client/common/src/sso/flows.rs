@@ -5,7 +5,8 @@ use std::fmt::Display;
 
 use highwater_http::RequestError;
 use oauth2::basic::{
-    BasicErrorResponse, BasicRevocationErrorResponse, BasicTokenIntrospectionResponse, BasicTokenType,
+    BasicErrorResponse, BasicErrorResponseType, BasicRevocationErrorResponse, BasicTokenIntrospectionResponse,
+    BasicTokenType,
 };
 use oauth2::{
     AuthType, AuthorizationCode, ClientId, ClientSecret, CsrfToken, EndpointNotSet, EndpointSet, ErrorResponse,
@@ -22,6 +23,7 @@ const OFFLINE: &str = "offline_access";
 const GOOGLE: &str = "https://accounts.google.com";
 
 type TokenAnswer = StandardTokenResponse<IdTokenField, BasicTokenType>;
+type TokenError = RequestTokenError<RequestError, BasicErrorResponse>;
 /// It knows the endpoints for authorization and for tokens.
 type OauthClient = oauth2::Client<
     BasicErrorResponse,
@@ -215,15 +217,22 @@ impl ProviderClient<'_> {
 
     /// Gets new tokens, with an ID token if the provider has one. `scopes` are those of the login.
     pub async fn refresh(&self, refresh_token: &str, scopes: &[String]) -> Result<IssuedTokens, RefreshError> {
+        let mut wanted = scopes.to_vec();
+        wanted.extend(self.can_add_offline(scopes).then(|| OFFLINE.to_owned()));
+
         // Without scopes, the request stands for all that were granted, which may be fewer than these.
-        let first = self.refresh_once(refresh_token, &[]).await?;
+        let first = match self.refresh_once(refresh_token, &[]).await {
+            // Entra ID needs them if one names an API of the client's own registration.
+            Err(error) if may_need_scopes(&error) => {
+                return self.refresh_once(refresh_token, &wanted).await.map_err(refresh_error);
+            }
+            answer => answer.map_err(refresh_error)?,
+        };
         if first.id_token.is_some() {
             return Ok(first);
         }
 
         // Okta sends an ID token only if the request has `openid`.
-        let mut wanted = scopes.to_vec();
-        wanted.extend(self.can_add_offline(scopes).then(|| OFFLINE.to_owned()));
         let newest_token = first.refresh_token.as_deref().unwrap_or(refresh_token);
         Ok(match self.refresh_once(newest_token, &wanted).await {
             Ok(second) => IssuedTokens { refresh_token: second.refresh_token.or(first.refresh_token), ..second },
@@ -231,13 +240,10 @@ impl ProviderClient<'_> {
         })
     }
 
-    async fn refresh_once(&self, refresh_token: &str, scopes: &[String]) -> Result<IssuedTokens, RefreshError> {
+    async fn refresh_once(&self, refresh_token: &str, scopes: &[String]) -> Result<IssuedTokens, TokenError> {
         let token = RefreshToken::new(refresh_token.to_owned());
         let request = self.oauth.exchange_refresh_token(&token).add_scopes(scopes.iter().cloned().map(Scope::new));
-        request.request_async(&self.provider.http).await.map(issued).map_err(|error| match error {
-            RequestTokenError::ServerResponse(_) => RefreshError::Rejected(reason(error)),
-            _ => RefreshError::Failed(reason(error)),
-        })
+        request.request_async(&self.provider.http).await.map(issued)
     }
 
     /// Makes a refresh token invalid (RFC 7009).
@@ -319,6 +325,19 @@ fn issued(answer: TokenAnswer) -> IssuedTokens {
         id_token: answer.extra_fields().id_token.clone(),
         access_token: answer.access_token().secret().clone(),
         refresh_token: answer.refresh_token().map(|token| token.secret().clone()),
+    }
+}
+
+/// Whether the provider objects to the request, and not to the token or the client.
+fn may_need_scopes(error: &TokenError) -> bool {
+    let RequestTokenError::ServerResponse(answer) = error else { return false };
+    matches!(answer.error(), BasicErrorResponseType::InvalidRequest | BasicErrorResponseType::InvalidScope)
+}
+
+fn refresh_error(error: TokenError) -> RefreshError {
+    match error {
+        RequestTokenError::ServerResponse(_) => RefreshError::Rejected(reason(error)),
+        _ => RefreshError::Failed(reason(error)),
     }
 }
 
