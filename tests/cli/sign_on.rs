@@ -127,6 +127,48 @@ fn a_renewal_names_its_scopes_if_the_provider_needs_them() {
     });
 }
 
+/// Dex keeps one refresh token for each user, so a login in a second browser ended the session of the first.
+#[test]
+fn two_browsers_stay_logged_in_at_dex_until_it_ends_the_newer_session() {
+    let company = SignOnNode::start(&[("sso.renewal.ms", "1000")]);
+    company.provider.state().is_dex = true;
+    let first = company.console();
+    company.provider.state().groups = vec!["audit"];
+    let second = company.console();
+    let groups_of = |browser: &Caller| browser.get("/v1/session").json(200)["token_groups"].clone();
+    wait::until("the first session is past its renewal", DEADLINE, || groups_of(&first) == json!(["audit"]));
+
+    let third = company.console();
+    company.provider.state().groups = vec!["ops"];
+    wait::until("the newest session is renewed", DEADLINE, || groups_of(&third) == json!(["ops"]));
+    assert_eq!([&first, &second].map(groups_of), [json!(["audit"]), json!(["ops"])]);
+
+    company.provider.state().has_ended = true;
+    wait::until("the newest session ends", DEADLINE, || third.get("/v1/session").status == 401);
+    for browser in [first, second] {
+        wait::until("an older session ends", DEADLINE, || browser.get("/v1/session").status == 401);
+    }
+}
+
+#[test]
+fn a_logout_in_a_second_browser_leaves_the_first_logged_in_at_dex() {
+    let company = SignOnNode::start(&[("sso.renewal.ms", "1000")]);
+    company.provider.state().is_dex = true;
+    company.provider.state().has_dex_endpoints = true;
+    let first = company.console();
+    let second = company.console();
+    let issued = company.provider.state().issued;
+    wait::until("both sessions are past the time of their renewal", DEADLINE, || {
+        second.get("/v1/session").json(200);
+        company.provider.state().issued > issued
+    });
+
+    let csrf = second.get("/v1/session").json(200)["csrf"].clone();
+    second.with("x-csrf-token", csrf.as_str().expect("text")).begin("DELETE", "/v1/session").answer();
+    assert_eq!(second.get("/v1/session").status, 401);
+    assert_eq!(first.get("/v1/session").json(200)["user"], PERSON);
+}
+
 /// Okta's access rules reject the scope for refresh tokens in words of their own, and logins that had worked failed.
 #[test]
 fn a_login_begins_again_without_a_rejected_scope() {

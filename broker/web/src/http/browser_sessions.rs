@@ -144,13 +144,17 @@ impl BrowserSessions {
 
     /// Ends a session on every node that knows it.
     pub(super) async fn end(&self, shell: &Arc<Shell>, secret: &SessionSecret) -> Result<(), HttpError> {
-        let id = secret.id();
-        let is_shared = shell.image().logins.get(&id).is_some();
-        if is_shared && !matches!(self.store(shell, Request::EndLogin(id.clone())).await, Some(Reply::Accepted)) {
+        self.end_by_id(shell, &secret.id()).await
+    }
+
+    /// Like [`Self::end`], for a session of another browser.
+    pub(super) async fn end_by_id(&self, shell: &Arc<Shell>, id: &[u8]) -> Result<(), HttpError> {
+        let is_shared = shell.image().logins.get(id).is_some();
+        if is_shared && !matches!(self.store(shell, Request::EndLogin(id.to_vec())).await, Some(Reply::Accepted)) {
             let message = "the controller did not confirm the logout: try again once a majority of the nodes runs, or delete the cookie";
             return Err(HttpError::new(ErrorCode::RequestTimedOut, message));
         }
-        shell.own_logins.lock().remove(&id);
+        shell.own_logins.lock().remove(id);
         self.logouts.notify_waiters();
 
         if is_shared {

@@ -34,6 +34,7 @@ pub(super) struct ProviderMetadata {
     pub(super) device_authorization_endpoint: Option<DeviceAuthorizationUrl>,
     pub(super) revocation_endpoint: Option<RevocationUrl>,
     userinfo_endpoint: Option<String>,
+    jwks_uri: Option<String>,
     #[serde(default)]
     pub(super) scopes_supported: Vec<String>,
     #[serde(default)]
@@ -57,6 +58,13 @@ impl Provider {
             secure_url(endpoint).map_err(|why| format!("cannot use an endpoint of {issuer}: {why}"))?;
         }
         Ok(Self { http: ProviderHttp(http), metadata })
+    }
+
+    /// Whether it has the endpoints of Dex, at which a login replaces the user's refresh token.
+    pub fn is_dex(&self) -> bool {
+        let issuer = self.metadata.issuer.trim_end_matches('/');
+        *self.metadata.authorization_endpoint == format!("{issuer}/auth")
+            && self.metadata.jwks_uri == Some(format!("{issuer}/keys"))
     }
 
     /// Returns the claims that UserInfo has for the holder of an access token. There are none if the provider lacks it.

@@ -9,7 +9,7 @@ use highwater_services::shell::Shell;
 use subtle::ConstantTimeEq;
 
 use super::attempt::SignOnAttempt;
-use super::{CALLBACK, ConsoleSignOn};
+use super::{CALLBACK, ConsoleSignOn, superseded};
 use crate::http::Port;
 use crate::http::browser_sessions::RefreshToken;
 use crate::http::caller::check_for_login;
@@ -50,7 +50,10 @@ pub(super) async fn finish(port: &Port, request: &Parts) -> Result<Response, Htt
     let (login, refresh, page) =
         outcome.map_err(|why| HttpError::needs_login(format!("{why}. Begin again at {target}")))?;
     target.set_fragment(Some(&page));
-    let (_, mut cookies) = port.sessions.start(shell, &request.headers, login, refresh).await?;
+    let (session, mut cookies) = port.sessions.start(shell, &request.headers, login, refresh).await?;
+    if shell.provider.discover(console.settings).await.is_ok_and(|provider| provider.is_dex()) {
+        superseded::keep_older(&port.sessions, shell, &session.login.user).await;
+    }
     cookies.push(Cookie::SignOn.delete(shell, &request.headers));
     Ok((AppendHeaders(cookies), Redirect::to(target.as_str())).into_response())
 }

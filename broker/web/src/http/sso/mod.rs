@@ -5,6 +5,7 @@
 mod attempt;
 mod callback;
 mod renewal;
+mod superseded;
 
 use std::time::Duration;
 

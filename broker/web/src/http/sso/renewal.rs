@@ -10,7 +10,7 @@ use highwater_protocol::user_group::TokenGroups;
 use highwater_services::shell::Shell;
 use tokio::time::timeout;
 
-use super::ConsoleSignOn;
+use super::{ConsoleSignOn, superseded};
 use crate::http::browser_sessions::{BrowserSessions, NotUpdated};
 use crate::http::error::HttpError;
 use crate::http::limits::{REFRESH_TOKEN_BYTES, RENEWAL_CLAIM, RENEWAL_PATIENCE, RENEWAL_PAUSE, RENEWAL_TIME};
@@ -41,10 +41,12 @@ pub(in crate::http) async fn renew(
     let failure = match asked.unwrap_or_else(|_| Err(RefreshError::Failed("no answer in time".to_owned()))) {
         Ok(()) => None,
         Err(RefreshError::Failed(reason)) => Some(reason),
+        Err(RefreshError::Rejected(reason)) if superseded::keep(&shell, &stored, &reason, &mut update) => None,
         Err(RefreshError::Rejected(reason)) => {
             tracing::info!(user = stored.user, %reason, "the identity provider ended a session");
             // Even if this fails, the session lets nobody in: its time is over.
             drop(sessions.end(&shell, &secret).await);
+            superseded::end_older(&sessions, &shell, &stored).await;
             return Err(HttpError::needs_login("the identity provider has ended the session: log in again"));
         }
     };
