@@ -39,6 +39,7 @@ mod transactions;
 mod user_groups;
 mod user_import;
 mod warnings;
+mod workload_identity;
 
 use std::io::{BufRead, BufReader};
 use std::time::{Duration, Instant};

@@ -65,9 +65,7 @@ impl Proxy {
     /// Returns the proxy for a host in lower case, unless the way is direct.
     pub(crate) fn server_for(&self, host: &str, port: u16) -> Option<&Result<ServerUrl, String>> {
         let routes = self.0.as_ref()?;
-        // For the proxy, these names would mean its own host.
-        let is_loopback = host == "localhost" || host.parse().is_ok_and(|address: IpAddr| address.is_loopback());
-        let is_direct = is_loopback || routes.exceptions.iter().any(|exception| exception.covers(host, port));
+        let is_direct = is_local(host) || routes.exceptions.iter().any(|exception| exception.covers(host, port));
         if is_direct { None } else { Some(&routes.server) }
     }
 }
@@ -104,6 +102,15 @@ impl Exception {
             }
         };
         covers_host && self.port.is_none_or(|own| own == port)
+    }
+}
+
+/// Whether the proxy would take a name for its own host or link. At a link-local address, a cloud would give it its own credentials.
+fn is_local(host: &str) -> bool {
+    match host.parse().map(|address: IpAddr| address.to_canonical()) {
+        Ok(IpAddr::V4(address)) => address.is_loopback() || address.is_link_local(),
+        Ok(IpAddr::V6(address)) => address.is_loopback() || address.is_unicast_link_local(),
+        Err(_) => host == "localhost",
     }
 }
 
@@ -176,6 +183,15 @@ mod tests {
         }
         assert!(proxy.server_for("minio", 9000).is_none());
         assert!(Proxy::new(parse("HTTPS_PROXY", "proxy:3128"), "*").server_for("a.example", 443).is_none());
+    }
+
+    #[test]
+    fn link_local_addresses_bypass_the_proxy() {
+        let proxy = Proxy::new(parse("https.proxy", "proxy:3128"), "");
+        for host in ["169.254.169.254", "169.254.170.23", "::ffff:169.254.169.254", "fe80::1"] {
+            assert!(proxy.server_for(host, 443).is_none(), "{host}");
+        }
+        assert!(proxy.server_for("169.255.0.1", 443).is_some());
     }
 
     #[test]

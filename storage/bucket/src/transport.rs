@@ -34,15 +34,16 @@ pub(crate) trait Dialect: Send + Sync {
 /// Carries the requests for a bucket, and those for its credentials. Any answer but a success is a [`Failure`].
 #[derive(Clone)]
 pub(crate) struct Transport {
-    for_bucket: Arc<HttpClient>,
-    for_credentials: Arc<HttpClient>,
+    proxied: Arc<HttpClient>,
+    /// For the credential services of a host or a container, which answer only their own neighbours.
+    direct: Arc<HttpClient>,
     dialect: Arc<dyn Dialect>,
 }
 
 impl Transport {
     pub(crate) fn new(dialect: impl Dialect + 'static, proxy: Proxy, authorities: Authorities) -> Self {
-        let for_bucket = Arc::new(HttpClient::through(proxy, authorities.clone()));
-        Self { for_bucket, for_credentials: Arc::new(HttpClient::direct(authorities)), dialect: Arc::new(dialect) }
+        let proxied = Arc::new(HttpClient::through(proxy, authorities.clone()));
+        Self { proxied, direct: Arc::new(HttpClient::direct(authorities)), dialect: Arc::new(dialect) }
     }
 
     /// Tries again, also if the server may have got the request.
@@ -61,7 +62,8 @@ impl Transport {
         let server = request.uri().authority().map_or("", |server| server.as_str());
         let is_for_bucket = self.dialect.is_for_bucket(request);
         let purpose = if is_for_bucket { "" } else { "cannot get credentials from " };
-        let client = if is_for_bucket { &self.for_bucket } else { &self.for_credentials };
+        // Of all requests for credentials, only those of a workload identity to STS or Entra ID are a POST.
+        let client = if is_for_bucket || request.method() == Method::POST { &self.proxied } else { &self.direct };
         let answer = match exchange(client, request, deadline).await {
             Ok(answer) => answer,
             Err(error) => return Err(Failure::unanswered(format!("{purpose}{server}: {}", self.explained(&error)))),

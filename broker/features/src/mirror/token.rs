@@ -38,7 +38,8 @@ pub(super) fn add_login(
     let http = HttpClient::new(Arc::new(SystemNetwork), Some(shell.mirrors.guard.clone()), authorities(mirror));
     let own = shell.node.static_config().get("remote.credentials").map_or("", String::as_str);
     let credentials = if asks_instance(own)? { Credentials::Instance } else { Credentials::Variables };
-    Ok((builder.sasl(token.into_login(http, credentials, User::Node)?), guards))
+    let login = token.into_login(http, credentials, User::Node, shell.config.https_proxy.clone())?;
+    Ok((builder.sasl(login), guards))
 }
 
 /// Such a token has the node's own rights at every cluster of its region, so no client may choose who gets it.

@@ -64,7 +64,10 @@ pub(super) fn login(properties: &[(String, String)], ca_pem: Option<String>) -> 
     let Some(token) = SourceToken::of_properties(property).map_err(Failure::Usage)? else { return Ok(None) };
 
     let http = HttpClient::through(Proxy::of_environment(), ca_pem.map(authorities_in).unwrap_or_default());
-    token.into_login(http, Credentials::Variables, User::Command).map(Some).map_err(Failure::Usage)
+    token
+        .into_login(http, Credentials::Variables, User::Command, Proxy::of_environment())
+        .map(Some)
+        .map_err(Failure::Usage)
 }
 
 /// The names of MSK end with `.kafka.REGION.amazonaws.com` or `.kafka-serverless.REGION.amazonaws.com`.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use highwater_bucket::s3::{Credentials, Signer, User};
 use highwater_client::Sasl;
-use highwater_http::{Authorities, HttpClient};
+use highwater_http::{Authorities, HttpClient, Proxy};
 use highwater_keystore::{KeyStore, Passwords};
 
 pub use self::client_credentials::ClientCredentials;
@@ -54,8 +54,14 @@ impl SourceToken {
         Ok(Some(Self::Oauth(Box::new(client))))
     }
 
-    /// Returns the login. `http` reaches the provider, and `credentials` are those of `user` for AWS.
-    pub fn into_login(self, http: HttpClient, credentials: Credentials, user: User) -> Result<Sasl, String> {
+    /// Returns the login. `http` reaches the provider, and `credentials` are those of `user` for AWS. `proxy` is the way to STS.
+    pub fn into_login(
+        self,
+        http: HttpClient,
+        credentials: Credentials,
+        user: User,
+        proxy: Proxy,
+    ) -> Result<Sasl, String> {
         match self {
             Self::Oauth(client) => {
                 let shared = Arc::new((client, ProviderHttp(http)));
@@ -66,7 +72,7 @@ impl SourceToken {
             }
             Self::Iam { region } => {
                 let variable = |name: &str| std::env::var(name).ok();
-                let signer = Signer::new("kafka-cluster", Some(region), credentials, user, &variable);
+                let signer = Signer::new("kafka-cluster", Some(region), credentials, user, proxy, &variable);
                 let signer = Arc::new(signer.map_err(|why| format!("cannot sign tokens for IAM: {why}"))?);
                 Ok(Sasl::token(move || {
                     let signer = Arc::clone(&signer);

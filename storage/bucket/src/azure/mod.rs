@@ -23,7 +23,7 @@ pub struct AzureSettings {
     pub prefix: String,
     /// The URL of the account, which gets to see the credentials.
     pub endpoint: Option<String>,
-    /// For the container. Tokens are always fetched directly.
+    /// For the container, and for the tokens of a workload identity.
     pub proxy: Proxy,
 }
 

@@ -38,7 +38,7 @@ pub struct S3Settings {
     pub endpoint: Option<String>,
     pub credentials: Credentials,
     pub user: User,
-    /// For the bucket. Credentials are always fetched directly.
+    /// For the bucket, and for STS. The credentials of a host or a container are always fetched directly.
     pub proxy: Proxy,
     /// Without it, the bucket's default counts.
     pub encryption: Option<Encryption>,

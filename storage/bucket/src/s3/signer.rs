@@ -18,26 +18,19 @@ pub struct Signer {
 }
 
 impl Signer {
-    /// `service` is a name such as `glue`. Without a region, AWS's variables name it.
+    /// `service` is a name such as `glue`. Without a region, AWS's variables name it. `proxy` is the way to STS.
     pub fn new(
         service: &str,
         region: Option<String>,
         credentials: Credentials,
         user: User,
+        proxy: Proxy,
         variable: Variables<'_>,
     ) -> Result<Self, String> {
         let bucket = "unused".to_owned();
         let prefix = String::new();
-        let settings = S3Settings {
-            bucket,
-            prefix,
-            region,
-            endpoint: None,
-            credentials,
-            user,
-            proxy: Proxy::default(),
-            encryption: None,
-        };
+        let settings =
+            S3Settings { bucket, prefix, region, endpoint: None, credentials, user, proxy, encryption: None };
         Ok(Self { source: S3::open(settings, variable)?, service: service.to_owned() })
     }
 

@@ -75,7 +75,9 @@ impl Session {
             }
             Login::SigV4 { service, region } => {
                 let region = region.clone().or(place.options.region.clone());
-                let signer = Signer::new(service, region, place.options.credentials(), User::Command, &variable);
+                let credentials = place.options.credentials();
+                let signer =
+                    Signer::new(service, region, credentials, User::Command, Proxy::of_environment(), &variable);
                 Proof::Signature(signer.map_err(Error::Invalid)?)
             }
         };
