@@ -50,3 +50,17 @@ fn a_workload_identity_asks_for_its_token_through_the_proxy() {
     ];
     assert_eq!(proxied_requests("s3://logs/prod", &aws)[0], "sts.invalid:443");
 }
+
+#[test]
+fn the_credentials_of_a_container_bypass_the_proxy() {
+    let token = NamedTempFile::new().expect("a file");
+    std::fs::write(&token, "made-up").expect("writes");
+    let variables = [
+        &format!("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE={}", token.path().display()),
+        "AWS_CONTAINER_CREDENTIALS_FULL_URI=https://agent.invalid/credentials",
+        "AWS_WEB_IDENTITY_TOKEN_FILE=",
+        "AWS_ROLE_ARN=",
+        "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI=",
+    ];
+    assert_eq!(proxied_requests("s3://logs/prod", &variables), Vec::<String>::new());
+}
