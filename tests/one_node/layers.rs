@@ -41,7 +41,7 @@ fn folders_of_the_process_keep_their_order() {
     check_order("broker/features/src", "crate", "registry backup mirror record_schemas push");
     check_order("broker/kafka/src", "crate", "api server peer dead_letters");
     check_order("broker/web/src", "crate", "metrics http");
-    check_order("broker/src", "crate", "start commands testing");
+    check_order("broker/src", "crate", "allocator start commands testing");
 }
 
 #[test]

@@ -95,13 +95,13 @@ spec:
         # A node finds itself in this list by its host name. Its id is its position.
         - name: HIGHWATER_NODES
           value: "$(NODE_LIST)"
-        - name: HIGHWATER_NODE__ADVERTISE
-          value: $(POD_NAME).{{ include "highwater.domain" . }}:9092
         {{- if not ((.Values.resources).limits).memory }}
         # A node reads a limit from its cgroup, also after a resize. Without one, it would plan with the memory of the host.
         - name: POD_MEMORY_REQUEST
           valueFrom: { resourceFieldRef: { resource: requests.memory, divisor: "1" } }
         {{- end }}
+        - name: HIGHWATER_NODE__ADVERTISE
+          value: $(POD_NAME).{{ include "highwater.domain" . }}:9092
         {{- with $bucket.url }}
         - { name: HIGHWATER_KAFKA__REMOTE_BUCKET, value: {{ quote . }} }
         {{- end }}
