@@ -81,15 +81,22 @@ fn a_thousand_connections_of_a_user_share_its_quota() {
             was_muted |= wait_ms > 0;
         }
     };
+    // Otherwise the test would wait for ever for a connection that has failed.
+    let write_or_end = |number: usize| {
+        if let Err(panic) = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| write(number))) {
+            is_done.store(true, Ordering::Relaxed);
+            std::panic::resume_unwind(panic);
+        }
+    };
     let reached = |count: &AtomicUsize, least: usize| {
-        while count.load(Ordering::Relaxed) < least {
+        while count.load(Ordering::Relaxed) < least && !is_done.load(Ordering::Relaxed) {
             pause();
         }
         written.load(Ordering::Relaxed)
     };
     let begun = Instant::now();
     let (bytes, seconds) = std::thread::scope(|scope| {
-        (0..CONNECTIONS).for_each(|number| drop(scope.spawn(move || write(number))));
+        (0..CONNECTIONS).for_each(|number| drop(scope.spawn(move || write_or_end(number))));
         // After the burst, each connection has to wait.
         let before = reached(&muted, CONNECTIONS);
         let bytes = reached(&written, before + scaled(3, 60) * RATE);

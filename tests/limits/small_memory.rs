@@ -185,13 +185,16 @@ fn connections_are_rejected_only_when_memory_is_short() {
         // The node may have stopped reading.
         drop(wire.stream().write(&request[..60_000]));
     }
+    assert!(node.process.wait_for_log("no memory for the request", WITHIN).is_some());
+    check_peak(&node);
+    drop(open);
+    wait::until("the node has recovered", WITHIN, || used_bytes(&node) < LIMIT_BYTES / 3);
+
+    let _idle: Vec<Wire> = (0..300).map(|_| served(&node).expect("is served")).collect();
+    set_limit(&node, used_bytes(&node) / 2);
     wait::until("new connections are rejected", WITHIN, || served(&node).is_none());
     assert!(node.process.wait_for_log("MiB of memory; give it more", WITHIN).is_some());
-    assert!(health(&node).contains("of its 256 MiB of memory"));
-    check_peak(&node);
-
-    drop(open);
-    wait::until("the node has recovered", WITHIN, || served(&node).is_some() && health(&node).trim() == "healthy");
+    assert!(health(&node).contains("so it rejects new connections and partitions"));
 }
 
 /// Applications on the same host had taken all connections, and no command could say so or raise the limit.
@@ -315,7 +318,7 @@ fn fetch_of(topic: &str, partitions: i32, max_wait_ms: i32) -> FetchRequest {
 #[ignore = "needs root"]
 fn the_sockets_of_consumers_that_stop_reading_keep_to_their_budget() {
     let node = start();
-    node.ok(&["produce", "t", "-p", "0", "--compression", "none"], &format!("{}\n", "v".repeat(500_000)).repeat(20));
+    node.ok(&["produce", "t", "-p", "0", "--compression", "none"], format!("{}\n", "v".repeat(500_000)).repeat(20));
 
     let mut wires: Vec<Wire> = (0..200).map(|_| node.connect()).collect();
     for wire in &mut wires {

@@ -19,6 +19,8 @@ pub const READ_STALL: Duration = Duration::from_secs(15);
 pub const READ_STALL_BYTES: usize = 64 * 15;
 /// How long a request waits for memory. Bounded, because requests that hold memory may be waiting, too.
 pub const MEMORY_WAIT: Duration = Duration::from_secs(5);
+/// Connections that may wait for that while memory is short. Further ones are closed.
+pub(super) const MEMORY_WAITERS: usize = 512;
 /// How long a request that is larger than its pool waits for the other such requests. Clients give up after this time.
 pub(super) const LARGE_REQUEST_WAIT: Duration = Duration::from_secs(30);
 /// How long a connection beyond the limits may take to show that it comes from the command line, and after which time a new

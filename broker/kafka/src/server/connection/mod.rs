@@ -32,8 +32,8 @@ use tokio::time::{Instant, Sleep};
 
 use self::read_buffer::RequestProgress;
 use super::limits::{
-    FAILED_LOGIN_DELAY, IDLE_BUFFER, ISOLATED_LOOKUPS, LOGIN_GRACE, MEMORY_WAIT, PENDING_REQUESTS, READ_STALL,
-    READ_STALL_BYTES, STOP_GRACE, UNSENT_RESPONSE_BYTES, WRITE_BATCH_BYTES,
+    FAILED_LOGIN_DELAY, IDLE_BUFFER, ISOLATED_LOOKUPS, LOGIN_GRACE, PENDING_REQUESTS, READ_STALL, READ_STALL_BYTES,
+    STOP_GRACE, UNSENT_RESPONSE_BYTES, WRITE_BATCH_BYTES,
 };
 use super::login::{Reply, StartedLogin, report_success};
 use super::proxy::ProxyError;
@@ -62,7 +62,7 @@ enum CloseReason {
     Idle(u64),
     #[error("request arrived slower than {} bytes per second for {} s", READ_STALL_BYTES as u64 / READ_STALL.as_secs(), READ_STALL.as_secs())]
     Slow,
-    #[error("no memory for the request within {} s; other requests use up queued.max.request.bytes or the node's free memory", MEMORY_WAIT.as_secs())]
+    #[error("no memory for the request; other requests use up queued.max.request.bytes or the node's free memory")]
     NoMemory,
     #[error("{0}")]
     Request(#[from] RequestError),

@@ -13,7 +13,9 @@ use tokio::time::Instant;
 
 use super::{CloseReason, Connection};
 use crate::api::RequestError;
-use crate::server::limits::{LARGE_REQUEST_WAIT, MEMORY_WAIT, READ_STALL_BYTES, REUSED_BUFFER_BYTES, WIDE_READ_BYTES};
+use crate::server::limits::{
+    LARGE_REQUEST_WAIT, MEMORY_WAIT, MEMORY_WAITERS, READ_STALL_BYTES, REUSED_BUFFER_BYTES, WIDE_READ_BYTES,
+};
 use crate::server::proxy;
 
 thread_local! {
@@ -31,7 +33,7 @@ pub(super) struct RequestProgress {
 
 /// Returns how much a connection may buffer without a permit. Thousands of connections that do so can fill a small node.
 fn unreserved_bytes() -> usize {
-    if memory::current().is_full() { SMALL_BYTES } else { READ_BYTES }
+    if memory::current().is_short() { SMALL_BYTES } else { READ_BYTES }
 }
 
 impl Connection {
@@ -152,19 +154,26 @@ impl Connection {
         if bytes <= SMALL_BYTES && self.pending.is_empty() {
             return Ok(());
         }
-        let memory = self.buffer_memory.get_or_insert_with(|| self.shell.budget.memory.empty(self.party));
-        let is_reserved = self.reservation.is_some() && memory.amount() > 0;
-        if is_reserved || memory.amount() >= bytes || memory.try_resize(bytes) {
+        let permit = self.buffer_memory.get_or_insert_with(|| self.shell.budget.memory.empty(self.party));
+        let is_reserved = self.reservation.is_some() && permit.amount() > 0;
+        if is_reserved || permit.amount() >= bytes || permit.try_resize(bytes) {
             return Ok(());
         }
         self.lacks_memory = !self.pending.is_empty();
         if self.lacks_memory || bytes <= unreserved {
             return Ok(());
         }
+        // A connection that waits keeps its socket buffer full. Only closing it frees that.
+        let used = memory::current();
+        let is_line_long = self.shell.budget.memory.waiting_parties() >= MEMORY_WAITERS;
+        if used.free_for_buffers() == 0 || (used.is_short() && is_line_long) {
+            return Err(CloseReason::NoMemory);
+        }
+
         self.actions.run(&self.shell.notifiers);
-        let has_grown = tokio::time::timeout(MEMORY_WAIT, memory.grow_to(bytes)).await.is_ok();
+        let has_grown = tokio::time::timeout(MEMORY_WAIT, permit.grow_to(bytes)).await.is_ok();
         // There may be plenty again, of which no waiter is told.
-        if has_grown || memory.try_resize(bytes) { Ok(()) } else { Err(CloseReason::NoMemory) }
+        if has_grown || permit.try_resize(bytes) { Ok(()) } else { Err(CloseReason::NoMemory) }
     }
 
     /// Returns the length of the first request in the buffer, if it is complete.

@@ -67,6 +67,10 @@ impl Ledger {
         !self.lines.is_empty()
     }
 
+    pub(super) fn waiting_parties(&self) -> usize {
+        self.lines.len()
+    }
+
     pub(super) fn waiting(&self) -> usize {
         self.lines.values().map(VecDeque::len).sum()
     }

@@ -109,6 +109,10 @@ impl Pool {
         self.ledger.lock().used
     }
 
+    pub fn waiting_parties(&self) -> usize {
+        self.ledger.lock().waiting_parties()
+    }
+
     pub fn has_waiters(&self) -> bool {
         self.ledger.lock().has_waiters()
     }
