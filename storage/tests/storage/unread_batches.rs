@@ -61,7 +61,7 @@ impl TestLog {
         append_internal(&mut self.log, FrameKind::Roll, 1);
         flush_by_sync(&self.store, &mut self.log);
         let last = self.log.last().index;
-        save_snapshot(&mut self.log, last);
+        save_snapshot(&self.log, last);
     }
 
     fn options(&self) -> CompactionOptions {
