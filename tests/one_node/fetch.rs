@@ -298,6 +298,26 @@ fn a_session_returns_only_changes() {
     assert_eq!(ErrorCode::from_number(gone.error_code), ErrorCode::FetchSessionIdNotFound);
 }
 
+/// Java's consumer fetches by name while it knows no id for a deleted topic, and then by id again. Its session kept the partitions
+/// under their names, so the consumer dropped every response, and got no more records of its other topics.
+#[test]
+fn a_session_does_not_change_between_names_and_ids() {
+    let mut fixture = start(1);
+    fixture.fill(0, 1);
+    let mut whole = FetchRequest { session_epoch: 0, ..request(vec![from(0, 0)]) };
+    let by_name = whole.clone();
+    whole.topics[0].topic = String::new();
+    whole.topics[0].topic_id = calls::metadata(&mut fixture.wire, Some(&[TOPIC])).expect("answers")[0].topic_id;
+
+    for (first, version, other_version) in [(by_name, NAMED, NEWEST), (whole, NEWEST, NAMED)] {
+        let session_id = fixture.wire.call(&first, version).expect("answers").session_id;
+        let next = FetchRequest { session_id, session_epoch: 1, topics: Vec::new(), ..first };
+        let rejected = fixture.wire.call(&next, other_version).expect("answers");
+        assert_eq!(ErrorCode::from_number(rejected.error_code), ErrorCode::FetchSessionTopicIdError);
+        assert_eq!(batches(&only(fixture.wire.call(&next, version).expect("answers"))).len(), 1);
+    }
+}
+
 #[test]
 fn records_are_the_same_after_a_restart() {
     let mut fixture = start(1);

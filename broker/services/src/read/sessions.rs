@@ -33,6 +33,8 @@ pub(crate) type Owner = Option<Arc<Session>>;
 
 struct FetchSession {
     epoch: i32,
+    /// Whether its partitions are known by topic id. Neither side can match them with those of a request by name.
+    by_id: bool,
     /// `None` during a fetch, and after one that was given up.
     partitions: Option<FetchedPartitions>,
     used: Instant,
@@ -92,11 +94,18 @@ impl Sessions {
         self.0.write().make_room(0, 0);
     }
 
-    pub fn begin(&self, request: &FetchRequest, owner: Owner, now: Instant) -> Result<SessionRequest, ErrorCode> {
+    /// `by_id` says whether the version of the request has topic ids instead of names.
+    pub fn begin(
+        &self,
+        request: &FetchRequest,
+        by_id: bool,
+        owner: Owner,
+        now: Instant,
+    ) -> Result<SessionRequest, ErrorCode> {
         let named = self.0.read().sessions.get(&request.session_id).cloned();
         let own = named.filter(|session| identity(&session.lock().owner) == identity(&owner));
         if continues(request) {
-            return self.continue_session(own.ok_or(ErrorCode::FetchSessionIdNotFound)?, request, now);
+            return self.continue_session(own.ok_or(ErrorCode::FetchSessionIdNotFound)?, request, by_id, now);
         }
         if own.is_some() {
             self.0.write().sessions.remove(&request.session_id);
@@ -104,7 +113,7 @@ impl Sessions {
 
         let mut session_request = SessionRequest::without_session(request);
         if request.session_epoch == INITIAL_EPOCH {
-            self.0.write().create(&mut session_request, owner, now);
+            self.0.write().create(&mut session_request, by_id, owner, now);
         }
         Ok(session_request)
     }
@@ -113,9 +122,10 @@ impl Sessions {
         &self,
         session: Arc<Mutex<FetchSession>>,
         request: &FetchRequest,
+        by_id: bool,
         now: Instant,
     ) -> Result<SessionRequest, ErrorCode> {
-        let mut partitions = session.lock().take_partitions(request.session_epoch, now)?;
+        let mut partitions = session.lock().take_partitions(request.session_epoch, by_id, now)?;
         partitions.update(request);
         if partitions.is_empty() {
             self.0.write().sessions.remove(&request.session_id);
@@ -132,7 +142,10 @@ impl Sessions {
 
 impl FetchSession {
     /// After the error, a consumer starts a new session.
-    fn take_partitions(&mut self, epoch: i32, now: Instant) -> Result<FetchedPartitions, ErrorCode> {
+    fn take_partitions(&mut self, epoch: i32, by_id: bool, now: Instant) -> Result<FetchedPartitions, ErrorCode> {
+        if self.epoch == epoch && self.by_id != by_id {
+            return Err(ErrorCode::FetchSessionTopicIdError);
+        }
         let partitions = self.partitions.take_if(|_| self.epoch == epoch).ok_or(ErrorCode::InvalidFetchSessionEpoch)?;
         self.epoch = if epoch == i32::MAX { 1 } else { epoch + 1 };
         self.used = now;
@@ -142,7 +155,7 @@ impl FetchSession {
 
 impl SessionTable {
     /// Gives a request a session, if there is room.
-    fn create(&mut self, request: &mut SessionRequest, owner: Owner, now: Instant) {
+    fn create(&mut self, request: &mut SessionRequest, by_id: bool, owner: Owner, now: Instant) {
         let bytes = request.partitions.bytes();
         let is_full = self.sessions.len() >= self.max_sessions
             && self.sessions.values().all(|session| now.duration_since(session.lock().used) < IN_USE);
@@ -152,7 +165,7 @@ impl SessionTable {
         }
 
         self.make_room(1, bytes);
-        let session = Arc::new(Mutex::new(FetchSession { epoch: 1, partitions: None, used: now, bytes, owner }));
+        let session = Arc::new(Mutex::new(FetchSession { epoch: 1, by_id, partitions: None, used: now, bytes, owner }));
         request.session_id = self.draw_id();
         request.session = Some(Arc::clone(&session));
         self.sessions.insert(request.session_id, session);
@@ -199,7 +212,7 @@ mod tests {
 
     /// Runs a whole fetch, and returns the id of its session.
     fn fetch(sessions: &Sessions, request: &FetchRequest, owner: Owner, now: Instant) -> Result<i32, ErrorCode> {
-        let session_request = sessions.begin(request, owner, now)?;
+        let session_request = sessions.begin(request, false, owner, now)?;
         let id = session_request.session_id;
         session_request.finish();
         Ok(id)
@@ -246,7 +259,7 @@ mod tests {
         let now = Instant::now();
         let sessions = Sessions::new(10, 7);
         let next = |id, epoch| fetch(&sessions, &request(id, epoch, &[]), None, now);
-        let first = sessions.begin(&request(0, 0, &[(0, 1)]), None, now).expect("starts");
+        let first = sessions.begin(&request(0, 0, &[(0, 1)]), false, None, now).expect("starts");
         assert_eq!(next(7, 1), Err(ErrorCode::InvalidFetchSessionEpoch));
         first.finish();
         assert_eq!(next(7, 5), Err(ErrorCode::InvalidFetchSessionEpoch));

@@ -97,7 +97,7 @@ async fn run(context: &RequestContext, request: FetchRequest) -> Response {
     // No session starts with an empty response.
     let has_session = context.version >= WITH_SESSIONS && (allowance.is_ok() || sessions::continues(&request));
     let session_request = if has_session {
-        shell.sessions.begin(&request, context.limited_client(), std::time::Instant::now())
+        shell.sessions.begin(&request, context.version >= BY_ID, context.limited_client(), std::time::Instant::now())
     } else {
         Ok(SessionRequest::without_session(&request))
     };
