@@ -327,6 +327,12 @@ fn foreign_files_among_the_logs_do_no_harm() {
     node.restart();
     let mut wire = node.connect();
     assert_eq!(append(&mut wire, "kept", 0, batch(1, None)), Err(ErrorCode::KafkaStorageError));
+    assert_eq!(calls::delete_records(&mut wire, "kept", 0, 0).expect("answers"), Err(ErrorCode::KafkaStorageError));
+    // Clients of Fetch 5 and older do not know that code.
+    for (version, code) in [(6, ErrorCode::KafkaStorageError), (5, ErrorCode::NotLeaderOrFollower)] {
+        let data = calls::fetch_in_version(&mut wire, "kept", 0, 0, version).expect("answers");
+        assert_eq!(ErrorCode::from_number(data.error_code), code);
+    }
     calls::create_topic(&mut wire, "new", 1, &[]).expect("answers").expect("creates");
     append(&mut wire, "new", 0, batch(0, None)).expect("is taken");
     node.process.kill();

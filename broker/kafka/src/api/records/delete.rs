@@ -13,7 +13,7 @@ use uuid::Uuid;
 
 use super::commit_deadline::CommitDeadline;
 use crate::api::request::changes::{Change, ChangeRequest, change, codes, topic_resource};
-use crate::api::request::errors::replica_error_code;
+use crate::api::request::errors::{not_serving_code, replica_error_code};
 use crate::api::request::rights::Rights;
 use crate::api::request::timeouts::request_timeout;
 use crate::api::request::{Answer, RequestContext};
@@ -75,7 +75,7 @@ fn submit(
     actions: &mut Actions,
 ) -> Result<Pending<data::Reply>, ErrorCode> {
     let replica = rights.replica(Operation::Delete, topic, Uuid::nil(), partition)?;
-    let serving = replica.serving().ok_or(ErrorCode::NotLeaderOrFollower)?;
+    let serving = replica.serving().ok_or_else(|| not_serving_code(replica.as_ref()))?;
     if !replica.config().deletes() {
         return Err(ErrorCode::PolicyViolation);
     }

@@ -26,6 +26,7 @@ use tokio::time::{Instant, timeout_at};
 use uuid::Uuid;
 
 use crate::api::limits::TIME_SEARCHES;
+use crate::api::request::errors::not_serving_code;
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
 
@@ -204,7 +205,7 @@ fn leader_offset(
 ) -> Result<OffsetLookup, ErrorCode> {
     let context = rights.context;
     let partition = rights.partition(Operation::Describe, topic, Uuid::nil(), requested.partition_index)?;
-    let serving = partition.serving().ok_or(ErrorCode::NotLeaderOrFollower)?;
+    let serving = partition.serving().ok_or_else(|| not_serving_code(partition.as_ref()))?;
     let epoch = requested.current_leader_epoch;
     if epoch != -1 && epoch < serving.epoch.0 {
         return Err(ErrorCode::FencedLeaderEpoch);

@@ -10,6 +10,7 @@ use highwater_protocol::message::{OffsetForLeaderEpochRequest, OffsetForLeaderEp
 use highwater_services::base::actions::Actions;
 use uuid::Uuid;
 
+use crate::api::request::errors::not_serving_code;
 use crate::api::request::{Answer, RequestContext};
 
 pub(crate) fn handle(context: &RequestContext, request: OffsetForLeaderEpochRequest, _: &mut Actions) -> Answer {
@@ -65,7 +66,7 @@ fn end(
 ) -> Result<Option<(i32, i64)>, ErrorCode> {
     let image = context.shell.image();
     let partition = context.rights(&image).partition(Operation::Describe, topic, Uuid::nil(), wanted.partition)?;
-    let serving = partition.serving().ok_or(ErrorCode::NotLeaderOrFollower)?;
+    let serving = partition.serving().ok_or_else(|| not_serving_code(partition.as_ref()))?;
     if wanted.current_leader_epoch != -1 && wanted.current_leader_epoch < serving.epoch.0 {
         return Err(ErrorCode::FencedLeaderEpoch);
     }

@@ -2,7 +2,7 @@
 
 use highwater_core::controller::Reply;
 use highwater_core::rejection::Rejection;
-use highwater_node::ReplicaError;
+use highwater_node::{Partition, ReplicaError};
 use highwater_protocol::error_code::ErrorCode;
 
 /// Why a cluster that is being upgraded rejects transactions.
@@ -17,6 +17,11 @@ pub(crate) fn replica_error_code(rejection: &ReplicaError) -> ErrorCode {
             ErrorCode::KafkaStorageError
         }
     }
+}
+
+/// Returns Kafka's error code for a replica that does not serve clients.
+pub(crate) fn not_serving_code(partition: &dyn Partition) -> ErrorCode {
+    if partition.is_offline() { ErrorCode::KafkaStorageError } else { ErrorCode::NotLeaderOrFollower }
 }
 
 /// Returns Kafka's error code for the controller's rejection.

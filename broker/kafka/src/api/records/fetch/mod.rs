@@ -43,6 +43,8 @@ use crate::api::request::response::Response;
 use crate::api::request::rights::{AllowedTopic, Rights};
 use crate::api::request::{Answer, RequestContext};
 
+/// First version whose clients know KAFKA_STORAGE_ERROR.
+const KNOWS_STORAGE_ERROR: i16 = 6;
 /// First version with fetch sessions.
 const WITH_SESSIONS: i16 = 7;
 /// First version with topic ids instead of names.
@@ -452,6 +454,10 @@ impl FetchResult {
                     Ok(records) => data.records = Some(records),
                     Err(code) => data.error_code = code.number(),
                 }
+            }
+            // Older clients would give up, or stay with the offline replica.
+            if context.version < KNOWS_STORAGE_ERROR && data.error_code == ErrorCode::KafkaStorageError.number() {
+                data.error_code = ErrorCode::NotLeaderOrFollower.number();
             }
             partitions.push((slot, data));
         }
